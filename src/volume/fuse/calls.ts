@@ -188,7 +188,7 @@ export class FuseCalls {
 
   *#write(request: FuseRequest): Steps {
     const data = request.rest(40);
-    const isMapped = (request.u32(20) & WRITE_FROM_CACHE) !== 0;
+    const isMapped = !isWriteCall(request);
     yield* this.#volume.write(request.ino, { position: request.u64(8), data, isMapped });
     this.#reply.u64(data.length);
   }
@@ -238,6 +238,11 @@ export class FuseCalls {
     reply.u64(usedInodes + freeInodes).u64(freeInodes);
     reply.u32(PAGE_BYTES).u32(NAME_BYTES_MAX).u32(PAGE_BYTES).zeros(28);
   }
+}
+
+/** Whether a request is a program's `write`, which a `close` will follow. A mapping has none. */
+export function isWriteCall(request: FuseRequest): boolean {
+  return request.opcode === OPCODE.write && (request.u32(20) & WRITE_FROM_CACHE) === 0;
 }
 
 function nameIn(request: FuseRequest, at: number): EntryName {

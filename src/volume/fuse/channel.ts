@@ -5,14 +5,20 @@
  *   questions. It blocks, so a node that reads nothing makes file calls wait.
  * - On the second, it gets back each reply that it has asked the node to hold.
  *
- * A frame is its own length as a u32, and a value in V8's serialization. A reply to the kernel
- * begins with its length too, and so is a frame as it is.
+ * Both carry the frames of frames.ts. A reply to the kernel begins with its length too, and so is a
+ * frame as it is.
  */
 
 import fs from 'node:fs';
-import v8 from 'node:v8';
 
-import type { StoreRequest } from '../core/protocol.ts';
+import {
+  decodeFrame,
+  encodeMountRequest,
+  LENGTH_BYTES,
+  type MountRequest,
+  plainWriteIn,
+} from './frames.ts';
+import type { JoinedWrites } from './joined-writes.ts';
 
 /** One volume of a mount process. */
 export interface MountedVolume {
@@ -35,15 +41,6 @@ export interface MountPlan {
   readonly isGated: boolean;
 }
 
-/** What a mount sends. The node returns a held reply when all earlier messages are durable. */
-export type MountRequest =
-  | StoreRequest
-  | { readonly kind: 'hold'; readonly reply: Uint8Array }
-  /** What follows must wait until a majority has `count` messages of another volume. */
-  | { readonly kind: 'after'; readonly volume: string; readonly count: number };
-
-const LENGTH_BYTES = 4;
-
 /** Returns the descriptors of the two sockets of the volume at `index` in the plan. */
 export function descriptorsOf(index: number): {
   readonly requests: number;
@@ -52,66 +49,41 @@ export function descriptorsOf(index: number): {
   return { requests: 3 + 2 * index, replies: 4 + 2 * index };
 }
 
-/** Returns the frame of a value. */
-export function encodeFrame(value: unknown): Buffer {
-  const serializer = new v8.DefaultSerializer();
-  serializer.writeRawBytes(Buffer.alloc(LENGTH_BYTES));
-  serializer.writeHeader();
-  serializer.writeValue(value);
-  const frame = serializer.releaseBuffer();
-  frame.writeUInt32LE(frame.length);
-  return frame;
-}
-
-/** Returns the value of a frame. Its bytes are parts of the frame. */
-export function decodeFrame(frame: Buffer): unknown {
-  return v8.deserialize(frame.subarray(LENGTH_BYTES));
-}
-
-/** Divides a stream into frames. */
-export class FrameSplitter {
-  #chunks: Buffer[] = [];
-  #length = 0;
-  #needed = LENGTH_BYTES;
-
-  /** Returns the frames that `chunk` completes. */
-  add(chunk: Buffer): Buffer[] {
-    this.#chunks.push(chunk);
-    this.#length += chunk.length;
-    if (this.#length < this.#needed) return [];
-    const frames: Buffer[] = [];
-    let rest = this.#chunks.length === 1 ? chunk : Buffer.concat(this.#chunks);
-    for (;;) {
-      this.#needed = rest.length < LENGTH_BYTES ? LENGTH_BYTES : rest.readUInt32LE();
-      if (rest.length < this.#needed) break;
-      frames.push(rest.subarray(0, this.#needed));
-      rest = rest.subarray(this.#needed);
-    }
-    this.#chunks = rest.length === 0 ? [] : [rest];
-    this.#length = rest.length;
-    return frames;
-  }
-}
-
 /** The mount's end of the first socket. */
 export class BlockingChannel {
   /** How much it has sent and received, each time in new buffers. */
   bytes = 0;
   readonly #descriptor: number;
+  readonly #joined: JoinedWrites;
+  readonly #beginTimer: () => void;
+  readonly #length = Buffer.alloc(LENGTH_BYTES);
   #unsent: Buffer[] = [];
   #unsentBytes = 0;
 
-  constructor(descriptor: number) {
+  /** `beginTimer` makes another thread send the joined writes soon. */
+  constructor(descriptor: number, joined: JoinedWrites, beginTimer: () => void) {
     this.#descriptor = descriptor;
+    this.#joined = joined;
+    this.#beginTimer = beginTimer;
   }
 
   /** Copies a request. A small one waits for `flush`, so that the node wakes once for a call. */
   send(request: MountRequest): void {
-    const frame = encodeFrame(request);
+    const frame = encodeMountRequest(request);
     this.bytes += frame.length;
-    this.#unsent.push(frame);
-    this.#unsentBytes += frame.length;
+    this.#queue(this.#joined.take());
+    this.#queue(frame);
     if (this.#unsentBytes > 65_536) this.flush();
+  }
+
+  /** Like `send`, but a small write waits for those that follow it, even after `flush`. */
+  sendOrJoin(request: MountRequest): void {
+    const joined = this.#joined;
+    const write = plainWriteIn(request);
+    if (write !== null && !joined.accepts(write)) this.#queue(joined.take());
+    if (write === null || !joined.accepts(write)) return this.send(request);
+    this.flush();
+    if (joined.add(write)) this.#beginTimer();
   }
 
   flush(): void {
@@ -125,18 +97,24 @@ export class BlockingChannel {
 
   receive(): unknown {
     this.flush();
-    const length = this.#read(LENGTH_BYTES).readUInt32LE();
-    return v8.deserialize(this.#read(length - LENGTH_BYTES));
+    this.#fill(this.#length, 0);
+    const frame = Buffer.allocUnsafe(this.#length.readUInt32LE());
+    this.bytes += frame.length;
+    this.#fill(frame, this.#length.copy(frame));
+    return decodeFrame(frame);
   }
 
-  #read(length: number): Buffer {
-    this.bytes += length;
-    const bytes = Buffer.allocUnsafe(length);
-    for (let at = 0; at < length;) {
-      const count = fs.readSync(this.#descriptor, bytes, at, length - at, null);
+  #queue(frame: Buffer | null): void {
+    if (frame === null) return;
+    this.#unsent.push(frame);
+    this.#unsentBytes += frame.length;
+  }
+
+  #fill(bytes: Buffer, start: number): void {
+    for (let at = start; at < bytes.length;) {
+      const count = fs.readSync(this.#descriptor, bytes, at, bytes.length - at, null);
       if (count === 0) throw Object.assign(new Error('The node has ended'), { code: 'EPIPE' });
       at += count;
     }
-    return bytes;
   }
 }

@@ -1,6 +1,7 @@
 import fs from 'node:fs';
 
-import type { MountedVolume, MountRequest } from './channel.ts';
+import type { MountedVolume } from './channel.ts';
+import type { MountRequest } from './frames.ts';
 
 /**
  * How many messages the calls on a volume have sent, as of the last call that has returned. The

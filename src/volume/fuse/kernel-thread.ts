@@ -3,15 +3,16 @@
 
 import v8 from 'node:v8';
 import vm from 'node:vm';
-import { workerData } from 'node:worker_threads';
+import { parentPort, workerData } from 'node:worker_threads';
 
 import type { Steps, VolumeStart } from '../core/protocol.ts';
 import { Volume } from '../core/volume.ts';
-import { type Answered, FuseCalls } from './calls.ts';
+import { type Answered, FuseCalls, isWriteCall } from './calls.ts';
 import { BlockingChannel, type MountedVolume, type MountPlan } from './channel.ts';
 import { readRequest, writeReply } from './device.ts';
 import { ExcludedDirectory } from './excluded-directory.ts';
 import { MountGate } from './gate-counter.ts';
+import { JoinedWrites } from './joined-writes.ts';
 import { BUFFER_BYTES, FuseRequest, type Owner } from './messages.ts';
 import { ScratchFiles } from './scratch-files.ts';
 
@@ -24,17 +25,23 @@ export interface KernelThreadData {
   readonly soleOwner: Owner | null;
   /** How many replies the node holds. */
   readonly held: Int32Array;
+  /** The memory of the `JoinedWrites`. */
+  readonly joined: SharedArrayBuffer;
 }
 
 /** Dead buffers are freed after this much traffic. V8 by itself would let 64 MiB pile up. */
 const GARBAGE_BYTES_MAX = 4_194_304;
 
+// Pages then come from the pool, which is much cheaper than memory of their own.
+Buffer.poolSize = 65_536;
+
 v8.setFlagsFromString('--expose-gc');
 const collect = vm.runInNewContext('gc') as (options: { type: 'minor' }) => void;
 let collectedAt = 0;
 
-const { plan, volume, device, requests, soleOwner, held } = workerData as KernelThreadData;
-const channel = new BlockingChannel(requests);
+const { plan, volume, device, requests, soleOwner, held, joined } = workerData as KernelThreadData;
+const beginTimer = (): void => parentPort?.postMessage(null, []);
+const channel = new BlockingChannel(requests, new JoinedWrites(joined), beginTimer);
 const gate = plan.isGated ? new MountGate(volume, plan.volumes) : null;
 const scratch = new ScratchFiles(volume.scratch);
 const excluded = volume.excluded.length === 0 ? null : new ExcludedDirectory(volume, scratch);
@@ -46,12 +53,15 @@ const buffer = Buffer.alloc(BUFFER_BYTES);
 let hasNewChanges = false;
 
 for (;;) {
-  const answered = drive(calls.answer(new FuseRequest(readRequest(device, buffer))));
+  const request = new FuseRequest(readRequest(device, buffer));
+  // The gate counts each message, and may need it at any time.
+  const mayJoin = gate === null && isWriteCall(request);
+  const answered = drive(calls.answer(request), mayJoin);
   if (answered !== null) deliver(answered);
   channel.flush();
 }
 
-function drive<T>(steps: Steps<T>): T {
+function drive<T>(steps: Steps<T>, mayJoin: boolean): T {
   for (let step = steps.next(); ;) {
     if (step.done === true) return step.value;
     if (channel.bytes - collectedAt > GARBAGE_BYTES_MAX) {
@@ -60,7 +70,8 @@ function drive<T>(steps: Steps<T>): T {
     }
     const isQuestion = step.value.kind === 'question';
     if (!isQuestion) gate?.beforeMessage(channel);
-    channel.send(step.value);
+    if (mayJoin) channel.sendOrJoin(step.value);
+    else channel.send(step.value);
     hasNewChanges ||= !isQuestion;
     step = steps.next(isQuestion ? channel.receive() : undefined);
   }

@@ -30,9 +30,10 @@ export class FuseRequest {
     return this.#bytes.readUInt32LE(4);
   }
 
-  /** The number that its reply must carry. */
-  get unique(): bigint {
-    return this.#bytes.readBigUInt64LE(8);
+  /** Puts the request's number into its reply. */
+  address(reply: Buffer): void {
+    reply.writeInt32LE(this.#bytes.readInt32LE(8), 8);
+    reply.writeInt32LE(this.#bytes.readInt32LE(12), 12);
   }
 
   get ino(): number {
@@ -126,7 +127,7 @@ export class FuseReply {
     const length = errno === null ? this.#end : REPLY_HEADER_BYTES;
     this.#bytes.writeUInt32LE(length, 0);
     this.#bytes.writeInt32LE(errno === null ? 0 : -constants.errno[errno], 4);
-    this.#bytes.writeBigUInt64LE(request.unique, 8);
+    request.address(this.#bytes);
     this.#end = REPLY_HEADER_BYTES;
     return this.#bytes.subarray(0, length);
   }

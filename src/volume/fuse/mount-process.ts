@@ -4,12 +4,14 @@
 import { execFileSync, spawn } from 'node:child_process';
 import fs from 'node:fs';
 import { Socket } from 'node:net';
-import { inspect } from 'node:util';
+import { inspect, promisify } from 'node:util';
 import { Worker } from 'node:worker_threads';
 
 import { programFile } from '../../base/system/package-files.ts';
-import { descriptorsOf, FrameSplitter, type MountedVolume, type MountPlan } from './channel.ts';
+import { descriptorsOf, type MountedVolume, type MountPlan } from './channel.ts';
 import { mountArguments, SYSTEM_ENVIRONMENT, writeReply } from './device.ts';
+import { FrameSplitter } from './frames.ts';
+import { JOIN_MS, JoinedWrites } from './joined-writes.ts';
 import type { KernelThreadData } from './kernel-thread.ts';
 
 /**
@@ -47,19 +49,40 @@ function serve(volume: MountedVolume, index: number): number {
   const { uid, gid } = fs.statSync(volume.scratch);
   const held = new Int32Array(new SharedArrayBuffer(4));
   const soleOwner = plan.isPrivate ? { uid, gid: process.getegid?.() ?? gid } : null;
-  const workerData: KernelThreadData = { plan, volume, device, requests, soleOwner, held };
+  const joined = new JoinedWrites(null);
+  const workerData: KernelThreadData = {
+    plan,
+    volume,
+    device,
+    requests,
+    soleOwner,
+    held,
+    joined: joined.memory,
+  };
   const resourceLimits = { maxYoungGenerationSizeMb: YOUNG_HEAP_MB };
-  new Worker(programFile('workers/volume'), { workerData, resourceLimits }).on('error', end);
-  const splitter = new FrameSplitter();
-  const socket = new Socket({ fd: replies, readable: true, writable: false });
-  socket.on('close', () => end(null));
-  socket.on('data', (chunk: Buffer) => {
-    for (const reply of splitter.add(chunk)) {
-      Atomics.sub(held, 0, 1);
-      writeReply(device, reply);
-    }
+  const worker = new Worker(programFile('workers/volume'), { workerData, resourceLimits });
+  // The socket blocks while the node's queue is full, and replies must go on meanwhile.
+  const write = (frame: Buffer): Promise<void> => promisify(fs.writeFile)(requests, frame);
+  worker.on('message', () => setTimeout(() => void joined.send(write).catch(end), JOIN_MS));
+  worker.on('error', end);
+  readFrames(replies, (reply) => {
+    Atomics.sub(held, 0, 1);
+    writeReply(device, reply);
   });
   return device;
+}
+
+/** Reads a socket with `onread`, which spares each commit the work of a stream. */
+function readFrames(fd: number, onFrame: (frame: Buffer) => void): void {
+  const splitter = new FrameSplitter();
+  const buffer = Buffer.alloc(4096);
+  const callback = (length: number): boolean => {
+    for (const frame of splitter.add(Buffer.from(buffer.subarray(0, length)))) onFrame(frame);
+    return true;
+  };
+  const socket = new Socket({ fd, readable: true, writable: false, onread: { buffer, callback } });
+  socket.on('close', () => end(null));
+  socket.resume();
 }
 
 /** A normal exit would wait for ever for the threads, which block in `read`. */

@@ -7,17 +7,11 @@ import { fileURLToPath } from 'node:url';
 import { must } from '../../../base/pure/assert.ts';
 import { programFile } from '../../../base/system/package-files.ts';
 import type { VolumeStore } from '../../../cluster/volume/store.ts';
-import {
-  decodeFrame,
-  descriptorsOf,
-  encodeFrame,
-  FrameSplitter,
-  type MountPlan,
-  type MountRequest,
-} from '../../../volume/fuse/channel.ts';
+import { descriptorsOf, type MountPlan } from '../../../volume/fuse/channel.ts';
 import { SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
 import { GateCounter } from '../../../volume/fuse/gate-counter.ts';
 import { isMounted, unmount, UNSHARE } from './mounts.ts';
+import { MountRelay } from './relay.ts';
 
 /** How often the node looks whether its volumes are still mounted. */
 const LOOK_MS = 250;
@@ -67,10 +61,13 @@ export class Mount {
     for (const [index, store] of stores.entries()) {
       const { requests, replies } = descriptorsOf(index);
       store.ended.addEventListener('abort', () => this.#failing.abort(store.ended.reason));
-      this.#socket(requests).write(encodeFrame(await store.start()));
-      relay({ store, stores }, this.#socket(requests), this.#socket(replies)).catch(
-        (error: unknown) => store.close(error),
-      );
+      const relay = new MountRelay({
+        store,
+        storeOf: (volume) => storeNamed(stores, volume),
+        requests: this.#socket(requests),
+        replies: this.#socket(replies),
+      });
+      await relay.start();
     }
     await Promise.race([this.#mounted, this.#exited]);
     this.failed.throwIfAborted();
@@ -155,30 +152,6 @@ export class Mount {
   #socket(descriptor: number): Socket {
     return must(this.#child.stdio[descriptor], () => `No socket ${descriptor}`) as Socket;
   }
-}
-
-/** Passes a mount's requests to its store. It reads no further while the store's queue is full. */
-async function relay(
-  { store, stores }: { store: VolumeStore; stores: readonly VolumeStore[] },
-  requests: Socket,
-  replies: Socket,
-): Promise<void> {
-  const splitter = new FrameSplitter();
-  for await (const chunk of requests as AsyncIterable<Buffer>)
-    for (const frame of splitter.add(chunk)) {
-      const request = decodeFrame(frame) as MountRequest;
-      // If the store fails, the call never returns, and the command is killed.
-      if (request.kind === 'hold')
-        store.durable().then(
-          () => replies.write(request.reply),
-          () => {},
-        );
-      else if (request.kind === 'after')
-        await storeNamed(stores, request.volume).gate.reach(request.count);
-      else if (request.kind === 'question')
-        requests.write(encodeFrame(await store.handle(request)));
-      else await store.handle(request);
-    }
 }
 
 function storeNamed(stores: readonly VolumeStore[], volume: string): VolumeStore {

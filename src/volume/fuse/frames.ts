@@ -1,0 +1,197 @@
+/**
+ * The frames between a node and its mount process, which are of one release. A frame has its own
+ * length and its kind, each as a u32. The frequent kinds have a layout of their own, because V8's
+ * serialization would cost more than all other work of their calls.
+ */
+
+import v8 from 'node:v8';
+
+import { assert } from '../../base/pure/assert.ts';
+import type { FolderChange, Message, StoredInode, StoreRequest } from '../core/protocol.ts';
+import { viewOf } from '../core/sqlite-format.ts';
+
+/** What a mount sends. The node returns a held reply when all earlier messages are durable. */
+export type MountRequest =
+  | StoreRequest
+  | { readonly kind: 'hold'; readonly reply: Uint8Array }
+  /** What follows must wait until a majority has `count` messages of another volume. */
+  | { readonly kind: 'after'; readonly volume: string; readonly count: number };
+
+/** A write to a file of plain bytes, and its inode afterwards. */
+export interface PlainWrite {
+  readonly inode: StoredInode;
+  readonly position: number;
+  readonly data: Uint8Array;
+}
+
+/** The length of the number with which a frame begins. */
+export const LENGTH_BYTES = 4;
+
+/** Where the data begins in the frame of a `PlainWrite`. */
+export const WRITE_DATA_AT = 80;
+
+const BODY_AT = 8;
+const KIND = { value: 0, bytes: 1, hold: 2, commit: 3, write: 4 } as const;
+
+/** Where the fields of a commit are. Its numbers are followed by token, header and data. */
+const COMMIT = { time: 8, count: 16, isLast: 20, tokenBytes: 21, headerBytes: 23, numbers: 24 };
+
+type CommitMessage = Extract<Message, { kind: 'commit' }>;
+
+/** Returns the frame of a request, with a copy of its bytes. */
+export function encodeMountRequest(request: MountRequest): Buffer {
+  if (request.kind === 'commit') return encodeCommit(request);
+  if (request.kind === 'hold') {
+    const frame = Buffer.allocUnsafe(BODY_AT + request.reply.length);
+    frame.set(request.reply, BODY_AT);
+    return labeled(frame, 'hold');
+  }
+  const write = plainWriteIn(request);
+  if (write === null) return encodeValue(request);
+  const frame = Buffer.allocUnsafe(WRITE_DATA_AT + write.data.length);
+  frame.set(write.data, WRITE_DATA_AT);
+  describeWrite(frame, write);
+  return frame;
+}
+
+/** Returns the parts of the frame of an answer. Bytes are not copied. */
+export function encodeMountAnswer(answer: unknown): Uint8Array[] {
+  if (!(answer instanceof Uint8Array)) return [encodeValue(answer)];
+  const head = labeled(Buffer.allocUnsafe(BODY_AT), 'bytes');
+  head.writeUInt32LE(BODY_AT + answer.length);
+  return [head, answer];
+}
+
+/** Returns the request or the answer in a frame. Its bytes are parts of the frame. */
+export function decodeFrame(frame: Buffer): unknown {
+  const kind = frame.readUInt32LE(LENGTH_BYTES);
+  if (kind === KIND.commit) return decodeCommit(frame);
+  if (kind === KIND.write) return decodeWrite(frame);
+  const body = frame.subarray(BODY_AT);
+  if (kind === KIND.hold) return { kind: 'hold', reply: body };
+  if (kind === KIND.bytes) return body;
+  assert(kind === KIND.value, () => `A frame has the unknown kind ${kind}`);
+  return v8.deserialize(body);
+}
+
+/** Returns the write of a request that changes nothing else, or null. */
+export function plainWriteIn(request: MountRequest): PlainWrite | null {
+  if (request.kind !== 'changes' || request.changes.length !== 2) return null;
+  const [write, saved] = request.changes;
+  if (write?.kind !== 'write' || saved?.kind !== 'inode') return null;
+  const { inode } = saved;
+  const isPlain = inode.ino === write.ino && inode.database === null && inode.target === null;
+  return isPlain ? { inode, position: write.position, data: write.data } : null;
+}
+
+/** Fills in all but the data of the frame of a write. */
+export function describeWrite(frame: Buffer, { inode, position }: Omit<PlainWrite, 'data'>): void {
+  const view = viewOf(labeled(frame, 'write'));
+  view.setFloat64(8, position);
+  view.setFloat64(16, inode.ino);
+  view.setFloat64(24, inode.size);
+  view.setBigInt64(32, inode.atimeNs);
+  view.setBigInt64(40, inode.mtimeNs);
+  view.setBigInt64(48, inode.ctimeNs);
+  view.setUint32(56, inode.mode);
+  view.setUint32(60, inode.uid);
+  view.setUint32(64, inode.gid);
+  view.setUint32(68, inode.links);
+  view.setFloat64(72, inode.device);
+}
+
+/** Divides a stream into frames. */
+export class FrameSplitter {
+  #chunks: Buffer[] = [];
+  #length = 0;
+  #needed = LENGTH_BYTES;
+
+  /** Returns the frames that `chunk` completes. */
+  add(chunk: Buffer): Buffer[] {
+    this.#chunks.push(chunk);
+    this.#length += chunk.length;
+    if (this.#length < this.#needed) return [];
+    const frames: Buffer[] = [];
+    let rest = this.#chunks.length === 1 ? chunk : Buffer.concat(this.#chunks);
+    for (;;) {
+      this.#needed = rest.length < LENGTH_BYTES ? LENGTH_BYTES : rest.readUInt32LE();
+      if (rest.length < this.#needed) break;
+      frames.push(rest.subarray(0, this.#needed));
+      rest = rest.subarray(this.#needed);
+    }
+    this.#chunks = rest.length === 0 ? [] : [rest];
+    this.#length = rest.length;
+    return frames;
+  }
+}
+
+function decodeWrite(frame: Buffer): Message {
+  const view = viewOf(frame);
+  const position = view.getFloat64(8);
+  const inode: StoredInode = {
+    ino: view.getFloat64(16),
+    size: view.getFloat64(24),
+    atimeNs: view.getBigInt64(32),
+    mtimeNs: view.getBigInt64(40),
+    ctimeNs: view.getBigInt64(48),
+    mode: view.getUint32(56),
+    uid: view.getUint32(60),
+    gid: view.getUint32(64),
+    links: view.getUint32(68),
+    device: view.getFloat64(72),
+    target: null,
+    database: null,
+  };
+  const data = frame.subarray(WRITE_DATA_AT);
+  const write: FolderChange = { kind: 'write', ino: inode.ino, position, data };
+  return { kind: 'changes', changes: [write, { kind: 'inode', inode }] };
+}
+
+function encodeCommit({ token, stamp, numbers, data, isLast }: CommitMessage): Buffer {
+  const tokenAt = COMMIT.numbers + 4 * numbers.length;
+  const headerAt = tokenAt + token.length;
+  const dataAt = headerAt + stamp.header.length;
+  const frame = Buffer.allocUnsafe(dataAt + data.length);
+  viewOf(frame).setBigInt64(COMMIT.time, stamp.timeNs);
+  frame.writeUInt32LE(numbers.length, COMMIT.count);
+  frame.writeUInt8(Number(isLast), COMMIT.isLast);
+  frame.writeUInt16LE(token.length, COMMIT.tokenBytes);
+  frame.writeUInt8(stamp.header.length, COMMIT.headerBytes);
+  let at = COMMIT.numbers;
+  for (const page of numbers) at = frame.writeUInt32LE(page, at);
+  frame.write(token, tokenAt, 'latin1');
+  frame.set(stamp.header, headerAt);
+  frame.set(data, dataAt);
+  return labeled(frame, 'commit');
+}
+
+function decodeCommit(frame: Buffer): CommitMessage {
+  const tokenAt = COMMIT.numbers + 4 * frame.readUInt32LE(COMMIT.count);
+  const headerAt = tokenAt + frame.readUInt16LE(COMMIT.tokenBytes);
+  const dataAt = headerAt + frame.readUInt8(COMMIT.headerBytes);
+  const numbers: number[] = [];
+  for (let at = COMMIT.numbers; at < tokenAt; at += 4) numbers.push(frame.readUInt32LE(at));
+  const timeNs = viewOf(frame).getBigInt64(COMMIT.time);
+  return {
+    kind: 'commit',
+    token: frame.toString('latin1', tokenAt, headerAt),
+    stamp: { timeNs, header: frame.subarray(headerAt, dataAt) },
+    numbers,
+    data: frame.subarray(dataAt),
+    isLast: frame.readUInt8(COMMIT.isLast) === 1,
+  };
+}
+
+function encodeValue(value: unknown): Buffer {
+  const serializer = new v8.DefaultSerializer();
+  serializer.writeRawBytes(Buffer.alloc(BODY_AT));
+  serializer.writeHeader();
+  serializer.writeValue(value);
+  return labeled(serializer.releaseBuffer(), 'value');
+}
+
+function labeled(frame: Buffer, kind: keyof typeof KIND): Buffer {
+  frame.writeUInt32LE(frame.length);
+  frame.writeUInt32LE(KIND[kind], LENGTH_BYTES);
+  return frame;
+}

@@ -1,0 +1,95 @@
+/**
+ * Joins small writes that follow each other in one file, so that the node wakes once for many.
+ *
+ * The kernel thread cannot have a timer, because it blocks. So the frame is in shared memory,
+ * and the main thread sends it if nothing follows. The kernel thread calls `take` before it sends
+ * anything else, which waits for that. So the socket has one writer at a time, and keeps the order.
+ */
+
+import { describeWrite, type PlainWrite, WRITE_DATA_AT } from './frames.ts';
+
+/** How long the main thread lets writes gather. */
+export const JOIN_MS = 10;
+
+/** A frame of this size fits into the socket's buffer. */
+const DATA_BYTES_MAX = 131_072;
+
+/** A larger write is worth a frame of its own. */
+const WRITE_BYTES_MAX = DATA_BYTES_MAX / 4;
+
+/** The shared numbers: a lock, how much data the frame has, and whether a timer runs for it. */
+const WORD = { lock: 0, dataBytes: 1, isTimed: 2 } as const;
+const FRAME_AT = 16;
+
+/** One thread's view of the joined frame of a volume. */
+export class JoinedWrites {
+  readonly memory: SharedArrayBuffer;
+  readonly #words: Int32Array;
+  readonly #frame: Buffer;
+  /** The range that this thread has added since `take`. The main thread may have sent a part. */
+  #added: { readonly ino: number; readonly start: number; end: number } | null = null;
+
+  /** Without `memory`, it makes a new frame. */
+  constructor(memory: SharedArrayBuffer | null) {
+    this.memory = memory ?? new SharedArrayBuffer(FRAME_AT + WRITE_DATA_AT + DATA_BYTES_MAX);
+    this.#words = new Int32Array(this.memory);
+    this.#frame = Buffer.from(this.memory, FRAME_AT);
+  }
+
+  /** Whether a write can be added without a call of `take`. */
+  accepts({ inode, position, data }: PlainWrite): boolean {
+    const added = this.#added;
+    if (data.length === 0 || data.length > WRITE_BYTES_MAX) return false;
+    if (added === null) return true;
+    const isNext = added.ino === inode.ino && added.end === position;
+    return isNext && position + data.length - added.start <= DATA_BYTES_MAX;
+  }
+
+  /** Adds a write that it accepts. Returns whether the main thread must begin its timer. */
+  add({ inode, position, data }: PlainWrite): boolean {
+    this.#added ??= { ino: inode.ino, start: position, end: position };
+    this.#added.end += data.length;
+    this.#lock();
+    const before = Atomics.add(this.#words, WORD.dataBytes, data.length);
+    const frame = this.#frame.subarray(0, WRITE_DATA_AT + before + data.length);
+    frame.set(data, WRITE_DATA_AT + before);
+    describeWrite(frame, { inode, position: position - before });
+    const wasTimed = Atomics.exchange(this.#words, WORD.isTimed, 1) === 1;
+    this.#unlock();
+    return !wasTimed;
+  }
+
+  /** Removes the frame, if there is one. It is valid until the next `add`. */
+  take(): Buffer | null {
+    if (this.#added === null) return null;
+    this.#added = null;
+    this.#lock();
+    const frame = this.#remove();
+    this.#unlock();
+    return frame;
+  }
+
+  /** For the main thread's timer. If `write` fails, the kernel thread sends nothing more. */
+  async send(write: (frame: Buffer) => Promise<void>): Promise<void> {
+    this.#lock();
+    Atomics.store(this.#words, WORD.isTimed, 0);
+    const frame = this.#remove();
+    if (frame !== null) await write(frame);
+    this.#unlock();
+  }
+
+  #remove(): Buffer | null {
+    const dataBytes = Atomics.exchange(this.#words, WORD.dataBytes, 0);
+    return dataBytes === 0 ? null : this.#frame.subarray(0, WRITE_DATA_AT + dataBytes);
+  }
+
+  #lock(): void {
+    while (Atomics.exchange(this.#words, WORD.lock, 1) === 1)
+      Atomics.wait(this.#words, WORD.lock, 1);
+  }
+
+  #unlock(): void {
+    Atomics.store(this.#words, WORD.lock, 0);
+    Atomics.notify(this.#words, WORD.lock);
+  }
+}
