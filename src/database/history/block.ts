@@ -4,24 +4,31 @@
  * checkpoint back to the previous one, so history needs no second copy of the database.
  */
 
-// Not imported by name, so that an older Node gets as far as `checkNodeVersion`.
-import zlib from 'node:zlib';
-
 import { checksum } from '../../base/disk/crc.ts';
 import { ByteReader, ByteWriter, toHex } from '../../base/pure/bytes.ts';
 import type { Entry, Index } from '../../replication/raft/entry.ts';
+import {
+  compress,
+  decompress,
+  looksRandom,
+  uncompressedFrameBytes,
+  writeUncompressed,
+} from '../state/zstd.ts';
 
 /** "QLH1" */
 const MAGIC = 0x31484c51;
 const KINDS = ['entries', 'undo'] as const;
 const DIGEST_BYTES = 16;
-const ZSTD = { params: { [zlib.constants.ZSTD_c_compressionLevel]: 1 } };
 
 /** A block ends with the first entry that fills it, and an entry has at most 64 MiB of pages. */
 const PAYLOAD_BYTES_MAX = 268_435_456;
 
 /** The length of a block's header. */
 export const HEAD_BYTES = 97;
+
+/** A header ends with the checksum of the payload, and with its own. */
+const PAYLOAD_SUM_AT = HEAD_BYTES - 8;
+const HEAD_SUM_AT = HEAD_BYTES - 4;
 
 /** A block is written when it holds this much. Compressing it takes about a millisecond. */
 export const BLOCK_BYTES = 262_144;
@@ -60,15 +67,21 @@ export interface BlockHead extends BlockFacts {
   readonly bytes: number;
 }
 
-/** Encodes and compresses a block. */
+/** Encodes a block. It is compressed, unless its content already is, as that of large entries. */
 export function encodeBlock({ kind, from, to }: BlockFacts, payload: Uint8Array): Uint8Array {
-  const packed = zlib.zstdCompressSync(payload, ZSTD);
-  const writer = new ByteWriter(HEAD_BYTES + packed.length);
-  writer.u32(MAGIC).u8(KINDS.indexOf(kind)).u32(packed.length);
+  const packed = looksRandom(payload) ? null : compress(payload);
+  const length = packed?.length ?? uncompressedFrameBytes(payload);
+  const writer = new ByteWriter(HEAD_BYTES + length);
+  writer.u32(MAGIC).u8(KINDS.indexOf(kind)).u32(length);
   for (const { index, clockMs, digest } of [from, to])
     writer.u53(index).u53(clockMs).raw(Buffer.from(digest, 'hex'));
-  writer.u53(from.settings).u32(from.pageCount).u32(from.sum).u32(checksum(packed));
-  return writer.u32(checksum(writer.view())).raw(packed).view();
+  writer.u53(from.settings).u32(from.pageCount).u32(from.sum).u32(0).u32(0);
+  if (packed === null) writeUncompressed(writer, payload);
+  else writer.raw(packed);
+  const block = writer.view();
+  writer.patchU32(PAYLOAD_SUM_AT, checksum(block.subarray(HEAD_BYTES)));
+  writer.patchU32(HEAD_SUM_AT, checksum(block.subarray(0, HEAD_SUM_AT)));
+  return block;
 }
 
 /** Decodes the header with which `block` begins. Returns null if it is damaged. */
@@ -83,7 +96,7 @@ export function decodeHead(block: Uint8Array): BlockHead | null {
   const [start, to] = [point(), point()];
   const from = { ...start, settings: reader.u53(), pageCount: reader.u32(), sum: reader.u32() };
   reader.u32();
-  const isIntact = reader.u32() === checksum(block.subarray(0, HEAD_BYTES - 4));
+  const isIntact = reader.u32() === checksum(block.subarray(0, HEAD_SUM_AT));
   if (reader.failed || magic !== MAGIC || kind === undefined || !isIntact) return null;
   return { kind, from, to, bytes: HEAD_BYTES + length };
 }
@@ -91,13 +104,12 @@ export function decodeHead(block: Uint8Array): BlockHead | null {
 /** Whether a block has the bytes with which it was written. */
 export function isIntact(block: Uint8Array): boolean {
   if (decodeHead(block)?.bytes !== block.length) return false;
-  return new ByteReader(block, HEAD_BYTES - 8).u32() === checksum(block.subarray(HEAD_BYTES));
+  return new ByteReader(block, PAYLOAD_SUM_AT).u32() === checksum(block.subarray(HEAD_BYTES));
 }
 
 /** Returns the payload of an intact block. */
 export function payloadOf(block: Uint8Array): Uint8Array {
-  const limit = { maxOutputLength: PAYLOAD_BYTES_MAX };
-  return zlib.zstdDecompressSync(block.subarray(HEAD_BYTES), limit);
+  return decompress(block.subarray(HEAD_BYTES), PAYLOAD_BYTES_MAX);
 }
 
 /** Encodes the entries that lead from one state to another. */

@@ -26,8 +26,6 @@
  */
 
 import { hash } from 'node:crypto';
-// Not imported by name, so that an older Node gets as far as `checkNodeVersion`.
-import zlib from 'node:zlib';
 
 import { assert } from '../../base/pure/assert.ts';
 import { ByteReader, ByteWriter, NO_BYTES } from '../../base/pure/bytes.ts';
@@ -35,6 +33,7 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import { encodeHeader, type Header, readHeader } from './header.ts';
 import { type KeptReply, readReplies, writeReplies } from './kept-replies.ts';
 import { closedBy, hasCloser, settingsByte, settingsFrom } from './settings.ts';
+import { compress, decompress, looksRandom } from './zstd.ts';
 
 /** The newest log entry format that this version of quorlite can read and write. */
 export const ENTRY_FORMAT = 3;
@@ -73,6 +72,9 @@ export const FIRST_DIGEST: string = '0'.repeat(2 * DIGEST_BYTES);
 /** Entry bodies up to this size are not compressed, as that would cost more time than it saves. */
 const COMPRESS_FROM_BYTES = 4096;
 
+/** A body that compresses to more than this part of its size is not worth decompressing. */
+const COMPRESSED_SHARE_MAX = 15 / 16;
+
 /**
  * Maximum uncompressed size of an entry's body. No node creates a larger one, so the decoder treats
  * a larger one as malformed.
@@ -81,9 +83,6 @@ const BODY_BYTES_MAX = 67_108_864;
 
 const FLAG = { begins: 1, ends: 2, holds: 4 } as const;
 const COMPRESSION = { none: 0, zstd: 1 } as const;
-
-/** Use a fast compression level, because entries are compressed while a client waits. */
-const ZSTD = { params: { [zlib.constants.ZSTD_c_compressionLevel]: 1 } };
 
 /** The metadata of an entry: everything except its page changes. */
 export interface EntryHeader {
@@ -123,12 +122,22 @@ export interface DecodedEntry extends EntryHeader {
   readonly body: Uint8Array;
 }
 
-/** Compresses a body if it is large enough and compression makes it smaller. */
+/** Compresses a body if that pays. One that looks random is not tried. */
 export function packBody(body: Uint8Array): PackedBody {
+  return packIf(body.length > COMPRESS_FROM_BYTES && !looksRandom(body), body);
+}
+
+/** Like `packBody`, but it also finds random bytes that repeat. */
+export function packBodyThoroughly(body: Uint8Array): PackedBody {
+  return packIf(body.length > COMPRESS_FROM_BYTES, body);
+}
+
+function packIf(isWorthTrying: boolean, body: Uint8Array): PackedBody {
   assert(body.length <= BODY_BYTES_MAX, () => `Log entry too large: ${body.length} bytes`);
-  if (body.length > COMPRESS_FROM_BYTES) {
-    const bytes = zlib.zstdCompressSync(body, ZSTD);
-    if (bytes.length < body.length) return { compression: COMPRESSION.zstd, bytes };
+  if (isWorthTrying) {
+    const bytes = compress(body);
+    if (bytes.length <= COMPRESSED_SHARE_MAX * body.length)
+      return { compression: COMPRESSION.zstd, bytes };
   }
   return { compression: COMPRESSION.none, bytes: body };
 }
@@ -138,7 +147,7 @@ export function unpackBody({ compression, bytes }: PackedBody): Uint8Array | 'ne
   if (compression === COMPRESSION.none) return bytes;
   if (compression !== COMPRESSION.zstd) return 'newer';
   try {
-    return zlib.zstdDecompressSync(bytes, { maxOutputLength: BODY_BYTES_MAX });
+    return decompress(bytes, BODY_BYTES_MAX);
   } catch {
     // Invalid zstd data: the entry is malformed.
     return null;

@@ -1,9 +1,12 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { memoryShare } from '../../base/system/memory.ts';
-import { type PackedBody, packBody } from './entry.ts';
+import { type PackedBody, packBody, packBodyThoroughly } from './entry.ts';
 
 /** A node takes writes only while its disk has room for this much. */
 const RESERVED_BYTES = 16_777_216;
+
+/** From this size on, a write saves space wherever it can, to stay within its limits. */
+const THOROUGH_FROM_BYTES = 2_097_152;
 
 /** The compressed page changes of one long write, each for one log entry. */
 export class PackedBodies {
@@ -24,7 +27,7 @@ export class PackedBodies {
    *   if the journal could not take them, which would stop the node
    */
   add(body: Uint8Array<ArrayBuffer>): void {
-    const packed = packBody(body);
+    const packed = this.#bytes < THOROUGH_FROM_BYTES ? packBody(body) : packBodyThoroughly(body);
     // The disk must hold the entries and the changed pages at the same time.
     this.#diskBytes += packed.bytes.length + body.length;
     if (this.#diskBytes > Math.max(this.#freeBytes, RESERVED_BYTES)) {
