@@ -153,3 +153,18 @@ test('parseStatements() rejects a huge integer before the slow conversion to a b
   assert.equal(refusal(body), 'too-large: a number has more than 1000 digits');
   assert.equal(mock.callCount(), 0);
 });
+
+test('parseStatements() keeps a REAL before, between and after long strings', () => {
+  const long = JSON.stringify(`${'a"'.repeat(3000)}\\`);
+  for (const at of [0, 1, 2]) {
+    const body = `[["SELECT ?, ?, ?", ${[long, long].toSpliced(at, 0, '2.0').join()}]]`;
+    assert.equal(parseStatements(body)[0]?.positional[at], 2);
+  }
+});
+
+test('parseStatements() leaves a text that only resembles a blob literal', () => {
+  for (const text of ["x' ", "x'0'", "x'012'", "x'0g'", "x'00''", "x'\u0130\u0131'", "x'00 11'"]) {
+    const body = JSON.stringify([['SELECT ?', text]]);
+    assert.equal(parseStatements(body)[0]?.positional[0], text);
+  }
+});

@@ -2,7 +2,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Value } from '../../base/pure/value.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
 import { STATEMENTS_MAX } from '../../sqlite/request/limits.ts';
-import { checkJson } from '../http/json-text.ts';
+import { checkJson, endOfString } from '../http/json-text.ts';
 import { markNumbers, sourceOf } from '../http/number-marks.ts';
 
 /** Maximum total number of parameters in one request. */
@@ -26,6 +26,9 @@ const MAYBE_REAL = new RegExp(
   ].join('|'),
 );
 
+/** `MAYBE_REAL` skips strings of this length. Searching them takes longer than parsing them. */
+const LONG_STRING_LENGTH = 1024;
+
 /**
  * Thrown when `JSON.parse` may have altered a number. `parseStatements` catches it and parses the
  * request again with `markNumbers`, which preserves the original digits.
@@ -40,7 +43,7 @@ const NEEDS_SOURCE = new Error('JSON.parse may have altered a number in the requ
  */
 export function parseStatements(body: string): readonly Statement[] {
   checkJson(body);
-  if (!MAYBE_REAL.test(body)) {
+  if (!mayHaveReal(body)) {
     try {
       return toStatements(parseJson(body));
     } catch (error) {
@@ -53,6 +56,21 @@ export function parseStatements(body: string): readonly Statement[] {
 /** Returns a list of one `Statement` with no parameters. `sql` may hold several SQL statements. */
 export function plainStatement(sql: string): readonly Statement[] {
   return [{ sql, positional: NO_VALUES, named: NO_NAMES }];
+}
+
+function mayHaveReal(body: string): boolean {
+  let searched = 0;
+  let end = 0;
+  // Stop looking for long strings once it is clear that most are short.
+  for (let left = body.length / LONG_STRING_LENGTH; left >= 1; left--) {
+    const start = body.indexOf('"', end);
+    if (start < 0) break;
+    end = endOfString(body, start) + 1;
+    if (end - start < LONG_STRING_LENGTH) continue;
+    if (MAYBE_REAL.test(body.slice(searched, start))) return true;
+    searched = end;
+  }
+  return MAYBE_REAL.test(body.slice(searched));
 }
 
 function parseJson(body: string): unknown {
@@ -162,8 +180,12 @@ function toHexBlob(text: string): Uint8Array | null {
   // Fast path: most strings do not start with x, X or whitespace.
   if (first !== 0x78 && first !== 0x58 && first > 0x20 && first < 0x80) return null;
   const literal = text.trim();
-  if (!/^[xX]'(?:[\da-fA-F]{2})*'$/.test(literal)) return null;
-  return new Uint8Array(Buffer.from(literal.slice(2, -1), 'hex'));
+  if (!/^[xX]'./.test(literal) || !literal.endsWith("'")) return null;
+  const digits = literal.slice(2, -1);
+  const bytes = new Uint8Array(digits.length >> 1);
+  // Node stops at an invalid digit, but takes some characters beyond ASCII for digits.
+  const decoded = Buffer.from(bytes.buffer).write(digits, 'hex');
+  return 2 * decoded === Buffer.byteLength(digits) ? bytes : null;
 }
 
 function toBlob(items: readonly unknown[]): Uint8Array {
