@@ -29,7 +29,13 @@ const NAME = /^[0-9a-f]{16}\.seg$/;
 
 /** A new segment is filled with zeros in chunks of this size. */
 export const ZERO_CHUNK_BYTES: number = 1024 * 1024;
-let zeroChunk: Uint8Array | null = null;
+
+/**
+ * A chunk takes several writes of this size. Linux caches a file in units as large as the write
+ * that made them, and each later write and sync of a few bytes goes through its whole unit.
+ */
+const ZERO_WRITE_BYTES = 65_536;
+let zeros: Uint8Array | null = null;
 
 /** Identifies the node that owns a file. The owner is checked when the file is opened. */
 export interface Identity {
@@ -166,9 +172,10 @@ export function createSegment(disk: Disk, plan: SegmentPlan): OpenSegment {
 
 /** Writes one chunk of zeros at offset `at` and returns the number of bytes written. */
 export function writeZeros(file: DiskFile, at: number, end: number): number {
-  zeroChunk ??= new Uint8Array(ZERO_CHUNK_BYTES);
+  zeros ??= new Uint8Array(ZERO_WRITE_BYTES);
   const count = Math.min(ZERO_CHUNK_BYTES, end - at);
-  file.write(zeroChunk.subarray(0, count), at);
+  for (let done = 0; done < count; done += ZERO_WRITE_BYTES)
+    file.write(zeros.subarray(0, count - done), at + done);
   return count;
 }
 
