@@ -129,7 +129,7 @@ export class ClientReplicas implements Workload {
       `DELETE FROM t WHERE id > ${this.#draw.between(24, 27)}`,
       'VACUUM',
       // SQLite does not write the pages that this adds and frees.
-      'BEGIN; INSERT INTO t VALUES (99, 0, zeroblob(20000)); DELETE FROM t WHERE id = 99; COMMIT',
+      'BEGIN; INSERT INTO t VALUES (99, 0, zeroblob(300000)); DELETE FROM t WHERE id = 99; COMMIT',
     ];
     const update = `UPDATE t SET n = ${n} WHERE id = ${id}`;
     const sql = n < 10 ? FILL : this.#draw.percent(12) ? this.#draw.pick(rare) : update;

@@ -23,7 +23,7 @@ const SELECT = 'SELECT id FROM row';
 const INSERT = 'INSERT INTO row VALUES (?, (SELECT id FROM row ORDER BY rowid DESC LIMIT 1))';
 
 /** A statement that moves its transaction to a worker thread. */
-export const TO_WORKER = 'SELECT length(zeroblob(100000) || 1)';
+export const TO_WORKER = 'SELECT length(zeroblob(300000) || 1)';
 
 /** A row as a consumer gets it. */
 export interface Row {

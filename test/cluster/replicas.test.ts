@@ -54,7 +54,7 @@ test('a replica equals a backup across checkpoints, shrinking and restarts', asy
     () => `INSERT INTO t (v) VALUES (printf('%.*c', ${below(random, 60_000)}, 'x'))`,
     () => `UPDATE t SET v = ${below(random, 99)} WHERE id % 7 = ${below(random, 7)}`,
     () => `DELETE FROM t WHERE id % 3 = ${below(random, 3)}`,
-    () => `BEGIN; INSERT INTO t VALUES (0, zeroblob(90000)); DELETE FROM t WHERE id = 0; COMMIT`,
+    () => `BEGIN; INSERT INTO t VALUES (0, zeroblob(300000)); DELETE FROM t WHERE id = 0; COMMIT`,
     () => 'VACUUM',
   ];
   await cluster.node(0).execute(`${TABLE}; CREATE TABLE still AS SELECT zeroblob(2000000)`);

@@ -257,7 +257,7 @@ export class DatabaseMachine implements Machine {
   get hasChanges(): boolean {
     const { settings, header } = this.#sequence.tip;
     const isSet = this.#settings !== settings || this.#header !== header;
-    return isSet || this.#versions.hasChanges || this.#replies.hasNew;
+    return isSet || this.#versions.changedPages > 0 || this.#replies.hasNew;
   }
 
   seal(): Uint8Array {

@@ -101,13 +101,13 @@ test('a transaction whose pages have left the cache can move, commit or roll bac
   const many = 'INSERT INTO t (b) SELECT zeroblob(4000) FROM (SELECT 1 FROM t LIMIT 200)';
   for (const [end, count] of [
     [['ROLLBACK'], 200],
-    [['COMMIT'], 5200],
-    [[LONG, 'COMMIT'], 5220],
+    [['COMMIT'], 2000],
+    [[LONG, 'COMMIT'], 2020],
   ] as const) {
-    const group = madeGroup();
+    const group = madeGroup({ memoryBytes: 2 ** 22 });
     group.write(Array.from({ length: 200 }, () => INSERT));
     ask(group, 'BEGIN');
-    for (let round = 0; round < 25; round++) assert.equal(ask(group, many).thread, 'main');
+    for (let round = 0; round < 9; round++) assert.equal(ask(group, many).thread, 'main');
     assert.ok(group.leader.machine.hasChanges);
     ask(group, ...end);
     group.compare();
@@ -116,6 +116,17 @@ test('a transaction whose pages have left the cache can move, commit or roll bac
       [count, 'ok'],
     );
   }
+});
+
+test('a transaction moves before it has more pages than one entry should have', () => {
+  const group = madeGroup();
+  ask(group, 'BEGIN');
+  const large = 'INSERT INTO t (b) VALUES (zeroblob(250000))';
+  const threads = Array.from({ length: 80 }, () => ask(group, large).thread);
+  assert.deepEqual([...new Set(threads)], ['main', 'worker']);
+  ask(group, 'COMMIT');
+  group.compare();
+  assert.equal(group.node(1).value(COUNT), 80);
 });
 
 test('results need not wait only while they are the same on committed data', () => {

@@ -61,7 +61,13 @@ test('write() moves only potentially slow statements to a worker thread', () => 
     ['VACUUM', false],
     [rows(100_000, 'x'), true],
     [['INSERT INTO t (b) VALUES (?)', new Uint8Array(16_000)], false],
-    [['INSERT INTO t (b) VALUES (?)', new Uint8Array(17_000)], true],
+    [['INSERT INTO t (b) VALUES (?)', new Uint8Array(262_144)], false],
+    [['INSERT INTO t (b) VALUES (?)', new Uint8Array(300_000)], true],
+    [['INSERT INTO t (b) VALUES (upper(?))', 'x'.repeat(17_000)], true],
+    ['CREATE VIRTUAL TABLE f USING fts5(a)', false],
+    [['INSERT INTO f VALUES (?)', 'x '.repeat(9000)], true],
+    // Few steps, but more pages than one entry should have.
+    [rows(150, 'zeroblob(200000)'), true],
     // A statement that uses a large value must run on a worker thread. For example, `instr` can
     // take 1 s on a 64 KB value and cannot be interrupted, so it would block the main thread.
     ["SELECT instr(zeroblob(17000), x'01')", true],
@@ -72,6 +78,18 @@ test('write() moves only potentially slow statements to a worker thread', () => 
     if (results === null) group.append(group.finish().entries);
   }
   group.compare();
+});
+
+test('write() gives a worker thread many short statements that together write much', () => {
+  const group = madeGroup();
+  const inserts = Array.from(
+    { length: 80 },
+    (_, at) => `INSERT INTO t (b) VALUES (zeroblob(${200_000 + at}))`,
+  );
+  assert.equal(group.execute(inserts), null);
+  group.append(group.finish().entries);
+  group.commit();
+  assert.equal(group.node(1).value('SELECT count(*) FROM t'), 80);
 });
 
 test('onlyReads() returns false when the database cannot be read', (t) => {

@@ -1,5 +1,7 @@
+import type { Value } from '../../base/pure/value.ts';
 import { ChangeRecorder } from '../../sqlite/execute/change-recorder.ts';
 import {
+  type Budget,
   DEFAULT_LIMITS,
   type Done,
   type Limits,
@@ -36,6 +38,18 @@ const FIRST_WRITE_MS = 200;
  * `instr` or `replace` can take 50 ms on arguments of 16 KB, and minutes on arguments of 1 MB.
  */
 const VALUE_BYTES_MAX = 16_384;
+
+/** The limit for a write that only copies and compares its values: 256 KiB and other columns. */
+const MOVED_BYTES_MAX = 262_144 + VALUE_BYTES_MAX;
+
+/** A write with more texts and blobs than this in its parameters begins on a worker thread. */
+const PARAMETER_BYTES_MAX = 1_048_576 + MOVED_BYTES_MAX;
+
+/**
+ * A write moves to a worker thread when the next log entry has this many pages, because only a
+ * worker can spread its changes over several entries.
+ */
+const CHANGED_PAGES_MAX = 2048;
 
 /**
  * A read moves to a worker thread after this many SQLite bytecode steps. That many steps take about
@@ -120,6 +134,7 @@ export class LocalSqlite {
   /** Statements known to call user-defined functions. They go directly to a worker thread. */
   readonly #forThreads = new Set<string>();
   readonly #overruns = new Overruns();
+  readonly #writeOverruns = new Overruns();
   /** The database size limit that is set on the write connection. */
   #maxBytes = 0;
   #records = false;
@@ -150,7 +165,10 @@ export class LocalSqlite {
       version: () => this.#reader.version,
     });
     this.#makeTrial = () => new Trial({ versions, base, sqlite, now });
-    this.#writeLimits = limitsOf(WRITE_STEPS, WRITE_RESULT_BYTES_MAX);
+    this.#writeLimits = withBudget(limitsOf(WRITE_STEPS, WRITE_RESULT_BYTES_MAX), {
+      movedBytesMax: MOVED_BYTES_MAX,
+      hasWrittenTooMuch: () => versions.changedPages > CHANGED_PAGES_MAX,
+    });
     this.#openLimits = { ...this.#writeLimits, isRepeatable: true };
     this.#readLimits = limitsOf(READ_STEPS, READ_RESULT_BYTES_MAX);
   }
@@ -163,11 +181,19 @@ export class LocalSqlite {
    */
   write(work: ConnectionWork, settings: number): Done | Unfinished | null {
     this.#prepareWriter();
+    if (this.#isTooLarge(work)) return null;
+    const text = onlyText(work);
+    if (text !== undefined && !this.#writeOverruns.isWorthTrying(text)) return null;
     const kind = this.#records ? 'recorded' : 'plain';
     const isFirst = !this.#sqlite.written.has(kind);
     if (isFirst) this.#sqlite.written.add(kind);
-    const limits = isFirst ? withTime(this.#writeLimits, FIRST_WRITE_MS) : this.#writeLimits;
-    return this.#run(this.#writing, work, limits, { settings });
+    const limits = isFirst
+      ? withBudget(this.#writeLimits, { ms: FIRST_WRITE_MS })
+      : this.#writeLimits;
+    const outcome = this.#run(this.#writing, work, limits, { settings });
+    if (text !== undefined)
+      this.#writeOverruns.note(text, outcome?.kind === 'unfinished' && !outcome.isAtBegin);
+    return outcome;
   }
 
   /**
@@ -178,6 +204,7 @@ export class LocalSqlite {
     if (!continues) this.#prepareWriter();
     // The connection was closed for the sake of another, which rolled the transaction back.
     else if (!this.#writing.isOpen) return null;
+    if (this.#isTooLarge(work)) return null;
     const limits = mayStayOpen ? this.#openLimits : this.#writeLimits;
     const clockMs = this.#calendar();
     try {
@@ -218,6 +245,16 @@ export class LocalSqlite {
     this.#versions.discard();
   }
 
+  /** Whether a write would exceed the budget, so that to try it would only cost time. */
+  #isTooLarge({ statements }: ConnectionWork): boolean {
+    let bytes = 0;
+    for (const { positional, named } of statements) {
+      for (const value of positional) bytes += weightOf(value);
+      for (const [, value] of named) bytes += weightOf(value);
+    }
+    return bytes > PARAMETER_BYTES_MAX || this.#versions.changedPages > CHANGED_PAGES_MAX;
+  }
+
   #prepareWriter(): void {
     const { maxBytes, changes } = this.#limits();
     if (maxBytes !== this.#maxBytes || changes !== this.#records) this.#writing.close();
@@ -225,7 +262,7 @@ export class LocalSqlite {
     this.#records = changes;
     // If `changes` is false, this write does not record which rows it changes. Several writes can
     // share one log entry, so keep `#hasUnrecorded` set while earlier writes wait to be logged.
-    this.#hasUnrecorded = !changes || (this.#hasUnrecorded && this.#versions.hasChanges);
+    this.#hasUnrecorded = !changes || (this.#hasUnrecorded && this.#versions.changedPages > 0);
   }
 
   /** Returns the rows changed since the last call, or null if any write did not record its rows. */
@@ -347,12 +384,24 @@ function onlyText({ statements }: ConnectionWork): string | undefined {
   return statements.length === 1 ? statements[0]?.sql : undefined;
 }
 
-function withTime(limits: Limits, ms: number): Limits {
-  return { ...limits, budget: limits.budget && { ...limits.budget, ms } };
+/** Returns the least size of a parameter, or Infinity if the main thread cannot take it. */
+function weightOf(value: Value): number {
+  if (typeof value !== 'string' && !(value instanceof Uint8Array)) return 0;
+  return value.length > MOVED_BYTES_MAX ? Infinity : value.length;
+}
+
+function withBudget(limits: Limits, changed: Partial<Budget>): Limits {
+  return { ...limits, budget: limits.budget && { ...limits.budget, ...changed } };
 }
 
 function limitsOf(steps: number, resultBytesMax: number): Limits {
-  const budget = { ms: REQUEST_MS, steps, valueBytesMax: VALUE_BYTES_MAX, resultBytesMax };
+  const budget = {
+    ms: REQUEST_MS,
+    steps,
+    valueBytesMax: VALUE_BYTES_MAX,
+    movedBytesMax: resultBytesMax,
+    resultBytesMax,
+  };
   return { ...DEFAULT_LIMITS, budget };
 }
 

@@ -2,11 +2,14 @@ import { SpillFile } from '../../sqlite/pages/spill-file.ts';
 import type { Heap, VirtualFile } from '../../sqlite/wasm/files.ts';
 
 /**
- * This many bytes at the start of a temporary file are kept in memory. That is enough for the
- * journal of a small transaction. Creating a disk file for such a journal would take longer than
- * the transaction itself.
+ * Up to this many bytes at the end of a temporary file are in memory. So the journal of a small
+ * transaction needs no disk file, and the many small writes of a large one take few system calls.
  */
-const MEMORY_BYTES = 65_536;
+const TAIL_BYTES = 262_144;
+
+/** The buffers of closed files. SQLite opens a journal for every transaction. */
+const spares: Buffer[] = [];
+const SPARES_MAX = 4;
 
 /**
  * A temporary file that SQLite uses on a worker thread for sorts, temporary tables and journals.
@@ -14,8 +17,9 @@ const MEMORY_BYTES = 65_536;
  */
 export class TemporaryFile implements VirtualFile {
   readonly #heap: Heap;
-  readonly #start: Buffer = Buffer.alloc(MEMORY_BYTES);
-  /** The disk file that holds everything after the first `MEMORY_BYTES`. */
+  /** The bytes from the offset `#tailAt` up to `#size`. The disk file has those before them. */
+  #tail: Buffer = spares.pop() ?? Buffer.allocUnsafeSlow(TAIL_BYTES);
+  #tailAt = 0;
   readonly #file: SpillFile;
   #size = 0;
 
@@ -35,27 +39,31 @@ export class TemporaryFile implements VirtualFile {
    */
   copy(offset: number, length: number, into: Uint8Array, at: number): number {
     const available = Math.max(0, Math.min(length, this.#size - offset));
-    const inMemory = bytesInMemory(offset, available);
-    if (inMemory > 0) this.#start.copy(into, at, offset, offset + inMemory);
-    const onDisk = available - inMemory;
-    if (onDisk > 0) this.#file.read(offset + inMemory - MEMORY_BYTES, onDisk, into, at + inMemory);
+    const onDisk = this.#bytesOnDisk(offset, available);
+    if (onDisk > 0) this.#file.read(offset, onDisk, into, at);
+    const start = offset - this.#tailAt;
+    if (onDisk < available) this.#tail.copy(into, at + onDisk, start + onDisk, start + available);
     return available;
   }
 
   write(from: number, length: number, offset: number): void {
     const { bytes } = this.#heap;
-    const inMemory = bytesInMemory(offset, length);
-    if (inMemory > 0) this.#start.set(bytes.subarray(from, from + inMemory), offset);
-    const onDisk = length - inMemory;
-    if (onDisk > 0)
-      this.#file.write(offset + inMemory - MEMORY_BYTES, onDisk, bytes, from + inMemory);
-    this.#size = Math.max(this.#size, offset + length);
+    this.#extend(offset);
+    let done = this.#bytesOnDisk(offset, length);
+    if (done > 0) this.#file.write(offset, done, bytes, from);
+    while (done < length) {
+      if (offset + done === this.#tailAt + TAIL_BYTES) this.#writeTail();
+      const start = offset + done - this.#tailAt;
+      done += this.#tail.copy.call(bytes, this.#tail, start, from + done, from + length);
+      this.#size = Math.max(this.#size, offset + done);
+    }
   }
 
   truncate(size: number): void {
+    this.#extend(size);
     this.#size = size;
-    this.#start.fill(0, Math.min(size, MEMORY_BYTES));
-    this.#file.trim(Math.max(0, size - MEMORY_BYTES), Infinity);
+    this.#tailAt = Math.min(this.#tailAt, size);
+    this.#file.trim(this.#tailAt, Infinity);
   }
 
   size(): number {
@@ -72,15 +80,33 @@ export class TemporaryFile implements VirtualFile {
 
   close(): void {
     this.#file.close();
+    if (this.#tail.length > 0 && spares.length < SPARES_MAX) spares.push(this.#tail);
+    this.#tail = Buffer.alloc(0);
   }
 
   // These methods do nothing, because the file is not shared and need not survive a crash.
   sync(): void {}
   unlock(): void {}
   committed(): void {}
-}
 
-/** Returns how many of the `length` bytes at `offset` lie in the in-memory part of the file. */
-function bytesInMemory(offset: number, length: number): number {
-  return Math.max(0, Math.min(length, MEMORY_BYTES - offset));
+  /** Returns how many of the `length` bytes at `offset` lie before the tail. */
+  #bytesOnDisk(offset: number, length: number): number {
+    return Math.max(0, Math.min(length, this.#tailAt - offset));
+  }
+
+  /** Appends zeros until the file has at least `size` bytes. */
+  #extend(size: number): void {
+    while (this.#size < size) {
+      if (this.#size === this.#tailAt + TAIL_BYTES) this.#writeTail();
+      const end = Math.min(size, this.#tailAt + TAIL_BYTES);
+      this.#tail.fill(0, this.#size - this.#tailAt, end - this.#tailAt);
+      this.#size = end;
+    }
+  }
+
+  /** Moves the full tail to the disk. */
+  #writeTail(): void {
+    this.#file.write(this.#tailAt, TAIL_BYTES, this.#tail, 0);
+    this.#tailAt += TAIL_BYTES;
+  }
 }

@@ -14,6 +14,16 @@ const SLOW_FUNCTIONS = new Set(
     'median percentile percentile_cont percentile_disc'
   ).split(' '),
 );
+
+/** Functions that take no longer than to copy or compare their arguments and result. */
+const PLAIN_FUNCTIONS = new Set(
+  (
+    'count min max nullif typeof length octet_length substr substring zeroblob random ' +
+    'last_insert_rowid changes current_date current_time current_timestamp date time datetime ' +
+    'julianday unixepoch'
+  ).split(' '),
+);
+
 const SLOW_CALLS_MAX = 16;
 const SLOW_BYTES_MAX = 1024;
 
@@ -39,4 +49,9 @@ export function safeValueBytes({ functions, length, searches }: Program): number
   const slowCalls = functions.filter((name) => SLOW_FUNCTIONS.has(name)).length;
   if (slowCalls > SLOW_CALLS_MAX || !searches.every((plan) => BY_ROWID.test(plan))) return 0;
   return Math.min(slowCalls > 0 ? SLOW_BYTES_MAX : Infinity, Math.floor(PASS_BYTES_MAX / length));
+}
+
+/** Whether `program` only copies and compares its texts and blobs, so that they may be larger. */
+export function onlyMovesValues({ functions, usesVirtualTable }: Program): boolean {
+  return !usesVirtualTable && functions.every((name) => PLAIN_FUNCTIONS.has(name));
 }

@@ -187,11 +187,13 @@ export class Executor {
    * Limits the size of texts and blobs if the request has a time budget. SQLite cannot be
    * interrupted while it processes a single value, so a large one could block the main thread.
    */
-  #limitValues({ valueBytesMax }: Compiled): void {
+  #limitValues({ onlyMovesValues, valueBytesMax }: Compiled): void {
     const { budget } = this.#limits;
     if (budget === null) return;
     if (valueBytesMax === 0) throw new OverBudget();
-    this.#session.limitValues(Math.min(valueBytesMax, budget.valueBytesMax));
+    const { movedBytesMax = budget.valueBytesMax } = budget;
+    const allowed = onlyMovesValues ? movedBytesMax : budget.valueBytesMax;
+    this.#session.limitValues(Math.min(valueBytesMax, allowed));
   }
 
   /** Handles a PRAGMA in place of SQLite. Returns false if SQLite should execute it. */

@@ -7,7 +7,7 @@ import type { Connection, Prepared } from '../wasm/connection.ts';
 import { RESULT, SqliteError } from '../wasm/errors.ts';
 import type { Statement } from '../wasm/statement.ts';
 import { alterColumn, standInOf } from './alter-column.ts';
-import { safeValueBytes } from './cost.ts';
+import { onlyMovesValues, safeValueBytes } from './cost.ts';
 import { atomically, dropUnusable } from './edit-schema.ts';
 import { type Guard, NOTHING_OBSERVED, type Observed, OTHER_SCHEMA_CHANGE } from './guard.ts';
 import { checkNewIndex } from './indexed-nulls.ts';
@@ -46,6 +46,8 @@ export interface Compiled extends Readonly<Observed> {
    * the statement must always run on a worker thread.
    */
   readonly valueBytesMax: number;
+  /** Whether `Budget.movedBytesMax` applies to it. */
+  readonly onlyMovesValues: boolean;
   /** Whether it does the same on every connection that has the same data and clock. */
   readonly isRepeatable: boolean;
   /** Memory that the statement takes in the cache; 0 if it is not cached. */
@@ -247,6 +249,7 @@ export class Statements {
       end: isAlone ? sql.length : end,
       isRead: statement.isExplain || (statement.isReadOnly && !isChange),
       valueBytesMax: safeValueBytes(program),
+      onlyMovesValues: pragma === null && done.schemaChange === null && onlyMovesValues(program),
       isRepeatable: pragma === null && !program.functions.some((name) => RANDOM.has(name)),
       bytes: isKept ? statement.heapBytes + 2 * sql.length : 0,
     };

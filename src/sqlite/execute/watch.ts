@@ -33,6 +33,9 @@ const BUDGET_INSTRUCTIONS_MAX = 8_192;
  */
 const STATEMENT_STEPS = 50;
 
+/** Short statements may never reach the progress handler, so the clock is read after this many. */
+const STATEMENTS_PER_CHECK = 16;
+
 /**
  * Thrown when a request does more work than is allowed on the main thread. The caller must roll
  * back the changes made since the last commit.
@@ -66,6 +69,7 @@ export class Watch {
   /** The running statement; null while it is being prepared. */
   #statement: Statement | null = null;
   #steps = 0;
+  #statements = 0;
   /** Steps between two calls of the progress handler. */
   #stride = STEPS;
   /**
@@ -91,6 +95,7 @@ export class Watch {
   /** Starts a new request. `budget` limits its work on the main thread. Workers pass null. */
   reset(budget: Budget | null): void {
     this.#steps = 0;
+    this.#statements = 0;
     this.#requestStartedAt = null;
     const stride = budget === null ? STEPS : BUDGET_STEPS;
     if (stride === this.#stride) return;
@@ -108,6 +113,8 @@ export class Watch {
   countStatement(budget: Budget): void {
     this.#steps += STATEMENT_STEPS;
     if (this.#steps > budget.steps) throw new OverBudget();
+    const isDue = ++this.#statements % STATEMENTS_PER_CHECK === 0;
+    if (isDue && this.#exceeds(budget, this.#now())) throw new OverBudget();
   }
 
   /** Whether the current statement has not started yet, or has already finished. */
@@ -172,12 +179,17 @@ export class Watch {
     return budget !== null && safeValueBytes(nested.program) < budget.valueBytesMax;
   }
 
+  #exceeds({ steps, ms, hasWrittenTooMuch }: Budget, now: number): boolean {
+    this.#requestStartedAt ??= now;
+    return (
+      this.#steps > steps || now - this.#requestStartedAt > ms || hasWrittenTooMuch?.() === true
+    );
+  }
+
   #reasonToEnd({ budget, statementMs, stop }: Limits): string | OverBudget | null {
     const now = this.#now();
     this.#startedAt ??= now;
-    this.#requestStartedAt ??= now;
-    if (budget !== null && (this.#steps > budget.steps || now - this.#requestStartedAt > budget.ms))
-      return new OverBudget();
+    if (budget !== null && this.#exceeds(budget, now)) return new OverBudget();
     if (now - this.#startedAt <= statementMs) return stop();
     const limit = `${this.#isRead ? 'query' : 'execute'} timeout: stopped after ${statementMs} ms`;
     return `${limit}; process less data at once, or raise the timeout`;

@@ -72,7 +72,11 @@ export interface Budget {
   readonly ms: number;
   /** The largest text or blob that statements may handle. */
   readonly valueBytesMax: number;
+  /** The same for a statement that only copies and compares them. Default: `valueBytesMax`. */
+  readonly movedBytesMax?: number;
   readonly resultBytesMax: number;
+  /** Returns whether the request has changed too many pages. Default: it may change any number. */
+  readonly hasWrittenTooMuch?: () => boolean;
 }
 
 /**

@@ -1,4 +1,3 @@
-import { checksum } from '../../base/disk/crc.ts';
 import type { DiskFile } from '../../base/disk/disk.ts';
 import { pause, synced, type Task } from '../../base/disk/task.ts';
 /**
@@ -11,6 +10,7 @@ import type { Clock } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { type BaseFile, PAGE_BYTES } from './base-file.ts';
 import { toDisk } from './first-page.ts';
+import { pageChecksum } from './page-checksum.ts';
 import { PageSums } from './page-sums.ts';
 import { PieceWriter, SYNC_EVERY_BYTES } from './piece-writer.ts';
 import { WalReader, WalWriter } from './sqlite-wal.ts';
@@ -57,7 +57,7 @@ export function* writeChanges(
   const numbers = [1, ...changed.filter((page) => page > 1 && page <= common)];
   for (const page of numbers) {
     pages.read(page, wal.page, 0);
-    next.set(page, checksum(wal.page));
+    next.set(page, pageChecksum(wal.page));
     if (page === 1) next.firstPage = toDisk(wal.page, stamp);
     wal.append(page, page === numbers.at(-1) ? pages.pageCount : 0);
     if (log.isFull) yield* log.flush();
@@ -90,7 +90,7 @@ export function* writePages(
   const bytes = new Uint8Array(PAGE_BYTES);
   for (let page = from; page <= pages.pageCount; page++) {
     pages.read(page, bytes, 0);
-    sums.set(page, checksum(bytes));
+    sums.set(page, pageChecksum(bytes));
     if (page === 1) sums.firstPage = toDisk(bytes, stamp);
     writer.append(bytes);
     if (writer.isFull) yield* writer.flush();

@@ -49,7 +49,8 @@ export class DetachedWriter {
   constructor({ reader, spillPath, memory }: DetachedWriterOptions) {
     this.#slots = new Slots({ memory, spillPath }, new PageIndex(makeIndex()), {
       evict: () => false,
-      vacate: (slot) => this.#draft.spill(slot),
+      maySpill: () => true,
+      onSpilled: (move) => this.#draft.onSpilled(move),
       // These two callbacks free pages that were being kept for readers on other threads. There are
       // no such readers here, so the callbacks do nothing.
       reclaim: () => {},

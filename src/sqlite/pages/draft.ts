@@ -2,7 +2,7 @@ import { assert } from '../../base/pure/assert.ts';
 import { DamagedPage, PAGE_BYTES } from './base-file.ts';
 import { BodyWriter } from './body.ts';
 import { pageOf } from './page-view.ts';
-import { SLOT, type Slots } from './slots.ts';
+import { SLOT, type SlotMove, type Slots } from './slots.ts';
 
 /**
  * Each page counts as this many extra bytes toward a log entry's size limit. Applying even a tiny
@@ -51,9 +51,9 @@ export class Draft {
     this.#body = new BodyWriter(slots.contents.bytes.buffer as SharedArrayBuffer);
   }
 
-  /** Whether no page was written. */
-  get isEmpty(): boolean {
-    return this.#changed.size === 0;
+  /** The number of pages that were written. */
+  get size(): number {
+    return this.#changed.size;
   }
 
   /** Discards all pending changes. `pageCount` is the size of the database without them. */
@@ -113,11 +113,10 @@ export class Draft {
     return this.#changed.get(page) ?? 0;
   }
 
-  /** Moves a changed page from memory to the temporary file. */
-  spill(slot: number): void {
-    const to = this.#slots.spill(slot);
-    this.#changed.set(this.#slots.pageIn(slot), to);
-    this.#slots.free(slot);
+  /** Records that a changed page has moved from memory to the temporary file. */
+  onSpilled({ from, to }: SlotMove): void {
+    this.#changed.set(this.#slots.pageIn(from), to);
+    this.#slots.free(from);
   }
 
   /**

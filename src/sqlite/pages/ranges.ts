@@ -28,8 +28,11 @@ const GAP_MIN = 4;
 const WORD_BYTES = 8;
 const PAGE_WORDS = PAGE_BYTES / WORD_BYTES;
 
-/** Ranges of up to this many bytes are copied in a loop. For longer ones, `set` is faster. */
+/** Ranges of up to this many bytes are copied in a loop. For longer ones, a call is faster. */
 const LOOP_BYTES_MAX = 48;
+
+/** A range of this length continues up to the next unchanged word. Smaller gaps save little. */
+const LONG_RANGE_BYTES = 256;
 
 /**
  * Compares two pages and encodes the byte ranges in which they differ. Both pages must be in the
@@ -94,14 +97,18 @@ export class RangeWriter {
     for (let word = 0; word < PAGE_WORDS; word++) {
       if (words[oldWords + word] === words[nowWords + word]) continue;
       let first = word * WORD_BYTES;
-      let last = first + WORD_BYTES - 1;
       while (memory[old + first] === memory[now + first]) first++;
-      while (memory[old + last] === memory[now + last]) last--;
       if (start === -1) start = first;
       else if (first - end >= GAP_MIN) {
         this.#range(start, end);
         start = first;
       }
+      if (first - start >= LONG_RANGE_BYTES) {
+        while (word < PAGE_WORDS && words[oldWords + word] !== words[nowWords + word]) word++;
+        word--;
+      }
+      let last = (word + 1) * WORD_BYTES - 1;
+      while (memory[old + last] === memory[now + last]) last--;
       end = last + 1;
     }
     if (start !== -1) this.#range(start, end);
@@ -159,7 +166,8 @@ export function applyRanges(bytes: Uint8Array, at: number, memory: Buffer, page:
     let gap = bytes[next++] ?? 0;
     if (gap >= 128) gap += ((bytes[next++] ?? 0) - 1) * 128;
     to += gap;
-    if (length > LOOP_BYTES_MAX) memory.set(bytes.subarray(next, next + length), to);
+    // `Uint8Array.set` would copy unaligned data into shared memory byte by byte.
+    if (length > LOOP_BYTES_MAX) memory.copy.call(bytes, memory, to, next, next + length);
     else for (let i = 0; i < length; i++) memory[to + i] = bytes[next + i] ?? 0;
     next += length;
     to += length;

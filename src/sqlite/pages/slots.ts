@@ -1,6 +1,6 @@
 /**
  * Allocates slots for page contents (`page-contents.ts`) from a fixed amount of memory. When memory
- * runs out, the `SlotsOwner` moves the least recently used pages to the temporary file, or evicts
+ * runs out, the least recently used pages move to the temporary file, or the `SlotsOwner` evicts
  * them if main.db has the same content.
  *
  * Slot 0 is a page of zeros. Slots 1 and 2 are scratch space.
@@ -30,11 +30,20 @@ const CACHED = 1 / 16;
 /** While free memory is low, pages are evicted once per this many allocations. */
 const TAKES_PER_EVICTION = 16;
 
+/** Pages for adjacent slots of the temporary file are gathered here, and written with one call. */
+const gathered = Buffer.allocUnsafeSlow(TAKES_PER_EVICTION * PAGE_BYTES);
+
 /**
  * The temporary file shrinks by at most this many bytes at a time. Truncation blocks the thread,
  * for about half a second per gigabyte.
  */
 const TRIM_BYTES = 67_108_864;
+
+/** The old and the new slot of a page. */
+export interface SlotMove {
+  readonly from: number;
+  readonly to: number;
+}
 
 /** Callbacks through which the allocator frees memory. */
 export interface SlotsOwner {
@@ -42,8 +51,10 @@ export interface SlotsOwner {
   reclaim(): void;
   /** Evicts the page in `slot` if main.db has the same content. Returns whether it did. */
   evict(slot: number): boolean;
-  /** Releases the memory slot `slot`, moving its content to the temporary file if necessary. */
-  vacate(slot: number): void;
+  /** Whether the page in `slot` may move to the temporary file. */
+  maySpill(slot: number): boolean;
+  /** Releases the memory slot `from`, whose content is now in the slot `to` of that file. */
+  onSpilled(move: SlotMove): void;
   /**
    * Called when no memory is left. Waits until readers have finished with the slots that are due to
    * be freed, and frees those slots. A reader that takes too long has its read aborted.
@@ -133,17 +144,6 @@ export class Slots {
     this.contents.spill.trim(length, TRIM_BYTES);
   }
 
-  /** Copies a page of memory to the temporary file. Returns its slot there. */
-  spill(slot: number): number {
-    const { contents } = this;
-    const to = this.#freeSpill.at(-1) ?? this.#spillEnd;
-    const position = (to - contents.memorySlots) * PAGE_BYTES;
-    contents.spill.write(position, PAGE_BYTES, contents.bytes, slot * PAGE_BYTES);
-    if (this.#freeSpill.pop() === undefined) this.#spillEnd++;
-    this.#index.setPage(to, this.#index.page(slot));
-    return to;
-  }
-
   /**
    * Restarts the search for pages to evict from memory. Call this after a checkpoint, because the
    * pages that the checkpoint wrote to main.db can now be evicted.
@@ -194,17 +194,38 @@ export class Slots {
     const { memorySlots } = this.contents;
     this.#owner.reclaim();
     let missing = this.#evictSaved(this.#reserve - this.freeMemory, false);
+    const victims = new Set<number>();
     // Go through the slots up to twice. The first pass skips recently used slots and clears their
     // flags, so that the second pass can free them.
     for (let step = 0; step < 2 * memorySlots && missing > 0; step++) {
       const slot = this.#hand;
       this.#hand = slot + 1 < memorySlots ? slot + 1 : FIRST_SLOT;
       if (this.#recent[slot] === 1) this.#recent[slot] = 0;
-      else if (this.#index.page(slot) !== 0) {
-        this.#owner.vacate(slot);
+      else if (this.#index.page(slot) !== 0 && !victims.has(slot)) {
+        if (!this.#owner.evict(slot) && this.#owner.maySpill(slot)) victims.add(slot);
         missing--;
       }
     }
+    // Pages are mostly read back in ascending order.
+    const rest = [...victims].sort((a, b) => this.pageIn(a) - this.pageIn(b));
+    while (rest.length > 0)
+      this.#spill(rest.splice(0, this.#freeSpill.length > 0 ? 1 : TAKES_PER_EVICTION));
     this.#owner.reclaim();
+  }
+
+  /** Moves one page into a gap of the temporary file, or else several to its end. */
+  #spill(slots: readonly number[]): void {
+    const { contents } = this;
+    const first = this.#freeSpill.at(-1) ?? this.#spillEnd;
+    slots.forEach((slot, at) =>
+      contents.read(slot * PAGE_BYTES, PAGE_BYTES, gathered, at * PAGE_BYTES),
+    );
+    const position = (first - contents.memorySlots) * PAGE_BYTES;
+    contents.spill.write(position, slots.length * PAGE_BYTES, gathered, 0);
+    if (this.#freeSpill.pop() === undefined) this.#spillEnd += slots.length;
+    slots.forEach((from, at) => {
+      this.#index.setPage(first + at, this.pageIn(from));
+      this.#owner.onSpilled({ from, to: first + at });
+    });
   }
 }

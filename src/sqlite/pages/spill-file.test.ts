@@ -16,3 +16,17 @@ test('a private file does not write through a link that has its name', () => {
   assert.equal(readFileSync(`${directory}/other`, 'utf8'), 'untouched');
   assert.deepEqual(readdirSync(directory), ['other', 'spill']);
 });
+
+test('read() sees a change just ahead of a scan, also through another handle', () => {
+  const path = `${temporaryDirectory()}/spill`;
+  const writer = new SpillFile(path);
+  for (const reader of [new SpillFile(path), writer]) {
+    const read = Buffer.alloc(10);
+    writer.write(0, 10, Buffer.from('0123456789'), 0);
+    for (let at = 0; at < 9; at++) reader.read(at, 1, read, at);
+    writer.write(9, 1, Buffer.from('x'), 0);
+    reader.read(9, 1, read, 9);
+    assert.equal(read.toString(), '012345678x');
+    reader.close();
+  }
+});

@@ -4,6 +4,10 @@ import fs from 'node:fs';
 
 import { QuorliteError, messageOf } from '../../base/pure/errors.ts';
 
+/** After this many adjacent reads, the file's writer reads `AHEAD_BYTES` at a time. */
+const ADJACENT_READS = 4;
+const AHEAD_BYTES = 65_536;
+
 /**
  * A temporary file for data that does not fit in memory. Nothing in it outlives the process, so it
  * is never synced. It is created by the first write and may be opened by path on any thread.
@@ -17,7 +21,14 @@ export class SpillFile {
   isPrivate = false;
   readonly #path: string;
   #descriptor: number | null = null;
+  /** It stays 0 on threads that only read. They cannot read ahead, since they see no changes. */
   #length = 0;
+  #readEnd = 0;
+  #adjacentReads = 0;
+  /** A copy of the file's bytes from `#aheadAt` to `#aheadEnd`. */
+  #ahead: Buffer | null = null;
+  #aheadAt = 0;
+  #aheadEnd = 0;
 
   constructor(path: string) {
     this.#path = path;
@@ -25,15 +36,21 @@ export class SpillFile {
 
   /** Reads up to `length` bytes from file offset `position` to offset `at` of the buffer `into`. */
   read(position: number, length: number, into: Uint8Array, at: number): void {
-    this.#descriptor ??= this.#attempt('open', () => fs.openSync(this.#path, 'r'));
-    const descriptor = this.#descriptor;
-    this.#attempt('read', () => fs.readSync(descriptor, into, at, length, position));
+    const end = position + length;
+    this.#adjacentReads = position === this.#readEnd ? this.#adjacentReads + 1 : 0;
+    this.#readEnd = end;
+    const isScan = this.#adjacentReads >= ADJACENT_READS && 2 * length < AHEAD_BYTES;
+    if (isScan && end <= this.#length && !this.#isAhead(position, end)) this.#readAhead(position);
+    if (this.#ahead !== null && this.#isAhead(position, end))
+      this.#ahead.copy(into, at, position - this.#aheadAt, end - this.#aheadAt);
+    else this.#readFile(position, length, into, at);
   }
 
   /** Writes `length` bytes from offset `at` of the buffer `from` to file offset `position`. */
   write(position: number, length: number, from: Uint8Array, at: number): void {
     this.#descriptor ??= this.#attempt('create', () => this.#create());
     const descriptor = this.#descriptor;
+    if (position < this.#aheadEnd) this.#aheadEnd = 0;
     this.#attempt('write', () => {
       let done = 0;
       while (done < length) {
@@ -48,6 +65,7 @@ export class SpillFile {
     const descriptor = this.#descriptor;
     if (descriptor === null || this.#length <= length) return;
     this.#length = Math.max(length, this.#length - bytesMax);
+    this.#aheadEnd = 0;
     this.#attempt('truncate', () => fs.ftruncateSync(descriptor, this.#length));
   }
 
@@ -55,12 +73,31 @@ export class SpillFile {
   close(): void {
     if (this.#descriptor !== null) fs.closeSync(this.#descriptor);
     this.#descriptor = null;
+    this.#aheadEnd = 0;
   }
 
   /** Removes the file, even if an earlier process created it. */
   remove(): void {
     this.close();
     fs.rmSync(this.#path, { force: true });
+  }
+
+  #isAhead(start: number, end: number): boolean {
+    return start >= this.#aheadAt && end <= this.#aheadEnd;
+  }
+
+  #readAhead(position: number): void {
+    this.#ahead ??= Buffer.allocUnsafeSlow(AHEAD_BYTES);
+    // The copy stays empty if the read fails.
+    this.#aheadEnd = 0;
+    this.#aheadAt = position;
+    this.#aheadEnd = position + this.#readFile(position, AHEAD_BYTES, this.#ahead, 0);
+  }
+
+  #readFile(position: number, length: number, into: Uint8Array, at: number): number {
+    this.#descriptor ??= this.#attempt('open', () => fs.openSync(this.#path, 'r'));
+    const descriptor = this.#descriptor;
+    return this.#attempt('read', () => fs.readSync(descriptor, into, at, length, position));
   }
 
   #create(): number {

@@ -13,7 +13,7 @@ import type { Pin } from './pins.ts';
 import { Pruner } from './pruner.ts';
 import { type KeptState, ReaderPin, Readers, type State } from './readers.ts';
 import { WRITER_SETTINGS } from './settings.ts';
-import { Slots } from './slots.ts';
+import { type SlotMove, Slots } from './slots.ts';
 import { WriterFile } from './writer-file.ts';
 
 /** Options of `PageVersions`. */
@@ -119,7 +119,9 @@ export class PageVersions {
     this.#slots = new Slots(this.share, this.#index, {
       reclaim: () => this.#reclaim(),
       evict: (slot) => this.#evict(slot),
-      vacate: (slot) => this.#vacate(slot),
+      // Every transaction reads page 1.
+      maySpill: (slot) => slot !== this.#index.head(1),
+      onSpilled: (move) => this.#onSpilled(move),
       forceFree: () => this.#pruner.forceFree(),
     });
     const { contents } = this.#slots;
@@ -163,9 +165,9 @@ export class PageVersions {
     return new WriterFile(heap, this.#draft, WRITER_SETTINGS, () => this.#changes === opened);
   }
 
-  /** Whether any written page is not yet part of a log entry. */
-  get hasChanges(): boolean {
-    return !this.#draft.isEmpty;
+  /** The number of written pages that are not yet part of a log entry. */
+  get changedPages(): number {
+    return this.#draft.size;
   }
 
   /**
@@ -204,7 +206,7 @@ export class PageVersions {
    */
   apply(version: number, body: Uint8Array): void {
     assert(
-      this.#draft.isEmpty,
+      this.#draft.size === 0,
       () => `Cannot apply log entry ${version}: this node has changes that are not yet in the log`,
     );
     const malformed = `Cannot apply entry ${version}: its body is malformed`;
@@ -486,15 +488,12 @@ export class PageVersions {
     return true;
   }
 
-  #vacate(slot: number): void {
-    const index = this.#index;
-    const page = index.page(slot);
-    if (this.#draft.slotOf(page) === slot) {
-      this.#draft.spill(slot);
+  #onSpilled({ from, to }: SlotMove): void {
+    if (this.#draft.slotOf(this.#index.page(from)) === from) {
+      this.#draft.onSpilled({ from, to });
       return;
     }
-    if (this.#evict(slot) || (page === 1 && index.head(1) === slot)) return;
-    index.replace(slot, this.#slots.spill(slot));
-    this.#pruner.retire(slot);
+    this.#index.replace(from, to);
+    this.#pruner.retire(from);
   }
 }

@@ -36,7 +36,8 @@ test('Statement.program matches EXPLAIN, including triggers and schema expressio
       );
     const functions = operandsOf(/^(?:Pure)?Func|^Agg/).map((call) => call.replace(/\(.*/, ''));
     const searches = operandsOf(/^VFilter/).filter((plan) => plan !== '');
-    assert.deepEqual(program, { length: rows.length, functions, searches }, sql);
+    const usesVirtualTable = rows.some(([, name]) => name === 'VFilter' || name === 'VUpdate');
+    assert.deepEqual(program, { length: rows.length, functions, searches, usesVirtualTable }, sql);
   }
 });
 

@@ -18,6 +18,8 @@ export interface Program {
    * (SQLite's `idxStr`). For example, FTS5 uses `M0` for a MATCH.
    */
   readonly searches: readonly string[];
+  /** Whether it reads or changes a virtual table. */
+  readonly usesVirtualTable: boolean;
 }
 
 /** Offset of the instruction array pointer in `struct Vdbe`; the instruction count follows it. */
@@ -34,6 +36,8 @@ const TYPE = { trigger: -4, function: -8, call: -14 } as const;
 
 /** The opcode VFilter, which starts a search in a virtual table. */
 const VIRTUAL_FILTER = 6;
+/** The opcode VUpdate, which changes a row of a virtual table. */
+const VIRTUAL_UPDATE = 7;
 
 /** Offset of the pointer to the function definition in `struct sqlite3_context`. */
 const CALL_FUNCTION = 4;
@@ -48,6 +52,7 @@ export function readProgram(heap: GrowingHeap, address: number): Program {
   // a set ensures that a recursive trigger is read only once.
   const places = new Set([address + INSTRUCTIONS]);
   let length = 0;
+  let usesVirtualTable = false;
   for (const place of places) {
     const first = heap.word(place);
     const count = heap.word(place + 4);
@@ -55,16 +60,18 @@ export function readProgram(heap: GrowingHeap, address: number): Program {
     for (let at = first; at < first + count * INSTRUCTION.bytes; at += INSTRUCTION.bytes) {
       const type = ((heap.bytes[at + INSTRUCTION.type] ?? 0) << 24) >> 24;
       const operand = heap.word(at + INSTRUCTION.operand);
+      const opcode = heap.bytes[at];
+      if (opcode === VIRTUAL_FILTER || opcode === VIRTUAL_UPDATE) usesVirtualTable = true;
       if (type === 0 || operand === 0) continue;
       if (type === TYPE.trigger) places.add(operand);
       else if (type === TYPE.function) functions.push(nameAt(heap, operand + FUNCTION_NAME));
       else if (type === TYPE.call)
         functions.push(nameAt(heap, heap.word(operand + CALL_FUNCTION) + FUNCTION_NAME));
-      else if (heap.bytes[at] === VIRTUAL_FILTER && heap.bytes[operand] !== 0)
+      else if (opcode === VIRTUAL_FILTER && heap.bytes[operand] !== 0)
         searches.push(heap.cString(operand));
     }
   }
-  return { length, functions, searches };
+  return { length, functions, searches, usesVirtualTable };
 }
 
 function nameAt(heap: GrowingHeap, place: number): string {
