@@ -40,6 +40,12 @@ export const PAGES: readonly [Page, Page, ...Page[]] = [
   { path: 'changes', title: 'Changes', needs: 'query', View: Changes },
   { path: 'replication', title: 'Replication', needs: 'status', View: Replication },
   { path: 'users', title: 'Users', needs: 'users', View: Users },
+  {
+    path: 'application',
+    title: 'Application',
+    needs: 'status',
+    View: lazy(() => import('./pages/application.tsx').then(({ Application }) => Application)),
+  },
 ];
 
 /**

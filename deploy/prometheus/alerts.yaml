@@ -104,6 +104,33 @@ groups:
         annotations:
           summary: 'The replication chain of database {{ $labels.database }} is missing {{ $value }} of its members'
           runbook: docs/runbook/QuorliteChainMemberMissing.md
+      - alert: QuorliteApplicationDown
+        expr: max by (job) (quorlite_application_serving) == 0 unless min by (job) (quorlite_application_stopped) == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: 'No node serves the application'
+          runbook: docs/runbook/QuorliteApplicationDown.md
+      - alert: QuorliteApplicationStopped
+        expr: min by (job) (quorlite_application_stopped) == 1
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The application was stopped, and has not been started again'
+          runbook: docs/runbook/QuorliteApplicationStopped.md
+      - alert: QuorliteApplicationRestarts
+        expr: increase(quorlite_application_failures_total[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: 'The application has crashed, or failed its health check, on {{ $labels.instance }}'
+          runbook: docs/runbook/QuorliteApplicationRestarts.md
+      - alert: QuorliteApplicationBlocked
+        expr: quorlite_application_blocked == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} could not start the application'
+          runbook: docs/runbook/QuorliteApplicationBlocked.md
       - alert: QuorliteFileUnprotected
         expr: quorlite_unprotected_files > 0
         for: 1m

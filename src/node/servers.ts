@@ -14,6 +14,7 @@ import type { NodeDatabases } from '../cluster/catalog/databases.ts';
 import type { Discovery } from '../cluster/discovery/discovery.ts';
 import type { Sinks } from '../cluster/sinks/sinks.ts';
 import type { BackupCounts } from '../database/requests/report.ts';
+import { writeApplicationMetrics } from '../server/metrics/application-metrics.ts';
 import { writeClockMetrics } from '../server/metrics/clock-metrics.ts';
 import type { Exposition } from '../server/metrics/exposition.ts';
 import { writeHistoryMetrics } from '../server/metrics/history-metrics.ts';
@@ -122,6 +123,7 @@ function reportsOf(
       ...sidecar?.sections(),
     }),
     isActive: (): boolean => application.isActive,
+    applicationControl: () => application.control,
     snapshotOfVolume: async (name: string) =>
       (await application.share()).volumes.snapshots.take(name),
     backupCounts: (): BackupCounts | null => backups?.counts ?? null,
@@ -132,11 +134,7 @@ function reportsOf(
       writeProxyMetrics(out, application.proxyCounts);
       writeClockMetrics(out, databases.clock);
       writePlacementMetrics(out, databases.placement.counts());
-      out.gauge(
-        'quorlite_unprotected_files',
-        'Files of the application whose content the cluster does not have.',
-        unprotected.all.length,
-      );
+      writeApplicationMetrics(out, application);
       sidecar?.writeMetrics(out);
     },
   };

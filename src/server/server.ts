@@ -10,6 +10,7 @@ import type { DatabaseRegistry } from '../cluster/catalog/registry.ts';
 import type { UserDirectory } from '../cluster/users/directory.ts';
 import type { BackupCounts } from '../database/requests/report.ts';
 import type { WriteQueueOptions } from '../sqlite/request/write-queue-options.ts';
+import { applicationRoutes, type ApplicationSource } from './admin/application-routes.ts';
 import { backupRoutes } from './admin/backup-routes.ts';
 import { clusterRoutes, type ServerStatus } from './admin/cluster-routes.ts';
 import { consoleRoutes } from './admin/console-routes.ts';
@@ -77,6 +78,7 @@ export interface HttpServerOptions extends GateOptions {
   readonly readiness?: MoreChecks | undefined;
   /** Whether this node runs the application, for `/active`. Default: no. */
   readonly isActive?: () => boolean;
+  readonly applicationControl?: ApplicationSource;
   readonly snapshotOfVolume?: NonNullable<VolumeRoutesOptions['snapshotOfVolume']>;
   readonly writeMetrics?: MonitoringSources['writeMore'];
   /** The server's size, connection and time limits. Usually `DEFAULT_HTTP_LIMITS`. */
@@ -152,6 +154,7 @@ export class HttpServer {
       ...userRoutes(options.directory, answers),
       ...healthRoutes(answers, users, databases, options.readiness),
       ...activeRoutes(answers, () => options.isActive?.() === true),
+      ...applicationRoutes(answers, options.applicationControl),
       ...hranaRoutes({ answers, inFlight, version }),
       ...monitoringRoutes(answers, this.#monitoring),
       ...profileRoutes(answers),

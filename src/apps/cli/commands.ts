@@ -4,6 +4,7 @@ import { addCraqCommands } from '../compat/craq/commands.ts';
 import { addResqliteCommand } from '../compat/resqlite/command.ts';
 import { addRqliteCommand } from '../compat/rqlite/command.ts';
 import { addRqlitedCommand } from '../compat/rqlited/command.ts';
+import { addAppCommands } from './app/commands.ts';
 import { addArchiveCommands } from './archive/commands.ts';
 import { addBenchCommand } from './bench/command.ts';
 import { addClusterCommands } from './cluster/commands.ts';
@@ -148,6 +149,7 @@ function addData(program: Command, onExit: (code: number) => void): void {
 
 function addOperations(program: Command, onExit: (code: number) => void): void {
   addClusterCommands(program, onExit);
+  addAppCommands(program, onExit);
   addUserCommands(program, onExit);
   addDoctorCommands(program, onExit);
   addCommand(

@@ -12,10 +12,9 @@ import { Command } from './command.ts';
 import { databasesOf } from './databases.ts';
 import type { SqliteWatcher } from './watcher/sqlite-watcher.ts';
 
-/** What is started, and with which files. */
+/** With which files a command is started. */
 export interface Launch {
   readonly files: ApplicationFiles;
-  readonly words: readonly string[];
   /** Patterns of the absolute paths that stay ordinary files. */
   readonly excluded: readonly string[];
   readonly watcher: SqliteWatcher;
@@ -38,8 +37,8 @@ export class Launcher {
   }
 
   /** Each copy has a socket of its own, so a process that has escaped reaches no later term. */
-  async start(term: Term): Promise<Copy> {
-    const { files, words, excluded, watcher, signal } = this.#launch;
+  async start(term: Term, words: readonly string[]): Promise<Copy> {
+    const { files, excluded, watcher, signal } = this.#launch;
     await files.prepare();
     const scratch = makeLinkDirectory();
     const link = { socket: `${scratch}/node`, outdated: `${scratch}/outdated`, local: excluded };

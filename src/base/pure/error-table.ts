@@ -15,6 +15,7 @@ export interface Consequence {
 export const CONSEQUENCES: Readonly<Record<ErrorCode, Consequence>> = {
   'unknown-outcome': { effect: 'unknown', retry: 'soon' },
   'already-done': { effect: 'done', retry: 'never' },
+  'not-followed': { effect: 'done', retry: 'never' },
 
   overloaded: { effect: 'none', retry: 'soon' },
   'no-leader': { effect: 'none', retry: 'soon' },

@@ -80,6 +80,8 @@ export type ErrorCode =
   | 'moved'
   /** Another database, user or token has this name: nothing was done. */
   | 'name-taken'
+  /** An order for the application is stored, but has not had the result that was asked for. */
+  | 'not-followed'
   /** The database engine reported an error in the statement. */
   | 'sql'
   /** The configuration given by the user cannot be used. */

@@ -1,8 +1,8 @@
 import { messageOf, QuorliteError } from './errors.ts';
 import type { Address } from './ids.ts';
 
-/** Whether a listener serves clients or other nodes. */
-export type Callers = 'clients' | 'peers';
+/** Whom a listener serves. */
+export type Callers = 'clients' | 'peers' | 'load balancers';
 
 /** Advice for the operator when listening fails, keyed by system error code. */
 const ADVICE: Readonly<Record<string, string>> = {

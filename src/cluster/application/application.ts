@@ -1,15 +1,19 @@
+import type { CopyReport, HostReport } from '../../base/pure/application-report.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { NodeId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { abortable } from '../../base/system/abortable.ts';
 import type { ClusterParts } from '../catalog/cluster-parts.ts';
 import { STEP_MS } from '../catalog/parts.ts';
 import type { DatabaseRegistry } from '../catalog/registry.ts';
 import { ApplicationProxy, type ProxyCounts, type ProxySettings } from '../proxy/proxy.ts';
-import { proxyPartsOf, withProxiedCopies } from './proxying.ts';
 import type { LocalFolder } from '../volume/local-folder.ts';
 import { Volumes } from '../volume/volumes.ts';
+import { ApplicationControl } from './control.ts';
 import { FileRecords } from './file-records.ts';
 import { ApplicationFiles } from './files.ts';
 import type { LocalFiles } from './local-files.ts';
+import { proxyPartsOf, withProxiedCopies } from './proxying.ts';
 import { type Supervision, Supervisor } from './supervisor.ts';
 import { Term } from './term.ts';
 import { UnprotectedFiles } from './unprotected.ts';
@@ -45,6 +49,7 @@ export class Application {
   readonly #folders: ReadonlyMap<string, LocalFolder> | null;
   readonly #entered = Promise.withResolvers<Entered>();
   readonly #stopping = new AbortController();
+  #control: ApplicationControl | null = null;
   #parts: ClusterParts | null = null;
   #supervisor: Supervisor | null = null;
   #hold: Promise<void> | null = null;
@@ -62,10 +67,27 @@ export class Application {
     return this.#supervisor?.isActive === true;
   }
 
-  /** The section of `/status`, or null if the cluster has never had an active copy. */
+  /** Whether an operator has stopped the application. */
+  get isStopped(): boolean {
+    return this.#parts?.agent.catalog.orders.isStopped === true;
+  }
+
+  /** What this node does for the application, or null if it has no command. */
+  get copy(): CopyReport | null {
+    return this.#supervisor?.report ?? null;
+  }
+
+  /** @throws {QuorliteError} `not-ready` until the node is a member */
+  get control(): ApplicationControl {
+    if (this.#control !== null) return this.#control;
+    throw new QuorliteError('not-ready', 'this node has not joined its cluster yet');
+  }
+
+  /** The section of `/status`, or null if this node knows of no application. */
   get status(): Readonly<Record<string, unknown>> | null {
     const active = this.#parts?.agent.catalog.active;
-    return active === undefined || active.term === 0 ? null : { ...active, active: this.isActive };
+    if (active === undefined || (active.term === 0 && this.#supervisor === null)) return null;
+    return { ...active, active: this.isActive };
   }
 
   /** Lets `supervise` start no copy until the returned function is called. */
@@ -89,6 +111,7 @@ export class Application {
     const proxy = new ApplicationProxy(proxyPartsOf(parts, this), this.#proxy);
     this.proxyCounts = this.#proxy && proxy.counts;
     this.#entered.resolve({ parts, proxy, watch, files, volumes });
+    this.#control = new ApplicationControl(parts, () => this.#reportAs(parts.node.id));
     void watch.run();
   }
 
@@ -111,10 +134,22 @@ export class Application {
     // Only the signal rejects this, and the supervisor then returns at once.
     if (hold !== null) await abortable(() => hold, signal).catch(() => {});
     this.#supervisor = new Supervisor(parts, watch, withProxiedCopies(supervision, proxy));
-    return await this.#supervisor.run(signal);
+    try {
+      return await this.#supervisor.run(signal);
+    } finally {
+      this.#supervisor = null;
+    }
   }
 
   stop(): void {
     this.#stopping.abort();
+  }
+
+  async #reportAs(id: NodeId): Promise<HostReport | null> {
+    const supervisor = this.#supervisor;
+    if (supervisor === null) return null;
+    await supervisor.installation.inspect();
+    const volumes = [...(this.#folders ?? [])].map(([name, { path }]) => ({ name, path }));
+    return { id, ...supervisor.report, volumes, unprotected: this.unprotected.all };
   }
 }

@@ -1,11 +1,11 @@
 /** Compares what is at a path with what the catalog says about it. Nothing here does I/O. */
 
+import type { UnprotectedFile } from '../../base/pure/application-report.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { FileRecord } from './file-records.ts';
 import type { FileEntry } from './local-files.ts';
 import type { Placeholder } from './placeholder.ts';
-import type { UnprotectedFile } from './unprotected.ts';
 
 /** All that is known about a path that has a record. */
 export interface FileFacts {

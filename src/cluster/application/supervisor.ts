@@ -1,15 +1,15 @@
-import { messageOf } from '../../base/pure/errors.ts';
-import type { NodeId } from '../../base/pure/ids.ts';
+import type { CopyReport, CopyState } from '../../base/pure/application-report.ts';
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { pauseAfter } from '../../base/pure/polling.ts';
 import { abortable } from '../../base/system/abortable.ts';
 import { sleep } from '../../base/system/waiting.ts';
-import { FORMAT_OF } from '../../database/state/entry.ts';
 import type { ClusterParts } from '../catalog/cluster-parts.ts';
-import { STEP_MS } from '../catalog/parts.ts';
 import type { Catalog } from '../catalog/records.ts';
 import type { AnswerGate } from '../proxy/splice.ts';
-import { Term } from './term.ts';
-import { claim, vacate } from './transitions.ts';
+import { Candidacy, type CandidacyOptions, type ClaimedTerm } from './candidacy.ts';
+import { CopyHealth, type HealthCheck } from './health.ts';
+import { type Inspection, Installation } from './installation.ts';
+import type { Term } from './term.ts';
 import type { Watch } from './watch.ts';
 
 /** A running copy of the application. */
@@ -23,20 +23,18 @@ export interface Copy {
 }
 
 /** How a node runs the application. */
-export interface Supervision {
-  /**
-   * Rejects, with the reason, while this node should leave the next term to others. `hosts` are the
-   * members that could run a copy.
-   */
-  readonly check?: (hosts: readonly NodeId[]) => Promise<void>;
+export interface Supervision extends CandidacyOptions, Inspection {
   /** Prepares the start of a copy. A rejection gives the term up. */
   readonly begin?: (term: Term, signal: AbortSignal) => Promise<void>;
   /** Finishes the work of a copy that has ended. The node keeps the term meanwhile. */
   readonly end?: () => Promise<void>;
   /** Starts a copy. A rejection ends the supervision. */
   readonly start: (term: Term) => Promise<Copy>;
-  /** Whether every node runs a copy, and not only one. */
-  readonly runsEverywhere: boolean;
+  /** Takes the place of `start` while the application is stopped, and keeps its data open. */
+  readonly idle?: (term: Term) => Promise<Copy>;
+  readonly health?: HealthCheck;
+  /** The patterns of the paths that are not replicated, for reports. */
+  readonly excluded?: readonly string[];
   /** How long the active copy goes on while its node has no majority. */
   readonly cutOffMs: number;
   /** How long a copy may take to end when its node is asked to stop. */
@@ -45,18 +43,42 @@ export interface Supervision {
   readonly restarts: number | null;
 }
 
-/** Why a copy has ended. */
+/** A copy that has crashed, or has not answered. `reason` continues "the application ". */
+interface CopyFailure {
+  readonly kind: 'failed';
+  readonly code: number;
+  readonly reason: string;
+  readonly servedMs: number;
+}
+
+/** How a copy has ended: it is `finished` for good, or `replaced` through no fault of its own. */
 type Ending =
-  | { readonly kind: 'exited'; readonly code: number | null }
-  | { readonly kind: 'stopped'; readonly code: number }
-  | { readonly kind: 'deposed' };
+  | CopyFailure
+  | { readonly kind: 'finished'; readonly code: number }
+  | { readonly kind: 'replaced' };
+
+/** Why a running copy ends. It is `signalled` when its node is asked to stop. */
+type EndCause =
+  | { readonly kind: 'exited' | 'signalled' | 'ordered' }
+  | { readonly kind: 'deposed' | 'unhealthy'; readonly reason: string };
+
+interface RunningCopy {
+  readonly term: Term;
+  readonly copy: Copy;
+  readonly health: CopyHealth;
+}
+
+/** What the supervisor is doing. */
+type Activity =
+  | { readonly kind: 'standby' | 'starting' | 'stopping' | 'stopped' | 'failed' }
+  | { readonly kind: 'running'; readonly health: CopyHealth };
 
 const LOOK_MS = 250;
 
 /** A deposed copy can commit nothing, so it needs little time to end. */
 const DEPOSED_MS = 1000;
 
-/** The pauses after crashes in a row. A copy that has run for `STABLE_MS` ends the row. */
+/** The pauses after crashes in a row. A copy that has served for `STABLE_MS` ends the row. */
 const PAUSES = { pauseMs: 100, pauseMsMax: 30_000 };
 const STABLE_MS = 30_000;
 
@@ -66,76 +88,133 @@ const TURN_MS = 3000;
 /** A single node gives up after this many, so that the command's exit code comes through. */
 const RESTARTS_ALONE = 3;
 
-/** A standby that lacks data lets the others go first for this long. */
-const LAGGING_MS = 2000;
+/** A failure is worth a warning for this long. */
+const RECENT_MS = 900_000;
 
-/** How long a node that stops tries to tell the others. They notice it anyway. */
-const VACATE_MS = 1000;
+/** A command that succeeds sooner than this may have left a daemon behind. */
+const DAEMON_MS = 5000;
 
 /** Runs the application on this node whenever the node has the active copy. */
 export class Supervisor {
+  readonly installation: Installation;
   readonly #parts: ClusterParts;
-  readonly #watch: Watch;
   readonly #options: Supervision;
-  #running: Term | null = null;
+  readonly #candidacy: Candidacy;
+  #activity: Activity = { kind: 'standby' };
+  /** The revision of the orders under which the latest term of this node began. */
+  #revision = 0;
+  #failures = 0;
+  #failuresInRow = 0;
+  #failedAt = -Infinity;
+  #failure: CopyReport['failure'] = null;
 
   constructor(parts: ClusterParts, watch: Watch, options: Supervision) {
     this.#parts = parts;
-    this.#watch = watch;
     this.#options = options;
+    this.installation = new Installation(parts, options);
+    this.#candidacy = new Candidacy({ ...parts, watch, installation: this.installation }, options);
   }
 
-  /** Whether a copy runs here, and has a majority as far as this node knows. */
+  /** Whether a copy serves here, and has a majority as far as this node knows. */
   get isActive(): boolean {
-    return this.#running !== null && this.#parts.catalog.leader() !== null;
+    return this.#state === 'serving';
+  }
+
+  get report(): CopyReport & { readonly excluded: readonly string[] } {
+    return {
+      state: this.#state,
+      ...this.installation.report,
+      revision: this.#revision,
+      failures: this.#failures,
+      failure: this.#failure,
+      failing: this.#parts.clock.now() - this.#failedAt < RECENT_MS,
+      health: this.#activity.kind === 'running' ? this.#activity.health.problem : null,
+      everywhere: this.#options.runsEverywhere,
+      excluded: this.#options.excluded ?? [],
+    };
   }
 
   /**
    * Resolves with the exit code of the last copy when it has ended by itself for good, or after
    * `signal` is aborted. A standby then has the code 0.
+   *
+   * @throws {QuorliteError} `configuration` if a single node cannot start the command
    */
   async run(signal: AbortSignal): Promise<number> {
-    const { clock, logger } = this.#parts;
+    const { problem } = await this.installation.inspect();
+    if (problem !== null && this.#isAlone) throw new QuorliteError('configuration', problem);
+    const ended = new AbortController();
+    void this.installation.watch(ended.signal);
     try {
-      for (let crashes = 0; ;) {
-        const term = await this.#nextTerm(signal);
-        if (term === null) return 0;
-        const startedAt = clock.now();
-        const ending = await this.#runCopy(term, signal);
-        if (ending.kind === 'deposed') await this.#giveUp();
-        if (ending.kind === 'deposed' || ending.code === null) continue;
-        if (clock.now() - startedAt >= STABLE_MS) crashes = 0;
-        if (ending.kind === 'stopped' || ending.code === 0 || crashes >= this.#restarts)
-          return ending.code;
-        const mayMove = crashes > 0 && term.number > 0 && this.#hosts.length > 1;
-        const pauseMs = Math.max(pauseAfter(crashes++, PAUSES), mayMove ? TURN_MS : 0);
-        logger.warn?.('The application has crashed', { code: ending.code, pauseMs });
-        // A second crash may have its cause on this machine, so another gets its turn.
-        if (crashes > 1) await this.#giveUp();
-        await sleep(clock, pauseMs, signal);
+      for (;;) {
+        const claimed = await this.#nextTerm(signal);
+        if (claimed === null) return 0;
+        const ending = await this.#runCopy(claimed, signal);
+        if (ending.kind === 'replaced') continue;
+        if (ending.kind === 'finished') return ending.code;
+        if (ending.servedMs >= STABLE_MS) this.#failuresInRow = 0;
+        if (this.#failuresInRow >= this.#restarts) return ending.code;
+        await this.#pauseAfter(ending, signal);
       }
     } finally {
-      await this.#giveUp();
+      ended.abort();
+      await this.#candidacy.giveUp();
     }
   }
 
-  get #restarts(): number {
-    const isAlone = this.#parts.node.members.length === 1;
-    return this.#options.restarts ?? (isAlone ? RESTARTS_ALONE : Infinity);
+  get #state(): CopyState {
+    const activity = this.#activity;
+    if (activity.kind !== 'running') return activity.kind;
+    return this.#parts.catalog.leader() === null ? 'cut off' : activity.health.state;
   }
 
-  /** The members that could run a copy. */
-  get #hosts(): NodeId[] {
-    return this.#parts.node.members.filter(({ role }) => role !== 'witness').map(({ id }) => id);
+  get #isAlone(): boolean {
+    return this.#parts.node.members.length === 1;
+  }
+
+  get #restarts(): number {
+    return this.#options.restarts ?? (this.#isAlone ? RESTARTS_ALONE : Infinity);
+  }
+
+  /** Whether an order has come since this node's latest term began. */
+  #hasNewOrder({ orders }: Catalog): boolean {
+    return orders.revision > this.#revision;
+  }
+
+  /** Waits for a new order, for at most `timeoutMs`, or until `signal` is aborted. */
+  async #awaitOrder(timeoutMs: number, signal: AbortSignal): Promise<boolean> {
+    const { agent, clock } = this.#parts;
+    const deadline = clock.now() + timeoutMs;
+    while (!signal.aborted && !agent.isStopped && clock.now() < deadline) {
+      const waitMs = Math.min(LOOK_MS, Math.ceil(deadline - clock.now()));
+      if (await agent.until((now) => this.#hasNewOrder(now), waitMs)) return true;
+    }
+    return false;
+  }
+
+  async #pauseAfter({ code, reason }: CopyFailure, signal: AbortSignal): Promise<void> {
+    const isRepeated = this.#failuresInRow > 0;
+    const mayMove = isRepeated && !this.#options.runsEverywhere && this.#candidacy.hosts.length > 1;
+    const pauseMs = Math.max(pauseAfter(this.#failuresInRow, PAUSES), mayMove ? TURN_MS : 0);
+    this.#failuresInRow++;
+    this.#failures++;
+    this.#failedAt = this.#parts.clock.now();
+    this.#failure = { reason, revision: this.#revision };
+    this.#activity = { kind: 'failed' };
+    this.#parts.logger.warn?.('The application has crashed', { code, pauseMs });
+    // A second crash may have its cause on this machine, so another gets its turn.
+    if (isRepeated) await this.#candidacy.giveUp();
+    await this.#awaitOrder(pauseMs, signal);
   }
 
   /** Waits until this node may start a copy. Returns null if it stops first. */
-  async #nextTerm(signal: AbortSignal): Promise<Term | null> {
+  async #nextTerm(signal: AbortSignal): Promise<ClaimedTerm | null> {
     const { agent, clock, logger } = this.#parts;
     for (let told = ''; !signal.aborted && !agent.isStopped;) {
+      this.#activity = { kind: 'standby' };
       try {
-        const number = await abortable(() => this.#tryToBegin(signal), signal);
-        if (number !== null) return await this.#prepare(new Term(this.#parts, number), signal);
+        const claimed = await abortable(() => this.#candidacy.tryToBegin(signal), signal);
+        if (claimed !== null && (await this.#prepare(claimed, signal))) return claimed;
       } catch (error) {
         const reason = messageOf(error);
         if (reason !== told && !signal.aborted) logger.info?.('The application waits', { reason });
@@ -146,38 +225,21 @@ export class Supervisor {
     return null;
   }
 
-  /** Returns the number of the term that this node has begun, or null to try again. */
-  async #tryToBegin(signal: AbortSignal): Promise<number | null> {
-    const { agent, clock, node, operations, table } = this.#parts;
-    if (!agent.isCurrent) await agent.catchUp(STEP_MS);
-    await operations.upgrade();
-    if (!(await agent.until(({ format }) => format >= FORMAT_OF.applications, STEP_MS)))
-      throw new Error('a node may still run release 0.3: finish the upgrade');
-    if (this.#options.runsEverywhere) return 0;
-    const isFree = ({ active }: Catalog): boolean => (active.node ?? node.id) === node.id;
-    if (!isFree(agent.catalog)) this.#watch.term = null;
-    if (!(await agent.until(isFree, STEP_MS))) return null;
-    await this.#options.check?.(this.#hosts).catch(async (error: unknown) => {
-      await this.#giveUp();
-      throw error;
-    });
-    if (this.#lacksData()) await sleep(clock, LAGGING_MS);
-    signal.throwIfAborted();
-    const term = agent.catalog.active.term + 1;
-    this.#watch.term = term;
-    const { rows } = await table.change(claim(term, node.id), STEP_MS);
-    if (rows.length > 0) return term;
-    await agent.catchUp(STEP_MS);
-    return null;
-  }
-
-  async #prepare(term: Term, signal: AbortSignal): Promise<Term> {
+  /** Returns false if an order or a deployment has come meanwhile, which needs another term. */
+  async #prepare({ term, orders, version }: ClaimedTerm, signal: AbortSignal): Promise<boolean> {
     const { begin } = this.#options;
-    if (begin === undefined) return term;
-    const failure = await this.#during(term, (over) => begin(term, over), signal);
-    if (failure === null) return term;
-    await this.#giveUp();
-    throw new Error(failure);
+    if (orders.revision !== this.#revision) this.#failuresInRow = 0;
+    this.#revision = orders.revision;
+    this.#activity = { kind: 'starting' };
+    const failure =
+      begin === undefined ? null : await this.#during(term, (over) => begin(term, over), signal);
+    if (failure !== null) {
+      await this.#candidacy.giveUp();
+      throw new Error(failure);
+    }
+    const installed = await this.installation.inspect();
+    if (installed.problem !== null || installed.version !== version) return false;
+    return !this.#hasNewOrder(this.#parts.agent.catalog);
   }
 
   /** Runs `work` for as long as the term lasts. Returns why it has not succeeded, or null. */
@@ -195,37 +257,62 @@ export class Supervisor {
     return reason ?? (await outcome);
   }
 
-  #lacksData(): boolean {
-    const { agent, node } = this.#parts;
-    return node.awake
-      .entries()
-      .some(
-        ([id, held]) => agent.catalog.fenced.has(id) && held.inside?.readiness().store === false,
+  async #runCopy({ term, orders, version }: ClaimedTerm, signal: AbortSignal): Promise<Ending> {
+    const { clock, logger } = this.#parts;
+    const { start, idle = startNothing, health: check = null, stopMs } = this.#options;
+    const { isStopped } = orders;
+    const copy = await (isStopped ? idle : start)(term);
+    const fields = { term: term.number, ...(version !== null && { version }) };
+    logger.info?.(isStopped ? 'The application is stopped' : 'Started the application', fields);
+    const health = new CopyHealth(clock, isStopped ? null : check);
+    this.#activity = isStopped ? { kind: 'stopped' } : { kind: 'running', health };
+    const cause = await this.#awaitEnd({ term, copy, health }, signal);
+    const { servedMs } = health;
+    this.#activity = { kind: 'stopping' };
+    if ('reason' in cause) logger.warn?.('Stopping the application', { reason: cause.reason });
+    if (cause.kind !== 'exited') copy.stop(cause.kind === 'deposed' ? DEPOSED_MS : stopMs);
+    const code = await copy.exited;
+    if (cause.kind === 'deposed') {
+      await this.#candidacy.giveUp();
+      return { kind: 'replaced' };
+    }
+    await this.#finishWork(term);
+    if (cause.kind === 'signalled') return { kind: 'finished', code: isStopped ? 0 : (code ?? 0) };
+    if (cause.kind === 'unhealthy')
+      return { kind: 'failed', code: 1, reason: cause.reason, servedMs };
+    if (cause.kind === 'ordered' || code === null) return { kind: 'replaced' };
+    if (code !== 0) return { kind: 'failed', code, reason: `exited with code ${code}`, servedMs };
+    if (servedMs < DAEMON_MS && !this.#isAlone)
+      logger.warn?.(
+        'The command has ended at once, so this node ends. It must stay in the foreground',
       );
+    return { kind: 'finished', code };
   }
 
-  async #runCopy(term: Term, signal: AbortSignal): Promise<Ending> {
-    const { logger } = this.#parts;
-    const copy = await this.#options.start(term);
-    logger.info?.('Started the application', { term: term.number });
-    this.#running = term;
+  /** Resolves with the first cause for a running copy to end. */
+  async #awaitEnd({ term, copy, health }: RunningCopy, signal: AbortSignal): Promise<EndCause> {
     const ended = new AbortController();
-    const exited = copy.exited.finally(() => ended.abort());
-    const reason = await this.#accompany(term, AbortSignal.any([signal, ended.signal]));
-    this.#running = null;
-    if (reason !== null) {
-      logger.warn?.('Stopping the application', { reason });
-      copy.stop(DEPOSED_MS);
-      await exited;
-      return { kind: 'deposed' };
-    }
-    const isStopped = signal.aborted;
-    if (isStopped) copy.stop(this.#options.stopMs);
-    const code = await exited;
+    const over = AbortSignal.any([signal, ended.signal]);
+    const end = (cause: EndCause): void => ended.abort(cause);
+    const onExit = (): void => end({ kind: 'exited' });
+    copy.exited.then(onExit, onExit);
+    void this.#awaitOrder(Infinity, over).then((hasCome) => {
+      if (hasCome) end({ kind: 'ordered' });
+    });
+    void health.watch(over).then((reason) => {
+      if (reason !== null) end({ kind: 'unhealthy', reason });
+    });
+    const reason = await this.#accompany(term, over);
+    if (reason !== null) end({ kind: 'deposed', reason });
+    return reason === null && signal.aborted
+      ? { kind: 'signalled' }
+      : (ended.signal.reason as EndCause);
+  }
+
+  async #finishWork(term: Term): Promise<void> {
     const { end } = this.#options;
-    const failure = end === undefined ? null : await this.#during(term, end, null);
-    if (failure !== null) logger.warn?.('Cannot send the last writes', { reason: failure });
-    return isStopped ? { kind: 'stopped', code: code ?? 0 } : { kind: 'exited', code };
+    const reason = end === undefined ? null : await this.#during(term, end, null);
+    if (reason !== null) this.#parts.logger.warn?.('Cannot send the last writes', { reason });
   }
 
   /** Resolves with the reason why the copy must stop, or with null when `signal` is aborted. */
@@ -238,18 +325,18 @@ export class Supervisor {
       if (isOver(agent.catalog)) return 'another node takes over';
       if (runsEverywhere || catalog.leader() !== null) contactAt = clock.now();
       if (clock.now() - contactAt >= cutOffMs) return 'its node has lost the majority';
+      // Without a majority, the copy's calls wait, and so may its answers.
+      if (this.#activity.kind === 'running' && catalog.leader() === null)
+        this.#activity.health.excuse();
       term.lead();
       await abortable(() => agent.until(isOver, LOOK_MS), signal).catch(() => {});
     }
     return null;
   }
+}
 
-  /** Lets other nodes take over. */
-  async #giveUp(): Promise<void> {
-    const { term } = this.#watch;
-    if (term === null) return;
-    this.#watch.term = null;
-    // If this fails, the catalog's leader vacates the term when it next asks this node.
-    await this.#parts.table.change(vacate(term), VACATE_MS).catch(() => {});
-  }
+/** The copy of a stopped application whose data needs no process to stay open. */
+function startNothing(): Promise<Copy> {
+  const { promise, resolve } = Promise.withResolvers<null>();
+  return Promise.resolve({ exited: promise, stop: () => resolve(null) });
 }

@@ -1,13 +1,5 @@
+import type { UnprotectedFile } from '../../base/pure/application-report.ts';
 import type { Logger } from '../../base/pure/logger.ts';
-
-/** A file of the application whose content the cluster does not have. */
-export interface UnprotectedFile {
-  readonly path: string;
-  /** What is wrong with the file. It continues "PATH is not protected: ". */
-  readonly reason: string;
-  /** What the operator can do, as sentences without the last full stop. */
-  readonly remedy: string;
-}
 
 /** Further files are not reported, so that the log and `/status` stay readable. */
 const FILES_MAX = 100;

@@ -7,6 +7,7 @@ import type { Team } from '../placement/placement.ts';
 import { MAIN } from './names.ts';
 import {
   type ActiveCopy,
+  type ApplicationOrders,
   type Catalog,
   type DatabaseRecord,
   isAligned,
@@ -26,6 +27,7 @@ type Small =
   | 'upgrades'
   | 'chains'
   | 'active_copy'
+  | 'application_orders'
   | 'teams'
   | 'drains';
 
@@ -127,9 +129,15 @@ function smallTablesOf(tables: Tables): Omit<Catalog, Large> {
       tables.chains?.map((row) => [Number(row['id']), JSON.parse(String(row['layout'])) as Layout]),
     ),
     active: (tables.active_copy?.[0] ?? { term: 0, node: null }) as unknown as ActiveCopy,
+    orders: ordersOf(tables.application_orders?.[0] ?? {}),
     teams: new Map(tables.teams?.map(teamOf).map((team) => [team.id, team])),
     drains: new Set(tables.drains?.map((row) => String(row['incarnation']))),
   };
+}
+
+function ordersOf(row: Row): ApplicationOrders {
+  const { revision = 0, stopped, target = null, version = null } = row;
+  return { revision, isStopped: stopped === 1, target, version } as ApplicationOrders;
 }
 
 function teamOf({ id, copies, nodes }: Row): Team {

@@ -21,6 +21,7 @@ const SMALL = {
   upgrades: 'SELECT max(format) AS format FROM upgrades',
   chains: 'SELECT id, layout FROM chains',
   active_copy: 'SELECT term, node FROM active_copy',
+  application_orders: 'SELECT * FROM application_orders',
   teams: 'SELECT * FROM teams ORDER BY id',
   drains: 'SELECT incarnation FROM drains',
 } as const;

@@ -91,6 +91,18 @@ export interface ActiveCopy {
   readonly node: NodeId | null;
 }
 
+/** What decides whether, where and in which version the application starts. */
+export interface ApplicationOrders {
+  /** Grows with each order. A copy that began under an earlier revision must end. */
+  readonly revision: number;
+  /** Whether terms begin without the command. */
+  readonly isStopped: boolean;
+  /** The node that should begin the next term, or null for any. */
+  readonly target: NodeId | null;
+  /** The version of the latest term. No older one may begin the next. */
+  readonly version: string | null;
+}
+
 /**
  * The parts of `databases` that need regular attention. A database is `unsettled` while it is being
  * made, or its log lacks its header.
@@ -119,6 +131,7 @@ export interface Catalog extends Readonly<Record<Subset, SortedMap<GroupId, Data
   readonly users: SortedMap<string, string>;
   readonly layouts: ReadonlyMap<GroupId, Layout>;
   readonly active: ActiveCopy;
+  readonly orders: ApplicationOrders;
   readonly teams: ReadonlyMap<number, Team>;
   /** The nodes that an operator wants empty. */
   readonly drains: ReadonlySet<Incarnation>;

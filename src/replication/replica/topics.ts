@@ -53,6 +53,8 @@ export const TOPIC = {
   volumeFolder: 50,
   /** Asks the active node to hold back the commits of a volume for a moment. */
   volumePause: 51,
+  /** Asks a node what it does for the application, and whether it could start a copy. */
+  applicationReport: 52,
   /** Passes a request on to a node that has a copy of its database. */
   relay: 43,
   /** Sends back a piece of a long answer to `relay`. */

@@ -62,6 +62,19 @@ export class Administration {
     return this.#ask({ target });
   }
 
+  /** Posts to a route that must not run twice, and returns its JSON document. */
+  postOnce(target: string, timeoutMs: number): Promise<unknown> {
+    const retryForMs = Math.min(timeoutMs, TIMEOUT_MS);
+    return this.#ask({
+      method: 'POST',
+      target,
+      timeoutMs,
+      retryForMs,
+      isOnce: true,
+      usesFullTimeout: true,
+    });
+  }
+
   /**
    * Compacts the node's replicated log. `trailing` is the number of recent entries to keep. If it
    * is null, the node uses its own setting.

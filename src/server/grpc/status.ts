@@ -37,6 +37,7 @@ const STATUS: Readonly<Record<ErrorCode, status>> = {
   'transaction-ended': status.ABORTED,
   sql: status.ABORTED,
   'already-done': status.ALREADY_EXISTS,
+  'not-followed': status.FAILED_PRECONDITION,
   'name-taken': status.ALREADY_EXISTS,
   'not-kept': status.OUT_OF_RANGE,
   'unknown-database': status.NOT_FOUND,

@@ -87,6 +87,7 @@ const WORDINGS: Readonly<Record<ErrorCode, Wording>> = {
   diverged: outside(503, asIs),
   'no-data': outside(503, asIs),
   'unknown-database': outside(404, asIs),
+  'not-followed': outside(409, asIs),
   'name-taken': outside(409, asIs),
   moved: outside(503, asIs),
   sql: inside(500, asIs),

@@ -60,6 +60,8 @@ export interface Parameters {
   readonly undo: boolean;
   /** quorlite extension: only reports which databases would move. */
   readonly dryRun: boolean;
+  /** quorlite extension: lets an older version of the application start. */
+  readonly allowsOlder: boolean;
   /** quorlite extension: the moment of a fork or a restore, or which commits to list. */
   readonly past: CommitsRequest;
   /** quorlite extension: which databases to list. */
@@ -267,6 +269,7 @@ function complete(values: ReadonlyMap<string, string>): Parameters {
     to: values.get('to') ?? '',
     node: values.get('node') ?? '',
     undo: values.has('undo'),
+    allowsOlder: ['', 'true'].includes(values.get('allow_older') ?? 'false'),
     dryRun: values.has('dry_run'),
     past: {
       at: values.get('at') ?? null,

@@ -65,6 +65,11 @@ export class Machines implements AsyncDisposable {
     return `http://127.0.0.1:${this.#ports[3 * at]}`;
   }
 
+  /** The port that a machine's application gets in `PORT`. */
+  applicationPort(at: number): number {
+    return this.#ports[3 * at + 2] as number;
+  }
+
   client(at = 0): Quorlite {
     return connect({ nodes: [this.url(at)] });
   }

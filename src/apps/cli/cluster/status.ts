@@ -1,6 +1,8 @@
+import { applicationText } from '../../../base/pure/application-report.ts';
 import type { PlacementCounts } from '../../../cluster/placement/commands.ts';
 import { REPORTED_MAX } from '../../../database/requests/report.ts';
 import { withPassword } from '../connect.ts';
+import { standbysText } from '../doctor/application.ts';
 import type { Finding } from '../doctor/finding.ts';
 import { bytesText, columnLines, print } from '../output.ts';
 import type { ViewOptions } from './commands.ts';
@@ -33,6 +35,7 @@ export function statusLines(summary: Summary): readonly string[] {
   const covered = partial ? ` (LEADS and LAG cover only ${REPORTED_MAX} of those in use)` : '';
   return [
     headlineOf(summary),
+    ...applicationLines(summary),
     '',
     ...columnLines([HEAD, ...rows]),
     '',
@@ -49,6 +52,14 @@ function headlineOf({ available, leader, nodes }: Summary): string {
   const state = available ? 'available' : 'UNAVAILABLE';
   const led = leader === null ? 'main has no leader' : `${leader} leads main`;
   return `The cluster is ${state}: ${up} of ${voters.length} voters are up, and ${led}.`;
+}
+
+function applicationLines({ application }: Summary): string[] {
+  if (application === undefined || application.state === 'unknown') return [];
+  const { nodes } = application;
+  const failures = nodes.reduce((sum, one) => sum + one.failures, 0);
+  const standbys = nodes[0]?.everywhere ? '' : ` ${standbysText(application)}.`;
+  return [`${applicationText(application)}.${standbys} Failures: ${countText(failures)}.`];
 }
 
 function placementText({ databases, lacking, remaining }: PlacementCounts): string {

@@ -2,6 +2,7 @@
 
 import type { PlacementCounts } from '../../../cluster/placement/commands.ts';
 import { REPORTED_MAX } from '../../../database/requests/report.ts';
+import { type ApplicationSighting, judgeApplication } from '../doctor/application.ts';
 import { judgeArchive } from '../doctor/archive.ts';
 import type { Finding } from '../doctor/finding.ts';
 import { type Observation, samplesOf } from '../doctor/observe.ts';
@@ -45,11 +46,13 @@ export interface Summary {
   readonly archive: ArchiveSummary | null;
   /** Absent if no database has the setting `copies`. */
   readonly placement?: PlacementCounts;
+  /** Absent if the cluster has none. */
+  readonly application?: ApplicationSighting;
   readonly problems: readonly Finding[];
 }
 
 /** Summarizes a survey. */
-export function summaryOf({ nodes: surveyed, databases }: Survey): Summary {
+export function summaryOf({ nodes: surveyed, databases, application = null }: Survey): Summary {
   const seen = surveyed.flatMap((one) => observationOf(one) ?? []);
   const nodes = surveyed.map((one) => nodeOf(one, seen));
   const voters = nodes.filter(({ voter }) => voter);
@@ -64,7 +67,8 @@ export function summaryOf({ nodes: surveyed, databases }: Survey): Summary {
     nodes,
     archive: archiveOf(seen),
     ...(placement === null ? {} : { placement }),
-    problems: problemsOf(surveyed, seen),
+    ...(application === null ? {} : { application }),
+    problems: problemsOf(surveyed, seen, application),
   };
 }
 
@@ -134,7 +138,11 @@ function archiveOf(seen: readonly Observation[]): ArchiveSummary | null {
 }
 
 /** Returns those findings of `quorlite doctor` that concern the present state, errors first. */
-function problemsOf(surveyed: readonly Surveyed[], seen: readonly Observation[]): Finding[] {
+function problemsOf(
+  surveyed: readonly Surveyed[],
+  seen: readonly Observation[],
+  application: ApplicationSighting | null,
+): Finding[] {
   const members = surveyed.map((one) => ({ ...one.member, reachable: isUp(one) }));
   const running = surveyed.filter(isUp);
   // The writer may be a node that could not be asked.
@@ -142,6 +150,7 @@ function problemsOf(surveyed: readonly Surveyed[], seen: readonly Observation[])
   const all = [
     ...judgeMembers(members).filter(({ check }) => check !== 'quorum'),
     ...(knowsWriter ? judgeArchive(seen) : []),
+    ...judgeApplication(application, seen),
     ...running.flatMap((one) => problemsOfNode(one, running.length - 1)),
   ];
   return (['error', 'warning'] as const).flatMap((wanted) =>

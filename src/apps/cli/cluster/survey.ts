@@ -3,6 +3,7 @@
 import { messageOf } from '../../../base/pure/errors.ts';
 import type { NodeInfo } from '../../../sdk/remote/administration.ts';
 import { connectTo, type Destination, memberAt, portFor, urlsOf } from '../connect.ts';
+import { type ApplicationSighting, sightApplication } from '../doctor/application.ts';
 import { type Observation, observe } from '../doctor/observe.ts';
 import { askAny, membersOf } from './members.ts';
 
@@ -21,6 +22,7 @@ export interface Surveyed {
 export interface Survey {
   readonly nodes: readonly Surveyed[];
   readonly databases: number;
+  readonly application?: ApplicationSighting | null;
 }
 
 /** Nodes of release 0.3 ignore the limit, and leave out `total`. */
@@ -58,7 +60,15 @@ export async function survey(destination: Destination, timeoutMs: number): Promi
     const own = (await given).find((one) => idOf(one) === member.id);
     return { member, sighting: own ?? sighting };
   });
-  return { nodes: await Promise.all(nodes), databases: session.total ?? session.databases.length };
+  const surveyed = await Promise.all(nodes);
+  const seen = surveyed.flatMap(({ sighting }) =>
+    sighting.kind === 'seen' ? sighting.observation : [],
+  );
+  return {
+    nodes: surveyed,
+    databases: session.total ?? session.databases.length,
+    application: await sightApplication(port, seen),
+  };
 }
 
 async function sight(destination: Destination, timeoutMs: number): Promise<Sighting> {

@@ -3,6 +3,7 @@ import type { HttpPort } from '../../../sdk/remote/http-port.ts';
 import { glanceAt } from '../cluster/moves.ts';
 import { connectTo, type Destination, memberAt, withPassword } from '../connect.ts';
 import type { AccessOptions } from '../options/access.ts';
+import { judgeApplication, sightApplication } from './application.ts';
 import { judgeArchive } from './archive.ts';
 import { attempt, type Finding, judge } from './finding.ts';
 import { type Observation, observe } from './observe.ts';
@@ -33,6 +34,7 @@ export async function checkCluster(options: AccessOptions): Promise<readonly Fin
       ...judgeSettings(seen),
       ...judgeArchive(seen),
       ...(await checkPlacement(port, seen)),
+      ...judgeApplication(await sightApplication(port, seen), seen),
       ...findings,
     ];
   });

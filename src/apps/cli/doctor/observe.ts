@@ -1,4 +1,4 @@
-import type { UnprotectedFile } from '../../../cluster/application/unprotected.ts';
+import type { UnprotectedFile } from '../../../base/pure/application-report.ts';
 import type { ArchiveStatus } from '../../../cluster/archive/archiver.ts';
 import type { HttpPort } from '../../../sdk/remote/http-port.ts';
 import type { Reported } from '../../sidecar/health.ts';
@@ -11,6 +11,7 @@ interface Status {
   readonly http: { readonly auth: string };
   readonly store: { readonly node_id: string; readonly election_timeout: string };
   readonly unprotected_files?: readonly UnprotectedFile[];
+  readonly application?: object;
   readonly sidecar?: Reported;
   /** Release 0.3 does not check its archive, and leaves out `isHealthy` and `losses`. */
   readonly archive?: Omit<ArchiveStatus, 'isHealthy' | 'losses'> & Partial<ArchiveStatus>;

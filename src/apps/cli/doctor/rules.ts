@@ -1,4 +1,4 @@
-import type { UnprotectedFile } from '../../../cluster/application/unprotected.ts';
+import type { UnprotectedFile } from '../../../base/pure/application-report.ts';
 import { AGREED_MS } from '../../../cluster/clock/agreement.ts';
 import type { NodeInfo } from '../../../sdk/remote/administration.ts';
 import { problemsOf, type Reported } from '../../sidecar/health.ts';
@@ -144,7 +144,8 @@ export function judgeSettings(nodes: readonly Observation[]): readonly Finding[]
   ];
 }
 
-function judgeFile({ path, reason, remedy }: UnprotectedFile): Finding {
+/** Warns of a file that a node has reported. */
+export function judgeFile({ path, reason, remedy }: UnprotectedFile): Finding {
   const advice = `${remedy}. ${runbook('FileUnprotected')}`;
   return judge('files', `${path} is not protected: ${reason}`, [true, 'warning', advice]);
 }

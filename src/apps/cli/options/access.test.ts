@@ -44,7 +44,8 @@ test('the shared variables serve the client commands, and change no other', () =
   const readers = readersIn(makeProgram(() => {}));
   assert.equal(
     [...new Set(readers.map(([name]) => name))].sort().join(' '),
-    'backup bench cluster database doctor import load shell status tail token user verify volume',
+    'app backup bench cluster database doctor import load shell status ' +
+      'tail token user verify volume',
   );
   for (const [name, options] of readers)
     assert.partialDeepStrictEqual(options, resolve({}), `${name} ignores a variable`);

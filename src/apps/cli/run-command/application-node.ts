@@ -1,16 +1,21 @@
 import { abortable } from '../../../base/system/abortable.ts';
 import type { Application } from '../../../cluster/application/application.ts';
-import type { Supervision } from '../../../cluster/application/supervisor.ts';
+import type { Copy, Supervision } from '../../../cluster/application/supervisor.ts';
+import type { Term } from '../../../cluster/application/term.ts';
 import type { AssembledNode } from '../../../node/assemble.ts';
 import type { NodeSettings } from '../../../node/node-settings.ts';
+import { listenForBalancers } from '../../../server/admin/active-listener.ts';
+import { probeHealth } from '../../run/health-probe.ts';
+import { checkInstalled, type InstalledCommand, readVersion } from '../../run/inspection.ts';
 import type { FolderWatch } from '../../run/volume/folder-watch.ts';
 import { runNode } from '../serve/serve.ts';
 import type { RunOptions } from './options.ts';
 import { openProxy, withProxy } from './proxy.ts';
-import { limitsOf, passSignals } from './supervised.ts';
+import { limitsOf, passSignals, refusal } from './supervised.ts';
 
 /** How the copies are started: with the drivers, or on volumes. */
-export interface CopySteps extends Pick<Supervision, 'begin' | 'start'> {
+export interface CopySteps extends Pick<Supervision, 'begin'> {
+  readonly start: (term: Term, words: readonly string[]) => Promise<Copy>;
   readonly folders: FolderWatch;
   /** Passes a signal on to the copy, if one runs. */
   readonly signal: (name: NodeJS.Signals) => void;
@@ -25,12 +30,31 @@ export interface ApplicationNode extends Awaited<ReturnType<Application['share']
   readonly supervise: (steps: CopySteps) => Promise<number>;
 }
 
+/** What `quorlite run` was asked to run. */
+export interface ApplicationPlan extends InstalledCommand {
+  readonly options: RunOptions;
+  readonly settings: NodeSettings;
+}
+
+/** Runs in place of a stopped application, so that its data is open as for any other command. */
+const IDLE_COMMAND = [
+  '/bin/sh',
+  '-c',
+  "trap '' HUP QUIT USR1 USR2; PATH=/usr/bin:/bin:$PATH; exec sleep 2147483647",
+];
+
 /** Runs a node, and `use` once it is a member. Resolves with the exit code when both have ended. */
 export async function runApplication(
-  options: RunOptions,
-  settings: NodeSettings,
+  plan: ApplicationPlan,
   use: (node: ApplicationNode) => Promise<number>,
 ): Promise<number> {
+  const { options, settings, words } = plan;
+  if (options.appVersion !== null && options.appVersionFile !== null)
+    throw refusal('give --app-version or --app-version-file, but not both');
+  let started: AssembledNode | null = null;
+  const isActive = (): boolean => started?.application.isActive === true;
+  using _balancers =
+    options.activeListen === null ? null : await listenForBalancers(options.activeListen, isActive);
   let current: CopySteps | null = null;
   passSignals((name) => current?.signal(name));
   const accompany = async (node: AssembledNode, signal: AbortSignal): Promise<number> => {
@@ -42,6 +66,11 @@ export async function runApplication(
       current = steps;
       const supervision: Supervision = {
         ...steps,
+        ...checksOf(plan),
+        start: (term) => steps.start(term, words),
+        idle: (term) => steps.start(term, IDLE_COMMAND),
+        trouble: () => steps.folders.trouble,
+        excluded: options.exclude,
         // Also with the drivers: the application must not start if its files are in a volume.
         check: () => steps.folders.reporting(() => entered.volumes.check()),
         runsEverywhere: options.active === 'all',
@@ -51,5 +80,16 @@ export async function runApplication(
     };
     return await use({ ...entered, application, signal, supervise });
   };
-  return await runNode(await withProxy(options, settings), () => {}, accompany);
+  return await runNode(await withProxy(options, settings), (node) => (started = node), accompany);
+}
+
+function checksOf(plan: ApplicationPlan): Pick<Supervision, 'inspect' | 'health'> {
+  const { appVersion, appVersionFile, health, healthTimeout, startTimeout } = plan.options;
+  const inspect = async (): Promise<string | null> => {
+    await checkInstalled(plan);
+    return appVersionFile === null ? appVersion : await readVersion(appVersionFile);
+  };
+  if (health === null) return { inspect };
+  const probe = (signal: AbortSignal): Promise<void> => probeHealth(new URL(health), signal);
+  return { inspect, health: { probe, startMs: startTimeout, timeoutMs: healthTimeout } };
 }

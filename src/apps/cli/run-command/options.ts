@@ -1,6 +1,7 @@
 import { option, optional, type OptionTable } from '../options/table.ts';
 import { count, duration, oneOf, textList } from '../options/value.ts';
 import { type ServeOptions, serveOptions } from '../serve/options.ts';
+import { type LifecycleOptions, lifecycleOptions } from './lifecycle-options.ts';
 import { type ProxyOptions, proxyOptions } from './proxy-options.ts';
 
 const group = 'Application:';
@@ -33,7 +34,8 @@ export const supervisionOptions: OptionTable<SupervisionOptions> = {
 };
 
 /** Options of `quorlite run`. */
-export interface RunOptions extends ServeOptions, ProxyOptions, SupervisionOptions {
+export interface RunOptions
+  extends ServeOptions, LifecycleOptions, ProxyOptions, SupervisionOptions {
   readonly volume: readonly string[];
   readonly active: 'one' | 'all';
   readonly file: readonly string[];
@@ -62,6 +64,7 @@ export const runOptions: OptionTable<RunOptions> = {
     about: 'keep these paths on each machine, not replicated; * and ** are wildcards',
     default: '',
   }),
+  ...lifecycleOptions,
   ...supervisionOptions,
   ...proxyOptions,
   ...serveOptions,

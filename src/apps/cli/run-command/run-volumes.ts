@@ -61,7 +61,6 @@ export async function runOnVolumes(
     });
     const plan = { volumes: given, isPrivate, isGated: options.gate };
     await using launcher = new VolumeLauncher({
-      words,
       plan,
       volumes,
       folders,
@@ -72,12 +71,15 @@ export async function runOnVolumes(
     return await node.supervise({
       folders,
       begin: (term, over) => folders.reporting(() => launcher.begin(term, over)),
-      start: () => launcher.start(),
+      start: (_term, command) => launcher.start(command),
       signal: (name) => launcher.signal(name),
     });
   };
   const volumeFolders = new Map(given.map((one) => [one.name, new DiskFolder(one, logger)]));
-  return await runApplication(options, { ...settings, volumeFolders }, use);
+  return await runApplication(
+    { options, settings: { ...settings, volumeFolders }, words, volumes: given },
+    use,
+  );
 }
 
 async function volumesOf(options: RunOptions, settings: NodeSettings): Promise<GivenVolume[]> {
@@ -93,6 +95,7 @@ async function volumesOf(options: RunOptions, settings: NodeSettings): Promise<G
   const own = {
     'the archive': archive?.startsWith('file:') === true ? fileURLToPath(archive) : null,
     'the configuration (--config)': options.config,
+    'the file of the version (--app-version-file)': options.appVersionFile,
     'the file of users (--auth)': settings.auth,
     'the certificate for other nodes': settings.tls?.cert,
     'the certificate for clients': settings.http?.tls?.cert,

@@ -51,7 +51,7 @@ export async function runCommand(options: RunOptions, words: readonly string[]):
       report: application.unprotected,
       logger,
     });
-    const launcher = new Launcher({ files, words, excluded, watcher, signal });
+    const launcher = new Launcher({ files, excluded, watcher, signal });
     using folders = FolderWatch.start({
       volumes,
       folders: [],
@@ -60,11 +60,11 @@ export async function runCommand(options: RunOptions, words: readonly string[]):
     });
     return await node.supervise({
       folders,
-      start: (term) => launcher.start(term),
+      start: (term, command) => launcher.start(term, command),
       signal: (name) => launcher.signal(name),
     });
   };
-  return await runApplication(options, settings, use);
+  return await runApplication({ options, settings, words, volumes: [] }, use);
 }
 
 /** Finds trouble with TMPDIR now, and not when this node must take over. */

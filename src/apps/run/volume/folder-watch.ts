@@ -88,6 +88,11 @@ export class FolderWatch implements Disposable {
     this.#options = options;
   }
 
+  /** Why this node cannot run the application until an operator acts, or null. */
+  get trouble(): string | null {
+    return this.#told || null;
+  }
+
   [Symbol.dispose](): void {
     this.#stopping.abort();
   }

@@ -13,9 +13,8 @@ import type { SqliteWatcher } from '../watcher/sqlite-watcher.ts';
 import type { FolderWatch } from './folder-watch.ts';
 import { Mount } from './mount.ts';
 
-/** What is started, and on which volumes. */
+/** On which volumes a command is started. */
 export interface VolumeLaunch {
-  readonly words: readonly string[];
   readonly plan: MountPlan;
   readonly volumes: Volumes;
   readonly folders: FolderWatch;
@@ -73,8 +72,8 @@ export class VolumeLauncher implements AsyncDisposable {
     }
   }
 
-  async start(): Promise<Copy> {
-    const { words, watcher, signal } = this.#launch;
+  async start(words: readonly string[]): Promise<Copy> {
+    const { watcher, signal } = this.#launch;
     const mount = must(this.#mount, () => 'The volumes are not mounted');
     if (mount.failed.aborted) return { exited: Promise.resolve(null), stop: () => {} };
     this.#used = mount;

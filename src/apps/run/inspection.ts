@@ -1,0 +1,118 @@
+/** Looks whether the application could start on this machine, and which version it is. */
+
+import fs from 'node:fs/promises';
+import path from 'node:path';
+
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { isVersion, VERSION_FORM } from '../../cluster/application/versions.ts';
+import { isMounted } from './volume/mounts.ts';
+import { type GivenVolume, relativeIn } from './volume/volume-options.ts';
+
+/** A command, and the volumes that it runs on. */
+export interface InstalledCommand {
+  readonly words: readonly string[];
+  readonly volumes: readonly Pick<GivenVolume, 'path' | 'given'>[];
+}
+
+/** With one of these programs, a first argument like `SCRIPT` is a file that must exist. */
+const INTERPRETER = /^(node|python[\d.]*|ruby|php|perl|sh)$/;
+const SCRIPT = /^[^-].*\.([cm]?[jt]s|py|rb|php|pl|sh)$/;
+
+/** Enough for any `package.json`. The file is read every few seconds. */
+const VERSION_FILE_BYTES_MAX = 1024 * 1024;
+
+/** @throws {QuorliteError} `configuration`, with what the command lacks */
+export async function checkInstalled(command: InstalledCommand): Promise<void> {
+  const lack = (await lackOfFolders(command)) ?? (await lackOfProgram(command));
+  if (lack !== null)
+    throw new QuorliteError('configuration', `Cannot start ${command.words[0]}: ${lack}`);
+}
+
+/**
+ * Returns the first line of a file, or the `version` of one in JSON.
+ *
+ * @throws {QuorliteError} `configuration` if that is no version
+ */
+export async function readVersion(file: string): Promise<string> {
+  try {
+    const stats = await fs.stat(file);
+    if (!stats.isFile() || stats.size > VERSION_FILE_BYTES_MAX)
+      throw new Error('expected a file of at most 1 MiB');
+    const text = (await fs.readFile(file, 'utf8')).trim();
+    const version = text.startsWith('{') ? versionInJson(text) : text.split(/\s*\n/, 1)[0];
+    if (typeof version === 'string' && isVersion(version)) return version;
+    throw new Error(`expected ${VERSION_FORM}, as its first line or as "version" in JSON`);
+  } catch (cause) {
+    const text = `Cannot read the application's version from ${file}: ${messageOf(cause)}`;
+    throw new QuorliteError('configuration', text, { cause });
+  }
+}
+
+/** The parser's error is not passed on, because it quotes the file, which may have secrets. */
+function versionInJson(text: string): unknown {
+  try {
+    return (JSON.parse(text) as { version?: unknown }).version;
+  } catch {
+    return null;
+  }
+}
+
+async function lackOfFolders({ volumes }: InstalledCommand): Promise<string | null> {
+  // A mounted volume is not touched: a call to it waits while there is no majority.
+  const isCovered = volumes.some((one) => one.path === process.cwd());
+  if (!isCovered && !(await isSameFile('.', process.cwd())))
+    return `the working directory ${process.cwd()} was removed or replaced. Restart the node`;
+  for (const { path: folder } of volumes)
+    if (!isMounted(folder) && !(await isAccessible(`${folder}/`, fs.constants.F_OK)))
+      return `the folder ${folder} of its volume is missing. Create it`;
+  if (volumes.length > 0 && !(await isAccessible('/dev/fuse', fs.constants.W_OK)))
+    return 'no volume can be mounted, because /dev/fuse is missing or not writable';
+  return null;
+}
+
+async function lackOfProgram({ words, volumes }: InstalledCommand): Promise<string | null> {
+  const [program = '', script = ''] = words;
+  // What lies in a volume appears only with its mount, and so may the target of a link.
+  const mayExist = async (file: string, mode: number): Promise<boolean> => {
+    const isInVolume = (one: string): boolean =>
+      volumes.some((volume) => relativeIn(volume, one) !== null);
+    if (isInVolume(path.resolve(file)) || (await isAccessible(file, mode))) return true;
+    return volumes.length > 0 && (await linkTargetsOf(path.resolve(file))).some(isInVolume);
+  };
+  const folders = (process.env['PATH'] ?? '/usr/bin:/bin').split(path.delimiter);
+  const files = program.includes('/') ? [program] : folders.map((one) => path.join(one, program));
+  const found = await Promise.all(files.map((file) => mayExist(file, fs.constants.X_OK)));
+  if (!found.includes(true)) return 'there is no such program, or it is not executable';
+  const hasScript = INTERPRETER.test(path.basename(program)) && SCRIPT.test(script);
+  if (hasScript && !(await mayExist(script, fs.constants.R_OK)))
+    return `${path.resolve(script)} is missing, or not readable`;
+  return null;
+}
+
+/** Returns where `file` would be if one of the symbolic links in its path were followed. */
+async function linkTargetsOf(file: string): Promise<string[]> {
+  const targets: string[] = [];
+  for (let at = file; at !== path.dirname(at); at = path.dirname(at)) {
+    const target = await fs.readlink(at).catch(() => null);
+    if (target !== null)
+      targets.push(path.resolve(path.dirname(at), target, path.relative(at, file)));
+  }
+  return targets;
+}
+
+async function isSameFile(one: string, other: string): Promise<boolean> {
+  try {
+    const [a, b] = await Promise.all([fs.stat(one), fs.stat(other)]);
+    return a.ino === b.ino && a.dev === b.dev;
+  } catch (error) {
+    // A user may work in a directory whose parents it cannot search.
+    return (error as NodeJS.ErrnoException).code !== 'ENOENT';
+  }
+}
+
+function isAccessible(file: string, mode: number): Promise<boolean> {
+  return fs.access(file, mode).then(
+    () => true,
+    () => false,
+  );
+}

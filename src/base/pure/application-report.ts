@@ -1,0 +1,117 @@
+/** The state of a cluster's application, as `GET /application` gives it. */
+
+import type { NodeId } from './ids.ts';
+
+/** What an operator can ask of the application. */
+export const APPLICATION_ORDERS = ['move', 'restart', 'stop', 'start'] as const;
+
+/** One of `APPLICATION_ORDERS`. */
+export type ApplicationOrder = (typeof APPLICATION_ORDERS)[number];
+
+/**
+ * What a node does for the application. A `stopped` one keeps the data open for a stopped
+ * application, and a `failed` one pauses after a failure of its copy.
+ */
+export type CopyState =
+  | 'standby'
+  | 'starting'
+  | 'serving'
+  | 'unhealthy'
+  | 'cut off'
+  | 'stopping'
+  | 'stopped'
+  | 'failed';
+
+/** A file of the application whose content the cluster does not have. */
+export interface UnprotectedFile {
+  readonly path: string;
+  /** What is wrong with the file. It continues "PATH is not protected: ". */
+  readonly reason: string;
+  /** What the operator can do, as sentences without the last full stop. */
+  readonly remedy: string;
+}
+
+/** What keeps a node from starting a copy: its `version`, or something on its `machine`. */
+export interface StartObstacle {
+  readonly kind: 'version' | 'machine';
+  readonly message: string;
+}
+
+/** A node's share in the application. */
+export interface CopyReport {
+  readonly state: CopyState;
+  /** The version that the node would start now, or null if it states none. */
+  readonly version: string | null;
+  readonly obstacle: StartObstacle | null;
+  /** The revision of the orders under which its latest copy began. */
+  readonly revision: number;
+  /** How many copies have failed since the node started. */
+  readonly failures: number;
+  /** The latest of these failures. `reason` continues "the application ". */
+  readonly failure: { readonly reason: string; readonly revision: number } | null;
+  /** Whether that was within the last 15 minutes. */
+  readonly failing: boolean;
+  /** Why the latest health check of the running copy has failed, if it has. */
+  readonly health: string | null;
+  /** Whether the node has `--active all`. */
+  readonly everywhere: boolean;
+}
+
+/** The report of a node that has a command. */
+export interface HostReport extends CopyReport {
+  readonly id: NodeId;
+  readonly volumes: readonly { readonly name: string; readonly path: string }[];
+  /** The patterns of `--exclude`. */
+  readonly excluded: readonly string[];
+  readonly unprotected: readonly UnprotectedFile[];
+}
+
+/** The application on all nodes. */
+export interface ApplicationReport {
+  /** It is `none` in a cluster without an application. */
+  readonly state: 'serving' | 'starting' | 'down' | 'stopped' | 'none';
+  /** The node that has the application's term. */
+  readonly node: NodeId | null;
+  /** No older version than this may start. */
+  readonly version: string | null;
+  /** The number of databases that the active copies have used, and the first of their names. */
+  readonly databases: { readonly count: number; readonly names: readonly string[] };
+  readonly nodes: readonly HostReport[];
+  /** The nodes that did not answer. */
+  readonly unreachable: readonly NodeId[];
+}
+
+/** Whether a node could take the application over now. */
+export function isReadyStandby({ state, obstacle }: CopyReport): boolean {
+  return state === 'standby' && obstacle === null;
+}
+
+/** A node's state in a table. A standby is `ready` or `blocked`. */
+export function copyStateText(copy: CopyReport): string {
+  if (copy.state !== 'standby') return copy.state;
+  return isReadyStandby(copy) ? 'ready' : 'blocked';
+}
+
+/** Says whether and where the application runs, in a sentence without its full stop. */
+export function applicationText({ state, node, nodes, version }: ApplicationReport): string {
+  if (state === 'none') return 'No node runs an application';
+  if (state === 'down') return 'The application is DOWN';
+  const ids = nodes
+    .filter((one) => one.state === state)
+    .map(({ id }) => id)
+    .join(', ');
+  if (state === 'stopped')
+    return `The application is stopped${ids === '' ? '' : `, and its data is open on ${ids}`}`;
+  // Copies that run side by side may have different versions.
+  const stated = version === null || nodes[0]?.everywhere ? '' : `, in version ${version}`;
+  return `The application is ${state} on ${ids || node}${stated}`;
+}
+
+/** Returns what is or was wrong on a node, as sentences without their full stops. */
+export function copyNotes({ obstacle, health, failure }: CopyReport): string[] {
+  return [
+    ...(obstacle === null ? [] : [obstacle.message]),
+    ...(health === null ? [] : [`The health check fails: ${health}`]),
+    ...(failure === null ? [] : [`At its last failure, the application ${failure.reason}`]),
+  ];
+}

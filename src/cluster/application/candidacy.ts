@@ -1,0 +1,137 @@
+/**
+ * Gets the next term for this node. A term begins only under the orders and the required version
+ * that its node has seen, so a node with an outdated catalog starts nothing against them.
+ */
+
+import type { NodeId } from '../../base/pure/ids.ts';
+import { sleep } from '../../base/system/waiting.ts';
+import { FORMAT_OF } from '../../database/state/entry.ts';
+import type { ClusterParts } from '../catalog/cluster-parts.ts';
+import { STEP_MS } from '../catalog/parts.ts';
+import type { ApplicationOrders, Catalog } from '../catalog/records.ts';
+import { type Installation, obstacleOf } from './installation.ts';
+import { Term } from './term.ts';
+import { admit, claim, resign } from './transitions.ts';
+import type { Watch } from './watch.ts';
+
+/** When a node may begin a term. */
+export interface CandidacyOptions {
+  /**
+   * Rejects, with the reason, while this node should leave the next term to others. `hosts` are the
+   * members that could run a copy.
+   */
+  readonly check?: (hosts: readonly NodeId[]) => Promise<void>;
+  /** Whether every node runs a copy, and not only one. */
+  readonly runsEverywhere: boolean;
+}
+
+/** A term that this node has begun, for one version of the application. */
+export interface ClaimedTerm {
+  readonly term: Term;
+  readonly orders: ApplicationOrders;
+  readonly version: string | null;
+}
+
+type CandidacyParts = ClusterParts & { readonly watch: Watch; readonly installation: Installation };
+
+/** A standby that lacks data lets the others go first for this long. */
+const LAGGING_MS = 2000;
+
+/** The target of a move has this long to begin the next term. Then any node may. */
+const TARGET_MS = 10_000;
+
+/** How long a node that stops tries to tell the others. They notice it anyway. */
+const VACATE_MS = 1000;
+
+/** Claims terms for this node, and gives them up. */
+export class Candidacy {
+  readonly #parts: CandidacyParts;
+  readonly #options: CandidacyOptions;
+  /** The revision of the latest order whose target has let its time pass. */
+  #missedRevision = 0;
+
+  constructor(parts: CandidacyParts, options: CandidacyOptions) {
+    this.#parts = parts;
+    this.#options = options;
+  }
+
+  /** The members that could run a copy. */
+  get hosts(): NodeId[] {
+    return this.#parts.node.members.filter(({ role }) => role !== 'witness').map(({ id }) => id);
+  }
+
+  /** Returns null to be called again. Rejects with the reason while this node must wait. */
+  async tryToBegin(signal: AbortSignal): Promise<ClaimedTerm | null> {
+    const { agent, clock, node, operations, table, watch } = this.#parts;
+    if (!agent.isCurrent) await agent.catchUp(STEP_MS);
+    await operations.upgrade();
+    if (!(await agent.until(({ format }) => format >= FORMAT_OF.applications, STEP_MS)))
+      throw new Error('a node may still run release 0.3: finish the upgrade');
+    if (this.#options.runsEverywhere) return await this.#beginBesideOthers();
+    const isFree = ({ active }: Catalog): boolean => (active.node ?? node.id) === node.id;
+    if (!isFree(agent.catalog)) watch.term = null;
+    if (!(await agent.until(isFree, STEP_MS))) return null;
+    const { orders } = agent.catalog;
+    if ((orders.target ?? node.id) !== node.id && orders.revision !== this.#missedRevision) {
+      await this.#yieldToTarget(orders);
+      return null;
+    }
+    const version = await this.#qualify(orders).catch(async (error: unknown) => {
+      await this.giveUp();
+      throw error;
+    });
+    if (this.#lacksData()) await sleep(clock, LAGGING_MS);
+    signal.throwIfAborted();
+    const number = agent.catalog.active.term + 1;
+    watch.term = number;
+    const { rows } = await table.change(claim(number, node.id, { orders, version }), STEP_MS);
+    if (rows.length > 0) return { term: new Term(this.#parts, number), orders, version };
+    await agent.catchUp(STEP_MS);
+    return null;
+  }
+
+  /** Lets other nodes take over. */
+  async giveUp(): Promise<void> {
+    const { node, table, watch } = this.#parts;
+    const { term } = watch;
+    if (term === null) return;
+    watch.term = null;
+    // If this fails, the catalog's leader vacates the term when it next asks this node.
+    await table.change(resign(term, node.id), VACATE_MS).catch(() => {});
+  }
+
+  async #beginBesideOthers(): Promise<ClaimedTerm | null> {
+    const { agent, table } = this.#parts;
+    const { orders } = agent.catalog;
+    const version = await this.#qualify(orders);
+    const { rows } = await table.change(admit({ orders, version }), STEP_MS);
+    if (rows.length > 0) return { term: new Term(this.#parts, 0), orders, version };
+    await agent.catchUp(STEP_MS);
+    return null;
+  }
+
+  async #yieldToTarget({ revision }: ApplicationOrders): Promise<void> {
+    await this.giveUp();
+    const isDecided = ({ orders }: Catalog): boolean =>
+      orders.revision !== revision || orders.target === null;
+    if (!(await this.#parts.agent.until(isDecided, TARGET_MS))) this.#missedRevision = revision;
+  }
+
+  /** Returns the version that this node would start. Rejects if it may not under `orders`. */
+  async #qualify(orders: ApplicationOrders): Promise<string | null> {
+    const installed = await this.#parts.installation.inspect();
+    const obstacle = obstacleOf(installed, orders.version);
+    if (obstacle !== null) throw new Error(obstacle.message);
+    if (!this.#options.runsEverywhere) await this.#options.check?.(this.hosts);
+    return installed.version;
+  }
+
+  #lacksData(): boolean {
+    const { agent, node } = this.#parts;
+    return node.awake
+      .entries()
+      .some(
+        ([id, held]) => agent.catalog.fenced.has(id) && held.inside?.readiness().store === false,
+      );
+  }
+}

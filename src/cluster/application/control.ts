@@ -1,0 +1,152 @@
+import type { ApplicationReport, HostReport } from '../../base/pure/application-report.ts';
+import { decodeText, encodeText } from '../../base/pure/bytes.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { NodeId } from '../../base/pure/ids.ts';
+import { sleep } from '../../base/system/waiting.ts';
+import { FORMAT_OF } from '../../database/state/entry.ts';
+import { TOPIC } from '../../replication/replica/topics.ts';
+import { folderDatabaseOf } from '../catalog/names.ts';
+import { type Parts, STEP_MS } from '../catalog/parts.ts';
+import { type ApplicationOrders, type Catalog, isAligned } from '../catalog/records.ts';
+import { Peers } from '../history/peers.ts';
+import { nextOrders, type OrderRequest, progressOf } from './next-orders.ts';
+import { replaceOrders } from './transitions.ts';
+
+/** A node that takes longer to report counts as unreachable. */
+const ASK_MS = 3000;
+
+const LOOK_MS = 100;
+
+/** An order is decided again if another was stored meanwhile, but only so often. */
+const TRIES_MAX = 5;
+
+/** A report names so many databases. An application can have thousands. */
+const NAMES_MAX = 20;
+
+/** Reports on the application of the whole cluster, and takes the operator's orders. */
+export class ApplicationControl {
+  readonly #parts: Parts;
+  readonly #own: () => Promise<HostReport | null>;
+  readonly #peers: Peers<null>;
+
+  /** `own` gives this node's report, or null if it has no command. */
+  constructor(parts: Parts, own: () => Promise<HostReport | null>) {
+    this.#parts = parts;
+    this.#own = own;
+    this.#peers = new Peers(parts.node, TOPIC.applicationReport, async () =>
+      encodeText(JSON.stringify(await own())),
+    );
+  }
+
+  /** Asks all nodes. It needs no majority. */
+  async report(): Promise<ApplicationReport> {
+    const { agent, node } = this.#parts;
+    const ids = [node.id, ...this.#peers.others].sort();
+    const answers = await Promise.allSettled(ids.map((id) => this.#ask(id)));
+    const nodes = answers.flatMap((one) => (one.status === 'fulfilled' ? (one.value ?? []) : []));
+    const unreachable = ids.filter((_, at) => answers[at]?.status === 'rejected');
+    const { active, orders, fenced } = agent.catalog;
+    const names = [...fenced.values()]
+      .filter(
+        ({ name, settings: { volume } }) =>
+          volume === undefined || name !== folderDatabaseOf(volume),
+      )
+      .flatMap(({ name }) => name ?? [])
+      .sort();
+    return {
+      state: stateOf(agent.catalog, { nodes, unreachable }),
+      node: active.node,
+      version: orders.version,
+      databases: { count: names.length, names: names.slice(0, NAMES_MAX) },
+      nodes,
+      unreachable,
+    };
+  }
+
+  /**
+   * Stores an order, and waits until the nodes have followed it, or `timeoutMs` have passed.
+   *
+   * @throws {QuorliteError} `invalid-request` if it is refused, `not-followed`, and others
+   */
+  async order(request: OrderRequest, timeoutMs: number): Promise<ApplicationReport> {
+    const { agent, clock } = this.#parts;
+    const deadline = clock.now() + timeoutMs;
+    const attempt = `Cannot ${request.kind} the application`;
+    for (let tries = 0; tries < TRIES_MAX; tries++) {
+      await agent.catchUp(STEP_MS);
+      const { orders } = agent.catalog;
+      const before = await this.report();
+      const next = nextOrders(orders, before, request);
+      if (!(await agent.until(({ format }) => format >= FORMAT_OF.orders, STEP_MS)))
+        throw new QuorliteError(
+          'invalid-request',
+          `${attempt}: a node is down, or still runs release 0.4. Finish the upgrade`,
+        );
+      if (next !== orders && !(await this.#store(orders, next))) continue;
+      const outcome = await this.#follow(next, before, deadline);
+      if (typeof outcome !== 'string') return outcome;
+      throw new QuorliteError('not-followed', `${attempt}: ${outcome}`);
+    }
+    throw new QuorliteError('overloaded', `${attempt}: other orders came first`);
+  }
+
+  /** Returns false if the catalog no longer has the orders `seen`. */
+  async #store(seen: ApplicationOrders, next: ApplicationOrders): Promise<boolean> {
+    const { logger, table } = this.#parts;
+    const { rows } = await table.change(replaceOrders(seen, next), STEP_MS);
+    if (rows.length > 0) logger.info?.('Stored an order for the application', { ...next });
+    return rows.length > 0;
+  }
+
+  /** Resolves with the report that shows `orders` carried out, or with why they were not. */
+  async #follow(
+    orders: ApplicationOrders,
+    before: ApplicationReport,
+    deadline: number,
+  ): Promise<ApplicationReport | string> {
+    const { agent, clock } = this.#parts;
+    for (; ; await sleep(clock, LOOK_MS)) {
+      const after = await this.report();
+      if (agent.catalog.orders.revision > orders.revision)
+        return 'a later order has replaced this one';
+      const progress = progressOf(orders, { before, after });
+      if (progress.kind === 'failed') return progress.reason;
+      if (progress.kind === 'done' && (await this.#isFenced(after))) return after;
+      if (agent.isStopped || clock.now() >= deadline)
+        return 'that has not finished in time. The order stays in force: see quorlite app status';
+    }
+  }
+
+  /** Whether `report` is current, and all databases refuse the copies of earlier terms. */
+  async #isFenced(report: ApplicationReport): Promise<boolean> {
+    const { agent } = this.#parts;
+    const isCurrent = await agent.catchUp(STEP_MS).then(
+      () => true,
+      () => false,
+    );
+    const { active, fenced } = agent.catalog;
+    if (!isCurrent || active.node !== report.node) return false;
+    if (stateOf(agent.catalog, report) !== report.state) return false;
+    return [...fenced.values()].every((record) => record.name === null || isAligned(record));
+  }
+
+  async #ask(id: NodeId): Promise<HostReport | null> {
+    if (id === this.#parts.node.id) return await this.#own();
+    const answer = await this.#peers.ask(id, null, { timeoutMs: ASK_MS });
+    return JSON.parse(decodeText(answer)) as HostReport | null;
+  }
+}
+
+function stateOf(
+  { active, orders, format }: Catalog,
+  { nodes, unreachable }: Pick<ApplicationReport, 'nodes' | 'unreachable'>,
+): ApplicationReport['state'] {
+  if (nodes.length === 0 && (active.term === 0 || unreachable.length === 0)) return 'none';
+  if (orders.isStopped) return 'stopped';
+  if (nodes.some(({ state }) => state === 'serving')) return 'serving';
+  if (nodes.some(({ state }) => state === 'starting')) return 'starting';
+  // A node of release 0.4 gives no report. It serves for as long as it has the term.
+  const isUnreported = active.node !== null && unreachable.includes(active.node);
+  if (isUnreported && format < FORMAT_OF.orders) return 'serving';
+  return 'down';
+}
