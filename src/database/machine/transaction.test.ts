@@ -104,7 +104,7 @@ test('a transaction whose pages have left the cache can move, commit or roll bac
     [['COMMIT'], 2000],
     [[LONG, 'COMMIT'], 2020],
   ] as const) {
-    const group = madeGroup({ memoryBytes: 2 ** 22 });
+    const group = madeGroup(2, { memoryBytes: 2 ** 22 });
     group.write(Array.from({ length: 200 }, () => INSERT));
     ask(group, 'BEGIN');
     for (let round = 0; round < 9; round++) assert.equal(ask(group, many).thread, 'main');
