@@ -23,7 +23,8 @@ export class TurnBudget {
   /** Counts a read. Returns false if its connection must pause until `resume` is called. */
   spend(bytes: number, resume: () => void): boolean {
     this.#bytes += bytes;
-    this.#renewLater();
+    // Small reads add up over several turns, so that they need no callback each.
+    if (this.#bytes >= TURN_BYTES_MAX / RESUMED_MAX) this.#renewLater();
     if (this.#bytes <= TURN_BYTES_MAX) return true;
     this.#waiting.push(resume);
     return false;
