@@ -36,6 +36,8 @@ export interface Application {
   /** A shell command. */
   readonly command: string;
   readonly env: Readonly<Record<string, string>>;
+  /** If set, clients come through `--proxy`, and the nodes also get these options. */
+  readonly proxy?: readonly string[];
   /** Fills the working directory of a new machine. */
   readonly deploy?: (directory: string) => void;
   /** A path that answers 200 once the application serves. */

@@ -43,7 +43,7 @@ export class VolumeHosts implements AsyncDisposable {
     mkdirSync(archive);
     mkdirSync(WORK);
     const specs = this.#network.specs(root);
-    for (const { prefix, http } of specs) {
+    for (const { prefix, http } of application.proxy === undefined ? specs : []) {
       const relay = [process.execPath, join(import.meta.dirname, 'relay.ts'), http.split(':')[0]];
       spawn('env', [...prefix, ...relay], { stdio: 'inherit' }).unref();
     }
@@ -138,6 +138,8 @@ function runningSpec(spec: NodeSpec, application: Application, archive: string):
     ...volumes.map((volume) => `--volume=${volume}`),
     ...excludes.map((pattern) => `--exclude=${pattern}`),
   ];
+  if (application.proxy !== undefined)
+    flags.push(`--proxy=${spec.http.split(':')[0]}:${PORT}=127.0.0.1:${PORT}`, ...application.proxy);
   // The application's output goes to stdout, so that stderr has only that of the node.
   const words = ['env', ...variables, 'sh', '-ec', `exec 2>&1; ${command}`];
   return {

@@ -20,21 +20,32 @@ const DISK_BYTES = 8 * 1024 ** 3;
 /** Declares the test of `file`. A run leaves its logs and figures beside the application. */
 export function volumeTest(file: string, application: Application): void {
   const { name } = application;
+  hostsTest(application, {
+    file,
+    name: `${name} loses nothing in kills, partitions, a power failure and a restore`,
+    scenario: async (hosts) => {
+      const figures = await runFaults(application, hosts);
+      writeFileSync(installed(name, 'figures.json'), JSON.stringify(figures));
+    },
+  });
+}
+
+/** Declares a test of an application on three machines, in which no node may log an error. */
+export function hostsTest(application: Application, test: { file: string; name: string; scenario: (hosts: VolumeHosts) => Promise<void> }): void {
+  const { name } = application;
   assert.ok(
     existsSync(installed(name, 'installed')),
     `This test needs ${name}: test/services/volumes/install ${name}`,
   );
   isolatedTest({
-    file,
-    name: `${name} loses nothing in kills, partitions, a power failure and a restore`,
+    ...test,
     own: 'processes',
     needs: `test -w /dev/fuse; sqlite3 -version; ${NETWORK_NEEDS}; ${DISK_NEEDS}`,
     scenario: async () => {
       await using disk = await PowerlessDisk.make(DISK_BYTES);
       await using hosts = new VolumeHosts(application, disk);
       try {
-        const figures = await runFaults(application, hosts);
-        writeFileSync(installed(name, 'figures.json'), JSON.stringify(figures));
+        await test.scenario(hosts);
         assert.deepEqual(hosts.cluster.lines.filter(isError), []);
       } finally {
         const log = hosts.cluster.lines.map(({ id, text }) => `${id} ${text}\n`).join('');
@@ -90,7 +101,7 @@ async function runFaults(application: Application, hosts: VolumeHosts): Promise<
 }
 
 /** Checks each SQLite file, both in the mount and as a database of the cluster. */
-async function inspectFiles(
+export async function inspectFiles(
   { volumes, databases, inspect }: Application,
   hosts: VolumeHosts,
   at: number,
