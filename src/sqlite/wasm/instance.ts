@@ -135,6 +135,11 @@ export class Instance {
     return pointer;
   }
 
+  /** Returns the function behind a pointer, which another module can import. */
+  functionAt(pointer: number): unknown {
+    return this.#table.get(pointer);
+  }
+
   /** Makes calls through `pointer` go to `exported`, which must have the same signature. */
   setFunction(pointer: number, exported: unknown): void {
     this.#table.set(pointer, exported);

@@ -43,6 +43,8 @@ const VIRTUAL_UPDATE = 7;
 const CALL_FUNCTION = 4;
 /** Offset of the name pointer in a function definition (`struct FuncDef`). */
 const FUNCTION_NAME = 32;
+/** Offset of the pointer to the code of a scalar function in its definition. */
+export const FUNCTION_POINTER = 16;
 
 /** Reads the program of the statement at `address`, which has not run yet. */
 export function readProgram(heap: GrowingHeap, address: number): Program {
@@ -72,6 +74,15 @@ export function readProgram(heap: GrowingHeap, address: number): Program {
     }
   }
   return { length, functions, searches, usesVirtualTable };
+}
+
+/** Returns the addresses of the scalar functions' definitions, for a statement without triggers. */
+export function calledDefinitions(heap: GrowingHeap, address: number): readonly number[] {
+  const first = heap.word(address + INSTRUCTIONS);
+  const length = heap.word(address + INSTRUCTIONS + 4);
+  return Array.from({ length }, (_, number) => first + number * INSTRUCTION.bytes)
+    .filter((at) => heap.buffer.readInt8(at + INSTRUCTION.type) === TYPE.call)
+    .map((at) => heap.word(heap.word(at + INSTRUCTION.operand) + CALL_FUNCTION));
 }
 
 function nameAt(heap: GrowingHeap, place: number): string {

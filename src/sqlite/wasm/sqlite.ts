@@ -7,6 +7,7 @@ import { Connection } from './connection.ts';
 import type { FileSystem, Heap } from './files.ts';
 import { Hooks } from './hooks.ts';
 import { Instance } from './instance.ts';
+import { filterLike } from './like-filter.ts';
 import { SOURCE_ID } from './module.ts';
 import { openDatabase, type OpenOptions } from './open-database.ts';
 import type { OpenFiles } from './open-files.ts';
@@ -145,6 +146,7 @@ function start(options: SqliteOptions): Running {
   const connection = connect(running, ':memory:', { readOnly: false });
   testValueLayout(instance, connection);
   connection.close();
+  if (instance.valuesAreReadable) filterLike(instance);
   return running;
 }
 

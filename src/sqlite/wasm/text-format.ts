@@ -26,7 +26,8 @@ const LOADS = table('i32.load 28 i64.load 29 i32.load8_u 2d');
 
 /** Vector instructions follow the prefix `SIMD`. None is "relaxed", so all are deterministic. */
 const SIMD = 0xfd;
-const SIMD_PLAIN = table(`v128.and 4e v128.xor 51 i16x8.extend_low_i8x16_s 87
+const SIMD_PLAIN = table(`i8x16.splat 0f i8x16.eq 23 v128.and 4e v128.or 50 v128.xor 51
+  v128.any_true 53 i16x8.extend_low_i8x16_s 87
   i16x8.extend_low_i8x16_u 89 i32x4.extend_low_i16x8_s a7 f32x4.abs e0 f32x4.add e4 f32x4.sub e5
   f32x4.mul e6 f64x2.add f0 f64x2.sub f1 f64x2.mul f2 f32x4.convert_i32x4_s fa`);
 const SIMD_MEMORY = table(`v128.load 00 v128.load8_splat 07 v128.load32_splat 09 v128.store 0b

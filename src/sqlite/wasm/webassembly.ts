@@ -28,6 +28,7 @@ declare global {
     /** Functions that wasm code calls by their index. */
     class Table {
       grow(entries: number): number;
+      get(index: number): unknown;
       set(index: number, value: unknown): void;
     }
   }
