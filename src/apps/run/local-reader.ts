@@ -14,6 +14,7 @@ import type { DriverConnection } from '../../server/driver/client.ts';
 import { FILE_HEADER_BYTES, readFileHeader } from '../../sqlite/load/file-header.ts';
 import { readUserFile } from '../../sqlite/load/user-file.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
+import type { ChecksumBlock, StalePages } from '../../sqlite/pages/direct-reader.ts';
 import { toPlain } from '../../sqlite/pages/first-page.ts';
 import { stampOf } from './local-files.ts';
 
@@ -82,6 +83,14 @@ export class LocalReader implements DriverConnection {
       bytes.writeUInt32BE(pageCount, PAGE_COUNT_AT);
     }
     return bytes;
+  }
+
+  block(number: number): ChecksumBlock | null {
+    return this.#database?.block(number) ?? null;
+  }
+
+  takeStalePages(): StalePages {
+    return this.#database?.takeStalePages() ?? 'all';
   }
 
   lock(): never {

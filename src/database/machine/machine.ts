@@ -15,6 +15,7 @@ import {
 } from '../../replication/replica/machine.ts';
 import { onConnection } from '../../sqlite/execute/work.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
+import { DirectAccess } from '../../sqlite/pages/direct-access.ts';
 import type { KeptState } from '../../sqlite/pages/readers.ts';
 import type { CheckpointInfo } from '../../sqlite/pages/state-record.ts';
 import type { PinnedPages } from '../../sqlite/pages/versioned-pages.ts';
@@ -366,6 +367,11 @@ export class DatabaseMachine implements Machine {
 
   pinPages(): PinnedPages {
     return this.#copies.pin();
+  }
+
+  /** Returns a new access to `main.db`, for one connection of a driver. */
+  directAccess(): DirectAccess {
+    return new DirectAccess(this.#options.main, this.#versions);
   }
 
   /** Returns the source of pages for replicas in clients. It is made at the first call. */

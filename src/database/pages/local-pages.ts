@@ -3,6 +3,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import { hexadecimal, type Random } from '../../base/pure/prng.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
+import type { DirectAccess } from '../../sqlite/pages/direct-access.ts';
 import type { PinnedPages } from '../../sqlite/pages/versioned-pages.ts';
 import type { RequestKey } from '../../sqlite/request/request-key.ts';
 import { type DatabaseEngine, outsideChain } from '../requests/no-data.ts';
@@ -12,7 +13,10 @@ import { moved } from '../state/failure.ts';
 /** The dependencies of `LocalPages`. */
 export interface LocalPagesOptions {
   readonly replica: Replica;
-  readonly machine: Pick<DatabaseEngine, 'pinPages' | 'accepts' | 'lastWrite' | 'changes'>;
+  readonly machine: Pick<
+    DatabaseEngine,
+    'pinPages' | 'directAccess' | 'accepts' | 'lastWrite' | 'changes'
+  >;
   readonly clock: Clock;
   readonly random: Random;
   /** How long a transaction may be without a request. */
@@ -57,6 +61,11 @@ export class LocalPages {
     if (!machine.accepts(epoch)) throw moved();
     const pages = machine.pinPages();
     return { pages, lastWrite: Math.min(machine.lastWrite, pages.version) };
+  }
+
+  /** Returns a new access to `main.db`, for one client. */
+  directAccess(): DirectAccess {
+    return this.#options.machine.directAccess();
   }
 
   /** Calls `done` when the next entry is applied, or the database closes. Returns a canceller. */

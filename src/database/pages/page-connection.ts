@@ -15,6 +15,8 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import { retry } from '../../base/system/waiting.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
+import type { DirectAccess } from '../../sqlite/pages/direct-access.ts';
+import type { ChecksumBlock, StalePages } from '../../sqlite/pages/direct-reader.ts';
 import type { PinnedPages } from '../../sqlite/pages/versioned-pages.ts';
 import type { PagePart } from '../../sqlite/request/page-change.ts';
 import type { HeldDatabase } from '../requests/held-database.ts';
@@ -94,6 +96,8 @@ export class PageConnection {
   /** The state whose pages the client may have cached. */
   #seen: { readonly held: HeldDatabase; readonly index: Index } | null = null;
   #lock: WriteLock | null = null;
+  /** Null unless the client has asked for a block of the snapshot's database. */
+  #direct: DirectAccess | null = null;
   #sentBytes = 0;
   #repeats = 0;
 
@@ -135,6 +139,19 @@ export class PageConnection {
     const bytes = Buffer.allocUnsafe(count * PAGE_BYTES);
     for (let at = 0; at < count; at++) pages.read(first + at, bytes, at * PAGE_BYTES);
     return bytes;
+  }
+
+  /** Says which pages of the snapshot the client can read from `main.db`; see `DirectReader`. */
+  block(number: number): ChecksumBlock | null {
+    const { database, pages } = this.#open();
+    pages.check();
+    this.#direct ??= database.pages.directAccess();
+    return this.#direct.block(pages, number);
+  }
+
+  /** Returns what the client must forget of its blocks. Call it for each view that it gets. */
+  takeStalePages(): StalePages {
+    return this.#direct?.moveTo(this.#open().pages) ?? 'all';
   }
 
   /**
@@ -193,6 +210,7 @@ export class PageConnection {
     this.unlock();
     this.#snapshot?.release();
     this.#snapshot = null;
+    this.#direct = null;
   }
 
   /** Takes the lock that a commit has lost. Throws unless the commit can start again. */
@@ -246,6 +264,7 @@ export class PageConnection {
 
   #adopt(snapshot: Snapshot, content: PageView['content']): PageView {
     const { held, database, pages } = snapshot;
+    if (this.#snapshot?.database !== database) this.#direct = null;
     this.#snapshot?.release();
     this.#snapshot = snapshot;
     this.#seen = { held, index: pages.version };

@@ -11,6 +11,7 @@ export type DatabaseEngine = Pick<
   | 'query'
   | 'keep'
   | 'pinPages'
+  | 'directAccess'
   | 'accepts'
   | 'isSealed'
   | 'header'
@@ -57,6 +58,7 @@ export const NO_DATA: DatabaseEngine = {
   query: refuse,
   keep: refuse,
   pinPages: refuse,
+  directAccess: refuse,
   setHeader: refuse,
   reopen: refuse,
   holdNext: refuse,

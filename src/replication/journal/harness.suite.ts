@@ -47,6 +47,11 @@ export class TestClock implements Clock {
     this.defer(run);
   }
 
+  /** Runs the oldest deferred callback, if there is one. */
+  step(): void {
+    this.#deferred.shift()?.();
+  }
+
   /** Runs deferred callbacks, including newly deferred ones, until none is left. */
   drain(): void {
     for (let run = this.#deferred.shift(); run !== undefined; run = this.#deferred.shift()) run();

@@ -10,12 +10,30 @@ import type { FileAccess } from '../../cluster/application/files.ts';
 import { LOCKED } from '../../database/pages/locked.ts';
 import type { PageConnection, PageView } from '../../database/pages/page-connection.ts';
 import type { Handles } from './handles.ts';
-import { ACCESS, CALL, MESSAGE_BYTES_MAX, PAGES_MAX, WAL, writeView, WRITTEN } from './protocol.ts';
+import {
+  ACCESS,
+  CALL,
+  MESSAGE_BYTES_MAX,
+  PAGES_MAX,
+  WAL,
+  writeBlock,
+  writeView,
+  WRITTEN,
+} from './protocol.ts';
 
 /** The pages behind one connection of a driver. `close` follows its last `release`. */
 export type DriverConnection = Pick<
   PageConnection,
-  'isOutdated' | 'isLockedOut' | 'begin' | 'read' | 'lock' | 'write' | 'unlock' | 'release'
+  | 'isOutdated'
+  | 'isLockedOut'
+  | 'begin'
+  | 'read'
+  | 'block'
+  | 'takeStalePages'
+  | 'lock'
+  | 'write'
+  | 'unlock'
+  | 'release'
 > & { close?(): void };
 
 /** The databases of one copy of an application. */
@@ -89,6 +107,7 @@ export class DriverClient {
     else if (kind === CALL.lock) reply.u8(Number(await lock(connection, call)));
     else if (kind === CALL.wal) reply.u8(Number(this.#setWalMode(handle, call.u8())));
     else if (kind === CALL.write) await this.#write(handle, call, reply);
+    else if (kind === CALL.block) writeBlock(reply, connection.block(call.varint()));
     else reply.raw(connection.read(call.varint(), Math.min(call.varint(), PAGES_MAX)));
   }
 
@@ -134,7 +153,8 @@ export class DriverClient {
   #show(handle: number, view: PageView, reply: ByteWriter): void {
     const connection = this.#get(handle);
     const hasPage = view.content !== 'same' && view.pageCount > 0;
-    writeView(reply, { ...view, firstPage: hasPage ? connection.read(1, 1) : NO_BYTES });
+    const firstPage = hasPage ? connection.read(1, 1) : NO_BYTES;
+    writeView(reply, { ...view, firstPage, stalePages: connection.takeStalePages() });
     this.#handles.setOutdated(handle, connection.isOutdated);
   }
 

@@ -11,6 +11,7 @@
 
 import type { ByteReader, ByteWriter } from '../../base/pure/bytes.ts';
 import type { PageView } from '../../database/pages/page-connection.ts';
+import type { ChecksumBlock, StalePages } from '../../sqlite/pages/direct-reader.ts';
 
 /** The kinds of call, with their fields. */
 export const CALL = {
@@ -30,6 +31,8 @@ export const CALL = {
   close: 8,
   /** U8 `WAL`. The reply is u8 whether the application has set the database to WAL mode. */
   wal: 9,
+  /** Varint number. The reply is that block of the snapshot's checksums. */
+  block: 10,
   /** A `FileChange`: text from, text to, u8 removes the source. Null is ''. The reply is empty. */
   changed: 16,
 } as const;
@@ -64,6 +67,7 @@ export interface Link {
 /** A snapshot. `firstPage` is empty if the content is the same, or the database has no pages. */
 export interface View extends PageView {
   readonly firstPage: Uint8Array;
+  readonly stalePages: StalePages;
 }
 
 const CONTENTS = ['same', 'changed', 'replaced'] as const;
@@ -72,6 +76,10 @@ const CONTENTS = ['same', 'changed', 'replaced'] as const;
 export function writeView(writer: ByteWriter, view: View): void {
   writer.u8(CONTENTS.indexOf(view.content)).varint(view.pageCount).varint(view.reuseMs);
   writer.u8(Number(view.recordsRows)).blob(view.firstPage);
+  writer.u8(Number(view.stalePages === 'all'));
+  if (view.stalePages === 'all') return;
+  writer.varint(view.stalePages.length);
+  for (const page of view.stalePages) writer.varint(page);
 }
 
 /** Reverses `writeView`. */
@@ -82,5 +90,24 @@ export function readView(reader: ByteReader): View {
     reuseMs: reader.varint(),
     recordsRows: reader.u8() === 1,
     firstPage: reader.blob(),
+    stalePages:
+      reader.u8() === 1 ? 'all' : Array.from({ length: reader.varint() }, () => reader.varint()),
+  };
+}
+
+/** Appends a block of checksums, or that there is none. */
+export function writeBlock(writer: ByteWriter, block: ChecksumBlock | null): void {
+  writer.u8(Number(block !== null));
+  if (block !== null)
+    writer.text(block.path).u32(block.stamp).blob(new Uint8Array(block.sums.buffer));
+}
+
+/** Reverses `writeBlock`. */
+export function readBlock(reader: ByteReader): ChecksumBlock | null {
+  if (reader.u8() === 0) return null;
+  return {
+    path: reader.text(),
+    stamp: reader.u32(),
+    sums: new Uint32Array(new Uint8Array(reader.blob()).buffer),
   };
 }

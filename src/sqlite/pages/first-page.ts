@@ -19,7 +19,8 @@ const PAGE_SIZE_AT = 16;
 const FORMATS_AT = 18;
 const RESERVED_AT = 20;
 const FRACTIONS_AT = 21;
-const COUNTER_AT = 24;
+/** The place of the change counter, which on disk holds the stamp. */
+export const COUNTER_AT = 24;
 const PAGE_COUNT_AT = 28;
 const SCHEMA_VERSION_AT = 40;
 const SCHEMA_FORMAT_AT = 44;

@@ -12,6 +12,7 @@ import { NO_GUARD, PageView } from './page-view.ts';
 import type { Pin } from './pins.ts';
 import { Pruner } from './pruner.ts';
 import { type KeptState, ReaderPin, Readers, type State } from './readers.ts';
+import type { RecentCommits } from './recent-commits.ts';
 import { WRITER_SETTINGS } from './settings.ts';
 import { type SlotMove, Slots } from './slots.ts';
 import { WriterFile } from './writer-file.ts';
@@ -81,6 +82,8 @@ export class PageVersions {
   saved: number;
   /** Receives `lastChanges` at each checkpoint, before the saved versions can be evicted. */
   onSave: ((changes: ReadonlyMap<number, number>) => void) | null = null;
+  /** Records the commits, from when it is set until `reset`. */
+  recent: RecentCommits | null = null;
   readonly share: SharedPages;
   readonly readers: Readers = new Readers();
   readonly #base: BaseFile;
@@ -243,6 +246,7 @@ export class PageVersions {
     const entries = this.#entries.splice(0, count);
     const pageCount = entries.at(-1)?.pageCount ?? pagesBefore;
     this.#publish({ version, pageCount });
+    for (const entry of entries) this.recent?.add(entry.version, entry.pages);
     for (const { pages } of entries) for (const page of pages) this.#pruner.prune(page);
     if (pageCount < pagesBefore) this.#cut.add(this.#committed, pagesBefore);
     // If the database shrank, also free unneeded versions of the pages that were cut off. The loop
@@ -409,6 +413,7 @@ export class PageVersions {
       if (this.#index.page(slot) !== 0) this.#pruner.remove(slot);
     }
     this.#entries.length = 0;
+    this.recent = null;
     this.#overwritten.clear();
     this.#cut.forget(Infinity);
     this.saved = committed;

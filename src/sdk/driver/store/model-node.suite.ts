@@ -128,6 +128,7 @@ export class ModelNode implements NodeCalls, Disposable {
       content: isSame ? 'same' : 'changed',
       firstPage: isSame ? NO_BYTES : (pages[0] ?? NO_BYTES),
       pageCount: pages.length,
+      stalePages: 'all',
       reuseMs: HOUR_MS,
       recordsRows: this.recordsRows,
     });

@@ -1,3 +1,4 @@
+import fs from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import { clearTimeout, setTimeout } from 'node:timers';
 
@@ -9,12 +10,14 @@ import {
   ACCESS,
   CALL,
   PAGES_MAX,
+  readBlock,
   readView,
   type View,
   WAL,
   WRITTEN,
 } from '../../../server/driver/protocol.ts';
 import { PAGE_BYTES } from '../../../sqlite/pages/base-file.ts';
+import { DirectReader, type DirectReaderPorts } from '../../../sqlite/pages/direct-reader.ts';
 import { type NodeCalls, NodeGone } from './channel.ts';
 
 /** A transaction's changes. */
@@ -33,6 +36,9 @@ const IDLE_MS = 1000;
 /** Pages are read ahead after this many in a row. */
 const IN_A_ROW = 2;
 
+/** A database with fewer pages is not worth a file descriptor, so all come from the node. */
+const DIRECT_PAGES_MIN = 512;
+
 /** The driver's side of a `PageConnection`. Its methods throw `QuorliteError`. */
 export class RemotePages {
   readonly database: string;
@@ -42,6 +48,13 @@ export class RemotePages {
   hasLock = false;
   readonly #channel: NodeCalls;
   readonly #handle: number;
+  readonly #direct = new DirectReader({
+    open: openForReading,
+    block: (number) => {
+      this.#channel.begin(CALL.block, this.#handle).varint(number);
+      return readBlock(this.#channel.ask());
+    },
+  });
   /** Until when the snapshot may be used for new reads; -1 if there is none. */
   #reuseUntil = -1;
   #pageCount = 0;
@@ -74,8 +87,14 @@ export class RemotePages {
     return this.#adopt(readView(this.#channel.ask()));
   }
 
-  /** Returns a page of the snapshot, which is valid until the next call. */
-  read(page: number): Uint8Array {
+  /** Fills `into` with a page of the snapshot. */
+  read(page: number, into: Uint8Array): void {
+    if (this.#pageCount >= DIRECT_PAGES_MIN && this.#direct.read(page, into)) return;
+    into.set(this.#readFromNode(page));
+  }
+
+  /** Returns a page, which is valid until the next call. */
+  #readFromNode(page: number): Uint8Array {
     const { first, bytes, inARow } = this.#ahead;
     const start = (page - first) * PAGE_BYTES;
     if (start >= 0 && start < bytes.length) return bytes.subarray(start, start + PAGE_BYTES);
@@ -133,6 +152,7 @@ export class RemotePages {
 
   close(): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
+    this.#direct.forget('all');
     this.#tell(CALL.close);
   }
 
@@ -149,6 +169,7 @@ export class RemotePages {
   #adopt(view: View): View {
     this.#reuseUntil = performance.now() + view.reuseMs;
     this.#pageCount = view.pageCount;
+    this.#direct.forget(view.stalePages);
     this.#ahead = { first: 0, bytes: NO_BYTES, inARow: 0 };
     this.#timer ??= setTimeout(() => this.#onIdle(), IDLE_MS).unref();
     this.#timer.refresh();
@@ -159,6 +180,7 @@ export class RemotePages {
     if (this.isInUse) this.#timer?.refresh();
     else {
       this.#reuseUntil = -1;
+      this.#direct.forget('all');
       this.#tell(CALL.release);
     }
   }
@@ -167,4 +189,12 @@ export class RemotePages {
     this.#channel.begin(kind, this.#handle);
     this.#channel.tell();
   }
+}
+
+function openForReading(path: string): ReturnType<DirectReaderPorts['open']> {
+  const descriptor = fs.openSync(path, 'r');
+  return {
+    read: (into, position) => fs.readSync(descriptor, into, 0, into.length, position),
+    close: () => fs.closeSync(descriptor),
+  };
 }

@@ -143,7 +143,11 @@ export class ReplicatedFile implements VirtualFile {
     if (this.#changed.read(page, start, into)) return length;
     if (page === 1) this.#first.copy(into, 0, start);
     else if (page > this.#stored) into.fill(0);
-    else into.set(this.pages.read(page).subarray(start, start + length));
+    else if (length === PAGE_BYTES) this.pages.read(page, into);
+    else {
+      this.pages.read(page, this.#page);
+      this.#page.copy(into, 0, start);
+    }
     return length;
   }
 
