@@ -32,10 +32,18 @@ import { packSettings, sizeLimit } from './settings.ts';
 import { TemporaryFile } from './temporary-file.ts';
 
 /**
- * Limits the page cache to 8 MB, so that a large sort can be interrupted promptly. SQLite sorts in
- * batches of the cache size, and cannot be interrupted during a batch. An 8 MB batch takes 60 ms.
+ * SQLite sorts in batches of its cache's size, and cannot be interrupted during a batch. An 8 MB
+ * batch takes 60 ms, so the cache is no larger. Further pages are in the node's page cache.
  */
 const PRAGMAS = 'PRAGMA cache_size = -8000; PRAGMA temp_store = file;';
+
+/**
+ * A smaller cache stays in the processor's, which saves a quarter of the time of sorts and joins.
+ * It is for new indexes, and for reads of a database that far exceeds the usual cache anyway.
+ */
+const SMALL_CACHE = 'PRAGMA cache_size = -2000;';
+const LARGE_DATABASE_PAGES = 16_384;
+const CREATES_INDEX = /^\s*create\s+(?:unique\s+)?index\s/i;
 
 /**
  * Extra time added to the request timeout. When the statement timeout and the request timeout are
@@ -80,8 +88,8 @@ export class LongRunner {
    * cached pages are discarded, because they may hold changes that were never committed.
    */
   #term = 0;
-  /** The database size limit that is set on the write connection. */
-  #maxBytes = 0;
+  /** The PRAGMAs that limit the database's size and the cache on the write connection. */
+  #writeLimits = sizeLimit(0);
   /** Whether the write connection records changed rows. */
   #recordsRows = false;
   readonly #recorder: ChangeRecorder;
@@ -111,14 +119,17 @@ export class LongRunner {
     this.#reading = new LazyRunner({
       now,
       connections: thread.connectionsTo(READER, true),
-      pragmas: () => READER_SETTINGS.text + PRAGMAS + sizeLimit(0),
+      pragmas: () => {
+        const cache = this.#reader.pageCount > LARGE_DATABASE_PAGES ? SMALL_CACHE : '';
+        return READER_SETTINGS.text + PRAGMAS + cache + sizeLimit(0);
+      },
       recorder: () => null,
       version: () => this.#reader.version,
     });
     this.#writing = new LazyRunner({
       now,
       connections: thread.connectionsTo(WRITER, false),
-      pragmas: () => DETACHED_SETTINGS.text + PRAGMAS + sizeLimit(this.#maxBytes),
+      pragmas: () => DETACHED_SETTINGS.text + PRAGMAS + this.#writeLimits,
       recorder: () => (this.#recordsRows ? this.#recorder : null),
       version: () => this.#reader.version,
     });
@@ -227,11 +238,14 @@ export class LongRunner {
     // A transaction may still be open here if this node lost leadership during it.
     if (this.#open !== null) this.rollBack();
     const memory = this.#thread.takeMemory();
-    const isSame = job.maxBytes === this.#maxBytes && job.recordsRows === this.#recordsRows;
+    const sorts =
+      job.work.isScript !== true && job.work.statements.every(({ sql }) => CREATES_INDEX.test(sql));
+    const limits = sizeLimit(job.maxBytes) + (sorts ? SMALL_CACHE : '');
+    const isSame = limits === this.#writeLimits && job.recordsRows === this.#recordsRows;
     if (!isSame || job.term !== this.#term || memory !== this.#memory) this.rollBack();
     this.#memory = memory;
     this.#term = job.term;
-    this.#maxBytes = job.maxBytes;
+    this.#writeLimits = limits;
     this.#recordsRows = job.recordsRows;
     this.#recorder.recheckSchema();
     this.#clockMs = job.clockMs;

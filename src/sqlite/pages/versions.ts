@@ -15,21 +15,8 @@ import { type KeptState, ReaderPin, Readers, type State } from './readers.ts';
 import type { RecentCommits } from './recent-commits.ts';
 import { WRITER_SETTINGS } from './settings.ts';
 import { type SlotMove, Slots } from './slots.ts';
+import type { PageVersionsOptions } from './versions-options.ts';
 import { WriterFile } from './writer-file.ts';
-
-/** Options of `PageVersions`. */
-export interface PageVersionsOptions {
-  /** The database file, `main.db`, as of the last checkpoint. */
-  readonly base: BaseFile;
-  /** The Raft index of the last log entry that `base` includes. */
-  readonly committed: number;
-  /** Temporary file for pages that do not fit in memory. An existing file is removed. */
-  readonly spillPath: string;
-  /** Bytes of memory to reserve for pages. Only the part in use takes physical memory. */
-  readonly memoryBytes: number;
-  /** When the temporary file exceeds this size, the oldest reads are aborted to free space. */
-  readonly spillBytesMax: number;
-}
 
 /** The data that another thread needs to read page versions; it can be sent with `postMessage`. */
 export interface SharedPages extends SharedIndex, SharedContents {

@@ -1,0 +1,15 @@
+import type { BaseFile } from './base-file.ts';
+
+/** Options of `PageVersions`. */
+export interface PageVersionsOptions {
+  /** The database file, `main.db`, as of the last checkpoint. */
+  readonly base: BaseFile;
+  /** The Raft index of the last log entry that `base` includes. */
+  readonly committed: number;
+  /** Temporary file for pages that do not fit in memory. An existing file is removed. */
+  readonly spillPath: string;
+  /** Bytes of memory to reserve for pages. Only the part in use takes physical memory. */
+  readonly memoryBytes: number;
+  /** When the temporary file exceeds this size, the oldest reads are aborted to free space. */
+  readonly spillBytesMax: number;
+}
