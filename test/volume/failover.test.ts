@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 
 import { until } from '../cluster/nodes.ts';
 import { runProgram } from '../cluster/program.ts';
@@ -50,6 +51,19 @@ async function threeMachines(flags: readonly string[], command = IDLE) {
   return machines;
 }
 
+/** Writes to a file that stays open, until the cluster has each line without another call. */
+async function checkOpenLog(machines: Machines, at: number): Promise<void> {
+  await using log = await open(machines.path(at, 'more/data/log'), 'a');
+  for (const line of ['first line', 'second line']) {
+    await log.write(line);
+    const query = new URLSearchParams({ db: 'quorlite-volume-other', q: 'SELECT CAST(data AS TEXT) FROM block' });
+    await until(line, async () => {
+      const response = await fetch(`${machines.url(at)}/db/query?${query.toString()}`);
+      return (await response.text()).includes(line) || null;
+    });
+  }
+}
+
 test('files of all kinds survive their machine, and are exported as they are', async () => {
   const flags = [...VOLUME, '--volume', 'more/data=other', '--exclude', 'more/data/cache'];
   await using machines = await threeMachines(flags);
@@ -59,6 +73,7 @@ test('files of all kinds survive their machine, and are exported as they are', a
     machines.path(first, 'more/data'),
     'mkdir -p cache/d cache/e; echo 1 > cache/d/local; echo 2 > cache/e/f; mv cache/e kept',
   );
+  await checkOpenLog(machines, first);
   const before = await describe(machines.path(first, 'data'));
   await logs(machines.programs[first], /shared mapping/);
   await machines.kill(first);

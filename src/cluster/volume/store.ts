@@ -47,6 +47,9 @@ const LOOK_MS = 1000;
 /** The stamp of a commit is stored with the next change of the folder, or else after this long. */
 const STAMPS_MS = 1000;
 
+/** A batch of this size does not linger, so an upload is replicated while it is written. */
+const EARLY_BYTES = 262_144;
+
 /** The cluster's side of one volume in one term: it commits what the core tells it, in order. */
 export class VolumeStore {
   readonly name: string;
@@ -152,6 +155,8 @@ export class VolumeStore {
         const batch = open instanceof FolderBatch && !open.isFull ? open : this.#newBatch();
         for (const change of message.changes) batch.add(change);
         if (batch !== open) this.#shipper.add(batch);
+        // `ended` reports a failure.
+        if (batch.bytes >= EARLY_BYTES) this.durable().catch(() => {});
         return;
       }
       case 'create': {
