@@ -56,7 +56,10 @@ async function checkOpenLog(machines: Machines, at: number): Promise<void> {
   await using log = await open(machines.path(at, 'more/data/log'), 'a');
   for (const line of ['first line', 'second line']) {
     await log.write(line);
-    const query = new URLSearchParams({ db: 'quorlite-volume-other', q: 'SELECT CAST(data AS TEXT) FROM block' });
+    const query = new URLSearchParams({
+      db: 'quorlite-volume-other',
+      q: 'SELECT CAST(data AS TEXT) FROM block',
+    });
     await until(line, async () => {
       const response = await fetch(`${machines.url(at)}/db/query?${query.toString()}`);
       return (await response.text()).includes(line) || null;

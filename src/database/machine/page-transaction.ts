@@ -54,7 +54,8 @@ const NUMBER_BYTES = 4;
 /** The end of a rollback, and of a search for a commit's outcome, where results mean a commit. */
 const NOTHING: Written = { ...writtenOf(0, 'none'), results: NO_BYTES };
 
-let scratch: { readonly bytes: Buffer; readonly memory: SharedArrayBuffer } | undefined;
+/** Serves all transactions, because allocating it would cost more than a small commit. */
+let scratch: { readonly bytes: Buffer; readonly body: BodyWriter } | undefined;
 
 /**
  * The leader's side of a transaction whose client runs SQLite itself; see page-change.ts. It holds
@@ -72,7 +73,7 @@ class PageTransaction {
 
   constructor(parts: PageTransactionParts) {
     this.#parts = parts;
-    this.#bodies = new PackedBodies(parts.freeBytes?.() ?? Infinity);
+    this.#bodies = new PackedBodies(() => parts.freeBytes?.() ?? Infinity);
     this.#pageCount = parts.versions.pageCount;
   }
 
@@ -129,9 +130,10 @@ class PageTransaction {
   #addPages(pages: Uint8Array): void {
     const { versions } = this.#parts;
     scratch ??= makeScratch();
-    const { bytes, memory } = scratch;
+    const { bytes, body } = scratch;
     const given = Buffer.from(pages.buffer, pages.byteOffset, pages.length);
-    const body = new BodyWriter(memory);
+    // A refused request may have left pages in it.
+    if (body.length > 0) body.take();
     check(given.length % (NUMBER_BYTES + PAGE_BYTES) === 0, 'a page is incomplete');
     for (let at = 0; at < given.length; at += NUMBER_BYTES + PAGE_BYTES) {
       const page = given.readUInt32LE(at);
@@ -188,5 +190,5 @@ function check(holds: boolean, problem: string): void {
 
 function makeScratch(): NonNullable<typeof scratch> {
   const memory = new SharedArrayBuffer(Object.keys(SLOT).length * PAGE_BYTES);
-  return { memory, bytes: Buffer.from(memory) };
+  return { bytes: Buffer.from(memory), body: new BodyWriter(memory) };
 }

@@ -336,7 +336,7 @@ function pack(
   freeBytes: number,
   onMore: () => void,
 ): PackedBody[] {
-  const bodies = new PackedBodies(freeBytes);
+  const bodies = new PackedBodies(() => freeBytes);
   for (const body of parts) {
     if (bodies.all.length === 1) onMore();
     bodies.add(body);

@@ -11,12 +11,12 @@ const THOROUGH_FROM_BYTES = 2_097_152;
 /** The compressed page changes of one long write, each for one log entry. */
 export class PackedBodies {
   readonly all: PackedBody[] = [];
-  readonly #freeBytes: number;
+  readonly #freeBytes: () => number;
   #bytes = 0;
   #diskBytes = 0;
 
-  /** `freeBytes` is the free disk space before the write. */
-  constructor(freeBytes: number) {
+  /** `freeBytes` returns the free disk space. A small write never asks for it. */
+  constructor(freeBytes: () => number) {
     this.#freeBytes = freeBytes;
   }
 
@@ -30,8 +30,9 @@ export class PackedBodies {
     const packed = this.#bytes < THOROUGH_FROM_BYTES ? packBody(body) : packBodyThoroughly(body);
     // The disk must hold the entries and the changed pages at the same time.
     this.#diskBytes += packed.bytes.length + body.length;
-    if (this.#diskBytes > Math.max(this.#freeBytes, RESERVED_BYTES)) {
-      const free = `${this.#freeBytes} bytes are free`;
+    const freeBytes = this.#diskBytes > RESERVED_BYTES ? this.#freeBytes() : Infinity;
+    if (this.#diskBytes > freeBytes) {
+      const free = `${freeBytes} bytes are free`;
       const text = `no space left on device for a change this large (${free})`;
       throw new QuorliteError('disk-full', `${text}; free some space, or split the request`);
     }

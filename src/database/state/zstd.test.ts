@@ -48,7 +48,7 @@ test('looksRandom() accepts noise, but no encoding of it and no noise with gaps'
 });
 
 test('a large write of noise that repeats is compressed after its beginning', () => {
-  const bodies = new PackedBodies(Infinity);
+  const bodies = new PackedBodies(() => Infinity);
   for (let at = 0; at < 4; at++) bodies.add(Buffer.alloc(2 ** 20, NOISE.subarray(0, 5000)));
   assert.deepEqual(
     bodies.all.map(({ compression }) => compression),
