@@ -22,9 +22,9 @@ type Attempt = Check | Error;
 const api = new HttpApi();
 
 for (const isGated of [false, true]) {
-  const gitea = giteaWith(isGated ? 'USE_PROXY_PROTOCOL = true' : '');
+  const gitea = giteaWith('');
   const health = `--health=http://127.0.0.1:${PORT}${gitea.health}`;
-  const flags = ['--proxy-wait=2m', ...(isGated ? ['--gate', '--proxy-protocol', health] : [])];
+  const flags = ['--proxy-wait=2m', ...(isGated ? ['--gate', health] : [])];
   const way = isGated ? 'gate' : 'proxy';
   hostsTest(
     { ...gitea, proxy: flags },

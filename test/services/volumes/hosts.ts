@@ -138,8 +138,9 @@ function runningSpec(spec: NodeSpec, application: Application, archive: string):
     ...volumes.map((volume) => `--volume=${volume}`),
     ...excludes.map((pattern) => `--exclude=${pattern}`),
   ];
+  const [host] = spec.http.split(':');
   if (application.proxy !== undefined)
-    flags.push(`--proxy=${spec.http.split(':')[0]}:${PORT}=127.0.0.1:${PORT}`, ...application.proxy);
+    flags.push(`--proxy=${host}:${PORT}=127.0.0.1:${PORT}`, ...application.proxy);
   // The application's output goes to stdout, so that stderr has only that of the node.
   const words = ['env', ...variables, 'sh', '-ec', `exec 2>&1; ${command}`];
   return {

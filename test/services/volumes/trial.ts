@@ -31,7 +31,10 @@ export function volumeTest(file: string, application: Application): void {
 }
 
 /** Declares a test of an application on three machines, in which no node may log an error. */
-export function hostsTest(application: Application, test: { file: string; name: string; scenario: (hosts: VolumeHosts) => Promise<void> }): void {
+export function hostsTest(
+  application: Application,
+  test: { file: string; name: string; scenario: (hosts: VolumeHosts) => Promise<void> },
+): void {
   const { name } = application;
   assert.ok(
     existsSync(installed(name, 'installed')),
