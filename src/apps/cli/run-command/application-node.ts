@@ -90,6 +90,8 @@ function checksOf(plan: ApplicationPlan): Pick<Supervision, 'inspect' | 'health'
     return appVersionFile === null ? appVersion : await readVersion(appVersionFile);
   };
   if (health === null) return { inspect };
-  const probe = (signal: AbortSignal): Promise<void> => probeHealth(new URL(health), signal);
+  const proxied = plan.options.proxyProtocol ? plan.options.proxy.map(({ target }) => target) : [];
+  const probe = (signal: AbortSignal): Promise<void> =>
+    probeHealth(new URL(health), signal, proxied);
   return { inspect, health: { probe, startMs: startTimeout, timeoutMs: healthTimeout } };
 }
