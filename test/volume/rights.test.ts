@@ -50,6 +50,13 @@ test('without root, the package mounts for its command, or says at its start why
   const reads =
     'cat more/f; sqlite3 data/a.db "SELECT * FROM t"; id -u; grep CapEff /proc/self/status';
   assert.match(await run(reads), /^1\n2\n65534\nCapEff:\s+0+$/);
+
+  const running = run('touch up; until test -e down; do sleep 0.1; done; cat more/job');
+  const exec = '../node ../package/bin/quorlite.js exec -- mv more/f more/job';
+  await sh(machines.path(0), 'until test -e up; do sleep 0.1; done');
+  await assert.rejects(sh(machines.path(0), exec), /Run it as the user 65534/);
+  await sh(machines.path(0), `${NOBODY} env -u NODE_COMPILE_CACHE ${exec}; touch down`);
+  assert.equal(await running, '1');
 });
 
 test('the command gets all variables, and may be a program in its working volume', async () => {

@@ -11,6 +11,7 @@ import { addClusterCommands } from './cluster/commands.ts';
 import { addCommand, URL_ARGUMENT } from './command.ts';
 import { addDatabaseCommands } from './database/commands.ts';
 import { addDoctorCommands } from './doctor/commands.ts';
+import { addExecCommand } from './exec/command.ts';
 import { addImportCommand } from './import/command.ts';
 import {
   backupOptions,
@@ -148,6 +149,7 @@ function addData(program: Command, onExit: (code: number) => void): void {
 }
 
 function addOperations(program: Command, onExit: (code: number) => void): void {
+  addExecCommand(program, onExit);
   addClusterCommands(program, onExit);
   addAppCommands(program, onExit);
   addUserCommands(program, onExit);

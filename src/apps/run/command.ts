@@ -103,7 +103,7 @@ export class Command {
   }
 
   async #wait(): Promise<number> {
-    const [code, signal] = (await once(this.#child, 'exit')) as [number | null, NodeJS.Signals];
+    await once(this.#child, 'exit');
     // A shell that the command has started with may have passed no signal on.
     const killAt = this.#killAt < Infinity ? this.#killAt : performance.now() + STRAGGLERS_MS;
     const group = this.#child.pid as number;
@@ -113,7 +113,7 @@ export class Command {
       hasOthers = this.#signalGroup(0);
     }
     if (hasOthers) this.#signalGroup('SIGKILL');
-    return code ?? SIGNALLED + constants.signals[signal];
+    return exitCodeOf(this.#child);
   }
 
   /** Returns whether the group still has a process. */
@@ -124,6 +124,17 @@ export class Command {
       return false;
     }
   }
+}
+
+/** Returns the exit code of a process that has ended, as a shell reports it. */
+export function exitCodeOf({ exitCode, signalCode }: ChildProcess): number {
+  return exitCode ?? SIGNALLED + constants.signals[signalCode as NodeJS.Signals];
+}
+
+/** Returns this process's environment with `variables`, whose NODE_OPTIONS come before its own. */
+export function environmentWith(variables: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  const options = [variables['NODE_OPTIONS'], process.env['NODE_OPTIONS']];
+  return { ...process.env, ...variables, NODE_OPTIONS: options.join(' ').trim() };
 }
 
 async function started(child: ChildProcess): Promise<ChildProcess> {

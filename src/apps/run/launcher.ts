@@ -8,8 +8,9 @@ import type { Term } from '../../cluster/application/term.ts';
 import { makeLinkDirectory } from '../../server/driver/link-directory.ts';
 import { type Link, LINK_VARIABLE } from '../../server/driver/protocol.ts';
 import { DriverServer } from '../../server/driver/server.ts';
-import { Command } from './command.ts';
+import { Command, environmentWith } from './command.ts';
 import { databasesOf } from './databases.ts';
+import { CopyJobs, JOB_GRACE_MS } from './jobs/copy-jobs.ts';
 import type { SqliteWatcher } from './watcher/sqlite-watcher.ts';
 
 /** With which files a command is started. */
@@ -24,6 +25,8 @@ export interface Launch {
 
 /** Starts copies of a Node application with the drivers in place of its own. */
 export class Launcher {
+  /** The jobs of the latest copy. */
+  jobs: CopyJobs | null = null;
   readonly #launch: Launch;
   #running: Command | null = null;
 
@@ -42,10 +45,14 @@ export class Launcher {
     await files.prepare();
     const scratch = makeLinkDirectory();
     const link = { socket: `${scratch}/node`, outdated: `${scratch}/outdated`, local: excluded };
+    const variables = variablesOf(link);
+    // A driver's commit returns only when a majority has it.
+    const jobs = new CopyJobs({ kind: 'drivers', socket: link.socket, variables }, async () => {});
     let isMisled = false;
     const restart = async (): Promise<void> => {
       isMisled = true;
       command.stop('SIGKILL', 0);
+      await jobs.end(0);
       await command.exited;
     };
     const server = await DriverServer.listen(link, databasesOf(files, term, restart));
@@ -55,14 +62,19 @@ export class Launcher {
       void server.close();
       rmSync(scratch, { recursive: true, force: true });
     };
-    const environment = environmentOf(link);
+    const environment = environmentWith(variables);
     const startedMs = Date.now();
     const command = await Command.start({ words, environment, scratch }).catch((error: unknown) => {
       cleanUp();
       throw error;
     });
     this.#running = command;
-    const ends = [command.exited.finally(cleanUp), watcher.follow(command, startedMs)] as const;
+    this.jobs = jobs;
+    const exited = command.exited.then(async (code) => {
+      await jobs.end(JOB_GRACE_MS);
+      return code;
+    });
+    const ends = [exited.finally(cleanUp), watcher.follow(command, startedMs)] as const;
     return {
       exited: Promise.all(ends).then(([code]) => (isMisled ? null : code)),
       stop: (graceMs) => command.stopLike(signal, graceMs),
@@ -70,7 +82,7 @@ export class Launcher {
   }
 }
 
-function environmentOf(link: Link): NodeJS.ProcessEnv {
+function variablesOf(link: Link): NodeJS.ProcessEnv {
   const preload = JSON.stringify(fileURLToPath(packageFile('bin/preload.cjs')));
   const variables = {
     [LINK_VARIABLE]: JSON.stringify(link),
@@ -79,9 +91,5 @@ function environmentOf(link: Link): NodeJS.ProcessEnv {
   // Some tools pass only NODE_OPTIONS on. An export condition that no package has carries the rest.
   const carried = Buffer.from(JSON.stringify(variables)).toString('hex');
   const options = `--require ${preload} --conditions=quorlite-${carried}`;
-  return {
-    ...process.env,
-    ...variables,
-    NODE_OPTIONS: `${options} ${process.env['NODE_OPTIONS'] ?? ''}`.trim(),
-  };
+  return { ...variables, NODE_OPTIONS: options };
 }

@@ -62,6 +62,12 @@ export class Application {
     this.#proxy = proxy ?? null;
   }
 
+  /** The node that has the current term, as far as this one knows. */
+  get activeNode(): NodeId | null {
+    const agent = this.#parts?.agent;
+    return agent?.isCurrent === true ? agent.catalog.active.node : null;
+  }
+
   /** Whether a load balancer should send the application's requests to this machine. */
   get isActive(): boolean {
     return this.#supervisor?.isActive === true;

@@ -96,6 +96,11 @@ export class Machines implements AsyncDisposable {
     return program;
   }
 
+  /** Starts `quorlite exec` on a machine. */
+  exec(at: number, words: readonly string[], stdin = ''): Program {
+    return new Program(['exec', ...words], stdin, { cwd: this.path(at) });
+  }
+
   startAll(flags: readonly string[] = []): void {
     for (let at = 0; at < this.#count; at++) this.start(at, flags);
   }

@@ -7,6 +7,7 @@ import type { NodeSettings } from '../../../node/node-settings.ts';
 import { listenForBalancers } from '../../../server/admin/active-listener.ts';
 import { probeHealth } from '../../run/health-probe.ts';
 import { checkInstalled, type InstalledCommand, readVersion } from '../../run/inspection.ts';
+import { type JobHost, serveJobs } from '../../run/jobs/job-server.ts';
 import type { FolderWatch } from '../../run/volume/folder-watch.ts';
 import { runNode } from '../serve/serve.ts';
 import type { RunOptions } from './options.ts';
@@ -17,6 +18,7 @@ import { limitsOf, passSignals, refusal } from './supervised.ts';
 export interface CopySteps extends Pick<Supervision, 'begin'> {
   readonly start: (term: Term, words: readonly string[]) => Promise<Copy>;
   readonly folders: FolderWatch;
+  readonly jobs: JobHost['jobs'];
   /** Passes a signal on to the copy, if one runs. */
   readonly signal: (name: NodeJS.Signals) => void;
 }
@@ -59,6 +61,14 @@ export async function runApplication(
   passSignals((name) => current?.signal(name));
   const accompany = async (node: AssembledNode, signal: AbortSignal): Promise<number> => {
     const { application } = node;
+    using _jobs = await serveJobs({
+      id: node.id,
+      directory: settings.directory,
+      runsEverywhere: options.active === 'all',
+      logger: settings.logger,
+      activeNode: () => application.activeNode,
+      jobs: () => current?.jobs() ?? null,
+    });
     const entered = await abortable(() => application.share(), signal).catch(() => null);
     if (entered === null) return 0;
     await using _proxy = await openProxy(entered.proxy, options, { ...settings, signal });

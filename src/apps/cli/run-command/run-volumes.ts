@@ -72,6 +72,7 @@ export async function runOnVolumes(
       folders,
       begin: (term, over) => folders.reporting(() => launcher.begin(term, over)),
       start: (_term, command) => launcher.start(command),
+      jobs: () => launcher.jobs,
       signal: (name) => launcher.signal(name),
     });
   };

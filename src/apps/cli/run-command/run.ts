@@ -61,6 +61,7 @@ export async function runCommand(options: RunOptions, words: readonly string[]):
     return await node.supervise({
       folders,
       start: (term, command) => launcher.start(term, command),
+      jobs: () => launcher.jobs,
       signal: (name) => launcher.signal(name),
     });
   };

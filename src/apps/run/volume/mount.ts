@@ -10,7 +10,8 @@ import type { VolumeStore } from '../../../cluster/volume/store.ts';
 import { descriptorsOf, type MountPlan } from '../../../volume/fuse/channel.ts';
 import { SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
 import { GateCounter } from '../../../volume/fuse/gate-counter.ts';
-import { isMounted, unmount, UNSHARE } from './mounts.ts';
+import type { JobAccess } from '../jobs/protocol.ts';
+import { enterNamespacesOf, isMounted, unmount, UNSHARE } from './mounts.ts';
 import { MountRelay } from './relay.ts';
 
 /** How often the node looks whether its volumes are still mounted. */
@@ -84,16 +85,13 @@ export class Mount {
     const directory = isCovered || this.#plan.isPrivate ? ['-C', process.cwd()] : [];
     const inside = ['/usr/bin/env', ...directory, '--', ...words];
     if (!this.#plan.isPrivate) return inside;
-    const target = String(this.#child.pid);
-    return [
-      'nsenter',
-      '--target',
-      target,
-      '--user',
-      '--mount',
-      '--preserve-credentials',
-      ...inside,
-    ];
+    return [...enterNamespacesOf(this.#child.pid as number), ...inside];
+  }
+
+  /** How a process that the node has not started reaches the volumes. */
+  get access(): JobAccess {
+    if (!this.#plan.isPrivate) return { kind: 'machine' };
+    return { kind: 'private', pid: this.#child.pid as number, uid: process.getuid?.() as number };
   }
 
   /** Makes sure that a process group is killed before any of its calls fails. */

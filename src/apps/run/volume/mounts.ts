@@ -20,6 +20,11 @@ export const UNSHARE: readonly string[] = [
   '--keep-caps',
 ];
 
+/** Returns the words that start a program in the namespaces that `UNSHARE` gave a process. */
+export function enterNamespacesOf(pid: number): readonly string[] {
+  return ['nsenter', '--target', String(pid), '--user', '--mount', '--preserve-credentials'];
+}
+
 /** Mounts the directory $0 with the arguments that follow, and unmounts it. */
 const TRIAL = 'exec 3<>/dev/fuse && mount "$@" && exec 3>&- && umount -l "$0"';
 

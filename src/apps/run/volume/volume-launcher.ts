@@ -9,6 +9,7 @@ import { DatabaseReplaced } from '../../../cluster/volume/group.ts';
 import type { Volumes } from '../../../cluster/volume/volumes.ts';
 import type { MountPlan } from '../../../volume/fuse/channel.ts';
 import { Command } from '../command.ts';
+import { CopyJobs, JOB_GRACE_MS } from '../jobs/copy-jobs.ts';
 import type { SqliteWatcher } from '../watcher/sqlite-watcher.ts';
 import type { FolderWatch } from './folder-watch.ts';
 import { Mount } from './mount.ts';
@@ -32,6 +33,8 @@ const BACKLOG_MS = 30_000;
 
 /** Starts copies of any application on its volumes. For each term, `begin` comes before `start`. */
 export class VolumeLauncher implements AsyncDisposable {
+  /** The jobs of the latest copy. */
+  jobs: CopyJobs | null = null;
   readonly #launch: VolumeLaunch;
   #mount: Mount | null = null;
   /** The mount on which a command was started last. The end of that command closes it. */
@@ -85,7 +88,10 @@ export class VolumeLauncher implements AsyncDisposable {
     });
     this.#running = command;
     mount.guard(command.pid, command.exited);
+    const jobs = new CopyJobs(mount.access, async () => mount.durable());
+    this.jobs = jobs;
     const kill = (): void => {
+      void jobs.end(0);
       if (this.#running === command) command.stop('SIGKILL', 0);
       // A process in a call that waits survives SIGKILL for as long as its mount does.
       mount.abort();
@@ -112,6 +118,7 @@ export class VolumeLauncher implements AsyncDisposable {
     const code = await command.exited;
     const failure: unknown = mount.failed.reason;
     this.#running = null;
+    await this.jobs?.end(JOB_GRACE_MS);
     if (failure !== undefined)
       logger.warn?.('The application was killed', { reason: messageOf(failure) });
     const timer = setTimeout(() => mount.abort(), plan.isGated ? BACKLOG_MS : DRAIN_MS);

@@ -1,0 +1,49 @@
+import type { Command } from 'commander';
+
+import { addCommand } from '../command.ts';
+import { option, type OptionTable, shared } from '../options/table.ts';
+import { duration, filePath, flag } from '../options/value.ts';
+
+/** Options of `quorlite exec`. */
+export interface ExecOptions {
+  readonly data: string;
+  readonly ifActive: boolean;
+  /** In milliseconds. */
+  readonly wait: number;
+}
+
+const execOptions: OptionTable<ExecOptions> = {
+  data: shared(
+    option(filePath('directory'), {
+      about: 'data directory of the node on this machine',
+      default: './quorlite-data',
+    }),
+  ),
+  ifActive: option(flag(), { about: 'on a standby, do nothing and succeed', default: 'false' }),
+  wait: option(duration({ min: '0', max: '1h' }), {
+    about: 'how long to wait while no node runs the application',
+    default: '30s',
+  }),
+};
+
+/** Adds `quorlite exec`. */
+export function addExecCommand(program: Command, onExit: (code: number) => void): void {
+  addCommand(
+    program,
+    {
+      name: 'exec',
+      summary: "Run a migration, a shell or a job on the application's live data.",
+      notes:
+        'Example: quorlite exec -- python manage.py migrate\n' +
+        "It works on the active machine, for root and for the node's user. The exit status is\n" +
+        "the command's, or 75 if the application has moved or restarted meanwhile.\n",
+      argument: null,
+      rest: { name: '<command...>', about: 'the program and its arguments' },
+      options: execOptions,
+      envPrefix: 'QUORLITE_EXEC_',
+      run: async (options, _first, _second, words) =>
+        (await import('./exec.ts')).exec(options, words),
+    },
+    onExit,
+  );
+}

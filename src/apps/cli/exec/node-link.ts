@@ -1,0 +1,80 @@
+import { once } from 'node:events';
+import { connect, type Socket } from 'node:net';
+import path from 'node:path';
+import { createInterface } from 'node:readline';
+
+import { messageOf } from '../../../base/pure/errors.ts';
+import { JOBS_MAX } from '../../run/jobs/job-server.ts';
+import {
+  JOB_PROTOCOL,
+  type JobGreeting,
+  jobSocketIn,
+  type JobVerdict,
+} from '../../run/jobs/protocol.ts';
+import { refusal } from '../run-command/supervised.ts';
+
+/** A node that is suspended accepts connections, but never greets them. */
+const GREETING_MS = 30_000;
+
+/** The connection of `quorlite exec` to its node. Call `greeting` first. */
+export class NodeLink implements Disposable {
+  readonly #socket: Socket;
+  readonly #lines: AsyncIterator<string, unknown>;
+
+  /** @throws {QuorliteError} `configuration` if no node listens in that data directory */
+  static async open(directory: string): Promise<NodeLink> {
+    try {
+      using address = jobSocketIn(directory);
+      const socket = connect(address.path);
+      await once(socket, 'connect');
+      return new NodeLink(socket);
+    } catch (error) {
+      throw refusal(explain(error as NodeJS.ErrnoException, path.resolve(directory)));
+    }
+  }
+
+  constructor(socket: Socket) {
+    const lines = createInterface({ input: socket });
+    // A failed connection also closes, which ends the lines.
+    socket.on('error', () => {});
+    socket.once('close', () => lines.close());
+    this.#socket = socket;
+    this.#lines = lines[Symbol.asyncIterator]();
+  }
+
+  async greeting(): Promise<JobGreeting> {
+    const timer = setTimeout(() => this.#socket.destroy(), GREETING_MS);
+    const greeting = await this.#next<JobGreeting>();
+    clearTimeout(timer);
+    if (greeting !== null) return greeting;
+    throw refusal(`the node does not answer, or has ${JOBS_MAX} jobs already. Try again later`);
+  }
+
+  /** A node that has gone counts as an order to stop at once. */
+  async verdict(): Promise<JobVerdict> {
+    return (await this.#next<JobVerdict>()) ?? { kind: 'stop', graceMs: 0 };
+  }
+
+  /** Tells the node that the command has ended. */
+  finish(): void {
+    this.#socket.write('\n');
+  }
+
+  [Symbol.dispose](): void {
+    this.#socket.destroy();
+  }
+
+  async #next<Message>(): Promise<Message | null> {
+    const line = await this.#lines.next().catch(() => null);
+    if (line === null || line.done === true) return null;
+    const message = JSON.parse(line.value) as Message & { readonly protocol: number };
+    if (message.protocol === JOB_PROTOCOL) return message;
+    throw refusal('the node runs another version of quorlite. Use that one, or restart the node');
+  }
+}
+
+function explain(error: NodeJS.ErrnoException, directory: string): string {
+  if (error.code === 'EACCES') return `only root and the node's user may use ${directory}`;
+  if (error.code !== 'ENOENT' && error.code !== 'ECONNREFUSED') return messageOf(error);
+  return `no node of quorlite run uses ${directory}. Start it, or give its directory with --data`;
+}

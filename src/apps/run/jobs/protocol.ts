@@ -1,0 +1,57 @@
+/**
+ * How `quorlite exec` talks to the node on its machine, over a Unix socket in the data directory.
+ * The node runs nothing for it. It only says how the live data is reached, and for how long.
+ *
+ * The node sends lines of JSON. The client sends one byte, when its command has ended.
+ */
+import fs from 'node:fs';
+import path from 'node:path';
+
+import type { NodeId } from '../../../base/pure/ids.ts';
+
+/** Changes when a message gets another meaning. */
+export const JOB_PROTOCOL = 1;
+
+/** What a process needs to reach the data of the active copy. */
+export type JobAccess =
+  /** The mounts are visible to the whole machine. */
+  | { readonly kind: 'machine' }
+  /** They are in the namespaces of that process, which only its user can enter. */
+  | { readonly kind: 'private'; readonly pid: number; readonly uid: number }
+  | { readonly kind: 'drivers'; readonly socket: string; readonly variables: NodeJS.ProcessEnv };
+
+/** The first message. Only after `active` does the connection stay open. */
+export type JobGreeting =
+  | { readonly kind: 'active'; readonly access: JobAccess; readonly runsEverywhere: boolean }
+  | { readonly kind: 'standby'; readonly active: NodeId }
+  /** No node is active, or this one is between two copies. */
+  | { readonly kind: 'later' };
+
+/** The last message: a majority has all that the command wrote, or the command must end. */
+export type JobVerdict =
+  | { readonly kind: 'durable' }
+  | { readonly kind: 'stop'; readonly graceMs: number };
+
+const SOCKET = 'exec.sock';
+
+/** The longest path of a socket on macOS. A longer one would be cut off. */
+const PATH_BYTES_MAX = 103;
+
+/** Returns a path of the socket that is short enough. It is valid until it is disposed. */
+export function jobSocketIn(directory: string): Disposable & { readonly path: string } {
+  const direct = path.resolve(directory, SOCKET);
+  if (Buffer.byteLength(direct) <= PATH_BYTES_MAX)
+    return { path: direct, [Symbol.dispose]: () => {} };
+  if (process.platform !== 'linux')
+    throw new Error(`the path ${direct} has more than ${PATH_BYTES_MAX} bytes`);
+  const descriptor = fs.openSync(directory, 'r');
+  return {
+    path: `/proc/self/fd/${descriptor}/${SOCKET}`,
+    [Symbol.dispose]: () => fs.closeSync(descriptor),
+  };
+}
+
+/** Returns the line of a message. */
+export function encodeJobMessage(message: JobGreeting | JobVerdict): string {
+  return `${JSON.stringify({ protocol: JOB_PROTOCOL, ...message })}\n`;
+}
