@@ -2,7 +2,9 @@
 // built package, so `npm run build` comes first. Linux only.
 //
 //   node bench/real-data.ts [--megabytes 300] [--rounds 3] [--rows add-node,scan,...]
-//     [--rqlited FILE] [--against COMMIT] [--memory SIZE] [--profile DIR]
+//     [--rqlited FILE] [--against COMMIT] [--memory SIZE] [--profile DIR] [--count]
+//
+// --count adds the bytes that are hashed, compressed and copied. It and --profile distort times.
 
 import assert from 'node:assert/strict';
 import { mkdtempDisposableSync, statSync } from 'node:fs';
@@ -28,6 +30,7 @@ const { values: options } = parseArgs({
     against: { type: 'string' },
     memory: { type: 'string' },
     profile: { type: 'string' },
+    count: { type: 'boolean', default: false },
   },
 });
 const rows = options.rows.split(',');
@@ -41,6 +44,7 @@ if (options.against !== undefined)
 if (options.rqlited !== undefined) systems.push({ kind: rqlite(options.rqlited), rounds: [] });
 
 using directory = mkdtempDisposableSync(path.join(tmpdir(), 'quorlite-bench-'));
+process.env['BENCH_COUNTS'] = directory.path;
 console.log(formatMachine(describeMachine(directory.path)));
 const shop = createShop(path.join(directory.path, 'shop.db'), Number(options.megabytes));
 const shopBytes = statSync(shop.file).size;
@@ -50,7 +54,7 @@ for (let round = 0; round < Number(options.rounds); round++) {
     assert.deepEqual(rounds.at(-1)?.totals, ours.rounds[0]?.totals, `WRONG data in ${kind.name}`);
   }
 }
-console.log(`Read, written and disk are multiples of the file's ${shopBytes} bytes.`);
+console.log(`Bytes are given as multiples of the file's ${shopBytes} bytes.`);
 for (const { kind, rounds } of systems) {
   const measured = SHOP_ROWS.filter((row) => rounds[0]?.samples.has(row));
   console.log(`\n${kind.name}`);
@@ -72,6 +76,11 @@ function mediansOf(row: string, rounds: readonly ShopRound[]): Record<string, nu
     'CPU s': medianBy(({ cpuSeconds }) => cpuSeconds),
     read: medianBy(({ readBytes }) => readBytes / shopBytes),
     written: medianBy(({ writtenBytes }) => writtenBytes / shopBytes),
+    ...(options.count && {
+      hashed: medianBy(({ hashed }) => hashed / shopBytes),
+      packed: medianBy(({ packed }) => packed / shopBytes),
+      copied: medianBy(({ copied }) => copied / shopBytes),
+    }),
     disk: medianBy(({ diskBytes }) => diskBytes / shopBytes),
     MiB: medianBy(({ memoryBytes }) => Math.round(memoryBytes / 2 ** 20)),
     ...(rounds !== ours.rounds && {
@@ -82,13 +91,14 @@ function mediansOf(row: string, rounds: readonly ShopRound[]): Record<string, nu
 }
 
 function quorlite(name: string, root: string): ServerKind {
-  const { memory, profile } = options;
+  const { memory, profile, count } = options;
   return {
     name,
     binary: process.execPath,
     args: ({ id, data, http, peer, join }) =>
       [
         profile === undefined ? [] : ['--cpu-prof', '--cpu-prof-dir', path.join(profile, name, id)],
+        count ? ['--import', import.meta.resolve('./real-data/count-bytes.ts')] : [],
         [path.join(root, 'dist/cli/main.js'), 'serve', '--id', id, '--data', data],
         ['--http', http, '--peer', peer],
         join === null ? [] : ['--join', join],
