@@ -27,6 +27,7 @@ import { guardOf } from './join-guard.ts';
 import type { NodeSettings } from './node-settings.ts';
 import { makeDatabases, openNode } from './open-node.ts';
 import type { Servers, Shown } from './servers.ts';
+import type { RestoreSource } from '../cluster/archive/restore-cluster.ts';
 
 /** Time allowed for running requests to finish at shutdown. */
 const GRACE_MS = 10_000;
@@ -110,7 +111,7 @@ export async function assembleNode(
       isArchived: (settings.archive ?? null) !== null,
       onEntered: async (entered: ClusterParts): Promise<void> => {
         application.enter(entered, databases);
-        await archive?.start(entered);
+        await archive?.start(entered, alignVolumes);
         for (const release of releases) release();
       },
       keepsChanges: own !== null || sidecar !== undefined,
@@ -251,3 +252,7 @@ async function leaveCluster(node: RunningNode, logger: NodeOptions['logger']): P
     });
   }
 }
+
+/** Like the archive's own code, this is loaded only when it is needed. */
+const alignVolumes: RestoreSource['alignVolumes'] = async (...given) =>
+  (await import('../cluster/volume/past/from-archive.ts')).alignVolumes(...given);

@@ -124,8 +124,7 @@ function reportsOf(
     }),
     isActive: (): boolean => application.isActive,
     applicationControl: () => application.control,
-    snapshotOfVolume: async (name: string) =>
-      (await application.share()).volumes.snapshots.take(name),
+    volumes: async () => (await application.share()).volumes,
     backupCounts: (): BackupCounts | null => backups?.counts ?? null,
     readiness: sidecar?.readiness.bind(sidecar),
     writeMetrics: (out: Exposition): void => {

@@ -79,7 +79,7 @@ export interface HttpServerOptions extends GateOptions {
   /** Whether this node runs the application, for `/active`. Default: no. */
   readonly isActive?: () => boolean;
   readonly applicationControl?: ApplicationSource;
-  readonly snapshotOfVolume?: NonNullable<VolumeRoutesOptions['snapshotOfVolume']>;
+  readonly volumes?: NonNullable<VolumeRoutesOptions['volumes']>;
   readonly writeMetrics?: MonitoringSources['writeMore'];
   /** The server's size, connection and time limits. Usually `DEFAULT_HTTP_LIMITS`. */
   readonly limits: HttpLimits;

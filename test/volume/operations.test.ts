@@ -117,15 +117,18 @@ test('only an administrator reaches the files of a volume', async () => {
   assert.equal((await ask('root', 'PUT', '/users/analyst', JSON.stringify(grants))).status, 200);
   const folder = 'quorlite-volume-data';
   assert.equal((await ask('analyst', 'GET', '/db/query?db=a&q=SELECT+1')).status, 200);
-  for (const [method, path] of [
+  const at = new Date().toISOString();
+  for (const [method, path, body] of [
     ['GET', `/db/query?db=${folder}&q=SELECT+1`],
     ['GET', `/db/backup?db=${folder}`],
     ['GET', '/volumes/data'],
+    ['GET', `/volumes/data?at=${at}`],
+    ['POST', '/volumes/restore', JSON.stringify({ volumes: ['data'], at })],
     ['POST', `/databases/${folder}/fork?to=mine`],
     ['POST', `/databases/${folder}/restore?force&at=${new Date().toISOString()}`],
   ] as const) {
-    assert.equal((await ask('analyst', method, path)).status, 401, path);
-    assert.equal((await ask('root', method, path)).status, 200, path);
+    assert.equal((await ask('analyst', method, path, body)).status, 401, path);
+    assert.equal((await ask('root', method, path, body)).status, 200, path);
   }
 });
 

@@ -28,7 +28,7 @@ import { USERS_TABLE } from '../users/table.ts';
 import { chooseAll, type ClusterChoice, momentIn } from './choose.ts';
 import { lastWritten } from './manifest.ts';
 import type { Reader } from './reader.ts';
-import { explained, openArchive, rebuildFrom } from './restore.ts';
+import { type ArchiveSource, explained, openArchive, rebuildFrom } from './restore.ts';
 import { type Access, NoArchive } from './sealed-store.ts';
 
 const LOOK_MS = 50;
@@ -49,6 +49,12 @@ export interface RestoreSource {
   readonly moment: Moment;
   /** Whether an empty archive means that the cluster starts empty, and is no error. */
   readonly mayBeEmpty: boolean;
+  /** Changes the choice, so that each volume is of one moment. */
+  readonly alignVolumes: (
+    source: ArchiveSource,
+    chosen: ClusterChoice,
+    moment: Moment,
+  ) => Promise<ClusterChoice>;
 }
 
 /** What the archive has for the cluster. `reader` is null if it has never been written. */
@@ -198,20 +204,22 @@ export class ClusterRestore {
   }
 
   async #read(moment: Moment): Promise<Found> {
-    const { access, mayBeEmpty } = this.#source;
+    const { access, mayBeEmpty, alignVolumes } = this.#source;
     const nothing = { databases: new Map(), warnings: [] };
     const reader = await openArchive(access).catch((error: unknown) => {
       if (mayBeEmpty && error instanceof Error && error.cause instanceof NoArchive) return null;
       throw error;
     });
     if (reader === null) return { ...nothing, reader };
-    return explained(`Cannot restore the cluster from ${access.store.place}`, () => {
+    return explained(`Cannot restore the cluster from ${access.store.place}`, async () => {
       const placed = momentIn(reader, moment, this.#parts.clock.calendar());
       // The first cluster may have ended before its first copy was uploaded.
       const isEmpty = Object.values(reader.manifest.databases).every(
         ({ spans }) => spans.length === 0,
       );
-      return { ...(mayBeEmpty && isEmpty ? nothing : chooseAll(reader, placed)), reader };
+      if (mayBeEmpty && isEmpty) return { ...nothing, reader };
+      const source = { reader, makePages: (bytes: number) => makePages(this.#parts, bytes) };
+      return { ...(await alignVolumes(source, chooseAll(reader, placed), placed)), reader };
     });
   }
 

@@ -8,6 +8,12 @@ import { readBase, readReplies } from './objects.ts';
 import { Reader } from './reader.ts';
 import { type Access, SealedStore } from './sealed-store.ts';
 
+/** An archive, and where its states are rebuilt. */
+export interface ArchiveSource {
+  readonly reader: Reader;
+  readonly makePages: (bytes: number) => PageFile;
+}
+
 /** Opens an archive to read it. @throws {QuorliteError} that names the archive */
 export function openArchive(access: Access): Promise<Reader> {
   return explained(`Cannot read the archive ${access.store.place}`, async () =>

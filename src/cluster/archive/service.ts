@@ -6,7 +6,7 @@ import type { ClusterParts } from '../catalog/cluster-parts.ts';
 import { Archiver, type ArchiveStatus } from './archiver.ts';
 import { type Compress, compress } from './objects.ts';
 import { openStore } from './open-store.ts';
-import { ClusterRestore } from './restore-cluster.ts';
+import { ClusterRestore, type RestoreSource } from './restore-cluster.ts';
 import { parseKeys } from './sealed-store.ts';
 import type { OpenStore } from './store.ts';
 
@@ -48,7 +48,10 @@ export class ArchiveService {
   /** Whether the databases must not be used until `start` has resolved. */
   readonly mayRestore: boolean;
   readonly #archiver: Archiver | null;
-  readonly #restore: (parts: ClusterParts) => Promise<void>;
+  readonly #restore: (
+    parts: ClusterParts,
+    alignVolumes: RestoreSource['alignVolumes'],
+  ) => Promise<void>;
   readonly #stopping = new AbortController();
   readonly #requests = new AbortController();
   #running: { readonly parts: ClusterParts; readonly ended: Promise<void> } | null = null;
@@ -75,12 +78,13 @@ export class ArchiveService {
     this.mayRestore = source !== null;
     // The first cluster with such a command line finds no archive.
     const mayBeEmpty = source?.place === store?.place && restoreAt === null;
-    this.#restore = async (parts) => {
+    this.#restore = async (parts, alignVolumes) => {
       if (source === null) return;
       await new ClusterRestore(parts, {
         access: { store: source, keys },
         moment,
         mayBeEmpty,
+        alignVolumes,
       }).run();
     };
   }
@@ -91,8 +95,8 @@ export class ArchiveService {
   }
 
   /** Call it when the node is a member. @throws {QuorliteError} if the restore has failed */
-  async start(parts: ClusterParts): Promise<void> {
-    await this.#restore(parts).catch((error: unknown) => {
+  async start(parts: ClusterParts, alignVolumes: RestoreSource['alignVolumes']): Promise<void> {
+    await this.#restore(parts, alignVolumes).catch((error: unknown) => {
       if (!this.#stopping.signal.aborted) throw error;
     });
     if (this.#stopping.signal.aborted) return;

@@ -29,7 +29,8 @@ type Small =
   | 'active_copy'
   | 'application_orders'
   | 'teams'
-  | 'drains';
+  | 'drains'
+  | 'volume_restores';
 
 /** Rows of the tables that exist. `fenced` must cover the rows of `databases`. */
 export type Tables = Partial<Record<Keyed | Small | 'fenced', readonly Row[]>>;
@@ -132,6 +133,7 @@ function smallTablesOf(tables: Tables): Omit<Catalog, Large> {
     orders: ordersOf(tables.application_orders?.[0] ?? {}),
     teams: new Map(tables.teams?.map(teamOf).map((team) => [team.id, team])),
     drains: new Set(tables.drains?.map((row) => String(row['incarnation']))),
+    volumeRestore: (tables.volume_restores?.[0]?.['token'] as string | undefined) ?? null,
   };
 }
 

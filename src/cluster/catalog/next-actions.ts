@@ -4,7 +4,9 @@ import type { GroupId, Incarnation } from '../../base/pure/ids.ts';
 import { RELEASE_FORMAT } from '../../database/state/entry.ts';
 import { type PlacementAction, placementActions } from '../placement/next-moves.ts';
 import type { Presence } from '../placement/placement.ts';
+import { folderDatabaseOf } from './names.ts';
 import { type Catalog, type DatabaseRecord, isAligned } from './records.ts';
+import { volumeOfOperation } from './volume-rules.ts';
 
 /** An operation is aborted if the node that makes its copy has been unreachable for this long. */
 export const LOST_MS = 6000;
@@ -26,7 +28,7 @@ export type Action =
   | { readonly kind: 'note format'; readonly format: number }
   | { readonly kind: 'restore'; readonly name: string }
   | { readonly kind: 'align' | 'abort'; readonly id: GroupId }
-  | { readonly kind: 'finish'; readonly token: string }
+  | { readonly kind: 'finish' | 'restore volumes'; readonly token: string }
   | { readonly kind: 'depart'; readonly incarnation: Incarnation }
   | PlacementAction;
 
@@ -46,9 +48,19 @@ export function nextActions(catalog: Catalog, situation: Situation): Action[] {
   }
   const isReady = (id: GroupId | null): boolean =>
     id === null || isAligned(databases.get(id) as DatabaseRecord);
-  for (const { token, phase, old, made, isForced } of operations)
-    if (phase === 'decided' && (isForced || (isReady(old) && isReady(made))))
+  const decided = operations.filter(({ phase }) => phase === 'decided');
+  const names = new Set(decided.map(({ name }) => name));
+  for (const operation of decided) {
+    const { token, old, made, name, isForced } = operation;
+    const volume = volumeOfOperation(catalog, operation);
+    const folder = volume === null ? name : folderDatabaseOf(volume);
+    // A volume's folder is replaced first, so nobody finds the old one beside restored files.
+    const followsFolder = name !== folder && names.has(folder);
+    if (isForced || (isReady(old) && isReady(made) && !followsFolder))
       actions.push({ kind: 'finish', token });
+  }
+  if (catalog.volumeRestore !== null)
+    actions.push({ kind: 'restore volumes', token: catalog.volumeRestore });
   for (const { role, incarnation } of situation.members)
     if (role === 'leaving' && !departures.has(incarnation))
       actions.push({ kind: 'depart', incarnation });

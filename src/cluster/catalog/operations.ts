@@ -2,6 +2,7 @@ import { isOutcomeUnknown } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
+import type { Index } from '../../replication/raft/entry.ts';
 import { siteOfCopy } from '../placement/sites.ts';
 import type { Named } from './agent.ts';
 import { notRestored, unknownDatabase } from './names.ts';
@@ -17,6 +18,15 @@ const DATABASES_MAX = 100_000;
 /** A request for an operation. */
 export interface Request extends Omit<Beginning, 'token' | 'copy'> {
   readonly copy: (Omit<Content, 'kind'> & { like: GroupId | null; patch: object }) | null;
+  /** If set, it decides the operation, in one transaction with others. A rejection aborts it. */
+  readonly decideWithOthers?: ((staged: StagedOperation) => Promise<void>) | undefined;
+}
+
+/** An operation whose copy a majority has. */
+export interface StagedOperation {
+  readonly token: string;
+  readonly made: GroupId;
+  readonly begins: Index;
 }
 
 /**
@@ -187,6 +197,8 @@ export class Operations {
         throw new QuorliteError('timeout', 'Cannot load the script: the database stays busy');
       await content.confirm();
     }
+    if (request.decideWithOthers !== undefined)
+      return await request.decideWithOthers({ token, made: id, begins });
     for (;;) {
       const phase = (await table.change(decide(token, begins), STEP_MS)).rows[0]?.['phase'];
       if (phase === 'decided') return;

@@ -24,6 +24,7 @@ const SMALL = {
   application_orders: 'SELECT * FROM application_orders',
   teams: 'SELECT * FROM teams ORDER BY id',
   drains: 'SELECT incarnation FROM drains',
+  volume_restores: "SELECT token FROM volume_restores WHERE phase = 'asked'",
 } as const;
 
 const SCHEMA: Change = ["SELECT name FROM sqlite_schema WHERE type = 'table'"];

@@ -34,6 +34,8 @@ const EXAMINED_MAX = 64;
 export class Reconciler {
   /** Fills a planned name from the archive. Null if this node has none to restore from. */
   restore: ((name: string) => Promise<void>) | null = null;
+  /** Makes one round of attempts at a restore of volumes. Null while the node starts. */
+  restoreVolumes: ((token: string) => Promise<void>) | null = null;
   readonly #parts: Parts;
   readonly #absence: Absence;
   /** The steps that are under way, as JSON. */
@@ -159,6 +161,9 @@ export class Reconciler {
         return table.change(noteFormat(action.format), STEP_MS);
       case 'restore':
         return this.restore?.(action.name);
+      case 'restore volumes':
+        if (this.restoreVolumes === null) throw new Error('the node is still starting');
+        return this.restoreVolumes(action.token);
       case 'align':
         return align(this.#parts, action.id);
       case 'abort':

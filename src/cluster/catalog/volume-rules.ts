@@ -3,7 +3,7 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 import { isFolderDatabase } from './names.ts';
-import type { DatabaseRecord } from './records.ts';
+import type { Catalog, DatabaseRecord, Operation } from './records.ts';
 
 /** With other values, the cluster would write to it, refuse its commits, or lack it on a node. */
 const FIXED = [
@@ -14,6 +14,22 @@ const FIXED = [
   'vacuumIntervalMs',
   'changes',
 ] as const;
+
+/** Returns the volume that a database belongs to, or null. */
+export function volumeOf({
+  settings,
+}: {
+  settings: Pick<DatabaseSettings, 'volume'>;
+}): string | null {
+  return settings.volume?.split('/')[0] ?? null;
+}
+
+/** Returns the volume whose database an operation makes or changes, or null. */
+export function volumeOfOperation({ volumes }: Catalog, { old, made }: Operation): string | null {
+  const id = made ?? old;
+  const record = id === null ? undefined : volumes.get(id);
+  return record === undefined ? null : volumeOf(record);
+}
 
 /** @throws {QuorliteError} `invalid-request` if the database belongs to a volume */
 export function keepVolume(
@@ -40,15 +56,15 @@ export function checkVolumeSettings(record: DatabaseRecord, after: DatabaseSetti
 export function keepFolder(record: DatabaseRecord, verb: 'load' | 'restore'): void {
   const remedy =
     'It has all names and plain files. SQLite files would keep their rows, and those that ' +
-    'were made or replaced since could not be opened. Export the volume first, and then ' +
-    'use the option "force"';
+    'were made or replaced since could not be opened. Take all of them back with ' +
+    '"quorlite volume restore", or use the option "force"';
   if (isFolderDatabase(record.name ?? '')) keepVolume(record, { verb, remedy });
 }
 
 /** @throws {QuorliteError} `invalid-request` if a dropped database was that of a volume's file */
 export function keepDropped(record: DatabaseRecord): void {
   const remedy =
-    'Its file no longer uses it, and would not change. Fork it with "at", and write a backup ' +
-    'of the fork to that file. If it was dropped by force, use the option "force"';
+    'Its file no longer uses it, and would not change. Get the file with "quorlite volume ' +
+    'export --at". If it was dropped by force, use the option "force"';
   if (!isFolderDatabase(record.name ?? '')) keepVolume(record, { verb: 'bring back', remedy });
 }

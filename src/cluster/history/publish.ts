@@ -24,7 +24,7 @@ export interface Publication {
   /** The highest log index that the name is known to have had in a database that is gone, or 0. */
   readonly lastIndex: Index;
   /** What is special about the operation. It is a load otherwise. */
-  readonly operation: Partial<Pick<Request, 'kind' | 'revived'>> &
+  readonly operation: Partial<Pick<Request, 'kind' | 'revived' | 'decideWithOthers'>> &
     Pick<Content, 'confirm' | 'caller'>;
 }
 
@@ -34,7 +34,7 @@ export async function publish(
   { name, pages, point, settings, check, lastIndex, operation }: Publication,
 ): Promise<{ made: DatabaseRecord | null; index: number }> {
   const { agent, node, clock, operations } = parts;
-  const { kind = 'load', revived, ...confirming } = operation;
+  const { kind = 'load', revived, decideWithOthers, ...confirming } = operation;
   let index = 0;
   node.opened.checkFreeSpace(pages.pageCount * PAGE_BYTES);
   const made = await operations.run([name], false, async () => {
@@ -48,7 +48,7 @@ export async function publish(
     const write = async (path: string): Promise<number> =>
       (await finished(writeCopy({ disk: node.uploads.disk, clock, path }, pages, mark))).index;
     const copy = { like: old?.id ?? null, patch: settings, write, ...confirming };
-    return { kind, old, name, isForced, revived, copy };
+    return { kind, old, name, isForced, revived, copy, decideWithOthers };
   });
   return { made, index };
 }

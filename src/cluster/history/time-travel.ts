@@ -32,7 +32,7 @@ import type { Timeline } from './timeline.ts';
 import { type Reservation, warningsOf } from './undos.ts';
 
 /** A client's clock may be this far ahead. */
-const AHEAD_MS = 1000;
+export const AHEAD_MS = 1000;
 
 /** How long another node may work on a request. */
 const FORWARDED_MS = 86_400_000;

@@ -78,6 +78,12 @@ export class Undos {
     return Promise.race([first.promise, Promise.all(answers).then(summaryOf)]);
   }
 
+  /** Like `reserve` for an undo, but returns this node's own answer. @throws {QuorliteError} */
+  async reserveAlsoHere(record: DatabaseRecord): Promise<Reservation> {
+    const found = await this.reserve(record, 'undo');
+    return found.kind === 'off' ? found : await this.#reserveHere(record.id, 'undo');
+  }
+
   /** Lists the dropped databases that are within their windows, and that some node may have. */
   async dropped(isWanted: (name: string) => boolean): Promise<DroppedDatabase[]> {
     const { node, agent } = this.#parts;

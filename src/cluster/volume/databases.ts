@@ -10,14 +10,16 @@ import { emptyFirstPage } from '../../sqlite/pages/first-page.ts';
 import { type DatabaseSettings, NEW_SETTINGS } from '../../sqlite/request/database-settings.ts';
 import { type DatabaseToken, ROOT } from '../../volume/core/protocol.ts';
 import { namesFor } from '../application/file-names.ts';
+import type { Agent } from '../catalog/agent.ts';
 import { createDatabase } from '../catalog/create.ts';
-import { isFolderDatabase, MAIN } from '../catalog/names.ts';
-import { STEP_MS } from '../catalog/parts.ts';
+import { folderDatabaseOf, isFolderDatabase, MAIN } from '../catalog/names.ts';
+import { HEADER_MS, type Parts, STEP_MS } from '../catalog/parts.ts';
 import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
 import { configure } from '../catalog/transitions.ts';
+import { volumeOfOperation } from '../catalog/volume-rules.ts';
 import { warningsOf } from '../history/undos.ts';
 import { bytesOfName, nameOfBytes } from './folder-schema.ts';
-import { persist, type TermParts, VolumeGroup } from './group.ts';
+import { DatabaseReplaced, persist, type TermParts, VolumeGroup } from './group.ts';
 import { isFilled, partOf } from './page-parts.ts';
 
 /** Only the application writes, so the cluster neither optimizes nor vacuums. */
@@ -52,6 +54,31 @@ export function recordsOf(
   return records;
 }
 
+/** @throws {QuorliteError} `unknown-database` unless the cluster has the volume */
+export function checkVolume({ named }: Agent, volume: string): void {
+  if (named.get(folderDatabaseOf(volume))?.record.settings.volume === volume) return;
+  throw new QuorliteError(
+    'unknown-database',
+    `there is no volume ${JSON.stringify(volume.slice(0, 128))}`,
+  );
+}
+
+/** Whether a restore may have replaced some databases of a volume, and not yet the others. */
+export function isSwitching(catalog: Catalog, volume: string): boolean {
+  return catalog.operations.some(
+    (one) =>
+      one.phase === 'decided' &&
+      one.kind !== 'rename' &&
+      volumeOfOperation(catalog, one) === volume,
+  );
+}
+
+/** Waits while `isSwitching` holds in this node's catalog. @throws {QuorliteError} `not-ready` */
+export async function whenSwitched({ agent }: Parts, volume: string): Promise<void> {
+  if (await agent.until((catalog) => !isSwitching(catalog, volume), HEADER_MS)) return;
+  throw new QuorliteError('not-ready', `the databases of the volume ${volume} are being replaced`);
+}
+
 /** Makes, finds, renames and drops the databases of one volume, in one term. */
 export class VolumeDatabases {
   readonly #parts: TermParts;
@@ -70,9 +97,21 @@ export class VolumeDatabases {
     return [this.#folder, ...this.#groups.values()].some(({ id }) => !databases.has(id));
   }
 
+  /** Returns null if the cluster lacks the database. */
+  async open(token: DatabaseToken): Promise<VolumeGroup | null> {
+    const known = this.#groups.get(token);
+    if (known !== undefined) return known;
+    const record =
+      this.#records().get(token) ?? (await persist(this.#parts, () => this.#current(token)));
+    if (record === null) return null;
+    const group = new VolumeGroup(this.#parts, record.id);
+    this.#groups.set(token, group);
+    return group;
+  }
+
   /** Opens a database. Returns null if the cluster lacks it, or a part of it. */
   async pageCountOf(token: DatabaseToken): Promise<number | null> {
-    const group = await this.#open(token);
+    const group = await this.open(token);
     if (group === null) return null;
     const pageCount = await group.pageCount();
     return pageCount > 0 && isFilled(await group.pages([1])) ? pageCount : null;
@@ -102,7 +141,7 @@ export class VolumeDatabases {
         await createDatabase(this.#parts, name, creation);
       }
     });
-    await this.#open(token);
+    await this.open(token);
   }
 
   /** Gives the volume a database that the application has used through the drivers. */
@@ -140,7 +179,10 @@ export class VolumeDatabases {
       const token = String(row['token']);
       this.#groups.delete(token);
       await this.#move(token, null);
-      await this.#folder.change([['DELETE FROM token WHERE token = ?', token]]);
+      await this.#folder.change([
+        ['DELETE FROM token WHERE token = ?', token],
+        ['DELETE FROM position WHERE token = ?', token],
+      ]);
     }
     const records = this.#records();
     const files = Map.groupBy(await this.#folder.select(PATHS), (row) => String(row['token']));
@@ -194,28 +236,20 @@ export class VolumeDatabases {
     throw new Error(`No name is left for ${path}`);
   }
 
-  async #open(token: DatabaseToken): Promise<VolumeGroup | null> {
-    const known = this.#groups.get(token);
-    if (known !== undefined) return known;
-    const record =
-      this.#records().get(token) ?? (await persist(this.#parts, () => this.#current(token)));
-    if (record === null) return null;
-    const group = new VolumeGroup(this.#parts, record.id);
-    this.#groups.set(token, group);
-    return group;
-  }
-
   async #current(token: DatabaseToken): Promise<DatabaseRecord | null> {
     await this.#parts.agent.catchUp(STEP_MS);
     return this.#records().get(token) ?? null;
   }
 
   #records(): Map<DatabaseToken, DatabaseRecord> {
-    return recordsOf(this.#parts.agent.catalog, this.#volume);
+    const { catalog } = this.#parts.agent;
+    // After a restore, the tokens lead to databases that this term must neither write nor drop.
+    if (!catalog.databases.has(this.#folder.id)) throw new DatabaseReplaced();
+    return recordsOf(catalog, this.#volume);
   }
 }
 
 /** The name of a database while another one has that of its path. */
-function interimName(token: DatabaseToken): string {
+export function interimName(token: DatabaseToken): string {
   return `quorlite-file-${token}`;
 }

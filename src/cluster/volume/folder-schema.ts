@@ -35,6 +35,7 @@ export const FOLDER_TABLES: readonly Change[] = [
   `TABLE IF NOT EXISTS token (
   token TEXT PRIMARY KEY, released INTEGER, holder INTEGER
 ) STRICT, WITHOUT ROWID`,
+  'TABLE IF NOT EXISTS position (token TEXT PRIMARY KEY, log_index INTEGER) STRICT, WITHOUT ROWID',
   'TABLE IF NOT EXISTS naming (path BLOB PRIMARY KEY, name TEXT UNIQUE) STRICT, WITHOUT ROWID',
 ].map((definition) => [`CREATE ${definition}`]);
 

@@ -60,8 +60,9 @@ export class FolderTable {
     return { root: inodeOf(must(root, () => 'The volume has no root')), nextIno, usage };
   }
 
-  async commit(batch: FolderBatch): Promise<void> {
-    await this.#group.change(batch.statements());
+  /** Commits a batch in one transaction with `positions`. */
+  async commit(batch: FolderBatch, positions: readonly Change[]): Promise<void> {
+    await this.#group.change([...batch.statements(), ...positions]);
     if (batch.hasCuts) await this.#deleteCut();
   }
 

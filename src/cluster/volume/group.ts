@@ -78,11 +78,11 @@ export class VolumeGroup {
     return this.#write(workOf(changes, true), lastRowsOf);
   }
 
-  /** Commits pages, in the form of `PagePart.pages`. One part takes one request. */
-  async commit(parts: readonly Uint8Array[]): Promise<void> {
+  /** Commits pages, in the form of `PagePart.pages`. One part takes one request, with `label`. */
+  async commit(parts: readonly Uint8Array[], label = ''): Promise<void> {
     const [pages] = parts;
     if (pages !== undefined && parts.length === 1)
-      await this.#write(workOfPages({ kind: 'whole', pages }), decodePageOutcome);
+      await this.#write(workOfPages({ kind: 'whole', pages }), decodePageOutcome, label);
     else await this.#use((bound) => this.#commitParts(bound, parts));
   }
 
@@ -100,6 +100,18 @@ export class VolumeGroup {
     );
   }
 
+  /** Returns the index of an entry in the group's history that follows or is its last write. */
+  async position(): Promise<Index> {
+    const lastIndex = (): Index | undefined =>
+      this.#parts.node.machines.get(this.id)?.recorder?.last.index;
+    if (this.#floor > 0 && lastIndex() === this.#floor) return this.#floor;
+    return await this.#read(() => {
+      const index = lastIndex();
+      if (index === undefined) throw moved();
+      return index;
+    });
+  }
+
   pageCount(): Promise<number> {
     return this.#withPages(({ pageCount }) => pageCount);
   }
@@ -112,11 +124,11 @@ export class VolumeGroup {
     });
   }
 
-  #write<T>(given: Work, interpret: (body: Uint8Array) => T): Promise<T> {
+  #write<T>(given: Work, interpret: (body: Uint8Array) => T, label = ''): Promise<T> {
     const work = { ...given, writer: this.#parts.term.number };
     let key: RequestKey | null = null;
     const attempt = async ({ database, epoch }: Bound): Promise<T> => {
-      key ??= this.#nextKey();
+      key ??= this.#nextKey(label);
       const reply = await database.execute(
         { work, key, timeoutMs: REQUEST_MS, forward: true },
         epoch,
@@ -152,7 +164,7 @@ export class VolumeGroup {
     }
   }
 
-  #nextKey(): RequestKey {
+  #nextKey(digest: string): RequestKey {
     const client = this.#lastKey?.client ?? hexadecimal(this.#parts.random, 16);
     const number = (this.#lastKey?.number ?? 0) + 1;
     this.#lastKey = {
@@ -160,7 +172,7 @@ export class VolumeGroup {
       number,
       received: number,
       since: this.#lastKey?.since ?? this.#floor,
-      digest: '',
+      digest,
     };
     return this.#lastKey;
   }

@@ -4,34 +4,34 @@
  * meanwhile, so that this succeeds under load; nothing but success depends on that.
  */
 
-import { ByteWriter, encodeText, NO_BYTES } from '../../base/pure/bytes.ts';
+import { NO_BYTES } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
 import type { PageConnection } from '../../database/pages/page-connection.ts';
 import { noData } from '../../database/requests/no-data.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
-import { type DatabaseToken, PAGE_BYTES, PIECE_BYTES } from '../../volume/core/protocol.ts';
+import type { DatabaseToken } from '../../volume/core/protocol.ts';
 import { Term } from '../application/term.ts';
 import { folderDatabaseOf } from '../catalog/names.ts';
 import { STEP_MS } from '../catalog/parts.ts';
+import { Admission } from '../history/admission.ts';
 import { Peers } from '../history/peers.ts';
-import { recordsOf } from './databases.ts';
+import { checkVolume, recordsOf, whenSwitched } from './databases.ts';
 import type { VolumeParts } from './group.ts';
-import { isFilled } from './page-parts.ts';
+import { momentFromHistory, parsePastTime } from './past/from-history.ts';
+import { piecesOf, piecesOfMoment, type SnapshotDatabase } from './snapshot-bytes.ts';
 import type { VolumeStore } from './store.ts';
-
-/** Begins a snapshot's bytes, as JSON after its length. The pages of each database follow. */
-export interface SnapshotManifest {
-  readonly version: typeof SNAPSHOT_VERSION;
-  /** The first is the folder's database, whose token is empty. */
-  readonly databases: readonly { readonly token: DatabaseToken; readonly bytes: number }[];
-}
-
-/** The version of that layout. */
-export const SNAPSHOT_VERSION = 1;
 
 /** A volume at one moment. */
 export interface VolumeSnapshot extends Disposable {
   readonly pieces: Iterable<Uint8Array>;
+}
+
+/** Asks for a volume at a time in RFC 3339. */
+export interface PastRequest {
+  readonly volume: string;
+  readonly at: string;
+  readonly signal: AbortSignal;
 }
 
 /** Asks the active node to send nothing for this long. 0 ends an earlier pause. */
@@ -56,6 +56,7 @@ export class VolumeSnapshots {
   readonly #parts: VolumeParts;
   readonly #stores: ReadonlyMap<string, VolumeStore>;
   readonly #peers: Peers<Pause>;
+  readonly #admission = new Admission();
 
   /** `stores` has the latest store that this node has opened for each volume. */
   constructor(parts: VolumeParts, stores: ReadonlyMap<string, VolumeStore>) {
@@ -84,6 +85,24 @@ export class VolumeSnapshots {
     );
   }
 
+  /** Passes an earlier moment from this node's history to `use`. @throws {QuorliteError} */
+  async withPast(
+    { volume, at, signal }: PastRequest,
+    use: (pieces: AsyncIterable<Uint8Array>) => Promise<void>,
+  ): Promise<void> {
+    const { clock, node } = this.#parts;
+    const target = { kind: 'time', volume, clockMs: parsePastTime(at, clock.calendar()) } as const;
+    const explain = (cause: unknown): never => {
+      const { code, message } = QuorliteError.from(cause, 'disk');
+      const text = `Cannot read the volume ${volume} as of ${at} on node ${node.id}`;
+      throw new QuorliteError(code, `${text}: ${message}`, { cause });
+    };
+    await this.#admission.run(signal, async () => {
+      using moment = await momentFromHistory({ ...this.#parts, signal }, target).catch(explain);
+      await use(piecesOfMoment(moment));
+    });
+  }
+
   async #attempt(volume: string): Promise<VolumeSnapshot | null> {
     const names = await this.#namesOf(volume);
     const term = new Term(this.#parts, 0);
@@ -104,18 +123,18 @@ export class VolumeSnapshots {
       if (!isSteady) release();
     }
     return isSteady
-      ? { pieces: piecesOf(pinned.filter(isWhole)), [Symbol.dispose]: release }
+      ? { pieces: piecesOf(pinned.map(databaseOf), true), [Symbol.dispose]: release }
       : null;
   }
 
-  async #namesOf(volume: string): Promise<(readonly [DatabaseToken, string])[]> {
-    const { agent } = this.#parts;
-    const folder = folderDatabaseOf(volume);
+  async #namesOf(volume: string): Promise<(readonly [DatabaseToken, string, GroupId])[]> {
+    const { agent, operations } = this.#parts;
     await agent.catchUp(STEP_MS);
-    if (agent.named.get(folder)?.record.settings.volume !== volume)
-      throw new QuorliteError('unknown-database', `there is no volume ${JSON.stringify(volume)}`);
-    const files = [...recordsOf(agent.catalog, volume)];
-    return [['', folder], ...files.map(([token, { name }]) => [token, String(name)] as const)];
+    await whenSwitched(this.#parts, volume);
+    checkVolume(agent, volume);
+    const folder = operations.get(folderDatabaseOf(volume)).record;
+    const records = [['', folder] as const, ...recordsOf(agent.catalog, volume)];
+    return records.map(([token, { name, id }]) => [token, String(name), id]);
   }
 
   async #pause(pause: Pause): Promise<void> {
@@ -144,21 +163,6 @@ async function renew(pinned: readonly Pinned[]): Promise<boolean> {
   return isSame;
 }
 
-function isWhole({ token, connection, pageCount }: Pinned): boolean {
-  return token === '' || (pageCount > 0 && isFilled(connection.read(1, 1)));
-}
-
-function* piecesOf(pinned: readonly Pinned[]): Iterable<Uint8Array> {
-  const databases = pinned.map(({ token, pageCount }) => ({
-    token,
-    bytes: pageCount * PAGE_BYTES,
-  }));
-  const manifest = encodeText(
-    JSON.stringify({ version: SNAPSHOT_VERSION, databases } satisfies SnapshotManifest),
-  );
-  const step = PIECE_BYTES / PAGE_BYTES;
-  yield new ByteWriter().u32(manifest.length).raw(manifest).view();
-  for (const { connection, pageCount } of pinned)
-    for (let first = 1; first <= pageCount; first += step)
-      yield connection.read(first, Math.min(step, pageCount + 1 - first));
+function databaseOf({ token, connection, pageCount }: Pinned): SnapshotDatabase {
+  return { token, pageCount, read: (first, count) => connection.read(first, count) };
 }

@@ -23,6 +23,7 @@ import { VolumeGate } from './gate.ts';
 import { DatabaseReplaced, type TermParts, VolumeGroup, type VolumeParts } from './group.ts';
 import { volumeLimits } from './limits.ts';
 import { Filling, type NumberedPage, partOf } from './page-parts.ts';
+import { Positions } from './positions.ts';
 import { Shipper } from './shipper.ts';
 
 /** Which volume to open, and for whom. */
@@ -63,6 +64,7 @@ export class VolumeStore {
   readonly #ending = new AbortController();
   readonly #parts: TermParts;
   readonly #table: FolderTable;
+  readonly #positions: Positions;
   readonly #shipper: Shipper<Shipment>;
   readonly #onNotice: StoreOptions['onNotice'];
   /** The parts of the commit whose last part has not arrived. */
@@ -88,6 +90,7 @@ export class VolumeStore {
     );
     this.databases = new VolumeDatabases(this.#parts, name, this.folder);
     this.#table = new FolderTable(this.folder);
+    this.#positions = new Positions(this.folder, this.databases);
     const send = (shipment: Shipment): Promise<void> => this.#send(shipment);
     this.#shipper = new Shipper({ clock: parts.clock, send, ending: this.#ending });
     this.gate = new VolumeGate(() => this.durable(), this.ended);
@@ -102,6 +105,7 @@ export class VolumeStore {
 
   /** Returns what a core starts from. It copies no content. */
   async start(): Promise<VolumeStart> {
+    await this.#positions.start();
     await this.databases.discardOldJournals();
     await this.clean();
     this.#hasCore = true;
@@ -169,7 +173,7 @@ export class VolumeStore {
         });
       }
       case 'fill':
-        return this.#addCommit(message.token, [this.#filling.next(message.data, message.isLast)]);
+        return this.#addFill(message);
       case 'commit':
         this.#takePages(message);
         if (!message.isLast) return;
@@ -210,9 +214,14 @@ export class VolumeStore {
     if (this.#stamps.size > 0 && !this.ended.aborted) this.#shipper.add(this.#newBatch());
   }
 
+  #addFill({ token, data, isLast }: Extract<Message, { kind: 'fill' }>): void {
+    const part = this.#filling.next(data, isLast);
+    this.#shipper.add({ token, bytes: part.length, send: () => this.#positions.fill(token, part) });
+  }
+
   #addCommit(token: DatabaseToken, parts: readonly Uint8Array[]): void {
     const bytes = parts.reduce((sum, { length }) => sum + length, 0);
-    this.#shipper.add({ token, bytes, send: () => this.databases.get(token).commit(parts) });
+    this.#shipper.add({ token, bytes, send: () => this.#positions.commit(token, parts) });
   }
 
   /** The core lists a directory, and counts pages, before it changes them. Other reads may wait. */
@@ -237,9 +246,9 @@ export class VolumeStore {
 
   async #send(shipment: Shipment): Promise<void> {
     if (shipment instanceof CommitBatch)
-      return await this.databases.get(shipment.token).commit([shipment.part()]);
+      return await this.#positions.commit(shipment.token, [shipment.part()]);
     if (!(shipment instanceof FolderBatch)) return await shipment.send();
-    await this.#table.commit(shipment);
+    await this.#positions.changeFolder((positions) => this.#table.commit(shipment, positions));
     if (shipment.movesDatabases) this.#tidyLater();
   }
 

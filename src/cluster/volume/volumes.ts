@@ -21,11 +21,12 @@ import { folderDatabaseOf } from '../catalog/names.ts';
 import { STEP_MS } from '../catalog/parts.ts';
 import type { Row } from '../catalog/records.ts';
 import { Peers } from '../history/peers.ts';
-import { VOLUME_SETTINGS } from './databases.ts';
+import { VOLUME_SETTINGS, whenSwitched } from './databases.ts';
 import { FOLDER_FORMAT, type VolumeRow } from './folder-schema.ts';
 import { lastRowsOf, type VolumeParts } from './group.ts';
 import type { FolderState, LocalFolder } from './local-folder.ts';
 import { MoveIn, type MoveInSource } from './move-in.ts';
+import { VolumeRestores } from './past/restores.ts';
 import { VolumeSnapshots } from './snapshots.ts';
 import { VolumeStore } from './store.ts';
 
@@ -59,6 +60,7 @@ const SURVEY_MS = 21_600_000;
 /** The volumes of the application, as one node knows them. */
 export class Volumes {
   readonly snapshots: VolumeSnapshots;
+  readonly restores: VolumeRestores;
   readonly #stores = new Map<string, VolumeStore>();
   readonly #parts: VolumeParts;
   readonly #sources: VolumeSources;
@@ -72,6 +74,7 @@ export class Volumes {
     this.#parts = parts;
     this.#sources = sources;
     this.snapshots = new VolumeSnapshots(parts, this.#stores);
+    this.restores = new VolumeRestores(parts);
     this.#peers = new Peers(parts.node, TOPIC.volumeFolder, async (name) =>
       encodeText(JSON.stringify(await this.#answer(name))),
     );
@@ -105,6 +108,7 @@ export class Volumes {
     try {
       for (const [name, folder] of this.#folders) {
         await this.#createDatabase(name);
+        await whenSwitched(this.#parts, name);
         signal.throwIfAborted();
         const store = new VolumeStore(this.#parts, {
           name,

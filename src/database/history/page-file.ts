@@ -64,6 +64,12 @@ export class PageFile implements BaseFile, Disposable {
     }
   }
 
+  /** Replaces a page, or adds it. */
+  write(page: number, bytes: Uint8Array): void {
+    this.#bytesOf(this.#edit(page, true)).set(bytes);
+    this.pageCount = Math.max(this.pageCount, page);
+  }
+
   /** Takes the size from page 1, at the end of a transaction. Yields after each step. */
   *commit(): Generator<void> {
     const pageCount = this.#chunkOf(this.#load(1, false)).readUInt32BE(PAGE_BYTES + PAGE_COUNT_AT);

@@ -120,8 +120,17 @@ export async function undo(source: Source, start: Checkpoint, pages: PageFile): 
   return isComplete;
 }
 
+/** What `forward` feeds: a `Replay`, or another reader of entries. */
+export interface BlockTaker extends Pick<Replay, 'isDone' | 'take'> {
+  readonly read: Pick<Point, 'index'>;
+  readonly point: Moment;
+}
+
 /** Feeds `replay` until it is done. @throws {QuorliteError} `not-kept` at a gap; `corrupt` */
-export async function forward({ store, group, end, pace }: Source, replay: Replay): Promise<void> {
+export async function forward(
+  { store, group, end, pace }: Source,
+  replay: BlockTaker,
+): Promise<void> {
   const isAtEnd = (): boolean => replay.isDone || replay.read.index >= (end?.index ?? Infinity);
   for (const stored of store.blocks(group, replay.read.index)) {
     if (isAtEnd()) return;

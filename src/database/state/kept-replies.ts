@@ -57,6 +57,11 @@ export class KeptReplies {
     this.#forgotten = forgotten;
   }
 
+  /** No request with a key was executed after this log index. */
+  get lastIndex(): Index {
+    return this.#clients.values().reduce((last, { at }) => Math.max(last, at), this.#forgotten);
+  }
+
   /** Returns the reply or error for a repeated request, or null if the request is new. */
   find(key: RequestKey): Uint8Array | QuorliteError | null {
     const client = this.#clients.get(key.client);

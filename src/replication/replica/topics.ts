@@ -49,6 +49,8 @@ export const TOPIC = {
   activeCopy: 40,
   /** Asks a node about the application's own SQLite files, or to load one. */
   applicationFiles: 41,
+  /** Asks a node to restore volumes from its history. */
+  volumeRestore: 57,
   /** Asks a node what it has in the folder of a volume. */
   volumeFolder: 50,
   /** Asks the active node to hold back the commits of a volume for a moment. */

@@ -21,7 +21,11 @@ const CHANGE_MS = 30_000;
  * are retried only during the first 30 seconds. Otherwise, a call to an unreachable cluster would
  * keep retrying all day.
  */
-const COPY_LIMITS = { timeoutMs: 86_400_000, retryForMs: CHANGE_MS, usesFullTimeout: true };
+export const COPY_LIMITS: Pick<Task, 'timeoutMs' | 'retryForMs' | 'usesFullTimeout'> = {
+  timeoutMs: 86_400_000,
+  retryForMs: CHANGE_MS,
+  usesFullTimeout: true,
+};
 
 /** Implements the `Databases` API over HTTP. */
 export function databasesOf(send: Send): NodeOperations {

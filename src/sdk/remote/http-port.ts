@@ -17,7 +17,7 @@ import { DEFAULTS, sqlRequestOf } from '../api/options.ts';
 import type { ChangesQuestion, Outcome, Port, SqlRequest, SqlResponse } from '../api/port.ts';
 import type { Users } from '../api/users.ts';
 import { Administration } from './administration.ts';
-import { databasesOf, upload, type UploadOptions } from './databases.ts';
+import { COPY_LIMITS, databasesOf, upload, type UploadOptions } from './databases.ts';
 import type { ExchangeOutcome } from './exchange.ts';
 import { CursorReader, readPipeline } from './hrana-answer.ts';
 import { closeOf, cursorOf, pipelineOf } from './hrana-request.ts';
@@ -185,20 +185,36 @@ export class HttpPort implements Port, AsyncDisposable {
   }
 
   /** Returns the bytes of a volume at one moment, which `quorlite volume export` unpacks. */
-  async volumeSnapshot(volume: string, signal: AbortSignal): Promise<AsyncIterable<Uint8Array>> {
+  async volumeSnapshot(
+    volume: string,
+    at: string | null,
+    signal: AbortSignal,
+  ): Promise<AsyncIterable<Uint8Array>> {
+    const query = at === null ? '' : `?at=${encodeURIComponent(at)}`;
     const task = {
       method: 'GET',
-      target: `/volumes/${encodeURIComponent(volume)}`,
+      target: `/volumes/${encodeURIComponent(volume)}${query}`,
       body: null,
       signal,
     } as const;
     const { stream } = await this.#send({
       ...task,
-      timeoutMs: SNAPSHOT_MS,
-      usesFullTimeout: true,
+      ...(at === null ? { timeoutMs: SNAPSHOT_MS, usesFullTimeout: true } : COPY_LIMITS),
       streams: true,
     });
     return backupChunks(stream === null ? [] : addAbortSignal(signal, stream));
+  }
+
+  /** Sends `POST /volumes/restore`, and returns its JSON. The token makes a retry harmless. */
+  async restoreVolumes(request: { readonly token: string }, signal: AbortSignal): Promise<unknown> {
+    const task = {
+      method: 'POST',
+      target: '/volumes/restore',
+      body: JSON.stringify(request),
+      key: request.token,
+      signal,
+    } as const;
+    return JSON.parse((await this.#send({ ...task, ...COPY_LIMITS })).text);
   }
 
   async changes(question: ChangesQuestion): Promise<ChangesPart> {

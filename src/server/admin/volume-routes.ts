@@ -1,11 +1,15 @@
+import { randomUUID } from 'node:crypto';
 import { Readable } from 'node:stream';
 
-import { messageOf } from '../../base/pure/errors.ts';
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { folderDatabaseOf } from '../../cluster/catalog/names.ts';
-import type { VolumeSnapshots } from '../../cluster/volume/snapshots.ts';
+import { cancelled } from '../../cluster/catalog/staging.ts';
+import type { VolumeRestoreRequest } from '../../cluster/volume/past/restores.ts';
+import type { Volumes } from '../../cluster/volume/volumes.ts';
 import { checkPermissions } from '../common/gate.ts';
-import type { Handler, Route } from '../http/exchange.ts';
+import { parseObject } from '../http/body-json.ts';
+import { bodyOf, type Handler, type Route } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
 import { decodeName } from './database-routes.ts';
 
@@ -13,25 +17,74 @@ import { decodeName } from './database-routes.ts';
 export interface VolumeRoutesOptions {
   readonly logger: Logger;
   /** Absent on a server that has no volumes. */
-  readonly snapshotOfVolume?: VolumeSnapshots['take'];
+  readonly volumes?: () => Promise<Pick<Volumes, 'snapshots' | 'restores'>>;
 }
 
-/** `GET /volumes/NAME`: what `quorlite volume export` unpacks. It has the application's secrets. */
+const TOKEN_LENGTH_MAX = 64;
+
+/** `GET /volumes/NAME`, which has the application's secrets, and `POST /volumes/restore`. */
 export function volumeRoutes(
   answers: Answers,
-  { logger, snapshotOfVolume }: VolumeRoutesOptions,
+  { logger, volumes }: VolumeRoutesOptions,
 ): Readonly<Record<string, Route>> {
-  if (snapshotOfVolume === undefined) return {};
-  const send: Handler = async ({ method, response, target, access }) => {
+  if (volumes === undefined) return {};
+  const read: Handler = async ({ method, response, target, access, parameters }) => {
     const volume = decodeName(target.path, '/volumes/');
     checkPermissions(access, ['all'], folderDatabaseOf(volume));
-    using snapshot = await snapshotOfVolume(volume);
-    const body = Readable.from(method === 'HEAD' ? [] : snapshot.pieces, { objectMode: false });
-    try {
-      await answers.stream(response, { contentType: 'application/octet-stream' }, body);
-    } catch (error) {
-      logger.info?.('The export of a volume was interrupted', { reason: messageOf(error) });
+    const send = async (
+      pieces: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
+    ): Promise<void> => {
+      const body = Readable.from(method === 'HEAD' ? [] : pieces, { objectMode: false });
+      try {
+        await answers.stream(response, { contentType: 'application/octet-stream' }, body);
+      } catch (error) {
+        logger.info?.('The export of a volume was interrupted', { reason: messageOf(error) });
+      }
+    };
+    const { snapshots } = await volumes();
+    const { at } = parameters.past;
+    if (at === null) {
+      using snapshot = await snapshots.take(volume);
+      return await send(snapshot.pieces);
     }
+    const asking = new AbortController();
+    response.onDisconnect(() => asking.abort(cancelled()));
+    await snapshots.withPast({ volume, at, signal: asking.signal }, send);
   };
-  return { '/volumes/*': { permissions: ['all'], methods: { GET: send } } };
+  const restore: Handler = async (exchange) => {
+    const { response, target, parameters } = exchange;
+    if (target.path !== '/volumes/restore') throw malformed('use POST /volumes/restore');
+    const request = restoreRequestOf(await bodyOf(exchange));
+    for (const volume of request.volumes)
+      checkPermissions(exchange.access, ['all'], folderDatabaseOf(volume));
+    const restored = await (await volumes()).restores.restore(request);
+    const times = restored.volumes.map(({ volume, time }) => ({ volume, time }));
+    answers.json(response, { volumes: times, warnings: restored.warnings }, parameters.pretty);
+  };
+  return { '/volumes/*': { permissions: ['all'], methods: { GET: read, POST: restore } } };
+}
+
+function restoreRequestOf(body: Buffer): VolumeRestoreRequest {
+  const given = parseObject(body);
+  if (given === null) throw malformed('the body must be a JSON object');
+  const { volumes, at = null, undo = false, force = false, token = randomUUID(), ...rest } = given;
+  const [unknown] = Object.keys(rest);
+  if (unknown !== undefined)
+    throw malformed(`there is no field ${JSON.stringify(unknown.slice(0, 64))}`);
+  if (
+    !Array.isArray(volumes) ||
+    volumes.length === 0 ||
+    !volumes.every((one) => typeof one === 'string')
+  )
+    throw malformed('"volumes" must be a list of names');
+  if ((at !== null && typeof at !== 'string') || undo !== (at === null))
+    throw malformed('give either a time as "at", or "undo": true');
+  if (typeof force !== 'boolean') throw malformed('"force" must be true or false');
+  if (typeof token !== 'string' || !/^[\w-]+$/.test(token) || token.length > TOKEN_LENGTH_MAX)
+    throw malformed(`"token" must be 1 to ${TOKEN_LENGTH_MAX} letters, digits, "_" and "-"`);
+  return { token, volumes: [...new Set(volumes)], at, isForced: force };
+}
+
+function malformed(reason: string): QuorliteError {
+  return new QuorliteError('invalid-request', `Cannot restore volumes: ${reason}`);
 }

@@ -73,6 +73,11 @@ export function decodePageOutcome(results: Uint8Array): number {
   throw decodeError(outcome, 'invalid-request');
 }
 
+/** Whether the output of `encodePageOutcome` is an index, and not an error. */
+export function isPageSuccess(results: Uint8Array): boolean {
+  return /^\[\d+\]$/.test(decodeText(results));
+}
+
 function workOf(verb: string, positional: readonly Value[]): Work {
   const statements = [{ sql: `${verb} A CHANGE OF PAGES`, positional, named: [] }];
   return { statements, transaction: false, rows: false, format: FORMAT, isPages: true };

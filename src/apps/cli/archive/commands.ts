@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { addCommand, addGroup } from '../command.ts';
 import { atOption, MOMENT_NOTES } from '../database/history-commands.ts';
 import { jsonOption } from '../options.ts';
-import { option, optional } from '../options/table.ts';
+import { option, optional, type OptionSpec } from '../options/table.ts';
 import { secret, text } from '../options/value.ts';
 import type { Format } from '../output.ts';
 
@@ -19,7 +19,10 @@ export interface RestoreOptions extends ArchiveOptions {
   readonly at: string | null;
 }
 
-const archiveKey = optional(secret('key'), { about: 'the key, if the archive is encrypted' });
+/** The option `--archive-key`. */
+export const archiveKey: OptionSpec<string | null> = optional(secret('key'), {
+  about: 'the key, if the archive is encrypted',
+});
 
 const URL_NOTES = 'An archive is file:///DIRECTORY or s3://BUCKET/PREFIX. No cluster is needed.\n';
 

@@ -1,31 +1,70 @@
 import type { Command } from 'commander';
 
+import { archiveKey, type ArchiveOptions } from '../archive/commands.ts';
 import { addCommand, addGroup } from '../command.ts';
+import { atOption } from '../database/history-commands.ts';
 import { type AccessOptions, accessOptions } from '../options/access.ts';
-import { optional } from '../options/table.ts';
-import { text } from '../options/value.ts';
+import { option, optional, shared } from '../options/table.ts';
+import { flag, text } from '../options/value.ts';
 
 /** Options of `quorlite volume export`. */
-export interface ExportOptions extends AccessOptions {
+export interface ExportOptions extends AccessOptions, ArchiveOptions {
   readonly volume: string | null;
+  readonly at: string | null;
+  readonly path: string | null;
+  readonly from: string | null;
 }
+
+/** Options of `quorlite volume restore`. */
+export interface VolumeRestoreOptions extends AccessOptions {
+  readonly volume: string | null;
+  readonly at: string | null;
+  readonly undo: boolean;
+  readonly force: boolean;
+}
+
+const TIME_NOTES = 'A time is like 2026-01-31T23:59:59Z, or an age such as "10m ago".\n';
 
 /** Adds `volume` with its subcommands. */
 export function addVolumeCommands(program: Command, onExit: (code: number) => void): void {
+  const group = addGroup(program, 'volume', "Work with an application's volumes.");
   addCommand<ExportOptions>(
-    addGroup(program, 'volume', "Work with an application's volumes."),
+    group,
     {
       name: 'export',
-      summary: 'Write a volume to a plain folder, as it is at one moment.',
-      notes: 'The application can keep running. It needs the permission "all".\n',
+      summary: 'Write a volume to a plain folder, as it is or was at one moment.',
+      notes: `${TIME_NOTES}The application can keep running. It needs the permission "all".\n`,
       argument: { name: '<directory>', about: 'a new or empty folder' },
       options: {
-        volume: optional(text('name'), { about: 'the volume, if the cluster has several' }),
+        volume: optional(text('name'), { about: 'the volume, if there are several' }),
+        at: { ...atOption('export the volume as it was then'), placeholder: 'time' },
+        path: optional(text('path'), { about: 'only this file or directory of the volume' }),
+        from: optional(text('url'), { about: 'read this archive, and no cluster' }),
+        archiveKey: shared(archiveKey),
         ...accessOptions,
       },
       envPrefix: 'QUORLITE_EXPORT_',
       run: async (options, directory) =>
         (await import('./export.ts')).exportVolume(options, directory ?? ''),
+    },
+    onExit,
+  );
+  addCommand<VolumeRestoreOptions>(
+    group,
+    {
+      name: 'restore',
+ argument: null,
+      summary: "Take all of the application's files and databases back to one moment.",
+      notes: `${TIME_NOTES}The application is restarted. It needs the permission "all".\n`,
+      options: {
+        at: { ...atOption('the moment to go back to'), placeholder: 'time' },
+        undo: option(flag(), { about: 'undo the last restore', default: 'false' }),
+        volume: optional(text('name'), { about: 'only this volume (default: all)' }),
+        force: option(flag(), { about: 'even if no node has room for the undo', default: 'false' }),
+        ...accessOptions,
+      },
+      envPrefix: 'QUORLITE_VOLUME_RESTORE_',
+      run: async (options) => (await import('./restore.ts')).restoreVolumes(options),
     },
     onExit,
   );

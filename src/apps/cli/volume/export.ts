@@ -4,44 +4,52 @@ import path from 'node:path';
 import { syncDirectory } from '../../../base/disk/sync-directory.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { Input } from '../../../base/system/input.ts';
-import { isFolderDatabase } from '../../../cluster/catalog/names.ts';
-import { SNAPSHOT_VERSION, type SnapshotManifest } from '../../../cluster/volume/snapshots.ts';
-import type { HttpPort } from '../../../sdk/remote/http-port.ts';
+import { SNAPSHOT_VERSION, type SnapshotManifest } from '../../../cluster/volume/snapshot-bytes.ts';
 import { PIECE_BYTES } from '../../../volume/core/protocol.ts';
 import { applyAttributes, pathUnder } from '../../../volume/fuse/disk-files.ts';
-import { connectTo } from '../connect.ts';
 import { interruptible } from '../interruptible.ts';
 import { Progress } from '../progress.ts';
 import type { ExportOptions } from './commands.ts';
-import { Unpacker } from './unpack.ts';
+import { archiveSource, clusterSource, type ExportSource } from './sources.ts';
+import { Unpacker, type UnpackTarget } from './unpack.ts';
 
 /** Holds the received databases. While it is in the target, the export is not complete. */
 const UNFINISHED = 'QUORLITE-EXPORT-UNFINISHED';
 
 /** `quorlite volume export`: resolves with the exit code. A failure leaves the folder empty. */
-export async function exportVolume(options: ExportOptions, directory: string): Promise<number> {
-  await using port = await connectTo(options);
-  const volume = options.volume ?? (await onlyVolume(port));
+export function exportVolume(options: ExportOptions, directory: string): Promise<number> {
+  const only = options.path === null ? [] : namesIn(options.path);
+  return interruptible(async (signal) => {
+    const { from } = options;
+    await using source = await (from === null
+      ? clusterSource(options, signal)
+      : archiveSource({ ...options, from }, signal));
+    const volume = options.volume ?? onlyVolume(await source.volumes());
+    return await write(source, volume, { directory, only, signal });
+  });
+}
+
+async function write(source: ExportSource, volume: string, target: UnpackTarget): Promise<number> {
+  const { directory } = target;
   const received = prepare(directory);
   const progress = new Progress(process.stderr, null);
   try {
-    return await interruptible(async (signal) => {
-      const input = new Input(progress.count(await port.volumeSnapshot(volume, signal)));
-      await using _closing = { [Symbol.asyncDispose]: () => input.close() };
-      const databases = await receive(input, received, progress);
-      using unpacker = new Unpacker(databases, directory, signal);
-      const { root, files, lacking } = await unpacker.run();
-      fs.rmSync(received, { recursive: true });
-      syncDirectory(directory);
-      applyAttributes(pathUnder(directory, ''), root);
-      progress.finish(
-        `Exported ${files} ${files === 1 ? 'file' : 'files'} of the volume ${volume} to ` +
-          directory,
-      );
-      for (const file of lacking)
-        console.error(`quorlite: ${file} is left out: the cluster lacks its database`);
-      return lacking.length === 0 ? 0 : 1;
-    });
+    const input = new Input(progress.count(await source.read(volume, received)));
+    let databases: ReadonlyMap<string, string>;
+ try { databases = await receive(input, received, progress); } finally {
+ // This also deletes the source's temporary files.
+ await input.close(); }
+    using unpacker = new Unpacker(databases, target);
+    const { root, files, lacking } = await unpacker.run();
+    fs.rmSync(received, { recursive: true });
+    syncDirectory(directory);
+    applyAttributes(pathUnder(directory, ''), root);
+    progress.finish(
+      `Exported ${files} ${files === 1 ? 'file' : 'files'} of the volume ${volume} to ${directory}`,
+    );
+    for (const file of lacking)
+      console.error(`quorlite: ${file} is left out: the cluster lacks its database`);
+    return lacking.length === 0 ? 0 : 1;
   } catch (cause) {
     progress.clear();
     for (const name of ownNames(directory))
@@ -53,15 +61,19 @@ export async function exportVolume(options: ExportOptions, directory: string): P
   }
 }
 
-async function onlyVolume(port: HttpPort): Promise<string> {
-  const folders = (await port.databases.list()).filter(({ name }) => isFolderDatabase(name));
-  const volumes = folders.flatMap(({ settings }) => settings.volume ?? []);
+/** Splits a path within a volume. */
+function namesIn(given: string): string[] {
+  const names = given.split('/').filter((name) => name !== '' && name !== '.');
+  if (!given.startsWith('/') && !names.includes('..')) return names;
+  const remedy = 'give a path within the volume, such as uploads/logo.png';
+  throw new QuorliteError('configuration', `Cannot export ${given}: ${remedy}`);
+}
+
+function onlyVolume(volumes: readonly string[]): string {
   const [first, second] = volumes;
   if (first !== undefined && second === undefined) return first;
   const reason =
-    first === undefined
-      ? 'the cluster has no volume'
-      : `choose one with --volume: ${volumes.join(', ')}`;
+    first === undefined ? 'there is none' : `choose one with --volume: ${volumes.join(', ')}`;
   throw new QuorliteError('configuration', `Cannot export a volume: ${reason}`);
 }
 
@@ -91,19 +103,23 @@ async function receive(
     if (bytes.length < length) throw new Error('the node has sent only a part of the volume');
     return bytes;
   };
-  const { version, databases } = JSON.parse(
-    String(await take((await take(4)).readUInt32LE())),
-  ) as SnapshotManifest;
-  if (version !== SNAPSHOT_VERSION)
-    throw new Error('the node runs a newer release. Upgrade this command');
-  progress.total = databases.reduce((sum, { bytes }) => sum + bytes, 0);
   const files = new Map<string, string>();
-  for (const [index, { token, bytes }] of databases.entries()) {
-    const file = path.join(directory, String(index));
-    await using handle = await fs.promises.open(file, 'wx');
-    for (let left = bytes; left > 0; left -= PIECE_BYTES)
-      await handle.writeFile(await take(Math.min(left, PIECE_BYTES)));
-    files.set(token, file);
+  for (let hasMore = true; hasMore;) {
+    const { version, databases, isLast } = JSON.parse(
+      String(await take((await take(4)).readUInt32LE())),
+    ) as SnapshotManifest;
+    if (version !== SNAPSHOT_VERSION)
+      throw new Error('the node runs a newer release. Upgrade this command');
+    if (isLast && files.size === 0)
+      progress.total = databases.reduce((sum, { bytes }) => sum + bytes, 0);
+    for (const { token, bytes } of databases) {
+      const file = path.join(directory, String(files.size));
+      await using handle = await fs.promises.open(file, 'wx');
+      for (let left = bytes; left > 0; left -= PIECE_BYTES)
+        await handle.writeFile(await take(Math.min(left, PIECE_BYTES)));
+      files.set(token, file);
+    }
+    hasMore = !isLast;
   }
   return files;
 }

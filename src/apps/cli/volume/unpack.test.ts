@@ -19,11 +19,11 @@ for (const name of ['../escaped', 'up/escaped', '..'])
       INSERT INTO inode VALUES (2, ${MODE.symlink}, 0, 0, 1, 2, 0, 0, 0, 0, x'2e2e', NULL, NULL),
         (3, ${MODE.file}, 0, 0, 1, 0, 0, 0, 0, 0, NULL, NULL, NULL);
       INSERT INTO entry VALUES (1, CAST('up' AS BLOB), 2), (1, CAST('${name}' AS BLOB), 3)`);
-    using unpacker = new Unpacker(
-      new Map([['', `${root.path}/folder`]]),
-      `${root.path}/target`,
-      new AbortController().signal,
-    );
+    using unpacker = new Unpacker(new Map([['', `${root.path}/folder`]]), {
+      directory: `${root.path}/target`,
+      only: [],
+      signal: new AbortController().signal,
+    });
     await assert.rejects(unpacker.run(), /malformed name/);
     assert.deepEqual(fs.readdirSync(root.path), ['folder', 'target']);
   });
@@ -49,11 +49,11 @@ test('Unpacker lets SQLite roll back a commit over two files, unless it is decid
       INSERT INTO block VALUES (${at + 2} << 24, x'${data.toString('hex')}');
       INSERT INTO inode VALUES (${at + 2}, ${MODE.file | 0o600}, 0, 0, 1,
         ${data.length}, 0, 0, 0, 0, NULL, NULL, NULL)`);
-  using unpacker = new Unpacker(
-    new Map([['', `${root.path}/folder`]]),
-    root.path,
-    new AbortController().signal,
-  );
+  using unpacker = new Unpacker(new Map([['', `${root.path}/folder`]]), {
+    directory: root.path,
+    only: [],
+    signal: new AbortController().signal,
+  });
   await unpacker.run();
   assert.equal(superJournalIn(fs.readFileSync(`${root.path}/a-journal`)), null);
   assert.equal(superJournalIn(fs.readFileSync(`${root.path}/b-journal`)), 'b-mj000000900');

@@ -40,10 +40,19 @@ export interface Unpacked {
   readonly lacking: readonly string[];
 }
 
+/** Where to write, and what. */
+export interface UnpackTarget {
+  readonly directory: string;
+  /** The names on the way to the only file or directory to write. Empty for all. */
+  readonly only: readonly string[];
+  readonly signal: AbortSignal;
+}
+
 /** One export. Sockets, pipes and devices are left out, because they have no content. */
 export class Unpacker implements Disposable {
   readonly #databases: ReadonlyMap<string, string>;
   readonly #target: string;
+  readonly #only: readonly string[];
   readonly #signal: AbortSignal;
   readonly #folder: DatabaseSync;
   /** The first path of each inode that may have another. */
@@ -54,9 +63,10 @@ export class Unpacker implements Disposable {
   #files = 0;
 
   /** `databases` has files on the target's disk, by token. That of the folder is empty. */
-  constructor(databases: ReadonlyMap<string, string>, target: string, signal: AbortSignal) {
+  constructor(databases: ReadonlyMap<string, string>, { directory, only, signal }: UnpackTarget) {
     this.#databases = databases;
-    this.#target = target;
+    this.#target = directory;
+    this.#only = only.map((name) => nameOfBytes(Buffer.from(name)));
     this.#signal = signal;
     this.#folder = new DatabaseSync(
       must(databases.get(''), () => 'The folder is missing'),
@@ -71,6 +81,7 @@ export class Unpacker implements Disposable {
     if (volume === undefined) throw new Error('its folder is still being moved in');
     if (Number(volume['format']) > FOLDER_FORMAT)
       throw new Error('a newer release has written the volume');
+    this.#checkOnly();
     await this.#writeEntries(ROOT, '');
     for (const [file, inode] of this.#directories) applyAttributes(file, inode);
     const [root] = this.#select(`SELECT * FROM inode WHERE ino = ${ROOT}`);
@@ -85,6 +96,29 @@ export class Unpacker implements Disposable {
     this.#folder.close();
   }
 
+  #checkOnly(): void {
+    const sql = 'SELECT ino FROM entry WHERE parent = ? AND name = ?';
+    let ino = BigInt(ROOT);
+    for (const name of this.#only) {
+      const [row] = this.#select(sql, ino, bytesOfName(name));
+      if (row === undefined) {
+        const path = bytesOfName(this.#only.join('/')).toString();
+        throw new Error(
+          `the volume has no ${path} at that moment. Give a path within its folder, without links`,
+        );
+      }
+      ino = row['ino'] as bigint;
+    }
+  }
+
+  /** A SQLite file comes with a stored journal or WAL, without which it may be damaged. */
+  #isWanted(directory: string, name: string): boolean {
+    const depth = directory.split('/').length - 1;
+    const wanted = this.#only[depth];
+    if (wanted === undefined || name === wanted) return true;
+    return depth === this.#only.length - 1 && [`${wanted}-journal`, `${wanted}-wal`].includes(name);
+  }
+
   async #writeEntries(parent: InodeNumber, directory: string): Promise<void> {
     const sql = 'SELECT name, inode.* FROM entry JOIN inode USING (ino) WHERE parent = ?';
     for (const row of this.#select(sql, BigInt(parent))) {
@@ -92,7 +126,7 @@ export class Unpacker implements Disposable {
       if (/^\.{0,2}$|[/\0]/.test(name))
         throw new Error(`the volume has the malformed name ${JSON.stringify(name)}`);
       this.#signal.throwIfAborted();
-      await this.#write(inodeOf(row), directory + name);
+      if (this.#isWanted(directory, name)) await this.#write(inodeOf(row), directory + name);
     }
     await using handle = await fs.promises.open(pathUnder(this.#target, directory));
     await handle.sync();
@@ -166,7 +200,7 @@ export class Unpacker implements Disposable {
     fs.renameSync(received, file);
   }
 
-  *#select(sql: string, ...values: bigint[]): Iterable<Row> {
+  *#select(sql: string, ...values: (bigint | Uint8Array)[]): Iterable<Row> {
     const statement = this.#folder.prepare(sql);
     statement.setReadBigInts(true);
     yield* statement.iterate(...values);

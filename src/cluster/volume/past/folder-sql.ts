@@ -1,0 +1,72 @@
+/** Runs a few small statements on a rebuilt state of a folder's database. */
+
+import { assert, must } from '../../../base/pure/assert.ts';
+import type { PageFile } from '../../../database/history/page-file.ts';
+import { PAGE_BYTES } from '../../../sqlite/pages/base-file.ts';
+import type { Heap, VirtualFile } from '../../../sqlite/wasm/files.ts';
+import { MemoryFiles } from '../../../sqlite/wasm/memory-files.ts';
+import { loadModule } from '../../../sqlite/wasm/module.ts';
+import { Sqlite } from '../../../sqlite/wasm/sqlite.ts';
+import type { Change } from '../../catalog/ask.ts';
+
+const HEAP_BYTES = 33_554_432;
+
+const NAME = 'folder';
+
+/** Runs a statement. Returns the first value of its first row as a text, or null without a row. */
+export type RunStatement = (...change: Change) => string | null;
+
+/** Calls `use` with a connection to `pages`. Each statement commits by itself. */
+export function withFolderSql<T>(pages: PageFile, use: (run: RunStatement) => T): T {
+  const others = new MemoryFiles();
+  const sqlite = new Sqlite({
+    module: loadModule(),
+    heapBytesMax: HEAP_BYTES,
+    clock: () => 0,
+    files: {
+      exists: null,
+      remove: (name) => others.remove(name),
+      open: (name, heap) => (name === NAME ? fileOf(pages, heap) : others.open(name, heap)),
+    },
+  });
+  const connection = sqlite.open(NAME, { readOnly: false });
+  try {
+    return use((sql, ...values) => {
+      const statement = must(connection.prepare(sql).statement, () => 'The statement is empty');
+      try {
+        statement.bind(values);
+        return statement.step() ? statement.text(0, 'utf8') : null;
+      } finally {
+        statement.finalize();
+      }
+    });
+  } finally {
+    connection.close();
+  }
+}
+
+function fileOf(pages: PageFile, heap: Heap): VirtualFile {
+  return {
+    read: (to, length, offset) => {
+      const page = Math.floor(offset / PAGE_BYTES) + 1;
+      if (page > pages.pageCount) return 0;
+      const start = offset % PAGE_BYTES;
+      return pages.view(page).copy(heap.bytes, to, start, start + length);
+    },
+    write: (from, length, offset) => {
+      assert(length === PAGE_BYTES, () => `SQLite has written ${length} bytes at ${offset}`);
+      pages.write(offset / PAGE_BYTES + 1, heap.bytes.subarray(from, from + length));
+    },
+    truncate: (size) => {
+      pages.pageCount = size / PAGE_BYTES;
+    },
+    size: () => pages.pageCount * PAGE_BYTES,
+    lock: () => true,
+    pragma: () => null,
+    // The file is temporary, and has one user.
+    sync: () => {},
+    unlock: () => {},
+    committed: () => {},
+    close: () => {},
+  };
+}

@@ -1,0 +1,158 @@
+/** A volume's earlier moments, from this node's history. */
+
+import { QuorliteError } from '../../../base/pure/errors.ts';
+import type { GroupId } from '../../../base/pure/ids.ts';
+import { ABSORBED_MS } from '../../../base/pure/readings.ts';
+import {
+  LATEST,
+  type Moment,
+  momentText,
+  parseMoment,
+  placeTime,
+  timeText,
+} from '../../../database/history/moment.ts';
+import { forward, type Source, startsOf } from '../../../database/history/past.ts';
+import { noData } from '../../../database/requests/no-data.ts';
+import type { Index } from '../../../replication/raft/entry.ts';
+import { folderDatabaseOf } from '../../catalog/names.ts';
+import { type Parts, STEP_MS } from '../../catalog/parts.ts';
+import type { DatabaseRecord } from '../../catalog/records.ts';
+import { volumeOf } from '../../catalog/volume-rules.ts';
+import { holdersIn, namesIn, timelineOf } from '../../history/holders.ts';
+import { rebuildIn, withSource } from '../../history/local-history.ts';
+import { AHEAD_MS } from '../../history/time-travel.ts';
+import { whenSwitched } from '../databases.ts';
+import { LabelScan, type ScanBounds } from './label-scan.ts';
+import {
+  findMoment,
+  type PastFiles,
+  type PastGroup,
+  type Scanned,
+  type VolumeMoment,
+} from './moment.ts';
+
+/** A moment of a volume: a time, or the end of a folder's group that a restore has replaced. */
+export type VolumeTarget = { readonly volume: string } & (
+  | { readonly kind: 'time'; readonly clockMs: number }
+  | { readonly kind: 'undo'; readonly folder: GroupId }
+);
+
+/** A group of this cluster. */
+export type PastRecord = DatabaseRecord & PastGroup;
+
+/** Returns the time in `text`. @throws {QuorliteError} `invalid-request` unless it has passed */
+export function parsePastTime(text: string, nowMs: number): number {
+  const refusal = (reason: string): QuorliteError =>
+    new QuorliteError(
+      'invalid-request',
+      `Cannot use the time ${JSON.stringify(text.slice(0, 64))}: ${reason}`,
+    );
+  let clockMs = Infinity;
+  try {
+    clockMs = parseMoment(text).clockMs;
+  } catch (error) {
+    // Its message offers a log index, which belongs to one database only.
+    if (!(error instanceof QuorliteError)) throw error;
+  }
+  if (clockMs === Infinity)
+    throw refusal('give a time with its zone, such as 2026-01-31T23:59:59Z');
+  if (clockMs > nowMs + AHEAD_MS)
+    throw refusal(`that is in the future. It is now ${timeText(nowMs)}`);
+  return clockMs;
+}
+
+/** @throws {QuorliteError} `not-kept` unless this node has the moment of every database */
+export async function momentFromHistory(
+  parts: Parts & { readonly signal?: AbortSignal },
+  target: VolumeTarget,
+): Promise<VolumeMoment<PastRecord>> {
+  const { node, agent } = parts;
+  if (node.isWitness) throw noData(null);
+  await agent.catchUp(STEP_MS);
+  await whenSwitched(parts, target.volume);
+  const moment: Moment =
+    target.kind === 'undo'
+      ? LATEST
+      : { ...LATEST, clockMs: target.clockMs, clocks: node.clock.clocks };
+  const id = target.kind === 'undo' ? target.folder : await folderAt(parts, target.volume, moment);
+  const groups = await groupsOf(parts, target.volume);
+  const folder = groups.find((one) => one.id === id);
+  if (folder === undefined) throw new QuorliteError('not-kept', 'its history has expired');
+  const timeMs = Math.min(moment.clockMs, folder.endedMs ?? Infinity);
+  const read = async <T>(group: PastRecord, use: (source: Source) => Promise<T>): Promise<T> => {
+    checkWindow(parts, group, timeMs);
+    return await withSource(parts, group, use);
+  };
+  const past: PastFiles<PastRecord> = {
+    groups,
+    scan: (group, position, bounds) =>
+      read(group, (source) =>
+        target.kind === 'undo' ? endOf(source) : scan(source, position, bounds),
+      ),
+    rebuild: (group, index) =>
+      read(group, (source) => rebuildIn(parts, source, { ...LATEST, index })),
+  };
+  const rebuilt = await read(folder, (source) =>
+    rebuildIn(parts, source, { ...moment, floor: folder.begins }),
+  );
+  return await findMoment({ ...rebuilt, group: folder }, past, moment);
+}
+
+/** Returns the group that had a volume's folder, or null if the catalog has forgotten it. */
+async function folderAt(parts: Parts, volume: string, moment: Moment): Promise<GroupId | null> {
+  const name = folderDatabaseOf(volume);
+  const found = (await timelineOf(parts, name)).holderAt(name, moment);
+  if (found === null)
+    throw new QuorliteError('not-kept', 'the cluster did not have the volume then');
+  return found.holder.record?.id ?? null;
+}
+
+async function groupsOf({ agent, table }: Parts, volume: string): Promise<PastRecord[]> {
+  const records = holdersIn(agent.catalog).filter((record) => volumeOf(record) === volume);
+  const rows = await table.readNames(
+    null,
+    records.map(({ id }) => id),
+  );
+  const rowsOf = Map.groupBy(rows, ({ holder }) => holder);
+  return records.map((record) => {
+    const { name, namedMs } = namesIn(rowsOf.get(record.id) ?? [], String(record.name));
+    return { ...record, name, namedMs };
+  });
+}
+
+function checkWindow({ node }: Parts, { name, settings }: PastRecord, timeMs: number): void {
+  const remedy = `quorlite database set ${name} --history 24h`;
+  if (settings.historyMs === 0)
+    throw new QuorliteError('not-kept', `${name} keeps no history. Switch it on with: ${remedy}`);
+  const oldestMs = node.clock.horizonMs(settings.historyMs);
+  // Whole seconds, so that all nodes are likely to give the same reason.
+  const begin = timeText(Math.ceil(oldestMs / 1000) * 1000);
+  if (timeMs < oldestMs)
+    throw new QuorliteError('not-kept', `the window of ${name} begins at ${begin}`);
+}
+
+/** Nothing has followed the last states, and they are the only ones that an undo reserves. */
+function endOf({ end }: Source): Promise<Scanned> {
+  if (end === null) throw new QuorliteError('not-kept', 'the node may lack its last commits');
+  return Promise.resolve({ index: end.index, commits: [] });
+}
+
+async function scan(source: Source, position: Index, bounds: ScanBounds): Promise<Scanned> {
+  const [oldest] = await startsOf(source);
+  if (oldest === undefined || position > (source.end?.index ?? Infinity))
+    throw new QuorliteError(
+      'not-kept',
+      'its history is missing, or was deleted to free disk space',
+    );
+  // The position of an idle database expires if a header has followed it. A state that is older
+  // than the moment by more than clocks differ has no later commit.
+  if (
+    oldest.index > position &&
+    placeTime(oldest.clockMs + ABSORBED_MS, bounds.moment) !== 'before'
+  )
+    throw new QuorliteError('not-kept', `the history begins at ${momentText(oldest)}`);
+  const index = Math.max(position, oldest.index);
+  const labels = new LabelScan(index, bounds);
+  await forward(source, labels);
+  return { index, commits: labels.commits };
+}

@@ -1,0 +1,193 @@
+/**
+ * One node's attempt to restore volumes from its history. It stages a copy of each database as a
+ * load does, while the application runs. One transaction of the catalog then decides all those
+ * loads, and the drops of the databases that came later. Before it, nothing has changed. After it,
+ * the reconciler ends the operations, on whichever node leads.
+ */
+
+import { QuorliteError } from '../../../base/pure/errors.ts';
+import type { GroupId } from '../../../base/pure/ids.ts';
+import { hexadecimal } from '../../../base/pure/prng.ts';
+import { timeText } from '../../../database/history/moment.ts';
+import { moved } from '../../../database/state/failure.ts';
+import type { DatabaseToken } from '../../../volume/core/protocol.ts';
+import type { Change } from '../../catalog/ask.ts';
+import type { LoadParts } from '../../catalog/loads.ts';
+import { folderDatabaseOf, MAIN } from '../../catalog/names.ts';
+import type { StagedOperation } from '../../catalog/operations.ts';
+import { STEP_MS } from '../../catalog/parts.ts';
+import type { DatabaseRecord } from '../../catalog/records.ts';
+import { begin, decide } from '../../catalog/transitions.ts';
+import { retiredIn } from '../../history/holders.ts';
+import { type Publication, publish, settingsAnew } from '../../history/publish.ts';
+import { warningsOf } from '../../history/undos.ts';
+import { interimName, recordsOf } from '../databases.ts';
+import { storePositions } from '../positions.ts';
+import { withFolderSql } from './folder-sql.ts';
+import { momentFromHistory, type PastRecord, type VolumeTarget } from './from-history.ts';
+import type { RebuiltPages } from './moment.ts';
+import { confirmRestore, type RestoredVolumes, type RestorePlan } from './restore-rows.ts';
+
+/** A decision fails if the application has just made or renamed a database. */
+const DECISIONS_MAX = 5;
+
+/** Stored journals stay valid for the copy ?3, if they were for the group ?2 that it is from. */
+const KEEP_JOURNALS = 'UPDATE token SET holder = ?3 WHERE token = ?1 AND (?4 OR holder = ?2)';
+
+/** Where a copy goes. */
+type Destination = Omit<Publication, 'pages' | 'point'>;
+
+/** Call `run` once. */
+export class RestoreAttempt {
+  readonly #parts: LoadParts;
+  readonly #token: string;
+  readonly #plan: RestorePlan;
+  readonly #staged: StagedOperation[] = [];
+  /** The groups that the copies replace. */
+  readonly #replaced = new Set<GroupId>();
+  /** Each settles when its operation has ended, or is aborted. */
+  readonly #publishing: Promise<unknown>[] = [];
+  readonly #decision = Promise.withResolvers<void>();
+
+  constructor(parts: LoadParts, token: string, plan: RestorePlan) {
+    this.#parts = parts;
+    this.#token = token;
+    this.#plan = plan;
+    // `run` throws the failure too, and there may be no operation that waits for it.
+    this.#decision.promise.catch(() => {});
+  }
+
+  /** @throws {QuorliteError} why this node has not decided the restore */
+  async run(): Promise<void> {
+    try {
+      const volumes: RestoredVolumes['volumes'][number][] = [];
+      for (const target of this.#plan.targets) volumes.push(await this.#stageVolume(target));
+      for (let left = DECISIONS_MAX; !(await this.#decide(volumes));)
+        if (--left === 0) throw moved();
+      this.#decision.resolve();
+    } catch (error) {
+      this.#decision.reject(error);
+      throw error;
+    } finally {
+      await Promise.allSettled(this.#publishing);
+    }
+  }
+
+  async #stageVolume(target: VolumeTarget): Promise<RestoredVolumes['volumes'][number]> {
+    const { volume } = target;
+    using moment = await momentFromHistory(this.#parts, target);
+    const { record } = this.#parts.operations.get(folderDatabaseOf(volume));
+    if (record.lineage !== moment.folder.group.lineage)
+      throw new QuorliteError('not-kept', 'another volume had the name then. Export that instead');
+    // Now, so that a refusal comes before the work.
+    await this.#reserveUndos(volume);
+    const statements: Change[] = [];
+    for (const [token, file] of moment.files) {
+      const rebuilt = await moment.rebuild(file);
+      using _pages = rebuilt.pages;
+      const { group } = file;
+      const live = recordsOf(this.#parts.agent.catalog, volume).get(token);
+      const destination = live ? this.#inPlaceOf(live) : this.#revivalOf(token, group, rebuilt);
+      const { made, begins } = await this.#stage(rebuilt, destination);
+      const isFirst = BigInt(group.id === group.lineage);
+      statements.push(storePositions([[token, begins]]));
+      statements.push([KEEP_JOURNALS, token, BigInt(group.id), BigInt(made), isFirst]);
+    }
+    withFolderSql(moment.folder.pages, (run) => {
+      for (const statement of statements) run(...statement);
+    });
+    await this.#stage(moment.folder, this.#inPlaceOf(record));
+    return { volume, time: timeText(moment.clockMs), replaced: record.id };
+  }
+
+  #inPlaceOf({ id, name }: DatabaseRecord): Destination {
+    const check = (old: DatabaseRecord | null): void => {
+      if (old?.id !== id) throw moved();
+    };
+    this.#replaced.add(id);
+    return { name: String(name), settings: {}, check, lastIndex: 0, operation: {} };
+  }
+
+  /** For a file that was deleted since. The next term gives its database the name of its path. */
+  #revivalOf(token: DatabaseToken, { lineage }: PastRecord, { point }: RebuiltPages): Destination {
+    const { agent } = this.#parts;
+    const lastGroup = (): DatabaseRecord | undefined =>
+      retiredIn(agent.catalog).get(lineage)?.at(-1);
+    const revived = lastGroup();
+    if (revived === undefined) throw moved();
+    const check = (old: DatabaseRecord | null): void => {
+      if (old !== null || lastGroup()?.id !== revived.id) throw moved();
+    };
+    return {
+      // Its own name may be taken now, or by the time of the decision.
+      name: interimName(token),
+      settings: settingsAnew(revived),
+      check,
+      lastIndex: Math.max(revived.jumps.at(-1)?.[1] ?? revived.begins, point.index),
+      operation: { revived },
+    };
+  }
+
+  /** Resolves when a majority has the copy. Its operation then waits for the decision. */
+  async #stage({ pages, point }: RebuiltPages, destination: Destination): Promise<StagedOperation> {
+    const staging = Promise.withResolvers<StagedOperation>();
+    const decideWithOthers = (staged: StagedOperation): Promise<void> => {
+      staging.resolve(staged);
+      return this.#decision.promise;
+    };
+    const operation = { ...destination.operation, decideWithOthers };
+    const publishing = publish(this.#parts, { ...destination, pages, point, operation });
+    this.#publishing.push(publishing.catch(staging.reject));
+    const staged = await staging.promise;
+    this.#staged.push(staged);
+    return staged;
+  }
+
+  /** Returns whether the catalog has accepted the decision. */
+  async #decide(volumes: RestoredVolumes['volumes']): Promise<boolean> {
+    const { agent, table, random } = this.#parts;
+    const tokens = this.#staged.map(({ token }) => token);
+    const changes = this.#staged.flatMap(({ token, begins }) => decide(token, begins));
+    const warnings: string[] = [];
+    await agent.catchUp(STEP_MS);
+    for (const { volume } of volumes) {
+      for (const old of recordsOf(agent.catalog, volume).values()) {
+        if (this.#replaced.has(old.id) || old.name === MAIN) continue;
+        const token = hexadecimal(random, 32);
+        tokens.push(token);
+        changes.push(
+          ...begin({ token, kind: 'drop', old, name: null, isForced: false, copy: null }),
+        );
+      }
+      warnings.push(...(await this.#reserveUndos(volume)));
+    }
+    try {
+      await table.change(
+        [...changes, confirmRestore(this.#token, tokens, { volumes, warnings })],
+        STEP_MS,
+      );
+      return true;
+    } catch (error) {
+      if (error instanceof QuorliteError && error.code === 'sql') return false;
+      throw error;
+    }
+  }
+
+  /** Returns the warnings of a forced restore. @throws {QuorliteError} for any other */
+  async #reserveUndos(volume: string): Promise<string[]> {
+    const { agent, operations, undos } = this.#parts;
+    const folder = operations.get(folderDatabaseOf(volume)).record;
+    const warnings: string[] = [];
+    for (const record of [folder, ...recordsOf(agent.catalog, volume).values()]) {
+      // An undo runs on one node, so the same node must keep all databases.
+      const found = await undos.reserveAlsoHere(record);
+      if (found.kind === 'reserved') continue;
+      const reason = 'reason' in found ? found.reason : 'it keeps no history';
+      const text = `the present content of ${record.name} cannot be kept for an undo (${reason})`;
+      if (!this.#plan.isForced)
+        throw new QuorliteError('invalid-request', `${text}. Make room, or use the option "force"`);
+      warnings.push(...warningsOf(String(record.name), { kind: 'refused', reason }));
+    }
+    return warnings;
+  }
+}

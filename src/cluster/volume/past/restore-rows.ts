@@ -1,0 +1,96 @@
+/** The catalog's table `volume_restores`, with a row for each of the latest restores. */
+
+import { encodeError } from '../../../base/pure/error-table.ts';
+import type { QuorliteError } from '../../../base/pure/errors.ts';
+import type { GroupId } from '../../../base/pure/ids.ts';
+import type { Change } from '../../catalog/ask.ts';
+import { MAIN } from '../../catalog/names.ts';
+import type { CatalogTable } from '../../catalog/table.ts';
+import type { VolumeTarget } from './from-history.ts';
+
+/** What a restore is to do. */
+export interface RestorePlan {
+  readonly targets: readonly VolumeTarget[];
+  /** Whether it may do without an undo. */
+  readonly isForced: boolean;
+}
+
+/** What a restore has done. */
+export interface RestoredVolumes {
+  readonly volumes: readonly {
+    readonly volume: string;
+    /** The time of the state that it has now, in RFC 3339. */
+    readonly time: string;
+    /** The group that had its folder before. */
+    readonly replaced: GroupId;
+  }[];
+  /** Why the undo may not be kept. */
+  readonly warnings: readonly string[];
+}
+
+/** `plan` is JSON. `outcome` is empty, the JSON of `RestoredVolumes`, or an encoded error. */
+export interface RestoreRow {
+  readonly token: string;
+  readonly phase: 'asked' | 'done' | 'failed';
+  readonly plan: string;
+  readonly outcome: string;
+}
+
+/** How many rows of each phase stay, for repeated requests and for undos. */
+const KEPT_MAX = 100;
+
+const TABLE = `CREATE TABLE IF NOT EXISTS volume_restores (
+  id INTEGER PRIMARY KEY,
+  token TEXT NOT NULL UNIQUE,
+  phase TEXT NOT NULL,
+  plan TEXT NOT NULL,
+  outcome TEXT NOT NULL DEFAULT ''
+) STRICT`;
+
+/** Returns the rows in this node's catalog, newest first. */
+export async function readRestores(table: CatalogTable): Promise<readonly RestoreRow[]> {
+  const rows = await table.select('SELECT * FROM volume_restores ORDER BY id DESC');
+  return rows as unknown as readonly RestoreRow[];
+}
+
+/** Adds a restore, unless another is under way. Returns a row if the catalog has it. */
+export function askRestore(token: string, plan: RestorePlan): Change[] {
+  const old = `DELETE FROM volume_restores AS own WHERE
+    (SELECT count(*) FROM volume_restores WHERE phase = own.phase AND id > own.id) >= ${KEPT_MAX}`;
+  const insert = `INSERT OR IGNORE INTO volume_restores(token, phase, plan) SELECT ?1, 'asked', ?2
+    WHERE NOT EXISTS (SELECT 1 FROM volume_restores WHERE phase = 'asked')`;
+  return [
+    [TABLE],
+    [old],
+    [insert, token, JSON.stringify(plan)],
+    ['SELECT id FROM volume_restores WHERE token = ?', token],
+  ];
+}
+
+/** Gives a restore up, unless it is decided. */
+export function failRestore(token: string, error: QuorliteError): Change[] {
+  const sql = `UPDATE volume_restores SET phase = 'failed', outcome = ?2
+    WHERE token = ?1 AND phase = 'asked'`;
+  return [[sql, token, encodeError(error)]];
+}
+
+/**
+ * Ends the transaction that decides the `operations` of a restore. It fails, and with it that
+ * transaction, unless the restore is still wanted, all are decided, and they spare no database.
+ */
+export function confirmRestore(
+  token: string,
+  operations: readonly string[],
+  outcome: RestoredVolumes,
+): Change {
+  const sql = `WITH decided AS (SELECT old FROM operations
+      WHERE phase = 'decided' AND token IN (SELECT value FROM json_each(?2))),
+    spared AS (SELECT 1 FROM databases AS d, json_each(?3, '$.volumes')
+      WHERE name <> '${MAIN}' AND instr(settings ->> 'volume', (value ->> 'volume') || '/') = 1
+      AND d.id NOT IN (SELECT old FROM decided WHERE old NOT NULL))
+    UPDATE volume_restores SET outcome = ?3, phase = iif(phase = 'asked'
+      AND (SELECT count(*) FROM decided) = json_array_length(?2)
+      AND NOT EXISTS (SELECT 1 FROM spared), 'done', NULL)
+    WHERE token = ?1`;
+  return [sql, token, JSON.stringify(operations), JSON.stringify(outcome)];
+}

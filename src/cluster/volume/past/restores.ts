@@ -1,0 +1,183 @@
+/**
+ * Takes volumes back to an earlier moment. A request only adds a row to the catalog, and waits. The
+ * catalog's leader has one node after another attempt it, until the row says how it has ended. So
+ * a restore depends neither on its client nor on one node.
+ */
+
+import { must } from '../../../base/pure/assert.ts';
+import { NO_BYTES } from '../../../base/pure/bytes.ts';
+import { decodeError, isWorthRetry } from '../../../base/pure/error-table.ts';
+import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
+import type { NodeId } from '../../../base/pure/ids.ts';
+import { timeText } from '../../../database/history/moment.ts';
+import { TOPIC } from '../../../replication/replica/topics.ts';
+import type { ClusterParts } from '../../catalog/cluster-parts.ts';
+import { STEP_MS } from '../../catalog/parts.ts';
+import type { Catalog } from '../../catalog/records.ts';
+import { volumeOfOperation } from '../../catalog/volume-rules.ts';
+import { Peers } from '../../history/peers.ts';
+import { checkVolume, isSwitching } from '../databases.ts';
+import { parsePastTime, type VolumeTarget } from './from-history.ts';
+import { RestoreAttempt } from './restore-attempt.ts';
+import {
+  askRestore,
+  failRestore,
+  readRestores,
+  type RestoredVolumes,
+  type RestorePlan,
+  type RestoreRow,
+} from './restore-rows.ts';
+
+/** A client's request. */
+export interface VolumeRestoreRequest {
+  /** A request with the token of an earlier one only waits for that. */
+  readonly token: string;
+  readonly volumes: readonly string[];
+  /** A time in RFC 3339. Null undoes the last restore of any of the volumes. */
+  readonly at: string | null;
+  readonly isForced: boolean;
+}
+
+/** How long another node may work on an attempt. */
+const ATTEMPT_MS = 86_400_000;
+
+/** A leader gives a restore up after this many rounds with a failure that could have passed. */
+const ROUNDS_MAX = 20;
+
+/** A node's share in the restores of volumes. */
+export class VolumeRestores {
+  readonly #parts: ClusterParts;
+  readonly #peers: Peers<string>;
+  #rounds = { token: '', count: 0 };
+
+  constructor(parts: ClusterParts) {
+    this.#parts = parts;
+    this.#peers = new Peers(parts.node, TOPIC.volumeRestore, (token) => this.#attempt(token));
+    parts.reconciler.restoreVolumes = (token) => this.#lead(token);
+  }
+
+  /**
+   * Resolves when all databases are replaced.
+   *
+   * @throws {QuorliteError} `unknown-outcome` if it may go on. After any other, nothing has changed
+   */
+  async restore(request: VolumeRestoreRequest): Promise<RestoredVolumes> {
+    const { agent, table } = this.#parts;
+    const { token } = request;
+    await agent.catchUp(STEP_MS);
+    const { rows } = await table.change(askRestore(token, await this.#planOf(request)), STEP_MS);
+    if (rows.length === 0) {
+      const text = 'Cannot restore now: another restore of a volume is under way';
+      throw new QuorliteError('invalid-request', `${text}. It ends by itself`);
+    }
+    const { phase, outcome } = await this.#whenEnded(request).catch((cause: unknown) => {
+      const text = `The restore goes on, but this node cannot follow it: ${messageOf(cause)}`;
+      throw new QuorliteError('unknown-outcome', text, { cause });
+    });
+    if (phase === 'failed') throw decodeError(outcome, 'not-kept');
+    return JSON.parse(outcome) as RestoredVolumes;
+  }
+
+  async #planOf({ volumes, at, isForced }: VolumeRestoreRequest): Promise<RestorePlan> {
+    const { agent, clock, table } = this.#parts;
+    for (const volume of volumes) checkVolume(agent, volume);
+    if (at !== null) {
+      const clockMs = parsePastTime(at, clock.calendar());
+      return { targets: volumes.map((volume) => ({ kind: 'time', volume, clockMs })), isForced };
+    }
+    for (const { phase, outcome } of await readRestores(table)) {
+      if (phase !== 'done') continue;
+      const targets = (JSON.parse(outcome) as RestoredVolumes).volumes
+        .filter(({ volume }) => volumes.includes(volume))
+        .map(({ volume, replaced }): VolumeTarget => ({ kind: 'undo', volume, folder: replaced }));
+      if (targets.length > 0) return { targets, isForced };
+    }
+    throw new QuorliteError(
+      'invalid-request',
+      `Cannot undo: ${volumes.join(', ')} has had no restore`,
+    );
+  }
+
+  async #whenEnded({ token, volumes }: VolumeRestoreRequest): Promise<RestoreRow> {
+    const { agent } = this.#parts;
+    const hasEnded = (catalog: Catalog): boolean =>
+      catalog.volumeRestore !== token && !volumes.some((volume) => isSwitching(catalog, volume));
+    // Catching up fails if this node stops or is cut off.
+    do await agent.catchUp(STEP_MS);
+    while (!(await agent.until(hasEnded, STEP_MS)));
+    return await this.#rowOf(token);
+  }
+
+  /** One round of attempts. The reconciler repeats it until the restore has ended. */
+  async #lead(token: string): Promise<void> {
+    const { agent, node, table, logger } = this.#parts;
+    const { targets } = JSON.parse((await this.#rowOf(token)).plan) as RestorePlan;
+    // An attempt that an earlier leader has asked for may still run.
+    const isFree = (catalog: Catalog): boolean =>
+      !catalog.operations.some(
+        (one) => one.phase === 'staging' && volumeOfOperation(catalog, one) !== null,
+      );
+    if (!(await agent.until(isFree, STEP_MS))) return;
+    if (this.#rounds.token !== token) this.#rounds = { token, count: 0 };
+    const failures = new Map<NodeId, QuorliteError>();
+    for (const id of node.isWitness ? this.#peers.others : [node.id, ...this.#peers.others]) {
+      try {
+        if (id === node.id) await this.#attempt(token);
+        else await this.#peers.ask(id, token, { timeoutMs: ATTEMPT_MS });
+        return;
+      } catch (error) {
+        failures.set(id, QuorliteError.from(error, 'disk'));
+      }
+      if (!node.isLeader) return;
+    }
+    const failure = failureOf(targets, failures);
+    if (failures.values().some(mayPass) && ++this.#rounds.count < ROUNDS_MAX) throw failure;
+    await table.change(failRestore(token, failure), STEP_MS);
+    logger.warn?.('A restore is refused', { reason: failure.message });
+  }
+
+  async #attempt(token: string): Promise<Uint8Array> {
+    const { agent, logger } = this.#parts;
+    await agent.catchUp(STEP_MS);
+    const row = await this.#rowOf(token);
+    if (row.phase !== 'asked') return NO_BYTES;
+    const plan = JSON.parse(row.plan) as RestorePlan;
+    const fields = { restore: describe(plan.targets) };
+    logger.info?.('Preparing a restore', fields);
+    await new RestoreAttempt(this.#parts, token, plan).run();
+    logger.info?.('Finished a restore', fields);
+    return NO_BYTES;
+  }
+
+  async #rowOf(token: string): Promise<RestoreRow> {
+    const row = (await readRestores(this.#parts.table)).find((one) => one.token === token);
+    return must(row, () => `The catalog lacks the restore ${token}`);
+  }
+}
+
+function mayPass(error: QuorliteError): boolean {
+  return error.code === 'timeout' || isWorthRetry(error, 'soon', 'elsewhere');
+}
+
+/** Sums up why no node could do it. Its code invites no retry, which would get the same answer. */
+function failureOf(
+  targets: readonly VolumeTarget[],
+  failures: ReadonlyMap<NodeId, QuorliteError>,
+): QuorliteError {
+  const reasons = [...Map.groupBy(failures, ([, { message }]) => message)].map(([message, nodes]) =>
+    nodes.length === failures.size
+      ? message
+      : `on ${nodes.map(([id]) => id).join(', ')}, ${message}`,
+  );
+  const isLost = failures.values().some(({ code }) => code === 'not-kept');
+  const text = `Cannot restore ${describe(targets)}: ${reasons.join('; ')}. Nothing has changed`;
+  return new QuorliteError(isLost ? 'not-kept' : 'invalid-request', text);
+}
+
+function describe(targets: readonly VolumeTarget[]): string {
+  const [first] = targets;
+  const goal =
+    first?.kind === 'time' ? timeText(first.clockMs) : 'the state before the last restore';
+  const names = targets.map(({ volume }) => volume).join(', ');
+  return `the ${targets.length === 1 ? 'volume' : 'volumes'} ${names} to ${goal}`;
+}

@@ -1,0 +1,151 @@
+// Tier: long
+
+import assert from 'node:assert/strict';
+import { setTimeout as delay } from 'node:timers/promises';
+
+import { until } from '../cluster/nodes.ts';
+import { Program } from '../cluster/program.ts';
+import { Machines } from '../cluster/run/machines.ts';
+import { IDLE, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';
+
+const test = volumeTests(import.meta.filename, 'sqlite3 -version');
+
+const BEFORE = `mkdir docs; echo 1 > docs/é; echo 2 > key; ln -s key link
+  for name in a b gone; do sqlite3 $name.db "CREATE TABLE t AS SELECT '$name' AS n"; done
+  sqlite3 a.db 'PRAGMA journal_mode = WAL; INSERT INTO t VALUES (1)'
+  sqlite3 b.db 'INSERT INTO t VALUES (2)'`;
+
+const MISTAKE = `sqlite3 b.db 'INSERT INTO t VALUES (3)'; rm -r docs gone.db; echo 3 >> key
+  mv a.db x; mv b.db a.db; mv x b.db; sqlite3 new.db 'CREATE TABLE t AS SELECT 4 AS n'`;
+
+/** Describes the names, bytes and rows in a directory. */
+function contentOf(directory: string): Promise<string> {
+  return sh(
+    directory,
+    `for file in $(find . -mindepth 1 | LC_ALL=C sort); do
+       stat -c '%N %A' $file
+       case $file in *.db) sqlite3 $file 'PRAGMA journal_mode' .dump;; *) test -d $file || cat $file;; esac
+     done`,
+  );
+}
+
+/** Returns a time after all that has happened, and before all that follows. */
+async function now(): Promise<string> {
+  const time = new Date().toISOString();
+  await delay(5);
+  return time;
+}
+
+function start(machines: Machines, words: readonly string[], at = 0): Program {
+  const env = { ...process.env, QUORLITE_URL: machines.url(at) };
+  return new Program(['volume', ...words], '', { cwd: machines.root, env });
+}
+
+/** Runs `quorlite volume`, and returns its exit code and its output. */
+async function volume(machines: Machines, ...words: string[]): Promise<string> {
+  await using program = start(machines, words);
+  const { code, stdout, stderr } = await program.ended();
+  return `${code}: ${stdout}${stderr}`;
+}
+
+test('a restore takes all volumes back, and can be undone', async () => {
+  await using machines = await Machines.make(1);
+  const node = machines.start(0, [...VOLUME, '--volume', 'more'], IDLE);
+  await nextStart(machines);
+  await using db = machines.client();
+  const data = machines.path(0, 'data');
+  const contents = async () => [await contentOf(data), await sh(data, 'cat ../more/file')];
+  const names = async () => (await db.databases.list()).map(({ name }) => name).join();
+  await sh(data, `echo old > ../more/file; ${BEFORE}`);
+  const at = await now();
+  const before = await contents();
+  await sh(data, `${MISTAKE}; echo new > ../more/file`);
+  const after = await contents();
+
+  assert.match(await volume(machines, 'restore', '--at', '1h ago'), /^1: .*did not have the volume then. Nothing has changed/);
+  for (const [request, refusal] of [
+    [{ undo: true }, /has had no restore/],
+    [{ at: '17' }, /give a time with its zone/],
+    [{ at: '2999-01-01T00:00:00Z' }, /in the future/],
+    [{ at, undo: true }, /give either/],
+    [{ at, volumes: ["it's"] }, /there is no volume/],
+    [{ at, dryRun: true }, /there is no field/],
+  ] as const) {
+    const body = JSON.stringify({ volumes: ['data'], ...request });
+    const response = await fetch(`${machines.url(0)}/volumes/restore`, { method: 'POST', body });
+    assert.match(await response.text(), refusal);
+  }
+  assert.doesNotMatch(node.stderr, /application was killed/);
+
+  assert.match(await volume(machines, 'restore', '--at', at), /^0: Restored the volume data .*\nRestored the volume more /);
+  await nextStart(machines);
+  assert.deepEqual(await contents(), before);
+  const expected = 'a,b,gone,main,quorlite-volume-data,quorlite-volume-more';
+  await until('the names', async () => (await names()) === expected || null);
+  const rowOfA = () => db.database('a').get('SELECT n FROM t').catch(() => null);
+  await until('the name a', async () => (await rowOfA())?.['n'] === 'a' || null);
+
+  assert.match(await volume(machines, 'restore', '--undo'), /^0: /);
+  await nextStart(machines);
+  assert.deepEqual(await contents(), after);
+
+  // One database without its history keeps all others from changing.
+  await db.databases.erase('gone');
+  assert.match(await volume(machines, 'restore', '--at', at), /^1: .*"gone.db".*Nothing has changed/);
+  assert.deepEqual(await contents(), after);
+});
+
+test('a restore ends without its client and its leader', async () => {
+  await using machines = await Machines.make(3);
+  const nodes = [0, 1, 2].map((at) => machines.start(at, VOLUME, IDLE));
+  const data = machines.path(await nextStart(machines), 'data');
+  await sh(data, BEFORE);
+  const at = await now();
+  const before = await contentOf(data);
+  await sh(data, MISTAKE);
+  await using client = start(machines, ['restore', '--at', at]);
+  const leader = await until('the restore', () => nodes.find(({ stderr }) => stderr.includes('Preparing a restore')) ?? null);
+  client.signal('SIGKILL');
+  await machines.kill(nodes.indexOf(leader));
+  const folders = [0, 1, 2].filter((one) => nodes[one] !== leader).map((one) => machines.path(one, 'data'));
+  const restored = async (): Promise<string | null> => {
+    await delay(100);
+    for (const folder of folders) {
+      const content = await sh(folder, 'test -d docs').then(() => contentOf(folder)).catch(() => null);
+      if (content !== null) return content;
+    }
+    return null;
+  };
+  assert.equal(await until('the restored files', restored, 180_000), before);
+});
+
+test('an export gives an earlier moment, one path, and an archive without a cluster', async () => {
+  await using machines = await Machines.make(1);
+  const archive = `file://${await sh(machines.root, 'mkdir archive; realpath archive')}`;
+  machines.start(0, [...VOLUME, '--archive', archive], IDLE);
+  await nextStart(machines);
+  const data = machines.path(0, 'data');
+  await sh(data, BEFORE);
+  const at = await now();
+  const before = await contentOf(data);
+  await sh(data, MISTAKE);
+  const after = await contentOf(data);
+  const exported = async (...flags: string[]): Promise<string> => {
+    await sh(machines.root, 'rm -rf out');
+    assert.match(await volume(machines, 'export', 'out', ...flags), /^0: /);
+    return await contentOf(`${machines.root}/out`);
+  };
+  assert.equal(await exported('--at', at), before);
+  await exported('--at', at, '--path', './docs/é');
+  assert.equal(await sh(machines.root, 'find out; cat out/*/*'), 'out\nout/docs\nout/docs/é\n1');
+  assert.match(await volume(machines, 'export', 'none', '--path', 'docs'), /^1: .*has no docs/);
+  await until('the archive', async () => (await exported('--from', archive).catch(() => null)) === after || null);
+
+  await machines.kill(0);
+  assert.equal(await exported('--from', archive, '--at', at), before);
+  const restoring = ['--data', 'new', '--restore-from', archive, '--restore-at', at];
+  const restored = machines.start(0, [...VOLUME, ...restoring], IDLE);
+  await nextStart(machines);
+  assert.equal(await contentOf(data), before);
+  assert.doesNotMatch(restored.stderr, /not of one moment/);
+});
