@@ -18,6 +18,7 @@ const USAGE = `npm run sim:cluster -- [options]
   --teams         run only the seeds in which databases move between nodes
   --volume        run only the seeds in which an application uses a volume
   --gate          run only the seeds in which it does so under the gate
+  --restores      run only the seeds in which a volume is restored
   --until-failure stop at the first violation
   --bugs [TEXT]   search for each deliberate bug whose name has the text; takes --seeds
   --from N        the first seed (default: derived from the current time)
@@ -40,6 +41,7 @@ const { values, positionals } = parseArgs({
     teams: { type: 'boolean', default: false },
     volume: { type: 'boolean', default: false },
     gate: { type: 'boolean', default: false },
+    restores: { type: 'boolean', default: false },
     bugs: { type: 'boolean', default: false },
     seed: { type: 'string' },
     replay: { type: 'string' },
@@ -100,6 +102,7 @@ async function soak(): Promise<void> {
     if (values.teams && plan.teams === undefined) continue;
     if (values.volume && plan.volume === undefined) continue;
     if (values.gate && plan.isGated === undefined) continue;
+    if (values.restores && plan.restores === undefined) continue;
     seeds++;
     const report = await run(plan, null, (violation) => {
       if (!values['until-failure']) return;

@@ -114,11 +114,14 @@ export interface Plan {
   readonly volume?: SqliteHabits;
   /** Whether that application runs under the gate, with clients of the proxy. */
   readonly isGated?: true;
+  /** If set, an operator restores the volume, and the clocks are off by up to `skewMs`. */
+  readonly restores?: { readonly skewMs: number };
 }
 
 /** The searches for other deliberate bugs rely on the seeds below this. */
 const VOLUME_SEEDS_FROM = 10_000;
 const GATE_SEEDS_FROM = 20_000;
+const RESTORE_SEEDS_FROM = 50_000;
 
 const CLUSTERS: readonly (readonly Role[])[] = [
   ['voter'],
@@ -138,6 +141,7 @@ export function drawPlan(seed: number): Plan {
   if (seed % 5 === 0) return drawEras(seed, draw);
   if (seed % 10 === 8) return drawSpace(seed, draw);
   if (seed % 10 === 7 || seed % 20 === 19) return drawTeams(seed, draw);
+  if (seed % 40 === 13 && seed > RESTORE_SEEDS_FROM) return drawRestores(seed, draw);
   if (seed % 10 === 3 && seed > VOLUME_SEEDS_FROM) return drawVolume(seed, draw);
   const roles = draw.pick(CLUSTERS);
   const isCalm = roles.includes('replica') && draw.percent(30);
@@ -282,6 +286,19 @@ function drawVolume(seed: number, draw: Draw): Plan {
       : null,
     disasters: [],
     volume: drawHabits(draw),
+  };
+}
+
+function drawRestores(seed: number, draw: Draw): Plan {
+  const plan = drawVolume(seed, draw);
+  return {
+    ...plan,
+    workMs: 10_000,
+    faults: plan.faults.map((fault) => ({ ...fault, atMs: fault.atMs % 10_000 })),
+    hasArchive: draw.percent(40) && !starvesVolume(plan),
+    aim: draw.percent(60) ? draw.pick(PHASES.filter((phase) => phase.startsWith('load'))) : null,
+    // The nodes correct only clocks that differ by two seconds.
+    restores: { skewMs: draw.pick([0, 0, 30, 700]) },
   };
 }
 

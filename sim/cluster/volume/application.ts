@@ -17,6 +17,7 @@ import type { Workload } from '../workload.ts';
 import { VolumeCopy } from './copy.ts';
 import { firstFolder, VOLUME } from './folders.ts';
 import { ProxyClients } from './proxy-clients.ts';
+import { VolumeOperator } from './restores.ts';
 
 const CLIENT = 'outsider';
 
@@ -41,6 +42,7 @@ export class VolumeApplication implements Workload {
   readonly #habits: SqliteHabits;
   readonly #copies: VolumeCopy[] = [];
   readonly #visitors: ProxyClients | null;
+  readonly #operator: VolumeOperator | null;
   readonly #supervising = new Set<AssembledNode>();
   /** Called before a call whose change would fail if it were committed twice. */
   #onNewName: () => void = () => {};
@@ -50,6 +52,7 @@ export class VolumeApplication implements Workload {
     this.#cluster = cluster;
     this.#draw = cluster.world.drawFor(CLIENT);
     this.#habits = habits;
+    this.#operator = cluster.world.plan.restores ? new VolumeOperator(cluster) : null;
     this.#visitors = cluster.world.plan.isGated
       ? new ProxyClients(cluster, this.#model, this.#copies)
       : null;
@@ -59,12 +62,14 @@ export class VolumeApplication implements Workload {
     const { world } = this.#cluster;
     void this.#superviseAll();
     this.#visitors?.start();
+    const operating = this.#operator?.run();
     const starving = starvesVolume(world.plan) ? this.#starve() : null;
     while (world.isWorking) {
       await world.sleep(this.#draw.below(3000));
       if (this.#copies.length > 0) await this.#interfere();
     }
     await starving;
+    await operating;
     await this.#idleCopy();
   }
 
@@ -76,6 +81,7 @@ export class VolumeApplication implements Workload {
     const copy = await this.#idleCopy();
     if (copy !== null) await this.#useOnceMore(copy);
     await this.#visitors?.check();
+    await this.#operator?.check();
     for (const one of this.#copies) one.dispose();
     this.#isOver = true;
   }
@@ -117,7 +123,7 @@ export class VolumeApplication implements Workload {
       start: ({ number: term }) => {
         const store = must(stores[0], () => 'The volume is not open');
         const shared = {
-          model: this.#model,
+          model: this.#operator?.model.modelOf(store.folder.id) ?? this.#model,
           onNewName: () => this.#onNewName(),
           habits: this.#habits,
           draw: world.drawFor(`copy ${term}`),

@@ -9,6 +9,7 @@ import { type ProgramParts, Programs } from '../../volume/programs.ts';
 import type { Machine } from '../machine.ts';
 import type { World } from '../world.ts';
 import { GatedMount } from './gate.ts';
+import { DatabaseReplaced } from '../../../src/cluster/volume/group.ts';
 
 /** What a copy runs on. */
 export interface VolumeCopyParts extends Pick<ProgramParts, 'term' | 'model' | 'habits' | 'draw'> {
@@ -111,6 +112,7 @@ export class VolumeCopy implements Copy {
     const text = messageOf(reason);
     world.note(`copy ${term}`, `ends: ${text}`);
     if (ENDINGS.test(text)) return;
+    if (reason instanceof DatabaseReplaced && world.plan.restores !== undefined) return;
     const isExplained = reason instanceof AssertionError || !(reason instanceof Error);
     world.violate('volume', isExplained ? text : String(reason.stack));
   }

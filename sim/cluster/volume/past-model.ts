@@ -1,0 +1,115 @@
+/**
+ * The promise of docs/volume-restore.md: a volume "at a time" is as it was after some call, no
+ * earlier than the last one that had returned by then. An undo gives what a failover would have.
+ */
+
+import { must } from '../../../src/base/pure/assert.ts';
+import type { GroupId } from '../../../src/base/pure/ids.ts';
+import type { Folder } from '../../volume/folder.ts';
+import { difference, VolumeModel } from '../../volume/model.ts';
+import { firstFolder } from './folders.ts';
+
+/** The times that a time may stand for, given how far the clocks are off. */
+export interface Window {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/** A folder that a term has found, has begun to make, or was promised. */
+interface Seen {
+  readonly kind: 'found' | 'call' | 'promise';
+  readonly term: number;
+  readonly timeMs: number;
+  readonly folder: Folder;
+}
+
+/** Judges what the first term after a restore finds. Returns a violation, or null. */
+type Judge = (term: number, found: Folder) => string | null;
+
+/** All folders that a volume has had. Methods return a violation, or null. */
+export class PastModel {
+  /** The restore that may take effect now, until a term has found its result. */
+  expected: Window | 'undo' | null = null;
+  readonly #nowMs: () => number;
+  readonly #seen: Seen[] = [];
+  /** The model of each group that has had the folder, oldest first. */
+  readonly #models = new Map<GroupId, VolumeModel>();
+
+  constructor(nowMs: () => number) {
+    this.#nowMs = nowMs;
+  }
+
+  /** The times at which calls have returned. */
+  get times(): number[] {
+    return this.#seen.filter(({ kind }) => kind !== 'call').map(({ timeMs }) => timeMs);
+  }
+
+  /** Returns the model for the terms whose folder is in this group. */
+  modelOf(group: GroupId): VolumeModel {
+    const known = this.#models.get(group);
+    if (known !== undefined) return known;
+    const earlier = [...this.#models.values()];
+    const judge: Judge = (term, found) => {
+      const { expected } = this;
+      this.expected = null;
+      if (expected === null) return 'the volume was replaced without a restore';
+      if (expected !== 'undo') return this.check(expected, found);
+      return must(earlier.at(-2), () => 'There is no restore to undo').onFound(term, found);
+    };
+    const onSeen = (seen: Omit<Seen, 'timeMs'>): void => {
+      this.#seen.push({ ...seen, timeMs: this.#nowMs() });
+    };
+    const model = new ObservedModel(onSeen, earlier.length === 0 ? null : judge);
+    this.#models.set(group, model);
+    return model;
+  }
+
+  /** A restore or an export has given `found`. */
+  check({ fromMs, toMs }: Window, found: Folder): string | null {
+    const all = this.#seen.toSorted((a, b) => a.term - b.term);
+    const first = all.findLastIndex(({ kind, timeMs }) => kind !== 'call' && timeMs < fromMs);
+    const last = all.findLastIndex(({ timeMs }) => timeMs <= toMs);
+    // A restore takes effect before a term finds it.
+    const next = all.slice(last + 1).find(({ kind }) => kind === 'found') ?? [];
+    const isNextNear = all.slice(last + 1).find(({ kind }) => kind !== 'call') === next;
+    const possible = [...all.slice(Math.max(0, first), last + 1), ...(isNextNear ? [next].flat() : [])];
+    if (possible.findLast(({ folder }) => difference(folder, found) === '') !== undefined) return null;
+    const ends = [possible[0], possible.at(-1)].map((one) => one && difference(one.folder, found));
+    const text = `it is none of the ${possible.length} folders of its time`;
+    return `${text}. First: ${ends[0]}. Last: ${ends[1]}`;
+  }
+}
+
+/** The model of the terms between two restores. */
+class ObservedModel extends VolumeModel {
+  readonly #onSeen: (seen: Omit<Seen, 'timeMs'>) => void;
+  #judge: Judge | null;
+  #last: Folder | null = null;
+
+  constructor(onSeen: (seen: Omit<Seen, 'timeMs'>) => void, judge: Judge | null) {
+    super(firstFolder());
+    this.#onSeen = onSeen;
+    this.#judge = judge;
+  }
+
+  override onFound(term: number, folder: Folder): string | null {
+    const judge = this.#judge;
+    this.#judge = null;
+    const afterFailover = super.onFound(term, folder);
+    const violation = judge === null ? afterFailover : judge(term, folder);
+    this.#onSeen({ kind: 'found', term, folder });
+    return violation;
+  }
+
+  override onCall(term: number, folder: Folder): void {
+    super.onCall(term, folder);
+    if (this.#last?.names !== folder.names || this.#last.inodes !== folder.inodes)
+      this.#onSeen({ kind: 'call', term, folder });
+    this.#last = folder;
+  }
+
+  override onPromise(term: number, folder: Folder): string | null {
+    this.#onSeen({ kind: 'promise', term, folder });
+    return super.onPromise(term, folder);
+  }
+}

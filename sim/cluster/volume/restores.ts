@@ -1,0 +1,139 @@
+import { MemoryDisk } from '../../../src/base/disk/memory-disk.ts';
+import { messageOf, QuorliteError } from '../../../src/base/pure/errors.ts';
+import { momentFromArchive } from '../../../src/cluster/volume/past/from-archive.ts';
+import { piecesOfMoment } from '../../../src/cluster/volume/snapshot-bytes.ts';
+import { LATEST, timeText } from '../../../src/database/history/moment.ts';
+import { PageFile } from '../../../src/database/history/page-file.ts';
+import type { Draw } from '../../common/random.ts';
+import type { Cluster } from '../cluster.ts';
+import type { Running } from '../machine.ts';
+import { exportedFolder } from './exported.ts';
+import { VOLUME } from './folders.ts';
+import { PastModel, type Window } from './past-model.ts';
+
+const CLIENT = 'operator';
+
+/** How long a restore may take under faults, and a start of the application after it. */
+const SOON_MS = 200_000;
+
+/** After these faults, every node may lack some history or room, or a time may be in doubt. */
+const LOSSES = /^(?:full-disk|disk-error|bad-|remove|clock)/;
+
+/** An operator who exports and restores earlier moments of the volume, and undoes that. */
+export class VolumeOperator {
+  readonly model: PastModel;
+  readonly #cluster: Cluster;
+  readonly #draw: Draw;
+  #requests = 0;
+  #hasRestored = false;
+
+  constructor(cluster: Cluster) {
+    const { world } = cluster;
+    this.model = new PastModel(() => world.clock.calendar());
+    this.#cluster = cluster;
+    this.#draw = world.drawFor(CLIENT);
+  }
+
+  async run(): Promise<void> {
+    const { world, machines } = this.#cluster;
+    const draw = this.#draw;
+    for (const [at, { clock }] of machines.entries()) clock.calendarAheadMs = ((at % 3) - 1) * this.#skewMs;
+    while (world.isWorking) {
+      await world.sleep(draw.below(400));
+      const { times } = this.model;
+      // The first times may be before the move in, and the last ones in the future, on some clock.
+      const usable = times.filter((ms) => ms > Number(times[0]) + this.#skewMs && ms < world.clock.calendar() - 50);
+      if (usable.length === 0) continue;
+      const timeMs = draw.pick(usable) + draw.pick([-1, 1, 3, 20]);
+      if (draw.percent(12)) await this.#restore(this.#hasRestored && draw.percent(40) ? null : timeMs);
+      else if (world.plan.hasArchive && draw.percent(40)) await this.#exportArchive(draw.percent(70) ? Infinity : timeMs);
+      else await this.#export(timeMs);
+    }
+  }
+
+  /** The archive of an idle volume comes to have its last state. */
+  async check(): Promise<void> {
+    const { world, machines } = this.#cluster;
+    for (const { clock } of machines) clock.calendarAheadMs = 0;
+    if (!world.plan.hasArchive) return;
+    const window = { fromMs: Infinity, toMs: Infinity };
+    const lack = async (): Promise<string | null> => {
+      await world.sleep(2000);
+      return await this.#readArchive(Infinity).then((pieces) => this.model.check(window, exportedFolder(pieces)), messageOf);
+    };
+    this.#violate('the last state of the archive', await world.eventually(SOON_MS, lack));
+  }
+
+  get #skewMs(): number {
+    return this.#cluster.world.plan.restores?.skewMs ?? 0;
+  }
+
+  #windowOf(timeMs: number): Window {
+    if (this.#cluster.world.clocks.anyIsWrong(0)) return { fromMs: 0, toMs: Infinity };
+    return { fromMs: timeMs - this.#skewMs, toMs: timeMs + this.#skewMs };
+  }
+
+  /** Null undoes the last restore. */
+  async #restore(timeMs: number | null): Promise<void> {
+    const cluster = this.#cluster;
+    const { world } = cluster;
+    const { model } = this;
+    const at = timeMs === null ? null : timeText(timeMs);
+    const request = { token: `restore-${this.#requests++}`, volumes: [VOLUME], at, isForced: false };
+    const what = at === null ? 'undo the restore' : `restore to ${at}`;
+    const run = async ({ node }: Running): Promise<unknown> =>
+      (await node.application.share()).volumes.restores.restore(request);
+    model.expected = timeMs === null ? 'undo' : this.#windowOf(timeMs);
+    const end = async (): Promise<string | null> => {
+      const answer = await cluster.ask(cluster.any(this.#draw), { client: CLIENT, what, run });
+      world.count(`volume ${at === null ? 'undo' : 'restore'} ${answer.kind}`);
+      this.#hasRestored ||= answer.kind === 'done';
+      if (answer.kind !== 'refused') return answer.kind === 'done' ? null : 'it has no outcome';
+      if (!answer.message.includes('Nothing has changed')) return answer.message;
+      if (model.expected === null) this.#violate(what, 'it was refused, and has taken effect');
+      if (!world.plan.faults.some(({ kind }) => LOSSES.test(kind))) this.#violate(what, answer.message);
+      model.expected = null;
+      return null;
+    };
+    this.#violate(what, await world.eventually(SOON_MS, end));
+    const unfound = (): string | null => (model.expected === null ? null : 'no copy has found it');
+    this.#violate(what, await world.eventually(SOON_MS, unfound));
+  }
+
+  async #export(timeMs: number): Promise<void> {
+    const cluster = this.#cluster;
+    const request = { volume: VOLUME, at: timeText(timeMs), signal: new AbortController().signal };
+    const what = `export ${request.at}`;
+    let pieces: Uint8Array[] = [];
+    const run = async ({ node }: Running): Promise<void> =>
+      (await node.application.share()).volumes.snapshots.withPast(request, async (given) => {
+        pieces = await Array.fromAsync(given);
+      });
+    const { kind } = await cluster.ask(cluster.any(this.#draw), { client: CLIENT, what, run });
+    cluster.world.count(`volume export ${kind}`);
+    if (kind === 'done') this.#violate(what, this.model.check(this.#windowOf(timeMs), exportedFolder(pieces)));
+  }
+
+  /** The archive may be behind by any time, but must give one moment. */
+  async #exportArchive(timeMs: number): Promise<void> {
+    const pieces = await this.#readArchive(timeMs).catch((error: unknown) => {
+      if (error instanceof QuorliteError) return null;
+      throw error;
+    });
+    this.#cluster.world.count(`volume export of the archive ${pieces === null ? 'refused' : 'done'}`);
+    const window = { ...this.#windowOf(timeMs), fromMs: 0 };
+    if (pieces !== null) this.#violate(`export ${timeMs} of the archive`, this.model.check(window, exportedFolder(pieces)));
+  }
+
+  async #readArchive(clockMs: number): Promise<Uint8Array[]> {
+    const { bucket, world } = this.#cluster;
+    const source = { reader: await bucket.read(), makePages: () => new PageFile(new MemoryDisk(), '/pages') };
+    using moment = await momentFromArchive(source, VOLUME, { ...LATEST, clockMs });
+    if (moment.warning !== null) world.count('volume export of the archive is earlier');
+    return await Array.fromAsync(piecesOfMoment(moment));
+  }
+
+  #violate(what: string, violation: string | null): void {
+    this.#cluster.world.violate('volume', violation && `${what}: ${violation}`);
+  }
+}
