@@ -24,7 +24,10 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
     volume?.journalModes.includes('OFF') === true,
   'volume: a super-journal decides nothing': ({ volume }) =>
     volume?.journalModes.includes('WAL') === false,
-  'volume: restore takes commits that follow a missing change of the folder': ({ restores, roles }) => roles.length > 1 && restores?.skewMs !== 0,
+  'volume: restore takes commits that follow a missing change of the folder': ({
+    restores,
+    roles,
+  }) => roles.length > 1 && restores?.skewMs !== 0,
   'volume: a retry has a new key': (plan) => starvesVolume(plan) && plan.roles.length > 1,
   'teams: a lost node is not replaced': ({ faults, roles }) =>
     roles.length > 4 && faults.some(({ kind }) => kind === 'lose'),
@@ -106,7 +109,8 @@ export function mayShow(bug: string, plan: Plan): boolean {
   if (bug !== '' && bug.startsWith('teams: ') !== (plan.teams !== undefined)) return false;
   if (bug !== '' && bug.startsWith('volume: ') !== (plan.volume !== undefined)) return false;
   if (bug !== '' && bug.startsWith('volume: gate ') !== (plan.isGated === true)) return false;
-  if (bug !== '' && bug.startsWith('volume: restore ') !== (plan.restores !== undefined)) return false;
+  if (bug !== '' && bug.startsWith('volume: restore ') !== (plan.restores !== undefined))
+    return false;
   if (/^volume: restore .*archive/.test(bug) && !plan.hasArchive) return false;
   if (/^volume: .*WAL/.test(bug) && plan.volume?.journalModes.join() !== 'WAL') return false;
   if (bug.startsWith('replica: ') && !hasReplicas(plan)) return false;

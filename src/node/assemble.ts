@@ -6,6 +6,7 @@ import type { Random } from '../base/pure/prng.ts';
 import { checkPackageFiles } from '../base/system/package-files.ts';
 import { SYSTEM_CLOCK, SystemRandom } from '../base/system/system.ts';
 import { Application } from '../cluster/application/application.ts';
+import type { RestoreSource } from '../cluster/archive/restore-cluster.ts';
 import type { ArchiveService, ArchiveSettings } from '../cluster/archive/service.ts';
 import type { AutoBackups } from '../cluster/backups/auto-backups.ts';
 import type { ClusterParts } from '../cluster/catalog/cluster-parts.ts';
@@ -27,7 +28,6 @@ import { guardOf } from './join-guard.ts';
 import type { NodeSettings } from './node-settings.ts';
 import { makeDatabases, openNode } from './open-node.ts';
 import type { Servers, Shown } from './servers.ts';
-import type { RestoreSource } from '../cluster/archive/restore-cluster.ts';
 
 /** Time allowed for running requests to finish at shutdown. */
 const GRACE_MS = 10_000;

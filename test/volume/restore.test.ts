@@ -24,7 +24,10 @@ function contentOf(directory: string): Promise<string> {
     directory,
     `for file in $(find . -mindepth 1 | LC_ALL=C sort); do
        stat -c '%N %A' $file
-       case $file in *.db) sqlite3 $file 'PRAGMA journal_mode' .dump;; *) test -d $file || cat $file;; esac
+       case $file in
+         *.db) sqlite3 $file 'PRAGMA journal_mode' .dump;;
+         *) test -d $file || cat $file;;
+       esac
      done`,
   );
 }
@@ -62,7 +65,10 @@ test('a restore takes all volumes back, and can be undone', async () => {
   await sh(data, `${MISTAKE}; echo new > ../more/file`);
   const after = await contents();
 
-  assert.match(await volume(machines, 'restore', '--at', '1h ago'), /^1: .*did not have the volume then. Nothing has changed/);
+  assert.match(
+    await volume(machines, 'restore', '--at', '1h ago'),
+    /^1: .*did not have the volume then. Nothing has changed/,
+  );
   for (const [request, refusal] of [
     [{ undo: true }, /has had no restore/],
     [{ at: '17' }, /give a time with its zone/],
@@ -77,12 +83,19 @@ test('a restore takes all volumes back, and can be undone', async () => {
   }
   assert.doesNotMatch(node.stderr, /application was killed/);
 
-  assert.match(await volume(machines, 'restore', '--at', at), /^0: Restored the volume data .*\nRestored the volume more /);
+  assert.match(
+    await volume(machines, 'restore', '--at', at),
+    /^0: Restored the volume data .*\nRestored the volume more /,
+  );
   await nextStart(machines);
   assert.deepEqual(await contents(), before);
   const expected = 'a,b,gone,main,quorlite-volume-data,quorlite-volume-more';
   await until('the names', async () => (await names()) === expected || null);
-  const rowOfA = () => db.database('a').get('SELECT n FROM t').catch(() => null);
+  const rowOfA = () =>
+    db
+      .database('a')
+      .get('SELECT n FROM t')
+      .catch(() => null);
   await until('the name a', async () => (await rowOfA())?.['n'] === 'a' || null);
 
   assert.match(await volume(machines, 'restore', '--undo'), /^0: /);
@@ -91,7 +104,10 @@ test('a restore takes all volumes back, and can be undone', async () => {
 
   // One database without its history keeps all others from changing.
   await db.databases.erase('gone');
-  assert.match(await volume(machines, 'restore', '--at', at), /^1: .*"gone.db".*Nothing has changed/);
+  assert.match(
+    await volume(machines, 'restore', '--at', at),
+    /^1: .*"gone.db".*Nothing has changed/,
+  );
   assert.deepEqual(await contents(), after);
 });
 
@@ -104,14 +120,21 @@ test('a restore ends without its client and its leader', async () => {
   const before = await contentOf(data);
   await sh(data, MISTAKE);
   await using client = start(machines, ['restore', '--at', at]);
-  const leader = await until('the restore', () => nodes.find(({ stderr }) => stderr.includes('Preparing a restore')) ?? null);
+  const leader = await until(
+    'the restore',
+    () => nodes.find(({ stderr }) => stderr.includes('Preparing a restore')) ?? null,
+  );
   client.signal('SIGKILL');
   await machines.kill(nodes.indexOf(leader));
-  const folders = [0, 1, 2].filter((one) => nodes[one] !== leader).map((one) => machines.path(one, 'data'));
+  const folders = [0, 1, 2]
+    .filter((one) => nodes[one] !== leader)
+    .map((one) => machines.path(one, 'data'));
   const restored = async (): Promise<string | null> => {
     await delay(100);
     for (const folder of folders) {
-      const content = await sh(folder, 'test -d docs').then(() => contentOf(folder)).catch(() => null);
+      const content = await sh(folder, 'test -d docs')
+        .then(() => contentOf(folder))
+        .catch(() => null);
       if (content !== null) return content;
     }
     return null;
@@ -139,7 +162,10 @@ test('an export gives an earlier moment, one path, and an archive without a clus
   await exported('--at', at, '--path', './docs/é');
   assert.equal(await sh(machines.root, 'find out; cat out/*/*'), 'out\nout/docs\nout/docs/é\n1');
   assert.match(await volume(machines, 'export', 'none', '--path', 'docs'), /^1: .*has no docs/);
-  await until('the archive', async () => (await exported('--from', archive).catch(() => null)) === after || null);
+  await until(
+    'the archive',
+    async () => (await exported('--from', archive).catch(() => null)) === after || null,
+  );
 
   await machines.kill(0);
   assert.equal(await exported('--from', archive, '--at', at), before);

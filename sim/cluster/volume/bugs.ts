@@ -75,14 +75,35 @@ export const VOLUME_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'volume: a truncation leaves a block whole': [
     ['cluster/volume/folder-batch.ts', 'if (kept > 0)', 'if (false)'],
   ],
-  'volume: restore leaves out the commits after a position': [["cluster/volume/past/moment.ts", "withoutGaps(commits)", "[]"]],
-  'volume: restore takes commits after its time': [["cluster/volume/past/label-scan.ts", "place === 'after' ||", ""]],
-  'volume: restore takes commits that follow a missing change of the folder': [["cluster/volume/past/label-scan.ts", "label.folderIndex > folderIndex", "false"]],
-  'volume: restore keeps the databases that came later': [["cluster/volume/past/restore-attempt.ts", "this.#replaced.has(old.id) ||", "true ||"], ["cluster/volume/past/restore-rows.ts", "NOT EXISTS (SELECT 1 FROM spared)", "true"]],
-  'volume: restore lets a copy start before all databases are replaced': [["cluster/volume/volumes.ts", "await whenSwitched(this.#parts, name);", ""]],
-  'volume: restore is undone with the restored files': [["cluster/volume/past/moment.ts", "namedMs >= (folder.endedMs ?? Infinity)", "false"]],
-  'volume: restore lacks the last commits of a term': [["cluster/volume/positions.ts", "this.#changed.add(String(row['token']));", ";"]],
-  'volume: restore takes what the archive has of each database': [["cluster/volume/past/moment.ts", "if (group === undefined) throw", "if (group === undefined) continue; else if (false) throw"]],
+  'volume: restore leaves out the commits after a position': [
+    ['cluster/volume/past/moment.ts', 'withoutGaps(commits)', '[]'],
+  ],
+  'volume: restore takes commits after its time': [
+    ['cluster/volume/past/label-scan.ts', "place === 'after' ||", ''],
+  ],
+  'volume: restore takes commits that follow a missing change of the folder': [
+    ['cluster/volume/past/label-scan.ts', 'label.folderIndex > folderIndex', 'false'],
+  ],
+  'volume: restore keeps the databases that came later': [
+    ['cluster/volume/past/restore-attempt.ts', 'this.#replaced.has(old.id) ||', 'true ||'],
+    ['cluster/volume/past/restore-rows.ts', 'NOT EXISTS (SELECT 1 FROM spared)', 'true'],
+  ],
+  'volume: restore lets a copy start before all databases are replaced': [
+    ['cluster/volume/volumes.ts', 'await whenSwitched(this.#parts, name);', ''],
+  ],
+  'volume: restore is undone with the restored files': [
+    ['cluster/volume/past/moment.ts', 'namedMs >= (folder.endedMs ?? Infinity)', 'false'],
+  ],
+  'volume: restore lacks the last commits of a term': [
+    ['cluster/volume/positions.ts', "this.#changed.add(String(row['token']));", ';'],
+  ],
+  'volume: restore takes what the archive has of each database': [
+    [
+      'cluster/volume/past/moment.ts',
+      'if (group === undefined) throw',
+      'if (group === undefined) continue; else if (false) throw',
+    ],
+  ],
   'volume: a retry has a new key': [['cluster/volume/group.ts', 'key ??= this', 'key = this']],
   'volume: SQL from outside may write': [
     ['database/machine/machine.ts', 'this.#header?.isOfVolume !== true', 'true'],

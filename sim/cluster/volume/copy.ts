@@ -2,6 +2,7 @@ import { AssertionError } from '../../../src/base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../../src/base/pure/errors.ts';
 import { sleep } from '../../../src/base/system/waiting.ts';
 import type { Copy } from '../../../src/cluster/application/supervisor.ts';
+import { DatabaseReplaced } from '../../../src/cluster/volume/group.ts';
 import type { VolumeStore } from '../../../src/cluster/volume/store.ts';
 import type { AssembledNode } from '../../../src/node/assemble.ts';
 import type { FileCall } from '../../volume/folder.ts';
@@ -9,7 +10,6 @@ import { type ProgramParts, Programs } from '../../volume/programs.ts';
 import type { Machine } from '../machine.ts';
 import type { World } from '../world.ts';
 import { GatedMount } from './gate.ts';
-import { DatabaseReplaced } from '../../../src/cluster/volume/group.ts';
 
 /** What a copy runs on. */
 export interface VolumeCopyParts extends Pick<ProgramParts, 'term' | 'model' | 'habits' | 'draw'> {

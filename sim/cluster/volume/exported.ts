@@ -10,7 +10,14 @@ import { PageFile } from '../../../src/database/history/page-file.ts';
 import { PAGE_BYTES, ROOT } from '../../../src/volume/core/protocol.ts';
 import { Content, type Folder, type ModelInode } from '../../volume/folder.ts';
 
-type InodeRow = [ino: number, mode: number, uid: number, size: number, target: string | null, token: string | null];
+type InodeRow = [
+  ino: number,
+  mode: number,
+  uid: number,
+  size: number,
+  target: string | null,
+  token: string | null,
+];
 
 const INODES = `SELECT json_group_array(json_array(ino, mode, uid, size,
   nullif(hex(target), ''), token)) FROM inode`;
@@ -31,10 +38,16 @@ export function exportedFolder(pieces: readonly Uint8Array[]): Folder {
   return withFolderSql(pages, (run) => {
     const rows = JSON.parse(String(run(INODES))) as InodeRow[];
     const inodes = rows.map(([ino, mode, uid, size, hexTarget, token]): ModelInode => {
- const target = hexTarget && nameOf(hexTarget);
+      const target = hexTarget && nameOf(hexTarget);
       let content = new Content();
       // A database that is missing shows as an empty file.
-      if (token !== null) return { mode, uid, target, content: content.written(0, databases.get(token) ?? new Uint8Array()) };
+      if (token !== null)
+        return {
+          mode,
+          uid,
+          target,
+          content: content.written(0, databases.get(token) ?? new Uint8Array()),
+        };
       for (let at = 0; at * BLOCK_BYTES < size; at++) {
         const hex = run(BLOCK, BigInt(ino), BigInt(at));
         if (hex !== null) content = content.written(at * BLOCK_BYTES, Buffer.from(hex, 'hex'));
@@ -42,7 +55,9 @@ export function exportedFolder(pieces: readonly Uint8Array[]): Folder {
       return { mode, uid, target, content: content.resized(size) };
     });
     const paths = JSON.parse(String(run(PATHS))) as [string, number][];
-    const names = new Map(paths.map(([path, ino]) => [nameOf(path), rows.findIndex((row) => row[0] === ino)]));
+    const names = new Map(
+      paths.map(([path, ino]) => [nameOf(path), rows.findIndex((row) => row[0] === ino)]),
+    );
     return { names, inodes, handles: new Map() };
   });
 }

@@ -72,8 +72,12 @@ export class PastModel {
     // A restore takes effect before a term finds it.
     const next = all.slice(last + 1).find(({ kind }) => kind === 'found') ?? [];
     const isNextNear = all.slice(last + 1).find(({ kind }) => kind !== 'call') === next;
-    const possible = [...all.slice(Math.max(0, first), last + 1), ...(isNextNear ? [next].flat() : [])];
-    if (possible.findLast(({ folder }) => difference(folder, found) === '') !== undefined) return null;
+    const possible = [
+      ...all.slice(Math.max(0, first), last + 1),
+      ...(isNextNear ? [next].flat() : []),
+    ];
+    if (possible.findLast(({ folder }) => difference(folder, found) === '') !== undefined)
+      return null;
     const ends = [possible[0], possible.at(-1)].map((one) => one && difference(one.folder, found));
     const text = `it is none of the ${possible.length} folders of its time`;
     return `${text}. First: ${ends[0]}. Last: ${ends[1]}`;

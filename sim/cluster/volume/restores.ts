@@ -37,16 +37,21 @@ export class VolumeOperator {
   async run(): Promise<void> {
     const { world, machines } = this.#cluster;
     const draw = this.#draw;
-    for (const [at, { clock }] of machines.entries()) clock.calendarAheadMs = ((at % 3) - 1) * this.#skewMs;
+    for (const [at, { clock }] of machines.entries())
+      clock.calendarAheadMs = ((at % 3) - 1) * this.#skewMs;
     while (world.isWorking) {
       await world.sleep(draw.below(400));
       const { times } = this.model;
       // The first times may be before the move in, and the last ones in the future, on some clock.
-      const usable = times.filter((ms) => ms > Number(times[0]) + this.#skewMs && ms < world.clock.calendar() - 50);
+      const usable = times.filter(
+        (ms) => ms > Number(times[0]) + this.#skewMs && ms < world.clock.calendar() - 50,
+      );
       if (usable.length === 0) continue;
       const timeMs = draw.pick(usable) + draw.pick([-1, 1, 3, 20]);
-      if (draw.percent(12)) await this.#restore(this.#hasRestored && draw.percent(40) ? null : timeMs);
-      else if (world.plan.hasArchive && draw.percent(40)) await this.#exportArchive(draw.percent(70) ? Infinity : timeMs);
+      if (draw.percent(12))
+        await this.#restore(this.#hasRestored && draw.percent(40) ? null : timeMs);
+      else if (world.plan.hasArchive && draw.percent(40))
+        await this.#exportArchive(draw.percent(70) ? Infinity : timeMs);
       else await this.#export(timeMs);
     }
   }
@@ -59,7 +64,10 @@ export class VolumeOperator {
     const window = { fromMs: Infinity, toMs: Infinity };
     const lack = async (): Promise<string | null> => {
       await world.sleep(2000);
-      return await this.#readArchive(Infinity).then((pieces) => this.model.check(window, exportedFolder(pieces)), messageOf);
+      return await this.#readArchive(Infinity).then(
+        (pieces) => this.model.check(window, exportedFolder(pieces)),
+        messageOf,
+      );
     };
     this.#violate('the last state of the archive', await world.eventually(SOON_MS, lack));
   }
@@ -79,7 +87,12 @@ export class VolumeOperator {
     const { world } = cluster;
     const { model } = this;
     const at = timeMs === null ? null : timeText(timeMs);
-    const request = { token: `restore-${this.#requests++}`, volumes: [VOLUME], at, isForced: false };
+    const request = {
+      token: `restore-${this.#requests++}`,
+      volumes: [VOLUME],
+      at,
+      isForced: false,
+    };
     const what = at === null ? 'undo the restore' : `restore to ${at}`;
     const run = async ({ node }: Running): Promise<unknown> =>
       (await node.application.share()).volumes.restores.restore(request);
@@ -91,7 +104,8 @@ export class VolumeOperator {
       if (answer.kind !== 'refused') return answer.kind === 'done' ? null : 'it has no outcome';
       if (!answer.message.includes('Nothing has changed')) return answer.message;
       if (model.expected === null) this.#violate(what, 'it was refused, and has taken effect');
-      if (!world.plan.faults.some(({ kind }) => LOSSES.test(kind))) this.#violate(what, answer.message);
+      if (!world.plan.faults.some(({ kind }) => LOSSES.test(kind)))
+        this.#violate(what, answer.message);
       model.expected = null;
       return null;
     };
@@ -107,11 +121,12 @@ export class VolumeOperator {
     let pieces: Uint8Array[] = [];
     const run = async ({ node }: Running): Promise<void> =>
       (await node.application.share()).volumes.snapshots.withPast(request, async (given) => {
-        pieces = await Array.fromAsync(given);
+        pieces = await collect(given);
       });
     const { kind } = await cluster.ask(cluster.any(this.#draw), { client: CLIENT, what, run });
     cluster.world.count(`volume export ${kind}`);
-    if (kind === 'done') this.#violate(what, this.model.check(this.#windowOf(timeMs), exportedFolder(pieces)));
+    if (kind === 'done')
+      this.#violate(what, this.model.check(this.#windowOf(timeMs), exportedFolder(pieces)));
   }
 
   /** The archive may be behind by any time, but must give one moment. */
@@ -120,20 +135,35 @@ export class VolumeOperator {
       if (error instanceof QuorliteError) return null;
       throw error;
     });
-    this.#cluster.world.count(`volume export of the archive ${pieces === null ? 'refused' : 'done'}`);
+    this.#cluster.world.count(
+      `volume export of the archive ${pieces === null ? 'refused' : 'done'}`,
+    );
     const window = { ...this.#windowOf(timeMs), fromMs: 0 };
-    if (pieces !== null) this.#violate(`export ${timeMs} of the archive`, this.model.check(window, exportedFolder(pieces)));
+    if (pieces !== null)
+      this.#violate(
+        `export ${timeMs} of the archive`,
+        this.model.check(window, exportedFolder(pieces)),
+      );
   }
 
   async #readArchive(clockMs: number): Promise<Uint8Array[]> {
     const { bucket, world } = this.#cluster;
-    const source = { reader: await bucket.read(), makePages: () => new PageFile(new MemoryDisk(), '/pages') };
+    const source = {
+      reader: await bucket.read(),
+      makePages: () => new PageFile(new MemoryDisk(), '/pages'),
+    };
     using moment = await momentFromArchive(source, VOLUME, { ...LATEST, clockMs });
     if (moment.warning !== null) world.count('volume export of the archive is earlier');
-    return await Array.fromAsync(piecesOfMoment(moment));
+    return await collect(piecesOfMoment(moment));
   }
 
   #violate(what: string, violation: string | null): void {
     this.#cluster.world.violate('volume', violation && `${what}: ${violation}`);
   }
+}
+
+async function collect(pieces: AsyncIterable<Uint8Array>): Promise<Uint8Array[]> {
+  const all: Uint8Array[] = [];
+  for await (const piece of pieces) all.push(piece);
+  return all;
 }

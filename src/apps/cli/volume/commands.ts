@@ -53,7 +53,7 @@ export function addVolumeCommands(program: Command, onExit: (code: number) => vo
     group,
     {
       name: 'restore',
- argument: null,
+      argument: null,
       summary: "Take all of the application's files and databases back to one moment.",
       notes: `${TIME_NOTES}The application is restarted. It needs the permission "all".\n`,
       options: {

@@ -36,9 +36,12 @@ async function write(source: ExportSource, volume: string, target: UnpackTarget)
   try {
     const input = new Input(progress.count(await source.read(volume, received)));
     let databases: ReadonlyMap<string, string>;
- try { databases = await receive(input, received, progress); } finally {
- // This also deletes the source's temporary files.
- await input.close(); }
+    try {
+      databases = await receive(input, received, progress);
+    } finally {
+      // This also deletes the source's temporary files.
+      await input.close();
+    }
     using unpacker = new Unpacker(databases, target);
     const { root, files, lacking } = await unpacker.run();
     fs.rmSync(received, { recursive: true });

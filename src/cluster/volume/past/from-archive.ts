@@ -52,7 +52,9 @@ export async function momentFromArchive(
     const folder = { ...(await rebuild(source, choice)), group: choice.archived };
     try {
       const found = await findMoment(folder, filesBeside(source, folder.group), moment);
-      const text = `The volume ${volume} is as of ${timeText(found.clockMs)}, ` + 'because the archive lacks a part of what followed';
+      const text =
+        `The volume ${volume} is as of ${timeText(found.clockMs)}, ` +
+        'because the archive lacks a part of what followed';
       return { ...found, warning: lack === null ? choice.warning : `${text}: ${lack.message}` };
     } catch (error) {
       if (!isNotKept(error)) throw error;
