@@ -33,8 +33,8 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'reconciler: never ends a drop': [
     [
       ACTIONS,
-      "phase === 'decided' &&",
-      "phase === 'decided' && (made !== null || old === null) &&",
+      "({ phase }) => phase === 'decided'",
+      "({ phase, made, old }) => phase === 'decided' && (made !== null || old === null)",
     ],
   ],
   ...HISTORY_BUGS,

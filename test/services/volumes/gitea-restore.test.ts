@@ -1,0 +1,58 @@
+// Tier: service
+
+import assert from 'node:assert/strict';
+
+import { until } from '../../cluster/nodes.ts';
+import { Program } from '../../cluster/program.ts';
+import { HttpApi, PASSWORD } from './application.ts';
+import { ApplicationClients } from './clients.ts';
+import { giteaWith } from './gitea.ts';
+import type { VolumeHosts } from './hosts.ts';
+import { hostsTest, inspectFiles } from './trial.ts';
+
+const REPOSITORY = '/api/v1/repos/tester/notes';
+const IS_GONE = 'test ! -e gitea/data/gitea-repositories/tester/notes.git';
+const START_MS = 300_000;
+
+const gitea = giteaWith('');
+const api = new HttpApi({ authorization: `Basic ${btoa(`tester:${PASSWORD}`)}` });
+
+hostsTest(gitea, {
+  file: import.meta.filename,
+  name: 'a deleted repository comes back with its issues, uploads and branches',
+  scenario: async (hosts) => {
+    const clients = new ApplicationClients(gitea.actions);
+    hosts.startNew();
+    let at = await hosts.serving();
+    await gitea.setUp?.(hosts.url(at));
+    await clients.during(hosts.url(at), async () => {});
+    const time = new Date().toISOString();
+    await api.send('DELETE', hosts.url(at) + REPOSITORY);
+    hosts.shell(at, IS_GONE);
+
+    at = await restore(hosts, '--at', time);
+    assert.deepEqual(await clients.lost(hosts.url(at), 0), []);
+    // This includes `git fsck --strict`.
+    await inspectFiles(gitea, hosts, at);
+    await clients.during(hosts.url(at), async () => {});
+
+    at = await restore(hosts, '--undo');
+    await assert.rejects(api.send('GET', hosts.url(at) + REPOSITORY), /: 404 /);
+    hosts.shell(at, IS_GONE);
+  },
+});
+
+/** Runs `quorlite volume restore`, and returns the machine that serves afterwards. */
+async function restore(hosts: VolumeHosts, ...flags: string[]): Promise<number> {
+  const starts = (): number =>
+    hosts.cluster.lines.filter(({ text }) => text.includes('Started the application')).length;
+  const before = starts();
+  await using program = new Program(
+    ['volume', 'restore', '--url', hosts.cluster.url(0), ...flags],
+    '',
+  );
+  const { code, stderr } = await program.ended();
+  assert.equal(code, 0, stderr);
+  await until('the next start', () => starts() > before || null, START_MS);
+  return await hosts.serving();
+}
