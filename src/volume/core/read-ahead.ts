@@ -38,7 +38,8 @@ export class FileReadAhead {
         wanted = Math.max(length, Math.min(2 * last.data.length, PIECE_BYTES));
     }
     const data = yield* this.#contents.read(inode, { position, length: wanted });
-    if (inode.home === 'store' && data.length >= SCAN_BYTES_LEAST)
+    const mayGoOn = data.length >= SCAN_BYTES_LEAST && position + length < inode.size;
+    if (inode.home === 'store' && mayGoOn)
       this.#keep(inode, { position, data });
     return data.subarray(0, length);
   }
