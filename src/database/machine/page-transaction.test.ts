@@ -69,6 +69,16 @@ test('a header that the node cannot use is refused with the reason', () => {
   assert.equal(group.node(1).value('SELECT count(*) FROM t'), 1);
 });
 
+test('the pages of a refused request do not reach the next commit', () => {
+  const group = madeGroup();
+  const sound = pageOf(group, 2);
+  // The second page has the number 0.
+  const twoPages = Buffer.concat([Buffer.alloc(PAGE_BYTES, 0xff), Buffer.alloc(4 + PAGE_BYTES)]);
+  assert.throws(() => send(group, 2, twoPages), /page 0 follows page 2/);
+  send(group, 2, sound);
+  assert.deepEqual(pageOf(group, 2), sound);
+});
+
 test('SQL fails on a malformed schema, until the client repairs it', () => {
   const group = madeGroup();
   const sound = pageOf(group, 1);
