@@ -53,6 +53,14 @@ export class MountedDisk implements Disk {
     this.#machine.rename(from, to, this.#lifetime.time);
   }
 
+  link(from: string, to: string): void {
+    const inode = this.#inode(from);
+    if (this.#machine.find(to) !== undefined) throw broken(`link ${to}: it exists`);
+    if (!this.#machine.hasDirectory(directoryOf(to))) throw broken(`link ${to}: no such directory`);
+    if (this.#machine.fails('directory')) throw broken(`link ${from}`);
+    this.#machine.link(to, inode, this.#lifetime.time);
+  }
+
   remove(path: string): void {
     if (this.#machine.hasDirectory(path)) {
       if (this.list(path).length > 0) throw broken(`remove ${path}: it is not empty`);

@@ -1,5 +1,5 @@
 import type { NodeJournal } from '../../src/replication/host/node-ports.ts';
-import type { Machine } from '../../src/replication/replica/machine.ts';
+import type { Machine, SnapshotView } from '../../src/replication/replica/machine.ts';
 import type { Executions } from './executions.ts';
 import type { Participant } from './participant.ts';
 
@@ -89,15 +89,14 @@ export function watchMachine(
       if (isWhole) watch.onApply(participant, { entries, through, before, digest: machine.digest });
       return isWhole;
     },
-    persist: (done) => {
-      machine.persist(done);
-    },
+    persist: (done) => machine.persist(done),
     snapshot: (path, done) => {
       machine.snapshot(path, (outcome) => {
         if (outcome.ok) watch.count('snapshotsSent');
         done(outcome);
       });
     },
+    viewSnapshot: (done) => viewCounted(participant, machine, done),
     restore: (path, done) => {
       machine.restore(path, (applied) => {
         watch.onReplaced(participant, applied);
@@ -106,4 +105,17 @@ export function watchMachine(
     },
     close: () => machine.close(),
   };
+}
+
+function viewCounted(
+  { group }: Participant,
+  machine: Machine,
+  done: (view: SnapshotView | null) => void,
+): void {
+  if (machine.viewSnapshot === undefined) done(null);
+  else
+    machine.viewSnapshot((view) => {
+      if (view !== null) group.watch.count('snapshotsSent');
+      done(view);
+    });
 }

@@ -21,13 +21,13 @@ export interface FileHash {
 
 /** Hashes a file, one chunk per event loop turn, so that networking and timers are not blocked. */
 export function hashFile(
-  file: DiskFile,
+  file: Pick<DiskFile, 'read'>,
   clock: Clock,
   cancellation: Cancellation,
   done: (error: QuorliteError | null, result: FileHash | null) => void,
 ): void {
   const hash = createHash('sha256');
-  const chunk = new Uint8Array(CHUNK_BYTES);
+  const chunk = Buffer.allocUnsafeSlow(CHUNK_BYTES);
   let size = 0;
   const step = (): void => {
     if (cancellation.cancelled) return;

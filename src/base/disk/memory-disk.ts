@@ -11,6 +11,7 @@ export interface DiskCall {
     | 'write'
     | 'sync'
     | 'rename'
+    | 'link'
     | 'remove'
     | 'list'
     | 'make-directory'
@@ -134,6 +135,14 @@ export class MemoryDisk implements Disk {
     });
   }
 
+  link(from: string, to: string): void {
+    this.injectFault('link', from);
+    const file = this.#file(from, 'link');
+    this.#parent(to);
+    if (this.#names.has(to)) throw this.#error(`create ${to}`, 'it exists');
+    this.#name(to, (names) => names.set(to, file));
+  }
+
   remove(path: string): void {
     this.injectFault('remove', path);
     if (this.#directories.delete(path)) return;
@@ -199,8 +208,10 @@ export class MemoryDisk implements Disk {
   fork(): MemoryDisk {
     const copy = new MemoryDisk({ later: this.#later, capacityBytes: this.capacityBytes });
     for (const directory of this.#directories) copy.#directories.add(directory);
+    const twins = new Map<MemoryFile, MemoryFile>();
     for (const [path, file] of this.#names) {
-      const twin = file.copy();
+      const twin = twins.get(file) ?? file.copy();
+      twins.set(file, twin);
       copy.#names.set(path, twin);
       copy.#durableNames.set(path, twin);
     }

@@ -52,6 +52,10 @@ export class NodeDisk implements Disk {
     attempt(`rename ${from} to ${to}`, () => fs.renameSync(from, to));
   }
 
+  link(from: string, to: string): void {
+    attempt(`link ${from} to ${to}`, () => fs.linkSync(from, to));
+  }
+
   remove(path: string): void {
     attempt(`remove ${path}`, () => {
       const found = fs.lstatSync(path);

@@ -1,10 +1,7 @@
-import { finished } from '../../base/disk/task.ts';
 import type { PageFile } from '../../database/history/page-file.ts';
 import type { Rebuilt } from '../../database/history/replay.ts';
 import { newMark } from '../../database/state/import.ts';
 import type { Index } from '../../replication/raft/entry.ts';
-import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
-import { writeCopy } from '../../sqlite/pages/copy.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 import { after, type LoadParts } from '../catalog/loads.ts';
 import { farAbove } from '../catalog/log-indexes.ts';
@@ -36,7 +33,6 @@ export async function publish(
   const { agent, node, clock, operations } = parts;
   const { kind = 'load', revived, decideWithOthers, ...confirming } = operation;
   let index = 0;
-  node.opened.checkFreeSpace(pages.pageCount * PAGE_BYTES);
   const made = await operations.run([name], false, async () => {
     const named = agent.named.get(name);
     const old = named?.record ?? null;
@@ -45,8 +41,10 @@ export async function publish(
     const start = await after(parts, named, isForced);
     index = lastIndex === 0 ? start.index : farAbove(lastIndex, parts.random);
     const mark = newMark(clock, { index, settings: point.settings, replies: point.replies });
-    const write = async (path: string): Promise<number> =>
-      (await finished(writeCopy({ disk: node.uploads.disk, clock, path }, pages, mark))).index;
+    const write = async (path: string): Promise<number> => {
+      await pages.publish({ disk: node.uploads.disk, clock, path }, mark);
+      return mark.index;
+    };
     const copy = { like: old?.id ?? null, patch: settings, write, ...confirming };
     return { kind, old, name, isForced, revived, copy, decideWithOthers };
   });

@@ -1,8 +1,16 @@
 import { checksum } from '../../base/disk/crc.ts';
 import type { Disk, DiskFile } from '../../base/disk/disk.ts';
+import { finished } from '../../base/disk/task.ts';
+import { assert } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { type BaseFile, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { BodyReader, isBody } from '../../sqlite/pages/body.ts';
+import { turnIntoCopy } from '../../sqlite/pages/copy.ts';
+import { pageChecksum } from '../../sqlite/pages/page-checksum.ts';
+import { SYNC_EVERY_BYTES } from '../../sqlite/pages/piece-writer.ts';
+import { ReadAhead } from '../../sqlite/pages/read-ahead.ts';
+import type { StatePlace } from '../../sqlite/pages/state-directory.ts';
+import type { StateMark } from '../../sqlite/pages/state-record.ts';
 
 /** The cache has up to 32 MiB, which it allocates in chunks. */
 const SLOTS = 8192;
@@ -17,6 +25,14 @@ export class PageFile implements BaseFile, Disposable {
   readonly path: string;
   readonly #disk: Disk;
   readonly #file: DiskFile;
+  readonly #ahead: ReadAhead;
+  /** Grows by two with each write; see `PageSums`. */
+  readonly #writes = { writeSequence: 0 };
+  #unsyncedBytes = 0;
+  /** Resolves after the syncs so far, with the first error. A later sync would not report it. */
+  #synced: Promise<Error | null> = Promise.resolve(null);
+  #isSyncing = false;
+  #isPublished = false;
   readonly #chunks: Buffer[] = [];
   /** The page in each slot. A page can only be in the slot `page % SLOTS`. */
   readonly #pages = new Uint32Array(SLOTS);
@@ -27,11 +43,26 @@ export class PageFile implements BaseFile, Disposable {
   constructor(disk: Disk, path: string) {
     [this.#disk, this.path] = [disk, path];
     this.#file = disk.open(path, 'create');
+    this.#ahead = new ReadAhead(this.#file, this.#writes);
   }
 
   /** Stores whole pages from the page `first` on. Call it before any other method. */
   fill(first: number, bytes: Uint8Array): void {
+    assert(!this.#isPublished, () => `${this.path} is changed after it has become a database`);
     this.#file.write(bytes, (first - 1) * PAGE_BYTES);
+    this.#writes.writeSequence += 2;
+    this.#unsyncedBytes += bytes.length;
+    if (this.#unsyncedBytes >= SYNC_EVERY_BYTES && !this.#isSyncing) this.#sync();
+  }
+
+  /** Makes these pages the snapshot file `to`. They must not be used afterwards. */
+  async publish(to: StatePlace, mark: StateMark): Promise<void> {
+    assert(this.#lazy === null, () => `${this.path} has only the pages that changed`);
+    this.flush();
+    this.#isPublished = true;
+    const failure = await this.#synced;
+    if (failure !== null) throw failure;
+    await finished(turnIntoCopy(to, { path: this.path, file: this.#file, pages: this }, mark));
   }
 
   /** Instead of `fill`, takes each page from `source` when it is needed. */
@@ -50,7 +81,9 @@ export class PageFile implements BaseFile, Disposable {
 
   /** Returns the CRC-32 of the CRC-32s of some pages, continuing from `sum`. */
   sum(first: number, count: number, sum: number): number {
-    const sums = Uint32Array.from({ length: count }, (_, at) => checksum(this.view(first + at)));
+    const sums = Uint32Array.from({ length: count }, (_, at) =>
+      pageChecksum(this.view(first + at)),
+    );
     return checksum(new Uint8Array(sums.buffer), sum);
   }
 
@@ -91,6 +124,18 @@ export class PageFile implements BaseFile, Disposable {
     if (this.#disk.exists(this.path)) this.#disk.remove(this.path);
   }
 
+  #sync(): void {
+    const earlier = this.#synced;
+    this.#unsyncedBytes = 0;
+    this.#isSyncing = true;
+    this.#synced = new Promise((resolve) => {
+      this.#file.syncSoon((error) => {
+        this.#isSyncing = false;
+        resolve(error ?? earlier);
+      });
+    });
+  }
+
   #edit(page: number, isNew: boolean): number {
     const slot = this.#load(page, isNew);
     this.#isDirty[slot] = 1;
@@ -107,7 +152,7 @@ export class PageFile implements BaseFile, Disposable {
     this.#pages[slot] = page;
     if (isNew) bytes.fill(0);
     else if (lazy === null || lazy.written.has(page))
-      bytes.fill(0, this.#file.read(bytes, (page - 1) * PAGE_BYTES));
+      bytes.fill(0, this.#ahead.read(bytes, (page - 1) * PAGE_BYTES));
     else if (page <= lazy.source.pageCount) lazy.source.read(page, bytes, 0);
     else bytes.fill(0);
     return slot;

@@ -11,6 +11,8 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
+import { MainFile } from '../../sqlite/pages/main-file.ts';
+import { ReadAhead } from '../../sqlite/pages/read-ahead.ts';
 import { recover } from '../../sqlite/pages/recovery.ts';
 import { StateDirectory } from '../../sqlite/pages/state-directory.ts';
 import { StoredPages } from '../../sqlite/pages/stored-pages.ts';
@@ -85,10 +87,11 @@ async function startOf(source: Source, moment: Moment): Promise<Checkpoint> {
 /** Makes `pages` the state `start`. @throws {QuorliteError} `corrupt` if they differ from it */
 export async function rewind(source: Source, start: Checkpoint, pages: PageFile): Promise<void> {
   const { saved, pace } = source;
+  const inOrder = saved instanceof MainFile ? saved.inOrder(saved) : saved;
   const piece = new Uint8Array(PAGES_PER_TURN * PAGE_BYTES);
   for (let first = 1; first <= start.pageCount; first += PAGES_PER_TURN) {
     const count = Math.min(PAGES_PER_TURN, Math.min(start.pageCount, saved.pageCount) - first + 1);
-    for (let at = 0; at < count; at++) saved.read(first + at, piece, at * PAGE_BYTES);
+    for (let at = 0; at < count; at++) inOrder.read(first + at, piece, at * PAGE_BYTES);
     if (count > 0) pages.fill(first, piece.subarray(0, count * PAGE_BYTES));
     await pace.pause();
   }
@@ -187,7 +190,7 @@ export async function openRetired(
   if (found.kind !== 'found')
     return { mark: null, pageCount: 0, sum: 0, read: () => {}, [Symbol.dispose]: () => {} };
   const [file, { mark, sums }] = [found.main, found.state];
-  const pages = new StoredPages(file, sums);
+  const pages = new StoredPages(new ReadAhead(file, sums), sums);
   const { pageCount, sum } = sums;
   return {
     mark,

@@ -128,9 +128,9 @@ export class Upload implements Disposable {
     return { mark, pragmas: settings, outcome: await this.#run({ target, input }) };
   }
 
-  /** Writes the staged database to the snapshot file `to`. */
+  /** Turns the staged database into the snapshot file `to`. */
   publish(to: string, mark: StateMark): Promise<void> {
-    return importFile({ ...this.#parts, from: this.result, to, mark });
+    return importFile({ ...this.#parts, from: this.result, to, mark, isTemporary: true });
   }
 
   [Symbol.dispose](): void {

@@ -3,9 +3,10 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { Settle } from '../../base/pure/settle.ts';
 import type { Index } from '../../replication/raft/entry.ts';
-import type { SnapshotOutcome } from '../../replication/replica/machine.ts';
+import type { SnapshotOutcome, SnapshotView } from '../../replication/replica/machine.ts';
+import { CopyView } from '../../sqlite/pages/copy-view.ts';
 import type { MainFile } from '../../sqlite/pages/main-file.ts';
-import { plainState } from '../../sqlite/pages/readers.ts';
+import { type KeptState, plainState } from '../../sqlite/pages/readers.ts';
 import type { CheckpointInfo } from '../../sqlite/pages/state-record.ts';
 import { PinnedPages } from '../../sqlite/pages/versioned-pages.ts';
 import type { PageVersions } from '../../sqlite/pages/versions.ts';
@@ -85,6 +86,42 @@ export class Copies {
       if (error !== null) this.#options.isDamage(error);
       tell(error === null ? { ok: true, ...result } : { ok: false, reason: error.message });
     });
+  }
+
+  /**
+   * See `Machine.viewSnapshot`. Like a backup, the view fails rather than a write, if the old
+   * versions of its pages need too much space.
+   */
+  view(): SnapshotView | null {
+    const { main, versions, facts, isBroken, isDamage } = this.#options;
+    if (isBroken()) return null;
+    let state: KeptState;
+    try {
+      state = versions.keep();
+    } catch (error) {
+      if (error instanceof QuorliteError && error.code === 'overloaded') return null;
+      throw error;
+    }
+    const { version: index, pageCount } = state;
+    const pinned = this.#pinned;
+    const copy = new CopyView(
+      main.inOrder({
+        pageCount,
+        read: (page, into, at) => versions.readPage(page, index, into, at),
+      }),
+      { index, ...facts() },
+    );
+    const read: SnapshotView['read'] = (into, position) => {
+      if (pinned.cancelled || !state.isHeld)
+        throw new QuorliteError('timeout', 'the pages of the snapshot are no longer kept');
+      try {
+        return copy.read(into, position);
+      } catch (error) {
+        isDamage(error);
+        throw error;
+      }
+    };
+    return { index, read, close: () => state.release() };
   }
 
   /**

@@ -12,6 +12,7 @@ import {
   type Finished,
   type Machine,
   type SnapshotOutcome,
+  type SnapshotView,
 } from '../../replication/replica/machine.ts';
 import { onConnection } from '../../sqlite/execute/work.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
@@ -323,6 +324,10 @@ export class DatabaseMachine implements Machine {
 
   snapshot(path: string, done: (outcome: SnapshotOutcome) => void): void {
     this.#copies.snapshot(path, { facts: this.#facts(), gap: 0 }, done);
+  }
+
+  viewSnapshot(done: (view: SnapshotView | null) => void): void {
+    done(this.#copies.view());
   }
 
   /** Writes a snapshot without header and seal, from which another group starts `gap` higher. */

@@ -1,12 +1,13 @@
 import type { Disk } from '../../base/disk/disk.ts';
 import { checkFreeSpace } from '../../base/disk/free-space.ts';
-import { runTask } from '../../base/disk/task.ts';
+import { finished } from '../../base/disk/task.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { FILE_HEADER_BYTES, readFileHeader } from '../../sqlite/load/file-header.ts';
 import { type BaseFile, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
-import { writeCopy } from '../../sqlite/pages/copy.ts';
+import { turnIntoCopy, writeCopy } from '../../sqlite/pages/copy.ts';
 import { toPlain } from '../../sqlite/pages/first-page.ts';
+import { ReadAhead } from '../../sqlite/pages/read-ahead.ts';
 import type { StateMark } from '../../sqlite/pages/state-record.ts';
 import { KeptReplies } from './kept-replies.ts';
 import { factsOf } from './metadata.ts';
@@ -21,6 +22,8 @@ export interface Import {
   /** Path of the snapshot file to create. A Raft group can start from it. */
   readonly to: string;
   readonly mark: StateMark;
+  /** Whether `from` may itself become the snapshot. */
+  readonly isTemporary: boolean;
 }
 
 /** What a group with new content starts from, apart from its pages. */
@@ -41,29 +44,31 @@ export function newMark(clock: Clock, { index, settings, replies }: Start): Stat
 }
 
 /** Converts a SQLite file to the initial snapshot of a Raft group. */
-export async function importFile({ disk, clock, from, to: path, mark }: Import): Promise<void> {
+export async function importFile(options: Import): Promise<void> {
+  const { disk, clock, from, to: path, mark, isTemporary } = options;
   const file = disk.open(from, 'existing');
   try {
     const header = Buffer.alloc(FILE_HEADER_BYTES);
     file.read(header, 0);
     const bytes = readFileHeader(header).bytes ?? file.size();
-    checkFreeSpace(disk, from, bytes);
+    const ahead = new ReadAhead(file, { writeSequence: 0 });
     const pages: BaseFile = {
       pageCount: bytes / PAGE_BYTES,
       read: (page, into, at) => {
         const place = into.subarray(at, at + PAGE_BYTES);
-        file.read(place, (page - 1) * PAGE_BYTES);
+        ahead.read(place, (page - 1) * PAGE_BYTES);
         if (page !== 1) return;
         toPlain(place, false);
         // Very old versions of SQLite left the page count out.
         new DataView(place.buffer, place.byteOffset).setUint32(28, pages.pageCount);
       },
     };
-    await new Promise<void>((resolve, reject) => {
-      runTask(writeCopy({ disk, clock, path }, pages, mark), { cancelled: false }, ({ error }) =>
-        error === null ? resolve() : reject(error),
-      );
-    });
+    const to = { disk, clock, path };
+    if (isTemporary) await finished(turnIntoCopy(to, { path: from, file, pages }, mark));
+    else {
+      checkFreeSpace(disk, from, bytes);
+      await finished(writeCopy(to, pages, mark));
+    }
   } finally {
     file.close();
   }

@@ -171,7 +171,8 @@ export class Upgrade {
       // The log continues after the old one, so the indexes that clients see keep increasing.
       const state = { index: last.index, settings: database.settings };
       await node.host.found(FIRST_GROUP, async (to) => {
-        await importFile({ disk, clock, from: candidate, to, mark: newMark(clock, state) });
+        const mark = newMark(clock, state);
+        await importFile({ disk, clock, from: candidate, to, mark, isTemporary: false });
         return state.index;
       });
     }

@@ -65,6 +65,10 @@ export class DelayedDisk implements Disk {
     this.#disk.rename(from, to);
   }
 
+  link(from: string, to: string): void {
+    this.#disk.link(from, to);
+  }
+
   remove(path: string): void {
     this.#disk.remove(path);
   }

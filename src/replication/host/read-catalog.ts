@@ -33,7 +33,12 @@ export async function readCatalog<M extends Machine, T>(
     cpSync(directory.databasePath(CLUSTER_GROUP), copy, { recursive: true });
     const machine = await openMachine(copy);
     try {
-      const problem = await applyLog(machine, stored, CLUSTER_GROUP);
+      const problem = await applyLog(machine, stored, CLUSTER_GROUP, (snapshot) => {
+        // The temporary catalog would take over the node's own file, and change it.
+        const file = path.join(copy, 'snapshot');
+        cpSync(snapshot, file);
+        return file;
+      });
       if (problem !== null) throw incomplete(problem);
       return await read(machine);
     } finally {
@@ -49,13 +54,14 @@ export async function applyLog(
   machine: Machine,
   { storage, snapshots }: StoredNode,
   group: GroupId,
+  fileOf: (snapshot: string) => string = (snapshot) => snapshot,
 ): Promise<string | null> {
   const start = reconcile(storage.restored(group), machine.applied, snapshots.list(group));
   const { restored, unfinished, lost } = start;
   if (lost !== null) return lost;
   if (unfinished !== null) {
     await new Promise((resolve) => {
-      machine.restore(unfinished.path, resolve);
+      machine.restore(fileOf(unfinished.path), resolve);
     });
   }
   const entries = restored.entries.filter(({ index }) => index > machine.applied);

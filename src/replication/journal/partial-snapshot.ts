@@ -1,4 +1,3 @@
-import { checksum } from '../../base/disk/crc.ts';
 import type { Disk, DiskFile } from '../../base/disk/disk.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { SnapshotOffer } from './snapshot-file.ts';
@@ -10,8 +9,6 @@ const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
 export interface SnapshotChunk {
   readonly offset: number;
   readonly bytes: Uint8Array;
-  /** The CRC-32 checksum of `bytes`. */
-  readonly crc: number;
 }
 
 /** A snapshot that is being received. After a restart, the transfer resumes at the file's end. */
@@ -73,16 +70,16 @@ export class PartialSnapshot {
 
   /**
    * Appends a chunk and returns the offset at which the sender must continue. A chunk is ignored if
-   * it has the wrong offset or checksum, or extends beyond the end of the snapshot.
+   * it has the wrong offset, or extends beyond the end of the snapshot.
    *
    * @throws {QuorliteError} `disk`, `disk-full`
    */
   append(chunk: SnapshotChunk): number {
     if (this.#failure !== null) throw this.#failure;
     const file = this.#file;
-    const { offset, bytes, crc } = chunk;
+    const { offset, bytes } = chunk;
     const fits = offset === this.#offset && offset + bytes.length <= this.offer.size;
-    if (file === null || !fits || checksum(bytes) !== crc) return this.#offset;
+    if (file === null || !fits) return this.#offset;
     file.write(bytes, offset);
     this.#offset += bytes.length;
     if (this.#offset - this.#synced >= SYNC_EVERY_BYTES && this.#waiting === null) {

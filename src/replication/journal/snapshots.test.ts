@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 
-import { checksum } from '../../base/disk/crc.ts';
 import { MemoryDisk } from '../../base/disk/memory-disk.ts';
 import { CONFIG, TestClock } from './harness.suite.ts';
 import type { PartialSnapshot } from './partial-snapshot.ts';
@@ -73,7 +72,7 @@ function chunkAt(
   length: number,
 ): Parameters<PartialSnapshot['append']>[0] {
   const part = bytes.subarray(offset, offset + length);
-  return { offset, bytes: part, crc: checksum(part) };
+  return { offset, bytes: part };
 }
 
 function fill(partial: PartialSnapshot, bytes = STATE): void {
@@ -96,12 +95,12 @@ test('finish() stores a snapshot durably, named by group, index, term and hash',
   assert.equal(again.newest(2), null);
 });
 
-test('prune() keeps the newest snapshots of a group', () => {
+test('prune() keeps the snapshots of a group that are after an index', () => {
   const fixture = new Fixture();
   const store = fixture.open();
   for (const index of [3, 9, 5]) fixture.make(store, index);
   fixture.make(store, 1, 2);
-  store.prune(1, 2);
+  store.prune(1, 3);
   assert.deepEqual(
     store.list(1).map(({ position }) => position.index),
     [9, 5],
@@ -122,7 +121,7 @@ test('S4: a transfer resumes at the offset that the receiver reports', () => {
   assert.equal(partial.append(chunkAt(STATE, 0, 500_000)), 500_000);
   assert.equal(partial.append(chunkAt(STATE, 0, 500_000)), 500_000);
   assert.equal(partial.append(chunkAt(STATE, 600_000, 10)), 500_000);
-  assert.equal(partial.append({ ...chunkAt(STATE, 500_000, 10), crc: 1 }), 500_000);
+
   assert.equal(receive(store, offer), partial);
   store.close();
   receiver.disk.kill();
@@ -220,15 +219,10 @@ test('S11: a snapshot that was damaged before it was sent is not accepted', () =
   const store = fixture.open();
   const snapshot = fixture.make(store, 3);
   fixture.disk.flip(snapshot.path, 99, 4);
-  const reader = store.read(snapshot);
   const receiver = new Fixture();
   const target = receiver.open();
   const partial = receive(target, snapshot);
-  while (!partial.isFull) {
-    const bytes = reader.read(partial.offset, 1_000_000);
-    partial.append({ offset: partial.offset, bytes, crc: checksum(bytes) });
-  }
-  reader.close();
+  partial.append({ offset: 0, bytes: fixture.disk.readAll(snapshot.path) });
   assert.equal(receiver.accept(target, partial), 'corrupt');
   assert.equal(target.newest(1), null);
 });

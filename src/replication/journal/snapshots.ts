@@ -7,7 +7,8 @@ import { replaceFile } from '../../base/disk/replace-file.ts';
  * snapshot is complete once its JSON metadata file exists, which is written last. After a crash,
  * incomplete files are deleted, except `.part` files, whose transfer can be resumed.
  *
- * A snapshot is read back from disk and hashed before it is used, installed or resent.
+ * A snapshot is read back from disk and hashed before it is installed, and deleted after that. One
+ * that is only sent stays a temporary file.
  */
 import type { Clock } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
@@ -42,15 +43,6 @@ export interface LocalSnapshot {
   readonly group: GroupId;
 }
 
-/**
- * Reads a snapshot for sending. It holds the file open, so it works even if the file is deleted.
- */
-export interface SnapshotReader {
-  /** Reads `length` bytes at `offset`, or fewer if the snapshot ends first. */
-  read(offset: number, length: number): Uint8Array;
-  close(): void;
-}
-
 /** Builds a snapshot's metadata from the size and hash of its file. Throws to reject the file. */
 type Describe = (found: FileHash) => SnapshotOffer;
 
@@ -65,6 +57,8 @@ export class SnapshotStore {
   readonly #partials = new Map<string, PartialSnapshot>();
   /** The group of each file that is becoming a snapshot, by path. `forget` removes entries. */
   readonly #unfinished = new Map<string, GroupId>();
+  /** The snapshots that this process has hashed in `finish`, until `verifyUnlessNew`. */
+  readonly #justHashed = new WeakSet<Snapshot>();
   #temporaries = 0;
 
   /** Internal. Call `SnapshotStore.open` instead. */
@@ -110,7 +104,7 @@ export class SnapshotStore {
   /** Deletes the temporary file of an unfinished local snapshot. */
   abandon({ path }: LocalSnapshot): void {
     this.#unfinished.delete(path);
-    if (this.#disk.exists(path)) this.#disk.remove(path);
+    if (this.#disk.exists(path)) this.#removeIncomplete(path);
   }
 
   /** Syncs, hashes and renames a local snapshot in the background, then calls `done`. */
@@ -123,6 +117,7 @@ export class SnapshotStore {
     const { position, config } = state;
     const end: SnapshotDone = (error, snapshot) => {
       this.#unfinished.delete(path);
+      if (snapshot !== null) this.#justHashed.add(snapshot);
       done(error, snapshot);
     };
     this.#syncAndStore(path, end, ({ hash, size }) => ({
@@ -205,9 +200,15 @@ export class SnapshotStore {
     });
   }
 
+  /** Like `verify`, but does not read a snapshot again that `finish` has just hashed. */
+  verifyUnlessNew(snapshot: Snapshot, done: (error: QuorliteError | null) => void): void {
+    if (this.#justHashed.delete(snapshot)) done(null);
+    else this.verify(snapshot, done);
+  }
+
   /**
-   * Checks a stored snapshot against its hash. Used before installing it, and when a receiver
-   * reports damage. On a mismatch, deletes the snapshot and calls `done` with a `corrupt` error.
+   * Checks a stored snapshot against its hash. On a mismatch, deletes the snapshot and calls
+   * `done` with a `corrupt` error.
    */
   verify(snapshot: Snapshot, done: (error: QuorliteError | null) => void): void {
     let file: DiskFile;
@@ -228,21 +229,22 @@ export class SnapshotStore {
     });
   }
 
-  /** Opens a snapshot for sending. */
-  read(snapshot: Snapshot): SnapshotReader {
-    const file = this.#disk.open(snapshot.path, 'existing');
+  /** Opens a local snapshot for sending. Closing it abandons it. */
+  read(local: LocalSnapshot): Pick<DiskFile, 'read' | 'close'> {
+    const file = this.#disk.open(local.path, 'existing');
     return {
-      read: (offset, length) => {
-        const into = new Uint8Array(Math.max(0, Math.min(length, snapshot.size - offset)));
-        return into.subarray(0, file.read(into, offset));
+      read: (into, position) => file.read(into, position),
+      close: () => {
+        file.close();
+        this.abandon(local);
       },
-      close: () => file.close(),
     };
   }
 
-  /** Deletes all snapshots of a group except the newest `keep`. */
-  prune(group: GroupId, keep: number): void {
-    for (const snapshot of this.list(group).slice(keep)) this.#remove(snapshot);
+  /** Deletes the snapshots of a group up to the log index `through`. */
+  prune(group: GroupId, through: Index): void {
+    for (const snapshot of this.list(group))
+      if (snapshot.position.index <= through) this.#remove(snapshot);
   }
 
   /** Deletes a group's partial files for snapshots older than `index`. */
@@ -268,7 +270,7 @@ export class SnapshotStore {
   forget(group: GroupId): void {
     for (const [path, owner] of this.#unfinished)
       if (owner === group) this.#unfinished.delete(path);
-    this.prune(group, 0);
+    this.prune(group, Number.POSITIVE_INFINITY);
     this.discardPartials(group, Number.POSITIVE_INFINITY);
   }
 

@@ -51,7 +51,13 @@ export interface Machine {
   /** Durably writes a snapshot to the new file `path` and calls `done` with its index. */
   snapshot(path: string, done: (outcome: SnapshotOutcome) => void): void;
 
-  /** Durably replaces the state with the snapshot in `path` and calls `done` with its index. */
+  /** Gives the bytes that `snapshot` would write, without a file. Gives null if it cannot now. */
+  viewSnapshot?(done: (view: SnapshotView | null) => void): void;
+
+  /**
+   * Durably replaces the state with the snapshot in `path` and calls `done` with its index. The
+   * file must be durable. It may become part of the state, so the caller must delete `path`.
+   */
   restore(path: string, done: (applied: Index) => void): void;
 
   /** Called on a fatal error. The replica sets it before using the machine. */
@@ -111,3 +117,11 @@ export type TransactionState = 'none' | 'open' | 'lost';
 export type SnapshotOutcome =
   | { readonly ok: true; readonly index: Index; readonly bytes: number }
   | { readonly ok: false; readonly reason: string };
+
+/** The bytes of a snapshot. Read them once from start to end; after that, in any order. */
+export interface SnapshotView {
+  readonly index: Index;
+  /** Like `DiskFile.read`. Throws if the snapshot is damaged, or could not be kept. */
+  read(into: Uint8Array, position: number): number;
+  close(): void;
+}

@@ -4,6 +4,10 @@ import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 
 import type { MemoryDisk } from '../../base/disk/memory-disk.ts';
+import { runTask } from '../../base/disk/task.ts';
+import { PAGE_BYTES } from './base-file.ts';
+import { CopyView } from './copy-view.ts';
+import { turnIntoCopy } from './copy.ts';
 import {
   checkPages,
   clock,
@@ -84,24 +88,72 @@ test('MainFile.installCopy() resets the versions, and later checkpoints work', (
   assert.equal(checkPages(openState(disk), versions), 6);
 });
 
-test('MainFile.installCopy() rejects a copy with any byte changed, and changes nothing', () => {
-  const images = record(['CREATE TABLE t (a)']);
-  const versions = new RecordedVersions(images);
-  const disk = stateDisk();
-  const main = openState(disk);
-  save(main, versions, 1);
-  settle((done) => main.writeCopy(COPY, { versions, facts: factsOf(1) }, done));
-  const before = disk.paths();
-  const { length } = disk.readAll(COPY);
-  for (let at = 0; at < length; at += at < length - 200 ? 7 : 1) {
-    disk.flip(COPY, at, 1 << (at % 8));
-    assert.throws(
-      () => settle((done) => main.installCopy(COPY, versions, done)),
-      (error) => /^(corrupt|wrong-version)$/.test(String(Object(error).code)),
-    );
-    disk.flip(COPY, at, 1 << (at % 8));
+// Without a gap, the copy has the stamp of `main.db`, and is not linked.
+for (const gap of [0, 1])
+  test(`MainFile.installCopy() rejects a copy with any byte changed (gap ${gap})`, () => {
+    const images = record(['CREATE TABLE t (a)']);
+    const versions = new RecordedVersions(images);
+    const disk = stateDisk();
+    const main = openState(disk);
+    save(main, versions, 1);
+    settle((done) => main.writeCopy(COPY, { versions, facts: factsOf(1), gap }, done));
+    const before = disk.paths();
+    const { length } = disk.readAll(COPY);
+    for (let at = 0; at < length; at += at < length - 200 ? 7 : 1) {
+      disk.flip(COPY, at, 1 << (at % 8));
+      assert.throws(
+        () => settle((done) => main.installCopy(COPY, versions, done)),
+        (error) => /^(corrupt|wrong-version)$/.test(String(Object(error).code)),
+      );
+      disk.flip(COPY, at, 1 << (at % 8));
+    }
+    assert.deepEqual(disk.paths(), before);
+    assert.equal(checkPages(main, versions), 1);
+    settle((done) => main.installCopy(COPY, versions, done));
+  });
+
+test('MainFile.installCopy() writes pages only if the file system has no hard links', () => {
+  for (const hasLinks of [true, false]) {
+    const disk = diskWithCopy([1, 2], 5);
+    const versions = new RecordedVersions(IMAGES);
+    const main = openState(disk);
+    let hasWritten = false;
+    disk.fault = ({ operation, path }) => {
+      hasWritten ||= operation === 'write' && path.includes('main.db');
+      return operation === 'link' && !hasLinks ? 'disk' : null;
+    };
+    settle((done) => main.installCopy(COPY, versions, done));
+    disk.remove(COPY);
+    disk.crash(() => true);
+    assert.deepEqual([hasWritten, checkPages(openState(disk), versions)], [!hasLinks, 5]);
   }
-  assert.deepEqual(disk.paths(), before);
-  assert.equal(checkPages(main, versions), 1);
-  settle((done) => main.installCopy(COPY, versions, done));
+});
+
+test('CopyView.read() gives the bytes of the file, in pieces of any size', () => {
+  const disk = diskWithCopy([5], 5);
+  const expected = disk.readAll(COPY);
+  for (const length of [333, PAGE_BYTES, expected.length + 1]) {
+    const view = new CopyView(openState(disk), { index: 5, ...factsOf(5) });
+    const starts = Array.from({ length: expected.length / length + 1 }, (_, at) => at * length);
+    const piece = new Uint8Array(length);
+    for (const at of [...starts, ...starts.toReversed()])
+      assert.deepEqual(piece.subarray(0, view.read(piece, at)), expected.subarray(at, at + length));
+  }
+});
+
+test('turnIntoCopy() makes the same durable file, also from one that is too long', () => {
+  for (const extraBytes of [0, 10 * PAGE_BYTES]) {
+    const disk = diskWithCopy([5], 5);
+    const pages = openState(disk);
+    const bytes = new Uint8Array(pages.pageCount * PAGE_BYTES + extraBytes);
+    for (let at = 0; at < pages.pageCount; at++) pages.read(at + 1, bytes, at * PAGE_BYTES);
+    const source = { path: '/data/plain', file: disk.open('/data/plain', 'create'), pages };
+    source.file.write(bytes, 0);
+    const place = { disk, clock, path: '/data/turned' };
+    const task = turnIntoCopy(place, source, { index: 5, ...factsOf(5) });
+    settle<void>((done) => runTask(task, { cancelled: false }, done));
+    disk.crash(() => true);
+    assert.deepEqual(disk.readAll(place.path), disk.readAll(COPY));
+    assert.equal(disk.exists(source.path), extraBytes > 0);
+  }
 });

@@ -4,15 +4,23 @@
  * identical bytes. Standard SQLite can open the file.
  */
 import type { DiskFile } from '../../base/disk/disk.ts';
+import { checkFreeSpace } from '../../base/disk/free-space.ts';
 import { parentOf } from '../../base/disk/replace-file.ts';
-import type { Task } from '../../base/disk/task.ts';
-import type { BaseFile } from './base-file.ts';
+import { pause, type Task } from '../../base/disk/task.ts';
+import type { Clock } from '../../base/pure/clock.ts';
+import { type BaseFile, PAGE_BYTES } from './base-file.ts';
 import { writePages } from './checkpoint.ts';
+import { toDisk } from './first-page.ts';
+import { pageChecksum } from './page-checksum.ts';
 import { PageSums } from './page-sums.ts';
 import { PieceWriter } from './piece-writer.ts';
+import { ReadAhead } from './read-ahead.ts';
 import type { StatePlace } from './state-directory.ts';
 import { readState, type StateMark, writeState } from './state-record.ts';
 import { StoredPages } from './stored-pages.ts';
+
+/** Pages that are read in one turn of the event loop. */
+const PAGES_PER_TURN = 256;
 
 /** Describes a snapshot file that was written. */
 export interface WrittenCopy {
@@ -25,9 +33,68 @@ export interface WrittenCopy {
 export function* writeCopy(place: StatePlace, pages: BaseFile, mark: StateMark): Task<WrittenCopy> {
   return yield* writeNew(place, mark.index, function* (writer) {
     const sums = new PageSums();
-    yield* writePages(writer, sums, { pages, stamp: mark.index % 2 ** 32 }, 1);
+    yield* writePages(writer, sums, { pages, stamp: stampOf(mark) }, 1);
     yield* writeState(writer, { mark, sums });
   });
+}
+
+/** A temporary file, which has `pages` from its start. Only its first page may differ from them. */
+export interface TemporaryPages {
+  readonly path: string;
+  readonly file: DiskFile;
+  readonly pages: BaseFile;
+}
+
+/**
+ * Like `writeCopy`, but adds the trailer to `source` and renames it, so the pages are not written
+ * again. `source` is useless afterwards. The caller must close it, and remove it if it exists.
+ */
+export function* turnIntoCopy(
+  place: StatePlace,
+  source: TemporaryPages,
+  mark: StateMark,
+): Task<void> {
+  const { disk, clock, path } = place;
+  const { file, pages } = source;
+  const pagesBytes = pages.pageCount * PAGE_BYTES;
+  // The trailer must follow the last page, and end the file.
+  if (file.size() !== pagesBytes) {
+    checkFreeSpace(disk, source.path, pagesBytes);
+    yield* writeCopy(place, pages, mark);
+    return;
+  }
+  const sums = new PageSums();
+  sums.pageCount = pages.pageCount;
+  yield* readPages(pages, clock, (page, bytes) => {
+    sums.set(page, pageChecksum(bytes));
+    if (page !== 1) return;
+    sums.firstPage = toDisk(bytes, stampOf(mark));
+    file.write(bytes, 0);
+  });
+  const writer = new PieceWriter(file, clock, pagesBytes);
+  yield* writeState(writer, { mark, sums });
+  yield* writer.finish();
+  disk.rename(source.path, path);
+  yield (resume) => disk.syncDirectorySoon(parentOf(path), resume);
+}
+
+/** Returns the stamp of a snapshot. It is the same on all nodes. */
+export function stampOf({ index }: StateMark): number {
+  return index % 2 ** 32;
+}
+
+/** Passes each page to `take`, which may change the bytes but not keep them. */
+export function* readPages(
+  pages: BaseFile,
+  clock: Clock,
+  take: (page: number, bytes: Uint8Array) => void,
+): Task<void> {
+  const bytes = new Uint8Array(PAGE_BYTES);
+  for (let page = 1; page <= pages.pageCount; page++) {
+    pages.read(page, bytes, 0);
+    take(page, bytes);
+    if (page % PAGES_PER_TURN === 0) yield pause(clock);
+  }
 }
 
 /** Creates a file and calls `write` to fill it. Removes the file on failure. */
@@ -53,7 +120,9 @@ function* writeNew(
 
 /** A snapshot file that is open for reading. */
 export interface OpenCopy {
+  readonly path: string;
   readonly mark: StateMark;
+  readonly sums: PageSums;
   /** The snapshot's database pages. Every read verifies the page's checksum. */
   readonly pages: BaseFile;
   readonly file: DiskFile;
@@ -68,7 +137,7 @@ export function* openCopy({ disk, clock, path }: StatePlace): Task<OpenCopy> {
   const file = disk.open(path, 'existing');
   try {
     const { mark, sums } = yield* readState(file, clock, { hasPages: true });
-    return { mark, pages: new StoredPages(file, sums), file };
+    return { path, mark, sums, pages: new StoredPages(new ReadAhead(file, sums), sums), file };
   } catch (error) {
     file.close();
     throw error;

@@ -3,8 +3,10 @@ import type { Task } from '../../base/disk/task.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { type BaseFile, DamagedPage, PAGE_BYTES } from './base-file.ts';
 import { moveLog, writeChanges, writePages } from './checkpoint.ts';
+import { type OpenCopy, readPages } from './copy.ts';
 import { PageSums } from './page-sums.ts';
 import { PieceWriter } from './piece-writer.ts';
+import { ReadAhead } from './read-ahead.ts';
 import type { Recovered } from './recovery.ts';
 import type { StateDirectory } from './state-directory.ts';
 import { type StateMark, type StoredState, writeState } from './state-record.ts';
@@ -26,6 +28,15 @@ export interface Change {
   readonly pages: BaseFile;
   /** Numbers of the changed pages, ascending, or null if any page may have changed. */
   readonly changed: readonly number[] | null;
+}
+
+/** A checkpoint whose temporary file exists. */
+interface Begun {
+  readonly kind: keyof typeof TARGETS;
+  readonly file: DiskFile | null;
+  readonly mark: StateMark;
+  /** Ends when the pages are durable in `file`, with the checksums of the new state. */
+  readonly fill: Task<PageSums>;
 }
 
 /** A checkpoint that was committed, but that `finish` has not completed yet. */
@@ -64,18 +75,65 @@ export class LiveState implements BaseFile {
   }
 
   /**
+   * Returns `pages` for a reader that takes them in order. Where they come from `main.db`, that is
+   * read in large pieces, into a buffer of this reader.
+   */
+  inOrder(pages: BaseFile): BaseFile {
+    const file: Pick<DiskFile, 'read'> = {
+      read: (into, position) => this.#main?.read(into, position) ?? 0,
+    };
+    const ahead = new StoredPages(new ReadAhead(file, this.sums), this.sums);
+    return {
+      pageCount: pages.pageCount,
+      read: (page, into, at) => {
+        const usual = this.#pages;
+        this.#pages = ahead;
+        try {
+          pages.read(page, into, at);
+        } finally {
+          this.#pages = usual;
+        }
+      },
+    };
+  }
+
+  /**
    * Writes and commits a checkpoint. If the checkpoint replaces the whole of `main.db`,
    * `onReplaced` is called during the switch, while other threads are blocked from reading the
    * file.
    */
   *commit(change: Change, onReplaced = (): void => {}): Task<void> {
-    const directory = this.#directory;
     const kind = this.#chooseKind(change);
     const target = TARGETS[kind];
-    const file = target === null ? null : directory.create(`${target}.tmp`);
+    const file = target === null ? null : this.#directory.create(`${target}.tmp`);
+    const fill = this.#writePages(file, change, kind);
+    yield* this.#commit({ kind, file, mark: change.mark, fill }, onReplaced);
+  }
+
+  /** Like `commit`, for all pages of a snapshot file. If possible, that file becomes `main.db`. */
+  *install(copy: OpenCopy, onReplaced: () => void): Task<void> {
+    const { mark, pages, sums } = copy;
+    // After a crash, only the stamp tells the new `main.db` from the old one.
+    const isDistinct = this.#main === null || sums.firstPage.stamp !== this.sums.firstPage.stamp;
+    const file = isDistinct ? this.#directory.link(copy.path, 'main.db.tmp') : null;
+    if (file === null) yield* this.commit({ mark, pages, changed: null }, onReplaced);
+    else yield* this.#commit({ kind: 'whole', file, mark, fill: this.#verify(copy) }, onReplaced);
+  }
+
+  /** Reads all pages of a snapshot, which checks them. */
+  *#verify({ pages, sums }: OpenCopy): Task<PageSums> {
+    yield* readPages(pages, this.#directory.clock, () => {});
+    return sums;
+  }
+
+  *#commit({ kind, file, mark, fill }: Begun, onReplaced: () => void): Task<void> {
+    const directory = this.#directory;
+    const target = TARGETS[kind];
     let isCommitted = false;
     try {
-      const state = { mark: change.mark, sums: yield* this.#writePages(file, change, kind) };
+      const state = { mark, sums: yield* fill };
+      // Remove old journals, which SQLite would apply to the new file.
+      if (kind === 'whole') directory.remove(['main.db-wal', 'main.db-shm', 'main.db-journal']);
       yield* this.#writeState(state);
       const rename = (): void => {
         if (target !== null) directory.rename(`${target}.tmp`, target);
@@ -179,9 +237,7 @@ export class LiveState implements BaseFile {
     if (kind === 'log' && main !== null) {
       sums = yield* writeChanges(writer, next, changed ?? [], { main, sums: this.sums });
     } else {
-      yield* writePages(writer, sums, next, 1);
-      // Remove old journals, which SQLite would apply to the new file.
-      this.#directory.remove(['main.db-wal', 'main.db-shm', 'main.db-journal']);
+      yield* writePages(writer, sums, { ...next, pages: this.inOrder(pages) }, 1);
     }
     yield* writer.finish();
     return sums;

@@ -133,6 +133,11 @@ export class MainFile implements BaseFile {
     this.#state.read(page, into, at);
   }
 
+  /** See `LiveState.inOrder`. */
+  inOrder(pages: BaseFile): BaseFile {
+    return this.#state.inOrder(pages);
+  }
+
   /**
    * Writes the newest committed version of the database to disk, together with `facts` (its digest
    * and metadata). Other threads can keep reading meanwhile. `done` receives the checkpoint's Raft
@@ -163,7 +168,7 @@ export class MainFile implements BaseFile {
     const { versions, facts, gap = 0 } = source;
     const pages = new PinnedPages(versions, this.#replacement);
     const mark = { index: pages.version + gap, ...facts };
-    this.#run(writeCopy(this.#placeOf(path), pages, mark), (outcome) => {
+    this.#run(writeCopy(this.#placeOf(path), this.inOrder(pages), mark), (outcome) => {
       pages.release();
       done(outcome);
     });
@@ -171,8 +176,9 @@ export class MainFile implements BaseFile {
 
   /**
    * Replaces the database with the snapshot file at `path`, and resets `versions` to match. The
-   * snapshot file is fully verified, and is not deleted. A crash or a disk error leaves either the
-   * old or the new database; `this.mark` shows which.
+   * snapshot file is fully verified. It normally becomes `main.db` through a hard link, so the
+   * caller must delete `path` afterwards. A crash or a disk error leaves either the old or the
+   * new database; `this.mark` shows which.
    *
    * @throws {QuorliteError} passed to `done`: `corrupt` or `wrong-version` if the snapshot is
    *   unusable. In that case the old database is kept.
@@ -188,7 +194,7 @@ export class MainFile implements BaseFile {
   hash(done: Done<StateHash>): void {
     const { clock } = this.#directory;
     const hash = function* (this: MainFile): Task<StateHash> {
-      return { index: this.mark?.index ?? 0, hash: yield* hashPages(this, clock) };
+      return { index: this.mark?.index ?? 0, hash: yield* hashPages(this.inOrder(this), clock) };
     };
     this.#run(this.#change(hash.bind(this)), done);
   }
@@ -232,10 +238,11 @@ export class MainFile implements BaseFile {
 
   *#install(path: string, versions: VersionedPages): Task<StateMark> {
     yield* this.#finish(versions);
-    const { mark, pages, file } = yield* openCopy(this.#placeOf(path));
+    const copy = yield* openCopy(this.#placeOf(path));
+    const { mark, pages, file } = copy;
     try {
       yield* this.beforeChange({ mark, pages, changed: null });
-      yield* this.#state.commit({ mark, pages, changed: null }, () => {
+      yield* this.#state.install(copy, () => {
         this.#replacement.cancelled = true;
         this.#replacement = { cancelled: false };
         versions.reset({ committed: mark.index });

@@ -60,6 +60,19 @@ export class StateDirectory implements StatePlace {
     return this.disk.open(this.pathOf(name), 'create');
   }
 
+  /** Makes `name` a hard link to the file `path`, and opens it. Returns null if that is refused. */
+  link(path: string, name: StateFileName): DiskFile | null {
+    this.remove([name]);
+    try {
+      this.disk.link(path, this.pathOf(name));
+    } catch {
+      // File systems without links report many different errors. The caller makes a copy instead,
+      // which also shows any real fault of the disk.
+      return null;
+    }
+    return this.open(name);
+  }
+
   rename(from: StateFileName, to: StateFileName): void {
     this.disk.rename(this.pathOf(from), this.pathOf(to));
   }

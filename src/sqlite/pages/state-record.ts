@@ -46,20 +46,27 @@ export interface StoredState {
 }
 
 /** Writes the file's trailer: page checksums, metadata, and a record that describes both. */
-export function* writeState(writer: PieceWriter, { mark, sums }: StoredState): Task<void> {
+export function* writeState(writer: PieceWriter, state: StoredState): Task<void> {
+  for (const piece of statePieces(state)) {
+    if (writer.isFull) yield* writer.flush();
+    writer.append(piece);
+  }
+}
+
+/** Yields the bytes of the trailer, at most a page at a time. */
+export function* statePieces({ mark, sums }: StoredState): Generator<Uint8Array> {
   const end = sums.pageCount + 1;
   let sum = 0;
-  const append = function* (bytes: Uint8Array): Task<void> {
+  const summed = (bytes: Uint8Array): Uint8Array => {
     sum = checksum(bytes, sum);
-    writer.append(bytes);
-    if (writer.isFull) yield* writer.flush();
+    return bytes;
   };
   for (let page = 1; page < end; page += SUMS_PER_PIECE)
-    yield* append(sums.bytes(page, Math.min(page + SUMS_PER_PIECE, end)));
+    yield summed(sums.bytes(page, Math.min(page + SUMS_PER_PIECE, end)));
   for (let at = 0; at < mark.metadata.length; at += PAGE_BYTES)
-    yield* append(mark.metadata.subarray(at, at + PAGE_BYTES));
+    yield summed(mark.metadata.subarray(at, at + PAGE_BYTES));
   const record = encodeRecord({ mark, sums });
-  writer.append(new ByteWriter().u32(checksum(record, sum)).raw(record).view());
+  yield new ByteWriter().u32(checksum(record, sum)).raw(record).view();
 }
 
 /**

@@ -1,6 +1,6 @@
 import { must } from '../../../base/pure/assert.ts';
 import type { Entry, Index } from '../../raft/entry.ts';
-import type { Machine, SnapshotOutcome } from '../../replica/machine.ts';
+import type { Machine, SnapshotOutcome, SnapshotView } from '../../replica/machine.ts';
 
 /** Opens the state machine wrapped by a `LateMachine`. On failure, `done` is never called. */
 export type OpenMachine = (done: (machine: Machine) => void) => void;
@@ -110,6 +110,13 @@ export class LateMachine implements Machine {
   snapshot(path: string, done: (outcome: SnapshotOutcome) => void): void {
     this.open((machine) => {
       machine.snapshot(path, done);
+    });
+  }
+
+  viewSnapshot(done: (view: SnapshotView | null) => void): void {
+    this.open((machine) => {
+      if (machine.viewSnapshot === undefined) done(null);
+      else machine.viewSnapshot(done);
     });
   }
 

@@ -2,14 +2,16 @@ import type { Clock } from '../../../base/pure/clock.ts';
 import { messageOf } from '../../../base/pure/errors.ts';
 import type { NodeId } from '../../../base/pure/ids.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
-import type { Snapshot } from '../../journal/snapshot-file.ts';
-import type { SnapshotReader } from '../../journal/snapshots.ts';
 import type { SnapshotRequest } from '../../raft/effects.ts';
 import type { Index } from '../../raft/entry.ts';
+import type { OutgoingSnapshot, Provided, TransferEnd } from './snapshot-source.ts';
 import { decodeAnswer, encodePiece, type SnapshotAnswer } from './snapshot-wire.ts';
 
 /** Timeout for sending one snapshot chunk, including the time to write and sync it remotely. */
 const PIECE_TIMEOUT_MS = 20_000;
+
+/** The last chunk also gets the time to check and install the snapshot at this rate. */
+const INSTALLED_BYTES_PER_MS = 10_000;
 
 /** Delay before retrying after a chunk got no response. */
 const RETRY_MS = 200;
@@ -20,14 +22,7 @@ const LOST_MAX = 3;
 /** The operations that `CatchUp` needs to send a snapshot. */
 export interface CatchUpPort {
   /** Provides a snapshot at index `minimum` or later, reusing an existing one if possible. */
-  provide(
-    minimum: Index,
-    done: (outcome: { readonly snapshot: Snapshot } | { readonly error: string }) => void,
-  ): void;
-  /** Opens a snapshot. It stays readable until closed, even if it is deleted meanwhile. */
-  open(snapshot: Snapshot): SnapshotReader;
-  /** Checks a stored snapshot against its hash, and deletes the snapshot if it is damaged. */
-  verify(snapshot: Snapshot, done: (error: Error | null) => void): void;
+  provide(minimum: Index, done: (outcome: Provided) => void): void;
   ask(
     to: NodeId,
     body: Uint8Array,
@@ -44,8 +39,9 @@ export interface CatchUpPort {
 /** An ongoing transfer of a snapshot to one follower. */
 interface Transfer {
   readonly to: NodeId;
-  readonly snapshot: Snapshot;
-  readonly reader: SnapshotReader;
+  readonly snapshot: OutgoingSnapshot;
+  /** Room for one chunk. */
+  readonly buffer: Uint8Array;
   /** Whether the last chunk has been sent. Only then can the follower check the hash. */
   isSent: boolean;
 }
@@ -84,7 +80,7 @@ export class CatchUp {
     if (this.#closed || this.#sending.has(to)) return;
     this.#sending.add(to);
     this.#port.provide(minimum.index, (outcome) => {
-      if ('error' in outcome) this.#end(to, null, outcome.error);
+      if ('error' in outcome) this.#report(to, outcome.error);
       else this.#open(to, outcome.snapshot);
     });
   }
@@ -93,43 +89,32 @@ export class CatchUp {
     this.#closed = true;
   }
 
-  #open(to: NodeId, snapshot: Snapshot): void {
-    let reader: SnapshotReader;
-    try {
-      reader = this.#port.open(snapshot);
-    } catch (cause) {
-      this.#end(to, null, messageOf(cause));
-      return;
-    }
-    const { index } = snapshot.position;
+  #open(to: NodeId, snapshot: OutgoingSnapshot): void {
+    const buffer = new Uint8Array(Math.min(this.#pieceBytes, snapshot.size));
+    const { index } = snapshot.mark;
     this.#port.pin(to, index);
     this.#logger.info?.('Sending a snapshot', { node: to, index, bytes: snapshot.size });
     // Send an empty chunk first, to ask how much of this snapshot the follower already has.
-    this.#send({ to, snapshot, reader, isSent: false }, { offset: 0, length: 0, lost: 0 });
+    this.#send({ to, snapshot, buffer, isSent: false }, { offset: 0, length: 0, lost: 0 });
   }
 
   #send(transfer: Transfer, at: Piece): void {
-    const { to, snapshot, reader } = transfer;
-    if (this.#closed) {
-      reader.close();
-      return;
-    }
-    let bytes: Uint8Array;
+    const { to, snapshot, buffer } = transfer;
+    if (this.#closed) return;
+    const bytes = buffer.subarray(0, at.length);
     try {
-      bytes = reader.read(at.offset, at.length);
+      if (snapshot.read(bytes, at.offset) < at.length)
+        throw new Error('the snapshot file is truncated');
     } catch (cause) {
-      this.#end(to, reader, messageOf(cause));
+      this.#end(transfer, 'unusable', messageOf(cause));
       return;
     }
-    if (bytes.length < at.length) {
-      this.#verifyAndEnd(transfer, 'the snapshot file is truncated');
-      return;
-    }
-    const { id, position, config, size } = snapshot;
-    transfer.isSent ||= at.offset + bytes.length === size;
-    const mark = { ...position, config };
-    const body = encodePiece({ mark, hash: id, size, offset: at.offset, bytes });
-    this.#port.ask(to, body, PIECE_TIMEOUT_MS, (answer) => {
+    const { mark, hash, size } = snapshot;
+    const isLast = at.offset + bytes.length === size;
+    transfer.isSent ||= isLast;
+    const body = encodePiece({ mark, hash, size, offset: at.offset, bytes });
+    const timeoutMs = PIECE_TIMEOUT_MS + (isLast ? Math.floor(size / INSTALLED_BYTES_PER_MS) : 0);
+    this.#port.ask(to, body, timeoutMs, (answer) => {
       if ('error' in answer) this.#onLost(transfer, at.lost, answer.error);
       else this.#onAnswer(transfer, decodeAnswer(answer.body));
     });
@@ -137,7 +122,7 @@ export class CatchUp {
 
   #onLost(transfer: Transfer, lost: number, error: string): void {
     if (lost + 1 >= LOST_MAX) {
-      this.#end(transfer.to, transfer.reader, error);
+      this.#end(transfer, 'interrupted', error);
       return;
     }
     // The chunk may have arrived even though no response did. Send an empty chunk, which asks the
@@ -148,32 +133,33 @@ export class CatchUp {
   }
 
   #onAnswer(transfer: Transfer, answer: SnapshotAnswer): void {
-    const { to, snapshot, reader } = transfer;
+    const { snapshot } = transfer;
     switch (answer.kind) {
       case 'continue': {
         const length = Math.min(this.#pieceBytes, snapshot.size - answer.offset);
         if (length <= 0)
-          this.#end(to, reader, `offset ${answer.offset} is beyond the end of the snapshot`);
+          this.#end(
+            transfer,
+            'interrupted',
+            `offset ${answer.offset} is beyond the end of the snapshot`,
+          );
         else this.#send(transfer, { offset: answer.offset, length, lost: 0 });
         return;
       }
       case 'installed':
-        this.#end(to, reader, null);
+        this.#end(transfer, 'installed', null);
         return;
       case 'refused':
-        if (transfer.isSent) this.#verifyAndEnd(transfer, answer.reason);
-        else this.#end(to, reader, answer.reason);
+        this.#end(transfer, transfer.isSent ? 'unusable' : 'interrupted', answer.reason);
     }
   }
 
-  /** Ends a failed transfer. Deletes the snapshot if it is damaged, so that it is not resent. */
-  #verifyAndEnd({ to, snapshot, reader }: Transfer, failure: string): void {
-    reader.close();
-    this.#port.verify(snapshot, (error) => this.#end(to, null, error?.message ?? failure));
+  #end({ to, snapshot }: Transfer, end: TransferEnd, failure: string | null): void {
+    snapshot.release(end);
+    this.#report(to, failure);
   }
 
-  #end(to: NodeId, reader: SnapshotReader | null, failure: string | null): void {
-    reader?.close();
+  #report(to: NodeId, failure: string | null): void {
     this.#sending.delete(to);
     this.#port.unpin(to);
     if (failure !== null) {

@@ -1,4 +1,3 @@
-import { checksum } from '../../../base/disk/crc.ts';
 import { messageOf } from '../../../base/pure/errors.ts';
 import type { GroupId } from '../../../base/pure/ids.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
@@ -91,12 +90,7 @@ export class SnapshotReceiver {
       return;
     }
     const { partial } = received;
-    if (piece.bytes.length > 0) {
-      const { offset, bytes } = piece;
-      // `append` requires a checksum, but the piece carries none. Computing it here is safe,
-      // because the network layer has already checked these bytes for corruption.
-      partial.append({ offset, bytes, crc: checksum(bytes) });
-    }
+    if (piece.bytes.length > 0) partial.append(piece);
     if (partial.isFull) this.#accept(partial, piece.mark, answer);
     else partial.whenSynced(() => answer({ kind: 'continue', offset: partial.offset }));
   }

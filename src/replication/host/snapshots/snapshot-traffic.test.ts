@@ -11,7 +11,7 @@ import { SnapshotStore } from '../../journal/snapshots.ts';
 import type { CallHandler, CallResult, Calls, CallRequest } from '../../peer/calls.ts';
 import { EMPTY_CONFIG } from '../../raft/config-codec.ts';
 import type { SnapshotMark } from '../../raft/effects.ts';
-import type { Machine, SnapshotOutcome } from '../../replica/machine.ts';
+import type { Machine, SnapshotOutcome, SnapshotView } from '../../replica/machine.ts';
 import { Measures } from '../../replica/measures.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { TOPIC } from '../../replica/topics.ts';
@@ -38,6 +38,11 @@ class Fixture {
   readonly fatal: string[] = [];
   /** The number of snapshots requested from the state machine. */
   copies = 0;
+  /** Whether the state machine offers views, and whether they can be read. */
+  views: 'none' | 'readable' | 'expired' = 'none';
+  openViews = 0;
+  /** Whether other nodes refuse every chunk. */
+  isRefusing = false;
   failure: string | null = null;
   /** The response of other nodes to the last chunk of a snapshot. */
   lastAnswer: SnapshotAnswer = { kind: 'installed' };
@@ -79,6 +84,10 @@ class Fixture {
   readonly traffic = new SnapshotTraffic({
     replica: this.replica as unknown as Replica,
     machine: {
+      applied: MARK.index,
+      viewSnapshot: (done: (view: SnapshotView | null) => void) => {
+        done(this.views === 'none' ? null : this.#view());
+      },
       snapshot: (path: string, done: (outcome: SnapshotOutcome) => void) => {
         this.copies++;
         if (this.failure !== null) {
@@ -101,7 +110,8 @@ class Fixture {
         if (question.topic !== TOPIC.snapshot || piece === null) return;
         const offset = piece.offset + piece.bytes.length;
         const isWhole = offset === piece.size;
-        const body = encodeAnswer(isWhole ? this.lastAnswer : { kind: 'continue', offset });
+        const answer: SnapshotAnswer = isWhole ? this.lastAnswer : { kind: 'continue', offset };
+        const body = encodeAnswer(this.isRefusing ? { kind: 'refused', reason: 'busy' } : answer);
         this.clock.defer(() => {
           done({ ok: true, body });
         });
@@ -121,6 +131,21 @@ class Fixture {
   open(): SnapshotStore {
     const { disk, clock } = this;
     return SnapshotStore.open({ disk, clock, directory: DIRECTORY });
+  }
+
+  #view(): SnapshotView {
+    this.openViews++;
+    const read: SnapshotView['read'] = (into, position) => {
+      if (this.views === 'expired') throw new Error('expired');
+      return Buffer.from(STATE.buffer).copy(into, 0, position);
+    };
+    return { index: this.replica.applied, read, close: () => void this.openViews-- };
+  }
+
+  /** Sends a snapshot to some nodes at the same time. */
+  send(...nodes: string[]): void {
+    for (const to of nodes) this.traffic.send({ to, minimum: MARK });
+    this.clock.settle();
   }
 
   /** Simulates a request from another node. Returns the error and body of the response. */
@@ -150,7 +175,8 @@ class Fixture {
     const { index, term, config } = MARK;
     this.store.finish(local, { position: { index, term }, config }, () => {});
     this.clock.settle();
-    return this.store.newest(GROUP) ?? assert.fail();
+    // A new object stands for a snapshot that was found after a restart.
+    return { ...(this.store.newest(GROUP) ?? assert.fail()) };
   }
 }
 
@@ -167,20 +193,47 @@ test('send() creates and sends a snapshot, and prevents log compaction meanwhile
   assert.deepEqual(events, expected);
 });
 
-test('send() reuses a snapshot while there is no gap between it and the log', () => {
+test('send() reuses an unsent snapshot while there is no gap between it and the log', () => {
   const fixture = new Fixture();
-  const { clock, replica, traffic } = fixture;
-  traffic.send({ to: 'b', minimum: MARK });
-  clock.settle();
-  traffic.send({ to: 'c', minimum: MARK });
-  clock.settle();
+  const { replica, disk } = fixture;
+  fixture.isRefusing = true;
+  fixture.send('b');
+  fixture.send('c');
   assert.equal(fixture.copies, 1);
   replica.core.first = MARK.index + 2;
   replica.applied = MARK.index + 5;
-  traffic.send({ to: 'c', minimum: MARK });
-  clock.settle();
+  fixture.isRefusing = false;
+  fixture.send('b', 'c');
   assert.equal(fixture.copies, 2);
-  assert.equal(fixture.events.filter((event) => event === 'c true').length, 2);
+  assert.equal(fixture.events.filter((event) => event.endsWith(' true')).length, 2);
+  assert.deepEqual(disk.list(DIRECTORY), []);
+});
+
+test('send() writes no file if it gets a view, and closes every view', () => {
+  const fixture = new Fixture();
+  fixture.views = 'readable';
+  fixture.send('b', 'c');
+  assert.deepEqual([fixture.events.at(-1), fixture.openViews], ['c true', 0]);
+  fixture.isRefusing = true;
+  for (const end of [() => fixture.clock.advance(60_000), () => fixture.traffic.close()]) {
+    fixture.send('b');
+    assert.equal(fixture.openViews, 1);
+    end();
+    assert.equal(fixture.openViews, 0);
+  }
+  assert.equal(fixture.copies, 0);
+});
+
+test('send() writes a file after a view has expired', () => {
+  for (const isHashed of [false, true]) {
+    const fixture = new Fixture();
+    Object.assign(fixture, { views: 'readable', isRefusing: true });
+    if (isHashed) fixture.send('c');
+    Object.assign(fixture, { views: 'expired', isRefusing: false });
+    fixture.send('c');
+    fixture.send('c');
+    assert.deepEqual([fixture.events.at(-1), fixture.copies, fixture.openViews], ['c true', 1, 0]);
+  }
 });
 
 test('send() reports a failed snapshot, and tries again on the next call', () => {
@@ -245,32 +298,38 @@ test('an interrupted installation resumes only with a verified snapshot', () => 
     fixture.clock.settle();
     assert.deepEqual(fixture.events, damaged ? ['held'] : ['held', 'replaced']);
     assert.deepEqual(fixture.fatal, damaged ? ['corrupt'] : []);
-    assert.equal(fixture.open().list(GROUP).length, damaged ? 0 : 1);
+    assert.equal(fixture.open().list(GROUP).length, 0);
   }
 });
 
-test('a node keeps only the two newest snapshots that it has received', () => {
+test('a node keeps no snapshot that it has installed', () => {
   const fixture = new Fixture();
   for (const index of [8, 9, 10]) {
     fixture.replica.damaged = true;
     assert.equal(fixture.receive(index), 'installed');
   }
-  const kept = fixture.store.list(GROUP).map(({ position }) => position.index);
-  assert.deepEqual(kept, [10, 9]);
+  assert.deepEqual(fixture.disk.list(DIRECTORY), []);
 });
 
-test('send() replaces a stored snapshot after a failed transfer only if it is damaged', () => {
-  for (const damage of ['none', 'flipped', 'truncated']) {
+test('send() replaces a snapshot that is truncated, or was refused when complete', () => {
+  for (const damage of ['refused', 'truncated']) {
     const fixture = new Fixture();
-    const { path } = fixture.finish();
-    if (damage === 'flipped') fixture.disk.flip(path, 1234, 4);
-    if (damage === 'truncated') fixture.disk.replace(path, STATE.subarray(0, 1234));
-    fixture.lastAnswer = { kind: 'refused', reason: 'wrong hash' };
-    for (let attempt = 0; attempt < 2; attempt++) {
-      fixture.traffic.send({ to: 'c', minimum: MARK });
-      fixture.clock.settle();
-    }
-    assert.equal(fixture.copies, damage === 'none' ? 0 : 1, damage);
+    fixture.isRefusing = true;
+    const read = fixture.store.read.bind(fixture.store);
+    let isTruncated = false;
+    fixture.store.read = (local) => {
+      const file = read(local);
+      return { ...file, read: (into, position) => (isTruncated ? 0 : file.read(into, position)) };
+    };
+    fixture.send('c');
+    fixture.isRefusing = false;
+    if (damage === 'truncated') isTruncated = true;
+    else fixture.lastAnswer = { kind: 'refused', reason: 'wrong hash' };
+    fixture.send('c');
+    assert.deepEqual([fixture.events.at(-1), fixture.disk.list(DIRECTORY)], ['c false', []]);
+    isTruncated = false;
+    fixture.send('c');
+    assert.equal(fixture.copies, 2, damage);
   }
 });
 

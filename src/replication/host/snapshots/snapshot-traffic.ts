@@ -16,6 +16,7 @@ import { TOPIC } from '../../replica/topics.ts';
 import { CLUSTER_GROUP, isWitness } from '../node-ports.ts';
 import { CatchUp } from './catch-up.ts';
 import { SnapshotReceiver } from './snapshot-receiver.ts';
+import { SnapshotSource } from './snapshot-source.ts';
 import { decodeAnswer, decodePiece, encodeAnswer, encodePiece } from './snapshot-wire.ts';
 
 /** Interval at which a node with a damaged database asks the leader for a snapshot. */
@@ -24,19 +25,13 @@ const ASK_MS = 500;
 /** Timeout for sending a snapshot to a witness, a node that stores the log but no database. */
 const MARK_MS = 5000;
 
-/** How many snapshots of a group stay on disk. Each is as large as the database. */
-const SNAPSHOTS_KEPT = 2;
-
 /** The placeholder hash of an empty snapshot, which is sent to nodes that store no database. */
 const NO_HASH = '0'.repeat(64);
-
-/** The result of requesting a snapshot, which is either the snapshot or an error message. */
-type Provided = { readonly snapshot: Snapshot } | { readonly error: string };
 
 /** Sends and receives the snapshots of a group. */
 export class SnapshotTraffic {
   readonly #replica: Replica;
-  readonly #machine: Machine;
+  readonly #source: SnapshotSource;
   readonly #store: SnapshotStore;
   readonly #calls: Calls;
   readonly #clock: Clock;
@@ -47,7 +42,6 @@ export class SnapshotTraffic {
   readonly #isWitness: boolean;
   readonly #catchUp: CatchUp;
   readonly #receiver: SnapshotReceiver;
-  #taking: ((outcome: Provided) => void)[] = [];
   #closed = false;
 
   constructor(options: {
@@ -69,7 +63,7 @@ export class SnapshotTraffic {
   }) {
     this.#replica = options.replica;
     this.#group = options.replica.group;
-    this.#machine = options.machine;
+    this.#source = new SnapshotSource(options);
     this.#store = options.store;
     this.#calls = options.calls;
     this.#clock = options.clock;
@@ -87,6 +81,8 @@ export class SnapshotTraffic {
     this.#calls.handle(this.#group, TOPIC.copy, (from, body, answer) => {
       this.#onCopyAsked(from, body, answer);
     });
+    // A crash may have left a snapshot that was installed. Earlier releases kept them, too.
+    this.#prune(options.machine.applied);
   }
 
   /** Sends a snapshot to a follower that needs entries which are no longer in the log. */
@@ -100,15 +96,15 @@ export class SnapshotTraffic {
   finish(snapshot: Snapshot): void {
     this.#receiver.finishing(true);
     this.#replica.repair.hold();
-    this.#store.verify(snapshot, (error) => {
+    this.#source.pause();
+    this.#store.verifyUnlessNew(snapshot, (error) => {
       if (this.#closed) return;
       if (error !== null) {
         // The snapshot is damaged, so stop the node. When restarted, it requests a new snapshot.
         this.#onUnusable(error);
         return;
       }
-      this.#countInstalled();
-      this.#replica.repair.replaceState(snapshot.path, (index) => {
+      this.#replaceState(snapshot.path, (index) => {
         this.#receiver.finishing(false);
         this.#logger.info?.('Finished the installation of a snapshot', { index });
       });
@@ -127,6 +123,7 @@ export class SnapshotTraffic {
   close(): void {
     this.#closed = true;
     this.#catchUp.close();
+    this.#source.close();
   }
 
   /**
@@ -188,11 +185,7 @@ export class SnapshotTraffic {
       clock: this.#clock,
       logger: this.#logger,
       port: {
-        provide: (minimum, done) => {
-          this.#provide(minimum, done);
-        },
-        open: (snapshot) => this.#store.read(snapshot),
-        verify: (snapshot, done) => this.#store.verify(snapshot, done),
+        provide: (minimum, done) => this.#source.provide(minimum, done),
         ask: (to, body, timeoutMs, done) => {
           const question = { group: this.#group, topic: TOPIC.snapshot, body, timeoutMs };
           this.#calls.call(to, question, (result) => {
@@ -213,57 +206,11 @@ export class SnapshotTraffic {
     });
   }
 
-  /**
-   * Passes a snapshot to `done`. Its index is at least `minimum`, and the log still contains every
-   * entry after that index. A new snapshot is taken only if no stored one meets these conditions.
-   */
-  #provide(minimum: Index, done: (outcome: Provided) => void): void {
-    const least = Math.max(minimum, this.#replica.core.first - 1);
-    const newest = this.#store.newest(this.#group);
-    const stored = newest !== null && newest.position.index >= least ? newest : undefined;
-    if (stored !== undefined) {
-      this.#clock.defer(() => {
-        done({ snapshot: stored });
-      });
-      return;
-    }
-    this.#taking.push(done);
-    if (this.#taking.length === 1) this.#take();
-  }
-
-  #take(): void {
-    const local = this.#store.begin(this.#group);
-    // Prevent log compaction until the snapshot's index is known.
-    this.#replica.pin('snapshot', this.#replica.core.first - 1);
-    this.#machine.snapshot(local.path, (outcome) => {
-      const mark = outcome.ok ? this.#replica.core.markAt(outcome.index) : null;
-      if (mark === null) {
-        this.#store.abandon(local);
-        const reason = outcome.ok
-          ? 'the log no longer contains the entry at which the snapshot was taken'
-          : outcome.reason;
-        this.#taken({ error: reason });
-        return;
-      }
-      const { index, term, config } = mark;
-      this.#store.finish(local, { position: { index, term }, config }, (error, snapshot) => {
-        if (snapshot !== null) this.#taken({ snapshot });
-        else this.#taken({ error: error?.message ?? 'the snapshot could not be stored' });
-      });
-    });
-  }
-
-  #taken(outcome: Provided): void {
-    const waiting = this.#taking;
-    this.#taking = [];
-    for (const done of waiting) done(outcome);
-    this.#replica.unpin('snapshot');
-    if ('snapshot' in outcome) this.#prune();
-  }
-
-  #prune(): void {
+  #prune(through: Index): void {
+    // The group may be open again, and installing one of them.
+    if (this.#closed) return;
     try {
-      this.#store.prune(this.#group, SNAPSHOTS_KEPT);
+      this.#store.prune(this.#group, through);
     } catch (error) {
       this.#logger.warn?.('Cannot delete old snapshots', { reason: messageOf(error) });
     }
@@ -299,20 +246,22 @@ export class SnapshotTraffic {
   ): void {
     this.#replica.repair.install(mark, (accepted) => {
       if (!accepted && !this.#replica.damaged) {
-        this.#prune();
+        this.#prune(Infinity);
         done('ignored');
         return;
       }
-      this.#countInstalled();
-      this.#replica.repair.replaceState(path, () => {
-        this.#prune();
-        done('installed');
-      });
+      this.#replaceState(path, () => done('installed'));
     });
   }
 
-  #countInstalled(): void {
+  #replaceState(path: string, done: (applied: Index) => void): void {
     this.#measures.copiesInstalled++;
     if (this.#group !== CLUSTER_GROUP) this.#measures.dataCopiesInstalled++;
+    this.#source.pause();
+    this.#replica.repair.replaceState(path, (applied) => {
+      this.#prune(Infinity);
+      this.#source.resume();
+      done(applied);
+    });
   }
 }

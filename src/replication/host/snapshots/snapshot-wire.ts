@@ -38,7 +38,7 @@ export function encodePiece(piece: SnapshotPiece): Uint8Array {
     .u53(piece.size)
     .u53(piece.offset)
     .blob(piece.bytes)
-    .copy();
+    .view();
 }
 
 /** Decodes a snapshot chunk. Returns null if it is malformed. */

@@ -1,0 +1,197 @@
+/**
+ * Provides the snapshots that a group sends. A snapshot is read straight from the state machine if
+ * that is possible, and from a temporary file otherwise. Transfers share the newest one. It is
+ * closed after the last of them, or a while later if that one may be resumed.
+ */
+
+import { hashFile } from '../../../base/disk/hash-file.ts';
+import type { Clock, Timer } from '../../../base/pure/clock.ts';
+import { messageOf } from '../../../base/pure/errors.ts';
+import type { SnapshotStore } from '../../journal/snapshots.ts';
+import type { SnapshotMark } from '../../raft/effects.ts';
+import type { Index } from '../../raft/entry.ts';
+import type { Machine, SnapshotView } from '../../replica/machine.ts';
+import type { Replica } from '../../replica/replica.ts';
+
+/** How long a snapshot is kept after an interrupted transfer. A node can restart in that time. */
+const RESUME_MS = 60_000;
+
+/** How a transfer ended. `unusable`: the snapshot was unreadable, or refused when complete. */
+export type TransferEnd = 'installed' | 'interrupted' | 'unusable';
+
+/** A snapshot for one transfer, which must call `release` once. */
+export interface OutgoingSnapshot extends Pick<SnapshotView, 'read'> {
+  readonly mark: SnapshotMark;
+  /** SHA-256, 64 hexadecimal digits. */
+  readonly hash: string;
+  readonly size: number;
+  release(end: TransferEnd): void;
+}
+
+/** A snapshot, or the reason why there is none. */
+export type Provided = { readonly snapshot: OutgoingSnapshot } | { readonly error: string };
+
+/** What a `SnapshotSource` uses. */
+export interface SnapshotSourceParts {
+  readonly replica: Replica;
+  readonly machine: Machine;
+  readonly store: SnapshotStore;
+  readonly clock: Clock;
+}
+
+interface Taken extends Pick<OutgoingSnapshot, 'mark' | 'hash' | 'size'> {
+  readonly view: SnapshotView;
+  transfers: number;
+}
+
+/** The outgoing snapshots of one group. */
+export class SnapshotSource {
+  readonly #parts: SnapshotSourceParts;
+  readonly #closing = { cancelled: false };
+  readonly #open = new Set<SnapshotView>();
+  readonly #waiting: ((outcome: Provided) => void)[] = [];
+  #newest: Taken | null = null;
+  #expiry: Timer | null = null;
+  #isTaking = false;
+  #isPaused = false;
+  /** Set after a snapshot has failed. Heavy writing can end every view, but not a file. */
+  #needsFile = false;
+
+  constructor(parts: SnapshotSourceParts) {
+    this.#parts = parts;
+  }
+
+  /** Provides a snapshot at `minimum` or later. The log has every entry that follows it. */
+  provide(minimum: Index, done: (outcome: Provided) => void): void {
+    const { replica, clock } = this.#parts;
+    const newest = this.#newest;
+    if (newest !== null && newest.mark.index >= Math.max(minimum, replica.core.first - 1)) {
+      const snapshot = this.#lend(newest);
+      clock.defer(() => done({ snapshot }));
+      return;
+    }
+    this.#waiting.push(done);
+    this.#take();
+  }
+
+  /** Takes no snapshot until `resume`. Call it before the state machine's content is replaced. */
+  pause(): void {
+    this.#isPaused = true;
+    this.#dropNewest();
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    this.#take();
+  }
+
+  /** Closes all snapshots, also those in use. Callers that wait get no answer. */
+  close(): void {
+    this.#closing.cancelled = true;
+    this.pause();
+    for (const view of this.#open) this.#close(view);
+  }
+
+  #take(): void {
+    if (this.#isTaking || this.#isPaused || this.#waiting.length === 0) return;
+    const { replica, machine } = this.#parts;
+    this.#isTaking = true;
+    this.#dropNewest();
+    // Prevent log compaction until the transfers have pinned the snapshot's index.
+    replica.pin('snapshot', replica.core.first - 1);
+    if (this.#needsFile || machine.viewSnapshot === undefined) this.#writeFile();
+    else machine.viewSnapshot((view) => (view === null ? this.#writeFile() : this.#hash(view)));
+  }
+
+  #writeFile(): void {
+    const { replica, machine, store } = this.#parts;
+    const local = store.begin(replica.group);
+    this.#needsFile = false;
+    machine.snapshot(local.path, (outcome) => {
+      let view: SnapshotView;
+      try {
+        if (!outcome.ok) throw new Error(outcome.reason);
+        view = { index: outcome.index, ...store.read(local) };
+      } catch (error) {
+        store.abandon(local);
+        this.#answer(() => ({ error: messageOf(error) }));
+        return;
+      }
+      this.#hash(view);
+    });
+  }
+
+  #hash(view: SnapshotView): void {
+    const { replica, clock } = this.#parts;
+    if (this.#closing.cancelled) {
+      view.close();
+      return;
+    }
+    this.#open.add(view);
+    const fail = (error: string): void => {
+      this.#close(view);
+      this.#answer(() => ({ error }));
+    };
+    const mark = replica.core.markAt(view.index);
+    if (mark === null) {
+      clock.defer(() => fail('the log no longer contains the entry of the snapshot'));
+      return;
+    }
+    // The first step is deferred, so that `provide` never answers within a turn of the replica.
+    clock.defer(() => {
+      hashFile(view, clock, this.#closing, (error, found) => {
+        if (found === null) {
+          this.#needsFile = true;
+          fail(messageOf(error));
+          return;
+        }
+        const taken = { ...found, mark, view, transfers: 0 };
+        this.#newest = taken;
+        this.#answer(() => ({ snapshot: this.#lend(taken) }));
+      });
+    });
+  }
+
+  #answer(outcome: () => Provided): void {
+    if (this.#closing.cancelled) return;
+    this.#isTaking = false;
+    // All transfers are counted before the first can end, and close the snapshot.
+    const answers = this.#waiting.splice(0).map((done) => ({ done, provided: outcome() }));
+    for (const { done, provided } of answers) done(provided);
+    this.#parts.replica.unpin('snapshot');
+  }
+
+  #lend(taken: Taken): OutgoingSnapshot {
+    const { mark, hash, size, view } = taken;
+    taken.transfers++;
+    this.#expiry?.cancel();
+    return {
+      mark,
+      hash,
+      size,
+      read: (into, position) => view.read(into, position),
+      release: (end) => this.#release(taken, end),
+    };
+  }
+
+  #release(taken: Taken, end: TransferEnd): void {
+    taken.transfers--;
+    const isUnused = taken.transfers === 0;
+    if (end === 'unusable') this.#needsFile = true;
+    if (taken !== this.#newest) {
+      if (isUnused) this.#close(taken.view);
+    } else if (end === 'unusable' || (end === 'installed' && isUnused)) this.#dropNewest();
+    else if (isUnused) this.#expiry = this.#parts.clock.after(RESUME_MS, () => this.#dropNewest());
+  }
+
+  /** Gives the newest snapshot to no further transfer. */
+  #dropNewest(): void {
+    this.#expiry?.cancel();
+    if (this.#newest?.transfers === 0) this.#close(this.#newest.view);
+    this.#newest = null;
+  }
+
+  #close(view: SnapshotView): void {
+    if (this.#open.delete(view)) view.close();
+  }
+}
