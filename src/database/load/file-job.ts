@@ -1,6 +1,7 @@
 /** The SQL work of a load, on files that no client can see. It blocks its thread. */
 
 import type { Disk } from '../../base/disk/disk.ts';
+import { must } from '../../base/pure/assert.ts';
 import { encodeText } from '../../base/pure/bytes.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
@@ -9,8 +10,15 @@ import { memoryShare } from '../../base/system/memory.ts';
 import { ConnectionState } from '../../sqlite/execute/connection-state.ts';
 import { outdatedTables } from '../../sqlite/execute/stored-codes.ts';
 import { DEFAULT_LIMITS } from '../../sqlite/execute/work.ts';
-import { checkDatabase, foreignCollations, LACKING, warningsOf } from '../../sqlite/load/check.ts';
+import {
+  checkDatabase,
+  FLAWLESS,
+  foreignCollations,
+  LACKING,
+  warningsOf,
+} from '../../sqlite/load/check.ts';
 import { missingModules } from '../../sqlite/load/dumped-schema.ts';
+import { isFlawless } from '../../sqlite/load/flawless.ts';
 import { convertGraphIndexes, hasGraphIndexes } from '../../sqlite/load/graph-indexes.ts';
 import { rebuild } from '../../sqlite/load/rebuild.ts';
 import { rebuildIndexes, renewLoadedCodes } from '../../sqlite/load/repair.ts';
@@ -30,6 +38,9 @@ import { type StagedDatabase, StagedFile } from './staged-file.ts';
 
 const CACHE = 'PRAGMA cache_size = -16000; PRAGMA temp_store = file;';
 const LIMITS = { ...DEFAULT_LIMITS, statementMs: Infinity };
+
+/** SQLite checks a smaller file fast enough, because its cache holds all of it. */
+const LARGE_BYTES = 16_000_000;
 
 /** Matches SQLite's error for that option of a table, and captures the table's name. */
 const RANDOM_ROWID = /^malformed database schema \((.*)\) - (?:near "rowid"|.* option: random$)/is;
@@ -124,7 +135,9 @@ class Run implements Disposable {
     const collations = foreignCollations(from);
     for (const name of collations) from.addBinaryCollation(name);
     const depth = isCopied || collations.length > 0 ? 'quick' : 'full';
-    const checked = checkDatabase(from, utf16 === null ? depth : 'pages');
+    const { reader } = must(this.#files.get(source.path), () => `${source.path} is not open`);
+    const isKnown = depth === 'full' && source.bytes >= LARGE_BYTES && isFlawless(from, reader);
+    const checked = isKnown ? FLAWLESS : checkDatabase(from, utf16 === null ? depth : 'pages');
     warnings.push(...warningsOf(checked));
     const to = this.#openTarget();
     for (const name of collations) to.addBinaryCollation(name);

@@ -1,6 +1,7 @@
 import type { Disk, DiskFile } from '../../base/disk/disk.ts';
 import { checkFreeSpace } from '../../base/disk/free-space.ts';
 import type { Heap, VirtualFile } from '../../sqlite/wasm/files.ts';
+import { BlockReader } from './block-reader.ts';
 
 /** Unsynced data is flushed in steps, because one large flush would delay the journal's syncs. */
 const SYNC_BYTES = 16_777_216;
@@ -17,6 +18,8 @@ export interface StagedDatabase {
 
 /** SQLite's access to a `StagedDatabase`, which it sees in rollback mode and as UTF-8. */
 export class StagedFile implements VirtualFile {
+  /** Reads the bytes as they are on the disk. */
+  readonly reader: BlockReader;
   readonly #heap: Heap;
   readonly #disk: Disk;
   readonly #path: string;
@@ -29,19 +32,21 @@ export class StagedFile implements VirtualFile {
     this.#disk = disk;
     this.#path = path;
     this.#file = disk.open(path, disk.exists(path) ? 'existing' : 'create');
+    this.reader = new BlockReader(this.#file);
     this.#size = bytes;
   }
 
   read(to: number, length: number, offset: number): number {
     const wanted = Math.max(0, Math.min(length, this.#size - offset));
     const into = this.#heap.bytes.subarray(to, to + wanted);
-    const read = wanted === 0 ? 0 : this.#file.read(into, offset);
+    const read = wanted === 0 ? 0 : this.reader.read(into, offset);
     if (offset === 0)
       into.fill(1, FORMATS_AT, FORMATS_AT + 2).fill(1, ENCODING_AT, ENCODING_AT + 1);
     return read;
   }
 
   write(from: number, length: number, offset: number): void {
+    this.reader.forget();
     this.#file.write(this.#heap.bytes.subarray(from, from + length), offset);
     this.#size = Math.max(this.#size, offset + length);
     this.#unsynced += length;

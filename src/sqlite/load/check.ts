@@ -29,6 +29,9 @@ export interface Checked {
   readonly skipped: ReadonlyMap<string, string>;
 }
 
+/** The result for a database without findings. */
+export const FLAWLESS: Checked = { indexes: new Set(), misfits: new Set(), skipped: new Map() };
+
 /** Returns the rows of a query. With `latin1`, a text has one character for each byte of UTF-8. */
 export function textRows(
   connection: Connection,
@@ -127,7 +130,7 @@ export function modulesOf(connection: Connection): string[] {
 }
 
 /** SQLite's check does not notice a partial index that has rows outside its condition. */
-function* overfullIndexes(connection: Connection, only: string | null): Generator<string> {
+export function* overfullIndexes(connection: Connection, only: string | null): Generator<string> {
   for (const [name = '', table = '', sql = ''] of textRows(connection, PARTIAL)) {
     // A definition that is not UTF-8 cannot be repeated in a query.
     if ((only ?? table) !== table || sql.includes('\uFFFD')) continue;
