@@ -38,7 +38,7 @@ test('S1: frequent snapshots combined with repeated failovers lose no data', () 
 });
 
 test('S3: a snapshot that arrives while entries are being applied does not mix with them', () => {
-  const plans = seeds(2, (seed) =>
+  const plans = seeds(3, (seed) =>
     planOf(seed, { ...EAGER_COMPACTION, machineMs: 15, thinkMs: 20 }, (at) => [
       // After the first isolation, the node has many entries to apply. During the second, the
       // leader compacts its log, so the node then needs a snapshot.

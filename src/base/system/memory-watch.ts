@@ -45,6 +45,9 @@ const RELEASE_TIME_PART = 1 / 200;
 /** What a worker thread takes before it does any work. */
 const THREAD_BYTES = 15 * 1_048_576;
 
+/** Collecting the young generation takes a fraction of the time of transferring this much. */
+const GARBAGE_BYTES_MAX = 4_194_304;
+
 /** The name under which worker threads learn that memory is watched. */
 const INHERITED = 'quorlite:memory-watch';
 
@@ -108,6 +111,7 @@ export class MemoryWatch {
 
 let watch = getEnvironmentData(INHERITED) === true ? systemWatch() : null;
 let gc: ((options: object) => void) | null = null;
+let garbageBytes = 0;
 let release: NodeJS.Timeout | null = null;
 let releaseDelayMs = RELEASE_MS_MIN;
 
@@ -143,6 +147,18 @@ export function releaseSharedMemory(): void {
   }, releaseDelayMs).unref();
 }
 
+/**
+ * Notes that a long transfer is dropping buffers of this size. It makes too few other objects for
+ * V8 to collect the young generation, so V8 would collect the whole heap again and again.
+ */
+export function noteBufferGarbage(bytes: number): void {
+  if (watch === null) return;
+  garbageBytes += bytes;
+  if (garbageBytes < GARBAGE_BYTES_MAX) return;
+  garbageBytes = 0;
+  collector()({ type: 'minor' });
+}
+
 function systemWatch(): MemoryWatch {
   return new MemoryWatch({
     budget: memoryBytes(),
@@ -155,10 +171,15 @@ function systemWatch(): MemoryWatch {
 }
 
 function collect(flavor: 'regular' | 'last-resort'): void {
+  collector()({ type: 'major', execution: 'sync', flavor });
+}
+
+function collector(): (options: object) => void {
+  if (gc !== null) return gc;
   // Only a context that is created after the flag was set has the function.
   v8.setFlagsFromString('--expose-gc');
-  gc ??= runInNewContext('gc') as (options: object) => void;
-  gc({ type: 'major', execution: 'sync', flavor });
+  gc = runInNewContext('gc') as (options: object) => void;
+  return gc;
 }
 
 function used(): number {

@@ -81,7 +81,7 @@ export function assembleDatabase(
     clock,
     leaderWaitMs,
     trailingBytes,
-    backup: (job, settle) => machine.backup(job, settle),
+    backup: (content) => machine.backup(content),
     pull: (request, epoch) => {
       const origin = (): string => `${host.cluster} ${group.id}`;
       return pull({ replica, clock, origin, machine }, request, epoch);

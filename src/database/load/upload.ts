@@ -13,6 +13,7 @@ import type { Clock } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { hexadecimal, type Random } from '../../base/pure/prng.ts';
 import type { Pieces } from '../../base/system/input.ts';
+import { noteBufferGarbage } from '../../base/system/memory-watch.ts';
 import { contentOf } from '../../sqlite/load/content.ts';
 import type { FileHeader } from '../../sqlite/load/file-header.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
@@ -27,6 +28,9 @@ import { partsOf } from './script-parts.ts';
 
 /** A dump is larger than its database, above all because it has blobs in hexadecimal. */
 const SCRIPT_BYTES_MAX = 4 * DATABASE_BYTES_MAX;
+
+/** The free disk space is measured once for this many bytes. */
+const UNCHECKED_BYTES = 1_048_576;
 
 /** Finds a call in a script or in the pages of a schema, also if it spans two pieces. */
 const SOUNDEX_CALL = /soundex["`\]\s]{0,9}\(/i;
@@ -158,6 +162,7 @@ export class Upload implements Disposable {
     const bytesMax = this.isScript ? SCRIPT_BYTES_MAX : bytesAllowed(this.#options.maxBytes);
     const { olderNode } = this.#options;
     let text = '';
+    let checkedBytes = 0;
     for await (const piece of pieces) {
       if (olderNode !== undefined) {
         text = text.slice(-CALL_LENGTH_MAX) + Buffer.from(piece).toString('latin1');
@@ -170,7 +175,11 @@ export class Upload implements Disposable {
         const what = this.isScript ? 'script' : 'database';
         throw new QuorliteError('too-large', `the ${what} exceeds the limit of ${bytesMax} bytes`);
       }
-      checkFreeSpace(disk, directory, expected - this.bytes + piece.length);
+      if (this.bytes > checkedBytes) {
+        checkFreeSpace(disk, directory, expected - this.bytes + piece.length);
+        checkedBytes = this.bytes + UNCHECKED_BYTES;
+      }
+      noteBufferGarbage(piece.length);
       yield piece;
     }
   }

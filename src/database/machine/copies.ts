@@ -2,23 +2,29 @@ import type { Clock } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { Settle } from '../../base/pure/settle.ts';
+import { nextTurn } from '../../base/system/waiting.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { SnapshotOutcome, SnapshotView } from '../../replication/replica/machine.ts';
+import type { BaseFile } from '../../sqlite/pages/base-file.ts';
 import { CopyView } from '../../sqlite/pages/copy-view.ts';
 import type { MainFile } from '../../sqlite/pages/main-file.ts';
 import { type KeptState, plainState } from '../../sqlite/pages/readers.ts';
 import type { CheckpointInfo } from '../../sqlite/pages/state-record.ts';
 import { PinnedPages } from '../../sqlite/pages/versioned-pages.ts';
 import type { PageVersions } from '../../sqlite/pages/versions.ts';
+import type { BackupContent } from '../../sqlite/request/backup.ts';
+import { filePieces, needsSqlite } from '../state/backup.ts';
 import { failureOf } from '../state/failure.ts';
 import type { LongBackup, LongWork } from '../state/long-work.ts';
+import { makeChannel, receivePieces } from '../state/piece-channel.ts';
 import { HeldStates } from './held-states.ts';
 
 /** A backup in progress. */
 export interface BegunBackup {
   /** Index of the newest entry that the backup includes. */
   readonly index: Index;
-  /** Cancels the backup. */
+  readonly pieces: AsyncIterable<Uint8Array>;
+  /** Cancels the backup. Call it after the last piece, too. */
   readonly end: () => void;
 }
 
@@ -44,8 +50,10 @@ export class Copies {
   readonly held: HeldStates;
   readonly #options: CopiesOptions;
   readonly #callbacks = new PendingCallbacks();
-  /** Ends the reads of `pin`. */
+  /** Ends the reads of `pin`, of views and of backups. */
   #pinned = { cancelled: false };
+  /** The state that the main thread is backing up. */
+  #backedUp: KeptState | null = null;
 
   constructor(options: CopiesOptions) {
     this.#options = options;
@@ -93,7 +101,7 @@ export class Copies {
    * versions of its pages need too much space.
    */
   view(): SnapshotView | null {
-    const { main, versions, facts, isBroken, isDamage } = this.#options;
+    const { versions, facts, isBroken } = this.#options;
     if (isBroken()) return null;
     let state: KeptState;
     try {
@@ -102,39 +110,61 @@ export class Copies {
       if (error instanceof QuorliteError && error.code === 'overloaded') return null;
       throw error;
     }
-    const { version: index, pageCount } = state;
-    const pinned = this.#pinned;
-    const copy = new CopyView(
-      main.inOrder({
-        pageCount,
-        read: (page, into, at) => versions.readPage(page, index, into, at),
-      }),
-      { index, ...facts() },
-    );
-    const read: SnapshotView['read'] = (into, position) => {
-      if (pinned.cancelled || !state.isHeld)
-        throw new QuorliteError('timeout', 'the pages of the snapshot are no longer kept');
-      try {
-        return copy.read(into, position);
-      } catch (error) {
-        isDamage(error);
-        throw error;
-      }
-    };
-    return { index, read, close: () => state.release() };
+    const index = state.version;
+    const copy = new CopyView(this.#pagesOf(state), { index, ...facts() });
+    return { index, read: copy.read.bind(copy), close: () => state.release() };
   }
 
   /**
-   * Backs up the committed data. The last chunk goes to `settle`, all earlier ones to `channel`.
-   * The backup reads from a snapshot, and fails if the node discards that snapshot to free memory.
+   * Backs up the committed data. The backup fails if the node discards its state to free memory.
    *
-   * @throws {QuorliteError} `overloaded` if too many snapshots are in use
+   * @throws {QuorliteError} `overloaded` if too many states are kept
    */
-  backup(
-    { content, channel }: Pick<LongBackup, 'content' | 'channel'>,
-    settle: Settle<Uint8Array>,
-  ): BegunBackup {
+  backup(content: BackupContent): BegunBackup {
     const state = this.#options.versions.keep();
+    // Reading pages costs the main thread no more than receiving them from a worker. Further
+    // backups use the workers all the same, because those limit how many run at a time.
+    if (needsSqlite(content, state) || this.#backedUp !== null)
+      return this.#backUpOnWorker(state, content);
+    const { clock } = this.#options;
+    const all = filePieces(this.#pagesOf(state), content);
+    this.#backedUp = state;
+    const end = (): void => {
+      if (this.#backedUp !== state) return;
+      this.#backedUp = null;
+      state.release();
+    };
+    const pieces = async function* (this: Copies): AsyncGenerator<Uint8Array> {
+      for (const piece of all) {
+        yield piece;
+        await nextTurn(clock);
+        if (this.#backedUp !== state)
+          throw new QuorliteError('timeout', 'The backup was cancelled');
+      }
+    };
+    return { index: state.version, pieces: pieces.call(this), end };
+  }
+
+  /** Returns the pages of `state`, for reading in order on this thread. */
+  #pagesOf(state: KeptState): BaseFile {
+    const { main, versions, isDamage } = this.#options;
+    const pinned = this.#pinned;
+    const read: BaseFile['read'] = (page, into, at) => {
+      if (pinned.cancelled || !state.isHeld)
+        throw new QuorliteError('timeout', 'Cannot copy the database: its snapshot expired');
+      try {
+        versions.readPage(page, state.version, into, at);
+      } catch (error) {
+        isDamage(error);
+        throw failureOf(error);
+      }
+    };
+    return main.inOrder({ pageCount: state.pageCount, read });
+  }
+
+  #backUpOnWorker(state: KeptState, content: BackupContent): BegunBackup {
+    const channel = makeChannel();
+    const settle = Promise.withResolvers<Uint8Array>();
     const job: LongBackup = { kind: 'backup', at: plainState(state), content, channel };
     const end = this.#options.longWork.backup(job, {
       resolve: (last) => {
@@ -150,7 +180,7 @@ export class Copies {
         settle.reject(error);
       },
     });
-    return { index: state.version, end };
+    return { index: state.version, pieces: receivePieces(channel, settle.promise), end };
   }
 
   /** Keeps the committed pages readable until `forget`. @throws {QuorliteError} `not-ready` */

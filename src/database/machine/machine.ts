@@ -338,8 +338,8 @@ export class DatabaseMachine implements Machine {
   }
 
   /** See `Copies.backup`. */
-  backup(job: Pick<LongBackup, 'content' | 'channel'>, settle: Settle<Uint8Array>): BegunBackup {
-    return this.#copies.backup(job, settle);
+  backup(content: LongBackup['content']): BegunBackup {
+    return this.#copies.backup(content);
   }
 
   restore(path: string, done: (applied: Index) => void): void {

@@ -29,7 +29,6 @@ import type { PullRequest } from '../replicas/pull.ts';
 import { moved } from '../state/failure.ts';
 import type { KeptReplies } from '../state/kept-replies.ts';
 import { ROLLBACK } from '../state/long-work.ts';
-import { makeChannel, receivePieces } from '../state/piece-channel.ts';
 import type { Changes, ChangesRequest } from './changes.ts';
 import type { Database } from './database.ts';
 import type { GroupDatabase } from './group-database.ts';
@@ -407,7 +406,7 @@ export class ReplicatedDatabase implements GroupDatabase {
   }
 }
 
-/** Starts a backup of the locally committed data on a worker thread. */
+/** Starts a backup of the locally committed data. */
 export type BackUp = DatabaseMachine['backup'];
 
 /**
@@ -418,11 +417,9 @@ async function beginBackup(
   backUp: BackUp,
   { content, caller }: BackupRequest,
 ): Promise<Omit<Backup, 'servedBy'>> {
-  const channel = makeChannel();
-  const last = Promise.withResolvers<Uint8Array>();
-  const { index, end } = backUp({ content, channel }, last);
+  const { index, pieces: source, end } = backUp(content);
   caller?.onDisconnect(end);
-  const pieces = Readable.from(receivePieces(channel, last.promise));
+  const pieces = Readable.from(source);
   pieces.once('close', end);
   await once(pieces, 'readable');
   return { index, pieces };

@@ -1,5 +1,6 @@
+import { noteBufferGarbage } from '../../base/system/memory-watch.ts';
 import { dump } from '../../sqlite/execute/dump.ts';
-import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
+import { type BaseFile, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { toPlain } from '../../sqlite/pages/first-page.ts';
 import type { PageReader } from '../../sqlite/pages/page-reader.ts';
 import type { BackupContent } from '../../sqlite/request/backup.ts';
@@ -35,12 +36,12 @@ export interface BackupSource {
 
 /** Passes a backup to `send`, piece by piece. */
 export function writeBackup(
-  { format, tables, vacuum }: BackupContent,
+  content: BackupContent,
   { reader, connect, vacuumed }: BackupSource,
   send: SendPiece,
 ): void {
-  // A database that was never written has no page. VACUUM gives its file a header.
-  if (format === 'sql' || vacuum || reader.pageCount === 0) {
+  const { format, tables } = content;
+  if (needsSqlite(content, reader)) {
     const connection = connect();
     try {
       if (format === 'sql') dump(connection, tables, send);
@@ -50,31 +51,32 @@ export function writeBackup(
     }
   }
   if (format === 'sql') return;
-  const isWal = format === 'binary';
   const file = vacuumed();
-  if (file === null) {
-    const { pageCount } = reader;
-    sendPages({ pageCount, isWal, read: reader.read.bind(reader) }, send);
-  } else {
-    const pageCount = file.size() / PAGE_BYTES;
-    sendPages({ pageCount, isWal, read: file.copy.bind(file) }, send);
-  }
+  const read = file === null ? reader.read.bind(reader) : file.copy.bind(file);
+  const pages: BaseFile = {
+    pageCount: file === null ? reader.pageCount : file.size() / PAGE_BYTES,
+    read: (page, into, at) => read((page - 1) * PAGE_BYTES, PAGE_BYTES, into, at),
+  };
+  for (const piece of filePieces(pages, content)) send(piece);
 }
 
-interface Pages {
-  readonly pageCount: number;
-  readonly isWal: boolean;
-  /** Copies `length` bytes at `offset` of the file to position `at` of the buffer `into`. */
-  readonly read: (offset: number, length: number, into: Uint8Array, at: number) => void;
+/** Whether a backup is more than the pages of the database. */
+export function needsSqlite(
+  { format, vacuum }: BackupContent,
+  { pageCount }: Pick<BaseFile, 'pageCount'>,
+): boolean {
+  // A database that was never written has no page. VACUUM gives its file a header.
+  return format === 'sql' || vacuum || pageCount === 0;
 }
 
-function sendPages({ pageCount, isWal, read }: Pages, send: SendPiece): void {
-  const piece = new Uint8Array(PIECE_PAGES * PAGE_BYTES);
-  for (let first = 0; first < pageCount; first += PIECE_PAGES) {
-    const length = Math.min(PIECE_PAGES, pageCount - first) * PAGE_BYTES;
-    for (let at = 0; at < length; at += PAGE_BYTES)
-      read(first * PAGE_BYTES + at, PAGE_BYTES, piece, at);
-    if (first === 0) toPlain(piece, isWal);
-    send(piece.subarray(0, length));
+/** Yields `pages` as an ordinary SQLite file. Each piece has its own memory. */
+export function* filePieces(pages: BaseFile, { format }: BackupContent): Generator<Uint8Array> {
+  for (let first = 0; first < pages.pageCount; first += PIECE_PAGES) {
+    const count = Math.min(PIECE_PAGES, pages.pageCount - first);
+    noteBufferGarbage(count * PAGE_BYTES);
+    const piece = new Uint8Array(Buffer.allocUnsafeSlow(count * PAGE_BYTES).buffer);
+    for (let at = 0; at < count; at++) pages.read(first + at + 1, piece, at * PAGE_BYTES);
+    if (first === 0) toPlain(piece, format === 'binary');
+    yield piece;
   }
 }

@@ -30,9 +30,14 @@ export class CopyView {
     let length = 0;
     while (length < into.length) {
       const at = position + length;
+      if (at < trailerAt && at % PAGE_BYTES === 0 && into.length - length >= PAGE_BYTES) {
+        this.#readPage(at / PAGE_BYTES + 1, into.subarray(length, length + PAGE_BYTES));
+        length += PAGE_BYTES;
+        continue;
+      }
       const rest =
         at < trailerAt
-          ? this.#readPage(Math.floor(at / PAGE_BYTES) + 1).subarray(at % PAGE_BYTES)
+          ? this.#readPage(Math.floor(at / PAGE_BYTES) + 1, this.#page).subarray(at % PAGE_BYTES)
           : this.#readTrailer().subarray(at - trailerAt);
       if (rest.length === 0) break;
       const part = rest.subarray(0, into.length - length);
@@ -42,9 +47,8 @@ export class CopyView {
     return length;
   }
 
-  #readPage(page: number): Uint8Array {
+  #readPage(page: number, bytes: Uint8Array): Uint8Array {
     const sums = this.#sums;
-    const bytes = this.#page;
     this.#pages.read(page, bytes, 0);
     if (page === sums.pageCount + 1) {
       sums.set(page, pageChecksum(bytes));

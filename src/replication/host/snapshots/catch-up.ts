@@ -2,6 +2,7 @@ import type { Clock } from '../../../base/pure/clock.ts';
 import { messageOf } from '../../../base/pure/errors.ts';
 import type { NodeId } from '../../../base/pure/ids.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
+import { noteBufferGarbage } from '../../../base/system/memory-watch.ts';
 import type { SnapshotRequest } from '../../raft/effects.ts';
 import type { Index } from '../../raft/entry.ts';
 import type { OutgoingSnapshot, Provided, TransferEnd } from './snapshot-source.ts';
@@ -112,6 +113,7 @@ export class CatchUp {
     const { mark, hash, size } = snapshot;
     const isLast = at.offset + bytes.length === size;
     transfer.isSent ||= isLast;
+    noteBufferGarbage(bytes.length);
     const body = encodePiece({ mark, hash, size, offset: at.offset, bytes });
     const timeoutMs = PIECE_TIMEOUT_MS + (isLast ? Math.floor(size / INSTALLED_BYTES_PER_MS) : 0);
     this.#port.ask(to, body, timeoutMs, (answer) => {

@@ -1,6 +1,7 @@
 import { messageOf } from '../../../base/pure/errors.ts';
 import type { GroupId } from '../../../base/pure/ids.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
+import { noteBufferGarbage } from '../../../base/system/memory-watch.ts';
 import type { PartialSnapshot } from '../../journal/partial-snapshot.ts';
 import type { Snapshot, SnapshotOffer } from '../../journal/snapshot-file.ts';
 import type { SnapshotStore } from '../../journal/snapshots.ts';
@@ -91,6 +92,7 @@ export class SnapshotReceiver {
     }
     const { partial } = received;
     if (piece.bytes.length > 0) partial.append(piece);
+    noteBufferGarbage(piece.bytes.length);
     if (partial.isFull) this.#accept(partial, piece.mark, answer);
     else partial.whenSynced(() => answer({ kind: 'continue', offset: partial.offset }));
   }
