@@ -1,14 +1,17 @@
 // node bench/limits.ts [PART…]: the sizes that docs/limits.md calls tested, on three nodes of the
 // built package. Each part checks its result through a kill of the leader, and throws if it is
-// wrong. The parts are users, tables, streams, sinks and size.
+// wrong. The parts are users, tables, streams, sinks and size. The last takes --megabytes N, and
+// needs four times that on the disk.
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { rmSync } from 'node:fs';
+import { rmSync, statSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { DatabaseSync } from 'node:sqlite';
 import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
 
 import { connect } from '../src/sdk/remote/connect.ts';
 import { inTurns, secondsSince, TenantCluster } from './tenant-cluster.ts';
@@ -18,25 +21,29 @@ const TABLES = 10_000;
 const TABLES_AT_ONCE = 500;
 const STREAMS = 1000;
 const SINKS = 200;
-const SIZE_MB = 2000;
-const MB_AT_ONCE = 20;
+/** Four rows fill a page, and the index adds about one percent. */
+const ROWS_PER_MEGABYTE = 970;
+const SIZE_FLAGS = { memory: '512MiB' };
+const SIZE_WAIT_MS = 3_600_000;
 /** How many rows the streams and sinks get before the kill, and as many after it. */
 const ROWS = 5;
 const WAIT_MS = 120_000;
 
 const TABLE = 'CREATE TABLE t (id INTEGER PRIMARY KEY, body)';
-const FILL = `WITH n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n WHERE i < ${1000 * MB_AT_ONCE})
-  INSERT INTO t (body) SELECT randomblob(980) FROM n`;
 
 type Part = (cluster: TenantCluster) => Promise<string>;
 
 const PARTS: Readonly<Record<string, Part>> = { users, tables, streams, sinks, size };
 
-const given = process.argv.slice(2);
+const { values, positionals: given } = parseArgs({
+  options: { megabytes: { type: 'string', default: '2000' } },
+  allowPositionals: true,
+});
+assert(Number(values.megabytes) >= 1, '--megabytes must be a number, at least 1');
 for (const name of given.length === 0 ? Object.keys(PARTS) : given) {
   const part = PARTS[name];
   assert(part !== undefined, `The parts are ${Object.keys(PARTS).join(', ')}`);
-  await using cluster = await TenantCluster.start();
+  await using cluster = await TenantCluster.start(part === size ? SIZE_FLAGS : null);
   const startedMs = performance.now();
   const result = await part(cluster);
   const memory = `MiB at most: ${cluster.memory('VmHWM').join(', ')}`;
@@ -129,20 +136,54 @@ async function sinks(cluster: TenantCluster): Promise<string> {
 }
 
 async function size(cluster: TenantCluster): Promise<string> {
-  const db = cluster.client();
-  await db.execute(TABLE);
-  for (let filled = 0; filled < SIZE_MB; filled += MB_AT_ONCE) await db.execute(FILL);
-  const lost = await cluster.leaderOf('main');
-  await cluster.kill(lost);
-  rmSync(`${cluster.root}/n${lost}`, { recursive: true });
-  const startedMs = performance.now();
-  await db.cluster.remove(`n${lost}`);
-  await cluster.restart(lost);
-  while (!(await cluster.isCurrent(lost))) await delay(100);
-  const taken = secondsSince(startedMs);
-  const counted = await cluster.client(lost).query('SELECT max(id) AS n FROM t');
-  assert.deepEqual(counted, [{ n: 1000 * SIZE_MB }]);
-  return `a database of ${SIZE_MB} MB; its leader is removed and replaced in ${taken}`;
+  await using db = connect({ nodes: cluster.urls, timeoutMs: SIZE_WAIT_MS });
+  const file = `${cluster.root}/large.db`;
+  const rows = Math.ceil(Number(values.megabytes) * ROWS_PER_MEGABYTE);
+  createLargeFile(file, rows);
+  const megabytes = Math.round(statSync(file).size / 1e6);
+  const timed = async (
+    what: string,
+    nodes: readonly number[],
+    work: () => Promise<unknown>,
+  ): Promise<void> => {
+    const startedMs = performance.now();
+    await work();
+    for (const at of nodes) while (!(await cluster.isCurrent(at))) await delay(100);
+    console.log(`${what}: ${secondsSince(startedMs)}; MiB: ${cluster.memory('VmHWM').join(', ')}`);
+    for (const at of nodes)
+      assert.deepEqual(await cluster.client(at).query('SELECT max(id) AS n FROM t'), [{ n: rows }]);
+  };
+  const lose = async (at: number): Promise<void> => {
+    await cluster.kill(at);
+    rmSync(`${cluster.root}/n${at}`, { recursive: true });
+    await db.cluster.remove(`n${at}`);
+  };
+
+  await timed('load on three nodes', cluster.nodes, () => db.databases.load('main', file));
+  rmSync(file);
+  const replaced = await cluster.leaderOf('main');
+  await lose(replaced);
+  await timed('replace the lost leader', [replaced], () => cluster.restart(replaced));
+  // A restore keeps the former content, so three nodes would need six times the size.
+  await lose(replaced);
+  const { index } = await db.execute("UPDATE t SET body = 'kept' WHERE id = 1");
+  await db.execute('DELETE FROM t WHERE id > ?', [rows - 500]);
+  const others = cluster.nodes.filter((at) => at !== replaced);
+  await timed('undo a DELETE on two nodes', others, () =>
+    db.databases.restore('main', { at: index }),
+  );
+  assert.deepEqual(await db.query('SELECT body FROM t WHERE id = 1'), [{ body: 'kept' }]);
+  return `a database of ${megabytes} MB`;
+}
+
+/** Makes a table with rows of 1 kB, and an index on a random number. */
+function createLargeFile(file: string, rows: number): void {
+  using db = new DatabaseSync(file);
+  db.exec(`PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF;
+    CREATE TABLE t (id INTEGER PRIMARY KEY, owner, body);
+    WITH n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n WHERE i < ${rows})
+    INSERT INTO t SELECT i, random() % 1000000, (SELECT randomblob(980)) FROM n;
+    CREATE INDEX t_by_owner ON t (owner)`);
 }
 
 async function restartLeader(cluster: TenantCluster, database: string): Promise<void> {

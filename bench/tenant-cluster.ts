@@ -13,6 +13,8 @@ import { Program } from '../test/cluster/program.ts';
 
 const WAIT_MS = 900_000;
 
+type Flags = Readonly<Record<string, string>>;
+
 interface Status {
   readonly store: {
     readonly leader: { readonly node_id: string };
@@ -25,15 +27,18 @@ export class TenantCluster implements AsyncDisposable {
   readonly root: string = mkdtempSync(join(tmpdir(), 'quorlite-tenants-'));
   readonly nodes: readonly number[] = [0, 1, 2];
   readonly #ports: readonly number[];
+  readonly #flags: Flags;
   readonly #programs = new Map<number, Program>();
   readonly #clients = new Map<string, Quorlite>();
 
-  constructor(ports: readonly number[]) {
+  constructor(ports: readonly number[], flags: Flags | null) {
+    this.#flags = flags ?? { archive: `file://${this.root}/archive` };
     this.#ports = ports;
   }
 
-  static async start(): Promise<TenantCluster> {
-    const cluster = new TenantCluster(await findFreePorts(6));
+  /** With `flags`, the nodes get those instead of an archive. */
+  static async start(flags: Flags | null = null): Promise<TenantCluster> {
+    const cluster = new TenantCluster(await findFreePorts(6), flags);
     mkdirSync(`${cluster.root}/archive`);
     await Promise.all(cluster.nodes.map((at) => cluster.restart(at)));
     return cluster;
@@ -61,7 +66,7 @@ export class TenantCluster implements AsyncDisposable {
       peer: peers[at],
       join: peers.join(),
       'bootstrap-expect': 3,
-      archive: `file://${this.root}/archive`,
+      ...this.#flags,
       'log-level': 'warn',
     };
     const words = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
@@ -105,10 +110,12 @@ export class TenantCluster implements AsyncDisposable {
     return 10 * ticks.reduce((sum, one) => sum + Number(one), 0);
   }
 
-  /** In MiB, for each node. */
+  /** In MiB, for each running node. */
   memory(field: 'VmRSS' | 'VmHWM' = 'VmRSS'): number[] {
     const pattern = new RegExp(`${field}:\\s*(\\d+)`);
-    return this.nodes.map((at) => Number(pattern.exec(this.#proc(at, 'status'))?.[1]) >> 10);
+    return this.nodes
+      .filter((at) => this.#programs.has(at))
+      .map((at) => Number(pattern.exec(this.#proc(at, 'status'))?.[1]) >> 10);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
