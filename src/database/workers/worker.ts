@@ -16,9 +16,9 @@ import type { WorkerData } from './threads.ts';
 
 /**
  * The target size of a log entry. Large writes are split into entries of this size, so that sending
- * or applying one does not delay heartbeats and other events.
+ * or applying one takes about a millisecond, for which other databases wait.
  */
-const ENTRY_BYTES = 1_048_576;
+const ENTRY_BYTES = 262_144;
 
 const port = must(parentPort, () => 'This module must be started as a worker');
 const { module, functions, interrupted } = workerData as WorkerData;

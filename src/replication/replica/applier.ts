@@ -4,13 +4,16 @@ import type { Entry, Index } from '../raft/entry.ts';
 import type { Machine } from './machine.ts';
 
 /** Maximum time spent applying entries before yielding to the event loop. */
-const TURN_MS = 5;
+const TURN_MS = 2;
 
 /**
  * How many entries are applied between checks of the elapsed time. The number is low because even a
  * small entry can take 10 ms.
  */
 const RANGE_ENTRIES_MAX = 4;
+
+/** The time is also checked after each entry of this size. */
+const LARGE_ENTRY_BYTES = 32_768;
 
 /** The replica operations that the applier uses. */
 export interface ApplierPort {
@@ -101,7 +104,9 @@ export class Applier {
 
   #applySome(): void {
     const end = Math.min(this.#target, this.#applied + RANGE_ENTRIES_MAX);
-    const range = this.#port.entries(this.#applied, end);
+    const next = this.#port.entries(this.#applied, end);
+    const large = next.findIndex(({ data }) => data.length >= LARGE_ENTRY_BYTES);
+    const range = large === -1 ? next : next.slice(0, large + 1);
     const through = range.at(-1)?.index;
     assert(
       through !== undefined,

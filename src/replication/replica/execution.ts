@@ -290,17 +290,15 @@ export class Execution {
     });
   }
 
-  /** Appends an exclusive command's entries to the log, until it is full or `TURN_MS` passes. */
+  /** Appends an exclusive command's next entry. Other groups get a turn before the one after it. */
   #append(appending: Appending): void {
-    const until = this.#clock.now() + TURN_MS;
     this.#isFilled = appending.next !== null;
-    while (appending.next !== null && this.#core.refusal === null) {
+    if (appending.next !== null && this.#core.refusal === null) {
       const entry = appending.next;
       appending.next = nextOf(appending.entries);
       this.#add(entry, []);
       // A state machine failure in `#add` may have stopped execution.
       if (this.#holder !== appending) return;
-      if (this.#clock.now() >= until) break;
     }
     // If entries remain and the log is full, appending resumes when the next entry commits.
     if (appending.next === null) this.#onAppended(appending);
