@@ -17,8 +17,8 @@ import {
 } from './block.ts';
 import type { HistoryStore } from './store.ts';
 
-/** How many pages are compared in one turn of the event loop. */
-const PAGES_PER_TURN = 128;
+/** How many pages are compared in one turn of the event loop. They fill at most one block. */
+const PAGES_PER_TURN = BLOCK_BYTES / PAGE_BYTES;
 
 /** A database as of its last checkpoint. */
 export interface SavedPages extends BaseFile {
