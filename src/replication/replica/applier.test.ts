@@ -81,6 +81,15 @@ test('advance() yields to other events during a long backlog', () => {
   assert.deepEqual(through(), [4, 8, 12, 16, 20, 24, 28, 30]);
 });
 
+test('advance() yields after a large entry', () => {
+  const large = { ...entry(2), data: new Uint8Array(100_000) };
+  const { applier, clock } = setup([entry(1), large, entry(3)]);
+  applier.advance(3);
+  assert.equal(applier.applied, 2);
+  clock.settle();
+  assert.equal(applier.applied, 3);
+});
+
 test('S3: pause() stops applying entries, and resume() continues from the new state', () => {
   const { machine, applier, clock } = setup(entriesThrough(20));
   applier.advance(15);

@@ -4,7 +4,7 @@ import type { Entry, Index } from '../raft/entry.ts';
 import type { Machine } from './machine.ts';
 
 /** Maximum time spent applying entries before yielding to the event loop. */
-const TURN_MS = 2;
+const TURN_MS = 5;
 
 /**
  * How many entries are applied between checks of the elapsed time. The number is low because even a
@@ -12,8 +12,9 @@ const TURN_MS = 2;
  */
 const RANGE_ENTRIES_MAX = 4;
 
-/** The time is also checked after each entry of this size. */
+/** After an entry of this size, the time is checked at once, and against a shorter limit. */
 const LARGE_ENTRY_BYTES = 32_768;
+const LARGE_TURN_MS = 1;
 
 /** The replica operations that the applier uses. */
 export interface ApplierPort {
@@ -86,14 +87,17 @@ export class Applier {
   }
 
   #next(): void {
-    const until = this.#clock.now() + TURN_MS;
+    const start = this.#clock.now();
+    let until = start + TURN_MS;
     while (!this.#paused && this.#target > this.#applied) {
       if (this.#clock.now() >= until) {
         this.#deferred = true;
         this.#clock.defer(this.#onDeferred);
         return;
       }
-      this.#applySome();
+      const range = this.#nextRange();
+      if (range.some(isLarge)) until = start + LARGE_TURN_MS;
+      this.#apply(range);
     }
   }
 
@@ -102,11 +106,14 @@ export class Applier {
     this.#next();
   };
 
-  #applySome(): void {
+  #nextRange(): readonly Entry[] {
     const end = Math.min(this.#target, this.#applied + RANGE_ENTRIES_MAX);
     const next = this.#port.entries(this.#applied, end);
-    const large = next.findIndex(({ data }) => data.length >= LARGE_ENTRY_BYTES);
-    const range = large === -1 ? next : next.slice(0, large + 1);
+    const large = next.findIndex(isLarge);
+    return large === -1 ? next : next.slice(0, large + 1);
+  }
+
+  #apply(range: readonly Entry[]): void {
     const through = range.at(-1)?.index;
     assert(
       through !== undefined,
@@ -121,6 +128,10 @@ export class Applier {
     this.#applied = through;
     this.#port.onApplied(range, through);
   }
+}
+
+function isLarge({ data }: Entry): boolean {
+  return data.length >= LARGE_ENTRY_BYTES;
 }
 
 interface Wait {

@@ -232,7 +232,6 @@ test('appending the entries of a long command also yields to other events', () =
   const { added } = machine;
   machine.added = (index, data) => {
     order.push('entry');
-    group.clock.pass(3);
     added.call(machine, index, data);
   };
   machine.finishLong();
@@ -240,7 +239,7 @@ test('appending the entries of a long command also yields to other events', () =
   group.clock.defer(() => order.push('event'));
   leader.replica.drain();
   group.clock.advance(100);
-  assert.deepEqual([order, long], [['entry', 'entry', 'event', 'entry'], ['applied all']]);
+  assert.deepEqual([order, long], [['entry', 'event', 'entry', 'entry'], ['applied all']]);
 });
 
 test('a command that waits too long for another one is refused, and not executed', () => {
