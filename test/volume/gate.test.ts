@@ -63,7 +63,7 @@ async function gatedMachines() {
   });
 }
 
-test('a stop sends the backlog, and a kill keeps the order of volumes', async () => {
+test('a stop or move sends the backlog, and a kill keeps the order of volumes', async () => {
   await using machines = await gatedMachines();
   const first = await machines.open(0);
   assert.equal(await text(first.socket.end()), 'done');
@@ -71,7 +71,11 @@ test('a stop sends the backlog, and a kill keeps the order of volumes', async ()
   assert.equal((await machines.programs[first.active]?.ended())?.code, 0);
   const count = `result = len(db.execute('SELECT * FROM t').fetchall()), os.stat('a/last').st_size`;
   assert.equal(await machines.ask((first.active + 1) % 3, count), '(30, 30)');
+  const move = `${machines.url((first.active + 1) % 3)}/application/move`;
+  const moved = await fetch(move, { method: 'POST' });
+  assert.equal(moved.status, 200, await moved.text());
   await machines.restart(first.active);
+  assert.equal(await machines.ask(first.active, count), '(60, 60)');
 
   await machines.ask(0, `append('a/n', 0); append('b/n', 0)`);
   const { socket, active } = await machines.open(0);
