@@ -25,7 +25,8 @@ const SPILL_BYTES_MAX = 4_294_967_296;
 /** A smaller database fits into SQLite's own cache, and takes no memory once it sleeps. */
 const CACHED_FILE_BYTES_MIN = 2_097_152;
 
-let pageCache: PageCache | undefined;
+/** The cache of this process. It is made when the first database opens, and the budget is set. */
+let pageCache: PageCache | null | undefined;
 
 /** The threads, memory and randomness that SQL uses. The simulator supplies its own. */
 export interface SqlPort {
@@ -53,9 +54,7 @@ export const THREADED_SQL: SqlPort = {
     return memoryShare('pages');
   },
   get pageCache() {
-    const bytes = pageCacheBytes();
-    if (bytes < CACHED_FILE_BYTES_MIN) return null;
-    pageCache ??= new PageCache({ bytes, fileBytesMin: CACHED_FILE_BYTES_MIN });
+    if (pageCache === undefined) pageCache = makePageCache();
     return pageCache;
   },
   spillPath: (directory) => `${directory}/versions.tmp`,
@@ -138,4 +137,16 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<Databa
     sqlite,
     makeLongWork: (versions) => longWorkOf(pool, { versions, main, directory: dirname(spillPath) }),
   });
+}
+
+function makePageCache(): PageCache | null {
+  const bytes = pageCacheBytes();
+  if (bytes < CACHED_FILE_BYTES_MIN) return null;
+  try {
+    return new PageCache({ bytes, fileBytesMin: CACHED_FILE_BYTES_MIN });
+  } catch (error) {
+    // Work without a cache if the system does not overcommit memory, or limits the data size.
+    if (error instanceof RangeError) return null;
+    throw error;
+  }
 }

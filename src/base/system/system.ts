@@ -1,4 +1,6 @@
 import { randomFillSync } from 'node:crypto';
+// The global of this name is a getter, which would be called at each use.
+import { performance } from 'node:perf_hooks';
 
 import type { Clock, Timer } from '../pure/clock.ts';
 import type { Random } from '../pure/prng.ts';

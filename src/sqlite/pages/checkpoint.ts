@@ -53,7 +53,8 @@ export function* writeChanges(
   const common = Math.min(sums.pageCount, pages.pageCount);
   const next = yield* copySums(sums, common, log.clock);
   const wal = new WalWriter(log, stamp);
-  // Always write page 1, because it holds the stamp that identifies the checkpoint.
+  // Always write page 1, because it holds the stamp that identifies the checkpoint. It comes first,
+  // because a `DirectReader` trusts the other pages for as long as it finds the old stamp.
   const numbers = [1, ...changed.filter((page) => page > 1 && page <= common)];
   for (const page of numbers) {
     pages.read(page, wal.page, 0);

@@ -12,6 +12,9 @@ const COUNTER_AT = 24;
 /** Offset of the header's version-valid-for number, which must equal the change counter. */
 const VALID_FOR_AT = 92;
 
+/** Before each transaction, SQLite reads this many bytes from the change counter on. */
+const CHECKED_BYTES = 16;
+
 /** The part of a `PageReader` that a file uses. */
 export interface PageSource extends State {
   begin(): number;
@@ -25,6 +28,9 @@ export class ReaderFile implements VirtualFile {
   readonly #reader: PageSource;
   readonly #mayChangeCache: boolean;
   #isLocked = false;
+  /** The bytes that SQLite last checked, and their version. They save a read of page 1. */
+  readonly #checked = new Uint8Array(CHECKED_BYTES);
+  #checkedVersion: number | null = null;
 
   /** With `mayChangeCache`, the connection can run writes, but cannot commit them. */
   constructor(heap: Heap, reader: PageSource, mayChangeCache: boolean) {
@@ -84,12 +90,23 @@ export class ReaderFile implements VirtualFile {
   #read(to: number, length: number, offset: number): number {
     if (offset >= this.size()) return 0;
     const { bytes } = this.#heap;
-    this.#reader.read(offset, length, bytes, to);
+    if (offset === COUNTER_AT && length === CHECKED_BYTES) bytes.set(this.#checkedBytes(), to);
+    else this.#reader.read(offset, length, bytes, to);
     if (offset < PAGE_BYTES) {
       this.#putVersion(to - offset + COUNTER_AT, to, length);
       this.#putVersion(to - offset + VALID_FOR_AT, to, length);
     }
     return length;
+  }
+
+  #checkedBytes(): Uint8Array {
+    const { version } = this.#reader;
+    if (version === this.#checkedVersion) return this.#checked;
+    // A read that fails may have changed the bytes.
+    this.#checkedVersion = null;
+    this.#reader.read(COUNTER_AT, CHECKED_BYTES, this.#checked, 0);
+    this.#checkedVersion = version;
+    return this.#checked;
   }
 
   /**
