@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { mkdtempDisposableSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -9,7 +11,7 @@ import { type Finding, judge, report } from '../../src/apps/cli/doctor/finding.t
 import { checkNode } from '../../src/apps/cli/doctor/node.ts';
 import { accessOptions } from '../../src/apps/cli/options/access.ts';
 import { resolveOptions } from '../../src/apps/cli/options/table.ts';
-import { serveOptions } from '../../src/apps/cli/serve/options.ts';
+import { runOptions } from '../../src/apps/cli/run-command/options.ts';
 import { until } from '../cluster/nodes.ts';
 import { Program, runProgram } from '../cluster/program.ts';
 import { LibraryCluster } from './nodes.ts';
@@ -39,7 +41,7 @@ function problemsOf(findings: readonly Finding[]): string {
 
 async function nodeProblems(given: Readonly<Record<string, string>>): Promise<string> {
   const flags = { http: '127.0.0.1:0', peer: '127.0.0.1:0', ...given };
-  return problemsOf(await checkNode(resolveOptions(serveOptions, { ...NO_SOURCES, flags })));
+  return problemsOf(await checkNode(resolveOptions(runOptions, { ...NO_SOURCES, flags })));
 }
 
 test('bench measures five workloads and drops its database', async () => {
@@ -52,6 +54,17 @@ test('bench measures five workloads and drops its database', async () => {
   );
   assert(results.every(({ perSecond, p50Ms, maxMs }) => perSecond > 0 && p50Ms <= maxMs));
   assert.deepEqual(await databases(), ['main']);
+});
+
+test('a node outlives the signals of log rotation, and opens no debugger', async () => {
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'quorlite-signals-'));
+  const addresses = ['--http', '127.0.0.1:0', '--peer', '127.0.0.1:0'];
+  await using program = new Program(['serve', '--data', directory.path, ...addresses]);
+  await program.prints(/ serves /);
+  for (const name of ['SIGHUP', 'SIGUSR1', 'SIGTERM'] as const) program.signal(name);
+  const { code, stderr } = await program.ended();
+  assert.equal(code, 0, stderr);
+  assert.doesNotMatch(stderr, /Debugger/);
 });
 
 test('bench drops its database after Ctrl-C', async () => {

@@ -4,7 +4,7 @@ import { addCommand, addGroup, URL_ARGUMENT } from '../command.ts';
 import { type AccessOptions, accessOptions } from '../options/access.ts';
 import { option, type OptionTable } from '../options/table.ts';
 import { flag } from '../options/value.ts';
-import { type ServeOptions, serveOptions } from '../serve/options.ts';
+import { type RunOptions, runOptions } from '../run-command/options.ts';
 import { report, type ReportOptions } from './finding.ts';
 
 const EXIT = 'Exits with 1 if it finds an error. With --strict, warnings count as errors.\n';
@@ -17,14 +17,14 @@ const reportOptions: OptionTable<ReportOptions> = {
 /** Adds `quorlite doctor`. */
 export function addDoctorCommands(program: Command, onExit: (code: number) => void): void {
   const doctor = addGroup(program, 'doctor', 'Check a node or a cluster, and say what to fix.');
-  addCommand<ReportOptions & ServeOptions>(
+  addCommand<ReportOptions & RunOptions>(
     doctor,
     {
       name: 'node',
       summary: 'Check this machine and the options of a node before it starts.',
-      notes: `Run it as the node's system user, with the same configuration as \`serve\`.\n${EXIT}`,
+      notes: `Run it as the node's system user, with the options of \`serve\` or \`run\`.\n${EXIT}`,
       argument: null,
-      options: { ...reportOptions, ...serveOptions },
+      options: { ...reportOptions, ...runOptions },
       envPrefix: 'QUORLITE_',
       run: async (options) => report(await (await import('./node.ts')).checkNode(options), options),
     },

@@ -25,16 +25,19 @@ import { FLAGS, settingsOf } from '../serve/serve.ts';
 import { checkAddresses } from './addresses.ts';
 import { judgeSpace, judgeSync } from './disk.ts';
 import { attempt, type Finding, judge } from './finding.ts';
+import type { RunOptions } from '../run-command/options.ts';
+import { findVisibility } from '../../run/volume/mounts.ts';
 
 const RENEW_MS = 14 * 24 * 3_600_000;
 const TIMEDATECTL_MS = 5000;
 
 /** `quorlite doctor node`: checks this machine and the options without starting a node. */
-export async function checkNode(options: ServeOptions): Promise<readonly Finding[]> {
+export async function checkNode(options: RunOptions): Promise<readonly Finding[]> {
   const steps = [
     ['configuration', checkOptions, 'Correct the reported option or file, and check again.'],
     ['data', checkData, 'Check the permissions of --data, and which quorlite version wrote to it.'],
     ['disk', checkDisk, 'Set --data to a directory that has free space and is writable.'],
+    ['volume', checkMount, 'Give this user the right to mount, or leave out --volume.'],
   ] as const;
   const findings = [judge('version', `quorlite ${VERSION} runs on Node.js ${process.version}`)];
   for (const [check, run, advice] of steps) {
@@ -68,6 +71,12 @@ function checkOptions(options: ServeOptions): readonly Finding[] {
     ...users,
     ...certificates.map(checkCertificate),
   ];
+}
+
+async function checkMount({ volume }: RunOptions): Promise<readonly Finding[]> {
+  if (volume.length === 0) return [];
+  const viewers = (await findVisibility()) === 'machine' ? 'the whole machine' : 'only the command';
+  return [judge('volume', `A volume can be mounted, and ${viewers} will see it`)];
 }
 
 function checkCertificate(files: CertificateFiles): Finding {

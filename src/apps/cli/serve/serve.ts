@@ -1,3 +1,4 @@
+import { isatty } from 'node:tty';
 import { once } from 'node:events';
 import { flushCompileCache } from 'node:module';
 import { pathToFileURL } from 'node:url';
@@ -250,6 +251,9 @@ function stopOnSignals(): AbortSignal {
   };
   process.on('SIGTERM', onSignal);
   process.on('SIGINT', onSignal);
+  // Ignore what log rotation and certificate renewal send. Node would open its debugger, or die.
+  process.on('SIGUSR1', () => {});
+  if (![0, 1, 2].some(isatty)) process.on('SIGHUP', () => {});
   return asked.signal;
 }
 
