@@ -62,6 +62,7 @@ spec:
           args:
             - serve
             - --id=$(POD)
+            # If pods have only IPv6 addresses, listen on [::] here and in --peer.
             - --http=0.0.0.0:4001
             - --http-advertise=$(POD).quorlite-nodes.$(NAMESPACE).svc:4001
             # Names that end with .svc or .local need no entry.

@@ -12,6 +12,7 @@ import {
   resolveOptions,
   variableName,
 } from '../../src/apps/cli/options/table.ts';
+import { runOptions } from '../../src/apps/cli/run-command/options.ts';
 import { serveOptions } from '../../src/apps/cli/serve/options.ts';
 import { FLAGS, settingsOf } from '../../src/apps/cli/serve/serve.ts';
 import { silentLogger } from '../../src/base/pure/logger.ts';
@@ -31,15 +32,16 @@ function pairsOf(text: string, pattern: RegExp): (readonly [string, string])[] {
   return [...text.matchAll(pattern)].map(([, name = '', value = '']) => [name, value]);
 }
 
-/** Asserts that `quorlite serve` accepts these options, and that they describe three nodes. */
+/** Asserts that a node accepts these options, and that they describe three nodes. */
 function assertAccepted(
   variables: readonly (readonly [string, string])[],
   file: OptionSources['file'] = null,
+  table: typeof serveOptions = serveOptions,
 ): void {
-  const known = new Set(Object.keys(serveOptions).map((name) => variableName(envPrefix, name)));
+  const known = new Set(Object.keys(table).map((name) => variableName(envPrefix, name)));
   for (const [name] of variables) assert(known.has(name), name);
   const env = Object.fromEntries(variables);
-  const options = resolveOptions(serveOptions, {
+  const options = resolveOptions(table, {
     flags: { clusterSecret: 's' },
     env,
     envPrefix,
@@ -49,8 +51,9 @@ function assertAccepted(
   assert.equal(options.bootstrapExpect, 3);
 }
 
-test('systemd-analyze verify accepts the unit without a warning', { skip }, () => {
-  const args = ['verify', join(ROOT, 'deploy/systemd/quorlite.service')];
+test('systemd-analyze verify accepts the units without a warning', { skip }, () => {
+  const units = ['systemd/quorlite', 'run/quorlite-run', 'run/quorlite-container'];
+  const args = ['verify', ...units.map((unit) => join(ROOT, `deploy/${unit}.service`))];
   const { status, stderr } = spawnSync('systemd-analyze', args, { encoding: 'utf8' });
   assert.equal(status, 0, stderr);
   // systemd only warns about unknown keys, so check its output. Ignore warnings about other units.
@@ -69,6 +72,20 @@ test('serve accepts the arguments of the StatefulSet', () => {
   const text = read('deploy/kubernetes/quorlite.yaml').replaceAll(/\$\(\w+\)/g, 'name');
   const flags = pairsOf(text, /- --([\w-]+)=(.*)/g);
   assertAccepted(flags.map(([name, value]) => [variableName(envPrefix, name), value]));
+});
+
+test('run accepts the options in deploy/run', () => {
+  const image = pairsOf(read('deploy/run/Dockerfile'), /^ENV (\w+)=(.*)/gm);
+  const compose = read('deploy/run/compose.yaml');
+  const pod = read('deploy/run/kubernetes.yaml').replaceAll(/\$\(\w+\)/g, 'name');
+  assertAccepted([], readConfigFile(join(ROOT, 'deploy/run/quorlite.toml')), runOptions);
+  for (const own of [
+    pairsOf(compose, /^ +(QUORLITE_\w+): '?(.*?)'?$/gm),
+    pairsOf(pod, /name: (QUORLITE_\w+), value: '(.*)'/g),
+  ])
+    assertAccepted([...image, ...own], null, runOptions);
+  const [ofCompose, ofPod] = [compose, pod].map((text) => /add: (\[SYS_ADMIN.*)/.exec(text)?.[1]);
+  assert.equal(ofPod, ofCompose);
 });
 
 test('a pod accepts each name by which Kubernetes resolves it', async () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { mkdtempDisposableSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { readdir } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 

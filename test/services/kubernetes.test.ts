@@ -12,7 +12,7 @@ import { needProgram } from './programs.ts';
 
 needProgram('kubernetes-validate', 'pip install kubernetes-validate');
 
-test("the Kubernetes file is valid by Kubernetes' schemas, and a misspelled one is not", () => {
+test("the Kubernetes files are valid by Kubernetes' schemas, and a misspelled one is not", () => {
   using directory = mkdtempDisposableSync(join(tmpdir(), 'quorlite-kubernetes-'));
   const validate = (text: string): string => {
     const file = join(directory.path, 'quorlite.yaml');
@@ -20,8 +20,10 @@ test("the Kubernetes file is valid by Kubernetes' schemas, and a misspelled one 
     const { status, stdout, stderr } = spawnSync('kubernetes-validate', ['--strict', file]);
     return `${status} ${String(stdout)}${String(stderr)}`;
   };
-  const text = readFileSync(join(ROOT, 'deploy/kubernetes/quorlite.yaml'), 'utf8');
-  const result = validate(text);
-  assert.deepEqual([result[0], result.match(/passed for/g)?.length], ['0', 4], result);
-  assert.match(validate(text.replace('preStop', 'prestop')), /^[^0].*prestop/s);
+  for (const name of ['kubernetes/quorlite.yaml', 'run/kubernetes.yaml']) {
+    const text = readFileSync(join(ROOT, 'deploy', name), 'utf8');
+    const result = validate(text);
+    assert.deepEqual([result[0], result.match(/passed for/g)?.length], ['0', 4], result);
+    assert.match(validate(text.replace('preStop', 'prestop')), /^[^0].*prestop/s);
+  }
 });

@@ -19,14 +19,14 @@ import { readTokenKeys } from '../../../cluster/users/token-keys.ts';
 import { checkSettings } from '../../../node/check.ts';
 import { discoveryOf } from '../../../node/discovery.ts';
 import { readIdentification } from '../../../replication/journal/directory.ts';
+import { findVisibility } from '../../run/volume/mounts.ts';
 import { measureSyncs } from '../bench/syncs.ts';
+import type { RunOptions } from '../run-command/options.ts';
 import type { ServeOptions } from '../serve/options.ts';
 import { FLAGS, settingsOf } from '../serve/serve.ts';
 import { checkAddresses } from './addresses.ts';
 import { judgeSpace, judgeSync } from './disk.ts';
 import { attempt, type Finding, judge } from './finding.ts';
-import type { RunOptions } from '../run-command/options.ts';
-import { findVisibility } from '../../run/volume/mounts.ts';
 
 const RENEW_MS = 14 * 24 * 3_600_000;
 const TIMEDATECTL_MS = 5000;

@@ -1,6 +1,6 @@
-import { isatty } from 'node:tty';
 import { once } from 'node:events';
 import { flushCompileCache } from 'node:module';
+import { isatty } from 'node:tty';
 import { pathToFileURL } from 'node:url';
 
 import { isLoopback } from '../../../base/pure/address.ts';

@@ -1,0 +1,85 @@
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, dirname, join } from 'node:path';
+import { promisify } from 'node:util';
+
+import { ROOT } from '../../../scripts/root.ts';
+import { until } from '../../cluster/nodes.ts';
+import { run } from '../../fault/isolated.ts';
+
+const ENTER = `echo 0 > "$0/cgroup.procs"
+  exec unshare --mount --pid --cgroup --uts --ipc --kill-child "$@"`;
+
+/** A small Linux system with its own systemd. Use it in an isolated test with its own processes. */
+export class System implements AsyncDisposable {
+  readonly #root = fs.mkdtempSync(join(tmpdir(), 'quorlite-system-'));
+  readonly #cleanup = new AsyncDisposableStack();
+  #pid = '';
+
+  constructor() {
+    fs.chmodSync(this.#root, 0o755);
+    this.#cleanup.defer(() => fs.rmSync(this.#root, { recursive: true }));
+  }
+
+  /** Adds a file. Those in `/local` appear in `/usr/local`. */
+  write(path: string, content: string | Buffer, mode = 0o644): void {
+    fs.mkdirSync(dirname(this.#root + path), { recursive: true });
+    fs.writeFileSync(this.#root + path, content, { mode });
+  }
+
+  /** Starts systemd in a new control group below that of this process. */
+  async boot(): Promise<void> {
+    const [mount] = run('findmnt', '-nt', 'cgroup2', '-o', 'TARGET').split('\n');
+    const own = /^0::(.*)/m.exec(fs.readFileSync('/proc/self/cgroup', 'utf8'))?.[1];
+    const group = `${mount}${own}/${basename(this.#root)}`;
+    for (const name of ['sysinit', 'basic'])
+      this.write(`/etc/systemd/system/${name}.target`, '[Unit]\nDefaultDependencies=no\n');
+    fs.mkdirSync(group);
+    this.#cleanup.defer(() => void run('find', group, '-type', 'd', '-delete'));
+    const words = [join(import.meta.dirname, 'boot'), this.#root, ROOT];
+    const child = spawn('sh', ['-ec', ENTER, group, ...words], { stdio: 'inherit' });
+    const exited = once(child, 'exit');
+    this.#cleanup.defer(async () => {
+      // `unshare` ends when all processes of the namespace have.
+      if (child.exitCode === null) process.kill(Number(this.#pid || child.pid), 'SIGKILL');
+      await exited;
+    });
+    // Until then, the process still has the files of this machine.
+    this.#pid = await until('systemd', () =>
+      promisify(execFile)('pgrep', ['-P', String(child.pid), '-x', 'systemd']).then(
+        ({ stdout }) => stdout.trim(),
+        () => null,
+      ),
+    );
+    await this.until('systemctl is-active basic.target');
+  }
+
+  /** Runs a script as root, and returns its output. */
+  async sh(script: string): Promise<string> {
+    const words = [
+      '--target',
+      this.#pid,
+      '--mount',
+      '--pid',
+      '--cgroup',
+      '--uts',
+      '--ipc',
+      'bash',
+      '-ec',
+      script,
+    ];
+    const env = { PATH: '/usr/local/bin:/usr/bin:/usr/sbin' };
+    return (await promisify(execFile)('nsenter', words, { env })).stdout.trim();
+  }
+
+  /** Repeats a script until it succeeds. */
+  until(script: string): Promise<string> {
+    return this.sh(`until ${script}; do test $SECONDS -lt 150; sleep 0.5; done`);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#cleanup.disposeAsync();
+  }
+}
