@@ -5,8 +5,8 @@ import { writeFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 
 import { until } from '../../cluster/nodes.ts';
-import { type Application, type Check, HttpApi, installed, PORT } from './application.ts';
-import { giteaWith } from './gitea.ts';
+import { type Check, HttpApi, installed, PORT } from './application.ts';
+import { gitea } from './gitea.ts';
 import type { VolumeHosts } from './hosts.ts';
 import { hostsTest, inspectFiles } from './trial.ts';
 
@@ -22,7 +22,6 @@ type Attempt = Check | Error;
 const api = new HttpApi();
 
 for (const isGated of [false, true]) {
-  const gitea = giteaWith('');
   const health = `--health=http://127.0.0.1:${PORT}${gitea.health}`;
   const flags = ['--proxy-wait=2m', ...(isGated ? ['--gate', health] : [])];
   const way = isGated ? 'gate' : 'proxy';
@@ -32,19 +31,19 @@ for (const isGated of [false, true]) {
       file: import.meta.filename,
       name: `behind the ${way}, Gitea's clients go on through kills and moves`,
       scenario: async (hosts) => {
-        const figures = await runFaults(gitea, hosts);
+        const figures = await runFaults(hosts);
         writeFileSync(installed(gitea.name, `${way}.json`), JSON.stringify(figures));
       },
     },
   );
 }
 
-async function runFaults(gitea: Application, hosts: VolumeHosts): Promise<object> {
+async function runFaults(hosts: VolumeHosts): Promise<object> {
   const attempts: Attempt[] = [];
   hosts.startNew();
   await gitea.setUp?.(hosts.url(await hosts.serving()));
   for (let round = 0; round < 2 * FAILOVERS; round++) {
-    attempts.push(...(await useDuringFault(gitea, hosts, round)));
+    attempts.push(...(await useDuringFault(hosts, round)));
     await hosts.repair();
     for (const at of hosts.cluster.others()) await hosts.serving(...hosts.cluster.others(at));
   }
@@ -55,7 +54,7 @@ async function runFaults(gitea: Application, hosts: VolumeHosts): Promise<object
 }
 
 /** Kills or moves the application right after an answer. All clients go on, and never retry. */
-async function useDuringFault(gitea: Application, hosts: VolumeHosts, round: number) {
+async function useDuringFault(hosts: VolumeHosts, round: number) {
   const active = await activeOf(hosts);
   const isKill = round % 2 === 0;
   const entries = isKill ? hosts.cluster.others(active) : hosts.cluster.others();

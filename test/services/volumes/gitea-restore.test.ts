@@ -6,7 +6,7 @@ import { until } from '../../cluster/nodes.ts';
 import { Program } from '../../cluster/program.ts';
 import { HttpApi, PASSWORD } from './application.ts';
 import { ApplicationClients } from './clients.ts';
-import { giteaWith } from './gitea.ts';
+import { gitea } from './gitea.ts';
 import type { VolumeHosts } from './hosts.ts';
 import { hostsTest, inspectFiles } from './trial.ts';
 
@@ -14,7 +14,6 @@ const REPOSITORY = '/api/v1/repos/tester/notes';
 const IS_GONE = 'test ! -e gitea/data/gitea-repositories/tester/notes.git';
 const START_MS = 300_000;
 
-const gitea = giteaWith('');
 const api = new HttpApi({ authorization: `Basic ${btoa(`tester:${PASSWORD}`)}` });
 
 hostsTest(gitea, {

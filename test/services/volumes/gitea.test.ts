@@ -1,6 +1,6 @@
 // Tier: service
 
-import { giteaWith } from './gitea.ts';
+import { gitea } from './gitea.ts';
 import { volumeTest } from './trial.ts';
 
-volumeTest(import.meta.filename, giteaWith(''));
+volumeTest(import.meta.filename, gitea);

@@ -23,7 +23,8 @@ const GITEA = installed('gitea', 'conda/bin/gitea');
 const REPOSITORY = '/api/v1/repos/tester/notes';
 
 /** Gitea adds its secrets to this file. The password hash is cheap, to keep the load light. */
-const SETTINGS = `HTTP_ADDR = 127.0.0.1
+const SETTINGS = `[server]
+HTTP_ADDR = 127.0.0.1
 HTTP_PORT = ${PORT}
 OFFLINE_MODE = true
 DISABLE_SSH = true
@@ -39,14 +40,13 @@ LEVEL = Warn`;
 
 const api = new HttpApi({ authorization: `Basic ${btoa(`tester:${PASSWORD}`)}` });
 
-/** Returns Gitea, with further lines in the section `server` of its settings. */
-export const giteaWith = (server: string): Application => ({
+export const gitea: Application = {
   name: 'gitea',
   volumes: ['gitea'],
   excludes: [],
   command: `if [ ! -e gitea/custom ]; then
       mkdir -p gitea/custom/conf
-      echo '[server]\n${server}\n${SETTINGS}' > gitea/custom/conf/app.ini
+      echo '${SETTINGS}' > gitea/custom/conf/app.ini
       ${GITEA} migrate
       ${GITEA} admin user create --admin --username tester --email ${EMAIL} --password ${PASSWORD}
     fi
@@ -80,7 +80,7 @@ export const giteaWith = (server: string): Application => ({
       read: async (url) => (await api.json('GET', `${url}/api/v1/user/settings`)).location,
     }),
   },
-});
+};
 
 /** Pushes a new branch with one file. */
 async function push(url: string, name: string): Promise<Check> {
