@@ -108,9 +108,10 @@ export class Recorder {
     const memory = new SharedArrayBuffer(3 * PAGE_BYTES);
     const [body, slots] = [new BodyWriter(memory), new Uint8Array(memory)];
     const write = (): void => this.#store.append(this.group, encodeBlock(facts, body.take()));
+    const saved = main.inOrder(main);
     for (const [at, page] of numbers.entries()) {
       if (page <= common) pages.read(page, slots, PAGE_BYTES);
-      main.read(page, slots, 2 * PAGE_BYTES);
+      saved.read(page, slots, 2 * PAGE_BYTES);
       body.add(page, page <= common ? 1 : 0, 2);
       if (body.length >= BLOCK_BYTES) write();
       if (at % PAGES_PER_TURN === PAGES_PER_TURN - 1) yield pause(main.place.clock);

@@ -70,6 +70,7 @@ export class DatabaseMachine implements Machine {
   readonly #transactionParts: PageTransactionParts;
   readonly #queries: Queries;
   readonly #copies: Copies;
+  readonly #readingAhead: (work: () => void) => void;
   #pageSource: PageSource | null = null;
   /** The transaction that is open, or the long write that is running. */
   #transaction: AnyTransaction | null = null;
@@ -92,6 +93,7 @@ export class DatabaseMachine implements Machine {
     const now = (): number => clock.now();
     const base = new TimeLimitedBase(main.cached, now);
     this.#options = options;
+    this.#readingAhead = main.makeReadAhead();
     this.#versions = new PageVersions({ ...options, base, committed: start.index });
     this.#sequence = new Sequence(start);
     this.#replies = new Replies(replies);
@@ -511,7 +513,7 @@ export class DatabaseMachine implements Machine {
   #change(index: Index, body: Uint8Array): void {
     if (body.length === 0) return;
     this.#sqlite.closeWriter();
-    this.#versions.apply(index, body);
+    this.#readingAhead(() => this.#versions.apply(index, body));
   }
 
   #take(entry: Entry): void {

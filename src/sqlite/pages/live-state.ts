@@ -79,21 +79,27 @@ export class LiveState implements BaseFile {
    * read in large pieces, into a buffer of this reader.
    */
   inOrder(pages: BaseFile): BaseFile {
+    const readingAhead = this.makeReadAhead();
+    return {
+      pageCount: pages.pageCount,
+      read: (page, into, at) => readingAhead(() => pages.read(page, into, at)),
+    };
+  }
+
+  /** Returns a function that runs `work`, whose reads of `main.db` are then as with `inOrder`. */
+  makeReadAhead(): (work: () => void) => void {
     const file: Pick<DiskFile, 'read'> = {
       read: (into, position) => this.#main?.read(into, position) ?? 0,
     };
     const ahead = new StoredPages(new ReadAhead(file, this.sums), this.sums);
-    return {
-      pageCount: pages.pageCount,
-      read: (page, into, at) => {
-        const usual = this.#pages;
-        this.#pages = ahead;
-        try {
-          pages.read(page, into, at);
-        } finally {
-          this.#pages = usual;
-        }
-      },
+    return (work) => {
+      const usual = this.#pages;
+      this.#pages = ahead;
+      try {
+        work();
+      } finally {
+        this.#pages = usual;
+      }
     };
   }
 

@@ -133,6 +133,11 @@ export class MainFile implements BaseFile {
     this.#state.read(page, into, at);
   }
 
+  /** See `LiveState.makeReadAhead`. */
+  makeReadAhead(): (work: () => void) => void {
+    return this.#state.makeReadAhead();
+  }
+
   /** See `LiveState.inOrder`. */
   inOrder(pages: BaseFile): BaseFile {
     return this.#state.inOrder(pages);

@@ -23,12 +23,13 @@ const CLEARED_AT = 2 * PAGE_BYTES;
 /** For each place in a vector, what each value of that byte adds to the checksum. */
 const TABLES_AT = 4 * PAGE_BYTES;
 
-let kernel: { readonly bytes: Uint8Array; readonly run: () => number } | undefined;
+let kernel: { readonly bytes: Buffer; readonly run: () => number } | undefined;
 
 /** Returns `checksum(page)` for the `PAGE_BYTES` bytes of a page. */
 export function pageChecksum(page: Uint8Array): number {
   kernel ??= makeKernel();
-  kernel.bytes.set(page);
+  // `Buffer.copy` is twice as fast as `Uint8Array.set` if the page is in shared memory.
+  kernel.bytes.copy.call(page, kernel.bytes);
   return ~kernel.run() >>> 0;
 }
 
@@ -44,7 +45,7 @@ function makeKernel(): NonNullable<typeof kernel> {
   const source = { name: 'run', signature: ':i', locals: 'at sum zero:v', body: body() };
   const module = new WebAssembly.Module(assembleText({}, [source]));
   const run = new WebAssembly.Instance(module, { env: { memory } }).exports['run'] as () => number;
-  return { bytes: new Uint8Array(memory.buffer, 0, PAGE_BYTES), run };
+  return { bytes: Buffer.from(memory.buffer, 0, PAGE_BYTES), run };
 }
 
 function body(): string {
