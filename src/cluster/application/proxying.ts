@@ -1,9 +1,9 @@
 /** Connects the proxy to its node, and to the copies that the node runs. */
 
-import type { Supervision } from './supervisor.ts';
 import type { Parts } from '../catalog/parts.ts';
 import type { ApplicationProxy, ProxyParts } from '../proxy/proxy.ts';
 import { NO_GATE } from '../proxy/splice.ts';
+import type { Supervision } from './supervisor.ts';
 
 /** Returns what a proxy needs of a cluster's member. */
 export function proxyPartsOf(

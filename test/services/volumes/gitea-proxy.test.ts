@@ -67,7 +67,9 @@ async function useDuringFault(hosts: VolumeHosts, round: number) {
       const name = `${kind}-${round}-${count}-end`;
       const url = hosts.url(entries[(client + count) % entries.length]);
       startedMs = performance.now();
-      const outcome = await gitea.actions[kind](url, name).catch((error: Error) => error);
+      const outcome = await gitea.actions[kind](url, name).catch(
+        (error: unknown) => error as Error,
+      );
       const wasOpen = performance.now() > times.faultMs && startedMs < times.goneMs;
       if (outcome instanceof Error && !wasOpen) throw outcome;
       attempts.push(outcome);
