@@ -77,7 +77,9 @@ export class GrowingCluster implements AsyncDisposable {
     const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
     const type = typeof body === 'string' ? 'application/json' : 'application/octet-stream';
     const method = body === null ? 'GET' : 'POST';
-    const options = { method, agent: this.#agent, headers: { 'Content-Type': type } };
+    // An operator's copy does not share a connection with the application's requests.
+    const agent = typeof body === 'string' && this.#agent;
+    const options = { method, agent, headers: { 'Content-Type': type } };
     const sent = request(`http://${this.#first?.http}${route}`, options, resolve);
     sent.on('error', reject);
     if (body === null || typeof body === 'string') sent.end(body);
