@@ -126,13 +126,17 @@ export class PageIndex {
     this.#doubles[slot * DOUBLES + RETAINING_PIN] = version;
   }
 
+  /** Makes room for the lists up to `page`. Beyond them, a lookup is slower. */
+  reserve(page: number): void {
+    if (page < this.#heads.length) return;
+    if (4 * page >= this.share.heads.byteLength) grow(this.share.heads, (page + 1) * 4);
+    this.#refresh();
+  }
+
   /** Makes the content of `slot` the newest version of its page. */
   link(slot: number, version: number): void {
     const page = this.page(slot);
-    if (page >= this.#heads.length) {
-      grow(this.share.heads, (page + 1) * 4);
-      this.#refresh();
-    }
+    this.reserve(page);
     this.#describe(slot, version, this.head(page));
     Atomics.store(this.#heads, page, slot);
   }

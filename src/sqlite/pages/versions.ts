@@ -431,6 +431,7 @@ export class PageVersions {
 
   #publish(state: State): void {
     this.#committed = state;
+    this.#index.reserve(state.pageCount);
     this.readers.publish(state);
     this.#pruner.observe(state);
   }
