@@ -39,8 +39,7 @@ export class FileReadAhead {
     }
     const data = yield* this.#contents.read(inode, { position, length: wanted });
     const mayGoOn = data.length >= SCAN_BYTES_LEAST && position + length < inode.size;
-    if (inode.home === 'store' && mayGoOn)
-      this.#keep(inode, { position, data });
+    if (inode.home === 'store' && mayGoOn) this.#keep(inode, { position, data });
     return data.subarray(0, length);
   }
 
