@@ -25,8 +25,8 @@ groups:
           runbook: docs/runbook/QuorliteDiskFull.md
       - alert: QuorliteRequestsFail
         expr: |
-          sum by (instance) (rate(quorlite_http_request_duration_seconds_count{outcome="failed"}[5m]))
-            / sum by (instance) (rate(quorlite_http_request_duration_seconds_count[5m])) > 0.05
+          sum by (instance) (rate(quorlite_http_request_duration_seconds_count{route!~"/active|/readyz|/healthz",outcome="failed"}[5m]))
+            / sum by (instance) (rate(quorlite_http_request_duration_seconds_count{route!~"/active|/readyz|/healthz"}[5m])) > 0.05
         for: 5m
         labels: { severity: critical }
         annotations:

@@ -40,7 +40,7 @@ export function activeRoutes(
 ): Readonly<Record<string, Route>> {
   const active: Handler = ({ response }) => {
     if (isActive()) answers.text(response, 200, 'active');
-    else answers.text(response, 503, 'standby');
+    else answers.state(response, 503, 'standby');
   };
   return { '/active': { permissions: [], methods: { GET: active } } };
 }

@@ -24,6 +24,8 @@ const PRETTY_BYTES_MAX = 1_048_576;
 
 /** The values of the response headers. */
 export interface HeadFields {
+  /** Whether the status is the answer to a question, which the metrics count as no error. */
+  readonly isState?: true;
   readonly contentType: string | null;
   readonly servedBy?: string;
   readonly location?: string;
@@ -258,6 +260,11 @@ export class Answers {
     this.#text(response, status, text, {});
   }
 
+  /** Like `text`, for a status that tells a healthy node's role and is no failure. */
+  state(response: AnswerPort, status: number, text: string): void {
+    this.#text(response, status, text, { isState: true });
+  }
+
   /** Sends a response without a body. */
   empty(response: AnswerPort, status: number, servedBy?: string): void {
     const fields: HeadFields = {
@@ -291,7 +298,7 @@ export class Answers {
     fields: HeadFields,
     contentLength: number | null,
   ): void {
-    if (status >= 400 || fields.error !== undefined) {
+    if ((status >= 400 && fields.isState !== true) || fields.error !== undefined) {
       response.isError = true;
       this.#measures.countError(status, fields.error ?? '');
     }
