@@ -39,7 +39,7 @@ export async function readVersion(file: string): Promise<string> {
     if (!stats.isFile() || stats.size > VERSION_FILE_BYTES_MAX)
       throw new Error('expected a file of at most 1 MiB');
     const text = (await fs.readFile(file, 'utf8')).trim();
-    const version = text.startsWith('{') ? versionInJson(text) : text.split(/\s*\n/, 1)[0];
+    const version = text.startsWith('{') ? versionInJson(text) : text.split('\n', 1)[0]?.trim();
     if (typeof version === 'string' && isVersion(version)) return version;
     throw new Error(`expected ${VERSION_FORM}, as its first line or as "version" in JSON`);
   } catch (cause) {

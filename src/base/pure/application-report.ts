@@ -55,14 +55,17 @@ export interface CopyReport {
   readonly health: string | null;
   /** Whether the node has `--active all`. */
   readonly everywhere: boolean;
+  /** The patterns of `--exclude`. */
+  readonly excluded: readonly string[];
+  /** The file of `quorlite sidecar`, or null under `quorlite run`. */
+  readonly sidecar: string | null;
 }
 
 /** The report of a node that has a command. */
 export interface HostReport extends CopyReport {
   readonly id: NodeId;
+  /** Its folders whose files have moved in. */
   readonly volumes: readonly { readonly name: string; readonly path: string }[];
-  /** The patterns of `--exclude`. */
-  readonly excluded: readonly string[];
   readonly unprotected: readonly UnprotectedFile[];
 }
 
@@ -74,7 +77,7 @@ export interface ApplicationReport {
   readonly node: NodeId | null;
   /** No older version than this may start. */
   readonly version: string | null;
-  /** The number of databases that the active copies have used, and the first of their names. */
+  /** The number of its databases, and the first of their names. */
   readonly databases: { readonly count: number; readonly names: readonly string[] };
   readonly nodes: readonly HostReport[];
   /** The nodes that did not answer. */
@@ -93,8 +96,11 @@ export function copyStateText(copy: CopyReport): string {
 }
 
 /** Says whether and where the application runs, in a sentence without its full stop. */
-export function applicationText({ state, node, nodes, version }: ApplicationReport): string {
+export function applicationText(report: ApplicationReport): string {
+  const { state, node, nodes, unreachable, version } = report;
   if (state === 'none') return 'No node runs an application';
+  if (state === 'down' && node !== null && unreachable.includes(node))
+    return `The application is DOWN, or its node ${node} cannot be reached from here`;
   if (state === 'down') return 'The application is DOWN';
   const ids = nodes
     .filter((one) => one.state === state)

@@ -155,7 +155,7 @@ export class Application {
     const supervisor = this.#supervisor;
     if (supervisor === null) return null;
     await supervisor.installation.inspect();
-    const volumes = [...(this.#folders ?? [])].map(([name, { path }]) => ({ name, path }));
+    const volumes = (await this.#entered.promise).volumes.movedIn;
     return { id, ...supervisor.report, volumes, unprotected: this.unprotected.all };
   }
 }

@@ -102,12 +102,14 @@ export class Candidacy {
 
   async #beginBesideOthers(): Promise<ClaimedTerm | null> {
     const { agent, table } = this.#parts;
+    await agent.catchUp(STEP_MS);
     const { orders } = agent.catalog;
     const version = await this.#qualify(orders);
-    const { rows } = await table.change(admit({ orders, version }), STEP_MS);
-    if (rows.length > 0) return { term: new Term(this.#parts, 0), orders, version };
-    await agent.catchUp(STEP_MS);
-    return null;
+    const claimed = { term: new Term(this.#parts, 0), orders, version };
+    // Only a new version is written, so that a copy can start on a full disk.
+    if (version === orders.version) return claimed;
+    const { rows } = await table.change(admit(claimed), STEP_MS);
+    return rows.length > 0 ? claimed : null;
   }
 
   async #yieldToTarget({ revision }: ApplicationOrders): Promise<void> {

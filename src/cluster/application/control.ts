@@ -9,6 +9,7 @@ import { folderDatabaseOf } from '../catalog/names.ts';
 import { type Parts, STEP_MS } from '../catalog/parts.ts';
 import { type ApplicationOrders, type Catalog, isAligned } from '../catalog/records.ts';
 import { Peers } from '../history/peers.ts';
+import { FileRecords } from './file-records.ts';
 import { nextOrders, type OrderRequest, progressOf } from './next-orders.ts';
 import { replaceOrders } from './transitions.ts';
 
@@ -45,14 +46,8 @@ export class ApplicationControl {
     const answers = await Promise.allSettled(ids.map((id) => this.#ask(id)));
     const nodes = answers.flatMap((one) => (one.status === 'fulfilled' ? (one.value ?? []) : []));
     const unreachable = ids.filter((_, at) => answers[at]?.status === 'rejected');
-    const { active, orders, fenced } = agent.catalog;
-    const names = [...fenced.values()]
-      .filter(
-        ({ name, settings: { volume } }) =>
-          volume === undefined || name !== folderDatabaseOf(volume),
-      )
-      .flatMap(({ name }) => name ?? [])
-      .sort();
+    const names = await this.#databasesOf(nodes);
+    const { active, orders } = agent.catalog;
     return {
       state: stateOf(agent.catalog, { nodes, unreachable }),
       node: active.node,
@@ -128,6 +123,21 @@ export class ApplicationControl {
     if (!isCurrent || active.node !== report.node) return false;
     if (stateOf(agent.catalog, report) !== report.state) return false;
     return [...fenced.values()].every((record) => record.name === null || isAligned(record));
+  }
+
+  /** Returns the sorted names of the application's databases. */
+  async #databasesOf([host]: readonly HostReport[]): Promise<string[]> {
+    const { agent, table } = this.#parts;
+    if (host?.sidecar) return [`${host.sidecar} (asynchronously, by the sidecar)`];
+    // Copies that run side by side fence nothing.
+    const files = host?.everywhere ? await new FileRecords(table).all() : [];
+    const names = new Set(files.map(({ database }) => database));
+    const { fenced, volumes } = agent.catalog;
+    for (const { name, settings } of [...fenced.values(), ...volumes.values()]) {
+      const isFolder = settings.volume !== undefined && name === folderDatabaseOf(settings.volume);
+      if (name !== null && !isFolder) names.add(name);
+    }
+    return [...names].filter((name) => agent.named.has(name)).sort();
   }
 
   async #ask(id: NodeId): Promise<HostReport | null> {

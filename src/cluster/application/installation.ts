@@ -80,7 +80,7 @@ export function obstacleOf(
   if (!isOlder(version, required)) return null;
   const own = version === null ? 'an application without a version' : `version ${version}`;
   const message =
-    `Cannot start ${own} after version ${required}. Deploy that version, or go back with ` +
-    '--allow-older of quorlite app';
+    `Cannot start ${own} after version ${required}. Deploy that version. To go back, run ` +
+    'quorlite app move, restart or start with --allow-older';
   return { kind: 'version', message };
 }

@@ -35,6 +35,8 @@ export interface Supervision extends CandidacyOptions, Inspection {
   readonly health?: HealthCheck;
   /** The patterns of the paths that are not replicated, for reports. */
   readonly excluded?: readonly string[];
+  /** The file that a sidecar replicates, for reports. */
+  readonly sidecarFile?: string | null;
   /** How long the active copy goes on while its node has no majority. */
   readonly cutOffMs: number;
   /** How long a copy may take to end when its node is asked to stop. */
@@ -120,7 +122,7 @@ export class Supervisor {
     return this.#state === 'serving';
   }
 
-  get report(): CopyReport & { readonly excluded: readonly string[] } {
+  get report(): CopyReport {
     return {
       state: this.#state,
       ...this.installation.report,
@@ -131,6 +133,7 @@ export class Supervisor {
       health: this.#activity.kind === 'running' ? this.#activity.health.problem : null,
       everywhere: this.#options.runsEverywhere,
       excluded: this.#options.excluded ?? [],
+      sidecar: this.#options.sidecarFile ?? null,
     };
   }
 

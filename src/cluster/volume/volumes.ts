@@ -80,6 +80,12 @@ export class Volumes {
     );
   }
 
+  /** This node's folders whose files are known to be in their volumes. */
+  get movedIn(): { readonly name: string; readonly path: string }[] {
+    const settled = [...this.#folders].filter(([name]) => this.#settled.has(name));
+    return settled.map(([name, { path }]) => ({ name, path }));
+  }
+
   /**
    * Sets aside this node's folders whose volumes exist. Returns the names of the other volumes.
    *

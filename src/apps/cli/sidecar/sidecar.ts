@@ -114,7 +114,12 @@ function companionOf(own: Sidecar, words: readonly string[], options: SidecarOpt
         return { exited: command.exited, stop: (graceMs) => command.stopLike(signal, graceMs) };
       },
     });
-    const supervision = { ...steps, ...limitsOf(options), runsEverywhere: false };
+    const supervision = {
+      ...steps,
+      ...limitsOf(options),
+      runsEverywhere: false,
+      sidecarFile: options.db,
+    };
     return await application.supervise(supervision, signal);
   };
 }

@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { isOlder, isVersion } from './versions.ts';
+
+/** From old to new. The versions of one group are equal. */
+const ORDER = [
+  [null],
+  ['0', '0.0'],
+  ['0.9'],
+  ['1.0.0-2'],
+  ['1.0.0-alpha'],
+  ['1.0.0-alpha.1'],
+  ['1.0.0-rc.2', '1-rc2'],
+  ['1.0.0-rc.10'],
+  ['1', 'v1.0.0', '1.00', '1.0+abc'],
+  ['1.0.1'],
+  ['1.9'],
+  ['1.10'],
+  ['10'],
+  ['2026-09-30'],
+  ['2026-10-01'],
+  ['9007199254740992'],
+  ['9007199254740993'],
+];
+
+test('isOlder() orders every pair of versions', () => {
+  const ranked = ORDER.flatMap((group, rank) => group.map((version) => ({ version, rank })));
+  for (const a of ranked)
+    for (const b of ranked)
+      assert.equal(isOlder(a.version, b.version), a.rank < b.rank, `${a.version} ${b.version}`);
+});
+
+test('isVersion() refuses what has no order', () => {
+  for (const text of ['', 'latest', '44e92d86', '1.', '1..2', '1 2', '1\n', '-1', '1'.repeat(101)])
+    assert.equal(isVersion(text), false, text);
+});
