@@ -35,6 +35,11 @@ export class ApplicationModel {
     (this.#writes[row] as Write).told = told;
   }
 
+  /** Notes that an operator was told of a stop in `term`. That counts like a read of that term. */
+  endCopiesBefore(term: number): void {
+    this.#newestReader = Math.max(this.#newestReader, term);
+  }
+
   /** Returns the rows that a read of the copy `term` must have if it begins now. */
   owed(database: string, term: number): readonly number[] {
     const isOwed = (write: Write): boolean =>

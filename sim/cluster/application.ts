@@ -7,6 +7,7 @@ import { MOVED_IN } from './application-image.ts';
 import { ApplicationModel } from './application-model.ts';
 import { ApplicationPaths } from './application-paths.ts';
 import type { Cluster } from './cluster.ts';
+import { Operator } from './lifecycle/operator.ts';
 import type { Machine, Running } from './machine.ts';
 import type { Workload } from './workload.ts';
 
@@ -25,18 +26,21 @@ export class Application implements Workload {
   /** The processes that supervise, each with what asks it to hand over. */
   readonly #supervising = new Map<AssembledNode, AbortController>();
   readonly #runsEverywhere: boolean;
+  readonly #operator: Operator | null;
   #isOver = false;
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
     this.#draw = cluster.world.drawFor(CLIENT);
     this.#runsEverywhere = cluster.world.plan.application === 'all';
+    this.#operator = cluster.world.plan.hasOperator ? new Operator(cluster, this.#model) : null;
   }
 
   async run(): Promise<void> {
     const { world } = this.#cluster;
     void this.#superviseAll();
     const changing = this.#changeFiles();
+    const operating = this.#operator?.run();
     while (world.isWorking) {
       await world.sleep(this.#draw.exponential(world.plan.thinkMs) % 5000);
       await this.#writeBeside();
@@ -44,6 +48,7 @@ export class Application implements Workload {
       const copy = this.#copies.findLast(({ isRunning }) => isRunning);
       if (copy !== undefined) this.#handOver(copy.parts);
     }
+    await operating;
     world.violate('application', await world.eventually(SOON_MS, () => this.#wrongCopies()));
     await changing;
   }
@@ -51,6 +56,7 @@ export class Application implements Workload {
   async check(): Promise<void> {
     const { world } = this.#cluster;
     world.violate('application', await world.eventually(SOON_MS, () => this.#wrongCopies()));
+    await this.#operator?.check();
     for (const database of APPLICATION_DATABASES) {
       world.violate('application', await world.eventually(SOON_MS, () => this.#use(database)));
       await this.#judge(database);
@@ -89,9 +95,8 @@ export class Application implements Workload {
         return Promise.resolve(copy);
       },
     };
-    const outcome = await machine.ask(() =>
-      node.application.supervise(supervision, stopping.signal),
-    );
+    const operated = this.#operator?.hostOf(machine).supervise(node, supervision) ?? supervision;
+    const outcome = await machine.ask(() => node.application.supervise(operated, stopping.signal));
     if (outcome.kind === 'error') world.violate('application', messageOf(outcome.error));
     if (stopping.signal.aborted) this.#supervising.delete(node);
   }

@@ -3,6 +3,7 @@
 import { APPLICATION_BUGS } from './application-bugs.ts';
 import { ERA_BUGS } from './eras/bugs.ts';
 import { HISTORY_BUGS } from './history-bugs.ts';
+import { LIFECYCLE_BUGS } from './lifecycle/bugs.ts';
 import { SPACE_BUGS } from './space/bugs.ts';
 import { TEAM_BUGS } from './teams/bugs.ts';
 import { VOLUME_BUGS } from './volume/bugs.ts';
@@ -43,6 +44,7 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
   ...TEAM_BUGS,
   ...VOLUME_BUGS,
   ...APPLICATION_BUGS,
+  ...LIFECYCLE_BUGS,
   'reconciler: every node judges the maker': [
     [
       RECONCILER,

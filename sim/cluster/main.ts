@@ -19,6 +19,7 @@ const USAGE = `npm run sim:cluster -- [options]
   --volume        run only the seeds in which an application uses a volume
   --gate          run only the seeds in which it does so under the gate
   --restores      run only the seeds in which a volume is restored
+  --lifecycle     run only the seeds in which an operator deploys, moves and stops an application
   --until-failure stop at the first violation
   --bugs [TEXT]   search for each deliberate bug whose name has the text; takes --seeds
   --from N        the first seed (default: derived from the current time)
@@ -42,6 +43,7 @@ const { values, positionals } = parseArgs({
     volume: { type: 'boolean', default: false },
     gate: { type: 'boolean', default: false },
     restores: { type: 'boolean', default: false },
+    lifecycle: { type: 'boolean', default: false },
     bugs: { type: 'boolean', default: false },
     seed: { type: 'string' },
     replay: { type: 'string' },
@@ -103,6 +105,7 @@ async function soak(): Promise<void> {
     if (values.volume && plan.volume === undefined) continue;
     if (values.gate && plan.isGated === undefined) continue;
     if (values.restores && plan.restores === undefined) continue;
+    if (values.lifecycle && !plan.hasOperator) continue;
     seeds++;
     const report = await run(plan, null, (violation) => {
       if (!values['until-failure']) return;

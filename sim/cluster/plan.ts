@@ -112,6 +112,8 @@ export interface Plan {
   readonly teams?: { readonly zones: number; readonly replaceAfterMs: number };
   /** If set, the only client is an application on a volume, with these habits. */
   readonly volume?: SqliteHabits;
+  /** If set, the only clients are an application and the operator of `lifecycle/`. */
+  readonly hasOperator?: true;
   /** Whether that application runs under the gate, with clients of the proxy. */
   readonly isGated?: true;
   /** If set, an operator restores the volume, and the clocks are off by up to `skewMs`. */
@@ -143,6 +145,7 @@ export function drawPlan(seed: number): Plan {
   if (seed % 10 === 7 || seed % 20 === 19) return drawTeams(seed, draw);
   if (seed % 40 === 13 && seed > RESTORE_SEEDS_FROM) return drawRestores(seed, draw);
   if (seed % 10 === 3 && seed > VOLUME_SEEDS_FROM) return drawVolume(seed, draw);
+  if (seed % 20 === 1 && seed > VOLUME_SEEDS_FROM) return drawLifecycle(seed, draw);
   const roles = draw.pick(CLUSTERS);
   const isCalm = roles.includes('replica') && draw.percent(30);
   const some = draw.shuffle(FAULT_KINDS).slice(0, draw.between(2, 8));
@@ -299,6 +302,25 @@ function drawRestores(seed: number, draw: Draw): Plan {
     aim: draw.percent(60) ? draw.pick(PHASES.filter((phase) => phase.startsWith('load'))) : null,
     // The nodes correct only clocks that differ by two seconds.
     restores: { skewMs: draw.pick([0, 0, 30, 700]) },
+  };
+}
+
+function drawLifecycle(seed: number, draw: Draw): Plan {
+  const workMs = 60_000;
+  const some = draw.shuffle(FAULT_KINDS).slice(0, 4);
+  const kinds = [...some, 'kill', 'pause', 'isolate', 'deaf-catalog', 'slow-catalog'] as const;
+  const faults = Array.from({ length: draw.between(1, 8) }, () => drawFault(draw, kinds, workMs));
+  return {
+    ...drawEras(seed, draw),
+    roles: draw.pick(CLUSTERS),
+    workMs,
+    thinkMs: 1500,
+    application: 'one',
+    hasOperator: true,
+    hasArchive: false,
+    faults: faults.sort((a, b) => a.atMs - b.atMs),
+    aim: null,
+    disasters: [],
   };
 }
 

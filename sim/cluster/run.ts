@@ -120,6 +120,7 @@ async function story(cluster: Cluster, states: States): Promise<void> {
 function clientsOf(cluster: Cluster, states: States): Workload[] {
   const { world } = cluster;
   if (world.plan.volume !== undefined) return [new VolumeApplication(cluster, world.plan.volume)];
+  if (world.plan.hasOperator) return [new Application(cluster)];
   return [
     new Names(cluster, { names: ['a1', 'a2', 'a3'], pace: 0.5 }),
     new Names(cluster, { names: ['b1', 'b2', 'b3'], pace: 3 }),

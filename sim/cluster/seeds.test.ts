@@ -13,6 +13,13 @@ test('whole nodes keep their promises in a few short runs', async () => {
   assert.match(output, /rename done/);
 });
 
+test('an application keeps its promises under an operator', async () => {
+  assert.match(
+    await simulate(['--lifecycle', '--from', '1', '--seeds', '1']),
+    /^(?!.*\nseed )1 seeds.*app move done/s,
+  );
+});
+
 test('a run finds a deliberate bug', async () => {
   assert.match((await findBug('sleep: forgets the term', 3)) ?? '', /^seed \d+, /);
 });

@@ -113,6 +113,7 @@ export function mayShow(bug: string, plan: Plan): boolean {
     return false;
   if (/^volume: restore .*archive/.test(bug) && !plan.hasArchive) return false;
   if (/^volume: .*WAL/.test(bug) && plan.volume?.journalModes.join() !== 'WAL') return false;
+  if (bug !== '' && bug.startsWith('lifecycle: ') !== (plan.hasOperator === true)) return false;
   if (bug.startsWith('replica: ') && !hasReplicas(plan)) return false;
   const copies = bug.includes('side by side') ? 'all' : 'one';
   const hasCopies = plan.application === copies && plan.roles.length > 1 && !plan.isCalm;
