@@ -15,6 +15,7 @@ import { chromium } from 'playwright-core';
 
 import { until } from '../cluster/nodes.ts';
 import { FaultCluster, stableSpecs } from '../fault/cluster.ts';
+import { operateApplication } from './application.ts';
 import { CHROMIUM, Visitor } from './visitor.ts';
 
 const BUILD = path.join(import.meta.dirname, '../../dist/console');
@@ -421,3 +422,7 @@ inBrowser('the console reports an unknown write outcome when its node is killed'
   cluster.node(own).start();
   await user.page.getByText('connection to this node is lost').waitFor({ state: 'detached' });
 });
+
+inBrowser('the page of an application shows, moves, stops and starts it', () =>
+  operateApplication(user),
+);

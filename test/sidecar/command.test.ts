@@ -74,6 +74,13 @@ test('one node runs the command; what it has not sent when it dies is saved', as
   machines.apps[failed]?.exec("UPDATE users SET name = 'stray' WHERE id = 1");
   await statusWhen(cluster.url(failed), (now) => now.conflicts === 2 && now.role === 'standby');
   await everywhere('start,end,start,start');
+
+  for (const order of ['stop', 'move', 'start']) {
+    const url = `${cluster.url(failed)}/application/${order}?timeout=2m`;
+    const response = await fetch(url, { method: 'POST' });
+    assert.equal(response.status, 200, await response.text());
+  }
+  await everywhere('start,end,start,start,end,start');
 });
 
 test('a single node keeps what was written while it was stopped, and has the exit code', () => {

@@ -46,5 +46,9 @@ test('a deployment on a volume goes back only on request', async () => {
   assertEnded(await app.run(0, 'app move m0 --allow-older'), 0, /on m0, in version 1\./);
   assert.match(await app.get(0), /-1 \+2 \+2 -2 \+2 -2 \+1$/);
   rmSync(machines.path(2, 'data'), { recursive: true });
-  assertEnded(await app.run(0, 'app status'), 0, /databases: +app\n.*m2: .*its volume is missing/s);
+  assertEnded(
+    await app.run(0, 'app status'),
+    0,
+    /folders: +\S+m0\/data\n.*databases: +app\n.*m2: .*its volume is missing/s,
+  );
 });

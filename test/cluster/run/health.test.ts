@@ -38,11 +38,13 @@ test('a copy is active only while it answers, and is restarted and then handed o
   };
   const next = await until('another node', sickenUntilMoved, 120_000);
   assert.match(await app.get(next), /^\+1 -1 \+1 -1 \+1/);
+  assert.equal((await fetch(`${machines.url(first)}/active`)).status, 503);
   const metrics = await (await fetch(`${machines.url(first)}/metrics`)).text();
   assert.match(
     metrics,
     /^quorlite_application_serving 0\n.*^quorlite_application_failures_total [2-9]/ms,
   );
+  assert.doesNotMatch(metrics, /^(?=.*"\/active").*outcome="failed"/m);
 
   rmSync(machines.path(first, 'server.cjs'));
   assertEnded(await app.run(0, `app move m${first}`), 1, /server.cjs is missing/);
@@ -62,4 +64,5 @@ test('with --active all, a stop outlasts a restart of the node', async () => {
   await app.shows(0, /^stopped$/);
   assertEnded(await app.run(0, 'app start'), 0, /is serving on m0/);
   assert.equal(await app.get(0), '+1 -1 +1');
+  assert.deepEqual((await app.shows(0, /^serving$/)).databases.names, ['app']);
 });

@@ -33,6 +33,8 @@ export interface Application {
   readonly name: string;
   readonly volumes: readonly string[];
   readonly excludes: readonly string[];
+  /** Further options of the nodes. */
+  readonly flags?: readonly string[];
   /** A shell command. */
   readonly command: string;
   readonly env: Readonly<Record<string, string>>;

@@ -137,6 +137,7 @@ function runningSpec(spec: NodeSpec, application: Application, archive: string):
     `--restore-from=${archive}`,
     ...volumes.map((volume) => `--volume=${volume}`),
     ...excludes.map((pattern) => `--exclude=${pattern}`),
+    ...(application.flags ?? []),
   ];
   const [host] = spec.http.split(':');
   if (application.proxy !== undefined)

@@ -1,0 +1,51 @@
+// Tier: service
+
+import { execFileSync } from 'node:child_process';
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+
+import { ROOT } from '../../scripts/root.ts';
+import { needProgram } from './programs.ts';
+
+needProgram('promtool', 'apt-get install prometheus');
+
+/** The metrics of a standby for 40 minutes, in promtool's notation. */
+const STANDBY = { serving: '0x40', stopped: '0x40', blocked: '0x40', failures_total: '0x40' };
+
+/** How two nodes differ from that, and the alert that fires in the end. */
+const CASES: readonly (readonly [nodes: Partial<typeof STANDBY>[], alert: string | null])[] = [
+  [[{ serving: '1x40' }, {}], null],
+  [[{ serving: '1x38 0 0' }, {}], null],
+  [[{ serving: '1x30 0x9' }, {}], 'Down'],
+  [[{ stopped: '0x30 1x9' }, { stopped: '0x30 1x9' }], null],
+  [[{ stopped: '1x40' }, { stopped: '1x40' }], 'Stopped'],
+  [[{ serving: '1x40', failures_total: '0x35 1x4' }, {}], 'Restarts'],
+  [[{ serving: '1x40' }, { blocked: '1x40' }], 'Blocked'],
+];
+
+test('each alert of the application fires in its case, and in no other', () => {
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'quorlite-alerts-'));
+  const tests = CASES.map(([nodes, alert]) => ({
+    interval: '1m',
+    input_series: nodes.flatMap((node, at) =>
+      Object.entries({ ...STANDBY, ...node }).map(([name, values]) => ({
+        series: `quorlite_application_${name}{job="quorlite",instance="n${at}"}`,
+        values,
+      })),
+    ),
+    promql_expr_test: [
+      {
+        expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
+        eval_time: '40m',
+        exp_samples:
+          alert === null ? [] : [{ labels: `{alertname="QuorliteApplication${alert}"}`, value: 1 }],
+      },
+    ],
+  }));
+  const file = join(directory.path, 'cases.yaml');
+  const rules = join(ROOT, 'deploy/prometheus/alerts.yaml');
+  writeFileSync(file, JSON.stringify({ rule_files: [rules], tests }));
+  execFileSync('promtool', ['test', 'rules', file], { encoding: 'utf8' });
+});
