@@ -5,6 +5,7 @@ import type { Copy } from '../../src/cluster/application/supervisor.ts';
 import type { Term } from '../../src/cluster/application/term.ts';
 import type { PageConnection, PageView } from '../../src/database/pages/page-connection.ts';
 import type { AssembledNode } from '../../src/node/assemble.ts';
+import { DamagedPage } from '../../src/sqlite/pages/base-file.ts';
 import type { Draw } from '../common/random.ts';
 import { MOVED_IN, partsOf, runOn } from './application-image.ts';
 import type { ApplicationModel } from './application-model.ts';
@@ -67,7 +68,9 @@ export class SimulatedCopy implements Copy {
       opened = this.#opened.get(database) ?? (await this.#open(database));
       await this.#transact(opened);
       return null;
-    } catch (error) {
+    } catch (thrown) {
+      // The drivers' server passes a damaged page on as an error of the disk.
+      const error = thrown instanceof DamagedPage ? QuorliteError.from(thrown, 'disk') : thrown;
       if (!(error instanceof QuorliteError)) throw error;
       world.note(`copy ${this.term.number}`, `${database}: ${error.code} (${error.message})`);
       return messageOf(error);
@@ -155,7 +158,9 @@ export class SimulatedCopy implements Copy {
 
   /** Keeps `image` if the node says that it is that of the snapshot. */
   #cache(opened: Opened, view: PageView | null, image: Uint8Array): void {
-    const isSame = view === null || view.content === 'same';
-    opened.image = isSame ? image : opened.connection.read(1, view.pageCount);
+    // A driver drops its outdated pages first, so a read that fails leaves none of them.
+    opened.image = view === null || view.content === 'same' ? image : new Uint8Array();
+    if (view !== null && opened.image.length === 0)
+      opened.image = opened.connection.read(1, view.pageCount);
   }
 }
