@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 
 import { until } from '../cluster/nodes.ts';
-import { runProgram } from '../cluster/program.ts';
+import { MAIN, runProgram } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { IDLE, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';
 
@@ -29,6 +29,12 @@ test('one crontab serves all machines, and a job ends with its copy', async () =
   const refused = await machines.exec(standby, ['--', 'touch', 'ran']).ended();
   assert.equal(refused.code, 1);
   assert.match(refused.stderr, new RegExp(`standby. Run it on the active node, m${first}\n$`));
+
+  const elsewhere = `umount -l data; "${process.execPath}" "${MAIN}" exec -- touch data/lost`;
+  await assert.rejects(
+    sh(machines.path(first), `unshare -m sh -ec '${elsewhere}'`),
+    /data is not mounted here/,
+  );
 
   const doomed = machines.exec(first, STUBBORN);
   const [child] = await doomed.prints(/\d+/);

@@ -4,7 +4,7 @@ import { setTimeout } from 'node:timers/promises';
 import { environmentWith } from '../../run/command.ts';
 import { Job } from '../../run/jobs/job.ts';
 import type { JobAccess } from '../../run/jobs/protocol.ts';
-import { enterNamespacesOf } from '../../run/volume/mounts.ts';
+import { enterNamespacesOf, isMounted } from '../../run/volume/mounts.ts';
 import { refusal } from '../run-command/supervised.ts';
 import type { ExecOptions } from './command.ts';
 import { NodeLink } from './node-link.ts';
@@ -42,6 +42,9 @@ function start(access: JobAccess, words: readonly string[]): Job {
     const environment = environmentWith(access.variables);
     return new Job({ words: ['/usr/bin/env', '--', ...words], environment });
   }
+  for (const path of access.kind === 'machine' ? access.paths : [])
+    if (!isMounted(path))
+      throw refusal(`${path} is not mounted here. Run it in the node's container or namespace`);
   if (access.kind === 'private' && access.uid !== process.getuid?.())
     throw refusal(`only the node's user sees its volumes. Run it as the user ${access.uid}`);
   const enter = access.kind === 'private' ? enterNamespacesOf(access.pid) : [];

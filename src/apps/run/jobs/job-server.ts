@@ -33,6 +33,7 @@ export async function serveJobs(host: JobHost): Promise<Disposable> {
     fs.rmSync(socket.path, { force: true });
     await once(server.listen(socket.path), 'listening');
     fs.chmodSync(socket.path, 0o600);
+    server.on('error', ({ message }) => host.logger.warn?.('Cannot accept a job', { message }));
   } catch (error) {
     server.close();
     host.logger.warn?.('quorlite exec will not work on this node', { reason: messageOf(error) });

@@ -14,8 +14,8 @@ export const JOB_PROTOCOL = 1;
 
 /** What a process needs to reach the data of the active copy. */
 export type JobAccess =
-  /** The mounts are visible to the whole machine. */
-  | { readonly kind: 'machine' }
+  /** The mounts are visible wherever those of the node's namespace are. */
+  | { readonly kind: 'machine'; readonly paths: readonly string[] }
   /** They are in the namespaces of that process, which only its user can enter. */
   | { readonly kind: 'private'; readonly pid: number; readonly uid: number }
   | { readonly kind: 'drivers'; readonly socket: string; readonly variables: NodeJS.ProcessEnv };

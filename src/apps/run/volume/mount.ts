@@ -90,7 +90,8 @@ export class Mount {
 
   /** How a process that the node has not started reaches the volumes. */
   get access(): JobAccess {
-    if (!this.#plan.isPrivate) return { kind: 'machine' };
+    const { isPrivate, volumes } = this.#plan;
+    if (!isPrivate) return { kind: 'machine', paths: volumes.map(({ path }) => path) };
     return { kind: 'private', pid: this.#child.pid as number, uid: process.getuid?.() as number };
   }
 
