@@ -158,9 +158,7 @@ export class SimulatedCopy implements Copy {
 
   /** Keeps `image` if the node says that it is that of the snapshot. */
   #cache(opened: Opened, view: PageView | null, image: Uint8Array): void {
-    // A driver drops its outdated pages first, so a read that fails leaves none of them.
-    opened.image = view === null || view.content === 'same' ? image : new Uint8Array();
-    if (view !== null && opened.image.length === 0)
-      opened.image = opened.connection.read(1, view.pageCount);
+    const isSame = view === null || view.content === 'same';
+    opened.image = isSame ? image : opened.connection.read(1, view.pageCount);
   }
 }

@@ -135,9 +135,16 @@ export class PageConnection {
 
   /** Returns `count` pages of the snapshot, from page `first` on. */
   read(first: number, count: number): Uint8Array {
-    const { pages } = this.#open();
+    const { held, pages } = this.#open();
     const bytes = Buffer.allocUnsafe(count * PAGE_BYTES);
-    for (let at = 0; at < count; at++) pages.read(first + at, bytes, at * PAGE_BYTES);
+    try {
+      for (let at = 0; at < count; at++) pages.read(first + at, bytes, at * PAGE_BYTES);
+    } catch (error) {
+      // The next view must count as changed. The client may not have got this one, which is sent
+      // together with its first page.
+      this.#seen = { held, index: -1 };
+      throw error;
+    }
     return bytes;
   }
 
