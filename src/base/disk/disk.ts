@@ -17,7 +17,7 @@ export interface Disk {
   readAll(path: string): Uint8Array;
   rename(from: string, to: string): void;
   /** Gives a file the second name `to`, which must be free. Some file systems cannot. */
-  link(from: string, to: string): void;
+  link?(from: string, to: string): void;
   /** Removes a file, or an empty directory. */
   remove(path: string): void;
   /** Makes creations, renames and removals in `directory` durable. */

@@ -66,6 +66,7 @@ export class DelayedDisk implements Disk {
   }
 
   link(from: string, to: string): void {
+    if (this.#disk.link === undefined) throw new Error('The disk has no links');
     this.#disk.link(from, to);
   }
 

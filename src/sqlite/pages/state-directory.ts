@@ -63,6 +63,7 @@ export class StateDirectory implements StatePlace {
   /** Makes `name` a hard link to the file `path`, and opens it. Returns null if that is refused. */
   link(path: string, name: StateFileName): DiskFile | null {
     this.remove([name]);
+    if (this.disk.link === undefined) return null;
     try {
       this.disk.link(path, this.pathOf(name));
     } catch {
