@@ -123,7 +123,7 @@ function methods(disk: Disk): Disk {
     rename: (from, to) => {
       disk.rename(from, to);
     },
-    link: (from, to) => disk.link(from, to),
+    link: (from, to) => disk.link?.(from, to),
     remove: (path) => {
       disk.remove(path);
     },
