@@ -37,5 +37,6 @@ test('checkInstalled() finds a missing program, script or working directory', as
   renameSync(work, `${work}.old`);
   mkdirSync(work);
   await assert.rejects(check('sh'), /removed or replaced/);
+  await check('/bin/sh');
   process.chdir(tmpdir());
 });

@@ -57,10 +57,12 @@ function versionInJson(text: string): unknown {
   }
 }
 
-async function lackOfFolders({ volumes }: InstalledCommand): Promise<string | null> {
+async function lackOfFolders({ words, volumes }: InstalledCommand): Promise<string | null> {
   // A mounted volume is not touched: a call to it waits while there is no majority.
   const isCovered = volumes.some((one) => one.path === process.cwd());
-  if (!isCovered && !(await isSameFile('.', process.cwd())))
+  // Under the drivers, a command with an absolute path can start without a working directory.
+  const isNeeded = volumes.length > 0 || !words.some((word) => path.isAbsolute(word));
+  if (isNeeded && !isCovered && !(await isSameFile('.', process.cwd())))
     return `the working directory ${process.cwd()} was removed or replaced. Restart the node`;
   for (const { path: folder } of volumes)
     if (!isMounted(folder) && !(await isAccessible(`${folder}/`, fs.constants.F_OK)))
