@@ -28,6 +28,8 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
     restores,
     roles,
   }) => roles.length > 1 && restores?.skewMs !== 0,
+  'volume: restore lets a copy start before all databases are replaced': ({ roles, volume }) =>
+    roles.length > 1 && volume?.handlesFiles === true,
   'volume: a retry has a new key': (plan) => starvesVolume(plan) && plan.roles.length > 1,
   'teams: a lost node is not replaced': ({ faults, roles }) =>
     roles.length > 4 && faults.some(({ kind }) => kind === 'lose'),

@@ -1,5 +1,8 @@
 import { MemoryDisk } from '../../../src/base/disk/memory-disk.ts';
 import { messageOf, QuorliteError } from '../../../src/base/pure/errors.ts';
+import { folderDatabaseOf } from '../../../src/cluster/catalog/names.ts';
+import { CatalogTable } from '../../../src/cluster/catalog/table.ts';
+import { finish } from '../../../src/cluster/catalog/transitions.ts';
 import { momentFromArchive } from '../../../src/cluster/volume/past/from-archive.ts';
 import { piecesOfMoment } from '../../../src/cluster/volume/snapshot-bytes.ts';
 import { LATEST, timeText } from '../../../src/database/history/moment.ts';
@@ -39,6 +42,8 @@ export class VolumeOperator {
     const draw = this.#draw;
     for (const [at, { clock }] of machines.entries())
       clock.calendarAheadMs = ((at % 3) - 1) * this.#skewMs;
+    using _delays = this.#delayEnds();
+    const others = [this.#moveLeaders(), this.#followArchive()];
     while (world.isWorking) {
       await world.sleep(draw.below(400));
       const { times } = this.model;
@@ -50,10 +55,10 @@ export class VolumeOperator {
       const timeMs = draw.pick(usable) + draw.pick([-1, 1, 3, 20]);
       if (draw.percent(12))
         await this.#restore(this.#hasRestored && draw.percent(40) ? null : timeMs);
-      else if (world.plan.hasArchive && draw.percent(40))
-        await this.#exportArchive(draw.percent(70) ? Infinity : timeMs);
+      else if (world.plan.hasArchive && draw.percent(20)) await this.#exportArchive(timeMs);
       else await this.#export(timeMs);
     }
+    await Promise.all(others);
   }
 
   /** The archive of an idle volume comes to have its last state. */
@@ -70,6 +75,40 @@ export class VolumeOperator {
       );
     };
     this.#violate('the last state of the archive', await world.eventually(SOON_MS, lack));
+  }
+
+  /** Delays the transactions that end operations, so that a switch stays half done for a while. */
+  #delayEnds(): Disposable {
+    const change = Reflect.get(CatalogTable.prototype, 'change');
+    const ending = finish('', [])[0]?.[0];
+    const rounds = (): number => this.#draw.pick([0, 0, 300]);
+    CatalogTable.prototype.change = async function (this: CatalogTable, changes, timeoutMs) {
+      // Each round is a wait of the node itself, which ends with its process.
+      for (let left = changes[0]?.[0] === ending ? rounds() : 0; left > 0; left--)
+        await this.caughtUp(timeoutMs);
+      return await change.call(this, changes, timeoutMs);
+    };
+    return { [Symbol.dispose]: () => void (CatalogTable.prototype.change = change) };
+  }
+
+  /** Lets another clock stamp the folder's transactions than the commits beside them. */
+  async #moveLeaders(): Promise<void> {
+    const cluster = this.#cluster;
+    const run = async ({ node }: Running): Promise<unknown> =>
+      (await node.databases.find(folderDatabaseOf(VOLUME))).transferLeadership(null, 1000);
+    while (cluster.world.isWorking && this.#skewMs > 0) {
+      await cluster.world.sleep(this.#draw.below(200));
+      await cluster.ask(cluster.any(this.#draw), { client: CLIENT, what: 'transfer', run });
+    }
+  }
+
+  /** Reads the archive after about each of its log objects. */
+  async #followArchive(): Promise<void> {
+    const { world } = this.#cluster;
+    while (world.isWorking && world.plan.hasArchive) {
+      await world.sleep(900);
+      if (this.model.times.length > 0) await this.#exportArchive(Infinity);
+    }
   }
 
   get #skewMs(): number {
