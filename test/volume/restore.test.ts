@@ -1,6 +1,7 @@
 // Tier: long
 
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 
 import { until } from '../cluster/nodes.ts';
@@ -139,7 +140,18 @@ test('a restore ends without its client and its leader', async () => {
     }
     return null;
   };
-  assert.equal(await until('the restored files', restored, 180_000), before);
+  const found = await until('the restored files', restored, 180_000).catch((cause: unknown) => {
+    throw new Error(nodes.map(({ stderr }) => stderr.slice(-5000)).join('\n'), { cause });
+  });
+  assert.equal(found, before);
+
+  // A standby stages this copy while a node is down. The active node must not take its lead away.
+  const isStandby = (one: number) =>
+    nodes[one] !== leader && !existsSync(machines.path(one, 'data/docs'));
+  await using db = machines.client([0, 1, 2].find(isStandby));
+  await until('the load', () =>
+    db.databases.restore('quorlite-volume-data', { at: new Date(), force: true }).catch(() => null),
+  );
 });
 
 test('an export gives an earlier moment, one path, and an archive without a cluster', async () => {

@@ -52,7 +52,8 @@ export class Term {
     const { agent, node } = this.#parts;
     for (const [id, held] of node.awake) {
       const record = agent.catalog.fenced.get(id);
-      if (record === undefined) continue;
+      // A copy without a name is being staged, and its maker must lead it until that has ended.
+      if (record === undefined || record.name === null) continue;
       const { header, settings } = record;
       const isOwn = header.writer === this.number && settings.protocol === 'raft';
       // Only a voter can lead, and each attempt would keep a database from sleeping.
