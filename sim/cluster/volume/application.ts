@@ -16,6 +16,7 @@ import { starvesVolume } from '../plan.ts';
 import type { Workload } from '../workload.ts';
 import { VolumeCopy } from './copy.ts';
 import { firstFolder, VOLUME } from './folders.ts';
+import { runJob } from './job.ts';
 import { ProxyClients } from './proxy-clients.ts';
 import { VolumeOperator } from './restores.ts';
 
@@ -31,6 +32,7 @@ const FILES: Readonly<Record<string, string>> = {
   a: 'a.db',
   b: 'b.db',
   'data-sql-a': 'sql/a.db',
+  job: 'job.db',
   last: 'last.db',
 };
 
@@ -81,7 +83,7 @@ export class VolumeApplication implements Workload {
     const copy = await this.#idleCopy();
     if (copy !== null) await this.#useOnceMore(copy);
     await this.#visitors?.check();
-    await this.#operator?.check();
+    await this.#operator?.check(() => this.#runLastJob());
     for (const one of this.#copies) one.dispose();
     this.#isOver = true;
   }
@@ -172,6 +174,16 @@ export class VolumeApplication implements Workload {
     });
     world.violate('volume', complaint);
     return complaint === null ? (running()[0] as VolumeCopy) : null;
+  }
+
+  async #runLastJob(): Promise<void> {
+    const cluster = this.#cluster;
+    const copy = await this.#idleCopy();
+    if (copy === null) return;
+    const programs = must(copy.idle, () => 'The copy is busy');
+    const run = (): Promise<void> => programs.perform(runJob).then(() => copy.drain());
+    const { kind } = await cluster.ask(copy.parts.machine, { client: CLIENT, what: 'job', run });
+    if (kind !== 'done') cluster.world.violate('volume', `the last job is ${kind}`);
   }
 
   async #useOnceMore(copy: VolumeCopy): Promise<void> {

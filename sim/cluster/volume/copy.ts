@@ -10,6 +10,7 @@ import { type ProgramParts, Programs } from '../../volume/programs.ts';
 import type { Machine } from '../machine.ts';
 import type { World } from '../world.ts';
 import { GatedMount } from './gate.ts';
+import { runJob } from './job.ts';
 
 /** What a copy runs on. */
 export interface VolumeCopyParts extends Pick<ProgramParts, 'term' | 'model' | 'habits' | 'draw'> {
@@ -83,12 +84,13 @@ export class VolumeCopy implements Copy {
     this.#programs = programs;
     this.mount?.onReturned();
     world.count('volume compared');
+    const hasJobs = world.plan.restores !== undefined && this.parts.habits.handlesFiles;
     while (world.isWorking) {
       store.ended.throwIfAborted();
       // The mount's process dies, or a fault hits this machine, in the middle of the next calls.
       if (draw.percent(5)) this.stop(draw.exponential(draw.pick([2, 20])));
       if (draw.percent(15)) world.onLocked(machine.number);
-      const did = await programs.step();
+      const did = await (hasJobs && draw.percent(8) ? programs.perform(runJob) : programs.step());
       world.note(`copy ${term}`, did);
       world.count(`volume ${did}`);
       if (draw.percent(30)) await sleep(node.clock, draw.exponential(world.plan.thinkMs));

@@ -22,6 +22,9 @@ const SOON_MS = 200_000;
 /** After these faults, every node may lack some history or room, or a time may be in doubt. */
 const LOSSES = /^(?:full-disk|disk-error|bad-|remove|clock)/;
 
+/** Returns a row if an operation brings back the database of a deleted file. */
+const REVIVAL = 'SELECT 1 FROM operations WHERE token = ? AND old IS NULL';
+
 /** An operator who exports and restores earlier moments of the volume, and undoes that. */
 export class VolumeOperator {
   readonly model: PastModel;
@@ -43,7 +46,7 @@ export class VolumeOperator {
     for (const [at, { clock }] of machines.entries())
       clock.calendarAheadMs = ((at % 3) - 1) * this.#skewMs;
     using _delays = this.#delayEnds();
-    const others = [this.#moveLeaders(), this.#followArchive()];
+    const others = [this.#moveLeaders(), this.#followArchive(() => world.isWorking)];
     while (world.isWorking) {
       await world.sleep(draw.below(400));
       const { times } = this.model;
@@ -61,11 +64,20 @@ export class VolumeOperator {
     await Promise.all(others);
   }
 
-  /** The archive of an idle volume comes to have its last state. */
-  async check(): Promise<void> {
+  /** The archive gives one moment also while it has only a part of what `write` does. */
+  async check(write: () => Promise<void>): Promise<void> {
     const { world, machines } = this.#cluster;
     for (const { clock } of machines) clock.calendarAheadMs = 0;
     if (!world.plan.hasArchive) return;
+    await this.#awaitArchive();
+    const untilMs = world.now + 3000;
+    await Promise.all([write(), this.#followArchive(() => world.now < untilMs)]);
+    await this.#awaitArchive();
+  }
+
+  /** The archive of an idle volume comes to have its last state. */
+  async #awaitArchive(): Promise<void> {
+    const { world } = this.#cluster;
     const window = { fromMs: Infinity, toMs: Infinity };
     const lack = async (): Promise<string | null> => {
       await world.sleep(2000);
@@ -77,15 +89,25 @@ export class VolumeOperator {
     this.#violate('the last state of the archive', await world.eventually(SOON_MS, lack));
   }
 
-  /** Delays the transactions that end operations, so that a switch stays half done for a while. */
+  /** Fails the transactions that end operations for a while, so that a switch stays half done. */
   #delayEnds(): Disposable {
     const change = Reflect.get(CatalogTable.prototype, 'change');
     const ending = finish('', [])[0]?.[0];
-    const rounds = (): number => this.#draw.pick([0, 0, 300]);
+    const { world } = this.#cluster;
+    const draw = this.#draw;
+    const dueAt = new Map<string, number>();
+    const isDue = async (table: CatalogTable, token: string): Promise<boolean> => {
+      // The seal of a replaced database holds a copy up. A revived one is just missing.
+      const isRevival = (await table.select(REVIVAL, token)).length > 0;
+      const atMs =
+        dueAt.get(token) ?? world.now + draw.pick(isRevival ? [1000, 2000] : [0, 0, 500]);
+      dueAt.set(token, atMs);
+      return world.now >= atMs;
+    };
     CatalogTable.prototype.change = async function (this: CatalogTable, changes, timeoutMs) {
-      // Each round is a wait of the node itself, which ends with its process.
-      for (let left = changes[0]?.[0] === ending ? rounds() : 0; left > 0; left--)
-        await this.caughtUp(timeoutMs);
+      const [sql, token] = changes[0] ?? [];
+      if (sql === ending && !(await isDue(this, String(token))))
+        throw new QuorliteError('timeout', 'the catalog has not answered');
       return await change.call(this, changes, timeoutMs);
     };
     return { [Symbol.dispose]: () => void (CatalogTable.prototype.change = change) };
@@ -103,9 +125,9 @@ export class VolumeOperator {
   }
 
   /** Reads the archive after about each of its log objects. */
-  async #followArchive(): Promise<void> {
+  async #followArchive(goesOn: () => boolean): Promise<void> {
     const { world } = this.#cluster;
-    while (world.isWorking && world.plan.hasArchive) {
+    while (goesOn() && world.plan.hasArchive) {
       await world.sleep(900);
       if (this.model.times.length > 0) await this.#exportArchive(Infinity);
     }
