@@ -29,6 +29,8 @@ const STALL_MS = 20;
 
 /** A thread that is idle for this long is stopped, to free its 15 MiB of memory. */
 const IDLE_MS = 60_000;
+/** The same while memory is short. A start costs as much as hundreds of small jobs. */
+const SHORT_IDLE_MS = 500;
 
 /** Maximum number of a database's jobs that wait for a thread. */
 const WAITING_MAX = 1024;
@@ -390,8 +392,9 @@ export class WorkerPool {
     this.#stall = null;
     this.#dispatch();
     if (thread.activity !== idle) return;
-    if (!isNew && checkMemory() !== 'none') this.#stop(thread, stopping());
-    else this.#after(thread, IDLE_MS, () => this.#stop(thread, stopping()));
+    const idleMs = isNew || checkMemory() === 'none' ? IDLE_MS : SHORT_IDLE_MS;
+    if (!isNew && !this.#options.hasRoom()) this.#stop(thread, stopping());
+    else this.#after(thread, idleMs, () => this.#stop(thread, stopping()));
   }
 
   /** Stops a thread, and fails its job with `error`. */
