@@ -45,6 +45,7 @@ for (const [title, bug, invariant] of CASES) {
     const { plan, failure } = expectFinds(
       name,
       seeds(20, (seed) => planOf(seed, setup, faults)),
+      invariant,
     );
     assert.match(failure?.invariant ?? '', invariant, failure?.message);
     expectHolds([plan]);

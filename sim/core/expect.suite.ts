@@ -27,9 +27,9 @@ export function expectHolds(plans: readonly Plan[]): Coverage {
 
 /**
  * Simulates each plan with the deliberate bug `name` enabled, and asserts that some run detects the
- * bug. Returns the report of that run.
+ * bug by an `invariant` of that name. Returns the report of that run.
  */
-export function expectFinds(name: string, plans: readonly Plan[]): Report {
+export function expectFinds(name: string, plans: readonly Plan[], invariant: RegExp = /./): Report {
   const mutation = MUTATIONS.find((candidate) => candidate.name === name);
   assert.ok(mutation !== undefined, `there is no mutation ${name}`);
   for (const plan of plans) {
@@ -41,7 +41,7 @@ export function expectFinds(name: string, plans: readonly Plan[]): Report {
       null,
       `seed ${plan.seed} also fails without ${name}: ${failure?.message}`,
     );
-    return report;
+    if (invariant.test(report.failure.invariant)) return report;
   }
   return assert.fail(`none of ${plans.length} plans detected the deliberate bug ${name}`);
 }
