@@ -42,7 +42,12 @@ test('clients read a database of a volume, and cannot change it', async () => {
     a.transaction((tx) => tx.execute('DELETE FROM t')),
     refused,
   );
-  await a.execute('SELECT * FROM pragma_optimize(0x10002)');
+  // It runs as a read, or is refused if a busy node could not tell in time that it is one.
+  await a
+    .execute('SELECT * FROM pragma_optimize(0x10002)')
+    .catch((error: unknown) => assert.match(String(error), /no right to use it/));
+  const long = `SELECT * FROM pragma_optimize(0x10002) ${' '.repeat(100_000)}`;
+  await assert.rejects(a.execute(long), /no right to use it/);
   const loaded = await fetch(`${machines.url(0)}/db/load?db=a`, {
     method: 'POST',
     body: 'DELETE FROM t;',
