@@ -100,7 +100,7 @@ function quorlite(name: string, root: string): ServerKind {
         profile === undefined ? [] : ['--cpu-prof', '--cpu-prof-dir', path.join(profile, name, id)],
         count ? ['--import', import.meta.resolve('./real-data/count-bytes.ts')] : [],
         [path.join(root, 'dist/cli/main.js'), 'serve', '--id', id, '--data', data],
-        ['--http', http, '--peer', peer],
+        ['--http', http, '--peer', peer, '--write-timeout', '10m'],
         join === null ? [] : ['--join', join],
         memory === undefined ? [] : ['--memory', memory],
       ].flat(),

@@ -43,6 +43,8 @@ export async function runRound(
     await untilAtRest(cluster.pids);
     const usage = await usageOf(() => cluster.pids, work);
     samples.set(row, { ...usage, diskBytes: diskBytesOf(directory.path) / cluster.pids.length });
+    const mebibytes = Math.round(usage.memoryBytes / 2 ** 20);
+    console.error(`${kind.name}, ${row}: ${usage.cpuSeconds.toFixed(2)} CPU s, ${mebibytes} MiB`);
   };
   await cluster.add('SELECT 1');
   await measure('load', async () => load(cluster, shop));
