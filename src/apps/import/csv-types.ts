@@ -48,6 +48,9 @@ const LOCAL_DATE =
   /^(?:\d\d?([./ -])(?:\d\d?|[A-Za-z]{3})\1(?:\d\d){1,2}|\d{4}\/\d\d?\/\d\d?)(?: |$)/;
 const GROUPED: Readonly<Record<DecimalMark, RegExp>> = { '.': /[,'’\s]/, ',': /[.'’\s]/ };
 
+/** A number with a decimal comma that is no list of two numbers: `-3,20`, `3,05` or `1.200,5`. */
+const NO_LIST = /^[-+−]\d+,\d\d$|,0\d$|\.\d{3},/;
+
 /** The notes about a column of text look at this many values. */
 const NOTED_VALUES = 1000;
 
@@ -58,6 +61,12 @@ export class Profile {
   readonly #fits: Readonly<Record<DecimalMark, Fit>> = { '.': emptyFit(), ',': emptyFit() };
   /** The first value that is another number with each mark, such as `1,234`. */
   #twofold: Example | null = null;
+  /** The value with which the column stopped being numeric with either mark. */
+  #decisiveMisfit: Example | null = null;
+  /** The first whole number with a plus sign, which may be a dialling code. */
+  #withPlus: Example | null = null;
+  #hasNegative = false;
+  #isNoList = false;
   #missing: Example | null = null;
   #date: Example | null = null;
   readonly #counts = { values: 0, amounts: 0, dates: 0, blobs: 0 };
@@ -81,6 +90,7 @@ export class Profile {
     }
     if (counts.blobs === counts.values - 1 && isBlob(text)) counts.blobs++;
     if (this.#wants === 'text' || (point.misfit !== null && comma.misfit !== null)) return;
+    this.#hasNegative ||= text.startsWith('-') || text.startsWith('−');
     if (/^-?[1-9]\d{0,14}$/.test(text)) {
       point.storages.add('integer');
       comma.storages.add('integer');
@@ -92,12 +102,20 @@ export class Profile {
       this.#fit(',', { text, own: withComma, other: withPoint }, example);
       if (withPoint !== null && withComma !== null && withPoint !== withComma)
         this.#twofold ??= example();
+      if (point.misfit !== null && comma.misfit !== null) this.#decisiveMisfit = example();
+      if (/^\+\d+$/.test(text)) this.#withPlus ??= example();
+      this.#isNoList ||= NO_LIST.test(text);
     }
   }
 
   /** Returns a value that shows that the file has this decimal mark. */
   proofOf(mark: DecimalMark): Example | null {
     return this.#isNumeric(mark) ? this.#fits[mark].proof : null;
+  }
+
+  /** Whether the values have decimal commas, and cannot be lists such as `1,5`. */
+  get hasClearCommas(): boolean {
+    return this.#isNoList && this.proofOf(',') !== null;
   }
 
   /** A value whose meaning depends on the decimal mark. */
@@ -119,7 +137,8 @@ export class Profile {
    */
   finish(name: string, habits: Habits): Storing {
     const { mark, isMarkGiven, notes } = habits;
-    const { misfit, proof, grouped } = this.#fits[mark];
+    const { proof, grouped } = this.#fits[mark];
+    const misfit = this.#misfitOf(mark);
     const type = this.#column?.type ?? '';
     if (this.#wants === 'number' && misfit !== null)
       throw refused(
@@ -154,7 +173,7 @@ export class Profile {
   }
 
   #asText(name: string, { mark, hasEmptyText, notes }: Habits): Storing {
-    const { misfit } = this.#fits[mark];
+    const misfit = this.#misfitOf(mark);
     const { values, amounts, dates, blobs } = this.#counts;
     const column = this.#column;
     const half = Math.min(values, NOTED_VALUES) / 2;
@@ -196,7 +215,15 @@ export class Profile {
   }
 
   #isNumeric(mark: DecimalMark): boolean {
-    return this.#fits[mark].misfit === null && this.#fits[mark].storages.size > 0;
+    return this.#misfitOf(mark) === null && this.#fits[mark].storages.size > 0;
+  }
+
+  /** Returns the value that keeps the column from being numeric with this mark. */
+  #misfitOf(mark: DecimalMark): Example | null {
+    const { misfit, storages } = this.#fits[mark];
+    if (misfit !== null) return this.#decisiveMisfit ?? misfit;
+    const isAmounts = this.#wants === 'number' || this.#hasNegative || storages.has('real');
+    return isAmounts ? null : this.#withPlus;
   }
 }
 
@@ -219,6 +246,7 @@ export function decimalMarkOf(profiles: readonly Profile[], separator: string): 
   if (comma !== null && separator === ';') return ',';
   if (point !== null) return '.';
   if (comma !== null && separator !== ',') return ',';
+  if (profiles.some(({ hasClearCommas }) => hasClearCommas)) return ',';
   // Between commas, "1,5" may be a list. "1.234" is a fraction, except where Excel writes ";".
   const doubt =
     comma ??

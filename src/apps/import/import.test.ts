@@ -136,6 +136,36 @@ test('every guess and everything that is skipped has a note', async () => {
   for (const [file, note] of notes) assert.match((await read(file)).notes, note);
 });
 
+test('a bank statement has numbers, whatever its signs and quotes', async () => {
+  const amounts = {
+    'a;b\nx;-412,35\nx;+20,10\n': [-412.35, 20.1],
+    'a;b\nx;+20\nx;+1.020,10\n': [20, 1020.1],
+    'a,b\nx,+20\nx,-3\n': [20, -3],
+    '"a","b"\n"x","-412,35"\n"x","-3,20"\n': [-412.35, -3.2],
+    'a,b\nx,"12,50"\nx,"3,05"\n': [12.5, 3.05],
+    'a,b\nx,"1.200,5"\n': [1200.5],
+    'a,b\nx,+47\nx,+1\n': ['+47', '+1'],
+    'a,b\nx,+47.12345678\n': ['+47.12345678'],
+    'a,b\nx,+0100\nx,-1000\n': ['+0100', '-1000'],
+  };
+  for (const [file, expected] of Object.entries(amounts))
+    assert.deepEqual((await read(file)).all('SELECT b FROM t').flat(), expected, file);
+  await assert.rejects(read('a,b\nx,"1,5"\nx,"12,13"\n'), /can be read in two ways/);
+});
+
+test('a bank statement with one wrong amount names that one', async () => {
+  const file = 'a;b\nx;-412,35\nx;3,20 €\n';
+  assert.match((await read(file)).notes, /because of "3,20 €" on line 3/);
+  await assert.rejects(read(file, {}, 'CREATE TABLE t (a, b REAL)'), /"3,20 €" on line 3 is not/);
+});
+
+test('a bank statement in another code page shows the words that are misread', async () => {
+  const czech = Buffer.from('název;m\xecsto\n\xe8aj;Plze\xf2\n', 'latin1');
+  assert.match((await read(czech)).notes, /If "mìsto", "èaj", "Plzeò" or "název" is wrong/);
+  const turkish = Buffer.from('ürün;ödeme\nçay;kap\xfd\n', 'latin1');
+  assert.match((await read(turkish)).notes, /If "kapý", /);
+});
+
 test('a malformed or ambiguous file names its cause, and changes nothing', async () => {
   const cases: readonly (readonly [string | Buffer, RegExp, Partial<ImportOptions>?])[] = [
     ['a,b;c\nd,e;f\n', /separator may be "," or ";"/, { separator: 'semicolon' }],

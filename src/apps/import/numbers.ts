@@ -7,6 +7,9 @@ const FORMS: Readonly<Record<DecimalMark, RegExp>> = {
   ',': formOf(',', '.'),
 };
 
+/** An international telephone number. Domain registries write a point after the country. */
+const TELEPHONE = /^\+(?:\d{1,3}\.)?\d{7,}$/;
+
 /** Returns the number in `text` as SQL writes it, or null if it is none with this decimal mark. */
 export function numberOf(text: string, mark: DecimalMark): string | null {
   const found = FORMS[mark].exec(text);
@@ -25,7 +28,8 @@ export function numberOf(text: string, mark: DecimalMark): string | null {
  * would round. Codes such as `007`, `+4712345678` and `12E3`, and too many digits, need `text`.
  */
 export function storageOf(number: string): 'integer' | 'long' | 'real' | 'text' {
-  if (/^(?:\+|-?0\d|-?\d+e\d)/i.test(number)) return 'text';
+  if (number.startsWith('+')) return TELEPHONE.test(number) ? 'text' : storageOf(number.slice(1));
+  if (/^(?:-?0\d|-?\d+e\d)/i.test(number)) return 'text';
   if (/^-?\d+$/.test(number)) {
     if (Number.isSafeInteger(Number(number))) return 'integer';
     return number.length <= 20 && BigInt.asIntN(64, BigInt(number)) === BigInt(number)

@@ -11,6 +11,12 @@ const FILE_BYTES_MAX = 64 * 2 ** 30;
 const NOT_WESTERN =
   /[ÂÃ][\xa0-\xbf]|â€|[\xc0-\xff]{4}|[^\0-\x7f]{6}|[\x80-\x9f]|[a-z][ŽŠŸ‚„†‡ˆ‰‹³¹][a-z]/;
 
+/** Letters that the Western, Central European and Turkish code pages all encode alike. */
+const COMMON_LETTER = /[áâäçéëíîóôöúüß]/i;
+
+/** The note about a guessed encoding shows at most this many words. */
+const EXAMPLES_MAX = 5;
+
 /** The first bytes of files that users mistake for CSV. */
 const OTHER_FILES: readonly (readonly [RegExp, string])[] = [
   [/^SQLite format 3\0/, 'it is a SQLite database. Load it instead of importing it'],
@@ -36,18 +42,36 @@ export async function withText<T>(
       !/^line \d+ is not UTF-8/.test(error.message)
     )
       throw error;
-    let example: string | undefined;
+    const words = new Map<string, string>();
     const result = await read(async function* () {
       for await (const text of textOf(bytes, 'windows-1252')) {
         if (NOT_WESTERN.test(text))
           throw refused(`${error.message}, or name its encoding with --encoding`);
-        example ??= /[a-z]{0,20}[^\0-\x7f]\p{L}{0,20}/iu.exec(text)?.[0];
+        collectWords(text, words);
         yield text;
       }
     });
-    const note = `The file is not UTF-8, and was read as Windows-1252. If ${shown(example ?? '')}`;
+    const note = `The file is not UTF-8, and was read as Windows-1252. If ${examplesOf(words)}`;
     return [result, [`${note} is wrong, use --encoding.`]];
   }
+}
+
+/** Adds to `words` the first word with each character that is not ASCII. */
+function collectWords(text: string, words: Map<string, string>): void {
+  for (const { 0: character, index } of text.matchAll(/[^\0-\x7f]/g)) {
+    if (words.has(character)) continue;
+    const before = text.slice(Math.max(0, index - 20), index).replace(/^.*\P{L}/su, '');
+    const after = text.slice(index + 1, index + 21).replace(/\P{L}.*$/su, '');
+    words.set(character, before + character + after);
+  }
+}
+
+/** Lists some of the words, beginning with those that another code page would read differently. */
+function examplesOf(words: ReadonlyMap<string, string>): string {
+  const doubtful = [...words].filter(([character]) => !COMMON_LETTER.test(character));
+  const distinct = new Set([...doubtful, ...words].map(([, word]) => shown(word)));
+  const list = new Intl.ListFormat('en-GB', { type: 'disjunction' });
+  return list.format([...distinct].slice(0, EXAMPLES_MAX));
 }
 
 async function* textOf(bytes: Source<Uint8Array>, encoding: string): AsyncGenerator<string> {
