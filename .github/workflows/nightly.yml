@@ -42,7 +42,7 @@ jobs:
         run: |
           sudo env "PATH=$PATH" npm run long-run -- --duration 2m --broken --out build/broken && exit 1
           grep '^FAILED: "Porcupine.* is not linearizable' build/broken/summary.txt
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: long-run

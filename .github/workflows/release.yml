@@ -39,11 +39,13 @@ jobs:
           test "$GITHUB_REF" = "refs/tags/v$version"
           grep -E "^## $version \([0-9-]{10}\)$" CHANGELOG.md
       - run: .ci/run
+      # Trusted publishing demands that the package names the repository that publishes it.
+      - run: npm pkg set repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
       - run: npm pack
       - run: npx --yes publint@0.3.25 run --strict quorlite-*.tgz
       # The package has only ES modules, which `require` also loads in every supported Node.
       - run: npx --yes @arethetypeswrong/cli@0.18.5 --profile esm-only quorlite-*.tgz
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: package
           path: quorlite-*.tgz
@@ -76,7 +78,7 @@ jobs:
       - run: |
           tar -czf "quorlite-linux-$ARCH.tar.gz" LICENSE -C build quorlite
           docker save --output "image-$ARCH.tar" "quorlite:$ARCH"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: linux-${{ matrix.arch }}
           path: |
@@ -92,13 +94,25 @@ jobs:
     environment: release
     permissions:
       contents: write
+      # npm accepts the identity of this workflow in place of a token.
+      id-token: write
     steps:
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v8
         with:
           merge-multiple: true
       - uses: actions/setup-node@v5
         with:
           node-version: 24
+      # This comes first, so that nothing is public if npm refuses. npm accepts each version only
+      # once, so a repeated run checks that the published package is this one.
+      - name: Publish the package
+        run: |
+          published=$(npm view "quorlite@${GITHUB_REF_NAME#v}" dist.shasum || true)
+          if [ -z "$published" ]; then
+            npm publish ./quorlite-*.tgz
+          else
+            test "$published" = "$(sha1sum quorlite-*.tgz | cut -d ' ' -f 1)"
+          fi
       - name: Publish the image
         env:
           # The image's full name, with its registry and without a tag.
@@ -123,11 +137,3 @@ jobs:
           notes="See [the changelog]($GITHUB_SERVER_URL/$GH_REPO/blob/$GITHUB_REF_NAME/CHANGELOG.md)."
           gh release view "$GITHUB_REF_NAME" || gh release create "$GITHUB_REF_NAME" --verify-tag --notes "$notes"
           gh release upload "$GITHUB_REF_NAME" --clobber quorlite-* SHA256SUMS
-      # This comes last, because npm accepts each version only once.
-      - name: Publish the package
-        env:
-          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
-        run: |
-          url=$(npm config get registry)
-          npm config set "${url#https:}:_authToken" "$NPM_TOKEN"
-          npm publish ./quorlite-*.tgz
