@@ -31,6 +31,9 @@ test('the test runner detects a broken example', async () => {
   await assert.rejects(run(fence('js', 'missing();')), /missing is not defined/);
   await assert.rejects(run(fence('sh', 'echo 12') + fence('text', '1')), /printed:\n12/);
   await assert.rejects(run(fence('sh', `echo '{"error":"no"}'`)), /printed/);
+  const sized = fence('sh', 'echo n1 has 4 kB');
+  await run(sized + fence('text varies', 'n2 has 1.5 MB'));
+  await assert.rejects(run(sized + fence('text varies', 'n1 lacks 4 kB')), /printed/);
   await assert.rejects(parseCommand(['serve', '--role', 'none']));
   for (const info of ['', 'text', 'json', 'json file=unused.json'])
     assert.equal(parsePage('a.md', fence(info, '1')).blocks[0]?.kind, 'untested');

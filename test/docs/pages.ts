@@ -15,7 +15,7 @@ export interface Block {
   readonly place: string;
   readonly language: string;
   readonly kind: 'sh' | 'js' | 'file' | 'output' | 'marked' | 'untested';
-  /** The text after the language name on the opening fence: `new`, `file=NAME`, or nothing. */
+  /** The text after the language name on the opening fence, such as `new` or `file=NAME`. */
   readonly attribute: string;
   readonly code: string;
 }

@@ -11,6 +11,7 @@ import { ROOT } from '../../scripts/root.ts';
 import { open } from '../../src/index.ts';
 import { isAlive, MAIN } from '../cluster/program.ts';
 import { ELECTION_MS } from '../fault/cluster.ts';
+import { matches } from './output.ts';
 import type { Block, Page } from './pages.ts';
 import { findPortRange, replacePorts } from './ports.ts';
 
@@ -43,27 +44,20 @@ export async function runPage(page: Page, packages?: string): Promise<void> {
   if (NEEDS_CLUSTER.test(page.prose)) await startCluster(stack, directory, firstPort);
   const steps = stepsOf(blocks);
   await runScript(steps.map(scriptOf).join('\n'), directory, firstPort);
+  const wrong: string[] = [];
   for (const [at, step] of steps.entries()) {
     const outputs = readFileSync(join(directory, `.out-${at}`), 'utf8').split(SEPARATOR);
     for (const [part, block] of step.entries()) {
       const next = blocks[blocks.indexOf(block) + 1];
       const output = outputs[part] ?? '';
-      const message = `${block.place} printed:\n${output}`;
-      if (next?.kind === 'output') assert(matches(next.code, output), message);
       // A failed SQL statement still gets HTTP status 200, so curl succeeds. Look for the error in
       // the output instead.
-      else assert.doesNotMatch(output, /"error": ?"[^"]/, message);
+      const isRight =
+        next?.kind === 'output' ? matches(next, output) : !/"error": ?"[^"]/.test(output);
+      if (!isRight) wrong.push(`${block.place} printed:\n${output}`);
     }
   }
-}
-
-/**
- * Whether the actual `output` matches the output `shown` in the documentation. White space is
- * ignored, and `…` in `shown` matches any text.
- */
-function matches(shown: string, output: string): boolean {
-  const pattern = shown.replaceAll(/\s/g, '').replaceAll(/[$()*+.?[\\\]^{|}]/g, String.raw`\$&`);
-  return new RegExp(`^${pattern.replaceAll('…', '.*')}$`).test(output.replaceAll(/\s/g, ''));
+  assert(wrong.length === 0, wrong.join('\n'));
 }
 
 /**
