@@ -4,7 +4,7 @@ import type { Edit } from './bugs.ts';
 
 const CONNECTION = 'database/pages/page-connection.ts';
 const SUPERVISOR = 'cluster/application/supervisor.ts';
-const TERM = 'cluster/application/term.ts';
+const TERM = 'cluster/control/term.ts';
 
 /** The edits of each bug, by its name. */
 export const APPLICATION_BUGS: Readonly<Record<string, readonly Edit[]>> = {

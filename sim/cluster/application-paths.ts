@@ -5,7 +5,7 @@
 
 import { must } from '../../src/base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../src/base/pure/errors.ts';
-import type { Term } from '../../src/cluster/application/term.ts';
+import type { Term } from '../../src/cluster/control/term.ts';
 import type { Machine, Running } from './machine.ts';
 
 /** How far a file has got. A step that ends in -ing has an unknown outcome. */

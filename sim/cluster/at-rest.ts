@@ -1,6 +1,6 @@
 /** What must become true by itself once the faults are repaired and the clients have stopped. */
 
-import type { DatabaseInfo } from '../../src/cluster/catalog/registry.ts';
+import type { DatabaseInfo } from '../../src/cluster/local/registry.ts';
 import type { Cluster } from './cluster.ts';
 import { DATA, type Machine, type Running } from './machine.ts';
 import { idsIn } from './rows.ts';

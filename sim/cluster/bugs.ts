@@ -12,13 +12,13 @@ import { VOLUME_BUGS } from './volume/bugs.ts';
 export type Edit = readonly [file: string, right: string, wrong: string];
 
 const ACTIONS = 'cluster/catalog/next-actions.ts';
-const AGENT = 'cluster/catalog/agent.ts';
-const DATABASES = 'cluster/catalog/databases.ts';
+const AGENT = 'cluster/control/agent.ts';
+const DATABASES = 'cluster/databases/databases.ts';
 const GATE = 'database/requests/database-gate.ts';
 const MACHINE = 'database/machine/machine.ts';
 const PAGES = 'database/replicas/page-source.ts';
 const POSITIONS = 'server/replicas/positions.ts';
-const RECONCILER = 'cluster/catalog/reconciler.ts';
+const RECONCILER = 'cluster/control/reconciler.ts';
 const RECORDER = 'sqlite/execute/change-recorder.ts';
 const REPAIRS = 'replication/host/groups/repairs.ts';
 const SESSION = 'database/session/session.ts';
@@ -59,7 +59,7 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
     [SQL, "copy === null || kind === 'convert'", 'copy === null'],
   ],
   'script: its copy replaces a database that has changed': [
-    ['cluster/catalog/loads.ts', 'database.lastWrite <= index && ', ''],
+    ['cluster/databases/loads.ts', 'database.lastWrite <= index && ', ''],
   ],
   'reconciler: never notes a departure': [[ACTIONS, "role === 'leaving' &&", 'false &&']],
   'reconciler: writes no header to a named database': [

@@ -1,7 +1,7 @@
 import { isOutcomeUnknown } from '../../src/base/pure/error-table.ts';
 import { messageOf, QuorliteError } from '../../src/base/pure/errors.ts';
 import type { Role } from '../../src/base/pure/role.ts';
-import type { Message } from '../../src/cluster/sinks/envelopes.ts';
+import type { Message } from '../../src/cluster/targets/envelopes.ts';
 import type { Draw } from '../common/random.ts';
 import { Bucket } from './bucket.ts';
 import { addressOf, Machine, type Restoring, type Running } from './machine.ts';

@@ -40,7 +40,7 @@ export const HISTORY_BUGS: Readonly<Record<string, readonly Edit[]>> = {
     [RECORDER, 'this.#store.syncNow(this.group)', '{}'],
   ],
   'history: a replaced database leaves no file': [
-    ['cluster/catalog/database-node.ts', 'opened().history.retire(group, directory)', '{}'],
+    ['cluster/local/database-node.ts', 'opened().history.retire(group, directory)', '{}'],
   ],
   'archive: a writer ignores that another was first': [
     [SEALED, "bytes)) === 'created'", "bytes)) !== 'unsupported'"],

@@ -5,7 +5,7 @@ import type { Address, NodeId } from '../../src/base/pure/ids.ts';
 import { type Logger, silentLogger } from '../../src/base/pure/logger.ts';
 import type { Role } from '../../src/base/pure/role.ts';
 import { BROKEN_WRITER, LOST_OBJECTS } from '../../src/cluster/archive/archiver.ts';
-import { WRONG_HEADER } from '../../src/cluster/catalog/upkeep.ts';
+import { WRONG_HEADER } from '../../src/cluster/databases/upkeep.ts';
 import type { LocalFolder } from '../../src/cluster/volume/local-folder.ts';
 import { type AssembledNode, assembleNode, type NodePorts } from '../../src/node/assemble.ts';
 import { NODE_DEFAULTS } from '../../src/node/defaults.ts';

@@ -1,7 +1,7 @@
 /** The simulated ports of one process. */
 
-import type { Message } from '../../src/cluster/sinks/envelopes.ts';
-import type { Target } from '../../src/cluster/sinks/target.ts';
+import type { Message } from '../../src/cluster/targets/envelopes.ts';
+import type { Target } from '../../src/cluster/targets/target.ts';
 import type { SqlPort } from '../../src/database/open.ts';
 import type { NodePorts } from '../../src/node/assemble.ts';
 import { PageCache } from '../../src/sqlite/pages/page-cache.ts';

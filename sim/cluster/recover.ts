@@ -5,7 +5,7 @@ import {
   moveLogEnds,
   optionsOf,
   readRecords,
-} from '../../src/cluster/catalog/survivor.ts';
+} from '../../src/cluster/databases/survivor.ts';
 import { openDatabase } from '../../src/database/open.ts';
 import { CLUSTER_GROUP } from '../../src/replication/host/node-ports.ts';
 import { openStorage } from '../../src/replication/host/open-storage.ts';

@@ -2,8 +2,8 @@
 
 import { checksum } from '../../src/base/disk/crc.ts';
 import { clusterOf } from '../../src/cluster/archive/manifest.ts';
-import type { ClusterParts } from '../../src/cluster/catalog/cluster-parts.ts';
-import { NodeDatabases } from '../../src/cluster/catalog/databases.ts';
+import type { ClusterParts } from '../../src/cluster/databases/cluster-parts.ts';
+import { NodeDatabases } from '../../src/cluster/databases/databases.ts';
 import { isWithin, LATEST, type Moment } from '../../src/database/history/moment.ts';
 import { Recorder } from '../../src/database/history/recorder.ts';
 import type { State } from '../../src/database/state/sequence.ts';

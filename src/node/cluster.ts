@@ -1,5 +1,5 @@
 import type { PlacementControl } from '../base/pure/placement.ts';
-import type { DatabaseRegistry as NodeDatabases } from '../cluster/catalog/registry.ts';
+import type { DatabaseRegistry as NodeDatabases } from '../cluster/local/registry.ts';
 import type { UserDirectory } from '../cluster/users/directory.ts';
 import type { Database } from '../database/requests/database.ts';
 import { findLeader } from '../database/requests/find-leader.ts';

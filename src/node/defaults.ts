@@ -1,7 +1,7 @@
 import os from 'node:os';
 
 import { memoryShare } from '../base/system/memory.ts';
-import type { NodeOptions } from '../cluster/catalog/node-options.ts';
+import type { NodeOptions } from '../cluster/local/node-options.ts';
 
 const READ_WORKERS_MAX = 4;
 

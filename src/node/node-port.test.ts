@@ -4,7 +4,7 @@ import { Readable } from 'node:stream';
 import { test } from 'node:test';
 
 import { SYSTEM_CLOCK, SystemRandom } from '../base/system/system.ts';
-import type { DatabaseRegistry } from '../cluster/catalog/registry.ts';
+import type { DatabaseRegistry } from '../cluster/local/registry.ts';
 import type { UserDirectory } from '../cluster/users/directory.ts';
 import type {
   Backup,

@@ -1,7 +1,7 @@
 import type { Caller } from '../base/pure/caller.ts';
 import type { Clock } from '../base/pure/clock.ts';
 import { MAIN } from '../cluster/catalog/names.ts';
-import type { DatabaseRegistry as NodeDatabases } from '../cluster/catalog/registry.ts';
+import type { DatabaseRegistry as NodeDatabases } from '../cluster/local/registry.ts';
 import type { UserDirectory } from '../cluster/users/directory.ts';
 import type { ChangesPart } from '../database/changes/cursor.ts';
 import type { Database } from '../database/requests/database.ts';

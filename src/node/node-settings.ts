@@ -1,8 +1,8 @@
 import type { PeerTlsSettings } from '../base/net/tls-settings.ts';
 import type { LocalFiles } from '../cluster/application/local-files.ts';
 import type { ArchiveSettings } from '../cluster/archive/service.ts';
-import type { NodeOptions, RunningNode } from '../cluster/catalog/node-options.ts';
 import type { DiscoveryOptions } from '../cluster/discovery/parse.ts';
+import type { NodeOptions, RunningNode } from '../cluster/local/node-options.ts';
 import type { ProxySettings } from '../cluster/proxy/proxy.ts';
 import type { LocalFolder } from '../cluster/volume/local-folder.ts';
 import type { HistoryPart } from '../database/changes/history-files.ts';

@@ -1,10 +1,10 @@
 import { messageOf, QuorliteError } from '../base/pure/errors.ts';
 import { SYSTEM_CLOCK, SystemRandom } from '../base/system/system.ts';
-import type { ClusterParts } from '../cluster/catalog/cluster-parts.ts';
-import { DatabaseNode } from '../cluster/catalog/database-node.ts';
-import { NodeDatabases } from '../cluster/catalog/databases.ts';
-import type { NodeOptions, RunningNode } from '../cluster/catalog/node-options.ts';
 import { CatalogTable } from '../cluster/catalog/table.ts';
+import type { ClusterParts } from '../cluster/databases/cluster-parts.ts';
+import { NodeDatabases } from '../cluster/databases/databases.ts';
+import { DatabaseNode } from '../cluster/local/database-node.ts';
+import type { NodeOptions, RunningNode } from '../cluster/local/node-options.ts';
 import { Users } from '../cluster/users/users.ts';
 import { beginUpgrade } from './upgrade/index.ts';
 

@@ -10,7 +10,7 @@ import { loadOptional } from '../base/system/package-files.ts';
 import type { Application } from '../cluster/application/application.ts';
 import type { ArchiveService } from '../cluster/archive/service.ts';
 import type { AutoBackups } from '../cluster/backups/auto-backups.ts';
-import type { NodeDatabases } from '../cluster/catalog/databases.ts';
+import type { NodeDatabases } from '../cluster/databases/databases.ts';
 import type { Discovery } from '../cluster/discovery/discovery.ts';
 import type { Sinks } from '../cluster/sinks/sinks.ts';
 import type { BackupCounts } from '../database/requests/report.ts';

@@ -6,7 +6,7 @@ import { formatAddress, parseAddress } from '../base/pure/address.ts';
 import type { Address } from '../base/pure/ids.ts';
 import { listenError, malformedAddress } from '../base/pure/listen-error.ts';
 import type { Logger } from '../base/pure/logger.ts';
-import type { DatabaseRegistry } from '../cluster/catalog/registry.ts';
+import type { DatabaseRegistry } from '../cluster/local/registry.ts';
 import type { UserDirectory } from '../cluster/users/directory.ts';
 import type { BackupCounts } from '../database/requests/report.ts';
 import type { WriteQueueOptions } from '../sqlite/request/write-queue-options.ts';

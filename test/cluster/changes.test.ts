@@ -3,8 +3,8 @@ import { test } from 'node:test';
 
 import { silentLogger } from '../../src/base/pure/logger.ts';
 import { SYSTEM_CLOCK } from '../../src/base/system/system.ts';
-import { openTarget } from '../../src/cluster/sinks/open-target.ts';
 import { Sinks } from '../../src/cluster/sinks/sinks.ts';
+import { openTarget } from '../../src/cluster/targets/open-target.ts';
 import type { Database } from '../../src/database/requests/database.ts';
 import { TestCluster, until } from './nodes.ts';
 import { execute } from './sql.ts';

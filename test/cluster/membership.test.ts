@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test, type TestContext } from 'node:test';
 
-import { Reconciler } from '../../src/cluster/catalog/reconciler.ts';
 import { CatalogTable } from '../../src/cluster/catalog/table.ts';
+import { Reconciler } from '../../src/cluster/control/reconciler.ts';
 import { ReplicatedDatabase } from '../../src/database/requests/replicated-database.ts';
 import { SnapshotTraffic } from '../../src/replication/host/snapshots/snapshot-traffic.ts';
 import { TestCluster, until } from './nodes.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 import { findFreePorts } from '../../src/apps/cli/ports.ts';
 import { silentLogger } from '../../src/base/pure/logger.ts';
-import type { NodeOptions, RunningNode } from '../../src/cluster/catalog/node-options.ts';
+import type { NodeOptions, RunningNode } from '../../src/cluster/local/node-options.ts';
 import { openNode } from '../../src/node/open-node.ts';
 import { PLAIN_PARTICIPATION } from '../../src/replication/host/membership/participation.ts';
 

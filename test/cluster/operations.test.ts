@@ -6,8 +6,8 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 
 import { QuorliteError } from '../../src/base/pure/errors.ts';
-import type { NodeDatabases } from '../../src/cluster/catalog/databases.ts';
 import { CatalogTable } from '../../src/cluster/catalog/table.ts';
+import type { NodeDatabases } from '../../src/cluster/databases/databases.ts';
 import type { Database } from '../../src/database/requests/database.ts';
 import { ReplicatedDatabase } from '../../src/database/requests/replicated-database.ts';
 import { NO_BOUNDS } from '../../src/database/requests/request.ts';

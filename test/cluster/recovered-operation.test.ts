@@ -3,8 +3,8 @@ import { test } from 'node:test';
 
 import { silentLogger } from '../../src/base/pure/logger.ts';
 import type { Change } from '../../src/cluster/catalog/ask.ts';
-import { openSurvivor } from '../../src/cluster/catalog/survivor.ts';
 import { CatalogTable } from '../../src/cluster/catalog/table.ts';
+import { openSurvivor } from '../../src/cluster/databases/survivor.ts';
 import { NodeHost } from '../../src/replication/host/node-host.ts';
 import type { Packet } from '../../src/replication/peer/transport.ts';
 import { TestCluster, until } from './nodes.ts';

@@ -3,7 +3,7 @@ import { readdir } from 'node:fs/promises';
 import { test } from 'node:test';
 
 import { silentLogger } from '../../src/base/pure/logger.ts';
-import { openSurvivor } from '../../src/cluster/catalog/survivor.ts';
+import { openSurvivor } from '../../src/cluster/databases/survivor.ts';
 import { NO_BOUNDS } from '../../src/database/requests/request.ts';
 import { TestCluster, until } from './nodes.ts';
 import { timeoutAfter } from './refused-join.ts';

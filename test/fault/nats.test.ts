@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { Authority, CertificateFolder } from '../../src/base/net/certificates.suite.ts';
-import { loadNats } from '../../src/cluster/sinks/nats-client.ts';
-import { openTarget } from '../../src/cluster/sinks/open-target.ts';
+import { loadNats } from '../../src/cluster/targets/nats-client.ts';
+import { openTarget } from '../../src/cluster/targets/open-target.ts';
 import { DEFAULT_SINK, type SinkSettings } from '../../src/sqlite/request/sink-settings.ts';
 import { LibraryCluster } from '../library/nodes.ts';
 import { NatsServer } from './nats.ts';

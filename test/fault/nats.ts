@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { findFreePorts } from '../../src/apps/cli/ports.ts';
-import { type Connection, loadNats } from '../../src/cluster/sinks/nats-client.ts';
+import { type Connection, loadNats } from '../../src/cluster/targets/nats-client.ts';
 import { until } from '../cluster/nodes.ts';
 
 interface Message<Body> {

@@ -9,7 +9,7 @@ import { test } from 'node:test';
 
 import { silentLogger } from '../../src/base/pure/logger.ts';
 import { below, Sfc32 } from '../../src/base/pure/prng.ts';
-import { openSurvivor } from '../../src/cluster/catalog/survivor.ts';
+import { openSurvivor } from '../../src/cluster/databases/survivor.ts';
 import type { Quorlite } from '../../src/index.ts';
 import { connect } from '../../src/sdk/remote/index.ts';
 import { until } from '../cluster/nodes.ts';

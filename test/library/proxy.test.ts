@@ -13,7 +13,7 @@ import { after, beforeEach, test } from 'node:test';
 import { Authority } from '../../src/base/net/certificates.suite.ts';
 import { openStore } from '../../src/cluster/archive/open-store.ts';
 import { ask } from '../../src/cluster/discovery/http.ts';
-import { openHttp } from '../../src/cluster/sinks/http-target.ts';
+import { openHttp } from '../../src/cluster/targets/http-target.ts';
 import { DEFAULT_SINK, type SinkSettings } from '../../src/sqlite/request/sink-settings.ts';
 import { until } from '../cluster/nodes.ts';
 import { Program } from '../cluster/program.ts';

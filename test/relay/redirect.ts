@@ -5,8 +5,8 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 
-import { NodeDatabases } from '../../src/cluster/catalog/databases.ts';
 import { MAIN } from '../../src/cluster/catalog/names.ts';
+import { NodeDatabases } from '../../src/cluster/databases/databases.ts';
 import { RelayLink } from '../../src/database/relay/link.ts';
 import type { Database } from '../../src/database/requests/database.ts';
 import { until } from '../cluster/nodes.ts';

@@ -75,7 +75,7 @@ export const ERA_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   ],
   'eras: a planned name is free': [
     [SQL, `phases = "'planned', 'decided'"`, `phases = "'decided'"`],
-    ['cluster/catalog/operations.ts', 'this.#parts.agent.catalog.planned.has(name)', 'false'],
+    ['cluster/control/operations.ts', 'this.#parts.agent.catalog.planned.has(name)', 'false'],
   ],
   'eras: a restored log begins at 1': [
     [
@@ -85,7 +85,7 @@ export const ERA_BUGS: Readonly<Record<string, readonly Edit[]>> = {
     ],
   ],
   'eras: a recovered log reuses its indexes': [
-    ['cluster/catalog/recovery.ts', 'farAbove(used, random)', 'used + 1'],
+    ['cluster/databases/recovery.ts', 'farAbove(used, random)', 'used + 1'],
   ],
   'eras: a lost position is accepted': [
     ['database/requests/database-gate.ts', 'from < after && after < to', 'false'],
@@ -94,10 +94,10 @@ export const ERA_BUGS: Readonly<Record<string, readonly Edit[]>> = {
     ['database/history/replay.ts', 'this.#replies.add(index, entry.replies);', ''],
   ],
   'eras: a load forgets the replies': [
-    ['cluster/catalog/loads.ts', 'database.pragmas, replies }', 'database.pragmas }'],
+    ['cluster/history/publish.ts', 'database.pragmas, replies }', 'database.pragmas }'],
   ],
   'eras: a replaced group forgets its lost indexes': [
-    ['cluster/catalog/recovery.ts', 'SET jumps = d.jumps', "SET jumps = '[]'"],
+    ['cluster/databases/recovery.ts', 'SET jumps = d.jumps', "SET jumps = '[]'"],
   ],
   'eras: an erased group hides an earlier drop': [[TIMELINE, ' && holder.isReplaced !== true', '']],
   'eras: a short window needs no earlier checkpoint': [

@@ -6,7 +6,7 @@ const CANDIDACY = 'cluster/application/candidacy.ts';
 const HEALTH = 'cluster/application/health.ts';
 const ORDERS = 'cluster/application/next-orders.ts';
 const SUPERVISOR = 'cluster/application/supervisor.ts';
-const TRANSITIONS = 'cluster/application/transitions.ts';
+const TRANSITIONS = 'cluster/catalog/application-transitions.ts';
 
 /** The edits of each bug, by its name. */
 export const LIFECYCLE_BUGS: Readonly<Record<string, readonly Edit[]>> = {

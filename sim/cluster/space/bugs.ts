@@ -19,7 +19,7 @@ export const SPACE_BUGS: Readonly<Record<string, readonly Edit[]>> = {
       "return { kind: 'reserved' };",
     ],
   ],
-  'space: a drop does not warn': [['cluster/catalog/drops.ts', 'return warnings;', 'return [];']],
+  'space: a drop does not warn': [['cluster/databases/drops.ts', 'return warnings;', 'return [];']],
   'space: a restart forgets the undos': [
     [STORE, "if (kind === 'undo' || kind === 'load')", 'if (false)'],
   ],

@@ -4,7 +4,7 @@ import type { Edit } from '../bugs.ts';
 
 const MOVER = 'cluster/placement/mover.ts';
 const STEPS = 'replication/host/membership/team-steps.ts';
-const TEAMS = 'cluster/placement/teams.ts';
+const TEAMS = 'cluster/catalog/placement/teams.ts';
 const TOMBSTONE = 'replication/host/groups/tombstone.ts';
 
 /** The edits of each bug, by its name. */
@@ -31,7 +31,7 @@ export const TEAM_BUGS: Readonly<Record<string, readonly Edit[]>> = {
     [MOVER, 'placement?.goal !== null ||', 'placement === null ||'],
     [MOVER, '!node.host.groups.hasReturned(id, placement.settled)', 'true'],
     [
-      'cluster/catalog/agent.ts',
+      'cluster/control/agent.ts',
       '!mayHave(placement).includes(node.incarnation))',
       '!team?.includes(node.incarnation))',
     ],
@@ -47,21 +47,21 @@ export const TEAM_BUGS: Readonly<Record<string, readonly Edit[]>> = {
     [TEAMS, "members.find(({ incarnation }) => incarnation === node)?.zone ?? ''", 'node'],
   ],
   'teams: all nodes vote in the catalog': [
-    ['cluster/catalog/agent.ts', 'catalog.teams.size > 0 ? FEW_VOTERS : Infinity', 'Infinity'],
+    ['cluster/control/agent.ts', 'catalog.teams.size > 0 ? FEW_VOTERS : Infinity', 'Infinity'],
   ],
   'teams: a former node keeps no history': [
     [
-      'cluster/catalog/database-node.ts',
+      'cluster/local/database-node.ts',
       'opened().history.retire(group, directory);',
       'if (!hasMoved) opened().history.retire(group, directory);',
     ],
   ],
   'teams: a database that returns leaves its old file behind': [
-    ['cluster/catalog/database-node.ts', 'opened().history.reinstate(group, place.directory);', ''],
+    ['cluster/local/database-node.ts', 'opened().history.reinstate(group, place.directory);', ''],
   ],
   'teams: a former node keeps no changed rows': [
     [
-      'cluster/catalog/database-node.ts',
+      'cluster/local/database-node.ts',
       'if (hasMoved) opened().formerChanges.keep(group, directory);',
       '',
     ],

@@ -4,7 +4,7 @@
  */
 
 import type { PlacementReport } from '../../../src/base/pure/placement.ts';
-import type { DatabaseInfo } from '../../../src/cluster/catalog/registry.ts';
+import type { DatabaseInfo } from '../../../src/cluster/local/registry.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Machine } from '../machine.ts';
 import type { States } from '../states.ts';

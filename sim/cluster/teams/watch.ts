@@ -1,7 +1,7 @@
 /** Follows the moves of all databases: it checks each step, and lets faults aim at each phase. */
 
 import type { GroupId, NodeId } from '../../../src/base/pure/ids.ts';
-import { DatabaseNode } from '../../../src/cluster/catalog/database-node.ts';
+import { DatabaseNode } from '../../../src/cluster/local/database-node.ts';
 import { Membership } from '../../../src/replication/host/membership/membership.ts';
 import { CLUSTER_GROUP } from '../../../src/replication/host/node-ports.ts';
 import type { Config } from '../../../src/replication/raft/config.ts';

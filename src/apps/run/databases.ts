@@ -3,7 +3,7 @@ import path from 'node:path';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { ApplicationFiles } from '../../cluster/application/files.ts';
-import type { Term } from '../../cluster/application/term.ts';
+import type { Term } from '../../cluster/control/term.ts';
 import type { DriverDatabases } from '../../server/driver/client.ts';
 import { LocalReader } from './local-reader.ts';
 

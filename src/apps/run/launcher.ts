@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { packageFile, programFile } from '../../base/system/package-files.ts';
 import type { ApplicationFiles } from '../../cluster/application/files.ts';
 import type { Copy } from '../../cluster/application/supervisor.ts';
-import type { Term } from '../../cluster/application/term.ts';
+import type { Term } from '../../cluster/control/term.ts';
 import { makeLinkDirectory } from '../../server/driver/link-directory.ts';
 import { type Link, LINK_VARIABLE } from '../../server/driver/protocol.ts';
 import { DriverServer } from '../../server/driver/server.ts';

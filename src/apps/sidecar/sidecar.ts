@@ -7,7 +7,7 @@ import type { Logger } from '../../base/pure/logger.ts';
 import { programFile } from '../../base/system/package-files.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { sleep } from '../../base/system/waiting.ts';
-import type { RunningNode } from '../../cluster/catalog/node-options.ts';
+import type { RunningNode } from '../../cluster/local/node-options.ts';
 import type { HistoryPart } from '../../database/changes/history-files.ts';
 import type { Exposition } from '../../server/metrics/exposition.ts';
 import { checkSinks } from '../../sqlite/request/sink-settings.ts';

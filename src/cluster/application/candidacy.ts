@@ -6,12 +6,12 @@
 import type { NodeId } from '../../base/pure/ids.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import { FORMAT_OF } from '../../database/state/entry.ts';
-import type { ClusterParts } from '../catalog/cluster-parts.ts';
-import { STEP_MS } from '../catalog/parts.ts';
+import { admit, claim, resign } from '../catalog/application-transitions.ts';
 import type { ApplicationOrders, Catalog } from '../catalog/records.ts';
+import { STEP_MS } from '../control/parts.ts';
+import { Term } from '../control/term.ts';
+import type { ClusterParts } from '../databases/cluster-parts.ts';
 import { type Installation, obstacleOf } from './installation.ts';
-import { Term } from './term.ts';
-import { admit, claim, resign } from './transitions.ts';
 import type { Watch } from './watch.ts';
 
 /** When a node may begin a term. */

@@ -5,13 +5,13 @@ import type { NodeId } from '../../base/pure/ids.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import { FORMAT_OF } from '../../database/state/entry.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
+import { replaceOrders } from '../catalog/application-transitions.ts';
 import { folderDatabaseOf } from '../catalog/names.ts';
-import { type Parts, STEP_MS } from '../catalog/parts.ts';
 import { type ApplicationOrders, type Catalog, isAligned } from '../catalog/records.ts';
-import { Peers } from '../history/peers.ts';
+import { type Parts, STEP_MS } from '../control/parts.ts';
+import { Peers } from '../control/peers.ts';
 import { FileRecords } from './file-records.ts';
 import { nextOrders, type OrderRequest, progressOf } from './next-orders.ts';
-import { replaceOrders } from './transitions.ts';
 
 /** A node that takes longer to report counts as unreachable. */
 const ASK_MS = 3000;

@@ -6,13 +6,13 @@
 
 import { must } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
-import { STEP_MS } from '../catalog/parts.ts';
+import { STEP_MS } from '../control/parts.ts';
+import type { Term } from '../control/term.ts';
 import type { FileDatabases, FileParts } from './file-databases.ts';
 import type { FileMarks } from './file-marks.ts';
 import type { FileRecord } from './file-records.ts';
 import { FileConflict } from './file-state.ts';
 import type { LocalFiles } from './local-files.ts';
-import type { Term } from './term.ts';
 
 /** A call of the file system. Its paths are absolute, without links, and may be folders. */
 export interface FileChange {

@@ -9,9 +9,9 @@
 import type { ClusterId, GroupId, NodeId } from '../../base/pure/ids.ts';
 import type { Change } from '../catalog/ask.ts';
 import { MAIN } from '../catalog/names.ts';
-import { STEP_MS } from '../catalog/parts.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import type { CatalogTable } from '../catalog/table.ts';
+import { STEP_MS } from '../control/parts.ts';
 
 /** A path and its database. */
 export interface FileRecord {

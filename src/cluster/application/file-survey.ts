@@ -11,8 +11,8 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import type { Change } from '../catalog/ask.ts';
-import { type Parts, STEP_MS } from '../catalog/parts.ts';
-import { Peers } from '../history/peers.ts';
+import { type Parts, STEP_MS } from '../control/parts.ts';
+import { Peers } from '../control/peers.ts';
 import type { LocalFiles } from './local-files.ts';
 import type { Placeholder } from './placeholder.ts';
 

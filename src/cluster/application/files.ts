@@ -12,18 +12,18 @@ import { must } from '../../base/pure/assert.ts';
 import { isWorthRetry } from '../../base/pure/error-table.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { retry } from '../../base/system/waiting.ts';
+import { namesFor } from '../catalog/file-names.ts';
 import { MAIN } from '../catalog/names.ts';
-import { STEP_MS } from '../catalog/parts.ts';
+import { STEP_MS } from '../control/parts.ts';
+import type { Term } from '../control/term.ts';
 import { applyFileChange, type FileChange } from './file-changes.ts';
 import { FileDatabases, type FileParts } from './file-databases.ts';
 import { FileMarks } from './file-marks.ts';
-import { namesFor } from './file-names.ts';
 import { type FileRecord, type FileRecords, isInSettings } from './file-records.ts';
 import { FileConflict, strayPlaceholder } from './file-state.ts';
 import { type FileFinding, FileSurvey, notSqlite } from './file-survey.ts';
 import type { LocalFiles } from './local-files.ts';
 import type { Placeholder } from './placeholder.ts';
-import type { Term } from './term.ts';
 
 /** How the application opens a file. Only `create` makes an empty database. */
 export type FileAccess = 'read' | 'write' | 'create';

@@ -1,7 +1,7 @@
 import type { StartObstacle } from '../../base/pure/application-report.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import { sleep, withTimeout } from '../../base/system/waiting.ts';
-import { type Parts, STEP_MS } from '../catalog/parts.ts';
+import { type Parts, STEP_MS } from '../control/parts.ts';
 import { isOlder } from './versions.ts';
 
 /** How a node looks at the application that is installed on its machine. */

@@ -1,6 +1,6 @@
 /** Connects the proxy to its node, and to the copies that the node runs. */
 
-import type { Parts } from '../catalog/parts.ts';
+import type { Parts } from '../control/parts.ts';
 import type { ApplicationProxy, ProxyParts } from '../proxy/proxy.ts';
 import { NO_GATE } from '../proxy/splice.ts';
 import type { Supervision } from './supervisor.ts';

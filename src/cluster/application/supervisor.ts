@@ -3,13 +3,13 @@ import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { pauseAfter } from '../../base/pure/polling.ts';
 import { abortable } from '../../base/system/abortable.ts';
 import { sleep } from '../../base/system/waiting.ts';
-import type { ClusterParts } from '../catalog/cluster-parts.ts';
 import type { Catalog } from '../catalog/records.ts';
+import type { Term } from '../control/term.ts';
+import type { ClusterParts } from '../databases/cluster-parts.ts';
 import type { AnswerGate } from '../proxy/splice.ts';
 import { Candidacy, type CandidacyOptions, type ClaimedTerm } from './candidacy.ts';
 import { CopyHealth, type HealthCheck } from './health.ts';
 import { type Inspection, Installation } from './installation.ts';
-import type { Term } from './term.ts';
 import type { Watch } from './watch.ts';
 
 /** A running copy of the application. */

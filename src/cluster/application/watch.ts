@@ -2,10 +2,10 @@ import { messageOf } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
-import { type Parts, STEP_MS } from '../catalog/parts.ts';
+import { vacate } from '../catalog/application-transitions.ts';
 import type { Catalog } from '../catalog/records.ts';
-import { Peers } from '../history/peers.ts';
-import { vacate } from './transitions.ts';
+import { type Parts, STEP_MS } from '../control/parts.ts';
+import { Peers } from '../control/peers.ts';
 
 /** A node holds its answer for this long, so that a broken connection is noticed at once. */
 const HOLD_MS = 250;

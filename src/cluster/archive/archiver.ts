@@ -9,7 +9,7 @@ import { pauseAfter } from '../../base/pure/polling.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import { readNotes, startIn } from '../catalog/archive-notes.ts';
-import { type Parts, STEP_MS } from '../catalog/parts.ts';
+import { type Parts, STEP_MS } from '../control/parts.ts';
 import type { Shared } from './backlogs.ts';
 import { Outdated } from './log-writer.ts';
 import type { Compress, Output } from './objects.ts';

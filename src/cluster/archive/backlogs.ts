@@ -8,7 +8,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { momentText } from '../../database/history/moment.ts';
 import type { Index } from '../../replication/raft/entry.ts';
-import { type Parts, STEP_MS } from '../catalog/parts.ts';
+import { type Parts, STEP_MS } from '../control/parts.ts';
 import {
   type BaseState,
   type EntriesState,

@@ -17,14 +17,14 @@ import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts
 import { readTyped } from '../../sqlite/result/typed-reader.ts';
 import { noted, notedStart, type Notes, readNotes } from '../catalog/archive-notes.ts';
 import { type Change, workOf } from '../catalog/ask.ts';
-import { checkMinimum, checkNames } from '../catalog/chains.ts';
-import type { ClusterParts } from '../catalog/cluster-parts.ts';
 import { MAIN } from '../catalog/names.ts';
-import { STEP_MS } from '../catalog/parts.ts';
 import { plan } from '../catalog/transitions.ts';
+import { USERS_TABLE } from '../catalog/users-table.ts';
+import { checkMinimum, checkNames } from '../control/chains.ts';
+import { STEP_MS } from '../control/parts.ts';
+import type { ClusterParts } from '../databases/cluster-parts.ts';
 import { makePages } from '../history/local-history.ts';
 import { publish } from '../history/publish.ts';
-import { USERS_TABLE } from '../users/table.ts';
 import { chooseAll, type ClusterChoice, momentIn } from './choose.ts';
 import { lastWritten } from './manifest.ts';
 import type { Reader } from './reader.ts';

@@ -2,7 +2,7 @@
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { LATEST, parseMoment } from '../../database/history/moment.ts';
-import type { ClusterParts } from '../catalog/cluster-parts.ts';
+import type { ClusterParts } from '../databases/cluster-parts.ts';
 import { Archiver, type ArchiveStatus } from './archiver.ts';
 import { type Compress, compress } from './objects.ts';
 import { openStore } from './open-store.ts';

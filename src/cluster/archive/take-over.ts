@@ -11,7 +11,7 @@ import { encodeText } from '../../base/pure/bytes.ts';
 import type { ClusterId } from '../../base/pure/ids.ts';
 import { below } from '../../base/pure/prng.ts';
 import { claimed, type Notes, readNotes } from '../catalog/archive-notes.ts';
-import { type Parts, STEP_MS } from '../catalog/parts.ts';
+import { type Parts, STEP_MS } from '../control/parts.ts';
 import { idOf, type Keys, nextKeys, openKeys } from './keys.ts';
 import { LogWriter, Outdated } from './log-writer.ts';
 import type { Compress } from './objects.ts';

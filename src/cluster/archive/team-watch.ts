@@ -1,7 +1,7 @@
 import type { Surveyed } from '../../replication/host/groups/survey.ts';
-import type { Parts } from '../catalog/parts.ts';
-import { type Cohort, cohortsIn } from '../placement/cohorts.ts';
-import { idsIn } from '../placement/placement.ts';
+import { type Cohort, cohortsIn } from '../catalog/placement/cohorts.ts';
+import { idsIn } from '../catalog/placement/placement.ts';
+import type { Parts } from '../control/parts.ts';
 
 /** How often the writer asks the other nodes where their logs end. */
 const SURVEY_MS = 500;

@@ -2,8 +2,8 @@ import { must } from '../../base/pure/assert.ts';
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import { timeAfter } from '../../base/pure/readings.ts';
 import { noted, readNotes, type Start } from '../catalog/archive-notes.ts';
-import { type Parts, STEP_MS } from '../catalog/parts.ts';
 import type { Catalog } from '../catalog/records.ts';
+import { type Parts, STEP_MS } from '../control/parts.ts';
 import { isWorn, WORN_MS_MAX } from './backlog.ts';
 import { type Addition, Backlogs, type Ready, type Shared } from './backlogs.ts';
 import {

@@ -1,7 +1,7 @@
 import type { Environment } from '../../base/pure/fields.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { BackupCounts } from '../../database/requests/report.ts';
-import type { InitialFile, RunningNode } from '../catalog/node-options.ts';
+import type { InitialFile, RunningNode } from '../local/node-options.ts';
 import { readBackupPlan, readRestorePlan } from './plan.ts';
 import { fetchBackup } from './restore.ts';
 import { BackupSchedule } from './schedule.ts';

@@ -3,7 +3,7 @@ import type { Database } from '../../database/requests/database.ts';
 import { NO_BOUNDS } from '../../database/requests/request.ts';
 import { readTyped } from '../../sqlite/result/typed-reader.ts';
 import { workOf } from '../catalog/ask.ts';
-import type { DatabaseRegistry } from '../catalog/registry.ts';
+import type { DatabaseRegistry } from '../local/registry.ts';
 import { EXAMINE_MS, FIRST_OBJECT, warningOfEmpty } from './empty-database.ts';
 
 const REMEDY = 'To back them up, set "databases" in the file of --auto-backup';

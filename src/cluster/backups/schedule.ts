@@ -14,7 +14,7 @@ import { sleep } from '../../base/system/waiting.ts';
 import type { Database } from '../../database/requests/database.ts';
 import type { BackupCounts } from '../../database/requests/report.ts';
 import type { DatabaseStatus } from '../../database/requests/request.ts';
-import type { DatabaseRegistry } from '../catalog/registry.ts';
+import type { DatabaseRegistry } from '../local/registry.ts';
 import { contentOf, folderOf, type ObjectStore, type Range } from '../objects/object-store.ts';
 import { BackupCoverage } from './coverage.ts';
 import { EMPTY_BYTES_MAX } from './empty-database.ts';

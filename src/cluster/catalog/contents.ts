@@ -2,9 +2,9 @@
 
 import type { Readings } from '../../base/pure/readings.ts';
 import type { Layout } from '../../replication/chain/layout.ts';
-import { cohortsAfter } from '../placement/cohorts.ts';
-import type { Team } from '../placement/placement.ts';
 import { MAIN } from './names.ts';
+import { cohortsAfter } from './placement/cohorts.ts';
+import type { Team } from './placement/placement.ts';
 import {
   type ActiveCopy,
   type ApplicationOrders,

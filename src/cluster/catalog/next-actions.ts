@@ -2,9 +2,9 @@
 
 import type { GroupId, Incarnation } from '../../base/pure/ids.ts';
 import { RELEASE_FORMAT } from '../../database/state/entry.ts';
-import { type PlacementAction, placementActions } from '../placement/next-moves.ts';
-import type { Presence } from '../placement/placement.ts';
 import { folderDatabaseOf } from './names.ts';
+import { type PlacementAction, placementActions } from './placement/next-moves.ts';
+import type { Presence } from './placement/placement.ts';
 import { type Catalog, type DatabaseRecord, isAligned } from './records.ts';
 import { volumeOfOperation } from './volume-rules.ts';
 

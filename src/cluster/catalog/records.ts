@@ -11,8 +11,8 @@ import {
   DEFAULT_SETTINGS,
   limitsOf,
 } from '../../sqlite/request/database-settings.ts';
-import type { Placement, Team } from '../placement/placement.ts';
 import { MAIN } from './names.ts';
+import type { Placement, Team } from './placement/placement.ts';
 import type { SortedMap } from './sorted-map.ts';
 
 /** The log indexes between these two were never used in this cluster; see `recovery.ts`. */

@@ -5,13 +5,13 @@ import type { ReplicatedDatabase } from '../../database/requests/replicated-data
 import { NO_BOUNDS } from '../../database/requests/request.ts';
 import type { RequestKey } from '../../sqlite/request/request-key.ts';
 import { readTyped } from '../../sqlite/result/typed-reader.ts';
-import { USERS_TABLE } from '../users/table.ts';
 import { type Change, workOf } from './ask.ts';
 import { type NameRow, rowsAbout } from './name-rows.ts';
 import { CatalogReader, rowsOf } from './reader.ts';
 import type { Catalog, Row } from './records.ts';
 import { TOUCHED } from './touched.ts';
 import { schemaOf } from './transitions.ts';
+import { USERS_TABLE } from './users-table.ts';
 
 /** Timeout for reading the local copy of the catalog. */
 export const READ_MS = 30_000;

@@ -7,13 +7,13 @@ import type { GroupId, Incarnation } from '../../base/pure/ids.ts';
 import type { Revision } from '../../database/requests/headers.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import type { Index } from '../../replication/raft/entry.ts';
-import type { Site } from '../placement/placement.ts';
-import { placeNew, staysOn } from '../placement/transitions.ts';
+import type { SinkPosition } from '../local/registry.ts';
 import type { Change } from './ask.ts';
 import { NAMES, NOW } from './name-rows.ts';
 import { MAIN } from './names.ts';
+import type { Site } from './placement/placement.ts';
+import { placeNew, staysOn } from './placement/transitions.ts';
 import type { DatabaseRecord, Operation, OperationKind } from './records.ts';
-import type { SinkPosition } from './registry.ts';
 
 /** Returns the statements that the first change needs. `main` gets `stored` as its settings. */
 export function schemaOf(stored: string): Change[] {

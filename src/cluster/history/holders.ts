@@ -2,8 +2,8 @@
 
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { NameRow } from '../catalog/name-rows.ts';
-import type { Parts } from '../catalog/parts.ts';
 import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
+import type { Parts } from '../control/parts.ts';
 import { type Holder, Timeline } from './timeline.ts';
 
 /** A group of this cluster. */

@@ -16,8 +16,8 @@ import {
 import type { Rebuilt } from '../../database/history/replay.ts';
 import { moved } from '../../database/state/failure.ts';
 import { DamagedPage, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
-import { type Parts, STEP_MS } from '../catalog/parts.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
+import { type Parts, STEP_MS } from '../control/parts.ts';
 
 /**
  * Calls `use` with this node's history of a group, which includes all acknowledged writes unless

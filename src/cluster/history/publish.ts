@@ -1,13 +1,18 @@
 import type { PageFile } from '../../database/history/page-file.ts';
 import type { Rebuilt } from '../../database/history/replay.ts';
-import { newMark } from '../../database/state/import.ts';
+import { newMark, type Start } from '../../database/state/import.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
-import { after, type LoadParts } from '../catalog/loads.ts';
-import { farAbove } from '../catalog/log-indexes.ts';
-import type { Request } from '../catalog/operations.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
-import type { Content } from '../catalog/staging.ts';
+import type { Named } from '../control/agent.ts';
+import type { Operations, Request } from '../control/operations.ts';
+import { type Parts, STEP_MS } from '../control/parts.ts';
+import type { Content } from '../control/staging.ts';
+import { farAbove, INDEX_GAP } from '../local/log-indexes.ts';
+import type { Undos } from './undos.ts';
+
+/** The parts of a node that a load uses. */
+export type LoadParts = Parts & { readonly operations: Operations; readonly undos: Undos };
 
 /** A rebuilt state that becomes a database. */
 export interface Publication {
@@ -60,4 +65,28 @@ export function settingsAnew({ stored }: DatabaseRecord): Partial<DatabaseSettin
   for (const sink of Object.values(settings.sinks ?? {})) delete sink.position;
   delete settings.chain?.restartEpoch;
   return settings;
+}
+
+/** Returns the start of content that replaces `named`, or that gets a free name. */
+export async function after(
+  { random }: Parts,
+  named: Named | undefined,
+  isForced: boolean,
+): Promise<Start> {
+  if (named === undefined) return { index: farAbove(0, random), settings: 0 };
+  const { held, record } = named;
+  return held.use(async (database) => {
+    if (!isForced) await database.caughtUp(STEP_MS);
+    // The file may be a backup that has the effects of these requests.
+    const replies = await database.replies().catch((error: unknown) => {
+      if (isForced) return undefined;
+      throw error;
+    });
+    const last = Math.max(database.status().lastIndex, record.begins);
+    // The first load of a new cluster may bring the content of a lost one. And this node may have
+    // no log of a database whose nodes are lost.
+    const isUnknown = record.begins === 0 || (isForced && record.placement !== null);
+    const index = isUnknown ? farAbove(last, random) : last + INDEX_GAP;
+    return { index, settings: database.pragmas, replies };
+  });
 }

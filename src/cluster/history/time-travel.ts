@@ -15,19 +15,18 @@ import {
 import { noData } from '../../database/requests/no-data.ts';
 import { moved } from '../../database/state/failure.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
-import type { LoadParts } from '../catalog/loads.ts';
 import { checkName, unknownDatabase } from '../catalog/names.ts';
-import { STEP_MS } from '../catalog/parts.ts';
+import { holdersFirst } from '../catalog/placement/placement.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
-import type { CommitsRequest, RestoreRequest } from '../catalog/registry.ts';
-import { cancelled } from '../catalog/staging.ts';
 import { keepDropped, keepFolder } from '../catalog/volume-rules.ts';
-import { holdersFirst } from '../placement/placement.ts';
+import { STEP_MS } from '../control/parts.ts';
+import { Peers } from '../control/peers.ts';
+import { cancelled } from '../control/staging.ts';
+import type { CommitsRequest, RestoreRequest } from '../local/registry.ts';
 import { Admission } from './admission.ts';
 import { type OwnHolder, retiredIn, timelineOf } from './holders.ts';
 import { makePages, rebuildIn, sinceMsOf, withSource } from './local-history.ts';
-import { Peers } from './peers.ts';
-import { publish, settingsAnew } from './publish.ts';
+import { type LoadParts, publish, settingsAnew } from './publish.ts';
 import type { Timeline } from './timeline.ts';
 import { type Reservation, warningsOf } from './undos.ts';
 

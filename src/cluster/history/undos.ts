@@ -16,12 +16,12 @@ import { checkpointOf } from '../../database/history/recorder.ts';
 import type { Standing } from '../../database/history/store.ts';
 import { moved } from '../../database/state/failure.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
-import type { Parts } from '../catalog/parts.ts';
+import { idsIn, mayHave } from '../catalog/placement/placement.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
-import { idsIn, mayHave } from '../placement/placement.ts';
+import type { Parts } from '../control/parts.ts';
+import { Peers } from '../control/peers.ts';
 import { retiredIn } from './holders.ts';
 import { checkpoint } from './local-history.ts';
-import { Peers } from './peers.ts';
 
 /** How long a node may take to reserve an undo, and to say what it has. */
 const RESERVE_MS = 10_000;

@@ -2,18 +2,18 @@ import { must } from '../../base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { MoveOptions, PlacementControl, PlacementReport } from '../../base/pure/placement.ts';
 import type { Member } from '../../replication/raft/config.ts';
-import type { Operations } from '../catalog/operations.ts';
-import { type Parts, STEP_MS } from '../catalog/parts.ts';
-import type { Reconciler } from '../catalog/reconciler.ts';
+import { cohortsAfter, cohortsIn } from '../catalog/placement/cohorts.ts';
+import { ASSIGNED_MAX } from '../catalog/placement/next-moves.ts';
+import { areSameNodes } from '../catalog/placement/placement.ts';
+import { landscapeOf, overMoreZones, teamOn } from '../catalog/placement/teams.ts';
+import { changesFor, setDrain } from '../catalog/placement/transitions.ts';
 import type { Catalog } from '../catalog/records.ts';
-import { cohortsAfter, cohortsIn } from './cohorts.ts';
-import { ASSIGNED_MAX } from './next-moves.ts';
-import { areSameNodes } from './placement.ts';
+import type { Operations } from '../control/operations.ts';
+import { type Parts, STEP_MS } from '../control/parts.ts';
+import type { Reconciler } from '../control/reconciler.ts';
+import { preparePlacement } from '../control/sites.ts';
 import { type Assignment, planRebalance } from './rebalance.ts';
 import { lackingIn, reportOn } from './report.ts';
-import { preparePlacement } from './sites.ts';
-import { landscapeOf, overMoreZones, teamOn } from './teams.ts';
-import { changesFor, setDrain } from './transitions.ts';
 
 type CommandParts = Parts & { readonly operations: Operations; readonly reconciler: Reconciler };
 

@@ -3,12 +3,12 @@ import { messageOf } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { isAtTeam } from '../../replication/host/membership/team-steps.ts';
 import type { Position } from '../../replication/raft/entry.ts';
-import { type Parts, STEP_MS } from '../catalog/parts.ts';
+import { movingIn } from '../catalog/placement/cohorts.ts';
+import { arrivedAt } from '../catalog/placement/placement.ts';
+import { changesFor } from '../catalog/placement/transitions.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
+import { type Parts, STEP_MS } from '../control/parts.ts';
 import { checkpoint } from '../history/local-history.ts';
-import { movingIn } from './cohorts.ts';
-import { arrivedAt } from './placement.ts';
-import { changesFor } from './transitions.ts';
 
 /** The pause between two looks while a database moves to this node, and at other work. */
 const MOVING_MS = 25;

@@ -1,11 +1,11 @@
 /** Plans which databases change their team, so that nodes have about as many. It does no I/O. */
 
 import type { GroupId } from '../../base/pure/ids.ts';
+import { cohortsIn } from '../catalog/placement/cohorts.ts';
+import type { PlacementAction } from '../catalog/placement/next-moves.ts';
+import type { Presence, Team } from '../catalog/placement/placement.ts';
+import { type Landscape, landscapeOf, newTeam, soundTeams } from '../catalog/placement/teams.ts';
 import type { Catalog } from '../catalog/records.ts';
-import { cohortsIn } from './cohorts.ts';
-import type { PlacementAction } from './next-moves.ts';
-import type { Presence, Team } from './placement.ts';
-import { type Landscape, landscapeOf, newTeam, soundTeams } from './teams.ts';
 
 /** Databases that get another team. */
 export type Assignment = Extract<PlacementAction, { kind: 'assign' }>;

@@ -3,11 +3,11 @@
 import type { Incarnation } from '../../base/pure/ids.ts';
 import type { Moves, NodePlacement, PlacementReport } from '../../base/pure/placement.ts';
 import type { Member } from '../../replication/raft/config.ts';
+import { type Cohort, cohortsIn } from '../catalog/placement/cohorts.ts';
+import { destinationOf, hasMajority, manyAbsent } from '../catalog/placement/next-moves.ts';
+import { areSameNodes, idsIn, mayHave, type Presence } from '../catalog/placement/placement.ts';
+import { type Landscape, landscapeOf, repaired, teamFor } from '../catalog/placement/teams.ts';
 import type { Catalog } from '../catalog/records.ts';
-import { type Cohort, cohortsIn } from './cohorts.ts';
-import { destinationOf, hasMajority, manyAbsent } from './next-moves.ts';
-import { areSameNodes, idsIn, mayHave, type Presence } from './placement.ts';
-import { type Landscape, landscapeOf, repaired, teamFor } from './teams.ts';
 
 /** How many names a list of moves shows. */
 const NAMES_MAX = 5;

@@ -10,10 +10,10 @@ import type { HistoryPart } from '../../database/changes/history-files.ts';
 import { splitChanges } from '../../database/changes/records.suite.ts';
 import { DEFAULT_SINK } from '../../sqlite/request/sink-settings.ts';
 import { ChangesWriter } from '../../sqlite/rows/writer.ts';
+import { openTarget } from '../targets/open-target.ts';
+import { BusyError, type Target } from '../targets/target.ts';
 import { Delivery } from './delivery.ts';
-import { openTarget } from './open-target.ts';
 import { Progress } from './progress.ts';
-import { BusyError, type Target } from './target.ts';
 
 function progressOf(lines: string[] = []): Progress {
   return new Progress(recordingLogger(lines), { database: 'main', sink: 'out' });

@@ -9,9 +9,15 @@ import { TransactionReader, wantsTables } from '../../database/changes/transacti
 import type { Database } from '../../database/requests/database.ts';
 import { patternOf, type SinkSettings } from '../../sqlite/request/sink-settings.ts';
 import type { Change } from '../../sqlite/rows/reader.ts';
-import { encode, type Encoded, type EntryChanges, type Shape, type Source } from './envelopes.ts';
+import {
+  encode,
+  type Encoded,
+  type EntryChanges,
+  type Shape,
+  type Source,
+} from '../targets/envelopes.ts';
+import { BusyError, type OpenTarget, type Place, type Target } from '../targets/target.ts';
 import type { Progress, SinkTotals } from './progress.ts';
-import { BusyError, type OpenTarget, type Place, type Target } from './target.ts';
 
 /** Timeout for each database request that waits for new changes or saves the sink's position. */
 const WAIT_MS = 5000;

@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { silentLogger } from '../../base/pure/logger.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import type { Database } from '../../database/requests/database.ts';
-import type { RunningNode } from '../catalog/node-options.ts';
-import { openTarget } from './open-target.ts';
+import type { RunningNode } from '../local/node-options.ts';
+import { openTarget } from '../targets/open-target.ts';
 import { Sinks } from './sinks.ts';
 
 function nodeOf(databases: object): RunningNode {

@@ -5,11 +5,11 @@ import { messageOf } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import { DEFAULT_SINK, type SinkSettings } from '../../sqlite/request/sink-settings.ts';
-import type { RunningNode } from '../catalog/node-options.ts';
-import type { DatabaseInfo } from '../catalog/registry.ts';
+import type { RunningNode } from '../local/node-options.ts';
+import type { DatabaseInfo } from '../local/registry.ts';
+import type { OpenTarget } from '../targets/target.ts';
 import { Delivery, type DeliveryStatus } from './delivery.ts';
 import { Progress, type SinkTotals } from './progress.ts';
-import type { OpenTarget } from './target.ts';
 
 /** How often to check which databases have sinks and whether this node leads them. */
 const CHECK_MS = 250;

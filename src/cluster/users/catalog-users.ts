@@ -6,9 +6,9 @@ import { hexadecimal, type Random } from '../../base/pure/prng.ts';
 import type { Change } from '../catalog/ask.ts';
 import { SortedMap } from '../catalog/sorted-map.ts';
 import type { CatalogTable } from '../catalog/table.ts';
+import { USERS_TABLE } from '../catalog/users-table.ts';
 import type { UserDirectory, UserInfo } from './directory.ts';
 import { hashPassword, isHashed } from './password.ts';
-import { USERS_TABLE } from './table.ts';
 import { isManager, NO_GRANTS, parseUser, type User } from './user.ts';
 import type { Users } from './users.ts';
 

@@ -20,13 +20,13 @@ import type { Work } from '../../sqlite/request/command.ts';
 import { decodePageOutcome, workOfPages } from '../../sqlite/request/page-change.ts';
 import type { RequestKey } from '../../sqlite/request/request-key.ts';
 import { readTyped } from '../../sqlite/result/typed-reader.ts';
-import type { Term } from '../application/term.ts';
 import { type Change, workOf } from '../catalog/ask.ts';
-import type { ClusterParts } from '../catalog/cluster-parts.ts';
-import { STEP_MS } from '../catalog/parts.ts';
 import { rowsOf } from '../catalog/reader.ts';
 import type { Row } from '../catalog/records.ts';
-import type { DatabaseRegistry } from '../catalog/registry.ts';
+import { STEP_MS } from '../control/parts.ts';
+import type { Term } from '../control/term.ts';
+import type { ClusterParts } from '../databases/cluster-parts.ts';
+import type { DatabaseRegistry } from '../local/registry.ts';
 
 /** The parts of a node that volumes use. */
 export type VolumeParts = ClusterParts & { readonly databases: DatabaseRegistry };

@@ -12,9 +12,9 @@ import type {
   StoreRequest,
   VolumeStart,
 } from '../../volume/core/protocol.ts';
-import type { Term } from '../application/term.ts';
 import { folderDatabaseOf } from '../catalog/names.ts';
 import type { Catalog } from '../catalog/records.ts';
+import type { Term } from '../control/term.ts';
 import { CommitBatch } from './commit-batch.ts';
 import { VolumeDatabases } from './databases.ts';
 import { FolderBatch } from './folder-batch.ts';

@@ -2,7 +2,7 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 
-import type { NodeOptions } from '../../cluster/catalog/node-options.ts';
+import type { NodeOptions } from '../../cluster/local/node-options.ts';
 import { WORK } from './paths.ts';
 import type { Upgrade } from './upgrade.ts';
 

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { packageFile } from '../../base/system/package-files.ts';
-import type { DatabaseRegistry, Where } from '../../cluster/catalog/registry.ts';
+import type { DatabaseRegistry, Where } from '../../cluster/local/registry.ts';
 import {
   DATABASE_PERMISSIONS,
   type Permission,

@@ -1,6 +1,6 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { isFolderDatabase } from '../../cluster/catalog/names.ts';
-import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
+import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
 import { type Access, AccessError } from '../../cluster/users/access.ts';
 import type { Permission } from '../../cluster/users/permission.ts';
 import { READING, WRITING } from '../../cluster/users/token-claims.ts';

@@ -1,6 +1,6 @@
 import { ignoreNotInChain } from '../../base/pure/chain-policy.ts';
 import { messageOf } from '../../base/pure/errors.ts';
-import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
+import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
 import type { Users } from '../../cluster/users/users.ts';
 import type { Database } from '../../database/requests/database.ts';
 import { findLeader } from '../../database/requests/find-leader.ts';

@@ -4,7 +4,7 @@ import { Readable } from 'node:stream';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { folderDatabaseOf } from '../../cluster/catalog/names.ts';
-import { cancelled } from '../../cluster/catalog/staging.ts';
+import { cancelled } from '../../cluster/control/staging.ts';
 import type { VolumeRestoreRequest } from '../../cluster/volume/past/restores.ts';
 import type { Volumes } from '../../cluster/volume/volumes.ts';
 import { checkPermissions } from '../common/gate.ts';

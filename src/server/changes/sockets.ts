@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
-import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
+import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
 import type { Access } from '../../cluster/users/access.ts';
 import { transactionJson } from '../../database/changes/json.ts';
 import { untilExpiry } from '../common/expiry.ts';

@@ -14,7 +14,7 @@ import { AssertionError } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { MAIN } from '../../cluster/catalog/names.ts';
-import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
+import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
 import { type Access, AccessError, isForAdministrators } from '../../cluster/users/access.ts';
 import { DATABASE_PERMISSIONS, type Permission } from '../../cluster/users/permission.ts';
 import type { Users } from '../../cluster/users/users.ts';

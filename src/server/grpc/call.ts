@@ -4,7 +4,7 @@ import type { Metadata, ServerUnaryCall } from '@grpc/grpc-js';
 
 import { WaitingCaller } from '../../base/pure/caller.ts';
 import type { Logger } from '../../base/pure/logger.ts';
-import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
+import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
 import type { Access } from '../../cluster/users/access.ts';
 import { NO_BOUNDS, type ReadRequest } from '../../database/requests/request.ts';
 import type { Statement } from '../../sqlite/request/command.ts';

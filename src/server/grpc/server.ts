@@ -13,7 +13,7 @@ import type { TlsAcceptor } from '../../base/net/tls-acceptor.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Address, NodeId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
-import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
+import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
 import { WORK_BYTES_MAX } from '../../sqlite/request/limits.ts';
 import { Gate, type GateOptions } from '../common/gate.ts';
 import { InFlight } from '../common/in-flight.ts';

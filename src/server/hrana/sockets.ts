@@ -5,7 +5,7 @@ import type { WebSocket } from 'ws';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
-import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
+import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
 import { type Access, accessOf } from '../../cluster/users/access.ts';
 import { refusal, tokenExpired } from '../../cluster/users/token-claims.ts';
 import type { Database } from '../../database/requests/database.ts';

@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 
 import type { Caller } from '../../base/pure/caller.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
-import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
+import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
 import type { HistoryPart } from '../../database/changes/history-files.ts';
 import type { ChangesRequest } from '../../database/requests/changes.ts';
 import type { Database } from '../../database/requests/database.ts';

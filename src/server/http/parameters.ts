@@ -2,7 +2,7 @@ import { parseDuration } from '../../base/pure/duration.ts';
 import type { PageOptions } from '../../base/pure/name-page.ts';
 import type { ReadLevel } from '../../base/pure/read-level.ts';
 import { Recent } from '../../base/pure/recent.ts';
-import type { CommitsRequest } from '../../cluster/catalog/registry.ts';
+import type { CommitsRequest } from '../../cluster/local/registry.ts';
 import type { Database } from '../../database/requests/database.ts';
 import type { ReadBounds, WriteRequest } from '../../database/requests/request.ts';
 import {

@@ -7,7 +7,7 @@
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { POSITIONS } from '../../cluster/catalog/names.ts';
-import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
+import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
 import type { PageUpdate } from '../../database/replicas/page-source.ts';
 import { type Position, Positions } from './positions.ts';
 import { countOf } from './send-pages.ts';

@@ -8,7 +8,7 @@ import { randomInt } from 'node:crypto';
 
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
-import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
+import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
 import type { PageUpdate } from '../../database/replicas/page-source.ts';
 import { refuse } from '../http/error.ts';
 import type { Admitted, Handler, Route } from '../http/exchange.ts';

@@ -15,7 +15,7 @@
 import { hasCode, QuorliteError } from '../../base/pure/errors.ts';
 import { type Change, workOf } from '../../cluster/catalog/ask.ts';
 import { POSITIONS } from '../../cluster/catalog/names.ts';
-import type { DatabaseRegistry } from '../../cluster/catalog/registry.ts';
+import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
 import type { Database } from '../../database/requests/database.ts';
 import { NO_BOUNDS, type Reply } from '../../database/requests/request.ts';
 import { readTyped } from '../../sqlite/result/typed-reader.ts';

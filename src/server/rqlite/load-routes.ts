@@ -1,4 +1,4 @@
-import type { DatabaseRegistry, LoadOptions } from '../../cluster/catalog/registry.ts';
+import type { DatabaseRegistry, LoadOptions } from '../../cluster/local/registry.ts';
 import type { ScriptOutcome } from '../../sqlite/request/script-part.ts';
 import { type Admitted, type Handler, type Route, uploadOf } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';

@@ -14,7 +14,7 @@ import { test } from 'node:test';
 import { Worker } from 'node:worker_threads';
 
 import { below, Sfc32 } from '../../../src/base/pure/prng.ts';
-import { Term } from '../../../src/cluster/application/term.ts';
+import { Term } from '../../../src/cluster/control/term.ts';
 import { TransactionReader } from '../../../src/database/changes/transactions.ts';
 import { LINK_VARIABLE } from '../../../src/server/driver/protocol.ts';
 import { DriverServer } from '../../../src/server/driver/server.ts';

@@ -1,5 +1,5 @@
 import type { ClusterId } from '../../../base/pure/ids.ts';
-import { openSurvivor } from '../../../cluster/catalog/survivor.ts';
+import { openSurvivor } from '../../../cluster/databases/survivor.ts';
 import { confirm } from '../confirm.ts';
 import { createLogger } from '../logger.ts';
 import type { RecoverOptions } from '../options.ts';

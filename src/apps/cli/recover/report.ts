@@ -1,5 +1,5 @@
 import type { ClusterId } from '../../../base/pure/ids.ts';
-import type { KeptDatabase, Survivor } from '../../../cluster/catalog/survivor.ts';
+import type { KeptDatabase, Survivor } from '../../../cluster/databases/survivor.ts';
 
 /** The state found in the data directory of the surviving node. */
 export type Found = Pick<Survivor, 'id' | 'cluster' | 'members' | 'databases'>;

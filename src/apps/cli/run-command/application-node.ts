@@ -1,7 +1,7 @@
 import { abortable } from '../../../base/system/abortable.ts';
 import type { Application } from '../../../cluster/application/application.ts';
 import type { Copy, Supervision } from '../../../cluster/application/supervisor.ts';
-import type { Term } from '../../../cluster/application/term.ts';
+import type { Term } from '../../../cluster/control/term.ts';
 import type { AssembledNode } from '../../../node/assemble.ts';
 import type { NodeSettings } from '../../../node/node-settings.ts';
 import { listenForBalancers } from '../../../server/admin/active-listener.ts';

@@ -1,8 +1,8 @@
 import type { Address } from '../../../base/pure/ids.ts';
 import { type Role, ROLES } from '../../../base/pure/role.ts';
 import { MEMORY_BYTES_MIN } from '../../../base/system/memory.ts';
-import { REPLACE_AFTER_MS } from '../../../cluster/catalog/node-options.ts';
 import { DISCOVERY_MODES, type DiscoveryMode } from '../../../cluster/discovery/discovery.ts';
+import { REPLACE_AFTER_MS } from '../../../cluster/local/node-options.ts';
 import { NODE_DEFAULTS } from '../../../node/defaults.ts';
 import { TRANSPORT_NAMES, type TransportName } from '../../../replication/peer/transports.ts';
 import { atOption } from '../database/history-commands.ts';

@@ -6,7 +6,7 @@ import type { Address } from '../../../base/pure/ids.ts';
 import { parseJsonFile } from '../../../base/pure/json-file.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
 import { readSettingsFile } from '../../../base/system/settings-file.ts';
-import { openSurvivor } from '../../../cluster/catalog/survivor.ts';
+import { openSurvivor } from '../../../cluster/databases/survivor.ts';
 
 /**
  * Processes rqlite's recovery file `raft/peers.json`, which lists the id and address of each node,

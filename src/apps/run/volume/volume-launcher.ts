@@ -4,7 +4,7 @@ import { must } from '../../../base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
 import type { Copy } from '../../../cluster/application/supervisor.ts';
-import type { Term } from '../../../cluster/application/term.ts';
+import type { Term } from '../../../cluster/control/term.ts';
 import { DatabaseReplaced } from '../../../cluster/volume/group.ts';
 import type { Volumes } from '../../../cluster/volume/volumes.ts';
 import type { MountPlan } from '../../../volume/fuse/channel.ts';

@@ -1,6 +1,6 @@
 import { abortable } from '../../../base/system/abortable.ts';
 import type { Copy, Supervision } from '../../../cluster/application/supervisor.ts';
-import type { Term } from '../../../cluster/application/term.ts';
+import type { Term } from '../../../cluster/control/term.ts';
 import { shardName, STEP_MS } from '../cluster/node-shards.ts';
 import type { Request } from './succession.ts';
 

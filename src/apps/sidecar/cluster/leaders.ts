@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../base/pure/ids.ts';
-import type { DatabaseRegistry } from '../../../cluster/catalog/registry.ts';
+import type { DatabaseRegistry } from '../../../cluster/local/registry.ts';
 import { shardNames, STEP_MS } from './node-shards.ts';
 
 /** Returns the leader of each shard as known to this node, or null for a shard without one. */

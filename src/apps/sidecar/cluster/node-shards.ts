@@ -1,7 +1,7 @@
 import { must } from '../../../base/pure/assert.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import { MAIN } from '../../../cluster/catalog/names.ts';
-import type { DatabaseRegistry } from '../../../cluster/catalog/registry.ts';
+import type { DatabaseRegistry } from '../../../cluster/local/registry.ts';
 import type { Database } from '../../../database/requests/database.ts';
 import { NO_BOUNDS } from '../../../database/requests/request.ts';
 import { decodeWork } from '../../../sqlite/request/decode.ts';

@@ -15,9 +15,9 @@ import { forward, type Source, startsOf } from '../../../database/history/past.t
 import { noData } from '../../../database/requests/no-data.ts';
 import type { Index } from '../../../replication/raft/entry.ts';
 import { folderDatabaseOf } from '../../catalog/names.ts';
-import { type Parts, STEP_MS } from '../../catalog/parts.ts';
 import type { DatabaseRecord } from '../../catalog/records.ts';
 import { volumeOf } from '../../catalog/volume-rules.ts';
+import { type Parts, STEP_MS } from '../../control/parts.ts';
 import { holdersIn, namesIn, timelineOf } from '../../history/holders.ts';
 import { rebuildIn, withSource } from '../../history/local-history.ts';
 import { AHEAD_MS } from '../../history/time-travel.ts';

@@ -1,0 +1,42 @@
+import { createHash } from 'node:crypto';
+import { basename } from 'node:path';
+
+import { POSITIONS } from './names.ts';
+
+/** A database's name has at most this many characters. */
+const LENGTH_MAX = 64;
+
+const HASH_DIGITS = 8;
+
+/**
+ * Yields the names to try for the database of a file, in order and without end: its base name
+ * without SQLite's usual extensions, then its whole path, then that with a hash. Several paths can
+ * yield one name, so only the catalog says which database a path has.
+ */
+export function* namesFor(path: string): Iterable<string> {
+  const short = nameOf(withoutExtension(basename(path)));
+  const whole = withoutExtension(path).replace(/^\/+/, '').replaceAll('/', '-');
+  const long = nameOf(whole);
+  if (short !== POSITIONS) yield short;
+  if (long !== short && long !== POSITIONS) yield long;
+  for (let attempt = 0; ; attempt++) yield withHash(usable(whole), `${attempt} ${path}`);
+}
+
+function withoutExtension(path: string): string {
+  return path.replace(/(?<=[^/])\.(?:db3?|sqlite3?)$/i, '');
+}
+
+function nameOf(text: string): string {
+  const name = usable(text);
+  return name.length <= LENGTH_MAX ? name : withHash(name, text);
+}
+
+function usable(text: string): string {
+  return text.normalize('NFC').replaceAll(/^[.-]|[^\p{L}\p{N}_.-]/gu, '_');
+}
+
+function withHash(name: string, hashed: string): string {
+  const hash = createHash('sha256').update(hashed).digest('hex').slice(0, HASH_DIGITS);
+  const start = name.slice(0, LENGTH_MAX - HASH_DIGITS - 1).replace(/\p{Cs}$/u, '');
+  return `${start}-${hash}`;
+}

@@ -1,0 +1,29 @@
+import type { GroupId } from '../../base/pure/ids.ts';
+import type { Keeping } from '../../database/history/store.ts';
+import type { Catalog } from '../catalog/records.ts';
+import type { DatabaseNode } from '../local/database-node.ts';
+
+/** With an archive, every node keeps this much history, for an upload that has fallen behind. */
+export const SPOOL_MS = 3_600_000;
+
+/** Makes a node keep the history that `catalog` asks for. */
+export function followHistory(
+  { history, machines, isArchived }: DatabaseNode,
+  catalog: Catalog,
+): void {
+  const idle = [...machines].filter(([group]) => !history.records(group));
+  history.keepingOf = (group) => keepingIn(catalog, group, isArchived);
+  // History begins with a checkpoint.
+  for (const [group, machine] of idle)
+    if (machine.recorder !== null && history.records(group)) machine.persist(() => {});
+}
+
+/** Returns how long nodes keep the history of a group; null if the catalog is too old to tell. */
+function keepingIn(catalog: Catalog, group: GroupId, isArchived: boolean): Keeping | null {
+  const record = catalog.databases.get(group) ?? catalog.retired.get(group);
+  const gone = { windowMs: 0, endedMs: 0, isEnding: false, lineage: group };
+  if (record === undefined) return group > catalog.newestId ? null : gone;
+  const isEnding = catalog.operations.some(({ old }) => old === group);
+  const windowMs = Math.max(record.settings.historyMs, isArchived ? SPOOL_MS : 0);
+  return { windowMs, endedMs: record.endedMs, isEnding, lineage: record.lineage };
+}

@@ -1,0 +1,100 @@
+/** Checks the setting `copies`, and chooses the nodes on which a new group begins. */
+
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
+import { FORMAT_OF } from '../../database/state/entry.ts';
+import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
+import { MAIN } from '../catalog/names.ts';
+import type { Presence, Site } from '../catalog/placement/placement.ts';
+import { landscapeOf, soundTeams, teamFor } from '../catalog/placement/teams.ts';
+import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
+import type { DatabaseNode } from '../local/database-node.ts';
+import type { Parts } from './parts.ts';
+import { addPlacement } from './placement-schema.ts';
+
+/**
+ * How long to wait for the catalog to note that all members have this release. A client gives its
+ * first attempt 10 s, and must get the refusal before then.
+ */
+const FORMAT_MS = 7000;
+
+type SiteParts = Parts & { readonly presence: Presence };
+
+/** What matters here of the request for an operation. */
+interface CopyRequest {
+  readonly old: DatabaseRecord | null;
+  readonly copy: { readonly like: GroupId | null; readonly patch: object } | null;
+}
+
+/** Returns the node's default for a new database with the settings `given`, as a patch. */
+export function copiesOfNew(
+  { defaultCopies: copies }: DatabaseNode,
+  given: Partial<DatabaseSettings>,
+): Partial<DatabaseSettings> {
+  return copies === 0 || given.protocol === 'chain' ? {} : { copies };
+}
+
+/** @throws {QuorliteError} `invalid-request` if a database, new or not, cannot have `settings` */
+export function checkCopies(
+  name: string,
+  { copies, protocol }: DatabaseSettings,
+  record: DatabaseRecord | null,
+): void {
+  const refuse = (reason: string): never => {
+    throw new QuorliteError('invalid-request', `Cannot change the settings: ${reason}`);
+  };
+  if (copies === 0) return;
+  if (name === MAIN) refuse('main is on all nodes. Give "copies" to another database');
+  if (protocol === 'chain') refuse('a chain chooses its own nodes. Set "copies" to 0');
+  if (record?.header.writer !== undefined)
+    refuse(`an application under "quorlite run" needs ${name} on every node`);
+}
+
+/** Makes the catalog ready for teams. @throws {QuorliteError} if a member may be of release 0.3 */
+export async function preparePlacement(
+  parts: Parts & { readonly operations: { upgrade(): Promise<void> } },
+): Promise<void> {
+  await parts.operations.upgrade();
+  await prepare(parts);
+}
+
+/** Returns where an empty database begins, or null if on all nodes. */
+export async function siteOfNew(parts: SiteParts, copies: number): Promise<Site | null> {
+  if (copies === 0) return null;
+  await prepare(parts);
+  const team = teamFor(landscapeOf(parts.agent.catalog, parts.presence), copies);
+  if (team !== null) return { team, nodes: team.nodes };
+  const text = 'Cannot create the database: every node is drained or leaving. Undo a drain';
+  throw new QuorliteError('unavailable', text);
+}
+
+/**
+ * Returns where the copy of an operation begins, or null. It stays with the team of the database
+ * that it replaces. This node makes the copy, and so is a member too, until the database moves.
+ */
+export async function siteOfCopy(
+  parts: SiteParts,
+  { copy, old }: CopyRequest,
+): Promise<Site | null> {
+  if (copy === null) return null;
+  const { agent, node, presence } = parts;
+  const { catalog } = agent;
+  const like = copy.like === null ? undefined : catalog.databases.get(copy.like);
+  const { copies = like?.settings.copies ?? 0 } = copy.patch as Partial<DatabaseSettings>;
+  const own = soundTeams(landscapeOf(catalog, presence), copies).find(({ id }) => id === old?.team);
+  const team = own ?? (await siteOfNew(parts, copies))?.team;
+  return team === undefined
+    ? null
+    : { team, nodes: [...new Set([...team.nodes, node.incarnation])] };
+}
+
+async function prepare(parts: Parts): Promise<void> {
+  const isReady = ({ format }: Catalog): boolean => format >= FORMAT_OF.teams;
+  if (await parts.agent.until(isReady, FORMAT_MS)) return await addPlacement(parts);
+  const { host, members } = parts.node;
+  const old = members.filter((one) => (host.formatOf(one.incarnation) ?? 0) < FORMAT_OF.teams);
+  const ids = old.map(({ id }) => id).toSorted();
+  const text = 'Cannot use the setting "copies" before every node has run with this release';
+  const remedy = `Upgrade and start ${ids.join(', ') || 'all nodes'}, or remove them`;
+  throw new QuorliteError('wrong-version', `${text}. ${remedy}`);
+}

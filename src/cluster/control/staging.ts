@@ -1,0 +1,108 @@
+/** The first phase of a fork, a load or a conversion: the node that has the data makes the copy. */
+
+import type { Caller } from '../../base/pure/caller.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
+import { sleep } from '../../base/system/waiting.ts';
+import type { HeldDatabase } from '../../database/requests/held-database.ts';
+import type { WriteCopy } from '../../replication/host/groups/found-on-copy.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+import { foundersOn } from '../catalog/placement/placement.ts';
+import type { OperationKind } from '../catalog/records.ts';
+import { type Parts, STEP_MS } from './parts.ts';
+
+/** Timeout for replicating a new database to the other nodes. */
+const CHECK_MS = 3_600_000;
+
+/** The same for a conversion. It is short because the database is unavailable in the meantime. */
+const CONVERT_MS = 60_000;
+
+/** Replication timeouts are extended by the time needed to send the database at this rate. */
+const SLOW_BYTES_PER_MS = 1000;
+
+/** Polling interval while a new database is being replicated. */
+const CHECK_INTERVAL_MS = 20;
+
+/** How long to wait for the remaining nodes once a majority has received the new database. */
+const OTHERS_MS = 5000;
+
+/** The content of a new database. */
+export interface Content {
+  readonly kind: OperationKind;
+  readonly write: WriteCopy;
+  /** For a copy of a database that is still in use: throws if that has changed since. */
+  readonly confirm?: () => Promise<void>;
+  /** Signals that the client disconnected, which aborts the operation. */
+  readonly caller?: Caller | undefined;
+}
+
+/**
+ * Starts group `id` from `content`, and resolves when a majority has it. Returns the log index of
+ * the copy.
+ */
+export async function stage(parts: Parts, id: GroupId, content: Content): Promise<Index> {
+  const { node, agent } = parts;
+  const { kind, write, caller } = content;
+  let [isWanted, begins] = [true, 0];
+  caller?.onDisconnect(() => (isWanted = false));
+  const current = (): HeldDatabase => {
+    const held = node.held.get(id);
+    if (agent.isStopped) throw new QuorliteError('stopping', 'the node is stopping');
+    if (!isWanted) throw cancelled();
+    if (held === undefined) throw aborted();
+    return held;
+  };
+  current();
+  const placement = agent.catalog.databases.get(id)?.placement ?? null;
+  const team = placement === null ? undefined : foundersOn(placement.nodes, node.members);
+  try {
+    await node.host.found(id, async (path) => (begins = await write(path)), team);
+    await whenReplicated(parts, id, kind === 'convert', current);
+  } finally {
+    // If the operation was aborted, that is the cause of any failure.
+    current();
+  }
+  return begins;
+}
+
+/** The error of an operation whose client has left. */
+export function cancelled(): QuorliteError {
+  return new QuorliteError('moved', 'the client cancelled the request');
+}
+
+/** The error of an operation that the catalog's leader has ended. */
+export function aborted(): QuorliteError {
+  const text = 'the cluster lost contact with this node and aborted the operation: try again';
+  return new QuorliteError('moved', text);
+}
+
+/** Waits until a new database is replicated. Only its leader can tell, so this node stays that. */
+async function whenReplicated(
+  { clock, node }: Parts,
+  id: GroupId,
+  isConversion: boolean,
+  current: () => HeldDatabase,
+): Promise<void> {
+  await current().use((database) => database.caughtUp(CHECK_MS));
+  const sendingMs = current().status().databaseBytes / SLOW_BYTES_PER_MS;
+  const deadline = clock.now() + (isConversion ? CONVERT_MS : CHECK_MS) + sendingMs;
+  let since: number | null = null;
+  for (; ; await sleep(clock, CHECK_INTERVAL_MS)) {
+    await current().use(async (database) => {
+      if ((database.leader()?.id ?? node.id) === node.id) return;
+      await database.transferLeadership(node.id, STEP_MS).catch(() => {});
+    });
+    if (node.lacksNodes(id)) {
+      const text = 'Cannot create the database: its replication chain has too few members';
+      throw new QuorliteError('unavailable', `${text}. Start the nodes that are down`);
+    }
+    // A conversion deletes the old copies, so it must not leave the data on one disk.
+    const share = node.replicated(id, isConversion);
+    since = share > 0.5 ? (since ?? clock.now()) : null;
+    if (share === 1 || (since !== null && clock.now() - since > OTHERS_MS)) return;
+    if (since === null && clock.now() > deadline) {
+      const text = 'Cannot create the database: the other nodes did not receive its data in time';
+      throw new QuorliteError('timeout', `${text}. Check their logs and their disk space`);
+    }
+  }
+}

@@ -1,0 +1,116 @@
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
+import { type Located, PageConnection } from '../../database/pages/page-connection.ts';
+import { lostName } from '../../database/requests/database-gate.ts';
+import { fence } from '../catalog/application-transitions.ts';
+import { type Catalog, isAligned } from '../catalog/records.ts';
+import type { Parts } from './parts.ts';
+
+/** Time limit of a transfer of leadership. */
+const TRANSFER_MS = 2000;
+
+/**
+ * One start of an application's copy, and its access to the databases. The copy uses none until
+ * every database that earlier copies have used refuses their writes. Copies that run side by side
+ * have the number 0, and nothing is refused to them.
+ */
+export class Term {
+  readonly number: number;
+  readonly #parts: Parts;
+  /** The groups whose headers are known to name this term. */
+  readonly #fenced = new Set<GroupId>();
+  /** The groups whose leadership is being transferred to this node. */
+  readonly #moving = new Set<GroupId>();
+
+  constructor(parts: Parts, number: number) {
+    this.#parts = parts;
+    this.number = number;
+  }
+
+  /** Whether this node knows that the term has ended. */
+  isOver({ active }: Catalog): boolean {
+    if (this.number === 0 || active.term < this.number) return false;
+    return active.term > this.number || active.node !== this.#parts.node.id;
+  }
+
+  /** Opens the database `name`. */
+  connect(name: string, onOutdated: () => void): PageConnection {
+    const locate = (timeoutMs: number): Promise<Located> => this.locate(name, timeoutMs);
+    return new PageConnection({ ...this.#parts, locate, onOutdated, writer: this.number });
+  }
+
+  /**
+   * Resolves when the database `name` refuses the writes of earlier copies, and this node has all
+   * that they have committed. @throws {QuorliteError} `forbidden` if the term is over
+   */
+  async enter(name: string, timeoutMs: number): Promise<void> {
+    await this.locate(name, timeoutMs);
+  }
+
+  /** Makes this node the leader of the copy's databases that are in memory. */
+  lead(): void {
+    const { agent, node } = this.#parts;
+    for (const [id, held] of node.awake) {
+      const record = agent.catalog.fenced.get(id);
+      // A copy without a name is being staged, and its maker must lead it until that has ended.
+      if (record === undefined || record.name === null) continue;
+      const { header, settings } = record;
+      const isOwn = header.writer === this.number && settings.protocol === 'raft';
+      // Only a voter can lead, and each attempt would keep a database from sleeping.
+      const leader = isOwn && held.inside?.isVoter === true ? held.inside.leader() : null;
+      if (!leader || leader.id === node.id || this.#moving.has(id)) continue;
+      this.#moving.add(id);
+      const end = (): void => void this.#moving.delete(id);
+      // Until a later attempt succeeds, commits are forwarded to the leader.
+      held.use((database) => database.transferLeadership(node.id, TRANSFER_MS)).then(end, end);
+    }
+  }
+
+  /** Like `enter`, and returns this node's copy. */
+  async locate(name: string, timeoutMs: number): Promise<Located> {
+    const { agent, node, table } = this.#parts;
+    if (!agent.named.has(name)) await agent.catchUp(timeoutMs);
+    const { record, epoch } = agent.named.get(name) ?? {};
+    if (record === undefined || epoch === undefined) throw lostName(name);
+    const { id, lineage, header, settings, placement } = record;
+    if (settings.copies > 0) throw notEverywhere(name);
+    const held = node.held.get(id);
+    if (held === undefined || placement !== null)
+      throw new QuorliteError(
+        'not-ready',
+        `the database ${name} is still being copied to all nodes`,
+      );
+    const named = { held, epoch };
+    if (this.number === 0 || this.#fenced.has(id)) return named;
+    if (header.writer === undefined) await table.change(fence(lineage), timeoutMs);
+    const isReady = (catalog: Catalog): boolean =>
+      this.isOver(catalog) || this.#isFenced(catalog, id);
+    if (!(await agent.until(isReady, timeoutMs)))
+      throw new QuorliteError('not-ready', 'a database of the application has no leader');
+    if (this.isOver(agent.catalog))
+      throw new QuorliteError('forbidden', 'this copy of the application is no longer active');
+    // Reads must include all that earlier copies have committed.
+    await named.held.use((database) => database.caughtUp(timeoutMs));
+    this.#fenced.add(id);
+    this.lead();
+    return named;
+  }
+
+  /** The first database that the copy uses waits for all others too. */
+  #isFenced({ active, databases, fenced }: Catalog, id: GroupId): boolean {
+    const own = databases.get(id);
+    if (active.term < this.number) return false;
+    // A request to a database that is gone looks for its successor.
+    if (own !== undefined && (own.header.writer === undefined || !isAligned(own))) return false;
+    const others = this.#fenced.size === 0 ? [...fenced.values()] : [];
+    return others.every((record) => record.name === null || isAligned(record));
+  }
+}
+
+function notEverywhere(name: string): QuorliteError {
+  const text = `the application needs ${name} on every node, but it has the setting "copies"`;
+  return new QuorliteError(
+    'invalid-request',
+    `${text}. Run: quorlite database set ${name} --copies 0`,
+  );
+}

@@ -1,0 +1,43 @@
+import type { GroupId } from '../../base/pure/ids.ts';
+import { foundersIn } from '../../replication/host/membership/founding.ts';
+import { type DatabaseSettings, mergeSettings } from '../../sqlite/request/database-settings.ts';
+import { foundersOn } from '../catalog/placement/placement.ts';
+import { type DatabaseRecord, recordOf } from '../catalog/records.ts';
+import { create } from '../catalog/transitions.ts';
+import { siteOfNew } from '../control/sites.ts';
+import type { ClusterParts } from './cluster-parts.ts';
+
+/** The settings of an empty database: those of the database `like`, if any, with a patch. */
+export interface Creation {
+  readonly like: GroupId | null;
+  readonly settings: Partial<DatabaseSettings>;
+  readonly timeoutMs: number;
+}
+
+/** Creates an empty database. @throws {QuorliteError} `name-taken`, `too-large` */
+export async function createDatabase(
+  parts: Omit<ClusterParts, 'catalog'>,
+  name: string,
+  { like, settings, timeoutMs }: Creation,
+): Promise<DatabaseRecord> {
+  const { node, table, agent, operations, reconciler } = parts;
+  mergeSettings({}, settings);
+  operations.checkRoom();
+  for (let isFirst = true; ; isFirst = false) {
+    if (!isFirst || !agent.catalog.isUpgraded) {
+      await operations.settle([name], timeoutMs);
+      operations.keepFree(name);
+      await operations.upgrade();
+    }
+    const site = await siteOfNew({ ...parts, presence: reconciler.presence }, settings.copies ?? 0);
+    // A chain gets its members later.
+    const voters = settings.protocol === 'chain' ? [] : foundersIn(node.host.config);
+    const founders = site === null ? voters : foundersOn(site.nodes, node.members);
+    const change = create(name, founders, { like, settings, site });
+    const [row] = (await table.change(change, timeoutMs)).rows;
+    if (row === undefined) continue;
+    // The change is committed, so it has succeeded even if this node cannot apply it yet.
+    await agent.catchUp(timeoutMs).catch(() => {});
+    return recordOf(row, true);
+  }
+}

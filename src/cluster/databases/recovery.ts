@@ -1,0 +1,134 @@
+/**
+ * After `quorlite recover`, clients may hold log indexes and ids that the survivor never got. They
+ * must not get a second meaning, so each log continues far above its end. `recover` leaves a file
+ * with these jumps, and the node moves it into the catalog before it serves any request.
+ *
+ * The survivor may also know of a decided operation whose copy it never got. The file lists these
+ * copies, and the node takes their operations back before the reconciler can end them.
+ */
+
+import type { Disk } from '../../base/disk/disk.ts';
+import { replaceFile } from '../../base/disk/replace-file.ts';
+import { decodeText, encodeText } from '../../base/pure/bytes.ts';
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
+import type { Random } from '../../base/pure/prng.ts';
+import { sleep } from '../../base/system/waiting.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+import { notedStart } from '../catalog/archive-notes.ts';
+import type { Change } from '../catalog/ask.ts';
+import { placeRecovered } from '../catalog/placement/transitions.ts';
+import type { Jump } from '../catalog/records.ts';
+import { abandon } from '../catalog/transitions.ts';
+import { type Parts, STEP_MS } from '../control/parts.ts';
+import type { Reconciler } from '../control/reconciler.ts';
+import { farAbove } from '../local/log-indexes.ts';
+
+/** The lost nodes may have made this many databases that the survivor's catalog lacks. */
+const LOST_GROUPS_MAX = 100_000;
+
+const AGAIN_MS = 200;
+
+/** A group keeps its jumps when it is dropped or replaced, because its history stays. */
+const COLUMNS: readonly Change[] = [
+  ["ALTER TABLE databases ADD COLUMN jumps TEXT NOT NULL DEFAULT '[]'"],
+  ["ALTER TABLE retired ADD COLUMN jumps TEXT NOT NULL DEFAULT '[]'"],
+  [
+    `CREATE TRIGGER keep_jumps AFTER INSERT ON retired BEGIN
+       UPDATE retired SET jumps = d.jumps FROM databases AS d
+       WHERE d.id = new.id AND retired.id = new.id;
+     END`,
+  ],
+];
+
+/** What a recovery has yet to tell the catalog. */
+export interface Recovery {
+  readonly jumps: Readonly<Record<GroupId, Jump>>;
+  /** The groups that were about to get a name, and whose data only the lost nodes had. */
+  readonly lostCopies: readonly GroupId[];
+}
+
+/** The log of a group on the survivor. */
+export interface SurvivingLog {
+  readonly group: GroupId;
+  readonly end: Index;
+  /** The index of the group's first state. It is above `end` if the survivor lacks that state. */
+  readonly begins: Index;
+}
+
+/** Chooses a jump for each log, and saves them and `lostCopies` in a data directory. */
+export function planRecovery(
+  { disk, random }: { readonly disk: Disk; readonly random: Random },
+  directory: string,
+  { logs, lostCopies }: { readonly logs: readonly SurvivingLog[] } & Pick<Recovery, 'lostCopies'>,
+): ReadonlyMap<GroupId, Jump> {
+  const earlier = loadRecovery(disk, directory)?.jumps ?? {};
+  const jumps = new Map<GroupId, Jump>();
+  for (const { group, end, begins } of logs) {
+    const used = Math.max(end, begins);
+    // An interrupted recovery may have made its jump, or a part of it.
+    const [from, to] = earlier[group] ?? [end, -1];
+    jumps.set(group, [from, to >= used ? to : farAbove(used, random)]);
+  }
+  const all = { ...earlier, ...Object.fromEntries(jumps) };
+  const text = JSON.stringify({ format: 1, jumps: all, lostCopies });
+  replaceFile(disk, pathIn(directory), encodeText(text));
+  return jumps;
+}
+
+/** Returns null if there is no file. @throws {QuorliteError} `corrupt` */
+export function loadRecovery(disk: Disk, directory: string): Recovery | null {
+  const path = pathIn(directory);
+  if (!disk.exists(path)) return null;
+  const text = decodeText(disk.readAll(path));
+  try {
+    return { lostCopies: [], ...(JSON.parse(text) as Pick<Recovery, 'jumps'>) };
+  } catch (cause) {
+    throw new QuorliteError('corrupt', `Cannot read ${path}: it is not JSON`, { cause });
+  }
+}
+
+/** Moves a recovery into the catalog. Resolves when that is done, or the node has stopped. */
+export async function noteRecovery(
+  parts: Parts & { readonly reconciler: Reconciler },
+  recovery: Recovery,
+): Promise<void> {
+  const { agent, clock, node, table, logger, reconciler } = parts;
+  const { disk, storage } = node.opened;
+  const resume = reconciler.pause();
+  for (; !agent.isStopped; await sleep(clock, AGAIN_MS)) {
+    try {
+      await agent.catchUp(STEP_MS);
+      const columns = await table.readPairs(
+        "SELECT name, type FROM pragma_table_info('databases')",
+      );
+      const since = notedStart(clock.calendar());
+      const kept = Object.keys(recovery.jumps).map(Number);
+      const placed = columns.has('placement') ? placeRecovered(node.incarnation, kept) : [];
+      const changes = changesFor(recovery, columns.has('jumps'));
+      await table.change([...changes, ...placed, ...since], STEP_MS);
+      await agent.catchUp(STEP_MS);
+      disk.remove(pathIn(storage.directory.path));
+      disk.syncDirectory(storage.directory.path);
+      resume();
+      return;
+    } catch (error) {
+      logger.info?.('The end of the recovery has to wait', { reason: messageOf(error) });
+    }
+  }
+}
+
+function changesFor({ jumps, lostCopies }: Recovery, hasColumn: boolean): Change[] {
+  const append = `UPDATE databases SET jumps = json_insert(jumps, '$[#]', json(one.value))
+    FROM json_each(?) AS one WHERE databases.id = CAST(one.key AS INTEGER)`;
+  return [
+    ...(hasColumn ? [] : COLUMNS),
+    [append, JSON.stringify(jumps)],
+    ...lostCopies.flatMap(abandon),
+    [`UPDATE sqlite_sequence SET seq = seq + ${LOST_GROUPS_MAX} WHERE name = 'databases'`],
+  ];
+}
+
+function pathIn(directory: string): string {
+  return `${directory}/recovered.json`;
+}

@@ -1,0 +1,197 @@
+import type { Disk } from '../../base/disk/disk.ts';
+import { NodeDisk } from '../../base/disk/node-disk.ts';
+import { must } from '../../base/pure/assert.ts';
+import type { Clock } from '../../base/pure/clock.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
+import type { Logger } from '../../base/pure/logger.ts';
+import type { Random } from '../../base/pure/prng.ts';
+import { VERSION } from '../../base/pure/version.ts';
+import { SYSTEM_CLOCK, SystemRandom } from '../../base/system/system.ts';
+import { Recorder } from '../../database/history/recorder.ts';
+import { HistoryStore } from '../../database/history/store.ts';
+import type { DatabaseMachine } from '../../database/machine/machine.ts';
+import {
+  openDatabase,
+  type OpenDatabaseOptions,
+  poolOf,
+  type SqlPort,
+  THREADED_SQL,
+} from '../../database/open.ts';
+import { encodeEntry, NO_BODY, NO_REPLIES } from '../../database/state/entry.ts';
+import { SharedSqlite } from '../../database/state/shared-sqlite.ts';
+import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
+import { applyLog, type StoredNode } from '../../replication/host/read-catalog.ts';
+import { examineGroup, type KeptGroup, type Listed } from '../../replication/host/recover.ts';
+import { openSurvivor as openOver, type Survivor } from '../../replication/host/survivor.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+import { DEFAULT_SETTINGS } from '../../sqlite/request/database-settings.ts';
+import { mayHave } from '../catalog/placement/placement.ts';
+import { CatalogReader } from '../catalog/reader.ts';
+import type { Catalog } from '../catalog/records.ts';
+import { READ_MS } from '../catalog/table.ts';
+import { planRecovery, type SurvivingLog } from './recovery.ts';
+
+export type { KeptDatabase, Survivor } from '../../replication/host/survivor.ts';
+
+/** The node's own limits are not known here. With these, nothing that it has kept is deleted. */
+const LIMITS = { ...DEFAULT_SETTINGS, changes: true, changesMaxBytes: 0, changesMaxAgeMs: 0 };
+
+/** What a recovery needs of the outside. The simulator supplies its own. */
+export interface RecoveryPorts {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly sql: SqlPort;
+}
+
+/** The groups on a stopped node, and what its catalog says about them. */
+export interface Surviving {
+  readonly groups: readonly KeptGroup[];
+  readonly records: Catalog['databases'];
+}
+
+/**
+ * Opens the data directory of a stopped node whose cluster has lost its majority.
+ * @throws {QuorliteError} `configuration` if the directory holds no cluster data. Other possible
+ * codes are `locked`, `corrupt`, `wrong-version`, `disk` and `disk-full`.
+ */
+export function openSurvivor(directory: string, logger: Logger): Promise<Survivor> {
+  const ports = {
+    disk: new NodeDisk(),
+    clock: SYSTEM_CLOCK,
+    random: new SystemRandom(),
+    logger,
+    sql: THREADED_SQL,
+  };
+  const options = optionsOf(ports);
+  let records: Catalog['databases'] | null = null;
+  return openOver({
+    directory,
+    version: VERSION,
+    logger,
+    openMachine: (place) => openDatabase({ ...options, ...place }),
+    readNames: async (catalog) => {
+      records = await readRecords(catalog);
+      return listedIn(records);
+    },
+    prepare: (stored, groups) =>
+      moveLogEnds(ports, stored, { groups, records: must(records, () => 'No catalog was read') }),
+  });
+}
+
+/** Returns the databases in a catalog, with those that are still being made. */
+export async function readRecords(catalog: DatabaseMachine): Promise<Catalog['databases']> {
+  const reader = new CatalogReader(
+    (work) =>
+      new Promise((resolve, reject: (error: QuorliteError) => void) => {
+        catalog.query({ work, statementTimeoutMs: 0, timeoutMs: READ_MS }, { resolve, reject });
+      }),
+  );
+  return (await reader.read()).databases;
+}
+
+/** Returns the name and the nodes of each group. */
+export function listedIn(records: Catalog['databases']): ReadonlyMap<GroupId, Listed> {
+  return new Map(
+    records
+      .values()
+      .map(({ id, name, placement }) => [id, { name, nodes: placement && mayHave(placement) }]),
+  );
+}
+
+/** Returns what opens the databases of a stopped node. */
+export function optionsOf(ports: RecoveryPorts): Omit<OpenDatabaseOptions, 'directory'> {
+  const sqlite = new SharedSqlite({ random: ports.sql.random });
+  const pool = poolOf(ports.sql, { clock: ports.clock, readWorkers: 1, functions: null });
+  return {
+    ...ports,
+    sqlite,
+    pool,
+    writeTimeoutMs: READ_MS,
+    isSettled: false,
+    limits: () => LIMITS,
+  };
+}
+
+/**
+ * Applies the whole log of each database, and then an empty entry with a far higher index; see
+ * `recovery.ts`. Returns the groups with their new ends. An interrupted call can be repeated.
+ *
+ * @throws {QuorliteError} `disk`, `disk-full`
+ */
+export async function moveLogEnds(
+  ports: RecoveryPorts,
+  stored: StoredNode,
+  surviving: Surviving,
+): Promise<KeptGroup[]> {
+  const { disk, clock, logger } = ports;
+  const { directory } = stored.storage;
+  const jumps = planRecovery(ports, directory.path, sortOut(surviving));
+  const history = new HistoryStore({
+    disk,
+    clock,
+    logger,
+    path: `${directory.path}/history`,
+    bytesMax: Infinity,
+    temporaryPath: null,
+  });
+  // Without its timer, the store deletes nothing.
+  history.close();
+  const options = optionsOf(ports);
+  const moved = new Map<GroupId, KeptGroup>();
+  for (const [group, [, index]] of jumps) {
+    const makeRecorder: OpenDatabaseOptions['makeRecorder'] = (main) =>
+      new Recorder(history, group, main);
+    const machine = await openDatabase({
+      ...options,
+      directory: directory.claimDatabase(group),
+      makeRecorder,
+    });
+    try {
+      if ((await applyLog(machine, stored, group)) !== null) continue;
+      if (machine.applied < index) await continueAt(machine, index);
+      moved.set(group, examineGroup(group, index, stored));
+    } finally {
+      await machine.close();
+    }
+  }
+  return surviving.groups.map((kept) => moved.get(kept.group) ?? kept);
+}
+
+/** Returns the logs that go on, and the copies of decided operations that the node lacks. */
+function sortOut({ groups, records }: Surviving): { logs: SurvivingLog[]; lostCopies: GroupId[] } {
+  const logs: SurvivingLog[] = [];
+  const lostCopies: GroupId[] = [];
+  for (const { group, last, isUnusable } of groups) {
+    if (group === CLUSTER_GROUP) continue;
+    const record = records.get(group);
+    const isNamed = (record?.name ?? null) !== null;
+    const begins = record?.begins ?? 0;
+    // An earlier recovery gives even an empty log an entry, so only `begins` shows what it lacks.
+    const hasCopy = !isUnusable && last.index >= begins;
+    if (!isNamed && begins > 0 && !hasCopy) lostCopies.push(group);
+    else if (!isUnusable && (isNamed || last.index > 0))
+      logs.push({ group, end: last.index, begins });
+  }
+  return { logs, lostCopies };
+}
+
+async function continueAt(machine: DatabaseMachine, index: Index): Promise<void> {
+  const { digest: base, clockMs, settings } = must(machine.recorder, () => 'No recorder').last;
+  const empty = {
+    begins: true,
+    ends: true,
+    holds: false,
+    replies: NO_REPLIES,
+    rows: null,
+    newHeader: null,
+  };
+  const data = encodeEntry({ ...empty, base, clockMs, settings }, NO_BODY);
+  machine.apply([{ index, term: 0, kind: 'normal', data }], index);
+  if ((await new Promise((resolve) => machine.persist(resolve))) === index) return;
+  const text =
+    'Cannot recover this node: a database cannot be saved. Check the disk, and try again';
+  throw new QuorliteError('disk', text);
+}

@@ -1,6 +1,0 @@
-import type { Change } from '../catalog/ask.ts';
-
-/** Creates the catalog's table of users. */
-export const USERS_TABLE: Change = [
-  'CREATE TABLE IF NOT EXISTS users (name TEXT PRIMARY KEY, document TEXT NOT NULL) STRICT',
-];
