@@ -21,7 +21,7 @@ interface Leaf {
 const IMITATIONS: Readonly<Record<string, string>> = {
   rqlited: 'rqlite.md#flags',
   rqlite: 'shell.md#for-scripts-that-use-rqlites-shell',
-  marmot: 'sidecar.md#moving-from-marmot',
+  marmot: 'marmot.md',
   resqlite: 'resqlite.md',
   craq: 'key-value.md#the-commands-of-go-craq',
 };

@@ -86,7 +86,7 @@ export async function runOnVolumes(
 async function volumesOf(options: RunOptions, settings: NodeSettings): Promise<GivenVolume[]> {
   const { archive, directory, logger } = settings;
   if (options.active === 'all')
-    throw refusal('a volume has one active copy. Leave out --active all');
+    throw refusal('a volume has one active instance. Leave out --active all');
   if (options.file.length > 0)
     throw refusal(
       '--file is for the drivers, which are off with --volume. Leave it out: its database ' +
