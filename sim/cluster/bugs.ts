@@ -13,7 +13,7 @@ export type Edit = readonly [file: string, right: string, wrong: string];
 
 const ACTIONS = 'cluster/catalog/next-actions.ts';
 const AGENT = 'cluster/control/agent.ts';
-const DATABASES = 'cluster/databases/databases.ts';
+const CONFIGURE = 'cluster/databases/configure.ts';
 const GATE = 'database/requests/database-gate.ts';
 const MACHINE = 'database/machine/machine.ts';
 const PAGES = 'database/replicas/page-source.ts';
@@ -99,10 +99,10 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
   ],
   'header: its limits are not used': [[MACHINE, 'this.#header?.limits ?? null', 'null']],
   'header: a change of settings does not wait': [
-    [DATABASES, 'if (isAsked) await', 'if (false) await'],
+    [CONFIGURE, 'if (isAsked) await', 'if (false) await'],
   ],
   'header: a change of settings outlasts its timeout': [
-    [DATABASES, 'until(isInForce, timeoutMs)', 'until(isInForce, 90_000)'],
+    [CONFIGURE, 'until(isInForce, timeoutMs)', 'until(isInForce, 90_000)'],
   ],
   'sleep: nobody compares logs': [[REPAIRS, 'isLagging(hosted) || isOutdated', 'isOutdated']],
   'sleep: a replica wakes no voters': [

@@ -84,7 +84,7 @@ export async function assembleNode(
   const archive = await archiveOf(settings, ports);
   const application = new Application(settings);
   const releases = archive?.mayRestore
-    ? [databases.hold('the cluster is being restored'), application.hold()]
+    ? [databases.readiness.hold('the cluster is being restored'), application.hold()]
     : [];
   const parts = { databases, users, backups, archive, sinks, discovery, application };
   const peerTls = settings.tls === null ? null : new PeerTls(settings.tls, logger);

@@ -1,11 +1,21 @@
 import type { GroupId } from '../../base/pure/ids.ts';
 import { foundersIn } from '../../replication/host/membership/founding.ts';
-import { type DatabaseSettings, mergeSettings } from '../../sqlite/request/database-settings.ts';
+import {
+  checkSettings,
+  type DatabaseSettings,
+  mergeSettings,
+  NEW_SETTINGS,
+} from '../../sqlite/request/database-settings.ts';
+import { checkName } from '../catalog/names.ts';
 import { foundersOn } from '../catalog/placement/placement.ts';
-import { type DatabaseRecord, recordOf } from '../catalog/records.ts';
+import { type DatabaseRecord, recordOf, settingsOf } from '../catalog/records.ts';
 import { create } from '../catalog/transitions.ts';
-import { siteOfNew } from '../control/sites.ts';
+import { checkMinimum, checkNames } from '../control/chains.ts';
+import { checkCopies, copiesOfNew, siteOfNew } from '../control/sites.ts';
+import type { DatabaseInfo } from '../local/registry.ts';
 import type { ClusterParts } from './cluster-parts.ts';
+import { storeKeys } from './configure.ts';
+import type { Management } from './member.ts';
 
 /** The settings of an empty database: those of the database `like`, if any, with a patch. */
 export interface Creation {
@@ -40,4 +50,26 @@ export async function createDatabase(
     await agent.catchUp(timeoutMs).catch(() => {});
     return recordOf(row, true);
   }
+}
+
+/** Checks the name and the settings that a client has sent, and creates the database. */
+export async function createForClient(
+  management: Management,
+  name: string,
+  { given, timeoutMs }: { readonly given: unknown; readonly timeoutMs: number },
+): Promise<DatabaseInfo> {
+  const { foreignKeys, ...settings } = checkSettings(given);
+  const { members } = management.entered().node;
+  checkNames(settings.chain ?? {}, members, null);
+  checkMinimum(settings.chain ?? {}, members);
+  checkName(name);
+  const all = { ...NEW_SETTINGS, ...copiesOfNew(management.entered().node, settings), ...settings };
+  checkCopies(name, settingsOf(all), null);
+  const created = await createDatabase(management.entered(), name, {
+    like: null,
+    settings: all,
+    timeoutMs,
+  });
+  await storeKeys(management.gateOf(name), foreignKeys, timeoutMs);
+  return management.describe(name, created);
 }

@@ -15,23 +15,53 @@ import { newMark } from '../../database/state/import.ts';
 import type { WriteCopy } from '../../replication/host/groups/found-on-copy.ts';
 import { NEW_SETTINGS } from '../../sqlite/request/database-settings.ts';
 import type { ScriptOutcome } from '../../sqlite/request/script-part.ts';
+import { checkName } from '../catalog/names.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import { keepFolder } from '../catalog/volume-rules.ts';
 import { STEP_MS } from '../control/parts.ts';
 import { after, type LoadParts } from '../history/publish.ts';
 import { warningsOf } from '../history/undos.ts';
 import { INDEX_GAP } from '../local/log-indexes.ts';
-import type { LoadOptions } from '../local/registry.ts';
+import type { DatabaseRegistry, LoadOptions } from '../local/registry.ts';
 import { memberWithOldSoundex } from './code-renewal.ts';
+import type { Management } from './member.ts';
 
 /** A script of this size runs on a copy even if the database is larger. */
 const ALWAYS_COPY_BYTES = 268_435_456;
+
+/** Creates or replaces a database from a file. */
+export async function loadDatabase(
+  management: Management,
+  [name, pieces, options = {}]: Parameters<DatabaseRegistry['load']>,
+): ReturnType<DatabaseRegistry['load']> {
+  checkName(name);
+  using load = new Load(management.withData(), name, options);
+  await load.receive(pieces).catch(asFailure);
+  const { made, warnings } = await load.replace().catch(asFailure);
+  return { ...management.describe(name, made), ...(warnings.length === 0 ? {} : { warnings }) };
+}
+
+/** Runs a script on a database. A SQLite file replaces the database instead. */
+export async function addToDatabase(
+  management: Management,
+  [name, pieces, options]: Parameters<DatabaseRegistry['add']>,
+): ReturnType<DatabaseRegistry['add']> {
+  using load = new Load(management.entered(), name, options);
+  if (!(await load.receive(pieces).catch(asFailure)))
+    return { script: null, warnings: (await load.replace().catch(asFailure)).warnings };
+  const script = await load.add(management.gateOf(name), options.timeoutMs);
+  return { script, warnings: 'warnings' in script ? script.warnings : [] };
+}
+
+function asFailure(error: unknown): never {
+  throw QuorliteError.from(error, 'disk');
+}
 
 /** Ends the operation for a script that has failed on its copy, or must run on the leader. */
 class Unused extends Error {}
 
 /** One load into the database `name`. */
-export class Load implements Disposable {
+class Load implements Disposable {
   readonly #parts: LoadParts;
   readonly #name: string;
   readonly #options: LoadOptions;

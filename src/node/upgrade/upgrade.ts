@@ -38,7 +38,7 @@ export interface UpgradeParts {
     /** Executes statements in one transaction of the catalog. */
     change(changes: (readonly [string, ...Value[]])[], timeoutMs: number): Promise<unknown>;
   };
-  readonly databases: Pick<NodeDatabases, 'holdUntil'>;
+  readonly databases: Pick<NodeDatabases, 'readiness'>;
   /** Starts the node's databases, and resolves when `main` accepts requests. */
   readonly enter: () => Promise<void>;
   /** Aborted when the node stops. */
@@ -112,7 +112,7 @@ export class Upgrade {
     }
     if (!(await this.#retry(parts, () => this.#agree(parts)))) return;
     // Until the snapshot has arrived, a read of local data would find an empty database.
-    parts.databases.holdUntil(
+    parts.databases.readiness.holdUntil(
       ({ group, appliedIndex }) => group !== FIRST_GROUP || appliedIndex > 0,
     );
     let isEntered = false;

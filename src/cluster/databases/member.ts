@@ -1,0 +1,72 @@
+import type { QuorliteError } from '../../base/pure/errors.ts';
+import type { Database } from '../../database/requests/database.ts';
+import { NEW_SETTINGS } from '../../sqlite/request/database-settings.ts';
+import type { DatabaseRecord } from '../catalog/records.ts';
+import { CatalogTable } from '../catalog/table.ts';
+import { Agent } from '../control/agent.ts';
+import { Operations } from '../control/operations.ts';
+import type { Parts } from '../control/parts.ts';
+import { Reconciler } from '../control/reconciler.ts';
+import { TimeTravel } from '../history/time-travel.ts';
+import { Undos } from '../history/undos.ts';
+import type { DatabaseInfo } from '../local/registry.ts';
+import { Mover } from '../placement/mover.ts';
+import type { ClusterParts } from './cluster-parts.ts';
+import { Upkeep } from './upkeep.ts';
+
+/** Timeout for catching up with the leader, for example to look up an unknown database. */
+export const FIND_MS = 5000;
+
+/** What a node has before it is a member. */
+export type MemberPorts = Pick<Parts, 'clock' | 'random' | 'logger'>;
+
+/** The parts of a node that is a member of a cluster. */
+export interface Member extends ClusterParts {
+  readonly upkeep: Upkeep;
+  readonly mover: Mover;
+  readonly past: TimeTravel;
+}
+
+/** What an operation on a database needs of its node. */
+export interface Management {
+  /** The machine's own clock. */
+  readonly clock: MemberPorts['clock'];
+  /** @throws {QuorliteError} `not-ready` or `stopping` if the node takes no requests now */
+  entered(): Member;
+  /** Like `entered`. @throws {QuorliteError} `no-data` on a witness */
+  withData(): Member;
+  gateOf(name: string): Database;
+  /** Describes `record`, or else the database that has the name now. */
+  describe(name: string, record: DatabaseRecord | null): DatabaseInfo;
+  renewCodes(name: string): Promise<void>;
+}
+
+type MemberHooks = ConstructorParameters<typeof Agent>[1] & Pick<Management, 'gateOf'>;
+
+/** Builds the services of a member. The caller starts its agent. */
+export function assembleMember(
+  { node, catalog, random, logger }: MemberPorts & Pick<Member, 'node' | 'catalog'>,
+  hooks: MemberHooks,
+): Member {
+  const isOld = /^0\.[12]\./.test(node.opened.storage.directory.createdBy);
+  const table = new CatalogTable(catalog, random, isOld ? {} : NEW_SETTINGS);
+  const ports = { random, logger, clock: node.clock };
+  const agent = new Agent({ ...ports, node, table }, hooks);
+  const parts = { ...ports, node, table, agent };
+  const reconciler = new Reconciler(parts);
+  const upkeep = new Upkeep(parts, (name) => hooks.gateOf(name));
+  const operations = new Operations(parts, reconciler);
+  const undos = new Undos(parts);
+  const past = new TimeTravel({ ...parts, operations, undos });
+  const mover = new Mover(parts);
+  node.host.groups.knowsGroupsOf = (id) => reconciler.knowsGroupsOf(id);
+  return { ...parts, catalog, reconciler, upkeep, mover, operations, past, undos };
+}
+
+/** Stops the background work of a member. */
+export function stopMember(member: Member, reason: QuorliteError): void {
+  member.reconciler.stop();
+  member.upkeep.stop();
+  member.mover.stop();
+  member.agent.stop(reason);
+}
