@@ -13,7 +13,6 @@ import { NO_DATA } from '../../src/database/requests/no-data.ts';
 import type { TransactionLimits } from '../../src/database/requests/open-transactions.ts';
 import { ReadService } from '../../src/database/requests/read.ts';
 import { NO_BOUNDS } from '../../src/database/requests/request.ts';
-import { type Rpc, rpcOver } from '../../src/database/requests/rpc.ts';
 import {
   Verification,
   type Verified,
@@ -21,6 +20,7 @@ import {
 } from '../../src/database/requests/verify.ts';
 import { WriteService, type WrittenReply } from '../../src/database/requests/write.ts';
 import type { Calls } from '../../src/replication/peer/calls.ts';
+import { type Rpc, rpcOver } from '../../src/replication/peer/rpc.ts';
 import type { Index, Term } from '../../src/replication/raft/entry.ts';
 import type { Replica } from '../../src/replication/replica/replica.ts';
 import type { RequestKey } from '../../src/sqlite/request/request-key.ts';

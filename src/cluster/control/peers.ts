@@ -2,8 +2,8 @@ import { decodeText, encodeText, NO_BYTES } from '../../base/pure/bytes.ts';
 import { decodeError, encodeError } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
-import { rpcOver } from '../../database/requests/rpc.ts';
 import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
+import { rpcOver } from '../../replication/peer/rpc.ts';
 import type { DatabaseNode } from '../local/database-node.ts';
 import { cancelled } from './staging.ts';
 

@@ -10,9 +10,9 @@ import { RemoteDatabase, type RemoteParts } from '../../database/relay/remote-da
 import { encodePart, type FormerNodes, OLDEST } from '../../database/requests/changes.ts';
 import type { HeldDatabase } from '../../database/requests/held-database.ts';
 import type { NodeView } from '../../database/requests/request.ts';
-import { type Respond, type Rpc, rpcOver } from '../../database/requests/rpc.ts';
 import { moved } from '../../database/state/failure.ts';
 import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
+import { type Respond, type Rpc, rpcOver } from '../../replication/peer/rpc.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { idsIn, mayHave, servesAlone } from '../catalog/placement/placement.ts';
 import type { Catalog, DatabaseRecord } from '../catalog/records.ts';

@@ -9,12 +9,12 @@ import { type DatabaseEngine, isSingleSelect } from '../../database/requests/no-
 import { ReadService } from '../../database/requests/read.ts';
 import { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import type { DatabaseStatus } from '../../database/requests/request.ts';
-import { rpcOver } from '../../database/requests/rpc.ts';
 import { Verification } from '../../database/requests/verify.ts';
 import { WriteService } from '../../database/requests/write.ts';
 import type { Group } from '../../replication/host/groups/group.ts';
 import type { Usage } from '../../replication/host/groups/usage.ts';
 import type { OpenedNode } from '../../replication/host/open-node.ts';
+import { rpcOver } from '../../replication/peer/rpc.ts';
 import type { NodeOptions } from './node-options.ts';
 
 /** What a database needs from its node. */

@@ -9,9 +9,9 @@ import { type Caller, WaitingCaller } from '../../base/pure/caller.ts';
 import { encodeError } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
+import type { Respond, Rpc } from '../../replication/peer/rpc.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { ANSWER_MS } from '../requests/forward.ts';
-import type { Respond, Rpc } from '../requests/rpc.ts';
 import {
   decodeMessage,
   encodeMessage,

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { NO_BYTES } from '../../base/pure/bytes.ts';
+import type { Respond, RpcOutcome } from '../../replication/peer/rpc.ts';
 import { packBody } from '../state/entry.ts';
 import { Changes, type ChangesOptions } from './changes.ts';
-import type { Respond, RpcOutcome } from './rpc.ts';
 
 test('read() limits a batch of changes by its decompressed size', async () => {
   const body = packBody(new Uint8Array(3_000_000));

@@ -4,6 +4,7 @@ import type { Clock } from '../../base/pure/clock.ts';
 import { encodeError } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
+import type { Respond, Rpc } from '../../replication/peer/rpc.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
@@ -14,7 +15,6 @@ import { encodeRecords, readRecords } from '../changes/record.ts';
 import { unpackBody } from '../state/entry.ts';
 import { moved } from '../state/failure.ts';
 import { outsideChain } from './no-data.ts';
-import type { Respond, Rpc } from './rpc.ts';
 
 /** Timeout for fetching changes from another node, which needs at most one disk read to reply. */
 const ASK_MS = 5000;

@@ -4,11 +4,11 @@ import { test } from 'node:test';
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import { ManualClock } from '../../base/pure/manual-clock.ts';
 import type { CallHandler } from '../../replication/peer/calls.ts';
+import type { Rpc } from '../../replication/peer/rpc.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import { NODE } from './parts.suite.ts';
 import { ReadService } from './read.ts';
 import { NO_BOUNDS } from './request.ts';
-import type { Rpc } from './rpc.ts';
 import { WriteService } from './write.ts';
 
 const LIMIT_MS = 5000;

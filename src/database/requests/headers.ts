@@ -3,13 +3,14 @@ import type { Clock } from '../../base/pure/clock.ts';
 import { decodeError, encodeError } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
+import type { Respond, Rpc } from '../../replication/peer/rpc.ts';
 import type { Index } from '../../replication/raft/entry.ts';
+import { askLeader } from '../../replication/replica/ask-leader.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { encodeHeader, type Header, readHeader } from '../state/header.ts';
 import type { DatabaseEngine } from './no-data.ts';
-import { errorOf, unknownOutcome } from './outcome-errors.ts';
-import type { Respond, Rpc } from './rpc.ts';
+import { errorOf } from './outcome-errors.ts';
 import { tryAgain } from './waiting.ts';
 
 /** The dependencies of `Headers`. */
@@ -78,23 +79,18 @@ export class Headers {
   }
 
   #askLeader(body: Uint8Array, timeoutMs: number): Promise<Revision | QuorliteError> {
-    const { replica, rpc } = this.#options;
-    const { leader: to } = replica.leadership;
     return new Promise((resolve) => {
       const answer: Respond = (error, result) => {
         const reader = new ByteReader(result);
         if (error === null) resolve({ revision: reader.u53(), index: reader.u53() });
         else resolve(decodeError(error, 'not-ready'));
       };
-      if (replica.isLeader) this.#onHeader(body, answer);
-      else if (to === null) resolve(new QuorliteError('no-leader', 'leader not found'));
-      else {
-        rpc.ask({ to, topic: TOPIC.header, body, timeoutMs }, (reply) => {
-          if (reply.kind === 'answered') answer(reply.error, reply.body);
-          else if (reply.kind === 'lost') resolve(unknownOutcome(reply.reason));
-          else resolve(new QuorliteError('no-leader', reply.reason));
-        });
-      }
+      const here = (): void => this.#onHeader(body, answer);
+      askLeader(
+        this.#options,
+        { topic: TOPIC.header, timeoutMs, encode: () => body, here },
+        answer,
+      );
     });
   }
 

@@ -10,6 +10,7 @@ import type { NodeId } from '../../base/pure/ids.ts';
 import { below, type Random } from '../../base/pure/prng.ts';
 import type { Settle } from '../../base/pure/settle.ts';
 import type { Usage } from '../../replication/host/groups/usage.ts';
+import type { Respond, Rpc } from '../../replication/peer/rpc.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import type { Work } from '../../sqlite/request/command.ts';
@@ -35,7 +36,6 @@ import {
 } from './open-transactions.ts';
 import { errorOf, isLeaderChanging, stopping } from './outcome-errors.ts';
 import { NO_BOUNDS, type ReadRequest } from './request.ts';
-import type { Respond, Rpc } from './rpc.ts';
 import { rejectIfOverloaded, tryAgain } from './waiting.ts';
 import type { WrittenReply } from './write.ts';
 

@@ -11,6 +11,7 @@ import { memoryShare } from '../../base/system/memory.ts';
 import type { ClusterRequests } from '../../replication/host/membership/requests.ts';
 import type { Transfers } from '../../replication/host/membership/transfers.ts';
 import { decodePong } from '../../replication/host/pong.ts';
+import type { Rpc } from '../../replication/peer/rpc.ts';
 import type { Config, Member } from '../../replication/raft/config.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
@@ -48,7 +49,6 @@ import {
   type Reply,
   type WriteRequest,
 } from './request.ts';
-import type { Rpc } from './rpc.ts';
 import type { Verification, Verified, VerifyRequest } from './verify.ts';
 import type { WriteService, WrittenReply } from './write.ts';
 

@@ -3,10 +3,10 @@ import { test } from 'node:test';
 
 import { ByteWriter, encodeText, NO_BYTES } from '../../base/pure/bytes.ts';
 import { ManualClock } from '../../base/pure/manual-clock.ts';
+import type { RpcOutcome } from '../../replication/peer/rpc.ts';
 import { PLAIN_ROLE } from '../../replication/raft/config.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
-import type { RpcOutcome } from './rpc.ts';
 import { Verification, type Verified } from './verify.ts';
 
 const NOT_SENT: RpcOutcome = { kind: 'not-sent', reason: 'n2 is not connected' };

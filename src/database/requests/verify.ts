@@ -5,14 +5,15 @@ import { type ErrorCode, QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
 import type { Settle } from '../../base/pure/settle.ts';
 import { isWitness } from '../../replication/host/node-ports.ts';
+import type { Respond, Rpc } from '../../replication/peer/rpc.ts';
 import type { Member } from '../../replication/raft/config.ts';
+import { askLeader } from '../../replication/replica/ask-leader.ts';
 import { DONE, type Executed } from '../../replication/replica/machine.ts';
 import type { CommandOutcome } from '../../replication/replica/outcome.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { errorOf, stopping } from './outcome-errors.ts';
 import type { NodeChecksum } from './request.ts';
-import type { Respond, Rpc } from './rpc.ts';
 import { tryAgain } from './waiting.ts';
 
 /** How long to wait for a disconnected node to reconnect. */
@@ -112,14 +113,13 @@ export class Verification {
    * snapshot of its database as of that entry, so that the snapshots can be compared.
    */
   #hold(deadline: number, settle: Settle<number>): void {
-    const { replica, machine, rpc, clock } = this.#options;
-    const { leader } = replica.leadership;
+    const { replica, machine, clock } = this.#options;
     const fail = (error: QuorliteError): void => {
       if (LEADER_CHANGED.has(error.code) && clock.now() < deadline && !replica.isClosed)
         tryAgain(this.#options, () => this.#hold(deadline, settle));
       else settle.reject(error);
     };
-    if (replica.isLeader) {
+    const here = (): void => {
       const run = (): Executed => {
         machine.holdNext();
         return DONE;
@@ -129,21 +129,23 @@ export class Verification {
         else fail(errorOf(outcome));
       };
       replica.propose({ run, deadline, done });
-    } else if (leader === null) {
+    };
+    if (!replica.isLeader && replica.leadership.leader === null) {
       // The request may just have woken the database, so an election is under way.
       if (clock.now() < deadline && !replica.isClosed)
         tryAgain(this.#options, () => this.#hold(deadline, settle));
       else settle.reject(replica.isClosed ? stopping() : noLeader());
-    } else {
-      const timeoutMs = Math.max(1, Math.ceil(deadline - clock.now()));
-      const body = new ByteWriter(4).u32(timeoutMs).copy();
-      rpc.ask({ to: leader, topic: TOPIC.hold, body, timeoutMs }, (answer) => {
-        const index = answer.kind === 'answered' ? new ByteReader(answer.body).u53() : 0;
-        if (answer.kind !== 'answered') settle.reject(new QuorliteError('timeout', answer.reason));
-        else if (answer.error !== null) fail(decodeError(answer.error, 'not-ready'));
-        else settle.resolve(index);
-      });
+      return;
     }
+    const timeoutMs = Math.max(1, Math.ceil(deadline - clock.now()));
+    const encode = (): Uint8Array => new ByteWriter(4).u32(timeoutMs).copy();
+    // The entry changes no data, so a lost response leaves nothing in doubt.
+    const codeOf = (): ErrorCode => 'timeout';
+    const question = { topic: TOPIC.hold, timeoutMs, encode, here, codeOf };
+    askLeader(this.#options, question, (error, body) => {
+      if (error === null) settle.resolve(new ByteReader(body).u53());
+      else fail(decodeError(error, 'not-ready'));
+    });
   }
 
   #onHold(body: Uint8Array, answer: Respond): void {

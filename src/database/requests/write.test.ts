@@ -4,12 +4,12 @@ import { test } from 'node:test';
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { ManualClock } from '../../base/pure/manual-clock.ts';
+import type { RpcOutcome } from '../../replication/peer/rpc.ts';
 import type { Pending } from '../../replication/replica/proposals.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import type { RequestKey } from '../../sqlite/request/request-key.ts';
 import { decodeForwardedWrite } from './forward.ts';
 import { NODE } from './parts.suite.ts';
-import type { RpcOutcome } from './rpc.ts';
 import { WAITING_MAX } from './waiting.ts';
 import { WriteService } from './write.ts';
 

@@ -7,6 +7,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
 import type { Random } from '../../base/pure/prng.ts';
 import type { Settle } from '../../base/pure/settle.ts';
+import type { Respond, Rpc } from '../../replication/peer/rpc.ts';
 import type { ProposalOutcome } from '../../replication/replica/outcome.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
@@ -31,7 +32,6 @@ import {
   type TransactionLimits,
 } from './open-transactions.ts';
 import { errorOf, isLeaderChanging, notLeader, unknownOutcome } from './outcome-errors.ts';
-import type { Respond, Rpc } from './rpc.ts';
 import { rejectIfOverloaded, tryAgain } from './waiting.ts';
 
 /** A write to be executed on the leader. */

@@ -3,6 +3,8 @@ import { encodeError, type ErrorText } from '../../base/pure/error-table.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
 import type { OpenedNode } from '../host/open-node.ts';
 import type { Answer } from '../peer/calls.ts';
+import { type Rpc, rpcOver } from '../peer/rpc.ts';
+import { askLeader, type LeaderQuestion } from '../replica/ask-leader.ts';
 import { DONE } from '../replica/machine.ts';
 import type { CommandOutcome } from '../replica/outcome.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -32,13 +34,15 @@ export class Proposer {
   readonly #node: OpenedNode;
   readonly #replica: Replica;
   readonly #machine: CommandMachine;
+  readonly #rpc: Rpc;
   #waitingBytes = 0;
 
   constructor(node: OpenedNode, replica: Replica, machine: CommandMachine) {
     this.#node = node;
     this.#replica = replica;
     this.#machine = machine;
-    node.calls.handle(replica.group, TOPIC.propose, (_from, body, answer) => {
+    this.#rpc = rpcOver(node.calls, replica.group);
+    this.#rpc.handle(TOPIC.propose, (_from, body, answer) => {
       const reader = new ByteReader(body);
       const timeoutMs = reader.varint();
       const request = { key: reader.text(), command: reader.blob() };
@@ -48,20 +52,20 @@ export class Proposer {
   }
 
   propose(request: Request, timeoutMs: number, answer: Answer): void {
-    const { group, isLeader, leadership } = this.#replica;
-    if (isLeader || leadership.leader === null) {
-      this.#append(request, timeoutMs, answer);
-      return;
-    }
-    const body = new ByteWriter().varint(timeoutMs).text(request.key).blob(request.command).view();
-    const question = { group, topic: TOPIC.propose, body, timeoutMs };
-    this.#node.calls.call(leadership.leader, question, (result) => {
-      if (result.ok) answer(null, new Uint8Array(result.body));
-      else if (result.code === 'refused') answer(result.message, NO_BYTES);
-      else if (result.code === 'not-connected') answer(`no-leader: ${result.message}`, NO_BYTES);
-      else if (result.code === 'overloaded') answer(`overloaded: ${result.message}`, NO_BYTES);
-      else answer(`unknown-outcome: the leader did not answer (${result.message})`, NO_BYTES);
-    });
+    const replica = this.#replica;
+    const here = (): void => this.#append(request, timeoutMs, answer);
+    if (replica.leadership.leader === null) return here();
+    const question: LeaderQuestion = {
+      topic: TOPIC.propose,
+      timeoutMs,
+      encode: () =>
+        new ByteWriter().varint(timeoutMs).text(request.key).blob(request.command).view(),
+      here,
+      codeOf: ({ cause }) => (cause === 'overloaded' ? cause : null),
+    };
+    askLeader({ replica, rpc: this.#rpc }, question, (error, body) =>
+      answer(error, new Uint8Array(body)),
+    );
   }
 
   #append(request: Request, timeoutMs: number, answer: Answer): void {

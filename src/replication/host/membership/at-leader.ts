@@ -1,6 +1,8 @@
 import { encodeText, NO_BYTES } from '../../../base/pure/bytes.ts';
 import type { Clock } from '../../../base/pure/clock.ts';
 import type { Answer, Calls } from '../../peer/calls.ts';
+import { rpcOver } from '../../peer/rpc.ts';
+import { askLeader, type LeaderQuestion } from '../../replica/ask-leader.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Fields } from './join.ts';
 
@@ -30,27 +32,20 @@ export function requestOf(
  * request is forwarded only once, because two nodes may each think that the other is the leader.
  */
 export function atLeader(
-  { group, isLeader, leadership }: Pick<Replica, 'group' | 'isLeader' | 'leadership'>,
+  replica: Pick<Replica, 'group' | 'isLeader' | 'leadership'>,
   { topic, fields, deadline, answer }: LeaderRequest,
   { calls, clock }: { readonly calls: Calls; readonly clock: Clock },
   here: () => void,
 ): void {
-  const { leader } = leadership;
-  if (isLeader) {
-    here();
-  } else if (fields['forwarded'] === true) {
-    answer('not-leader: This node is not the leader', NO_BYTES);
-  } else if (leader === null) {
-    answer('no-leader: leader not found', NO_BYTES);
-  } else {
-    const timeoutMs = Math.max(1, deadline - clock.now());
-    const body = encodeText(JSON.stringify({ ...fields, timeoutMs, forwarded: true }));
-    calls.call(leader, { group, topic, body, timeoutMs }, (result) => {
-      if (result.ok) answer(null, result.body);
-      else if (result.code === 'refused') answer(result.message, NO_BYTES);
-      else if (result.code === 'timeout' || result.code === 'disconnected') {
-        answer(`unknown-outcome: The leader did not answer: ${result.message}`, NO_BYTES);
-      } else answer(`no-leader: Cannot reach the leader: ${result.message}`, NO_BYTES);
-    });
-  }
+  if (!replica.isLeader && fields['forwarded'] === true)
+    return answer('not-leader: This node is not the leader', NO_BYTES);
+  const timeoutMs = Math.max(1, deadline - clock.now());
+  const question: LeaderQuestion = {
+    topic,
+    timeoutMs,
+    encode: () => encodeText(JSON.stringify({ ...fields, timeoutMs, forwarded: true })),
+    here,
+    codeOf: ({ cause }) => (cause === 'stopping' ? 'no-leader' : null),
+  };
+  askLeader({ replica, rpc: rpcOver(calls, replica.group) }, question, answer);
 }

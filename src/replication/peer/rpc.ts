@@ -1,7 +1,7 @@
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import type { ErrorText } from '../../base/pure/error-table.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
-import type { CallHandler, CallResult, Calls } from '../../replication/peer/calls.ts';
+import type { CallFailure, CallHandler, CallResult, Calls } from './calls.ts';
 
 /**
  * A callback that responds to another node's request. Call it exactly once. `error` is null on
@@ -12,13 +12,13 @@ export type Respond = (error: ErrorText | null, body: Uint8Array) => void;
 /** The outcome of a request to another node. */
 export type RpcOutcome =
   /** The request was not sent, so it had no effect. */
-  | { readonly kind: 'not-sent'; readonly reason: string }
+  | { readonly kind: 'not-sent'; readonly reason: string; readonly cause?: CallFailure }
   /** The request was sent but got no response, so it may have been executed. */
-  | { readonly kind: 'lost'; readonly reason: string }
+  | { readonly kind: 'lost'; readonly reason: string; readonly cause?: CallFailure }
   /** The other node responded. `error` is null on success. */
   | { readonly kind: 'answered'; readonly error: ErrorText | null; readonly body: Uint8Array };
 
-/** An RPC interface between the replicas of one database on different nodes. */
+/** An RPC interface between the replicas of one group on different nodes. */
 export interface Rpc {
   /**
    * Sends a request, and passes the outcome to `done`. Returns a function that asks the peer to
@@ -57,11 +57,11 @@ function outcomeOf(result: CallResult): RpcOutcome {
   switch (result.code) {
     case 'not-connected':
     case 'overloaded':
-      return { kind: 'not-sent', reason: result.message };
+      return { kind: 'not-sent', reason: result.message, cause: result.code };
     case 'timeout':
     case 'disconnected':
     case 'stopping':
-      return { kind: 'lost', reason: result.message };
+      return { kind: 'lost', reason: result.message, cause: result.code };
     case 'refused':
       return { kind: 'answered', error: result.message, body: NO_BYTES };
   }
