@@ -16,6 +16,7 @@ const USAGE = `npm run sim:cluster -- [options]
   --eras          run only the seeds in which one cluster follows another
   --space         run only the seeds in which the disks are tight
   --teams         run only the seeds in which databases move between nodes
+  --crowded       run only the seeds in which nodes of teams are drained, full or unreliable
   --volume        run only the seeds in which an application uses a volume
   --gate          run only the seeds in which it does so under the gate
   --restores      run only the seeds in which a volume is restored
@@ -40,6 +41,7 @@ const { values, positionals } = parseArgs({
     eras: { type: 'boolean', default: false },
     space: { type: 'boolean', default: false },
     teams: { type: 'boolean', default: false },
+    crowded: { type: 'boolean', default: false },
     volume: { type: 'boolean', default: false },
     gate: { type: 'boolean', default: false },
     restores: { type: 'boolean', default: false },
@@ -102,6 +104,7 @@ async function soak(): Promise<void> {
     if (values.eras && plan.disasters.length === 0) continue;
     if (values.space && plan.tight === null) continue;
     if (values.teams && plan.teams === undefined) continue;
+    if (values.crowded && plan.crowding === undefined) continue;
     if (values.volume && plan.volume === undefined) continue;
     if (values.gate && plan.isGated === undefined) continue;
     if (values.restores && plan.restores === undefined) continue;

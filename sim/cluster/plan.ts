@@ -39,6 +39,11 @@ export type FaultKind = (typeof FAULT_KINDS)[number] | 'cut-replica' | 'all-cloc
 /** How a cluster ends, and where the next one comes from. */
 export type Disaster = 'recover' | 'restore' | 'restore-at';
 
+const CROWDINGS = ['drains', 'full disk', 'no room', 'stall', 'crashes'] as const;
+
+/** Why few nodes can take a copy. */
+export type Crowding = 'drains' | 'full disk' | 'no room' | 'stall' | 'crashes';
+
 /** Every phase in which a crash can meet an operation. `fenced`: all headers are written. */
 export const PHASES: readonly string[] = [
   ...['fork', 'load', 'convert'].map((kind) => `${kind} staging`),
@@ -110,6 +115,8 @@ export interface Plan {
   readonly tight: 'limit' | 'disk' | null;
   /** If set, the run tells the story of `teams/`, in which databases move between the nodes. */
   readonly teams?: { readonly zones: number; readonly replaceAfterMs: number };
+  /** If set, the teams are those of the story of `crowded/`. */
+  readonly crowding?: Crowding;
   /** If set, the only client is an application on a volume, with these habits. */
   readonly volume?: SqliteHabits;
   /** If set, the only clients are an application and the operator of `lifecycle/`. */
@@ -122,6 +129,7 @@ export interface Plan {
 
 /** The searches for other deliberate bugs rely on the seeds below this. */
 const VOLUME_SEEDS_FROM = 10_000;
+const CROWDED_SEEDS_FROM = 60_000;
 const GATE_SEEDS_FROM = 20_000;
 const RESTORE_SEEDS_FROM = 50_000;
 
@@ -142,6 +150,7 @@ export function drawPlan(seed: number): Plan {
   const draw = new Randomness(seed).stream(STREAM.plan, 0);
   if (seed % 5 === 0) return drawEras(seed, draw);
   if (seed % 10 === 8) return drawSpace(seed, draw);
+  if (seed % 40 === 39 && seed > CROWDED_SEEDS_FROM) return drawCrowded(seed, draw);
   if (seed % 10 === 7 || seed % 20 === 19) return drawTeams(seed, draw);
   if (seed % 40 === 13 && seed > RESTORE_SEEDS_FROM) return drawRestores(seed, draw);
   if (seed % 10 === 3 && seed > VOLUME_SEEDS_FROM) return drawVolume(seed, draw);
@@ -259,6 +268,26 @@ function drawTeams(seed: number, draw: Draw): Plan {
     aim: draw.percent(80) ? draw.pick(MOVE_PHASES) : null,
     disasters: [],
     teams: { zones: draw.pick([1, 1, 2, 3]), replaceAfterMs: draw.pick([2000, 6000]) },
+  };
+}
+
+/** Each kind of crowding comes in turn, once without other faults and twice with them. */
+function drawCrowded(seed: number, draw: Draw): Plan {
+  const turn = Math.floor(seed / 40);
+  const workMs = 10_000;
+  const count = Math.floor(turn / CROWDINGS.length) % 3 === 0 ? 0 : draw.between(1, 3);
+  const faults = Array.from({ length: count }, () => drawFault(draw, ERA_FAULTS, workMs / 2));
+  return {
+    ...drawEras(seed, draw),
+    roles: Array<Role>(5).fill('voter'),
+    sleepAfterMs: 2000,
+    workMs,
+    hasArchive: false,
+    faults: faults.map((fault) => ({ ...fault, forMs: Math.min(fault.forMs, workMs / 2) })),
+    aim: null,
+    disasters: [],
+    teams: { zones: 1, replaceAfterMs: 4000 },
+    crowding: CROWDINGS[turn % CROWDINGS.length] as Crowding,
   };
 }
 

@@ -9,6 +9,7 @@ import { Audit } from './audit.ts';
 import { watchCatalogViews } from './catalog-views.ts';
 import { Cluster } from './cluster.ts';
 import { Connection, PAIR_TABLE } from './connection.ts';
+import { tellCrowded } from './crowded/story.ts';
 import { tellEras } from './eras/story.ts';
 import { Faults } from './faults.ts';
 import { checkHistories } from './histories.ts';
@@ -98,6 +99,7 @@ function giveUpAtRandom(world: World): () => void {
 
 async function story(cluster: Cluster, states: States): Promise<void> {
   const { world } = cluster;
+  if (world.plan.crowding !== undefined) return tellCrowded(cluster, world.plan.crowding);
   await setUp(cluster);
   const faults = new Faults(cluster);
   const audit = new Audit(cluster, states);

@@ -109,6 +109,7 @@ export function mayShow(bug: string, plan: Plan): boolean {
   if (bug !== '' && bug.startsWith('eras: ') !== plan.disasters.length > 0) return false;
   if (bug !== '' && bug.startsWith('space: ') !== (plan.tight !== null)) return false;
   if (bug !== '' && bug.startsWith('teams: ') !== (plan.teams !== undefined)) return false;
+  if (bug !== '' && /^teams: crowded, ([^:]+)/.exec(bug)?.[1] !== plan.crowding) return false;
   if (bug !== '' && bug.startsWith('volume: ') !== (plan.volume !== undefined)) return false;
   if (bug !== '' && bug.startsWith('volume: gate ') !== (plan.isGated === true)) return false;
   if (bug !== '' && bug.startsWith('volume: restore ') !== (plan.restores !== undefined))
