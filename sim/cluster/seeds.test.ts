@@ -23,3 +23,7 @@ test('an application keeps its promises under an operator', async () => {
 test('a run finds a deliberate bug', async () => {
   assert.match((await findBug('sleep: forgets the term', 3)) ?? '', /^seed \d+, /);
 });
+
+test('databases keep their copies on drained, full and unreliable nodes', async () => {
+  assert.match(await simulate(['--crowded', '--from', '1', '--seeds', '5']), /^5 seeds from 1/);
+});

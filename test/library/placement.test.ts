@@ -115,6 +115,18 @@ test('rebalance() fills an empty node, and drain() empties it', async () => {
   assert.deepEqual(await last(), ['ready', false]);
 });
 
+test('of two drains at once, only one is accepted, and drains lower no copies', async () => {
+  const drains = [2, 3].map((at) => cluster.node(at).cluster.drain(`n${at + 1}`));
+  const refused = (await Promise.allSettled(drains)).filter((one) => one.status === 'rejected');
+  assert.equal(refused.length, 1);
+  assert.match(String(refused[0]?.reason), /no other node can take/);
+  await db.databases.create('five', { copies: 5 });
+  assert.deepEqual(await nodesOf('five'), IDS);
+  assert.match((await settled()).problems.join(), /No other node can take the copies of n[34]/);
+  await db.databases.drop('five');
+  for (const id of ['n3', 'n4']) await db.cluster.drain(id, { undo: true });
+});
+
 test('a database that returns to all nodes remains to be moved until each has a copy', async () => {
   await create('wide');
   const wide = db.database('wide');

@@ -2,6 +2,7 @@
 
 import type { Edit } from '../bugs.ts';
 
+const PLACEMENT = 'cluster/catalog/placement';
 const MOVER = 'cluster/placement/mover.ts';
 const STEPS = 'replication/host/membership/team-steps.ts';
 const TEAMS = 'cluster/catalog/placement/teams.ts';
@@ -41,10 +42,29 @@ export const TEAM_BUGS: Readonly<Record<string, readonly Edit[]>> = {
     [MOVER, '!node.host.groups.hasReturned(id, placement.settled)', 'true'],
   ],
   'teams: no copy is ever deleted': [[MOVER, 'agent.vacate(id)', 'void 0']],
-  'teams: a lost node is not replaced': [[TEAMS, ' && !isLost(presence, node)', '']],
-  'teams: a drained node keeps its copies': [[TEAMS, '!catalog.drains.has(incarnation) &&', '']],
-  'teams: zones are ignored': [
-    [TEAMS, "members.find(({ incarnation }) => incarnation === node)?.zone ?? ''", 'node'],
+  'teams: a lost node is not replaced': [[TEAMS, 'presence.lost.has(node)', 'false']],
+  'teams: a drained node keeps its copies': [
+    [TEAMS, 'catalog.drains.has(node)', 'false'],
+    ['cluster/placement/commands.ts', 'if (!undo) checkDrain', 'if (false) checkDrain'],
+  ],
+  'teams: zones are ignored': [[TEAMS, 'one.zone === zone', 'false']],
+  'teams: crowded, drains: the check is outside the write': [
+    [`${PLACEMENT}/check.ts`, '[GUARD, ', "['SELECT ?3', "],
+  ],
+  'teams: crowded, drains: a team does without drained nodes': [
+    [TEAMS, 'suited.length + demoted.length', 'landscape.eligible.length'],
+  ],
+  'teams: crowded, full disk: free space is ignored': [
+    [`${PLACEMENT}/landscape.ts`, 'this.presence.freeBytes.get(node) ?? ', ''],
+  ],
+  'teams: crowded, no room: sizes are ignored': [
+    [`${PLACEMENT}/landscape.ts`, 'this.presence.sizes.get(id) ?? ', ''],
+  ],
+  'teams: crowded, stall: a stuck move keeps its target': [
+    [TEAMS, 'landscape.isAvoided(node, need)', 'false'],
+  ],
+  'teams: crowded, crashes: absences do not add up': [
+    [`${PLACEMENT}/downtime.ts`, 'episode.absences >= ABSENCES_MIN', 'false'],
   ],
   'teams: all nodes vote in the catalog': [
     ['cluster/control/agent.ts', 'catalog.teams.size > 0 ? FEW_VOTERS : Infinity', 'Infinity'],

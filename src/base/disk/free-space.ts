@@ -34,3 +34,14 @@ export function checkFreeSpace(disk: Disk, path: string, bytes: number): void {
   const text = `${needed} MiB of free disk space is needed, but only ${available} MiB is available`;
   throw new QuorliteError('disk-full', text);
 }
+
+/** Returns the size of a file, or 0 if it does not exist. */
+export function fileBytes(disk: Disk, path: string): number {
+  if (!disk.exists(path)) return 0;
+  const file = disk.open(path, 'existing');
+  try {
+    return file.size();
+  } finally {
+    file.close();
+  }
+}

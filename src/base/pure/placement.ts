@@ -9,6 +9,8 @@ export interface NodePlacement {
   readonly databases: number;
   /** How many it will have when all moves have ended. */
   readonly planned: number;
+  /** The size of its complete copies with their past, rounded up. Absent from a node of 0.4. */
+  readonly bytes?: number;
 }
 
 /** Nodes that keep the same databases. */
@@ -39,6 +41,8 @@ export interface PlacementReport {
   readonly remaining: number;
   /** How many have fewer copies on present nodes than their setting asks for. */
   readonly lacking: number;
+  /** How many of the remaining make no progress, or find no room. Absent from a node of 0.4. */
+  readonly stuck?: number;
   /** Why moves cannot end, each with its remedy. */
   readonly problems: readonly string[];
 }
@@ -62,6 +66,6 @@ export interface PlacementControl {
   ): Promise<PlacementReport>;
   /** Moves one database to these nodes. */
   move(name: string, to: readonly string[], options?: MoveOptions): Promise<PlacementReport>;
-  /** Moves databases until all nodes have about as many. */
+  /** Moves databases until all nodes have about as many bytes. */
   rebalance(options?: MoveOptions): Promise<PlacementReport>;
 }

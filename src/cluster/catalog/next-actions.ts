@@ -3,7 +3,7 @@
 import type { GroupId, Incarnation } from '../../base/pure/ids.ts';
 import { RELEASE_FORMAT } from '../../database/state/entry.ts';
 import { folderDatabaseOf } from './names.ts';
-import { type PlacementAction, placementActions } from './placement/next-moves.ts';
+import { placementActions } from './placement/next-moves.ts';
 import type { Presence } from './placement/placement.ts';
 import { type Catalog, type DatabaseRecord, isAligned } from './records.ts';
 import { volumeOfOperation } from './volume-rules.ts';
@@ -20,17 +20,18 @@ export interface Situation extends Presence {
   readonly format: number;
   /** Whether the leader has an archive from which it can fill the planned names. */
   readonly mayRestore: boolean;
+  /** How long the node has been unreachable; 0 if it is connected. */
+  absentMs(incarnation: Incarnation): number;
 }
 
 /** An idempotent step. `transitions.ts` has the effect of each. */
 export type Action =
-  | { readonly kind: 'upgrade' }
+  | { readonly kind: 'upgrade' | 'place' }
   | { readonly kind: 'note format'; readonly format: number }
   | { readonly kind: 'restore'; readonly name: string }
   | { readonly kind: 'align' | 'abort'; readonly id: GroupId }
   | { readonly kind: 'finish' | 'restore volumes'; readonly token: string }
-  | { readonly kind: 'depart'; readonly incarnation: Incarnation }
-  | PlacementAction;
+  | { readonly kind: 'depart'; readonly incarnation: Incarnation };
 
 /** Returns the steps that are due. They do not depend on each other. */
 export function nextActions(catalog: Catalog, situation: Situation): Action[] {
@@ -64,7 +65,8 @@ export function nextActions(catalog: Catalog, situation: Situation): Action[] {
   for (const { role, incarnation } of situation.members)
     if (role === 'leaving' && !departures.has(incarnation))
       actions.push({ kind: 'depart', incarnation });
-  return [...actions, ...placementActions(catalog, situation)];
+  if (placementActions(catalog, situation).length > 0) actions.push({ kind: 'place' });
+  return actions;
 }
 
 /** Whether a step may become due without a change of the catalog. */

@@ -12,7 +12,7 @@ import type { Change } from './ask.ts';
 import { NAMES, NOW } from './name-rows.ts';
 import { MAIN } from './names.ts';
 import type { Site } from './placement/placement.ts';
-import { placeNew, staysOn } from './placement/transitions.ts';
+import { placeNew } from './placement/transitions.ts';
 import type { DatabaseRecord, Operation, OperationKind } from './records.ts';
 
 /** Returns the statements that the first change needs. `main` gets `stored` as its settings. */
@@ -116,7 +116,7 @@ export function create(
     WHERE value ->> 'incarnation' NOT IN (SELECT incarnation FROM departures))`;
   const sql = `INSERT INTO databases(name, founders, settings)
     SELECT ?1, ${staying}, json_patch(${settingsLike('?3', false)}, ?4) WHERE ${isFree('?1')}
-    ${site === null ? 'RETURNING *' : `AND ${staysOn('?2')}`}`;
+    ${site === null ? 'RETURNING *' : ''}`;
   const insert: Change = [
     sql,
     name,

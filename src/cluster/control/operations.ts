@@ -4,6 +4,7 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { notRestored, unknownDatabase } from '../catalog/names.ts';
+import { unlessOutdated } from '../catalog/placement/check.ts';
 import { type Catalog, type DatabaseRecord, isAligned, recordOf } from '../catalog/records.ts';
 import {
   abort,
@@ -136,15 +137,14 @@ export class Operations {
       if (request.revived !== undefined && [...agent.catalog.databases.values()].some(isRevived))
         throw busy();
       const token = hexadecimal(random, 32);
-      const site = await siteOfCopy(
-        { ...this.#parts, presence: this.#reconciler.presence },
-        request,
-      );
+      const site = await siteOfCopy({ ...this.#parts, watch: this.#reconciler.watch }, request);
       const copy = request.copy && { ...request.copy, maker: node.incarnation, site };
       agent.staging.add(token);
       let made: DatabaseRecord | null = null;
       try {
-        const begun = table.change(begin({ ...request, token, copy }), STEP_MS);
+        const begun = table
+          .change(begin({ ...request, token, copy }), STEP_MS)
+          .catch(unlessOutdated);
         const [row] = (await (copy === null ? begun : begun.catch(withoutEffect))).rows;
         if (row === undefined) continue;
         if (copy !== null) {

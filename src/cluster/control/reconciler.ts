@@ -6,7 +6,6 @@ import { Absence } from '../../replication/host/membership/absence.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import { type Action, isWaiting, nextActions, type Situation } from '../catalog/next-actions.ts';
 import { mayHave, type Presence } from '../catalog/placement/placement.ts';
-import { changesFor } from '../catalog/placement/transitions.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import {
   abandon,
@@ -18,8 +17,9 @@ import {
   UPGRADE,
 } from '../catalog/transitions.ts';
 import { SPOOL_MS } from './history-keeping.ts';
+import { NodeWatch } from './node-watch.ts';
 import { HEADER_MS, type Parts, STEP_MS } from './parts.ts';
-import { addPlacement } from './placement-schema.ts';
+import { runPlacementRound } from './placement-round.ts';
 
 /** The pause after a failed step, and between two looks at steps that wait for a node. */
 const AGAIN_MS = 500;
@@ -36,6 +36,7 @@ export class Reconciler {
   restore: ((name: string) => Promise<void>) | null = null;
   /** Makes one round of attempts at a restore of volumes. Null while the node starts. */
   restoreVolumes: ((token: string) => Promise<void>) | null = null;
+  readonly watch: NodeWatch;
   readonly #parts: Parts;
   readonly #absence: Absence;
   /** The steps that are under way, as JSON. */
@@ -51,30 +52,27 @@ export class Reconciler {
 
   constructor(parts: Parts) {
     this.#parts = parts;
+    this.watch = new NodeWatch(parts);
     this.#absence = new Absence(
       parts.clock,
       (node) => node === parts.node.incarnation || parts.node.isConnected(node),
     );
   }
 
-  /** Which nodes this one reaches. Only the leader measures absences without a break. */
+  /** What this node knows of the members. */
   get presence(): Presence {
-    const { members, replaceAfterMs } = this.#parts.node;
-    return {
-      members,
-      replaceAfterMs,
-      isPresent: (incarnation) => this.#absence.isPresent(incarnation),
-      absentMs: (incarnation) => this.#absence.of(incarnation),
-    };
+    return this.watch.presence;
   }
 
   /** Starts the steps that are due. Call it after each change of the catalog. */
   look(): void {
     const { node, agent, clock } = this.#parts;
     if (this.#isPaused || this.#isStopped || !agent.isCurrent) return;
+    this.watch.start();
     const formatOf = ({ incarnation }: Member): number => node.host.formatOf(incarnation) ?? 0;
     const situation: Situation = {
       ...this.presence,
+      absentMs: (incarnation) => this.#absence.of(incarnation),
       format: Math.min(RELEASE_FORMAT, ...node.members.map(formatOf)),
       mayRestore: this.restore !== null,
     };
@@ -119,6 +117,7 @@ export class Reconciler {
 
   stop(): void {
     this.#isStopped = true;
+    this.watch.stop();
     this.#timer?.cancel();
   }
 
@@ -172,9 +171,8 @@ export class Reconciler {
         return table.change(finish(action.token, this.#expired()), STEP_MS);
       case 'depart':
         return this.#depart(action.incarnation);
-      default:
-        await addPlacement(this.#parts);
-        return table.change(changesFor(action), STEP_MS);
+      case 'place':
+        return runPlacementRound(this.#parts, this.watch);
     }
   }
 

@@ -5,10 +5,14 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import { FORMAT_OF } from '../../database/state/entry.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 import { MAIN } from '../catalog/names.ts';
-import type { Presence, Site } from '../catalog/placement/placement.ts';
-import { landscapeOf, soundTeams, teamFor } from '../catalog/placement/teams.ts';
+import { checkPlacement } from '../catalog/placement/check.ts';
+import { type Need, newNeed } from '../catalog/placement/landscape.ts';
+import type { Site } from '../catalog/placement/placement.ts';
+import { planPlacement } from '../catalog/placement/plan.ts';
+import { firstNodesFor, soundTeams } from '../catalog/placement/teams.ts';
 import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
 import type { DatabaseNode } from '../local/database-node.ts';
+import type { NodeWatch } from './node-watch.ts';
 import type { Parts } from './parts.ts';
 import { addPlacement } from './placement-schema.ts';
 
@@ -18,12 +22,19 @@ import { addPlacement } from './placement-schema.ts';
  */
 const FORMAT_MS = 7000;
 
-type SiteParts = Parts & { readonly presence: Presence };
+/** A burst of new databases shares the nodes' reports for this long. */
+const REPORT_AGE_MS = 250;
+
+type SiteParts = Parts & { readonly watch: NodeWatch };
 
 /** What matters here of the request for an operation. */
 interface CopyRequest {
   readonly old: DatabaseRecord | null;
-  readonly copy: { readonly like: GroupId | null; readonly patch: object } | null;
+  readonly copy: {
+    readonly like: GroupId | null;
+    readonly patch: object;
+    readonly bytes: number;
+  } | null;
 }
 
 /** Returns the node's default for a new database with the settings `given`, as a patch. */
@@ -60,12 +71,7 @@ export async function preparePlacement(
 
 /** Returns where an empty database begins, or null if on all nodes. */
 export async function siteOfNew(parts: SiteParts, copies: number): Promise<Site | null> {
-  if (copies === 0) return null;
-  await prepare(parts);
-  const team = teamFor(landscapeOf(parts.agent.catalog, parts.presence), copies);
-  if (team !== null) return { team, nodes: team.nodes };
-  const text = 'Cannot create the database: every node is drained or leaving. Undo a drain';
-  throw new QuorliteError('unavailable', text);
+  return copies === 0 ? null : await siteFor(parts, newNeed(copies, 0), null);
 }
 
 /**
@@ -77,15 +83,27 @@ export async function siteOfCopy(
   { copy, old }: CopyRequest,
 ): Promise<Site | null> {
   if (copy === null) return null;
-  const { agent, node, presence } = parts;
+  const { agent, node } = parts;
   const { catalog } = agent;
   const like = copy.like === null ? undefined : catalog.databases.get(copy.like);
   const { copies = like?.settings.copies ?? 0 } = copy.patch as Partial<DatabaseSettings>;
-  const own = soundTeams(landscapeOf(catalog, presence), copies).find(({ id }) => id === old?.team);
-  const team = own ?? (await siteOfNew(parts, copies))?.team;
-  return team === undefined
-    ? null
-    : { team, nodes: [...new Set([...team.nodes, node.incarnation])] };
+  if (copies === 0) return null;
+  // This node checks its own space when it writes the copy, and may have done so already.
+  const arriving = new Map([[node.incarnation, copy.bytes]]);
+  const site = await siteFor(parts, { ...newNeed(copies, copy.bytes), arriving }, old);
+  return { ...site, nodes: [...new Set([...site.nodes, node.incarnation])] };
+}
+
+async function siteFor(parts: SiteParts, need: Need, old: DatabaseRecord | null): Promise<Site> {
+  const { agent, watch } = parts;
+  await prepare(parts);
+  await watch.refresh(need.bytes === 0 ? REPORT_AGE_MS : 0);
+  const { landscape } = planPlacement(agent.catalog, watch.presence);
+  const own = soundTeams(landscape, need).find(({ id }) => id === old?.team);
+  const nodes = own?.nodes ?? firstNodesFor(landscape, need);
+  const guard = checkPlacement(landscape, 'Cannot place the database', [{ need, nodes }]);
+  const team = landscape.teamOn(need.copies, nodes);
+  return { guard, team, nodes: team.nodes };
 }
 
 async function prepare(parts: Parts): Promise<void> {

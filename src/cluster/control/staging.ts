@@ -30,6 +30,8 @@ const OTHERS_MS = 5000;
 export interface Content {
   readonly kind: OperationKind;
   readonly write: WriteCopy;
+  /** About how large the copy will be. */
+  readonly bytes: number;
   /** For a copy of a database that is still in use: throws if that has changed since. */
   readonly confirm?: () => Promise<void>;
   /** Signals that the client disconnected, which aborts the operation. */

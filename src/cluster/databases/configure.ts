@@ -99,7 +99,7 @@ async function convert(
     const copy = {
       like: named.record.id,
       patch,
-      write: (await copying(management.entered(), named, INDEX_GAP)).write,
+      ...(await copying(management.entered(), named, INDEX_GAP)),
     };
     return { kind: 'convert', old: named.record, name, isForced: false, copy };
   });

@@ -12,7 +12,7 @@ export async function copying(
   { node }: Parts,
   { held, epoch }: Named,
   gap: number,
-): Promise<{ write: WriteCopy; isEmpty: boolean }> {
+): Promise<{ write: WriteCopy; bytes: number; isEmpty: boolean }> {
   const use = <T>(run: (database: GroupDatabase) => Promise<T>): Promise<T> =>
     held.use(run).catch((error: unknown) => {
       throw held.isRemoved ? moved() : error;
@@ -22,6 +22,6 @@ export async function copying(
     const { databaseBytes } = database.status();
     node.checkFreeSpace(databaseBytes);
     const write: WriteCopy = (path) => use((source) => source.copy(path, epoch, gap));
-    return { write, isEmpty: databaseBytes === 0 && database.pragmas === 0 };
+    return { write, bytes: databaseBytes, isEmpty: databaseBytes === 0 && database.pragmas === 0 };
   });
 }

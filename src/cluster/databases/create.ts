@@ -7,6 +7,7 @@ import {
   NEW_SETTINGS,
 } from '../../sqlite/request/database-settings.ts';
 import { checkName } from '../catalog/names.ts';
+import { unlessOutdated } from '../catalog/placement/check.ts';
 import { foundersOn } from '../catalog/placement/placement.ts';
 import { type DatabaseRecord, recordOf, settingsOf } from '../catalog/records.ts';
 import { create } from '../catalog/transitions.ts';
@@ -39,12 +40,12 @@ export async function createDatabase(
       operations.keepFree(name);
       await operations.upgrade();
     }
-    const site = await siteOfNew({ ...parts, presence: reconciler.presence }, settings.copies ?? 0);
+    const site = await siteOfNew({ ...parts, watch: reconciler.watch }, settings.copies ?? 0);
     // A chain gets its members later.
     const voters = settings.protocol === 'chain' ? [] : foundersIn(node.host.config);
     const founders = site === null ? voters : foundersOn(site.nodes, node.members);
     const change = create(name, founders, { like, settings, site });
-    const [row] = (await table.change(change, timeoutMs)).rows;
+    const [row] = (await table.change(change, timeoutMs).catch(unlessOutdated)).rows;
     if (row === undefined) continue;
     // The change is committed, so it has succeeded even if this node cannot apply it yet.
     await agent.catchUp(timeoutMs).catch(() => {});

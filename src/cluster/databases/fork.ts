@@ -21,7 +21,7 @@ export async function forkDatabase(
   const source = operations.get(name);
   const { id: like, settings } = source.record;
   operations.keepFree(to);
-  const { write, isEmpty } = await copying(management.entered(), source, 0);
+  const { write, bytes, isEmpty } = await copying(management.entered(), source, 0);
   const { protocol, copies } = settings;
   if (isEmpty) {
     const empty = {
@@ -32,7 +32,7 @@ export async function forkDatabase(
     return management.describe(to, await createDatabase(management.entered(), to, empty));
   }
   management.entered().node.checkMayFound(settings.protocol === 'chain');
-  const copy = { like, patch: {}, write };
+  const copy = { like, patch: {}, write, bytes };
   const request = { kind: 'fork', old: null, name: to, isForced: false, copy } as const;
   return management.describe(to, await operations.run([], false, () => request));
 }

@@ -4,6 +4,7 @@
  * copy takes the database's place only if nobody has written to that meanwhile.
  */
 
+import { fileBytes } from '../../base/disk/free-space.ts';
 import { WaitingCaller } from '../../base/pure/caller.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Pieces } from '../../base/system/input.ts';
@@ -105,7 +106,8 @@ class Load implements Disposable {
       };
       const { copies = node.defaultCopies } = this.#options;
       const patch = old === null ? { ...NEW_SETTINGS, ...(copies > 0 && { copies }) } : {};
-      const copy = { like: old?.id ?? null, patch, write, caller: this.#caller };
+      const bytes = fileBytes(node.uploads.disk, this.#upload.result);
+      const copy = { like: old?.id ?? null, patch, write, bytes, caller: this.#caller };
       return { kind: 'load', old, name, isForced, copy };
     });
     return { made, warnings: [...warnings, ...ofUndo] };
@@ -170,7 +172,8 @@ class Load implements Disposable {
         outcome = null;
         throw new Unused();
       };
-      const copy = { like: old.id, patch: {}, write, confirm, caller: this.#caller };
+      const bytes = database.status().databaseBytes + this.#upload.bytes;
+      const copy = { like: old.id, patch: {}, write, bytes, confirm, caller: this.#caller };
       const plan = () => {
         if (operations.get(name).record.id !== old.id) throw new Unused();
         return { kind: 'load', old, name, isForced: false, copy } as const;

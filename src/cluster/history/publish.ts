@@ -2,6 +2,7 @@ import type { PageFile } from '../../database/history/page-file.ts';
 import type { Rebuilt } from '../../database/history/replay.ts';
 import { newMark, type Start } from '../../database/state/import.ts';
 import type { Index } from '../../replication/raft/entry.ts';
+import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import type { Named } from '../control/agent.ts';
@@ -50,7 +51,8 @@ export async function publish(
       await pages.publish({ disk: node.uploads.disk, clock, path }, mark);
       return mark.index;
     };
-    const copy = { like: old?.id ?? null, patch: settings, write, ...confirming };
+    const bytes = pages.pageCount * PAGE_BYTES;
+    const copy = { like: old?.id ?? null, patch: settings, write, bytes, ...confirming };
     return { kind, old, name, isForced, revived, copy, decideWithOthers };
   });
   return { made, index };

@@ -139,6 +139,12 @@ export class HistoryStore {
     return [...this.#groups.values()].reduce((sum, kept) => sum + bytesOf(kept), 0);
   }
 
+  /** The part of `bytes` that one group uses. */
+  bytesOf(group: GroupId): number {
+    const kept = this.#groups.get(group);
+    return kept === undefined ? 0 : bytesOf(kept);
+  }
+
   /** Whether a database records its history. */
   records(group: GroupId): boolean {
     return this.options.bytesMax !== 0 && (this.keepingOf(group)?.windowMs ?? 1) > 0;

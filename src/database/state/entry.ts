@@ -45,7 +45,14 @@ export const ENTRY_FORMAT = 3;
 export const RELEASE_FORMAT = 5;
 
 /** The `RELEASE_FORMAT` that all members need before a feature is used. */
-export const FORMAT_OF = { applications: 4, soundex: 4, teams: 4, volumes: 5, orders: 5 } as const;
+export const FORMAT_OF = {
+  applications: 4,
+  soundex: 4,
+  teams: 4,
+  volumes: 5,
+  orders: 5,
+  usage: 5,
+} as const;
 
 /** The newest format of release 0.2. It has optional fields, but no header. */
 const ENTRY_FORMAT_FIELDS = 2;

@@ -57,6 +57,8 @@ export const TOPIC = {
   volumePause: 51,
   /** Asks a node what it does for the application, and whether it could start a copy. */
   applicationReport: 52,
+  /** Asks a node for its free space, the sizes of its copies, and the progress of moves to it. */
+  usage: 120,
   /** Passes a request on to a node that has a copy of its database. */
   relay: 43,
   /** Sends back a piece of a long answer to `relay`. */

@@ -1,4 +1,4 @@
-import type { PlacementCounts } from '../../cluster/placement/commands.ts';
+import type { PlacementCounts } from '../../cluster/placement/report.ts';
 import type { Exposition, Sample } from './exposition.ts';
 
 /** Writes the metrics of placement. `counts` is null while the node is not a member. */
@@ -19,5 +19,10 @@ export function writePlacementMetrics(out: Exposition, counts: PlacementCounts |
     'quorlite_placement_remaining',
     'Databases that have yet to move.',
     sampleOf('remaining'),
+  );
+  out.gauge(
+    'quorlite_placement_stuck',
+    'Databases whose move makes no progress, or finds no node with room.',
+    sampleOf('stuck'),
   );
 }

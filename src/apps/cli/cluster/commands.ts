@@ -109,10 +109,7 @@ const DRAIN: CommandSpec<MoveCommandOptions & { readonly undo: boolean }> = {
     ...moveOptions,
   },
   envPrefix,
-  run: async (options, id) =>
-    (await import('./moves.ts')).runMoves(options, ({ cluster }) =>
-      cluster.drain(id ?? '', options),
-    ),
+  run: async (options, id) => (await import('./moves.ts')).drainNode(options, id ?? ''),
 };
 
 const REBALANCE: CommandSpec<MoveCommandOptions> = {

@@ -26,10 +26,14 @@ export interface MoveWatch {
   readonly progress: Progress;
 }
 
-/** Runs `cluster drain`, `cluster rebalance` or `database move`, and returns the exit code. */
+/**
+ * Runs `cluster drain`, `cluster rebalance` or `database move`, and returns the exit code. The
+ * cluster may redirect a move, so `shortfall` says how the end differs from what was asked.
+ */
 export async function runMoves(
   options: MoveCommandOptions,
   start: (port: HttpPort) => Promise<PlacementReport>,
+  shortfall: (port: HttpPort) => Promise<string | null> = () => Promise.resolve(null),
 ): Promise<number> {
   const say = (lines: readonly string[]): void => print({ json: false }, {}, lines);
   await using port = await connectTo(options);
@@ -53,11 +57,39 @@ export async function runMoves(
   });
   for (const line of problemLines(last)) console.error(line);
   if (last.remaining === 0) {
-    say(['All databases are on their nodes.']);
-    return 0;
+    const complaint = await shortfall(port);
+    if (complaint === null) say(['All databases are on their nodes.']);
+    else console.error(complaint);
+    return complaint === null ? 0 : 1;
   }
   console.error(`${last.remaining} database(s) have yet to move. The cluster keeps trying.`);
   return 1;
+}
+
+/** `quorlite cluster drain` */
+export function drainNode(
+  options: MoveCommandOptions & { readonly undo: boolean },
+  id: string,
+): Promise<number> {
+  const shortfall = async ({ cluster }: HttpPort): Promise<string | null> => {
+    const node = (await cluster.placement()).nodes.find((one) => one.id === id);
+    if (options.undo || node === undefined || node.planned === 0) return null;
+    return `${id} still has ${node.planned} database(s).`;
+  };
+  return runMoves(options, ({ cluster }) => cluster.drain(id, options), shortfall);
+}
+
+/** `quorlite database move` */
+export function moveDatabase(
+  options: MoveCommandOptions & { readonly to: readonly string[] },
+  name: string,
+): Promise<number> {
+  const shortfall = async ({ databases }: HttpPort): Promise<string | null> => {
+    const nodes = (await databases.list({ match: name }))[0]?.nodes;
+    if (nodes === undefined || options.to.every((id) => nodes.includes(id))) return null;
+    return `${name} is on ${nodes.join(', ')} instead: the cluster or another command redirected it.`;
+  };
+  return runMoves(options, ({ databases }) => databases.move(name, options.to, options), shortfall);
 }
 
 /** Returns the report in which nothing remains, or the last one before a limit. */

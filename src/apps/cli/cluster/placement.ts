@@ -1,7 +1,7 @@
 import type { Moves, PlacementReport } from '../../../base/pure/placement.ts';
 import { connectTo } from '../connect.ts';
 import type { AccessOptions } from '../options/access.ts';
-import { columnLines, type Format, print } from '../output.ts';
+import { bytesText, columnLines, type Format, print } from '../output.ts';
 
 /** `quorlite cluster placement` */
 export async function placement(options: AccessOptions & Format): Promise<number> {
@@ -14,14 +14,16 @@ export async function placement(options: AccessOptions & Format): Promise<number
 /** Formats a report. The number of lines follows the nodes and teams, and not the databases. */
 export function placementLines(report: PlacementReport): readonly string[] {
   const { nodes, teams, remaining, lacking } = report;
-  const nodeRows = nodes.map(({ id, zone, state, databases, planned }) =>
-    [id, zone || '-', state, databases, planned].map(String),
+  const nodeRows = nodes.map(({ id, zone, state, databases, planned, bytes }) =>
+    [id, zone || '-', state, databases, planned, bytes === undefined ? '-' : bytesText(bytes)].map(
+      String,
+    ),
   );
   const teamRows = teams.map(({ id, copies, databases, nodes: ids }) =>
     [id, copies, databases, ids.join(', ')].map(String),
   );
   const parts = [
-    columnLines([['NODE', 'ZONE', 'STATE', 'DATABASES', 'PLANNED'], ...nodeRows]),
+    columnLines([['NODE', 'ZONE', 'STATE', 'DATABASES', 'PLANNED', 'SIZE'], ...nodeRows]),
     teams.length === 0 ? [] : columnLines([['TEAM', 'COPIES', 'DATABASES', 'NODES'], ...teamRows]),
     moveLines(report),
     hasPlacement(report)

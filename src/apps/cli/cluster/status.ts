@@ -1,5 +1,5 @@
 import { applicationText } from '../../../base/pure/application-report.ts';
-import type { PlacementCounts } from '../../../cluster/placement/commands.ts';
+import type { PlacementCounts } from '../../../cluster/placement/report.ts';
 import { REPORTED_MAX } from '../../../database/requests/report.ts';
 import { withPassword } from '../connect.ts';
 import { standbysText } from '../doctor/application.ts';

@@ -72,6 +72,14 @@ test('summaryOf() counts a node as up if only the other nodes reach it', () => {
   assert.deepEqual(judged(false), [false, 'The cluster cannot reach p: gone']);
 });
 
+test('status reports stuck moves as a problem', () => {
+  const nodes = [seen('a', ['placement_databases 8', 'placement_stuck 2'])];
+  assert.match(
+    statusLines(summaryOf({ nodes, databases: 9 })).join(),
+    /2 database\(s\) cannot move/,
+  );
+});
+
 test('status shows the placement as the best connected node sees it, if there is any', () => {
   const lineOf = (...nodes: Surveyed[]): string | undefined =>
     statusLines(summaryOf({ nodes, databases: 9 })).find((line) => line.startsWith('Placement'));

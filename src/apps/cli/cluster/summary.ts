@@ -1,12 +1,12 @@
 /** Condenses the answers of the nodes to the document that `quorlite status --json` prints. */
 
-import type { PlacementCounts } from '../../../cluster/placement/commands.ts';
+import type { PlacementCounts } from '../../../cluster/placement/report.ts';
 import { REPORTED_MAX } from '../../../database/requests/report.ts';
 import { type ApplicationSighting, judgeApplication } from '../doctor/application.ts';
 import { judgeArchive } from '../doctor/archive.ts';
 import type { Finding } from '../doctor/finding.ts';
 import { type Observation, samplesOf } from '../doctor/observe.ts';
-import { placementSeen } from '../doctor/placement.ts';
+import { judgeStuck, placementSeen } from '../doctor/placement.ts';
 import { judgeMembers, judgeNode, judgeSidecar } from '../doctor/rules.ts';
 import type { Survey, Surveyed } from './survey.ts';
 
@@ -150,6 +150,7 @@ function problemsOf(
   const all = [
     ...judgeMembers(members).filter(({ check }) => check !== 'quorum'),
     ...(knowsWriter ? judgeArchive(seen) : []),
+    ...judgeStuck(placementSeen(seen)?.stuck ?? 0),
     ...judgeApplication(application, seen),
     ...running.flatMap((one) => problemsOfNode(one, running.length - 1)),
   ];

@@ -56,9 +56,7 @@ const MOVE: CommandSpec<MoveCommandOptions & { readonly to: readonly string[] }>
     ...moveOptions,
   },
   run: async (options, name) =>
-    (await import('../cluster/moves.ts')).runMoves(options, ({ databases }) =>
-      databases.move(name ?? '', options.to, options),
-    ),
+    (await import('../cluster/moves.ts')).moveDatabase(options, name ?? ''),
 };
 
 /** Adds `database` and its subcommands. */

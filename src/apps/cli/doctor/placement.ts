@@ -1,5 +1,5 @@
 import type { PlacementReport } from '../../../base/pure/placement.ts';
-import type { PlacementCounts } from '../../../cluster/placement/commands.ts';
+import type { PlacementCounts } from '../../../cluster/placement/report.ts';
 import { type Finding, judge } from './finding.ts';
 import { type Observation, samplesOf } from './observe.ts';
 import { runbook } from './rules.ts';
@@ -19,6 +19,7 @@ export function placementSeen(seen: readonly Observation[]): PlacementCounts | n
     databases: numberOf(best, 'placement_databases'),
     lacking: numberOf(best, 'placement_lacking'),
     remaining: numberOf(best, 'placement_remaining'),
+    stuck: numberOf(best, 'placement_stuck'),
   };
 }
 
@@ -26,16 +27,29 @@ export function placementSeen(seen: readonly Observation[]): PlacementCounts | n
 export function judgePlacement({
   lacking,
   remaining,
+  stuck = 0,
   problems,
-}: Pick<PlacementReport, 'lacking' | 'remaining' | 'problems'>): readonly Finding[] {
+}: Pick<PlacementReport, 'lacking' | 'remaining' | 'stuck' | 'problems'>): readonly Finding[] {
   return [
     judge('placement', `${lacking} database(s) lack a copy, and ${remaining} have yet to move`, [
       lacking > 0,
       'warning',
       `Stop no other node until they have it. ${runbook('TooFewCopies')}`,
     ]),
+    ...judgeStuck(stuck),
     ...problems.map((problem) =>
-      judge('placement', problem, [true, 'error', runbook('TooFewCopies')]),
+      judge('placement', problem, [
+        true,
+        'error',
+        runbook(stuck > 0 ? 'MoveStuck' : 'TooFewCopies'),
+      ]),
     ),
   ];
+}
+
+/** Returns a finding if the moves of some databases are stuck. */
+export function judgeStuck(count: number): readonly Finding[] {
+  if (count === 0) return [];
+  const advice = `"quorlite cluster placement" says why. ${runbook('MoveStuck')}`;
+  return [judge('placement', `${count} database(s) cannot move`, [true, 'error', advice])];
 }

@@ -59,5 +59,6 @@ function isPlaced({ settings, placement }: DatabaseRecord): boolean {
 }
 
 function keyOf({ settings, team, placement }: DatabaseRecord): string {
-  return JSON.stringify([settings.copies, team, placement?.nodes, placement?.goal]);
+  const { nodes, goal, stuck, avoided } = placement ?? {};
+  return JSON.stringify([settings.copies, team, nodes, goal, stuck, avoided]);
 }

@@ -5,14 +5,20 @@ import { RELEASE_FORMAT } from '../../../database/state/entry.ts';
 import { planRebalance } from '../../placement/rebalance.ts';
 import { reportOn } from '../../placement/report.ts';
 import { catalogOf } from '../contents.ts';
+import { checkPlacement } from './check.ts';
+import { Landscape, newNeed } from './landscape.ts';
 import { MOVES_MAX, placementActions } from './next-moves.ts';
 import { firstPlacement } from './placement.ts';
-import { landscapeOf, teamFor } from './teams.ts';
+import { firstNodesFor } from './teams.ts';
 
+const MIB = 2 ** 20;
 const NINE = 'abcdefghi';
 
-/** `absent` maps nodes to how long they have been away. They are replaced after 10 ms. */
-function presenceOf(ids, { absent = {}, leaving = '', zones = 1 } = {}) {
+/** `absent` has how long nodes have been away. They are replaced after 10 ms. Sizes are MiB. */
+function presenceOf(
+  ids,
+  { absent = {}, leaving = '', zones = 1, free = {}, sizes = [], sick = '' } = {},
+) {
   const members = [...ids].map((id, at) => {
     const role = leaving.includes(id) ? 'leaving' : 'voter';
     return {
@@ -26,18 +32,22 @@ function presenceOf(ids, { absent = {}, leaving = '', zones = 1 } = {}) {
   });
   return {
     members,
-    replaceAfterMs: 10,
     isPresent: (id) => !(id in absent),
-    absentMs: (id) => absent[id] ?? 0,
+    lost: new Set(Object.keys(absent).filter((id) => absent[id] >= 10)),
+    sick: new Set(sick),
+    freeBytes: new Map(Object.entries(free).map(([id, size]) => [id, size * MIB])),
+    sizes: new Map(sizes.map((size, at) => [at + 2, size * MIB])),
+    received: new Map(),
+    verdicts: new Map(),
   };
 }
 
 /** Each team is its nodes, its number of databases, and where those are if not on these nodes. */
 function catalogWith(teams, drains = '', copies = 3) {
-  const databases = teams.flatMap(([nodes, count, at = nodes], team) =>
+  const databases = teams.flatMap(([nodes, count, at = nodes, move = {}], team) =>
     Array.from({ length: count }, () => ({
       team: team + 1,
-      placement: JSON.stringify(firstPlacement([...at])),
+      placement: JSON.stringify({ ...firstPlacement([...at]), ...move }),
     })),
   );
   return catalogOf({
@@ -62,7 +72,8 @@ function catalogWith(teams, drains = '', copies = 3) {
 function teamsAfter(count, presence) {
   const teams = [];
   for (let made = 0; made < count; made++) {
-    const { id, nodes } = teamFor(landscapeOf(catalogWith(teams), presence), 3);
+    const landscape = new Landscape(catalogWith(teams), presence);
+    const { id, nodes } = landscape.teamOn(3, firstNodesFor(landscape, newNeed(3, 0)));
     teams[id - 1] = [nodes.join(''), (teams[id - 1]?.[1] ?? 0) + 1];
   }
   return teams;
@@ -73,10 +84,12 @@ const THREE = [
   ['def', 5],
   ['ghi', 5],
 ];
-const staffed = (catalog, presence) =>
-  placementActions(catalog, presence).map(({ kind, nodes }) => `${kind} ${nodes?.join('')}`);
+const assigned = (catalog, presence) =>
+  placementActions(catalog, presence).map(
+    ({ ids, team }) => `${ids.length} to ${team.nodes.toSorted().join('')}`,
+  );
 
-test('teamFor() gives nine nodes three teams, each over all zones', () => {
+test('firstNodesFor() gives nine nodes three teams, each over all zones', () => {
   assert.deepEqual(teamsAfter(15, presenceOf(NINE)), THREE);
   assert.deepEqual(teamsAfter(3, presenceOf(NINE, { zones: 3 })), [
     ['adg', 1],
@@ -85,7 +98,7 @@ test('teamFor() gives nine nodes three teams, each over all zones', () => {
   ]);
 });
 
-test('teamFor() loads nodes about equally when three does not divide their number', () => {
+test('firstNodesFor() loads nodes about equally when three does not divide their number', () => {
   for (const ids of ['abcd', 'abcde', 'abcdefg']) {
     const { nodes } = reportOn(
       catalogWith(teamsAfter(4 * ids.length, presenceOf(ids))),
@@ -98,21 +111,25 @@ test('teamFor() loads nodes about equally when three does not divide their numbe
 
 test('placementActions() replaces a node after its time, unless many are absent', () => {
   const catalog = catalogWith(THREE);
-  assert.deepEqual(staffed(catalog, presenceOf(NINE, { absent: { c: 9 } })), []);
-  assert.deepEqual(staffed(catalog, presenceOf(NINE, { absent: { c: 10 } })), ['staff abd']);
+  const spread = ['d', 'e', 'f', 'g', 'h'].map((node) => `1 to ab${node}`);
+  assert.deepEqual(assigned(catalog, presenceOf(NINE, { absent: { c: 9 } })), []);
+  assert.deepEqual(assigned(catalog, presenceOf(NINE, { absent: { c: 10 } })), spread);
   const many = presenceOf(NINE, { absent: { c: 10, f: 10, i: 0 } });
-  assert.deepEqual(staffed(catalog, many), []);
+  assert.deepEqual(assigned(catalog, many), []);
   assert.match(reportOn(catalog, many).problems.join(), /No move begins while c, f, i are absent/);
-  assert.deepEqual(staffed(catalogWith(THREE, 'c'), many), ['staff abd']);
+  assert.deepEqual(assigned(catalogWith(THREE, 'c'), many).slice(0, 2), ['2 to abd', '1 to abe']);
 });
 
 test('placementActions() lowers the copies only for a removal without another node', () => {
   const catalog = catalogWith([['abc', 1]]);
-  assert.deepEqual(staffed(catalog, presenceOf('abc', { absent: { c: 10 } })), []);
-  assert.deepEqual(staffed(catalogWith([['abc', 1]], 'c'), presenceOf('abc')), []);
-  assert.deepEqual(staffed(catalog, presenceOf('abcd', { leaving: 'c', absent: { d: 0 } })), []);
-  assert.deepEqual(staffed(catalog, presenceOf('abc', { leaving: 'c' })), ['staff ab']);
-  assert.deepEqual(staffed(catalogWith([['ab', 1]]), presenceOf('abd')), ['staff abd']);
+  assert.deepEqual(assigned(catalog, presenceOf('abc', { absent: { c: 10 } })), []);
+  assert.deepEqual(assigned(catalogWith([['abc', 1]], 'c'), presenceOf('abc')), []);
+  assert.deepEqual(assigned(catalog, presenceOf('abcd', { leaving: 'c', absent: { d: 0 } })), []);
+  assert.deepEqual(assigned(catalog, presenceOf('abc', { leaving: 'c' })), ['1 to ab']);
+  assert.deepEqual(assigned(catalogWith([['ab', 1]]), presenceOf('abd')), ['1 to abd']);
+  assert.deepEqual(assigned(catalogWith([['abc', 1]], 'd'), presenceOf('abcd', { leaving: 'c' })), [
+    '1 to abd',
+  ]);
 });
 
 test('placementActions() begins few moves, repairs first, and needs a majority', () => {
@@ -140,11 +157,12 @@ test('placementActions() goes without a lost node that has no substitute', () =>
 
 test('reportOn() names an absent node for which a move waits', () => {
   const catalog = catalogWith([['abc', 1, 'abd']], 'd');
-  for (const absent of [{ c: 0 }, { c: 10 }]) {
-    const presence = presenceOf('abcd', { absent });
-    assert.deepEqual(placementActions(catalog, presence), []);
-    assert.match(reportOn(catalog, presence).problems.join(), /Moves wait for c, which is absent/);
-  }
+  const presence = presenceOf('abcd', { absent: { c: 0 } });
+  assert.deepEqual(placementActions(catalog, presence), []);
+  assert.match(reportOn(catalog, presence).problems.join(), /Moves wait for c, which is absent/);
+  const later = presenceOf('abcd', { absent: { c: 10 } });
+  assert.deepEqual(assigned(catalog, later), ['1 to abd']);
+  assert.match(reportOn(catalog, later).problems.join(), /No other node can take the copies of d/);
 });
 
 test('placementActions() moves a database to all nodes before it ends its placement', () => {
@@ -187,4 +205,93 @@ test('placementActions() merges equal teams, so that an emptied node gets a new 
   const [{ kind, ids, from, team }] = placementActions(twins, presenceOf('abcd'));
   assert.deepEqual([kind, ids, from, team.id], ['assign', [3, 4], 2, 1]);
   assert.ok(planRebalance(twins, presenceOf('abcd')).some((one) => one.team.nodes.includes('d')));
+});
+
+test('firstNodesFor() uses drained nodes rather than fewer, and avoids full and sick ones', () => {
+  const nodes = (drains, presence) =>
+    firstNodesFor(new Landscape(catalogWith([], drains), presence), newNeed(3, 50 * MIB)).join('');
+  assert.equal(nodes('bc', presenceOf('abc')), 'abc');
+  assert.equal(nodes('', presenceOf('abcde', { free: { a: 100 }, sick: 'c' })), 'bde');
+  assert.equal(nodes('d', presenceOf('abcd', { free: { a: 100 } })), 'bcd');
+});
+
+test('checkPlacement() refuses fewer copies, and a node without room', () => {
+  const landscape = new Landscape(catalogWith([], 'bc'), presenceOf('abcd', { free: { d: 80 } }));
+  const check = (nodes, size) =>
+    checkPlacement(landscape, 'Cannot', [{ need: newNeed(3, size * MIB), nodes: [...nodes] }]);
+  assert.throws(() => check('ad', 0), /it needs 3 copies/);
+  assert.throws(() => check('abd', 17), /no room on d. A copy needs 81 MiB/);
+  assert.doesNotThrow(() => check('abd', 16));
+});
+
+test('a repair gives a node only what fits, and reports the rest', () => {
+  const catalog = catalogWith([['abc', 6]]);
+  const options = { absent: { c: 10 }, sizes: [25, 25] };
+  assert.deepEqual(assigned(catalog, presenceOf('abcde', { ...options, free: { d: 20 } })), [
+    '6 to abe',
+  ]);
+  const tight = presenceOf('abcd', { ...options, free: { d: 100 } });
+  assert.deepEqual(assigned(catalog, tight), ['5 to abd']);
+  const { stuck, problems } = reportOn(catalog, tight);
+  assert.equal(stuck, 1);
+  assert.match(problems.join(), /^d1: no room on d/);
+});
+
+test('a move keeps its target when its own copy has used up the room', () => {
+  const catalog = catalogWith([['abd', 1, 'abc', { goal: ['a', 'b', 'd'] }]], 'c');
+  const presence = presenceOf('abcde', { sizes: [25], free: { d: 70 } });
+  assert.deepEqual(assigned(catalog, presence), ['1 to abe']);
+  presence.received.set('d', new Map([[2, 20 * MIB]]));
+  assert.deepEqual(assigned(catalog, presence), []);
+});
+
+test('a stuck move is reported, frees its place, and gets another target', () => {
+  const move = { goal: ['a', 'b', 'd'], stuck: true, avoided: ['d'] };
+  const catalog = catalogWith(
+    [
+      ['abd', 2, 'abc', move],
+      ['abd', 1, 'abc'],
+    ],
+    'c',
+  );
+  assert.deepEqual(assigned(catalog, presenceOf('abcde')), ['2 to abe', '1 to abe']);
+  const { stuck, problems } = reportOn(catalog, presenceOf('abcd'));
+  assert.equal(stuck, 2);
+  assert.match(problems.join(), /^d0, d1: the move to d makes no progress/);
+  const beside = catalogWith(
+    [
+      ['abd', 2, 'abc', move],
+      ['abe', 1, 'abc'],
+    ],
+    'c',
+  );
+  const presence = presenceOf('abcde', { sizes: [25, 25], free: { e: 70 } });
+  assert.deepEqual(
+    placementActions(beside, presence).map(({ id }) => id),
+    [4],
+  );
+});
+
+test('a repair spreads bytes over the nodes', () => {
+  const presence = presenceOf('abcde', { absent: { c: 10 }, sizes: [40, 10, 10, 10, 10] });
+  assert.deepEqual(assigned(catalogWith([['abc', 5]]), presence), ['1 to abd', '4 to abe']);
+});
+
+test('planRebalance() counts bytes, and fills no disk', () => {
+  const catalog = catalogWith([
+    ['abc', 4],
+    ['def', 4],
+  ]);
+  const moved = (free) =>
+    planRebalance(catalog, presenceOf('abcdef', { sizes: [100, 100, 100, 100], free }))
+      .filter(({ from, team }) => from === 1 && team.nodes.includes('d'))
+      .flatMap(({ ids }) => ids).length;
+  assert.deepEqual([{}, { d: 400 }, { d: 300 }].map(moved), [2, 1, 0]);
+});
+
+test('planRebalance() fills a new node after repairs have made many teams', () => {
+  const teams = ['abc', 'abd', 'abe', 'acd', 'bce', 'cde', 'ade'].map((nodes) => [nodes, 20]);
+  const plan = planRebalance(catalogWith(teams), presenceOf('abcdef'));
+  const { length } = plan.filter(({ team }) => team.nodes.includes('f')).flatMap(({ ids }) => ids);
+  assert.ok(length >= 56 && length <= 70, `${length} of a fair share of 70`);
 });

@@ -5,10 +5,14 @@
  * - That list shrinks only when the group's leader has confirmed that the group is at its goal.
  */
 
-import type { Incarnation, NodeId } from '../../../base/pure/ids.ts';
+import type { GroupId, Incarnation, NodeId } from '../../../base/pure/ids.ts';
 import { asTeamMember } from '../../../replication/host/membership/team-steps.ts';
 import type { Member } from '../../../replication/raft/config.ts';
 import type { Position } from '../../../replication/raft/entry.ts';
+import type { Change } from '../ask.ts';
+
+/** A database counts as at least this large. Nodes tell each other only the sizes above it. */
+export const SMALL_BYTES = 65_536;
 
 /** Nodes that keep the same databases. With few teams, few losses of nodes stop a database. */
 export interface Team {
@@ -30,10 +34,16 @@ export interface Placement {
   readonly former: readonly Incarnation[];
   /** A committed entry of its log at which `nodes` were its members. */
   readonly settled: Position;
+  /** Set while the move to `goal` makes no progress. */
+  readonly stuck?: true | undefined;
+  /** The nodes on which the present move has made no progress. */
+  readonly avoided?: readonly Incarnation[];
 }
 
 /** Where a new database begins. `team` may be one that the catalog lacks so far. */
 export interface Site {
+  /** The result of `checkPlacement`. */
+  readonly guard: Change;
   readonly team: Team;
   readonly nodes: readonly Incarnation[];
 }
@@ -41,16 +51,32 @@ export interface Site {
 /** The members of the cluster, as one node sees them. */
 export interface Presence {
   readonly members: readonly Member[];
-  /** How long a node may be absent before others take its place. */
-  readonly replaceAfterMs: number;
   isPresent(incarnation: Incarnation): boolean;
-  /** How long the node has been unreachable; 0 if it is connected. */
-  absentMs(incarnation: Incarnation): number;
+  /** The nodes that were absent for so long, or so often, that others should take their place. */
+  readonly lost: ReadonlySet<Incarnation>;
+  /** The nodes whose disks hang, or are far slower than the others. */
+  readonly sick: ReadonlySet<Incarnation>;
+  /** The free disk space of the nodes that have reported it. */
+  readonly freeBytes: ReadonlyMap<Incarnation, number>;
+  /** The `roundedSize` of databases with their past. One that is not listed has `SMALL_BYTES`. */
+  readonly sizes: ReadonlyMap<GroupId, number>;
+  /** The bytes that each node has of the databases that move to it. */
+  readonly received: ReadonlyMap<Incarnation, ReadonlyMap<GroupId, number>>;
+  /** Only the catalog's leader has verdicts. */
+  readonly verdicts: ReadonlyMap<GroupId, MoveVerdict>;
 }
 
-/** Whether a node has been absent for so long that others should take its place. */
-export function isLost(presence: Presence, node: Incarnation): boolean {
-  return !presence.isPresent(node) && presence.absentMs(node) >= presence.replaceAfterMs;
+/** Whether a move makes progress on `nodes`. It holds while the record has this `placed`. */
+export interface MoveVerdict {
+  readonly kind: 'advancing' | 'stuck' | 'still stuck';
+  readonly nodes: readonly Incarnation[];
+  readonly placed: number;
+}
+
+/** Rounds up by at most an eighth, so that sizes seldom change, and many databases share one. */
+export function roundedSize(bytes: number): number {
+  const step = Math.max(SMALL_BYTES, 2 ** (Math.floor(Math.log2(bytes)) - 3));
+  return Math.max(1, Math.ceil(bytes / step)) * step;
 }
 
 /** Returns the placement of a database that has never moved. */
@@ -61,7 +87,23 @@ export function firstPlacement(nodes: readonly Incarnation[]): Placement {
 /** Returns the placement with which a move begins, or changes its goal. */
 export function movingTo(placement: Placement, goal: readonly Incarnation[]): Placement {
   const others = [...new Set([...placement.others, ...(placement.goal ?? [])])];
-  return { ...placement, goal, others };
+  return { ...placement, goal, others, stuck: undefined };
+}
+
+/** Returns the nodes that get a copy in the present move. */
+export function targetsOf({ nodes, goal }: Placement): Incarnation[] {
+  return (goal ?? []).filter((node) => !nodes.includes(node));
+}
+
+/** Returns the placement after a verdict on its move, or the same object if nothing changes. */
+export function withVerdict(placement: Placement, { kind, nodes }: MoveVerdict): Placement {
+  const before = placement.avoided ?? [];
+  // A move that stays stuck has found no better node, so the earlier ones get another attempt.
+  const earlier = kind === 'still stuck' ? [] : before.filter((node) => !nodes.includes(node));
+  const avoided = kind === 'advancing' ? earlier : [...earlier, ...nodes];
+  const stuck = kind === 'advancing' ? undefined : true;
+  const isSame = stuck === placement.stuck && areSameNodes(avoided, before);
+  return isSame ? placement : { ...placement, stuck, avoided };
 }
 
 /** Returns the placement after a move. Nodes that have left the cluster are forgotten. */

@@ -1,184 +1,175 @@
-/** Chooses the nodes of teams, and the team of a database. Nothing here does I/O. */
+/** Chooses the nodes of a database. Nothing here does I/O. */
 
 import type { Incarnation } from '../../../base/pure/ids.ts';
 import type { Member } from '../../../replication/raft/config.ts';
-import type { Catalog } from '../records.ts';
-import { cohortsIn } from './cohorts.ts';
-import { areSameNodes, isLost, type Presence, type Team } from './placement.ts';
+import { type Landscape, mayKeepCopies, type Need, newNeed } from './landscape.ts';
+import { areSameNodes, type Team } from './placement.ts';
 
-/** What the choices depend on. */
-export interface Landscape {
-  readonly teams: readonly Team[];
-  /** How many databases each team has. */
-  readonly counts: ReadonlyMap<number, number>;
-  readonly members: readonly Member[];
-  /** The members that may get copies, whether they are present or not. */
-  readonly eligible: readonly Member[];
-  readonly presence: Presence;
-}
-
-/** Collects what the choices depend on. */
-export function landscapeOf(
-  catalog: Pick<Catalog, 'teams' | 'cohorts' | 'drains' | 'departures'>,
-  presence: Presence,
-): Landscape {
-  const { members } = presence;
-  const counts = new Map<number, number>();
-  for (const { sample, records } of cohortsIn(catalog))
-    if (sample.team !== null)
-      counts.set(sample.team, (counts.get(sample.team) ?? 0) + records.size);
-  const isEligible = ({ role, incarnation }: Member): boolean =>
-    mayKeepCopies({ role }) &&
-    !catalog.drains.has(incarnation) &&
-    !catalog.departures.has(incarnation);
-  const teams = [...catalog.teams.values()];
-  return { teams, counts, members, eligible: members.filter(isEligible), presence };
-}
-
-/** Whether a node has a role with which it can be in a team. */
-export function mayKeepCopies({ role }: Pick<Member, 'role'>): boolean {
-  return role === 'voter' || role === 'standby';
-}
-
-/** Returns how many databases a node has, or will have when all moves have ended. */
-export function loadOf({ teams, counts }: Landscape, node: Incarnation): number {
-  const own = teams.filter(({ nodes }) => nodes.includes(node));
-  return own.reduce((sum, { id }) => sum + (counts.get(id) ?? 0), 0);
-}
+/** With this many teams per node, repairs prefer existing teams to an even load. */
+const TEAMS_PER_NODE = 3;
 
 /**
- * Returns the team for one more database: a new one if that spreads the teams more evenly over the
- * nodes, or else the one whose nodes have the fewest databases. Null if no node may get copies.
+ * How well a node suits a database, from the best to the worst. Every node with a copy comes before
+ * every node that cannot get one now, so a copy is never given up without a substitute.
  */
-export function teamFor(landscape: Landscape, copies: number): Team | null {
-  const { eligible } = landscape;
-  const added = newTeam(landscape, copies);
-  if (added !== null) return added;
-  const lightest = (some: readonly Team[]): Team | undefined =>
-    some.toSorted((a, b) => meanLoadOf(landscape, a) - meanLoadOf(landscape, b))[0];
-  const nodes = completed(landscape, { nodes: [], copies }, eligible);
-  if (nodes.length === 0) return null;
-  // Where every team lacks a node, it may have to begin on some that are absent.
-  return lightest(soundTeams(landscape, copies)) ?? teamOn(landscape, { copies, nodes });
-}
+const RANK = {
+  fit: 0,
+  avoided: 1,
+  drained: 2,
+  absentWithCopy: 3,
+  leavingWithCopy: 4,
+  absent: 5,
+  lost: 6,
+  full: 7,
+} as const;
 
-/** Returns the first team with these nodes, or else a new one. */
-export function teamOn({ teams }: Landscape, { copies, nodes }: Omit<Team, 'id'>): Team {
-  const same = teams.find((one) => one.copies === copies && areSameNodes(one.nodes, nodes));
-  return same ?? { id: nextId(teams), copies, nodes };
-}
-
-/** Returns the teams of a size whose nodes are all present, and may all get copies. */
-export function soundTeams(landscape: Landscape, copies: number): Team[] {
-  const present = presentIn(landscape).map(({ incarnation }) => incarnation);
-  const size = Math.min(copies, landscape.eligible.length);
-  return landscape.teams.filter(
-    (team) =>
-      team.copies === copies &&
-      team.nodes.length === size &&
-      team.nodes.every((node) => present.includes(node)),
-  );
-}
+/** Returns a number for a member; the lowest wins. `chosen` are the nodes that were taken so far. */
+type Cost = (member: Member, chosen: readonly Member[]) => number;
 
 /**
- * Returns a further team if some nodes are in fewer teams than others. Nine nodes get three teams
- * of three. Where the number does not divide, teams overlap, up to one for each node.
+ * Returns the nodes that a database should have. It keeps those of `base`, unless others have a
+ * better rank or add a zone. There are fewer than `copies` only if the cluster has no more.
  */
-export function newTeam(landscape: Landscape, copies: number): Team | null {
-  const present = presentIn(landscape);
-  const sound = soundTeams(landscape, copies).filter((team) => teamOn(landscape, team) === team);
-  const own = landscape.teams.filter((team) => team.copies === copies);
-  const shares = present.map(({ incarnation }) => teamCountOf(own, incarnation));
-  const isEven = own.length > 0 && Math.min(...shares) === Math.max(...shares);
-  if (isEven || sound.length >= present.length || present.length < copies) return null;
-  const nodes = completed(landscape, { nodes: [], copies }, present);
-  if (own.some((team) => areSameNodes(team.nodes, nodes))) return null;
-  return { id: nextId(landscape.teams), copies, nodes };
-}
-
-/**
- * Returns the nodes that a team should have. It replaces those that are lost, drained or leaving,
- * fills the team up, and spreads it over more zones. A node for which there is no substitute stays,
- * unless an operator removes it and the cluster has no other.
- */
-export function repaired(landscape: Landscape, team: Team): readonly Incarnation[] {
-  const { members, eligible, presence } = landscape;
-  const present = presentIn(landscape);
-  const isIn = (some: readonly Member[], node: Incarnation): boolean =>
-    some.some(({ incarnation }) => incarnation === node);
-  const good = team.nodes.filter((node) => isIn(eligible, node) && !isLost(presence, node));
-  const nodes = completed(landscape, { ...team, nodes: good }, present);
-  const hasNoOther = eligible.every(({ incarnation }) => team.nodes.includes(incarnation));
-  const staying = members.filter(({ role }) => role !== 'leaving' || !hasNoOther);
-  const kept = team.nodes.filter((node) => !good.includes(node) && isIn(staying, node));
-  // A node that is drained but present is a better copy than one that is lost.
-  kept.sort((a, b) => Number(presence.isPresent(b)) - Number(presence.isPresent(a)));
-  const all = [...nodes, ...kept].slice(0, team.copies);
-  if (all.length === 0) return team.nodes;
-  return areSameNodes(all, team.nodes) ? overMoreZones(landscape, team) : all;
-}
-
-/** Exchanges one node if a present node of another zone spreads the team more evenly. */
-export function overMoreZones(landscape: Landscape, team: Team): readonly Incarnation[] {
-  const inZone = (zone: string): Incarnation[] =>
-    team.nodes.filter((node) => zoneOf(landscape, node) === zone);
-  const [crowded = []] = team.nodes
-    .map((node) => inZone(zoneOf(landscape, node)))
-    .sort((a, b) => b.length - a.length);
-  const better = presentIn(landscape).filter(
-    ({ zone }) => inZone(zone).length + 1 < crowded.length,
-  );
-  const out = crowded.find((node) => !landscape.presence.isPresent(node)) ?? crowded.at(-1);
-  const rest = team.nodes.filter((node) => node !== out);
-  const nodes = completed(landscape, { nodes: rest, copies: team.nodes.length }, better);
-  return nodes.length === team.nodes.length ? nodes : team.nodes;
-}
-
-/** Adds `candidates` until the team is full: present ones first, then by zone, then by load. */
-function completed(
+export function nodesFor(
   landscape: Landscape,
-  team: Pick<Team, 'nodes' | 'copies'>,
-  candidates: readonly Member[],
+  need: Need,
+  base: readonly Incarnation[],
 ): Incarnation[] {
-  const nodes = [...team.nodes];
-  const alike = landscape.teams.filter(({ copies }) => copies === team.copies);
-  const costsOf = ({ incarnation, zone }: Member): readonly number[] => [
-    Number(!landscape.presence.isPresent(incarnation)),
-    nodes.filter((node) => zoneOf(landscape, node) === zone).length,
-    teamCountOf(alike, incarnation),
-    loadOf(landscape, incarnation),
-  ];
-  while (nodes.length < team.copies) {
-    const [best] = candidates
-      .filter(({ incarnation }) => !nodes.includes(incarnation))
-      .map((member) => ({ member, costs: costsOf(member) }))
-      .sort((a, b) => compareCosts(a.costs, b.costs));
-    if (best === undefined) break;
-    nodes.push(best.member.incarnation);
+  const { presence, suited, teams } = landscape;
+  const hasCopy = ({ incarnation }: Member): boolean => need.holders.includes(incarnation);
+  const isInBase = ({ incarnation }: Member): boolean => base.includes(incarnation);
+  const candidates = [...new Set([...suited, ...presence.members.filter(hasCopy)])];
+  const rank = (member: Member): number => rankOf(landscape, member, need, isInBase(member));
+  const kept = candidates.filter((one) => isInBase(one) && rank(one) === RANK.fit);
+  const addsTeam = (some: readonly Member[]): boolean =>
+    teams.length >= TEAMS_PER_NODE * suited.length &&
+    !teams.some(({ nodes }) => some.every(({ incarnation }) => nodes.includes(incarnation)));
+  // A node that has become a replica stays until it has a substitute.
+  const demoted = candidates.filter(
+    (one) => isInBase(one) && !mayKeepCopies(one) && one.role !== 'leaving',
+  );
+  return cheapest(candidates, Math.min(need.copies, suited.length + demoted.length), [
+    rank,
+    inSameZone,
+    (one) => Number(!isInBase(one)),
+    (one) => Number(!presence.isPresent(one.incarnation)),
+    (one) => Number(!hasCopy(one)),
+    (one) => base.indexOf(one.incarnation),
+    (one) => Number(!landscape.isComfortable(one.incarnation, need)),
+    (one, chosen) => Number(addsTeam([...kept, ...chosen, one])),
+    (one) => landscape.loadOf(one.incarnation),
+  ]);
+}
+
+/** Returns the nodes that would replace one of `nodes`, or get a copy, if only they had room. */
+export function tooFullFor(
+  landscape: Landscape,
+  need: Need,
+  nodes: readonly Incarnation[],
+): Incarnation[] {
+  const { eligible, presence } = landscape;
+  const isPoor = (one: Member): boolean =>
+    nodes.includes(one.incarnation) && rankOf(landscape, one, need, true) >= RANK.drained;
+  if (!presence.members.some(isPoor)) return [];
+  return eligible.map((one) => one.incarnation).filter((node) => !landscape.hasRoom(node, need));
+}
+
+/**
+ * Returns the nodes for a database without a team: a new team if that spreads the teams more evenly
+ * over the nodes, or else the one with the least load.
+ */
+export function firstNodesFor(landscape: Landscape, need: Need): readonly Incarnation[] {
+  const fresh = newNeed(need.copies, need.bytes);
+  const added = newTeam(landscape, fresh);
+  if (added !== null) return added;
+  const [lightest] = soundTeams(landscape, fresh).sort(
+    (a, b) => loadOfTeam(landscape, a) - loadOfTeam(landscape, b),
+  );
+  return lightest?.nodes ?? nodesFor(landscape, need, []);
+}
+
+/** Returns the complete teams whose nodes are all good places for a database. */
+export function soundTeams(landscape: Landscape, need: Need): Team[] {
+  const sound = new Set(soundNodes(landscape, need).map(({ incarnation }) => incarnation));
+  const size = Math.min(need.copies, landscape.suited.length);
+  return landscape.teams.filter(
+    ({ copies, nodes }) =>
+      copies === need.copies && nodes.length === size && nodes.every((node) => sound.has(node)),
+  );
+}
+
+/**
+ * Returns the nodes of a further team if some nodes are in fewer teams than others. Nine nodes get
+ * three teams of three. Where the number does not divide, teams overlap, up to one for each node.
+ */
+export function newTeam(landscape: Landscape, need: Need): Incarnation[] | null {
+  const sound = soundNodes(landscape, need);
+  const own = landscape.teams.filter(({ copies }) => copies === need.copies);
+  const shareOf = ({ incarnation }: Member): number =>
+    own.filter(({ nodes }) => nodes.includes(incarnation)).length;
+  const shares = sound.map(shareOf);
+  const isEven = Math.min(...shares) === Math.max(...shares);
+  const areEnough = isEven || soundTeams(landscape, need).length >= sound.length;
+  if (sound.length < need.copies || (areEnough && !shares.includes(0))) return null;
+  const load: Cost = ({ incarnation }) => landscape.loadOf(incarnation);
+  const nodes = cheapest(sound, need.copies, [inSameZone, shareOf, load]);
+  return own.some((team) => areSameNodes(team.nodes, nodes)) ? null : nodes;
+}
+
+/** Returns the sound nodes with the least load, over the zones. They may be too few for a team. */
+export function lightestNodes(landscape: Landscape, need: Need): Incarnation[] {
+  const load: Cost = ({ incarnation }) => landscape.loadOf(incarnation);
+  return cheapest(soundNodes(landscape, need), need.copies, [inSameZone, load]);
+}
+
+/** Returns the sum of the loads of a team's nodes. */
+export function loadOfTeam(landscape: Landscape, { nodes }: Pick<Team, 'nodes'>): number {
+  return nodes.reduce((sum, node) => sum + landscape.loadOf(node), 0);
+}
+
+function soundNodes(landscape: Landscape, need: Need): Member[] {
+  return landscape.eligible.filter(
+    (one) =>
+      rankOf(landscape, one, need, false) === RANK.fit &&
+      landscape.isComfortable(one.incarnation, need),
+  );
+}
+
+/** A node that `isInTeam` keeps its rank during a short absence. */
+function rankOf(landscape: Landscape, member: Member, need: Need, isInTeam: boolean): number {
+  const { presence, catalog } = landscape;
+  const { incarnation: node } = member;
+  if (!mayKeepCopies(member) || catalog.departures.has(node)) return RANK.leavingWithCopy;
+  if (!landscape.hasRoom(node, need)) return RANK.full;
+  const isLost = presence.lost.has(node);
+  if (isLost || !(isInTeam || presence.isPresent(node))) {
+    if (need.holders.includes(node)) return RANK.absentWithCopy;
+    return isLost ? RANK.lost : RANK.absent;
   }
-  return nodes;
+  if (catalog.drains.has(node)) return RANK.drained;
+  return landscape.isAvoided(node, need) ? RANK.avoided : RANK.fit;
 }
 
-function compareCosts(a: readonly number[], b: readonly number[]): number {
-  return a.map((cost, at) => cost - (b[at] as number)).find((difference) => difference !== 0) ?? 0;
+function inSameZone({ zone }: Member, chosen: readonly Member[]): number {
+  return chosen.filter((one) => one.zone === zone).length;
 }
 
-function presentIn({ eligible, presence }: Landscape): Member[] {
-  return eligible.filter(({ incarnation }) => presence.isPresent(incarnation));
-}
-
-function zoneOf({ members }: Landscape, node: Incarnation): string {
-  return members.find(({ incarnation }) => incarnation === node)?.zone ?? '';
-}
-
-function teamCountOf(teams: readonly Team[], node: Incarnation): number {
-  return teams.filter(({ nodes }) => nodes.includes(node)).length;
-}
-
-function meanLoadOf(landscape: Landscape, { nodes }: Team): number {
-  return nodes.reduce((sum, node) => sum + loadOf(landscape, node), 0) / nodes.length;
-}
-
-function nextId(teams: readonly Team[]): number {
-  return Math.max(0, ...teams.map(({ id }) => id)) + 1;
+/** Takes `count` candidates one by one. Each cost decides only among those that are tied so far. */
+function cheapest(
+  candidates: readonly Member[],
+  count: number,
+  costs: readonly Cost[],
+): Incarnation[] {
+  const chosen: Member[] = [];
+  while (chosen.length < Math.min(count, candidates.length)) {
+    let best = candidates.filter((one) => !chosen.includes(one));
+    for (const cost of costs) {
+      if (best.length === 1) break;
+      const values = best.map((one) => cost(one, chosen));
+      const least = Math.min(...values);
+      best = best.filter((_, at) => values[at] === least);
+    }
+    chosen.push(best[0] as Member);
+  }
+  return chosen.map(({ incarnation }) => incarnation);
 }

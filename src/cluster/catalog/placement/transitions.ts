@@ -5,30 +5,24 @@ import type { Change } from '../ask.ts';
 import type { PlacementAction } from './next-moves.ts';
 import { firstPlacement, type Site, type Team } from './placement.ts';
 
-/** The condition that no member in the JSON list `founders` is leaving the cluster. */
-export function staysOn(founders: string): string {
-  return `NOT EXISTS (SELECT 1 FROM json_each(${founders})
-    WHERE value ->> 'incarnation' IN (SELECT incarnation FROM departures))`;
-}
-
 /**
  * Runs `insert`, and puts its new database at `site`. Afterwards, `last_insert_rowid()` and
  * `changes()` are as `insert` has left them.
  */
-export function placeNew({ team, nodes }: Site, insert: Change): Change[] {
+export function placeNew({ guard, team, nodes }: Site, insert: Change): Change[] {
   const sql = `UPDATE databases SET team = ?, placement = ?
     WHERE id = last_insert_rowid() AND changes() = 1`;
-  return [found(team), insert, [sql, BigInt(team.id), JSON.stringify(firstPlacement(nodes))]];
+  return [
+    guard,
+    found(team),
+    insert,
+    [sql, BigInt(team.id), JSON.stringify(firstPlacement(nodes))],
+  ];
 }
 
 /** Returns the changes of a step. */
 export function changesFor(action: PlacementAction): Change[] {
   switch (action.kind) {
-    case 'staff': {
-      const { team, nodes } = action;
-      const sql = 'UPDATE teams SET nodes = ? WHERE id = ? AND nodes = ?';
-      return [[sql, JSON.stringify(nodes), BigInt(team.id), JSON.stringify(team.nodes)]];
-    }
     case 'disband': {
       const sql =
         'DELETE FROM teams WHERE id = ?1 AND NOT EXISTS (SELECT 1 FROM databases WHERE team = ?1)';
@@ -74,7 +68,6 @@ export function placeRecovered(self: Incarnation, kept: readonly number[]): Chan
   ];
 }
 
-/** If another team has taken the id meanwhile, the new database moves to that one. */
 function found({ id, copies, nodes }: Team): Change {
   const sql = 'INSERT OR IGNORE INTO teams VALUES (?, ?, ?)';
   return [sql, BigInt(id), BigInt(copies), JSON.stringify(nodes)];

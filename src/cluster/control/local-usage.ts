@@ -1,0 +1,112 @@
+/** Measures what placement needs to know of this node. docs/internals/wire.md has the message. */
+
+import { fileBytes } from '../../base/disk/free-space.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
+import { hexadecimal } from '../../base/pure/prng.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+import { movingIn } from '../catalog/placement/cohorts.ts';
+import type { Arrival } from '../catalog/placement/move-progress.ts';
+import { roundedSize, SMALL_BYTES } from '../catalog/placement/placement.ts';
+import type { Parts } from './parts.ts';
+
+/** One report visits the databases in memory, and this many of the others in turn. */
+const VISITED_MAX = 1000;
+
+/** Up to which change the asking node knows the sizes that one process has measured. */
+export interface SizesCursor {
+  readonly process: string;
+  readonly change: number;
+}
+
+/** A node's answer. */
+export interface UsageReport {
+  readonly freeBytes: number;
+  readonly cursor: SizesCursor;
+  /** The sizes that have changed since the cursor of the question. */
+  readonly sizes: readonly (readonly [GroupId, number])[];
+  readonly arrivals: readonly (readonly [GroupId, Arrival])[];
+}
+
+interface Measured {
+  /** The size of `main.db` when the group slept at this log index. */
+  readonly file: { readonly index: Index; readonly bytes: number } | null;
+  readonly size: number;
+  readonly change: number;
+}
+
+/** The free space of this node, the sizes of its copies, and the progress of arriving ones. */
+export class LocalUsage {
+  readonly #parts: Parts;
+  readonly #measured = new Map<GroupId, Measured>();
+  #process: string | null = null;
+  #change = 0;
+  #unvisited: GroupId[] = [];
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  /** @throws {QuorliteError} `disk` */
+  report(known: SizesCursor | null): UsageReport {
+    const { node, agent, random } = this.#parts;
+    const { disk, storage, space } = node.opened;
+    this.#process ??= hexadecimal(random, 16);
+    if (this.#unvisited.length === 0)
+      this.#unvisited = [...new Set([...node.held.keys(), ...this.#measured.keys()])];
+    for (const id of new Set([...node.machines.keys(), ...this.#unvisited.splice(-VISITED_MAX)]))
+      this.#measure(id);
+    const since = known?.process === this.#process ? known.change : 0;
+    const candidates = since === this.#change ? [] : [...this.#measured];
+    const arriving = movingIn(agent.catalog).filter(
+      ({ placement }) => placement?.goal?.includes(node.incarnation) === true,
+    );
+    return {
+      freeBytes: space.low ? 0 : disk.freeBytes(storage.directory.path),
+      cursor: { process: this.#process, change: this.#change },
+      sizes: candidates.filter(([, one]) => one.change > since).map(([id, { size }]) => [id, size]),
+      arrivals: arriving.map(({ id }) => [id, this.#arrivalOf(id)]),
+    };
+  }
+
+  #measure(id: GroupId): void {
+    const { node, agent } = this.#parts;
+    const { groups } = node.host;
+    const record = agent.catalog.databases.get(id);
+    if (record === undefined || record.placement?.nodes.includes(node.incarnation) === false) {
+      this.#measured.delete(id);
+      return;
+    }
+    const before = this.#measured.get(id) ?? { file: null, size: SMALL_BYTES, change: 0 };
+    const index = groups.closedLastIndex(id);
+    const isAsleep = groups.replica(id) === null;
+    const bytes =
+      isAsleep && before.file?.index === index ? before.file.bytes : this.#dataBytes(id);
+    const size = roundedSize(bytes + node.history.bytesOf(id));
+    const change = size === before.size ? before.change : ++this.#change;
+    this.#measured.set(id, { file: isAsleep ? { index, bytes } : null, size, change });
+  }
+
+  #dataBytes(id: GroupId): number {
+    const { machines, opened } = this.#parts.node;
+    const { disk, storage } = opened;
+    return (
+      machines.get(id)?.bytes ?? fileBytes(disk, `${storage.directory.databasePath(id)}/main.db`)
+    );
+  }
+
+  #arrivalOf(id: GroupId): Arrival {
+    const { node } = this.#parts;
+    const { disk, storage } = node.opened;
+    const { snapshotsPath } = storage.directory;
+    const snapshotBytes = disk
+      .list(snapshotsPath)
+      .filter((name) => name.startsWith(`${id}-`))
+      .reduce((sum, name) => sum + fileBytes(disk, `${snapshotsPath}/${name}`), 0);
+    const replica = node.host.groups.replica(id);
+    const votes = replica?.core.config.voters.includes(node.id) === true;
+    // A voter's log grows with the clients' writes, which brings the move no closer to its end.
+    const caughtUp = votes || replica === null ? 0 : replica.applied;
+    const bytes = snapshotBytes + this.#dataBytes(id) + node.history.bytesOf(id);
+    return { bytes, votes, marks: [snapshotBytes, caughtUp] };
+  }
+}
