@@ -160,6 +160,14 @@ groups:
         annotations:
           summary: '{{ $value }} databases have fewer copies than their setting asks for'
           runbook: docs/runbook/QuorliteTooFewCopies.md
+      - alert: QuorliteMoveStuck
+        # A move does not count as stuck while it tries its next target.
+        expr: max by (job) (max_over_time(quorlite_placement_stuck[5m])) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value }} databases cannot move to the nodes that they need'
+          runbook: docs/runbook/QuorliteMoveStuck.md
       - alert: QuorliteSinkLostChanges
         expr: sum by (database, sink) (increase(quorlite_sink_lost_total[1h])) > 0
         labels: { severity: warning }

@@ -17,7 +17,11 @@ export const SMALL: readonly string[] = ['small1', 'small2', 'small3'];
 const LARGE_BYTES = 400_000;
 
 /** The free space of a disk that takes no write, no copy, or only the small databases. */
-const FREE = { low: 20 * 2 ** 20, full: 40 * 2 ** 20, small: FREE_BYTES.temporary + 300_000 };
+const FREE: Readonly<Record<'low' | 'full' | 'small', number>> = {
+  low: 20 * 2 ** 20,
+  full: 40 * 2 ** 20,
+  small: FREE_BYTES.temporary + 300_000,
+};
 
 /** What an operator sees. `databases` are those with the setting `copies`. */
 export interface View {

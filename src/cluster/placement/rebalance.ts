@@ -67,8 +67,8 @@ function classesOf(landscape: Landscape, journeys: readonly Journey[]): SizeClas
 }
 
 /**
- * Books one move from a team with more load to one with less, if it lowers the sum of the squares of
- * the nodes' loads. It goes half of the way, so few such moves are needed.
+ * Books one move from a team with more load to one with less, if it lowers the sum of the squares
+ * of the nodes' loads. It goes half of the way, so few such moves are needed.
  */
 function shift(landscape: Landscape, copies: number, classes: readonly SizeClass[]): boolean {
   const ranked = landscape.teams

@@ -87,7 +87,7 @@ export function moveDatabase(
   const shortfall = async ({ databases }: HttpPort): Promise<string | null> => {
     const nodes = (await databases.list({ match: name }))[0]?.nodes;
     if (nodes === undefined || options.to.every((id) => nodes.includes(id))) return null;
-    return `${name} is on ${nodes.join(', ')} instead: the cluster or another command redirected it.`;
+    return `${name} is on ${nodes.join(', ')} instead: its move was stuck, or was overruled.`;
   };
   return runMoves(options, ({ databases }) => databases.move(name, options.to, options), shortfall);
 }

@@ -69,5 +69,5 @@ export function noRoomText(
 ): string {
   const ids = idsIn(full, presence.members).join(', ');
   const needed = Math.ceil((bytes + FREE_BYTES.temporary) / 2 ** 20);
-  return `no room on ${ids}. A copy needs ${needed} MiB of free disk space. Free some, or add a node`;
+  return `no room on ${ids}. A copy needs ${needed} MiB of disk space. Free some, or add a node`;
 }

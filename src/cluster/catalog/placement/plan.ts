@@ -1,6 +1,6 @@
 /**
- * Decides where each database should be. Moves, reports and commands all use this plan, so a dry run
- * shows what will happen. Nothing here does I/O.
+ * Decides where each database should be. Moves, reports and commands all use this plan, so a dry
+ * run shows what will happen. Nothing here does I/O.
  */
 
 import type { Incarnation } from '../../../base/pure/ids.ts';

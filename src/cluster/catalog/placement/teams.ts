@@ -23,7 +23,7 @@ const RANK = {
   full: 7,
 } as const;
 
-/** Returns a number for a member; the lowest wins. `chosen` are the nodes that were taken so far. */
+/** Returns a number for a member; the lowest wins. `chosen` are the nodes taken so far. */
 type Cost = (member: Member, chosen: readonly Member[]) => number;
 
 /**
