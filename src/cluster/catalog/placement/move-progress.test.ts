@@ -26,6 +26,12 @@ test('MoveProgress accepts a slow or large move, but not one that keeps starting
   assert.deepEqual(verdictAfter([0, 0, 0, 0]), { kind: 'still stuck', nodes: ['e'] });
 });
 
+test('MoveProgress gives nodes that have their copies time to fetch the past', () => {
+  const arrivals = new Map(['d', 'e'].map((node) => [node, { bytes: 0, votes: true, marks: [] }]));
+  const verdict = new MoveProgress(MOVE).judge(arrivals, { elapsedMs: 9 * STUCK_MS, bytes: 0 });
+  assert.equal(verdict?.kind, 'advancing');
+});
+
 test('withVerdict() tries an earlier node again when no other is left', () => {
   const avoided = (['advancing', 'stuck', 'still stuck'] as const).map(
     (kind) =>

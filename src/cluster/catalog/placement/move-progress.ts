@@ -38,17 +38,22 @@ export class MoveProgress {
         this.#note(`${node} ${at}`, mark);
     const limitMs = STUCK_MS + bytes / CHECKED_BYTES_PER_MS;
     const targets = targetsOf(this.placement);
+    const awaited = targets.length > 0 ? targets : (this.placement.goal ?? []);
+    const behind = awaited.filter((node) => arrivals.get(node)?.votes !== true);
+    // The copies are complete. Fetching their past may take long, and has its own timeouts.
+    if (behind.length === 0) this.#advance();
     if (this.#idleMs < limitMs)
-      return this.#hasAdvanced ? { kind: 'advancing', nodes: targets } : null;
-    const behind = targets.filter((node) => arrivals.get(node)?.votes !== true);
-    const kind = this.#idleMs < 2 * limitMs ? 'stuck' : 'still stuck';
-    return { kind, nodes: behind.length > 0 ? behind : targets };
+      return this.#hasAdvanced ? { kind: 'advancing', nodes: awaited } : null;
+    return { kind: this.#idleMs < 2 * limitMs ? 'stuck' : 'still stuck', nodes: behind };
   }
 
   #note(key: string, mark: number): void {
     const record = this.#records.get(key) ?? mark;
     this.#records.set(key, Math.max(record, mark));
-    if (mark <= record) return;
+    if (mark > record) this.#advance();
+  }
+
+  #advance(): void {
     this.#idleMs = 0;
     this.#hasAdvanced = true;
   }
