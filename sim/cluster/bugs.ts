@@ -1,6 +1,7 @@
 /** Deliberate bugs, which show that runs of whole nodes find real ones. Each edits the source. */
 
 import { APPLICATION_BUGS } from './application-bugs.ts';
+import { CLONE_BUGS } from './clones/bugs.ts';
 import { ERA_BUGS } from './eras/bugs.ts';
 import { HISTORY_BUGS } from './history-bugs.ts';
 import { LIFECYCLE_BUGS } from './lifecycle/bugs.ts';
@@ -43,6 +44,7 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
   ...SPACE_BUGS,
   ...TEAM_BUGS,
   ...VOLUME_BUGS,
+  ...CLONE_BUGS,
   ...APPLICATION_BUGS,
   ...LIFECYCLE_BUGS,
   'reconciler: every node judges the maker': [

@@ -51,6 +51,8 @@ export interface Running {
 
 /** Options of `Machine`. */
 export interface MachineOptions {
+  /** Default: `n` and the number. */
+  readonly id?: NodeId;
   readonly number: number;
   readonly role: Role;
   readonly join: readonly Address[];
@@ -89,6 +91,14 @@ export class Machine {
   isCorrupt = false;
   /** Whether its next process gets `--restore-from`. */
   restores: Restoring | undefined;
+  /** The peer address and the join options of its next process. */
+  command: Pick<MachineOptions, 'join' | 'bootstrapExpect'> & { readonly address: Address };
+  /** Whether its next process reaches neither the archive nor the receivers of sinks. */
+  isOffline = false;
+  /** If set, the process may exit for any reason, and is not started again. */
+  onExit: ((error: unknown) => void) | null = null;
+  /** The warnings and errors that its processes have logged. */
+  readonly lines: string[] = [];
   running: Running | null = null;
   lifetime: Lifetime | null = null;
   readonly #world: World;
@@ -102,7 +112,9 @@ export class Machine {
     const { events, randomness } = world;
     const { number, role } = options;
     [this.#world, this.#options] = [world, options];
-    [this.id, this.number, this.role] = [`n${number}`, number, role];
+    [this.id, this.number, this.role] = [options.id ?? `n${number}`, number, role];
+    const { join, bootstrapExpect } = options;
+    this.command = { address: addressOf(number), join, bootstrapExpect };
     this.restores = options.restores;
     this.clock = new MachineClock(1000 * number);
     // The first machine is never removed.
@@ -140,7 +152,8 @@ export class Machine {
   /** Returns what a process on this machine uses to reach the world. */
   portsFor(lifetime: Lifetime): NodePorts {
     const { disk, clock } = this;
-    return portsOf(this.#world, { ...this.#options, lifetime, disk, clock });
+    const receiver = this.isOffline ? (): void => {} : this.#options.receiver;
+    return portsOf(this.#world, { ...this.#options, receiver, lifetime, disk, clock });
   }
 
   /** Ends the process at once. With `power`, the machine also loses what was not synced. */
@@ -208,6 +221,11 @@ export class Machine {
     const code = error instanceof QuorliteError ? error.code : null;
     world.note(this.id, `exits: ${messageOf(error)}`);
     world.count(`exit ${code}`);
+    if (this.onExit !== null) {
+      this.crash('kill');
+      this.onExit(error);
+      return;
+    }
     if (code === 'not-member' && this.isDismissed) {
       this.retire();
       return;
@@ -227,18 +245,19 @@ export class Machine {
   }
 
   #settings(): NodeSettings {
-    const { role, join, bootstrapExpect, bucket } = this.#options;
+    const { role, bucket } = this.#options;
+    const { address, join, bootstrapExpect } = this.command;
     const { sync, sleepAfterMs, teams } = this.#world.plan;
     return {
       ...NODE_DEFAULTS,
-      ...bucket.settings,
+      ...(this.isOffline ? {} : bucket.settings),
       ...(this.#world.plan.hasLittleHistory ? { historyBytesMax: LITTLE_HISTORY_BYTES } : {}),
       ...(this.#world.plan.tight === 'limit' ? { historyBytesMax: TIGHT_HISTORY_BYTES } : {}),
       restoreFrom: this.restores === undefined ? null : 'sim:',
       restoreAt: this.restores?.at ?? null,
       directory: DATA,
       id: this.id,
-      peerAddress: addressOf(this.number),
+      peerAddress: address,
       peerAdvertise: null,
       role,
       ...(teams && { copies: 3, replaceAfterMs: teams.replaceAfterMs, zone: this.zone }),
@@ -273,6 +292,9 @@ export class Machine {
     const line: Logger['warn'] = (message, fields) => {
       const text = `${message} ${JSON.stringify(fields ?? {})}`;
       this.#world.note(this.id, text);
+      this.lines.push(text);
+      if (/went back in time/.test(message) && !this.#world.wentBack.has(String(fields?.['node'])))
+        this.#world.violate('identity', `${this.id}: ${text}`);
       if (message.startsWith('The archive has a gap')) this.#options.bucket.gaps++;
       if (message === LOST_OBJECTS) this.#options.bucket.onLossReported(text);
       if (message === BROKEN_WRITER) this.#world.violate('archive', `${this.id}: ${text}`);

@@ -17,6 +17,7 @@ const USAGE = `npm run sim:cluster -- [options]
   --space         run only the seeds in which the disks are tight
   --teams         run only the seeds in which databases move between nodes
   --crowded       run only the seeds in which nodes of teams are drained, full or unreliable
+  --clones        run only the seeds in which nodes are cloned, or change their addresses
   --volume        run only the seeds in which an application uses a volume
   --gate          run only the seeds in which it does so under the gate
   --restores      run only the seeds in which a volume is restored
@@ -42,6 +43,7 @@ const { values, positionals } = parseArgs({
     space: { type: 'boolean', default: false },
     teams: { type: 'boolean', default: false },
     crowded: { type: 'boolean', default: false },
+    clones: { type: 'boolean', default: false },
     volume: { type: 'boolean', default: false },
     gate: { type: 'boolean', default: false },
     restores: { type: 'boolean', default: false },
@@ -105,6 +107,7 @@ async function soak(): Promise<void> {
     if (values.space && plan.tight === null) continue;
     if (values.teams && plan.teams === undefined) continue;
     if (values.crowded && plan.crowding === undefined) continue;
+    if (values.clones && plan.clones === undefined) continue;
     if (values.volume && plan.volume === undefined) continue;
     if (values.gate && plan.isGated === undefined) continue;
     if (values.restores && plan.restores === undefined) continue;

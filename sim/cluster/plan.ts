@@ -44,6 +44,9 @@ const CROWDINGS = ['drains', 'full disk', 'no room', 'stall', 'crashes'] as cons
 /** Why few nodes can take a copy. */
 export type Crowding = 'drains' | 'full disk' | 'no room' | 'stall' | 'crashes';
 
+/** What the operator of `clones/` does. */
+export type CloneStep = 'clone' | 'separate' | 'move' | 'snapshot' | 'loners' | 'founder';
+
 /** Every phase in which a crash can meet an operation. `fenced`: all headers are written. */
 export const PHASES: readonly string[] = [
   ...['fork', 'load', 'convert'].map((kind) => `${kind} staging`),
@@ -117,6 +120,8 @@ export interface Plan {
   readonly teams?: { readonly zones: number; readonly replaceAfterMs: number };
   /** If set, the teams are those of the story of `crowded/`. */
   readonly crowding?: Crowding;
+  /** If set, the run tells the story of `clones/`, with these steps. */
+  readonly clones?: readonly CloneStep[];
   /** If set, the only client is an application on a volume, with these habits. */
   readonly volume?: SqliteHabits;
   /** If set, the only clients are an application and the operator of `lifecycle/`. */
@@ -130,6 +135,7 @@ export interface Plan {
 /** The searches for other deliberate bugs rely on the seeds below this. */
 const VOLUME_SEEDS_FROM = 10_000;
 const CROWDED_SEEDS_FROM = 60_000;
+const CLONE_SEEDS_FROM = 60_000;
 const GATE_SEEDS_FROM = 20_000;
 const RESTORE_SEEDS_FROM = 50_000;
 
@@ -148,6 +154,7 @@ const CLUSTERS: readonly (readonly Role[])[] = [
  */
 export function drawPlan(seed: number): Plan {
   const draw = new Randomness(seed).stream(STREAM.plan, 0);
+  if (seed % 20 === 6 && seed > CLONE_SEEDS_FROM) return drawClones(seed, draw);
   if (seed % 5 === 0) return drawEras(seed, draw);
   if (seed % 10 === 8) return drawSpace(seed, draw);
   if (seed % 40 === 39 && seed > CROWDED_SEEDS_FROM) return drawCrowded(seed, draw);
@@ -245,6 +252,22 @@ function drawSpace(seed: number, draw: Draw): Plan {
     faults: plan.faults.filter(({ kind }) => ERA_FAULTS.includes(kind)),
     disasters: [],
     tight: seed % 20 === 8 ? 'limit' : 'disk',
+  };
+}
+
+function drawClones(seed: number, draw: Draw): Plan {
+  const rare = (['loners', 'separate', 'snapshot', 'founder'] as const).filter(
+    (_, at) => at === Math.floor(seed / 20) % 4,
+  );
+  return {
+    ...drawEras(seed, draw),
+    roles: ['voter', 'voter', 'voter'],
+    hasArchive: rare.includes('separate'),
+    giveUpPercent: 0,
+    faults: [],
+    aim: null,
+    disasters: [],
+    clones: draw.shuffle(['clone', 'clone', 'move', ...rare] as const),
   };
 }
 

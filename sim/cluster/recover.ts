@@ -14,24 +14,37 @@ import {
   examineGroup,
   examineListed,
   makeClusterAlone,
+  type RecoveryPurpose,
 } from '../../src/replication/host/recover.ts';
 import { SnapshotStore } from '../../src/replication/journal/snapshots.ts';
 import type { Lifetime } from '../common/lifetime.ts';
 import type { Cluster } from './cluster.ts';
 import { DATA, type Machine } from './machine.ts';
+import type { World } from './world.ts';
+
+/** Loses all other machines, and recovers `machine`. */
+export async function recover(cluster: Cluster, machine: Machine): Promise<void> {
+  cluster.lose(machine);
+  await runRecover(cluster.world, machine, 'replace');
+  machine.start();
+}
 
 /**
- * Loses all other machines, and does with `machine` what `quorlite recover` does. The machine may
- * lose power meanwhile, and the operator then repeats the command.
+ * Does what `quorlite recover` does. The machine may lose power meanwhile, and the operator then
+ * repeats the command.
  */
-export async function recover(cluster: Cluster, machine: Machine): Promise<void> {
-  const { world } = cluster;
+export async function runRecover(
+  world: World,
+  machine: Machine,
+  purpose: RecoveryPurpose,
+): Promise<void> {
   const draw = world.drawFor(`recover ${world.now}`);
-  cluster.lose(machine);
   for (let isDone = false; !isDone;) {
     const lifetime = world.newLifetime(machine.number);
     const patienceMs = draw.percent(40) ? draw.exponential(100) : 60_000;
-    const ended = command(machine, lifetime).then(() => world.sleep(lifetime.time - world.now));
+    const ended = command(machine, lifetime, purpose).then(() =>
+      world.sleep(lifetime.time - world.now),
+    );
     isDone = await Promise.race([
       ended.then(() => true),
       world.sleep(patienceMs).then(() => false),
@@ -41,11 +54,14 @@ export async function recover(cluster: Cluster, machine: Machine): Promise<void>
     machine.disk.onPowerLoss(world.now);
     world.count(isDone ? 'recoveries' : 'recoveries interrupted');
   }
-  machine.start();
 }
 
 /** The steps of `openSurvivor`, without the lock and the copy, which need a real file system. */
-async function command(machine: Machine, lifetime: Lifetime): Promise<void> {
+async function command(
+  machine: Machine,
+  lifetime: Lifetime,
+  purpose: RecoveryPurpose,
+): Promise<void> {
   const ports = { ...machine.portsFor(lifetime), logger: silentLogger };
   const { disk, clock, random } = ports;
   const ignored = { onFatal: () => {}, onSpace: () => {}, logger: silentLogger, defaultId: '' };
@@ -73,6 +89,9 @@ async function command(machine: Machine, lifetime: Lifetime): Promise<void> {
     const applied = database?.applied ?? 0;
     groups.push(examineListed({ group, applied, listed: listed.get(group) }, stored));
   }
-  await makeClusterAlone(storage, random, () => moveLogEnds(ports, stored, { groups, records }));
+  const origins = purpose === 'separate' ? directory.addOrigin() : [];
+  await makeClusterAlone(storage, random, () =>
+    moveLogEnds(ports, stored, { groups, records, origins }),
+  );
   storage.journal.close();
 }

@@ -7,6 +7,7 @@ import { checkArchive } from './archived.ts';
 import { checkAtRest } from './at-rest.ts';
 import { Audit } from './audit.ts';
 import { watchCatalogViews } from './catalog-views.ts';
+import { tellClones } from './clones/story.ts';
 import { Cluster } from './cluster.ts';
 import { Connection, PAIR_TABLE } from './connection.ts';
 import { tellCrowded } from './crowded/story.ts';
@@ -70,7 +71,8 @@ export async function run(
     watchPhases(world),
     watchCatalogViews(world),
     delayCatalogs(cluster),
-    states.watch(world),
+    // The clusters of that story use the same groups and indexes at the same time.
+    ...(plan.clones === undefined ? [states.watch(world)] : []),
     giveUpAtRandom(world),
     ...(plan.teams === undefined ? [] : [watchMoves(cluster, states)]),
   ];
@@ -100,6 +102,7 @@ function giveUpAtRandom(world: World): () => void {
 async function story(cluster: Cluster, states: States): Promise<void> {
   const { world } = cluster;
   if (world.plan.crowding !== undefined) return tellCrowded(cluster, world.plan.crowding);
+  if (world.plan.clones !== undefined) return tellClones(cluster, world.plan.clones);
   await setUp(cluster);
   const faults = new Faults(cluster);
   const audit = new Audit(cluster, states);

@@ -20,6 +20,10 @@ test('an application keeps its promises under an operator', async () => {
   );
 });
 
+test('clones stay out of production, and moved nodes stay in it', async () => {
+  assert.match(await simulate(['--clones', '--from', '60000', '--seeds', '4']), /^4 seeds from/);
+});
+
 test('a run finds a deliberate bug', async () => {
   assert.match((await findBug('sleep: forgets the term', 3)) ?? '', /^seed \d+, /);
 });

@@ -108,6 +108,8 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
 export function mayShow(bug: string, plan: Plan): boolean {
   if (bug !== '' && bug.startsWith('eras: ') !== plan.disasters.length > 0) return false;
   if (bug !== '' && bug.startsWith('space: ') !== (plan.tight !== null)) return false;
+  if (bug !== '' && bug.startsWith('clones: ') !== (plan.clones !== undefined)) return false;
+  if (bug.startsWith('clones: separate') && !plan.hasArchive) return false;
   if (bug !== '' && bug.startsWith('teams: ') !== (plan.teams !== undefined)) return false;
   if (bug !== '' && /^teams: crowded, ([^:]+)/.exec(bug)?.[1] !== plan.crowding) return false;
   if (bug !== '' && bug.startsWith('volume: ') !== (plan.volume !== undefined)) return false;

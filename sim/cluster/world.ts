@@ -29,6 +29,7 @@ export type Invariant =
   | 'expiry'
   | 'files'
   | 'header'
+  | 'identity'
   | 'keys'
   | 'limits'
   | 'ledger'
@@ -79,6 +80,8 @@ export class World {
   isWorking = true;
   /** Whether a node was chosen to survive that misses entries, so that its logs may disagree. */
   hasLostEntries = false;
+  /** The nodes whose disks were set back to a snapshot. */
+  readonly wentBack: Set<string> = new Set();
   /** The mean duration of a read on a worker thread. */
   sqlMs = 1;
   /** The nodes that receive no entries of the catalog. */

@@ -5,6 +5,7 @@
  */
 import type { Address, NodeId } from '../../src/base/pure/ids.ts';
 import { channelOf } from '../../src/replication/peer/codec.ts';
+import { refusalOfPeer } from '../../src/replication/peer/same-node.ts';
 import type {
   Hello,
   Packet,
@@ -270,8 +271,9 @@ export class SimulatedTransport implements Transport {
 
   /** Returns the reason for rejecting a peer's handshake, or null to accept it. */
   checkHandshake(peer: Hello): string | null {
-    if (peer.id === this.#hello.id) return `both nodes have the id ${peer.id}`;
-    return this.#events === null ? 'not listening' : this.#events.admit(peer);
+    const events = this.#events;
+    if (events === null) return 'not listening';
+    return refusalOfPeer(this.#hello, peer, (hello) => events.admit(hello));
   }
 
   /** Registers a connection after a successful handshake. */
@@ -380,8 +382,10 @@ export class SimulatedTransport implements Transport {
     if (ownReason !== null) {
       const own = this.#hello.peerAddress;
       events.at(events.now + 1, other.lifetime, () => {
-        other.onRefused(own, ownReason);
+        // Only a node that dials this one hears its refusal.
+        if (other.#wanted.has(own)) other.onRefused(own, ownReason);
       });
+      this.#events?.onRefused(address, `this node does not accept ${other.hello.id}: ${ownReason}`);
       this.#dialLater(address, REFUSED_BACKOFF_MS);
       return;
     }

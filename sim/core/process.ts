@@ -120,6 +120,7 @@ export class NodeProcess {
     const mutated = mutation?.restored === undefined ? found : mutation.restored(found, node);
     return {
       ...ports,
+      directory: undefined,
       logger: must(node.participants[0], () => 'The node has no group').group.watch.logger(
         node.number,
       ),

@@ -13,6 +13,7 @@ import type { ClusterParts } from '../cluster/databases/cluster-parts.ts';
 import type { NodeDatabases } from '../cluster/databases/databases.ts';
 import type { AssemblyPorts, NodeOptions, RunningNode } from '../cluster/local/node-options.ts';
 import { readCdcConfig } from '../cluster/sinks/cdc-config.ts';
+import { sparingOrigin } from '../cluster/sinks/origin-guard.ts';
 import { Sinks } from '../cluster/sinks/sinks.ts';
 import { openTarget } from '../cluster/targets/open-target.ts';
 import { readAuthFile } from '../cluster/users/auth-file.ts';
@@ -69,16 +70,14 @@ export async function assembleNode(
   ports: Partial<NodePorts> = {},
 ): Promise<AssembledNode> {
   checkPackageFiles('open the database');
-  const { clock = SYSTEM_CLOCK, random = new SystemRandom(), openSink = openTarget } = ports;
+  const { clock = SYSTEM_CLOCK, random = new SystemRandom() } = ports;
   const { logger, auth, jwtKey, sidecar } = settings;
   const listed = auth === null ? [] : readAuthFile(auth, (text) => logger.warn?.(text));
   const now = (): number => (databases.clock ?? clock).calendar();
   const signed = jwtKey === undefined ? null : new SignedTokens(readTokenKeys(jwtKey), now);
   const users = new Users(listed, signed);
   const backups = await backupsOf(settings);
-  const { cdcConfig, directory } = settings;
-  const own = cdcConfig === null ? null : readCdcConfig(cdcConfig, process.env);
-  const sinks = new Sinks({ clock, open: openSink, directory, own, logger });
+  const sinks = sinksOf(settings, ports, () => databases.origin());
   const databases = makeDatabases({ logger, users, ports });
   const discovery = settings.discovery && (await import('./discovery.ts')).discoveryOf(settings);
   const archive = await archiveOf(settings, ports);
@@ -111,10 +110,11 @@ export async function assembleNode(
       isArchived: (settings.archive ?? null) !== null,
       onEntered: async (entered: ClusterParts): Promise<void> => {
         application.enter(entered, databases);
+        if (databases.separation !== null) await databases.separation;
         await archive?.start(entered, alignVolumes);
         for (const release of releases) release();
       },
-      keepsChanges: own !== null || sidecar !== undefined,
+      keepsChanges: settings.cdcConfig !== null || sidecar !== undefined,
       placesLeaders: sidecar !== undefined,
       showChanges: sidecar?.showChanges.bind(sidecar),
     };
@@ -140,6 +140,15 @@ export async function assembleNode(
 interface Services extends Shown {
   readonly server: Servers;
   readonly clientAddress: Address;
+}
+
+function sinksOf(
+  { cdcConfig, directory, logger }: NodeSettings,
+  { clock = SYSTEM_CLOCK, openSink = openTarget }: Partial<NodePorts>,
+  origin: NodeDatabases['origin'],
+): Sinks {
+  const own = cdcConfig === null ? null : readCdcConfig(cdcConfig, process.env);
+  return new Sinks({ clock, open: sparingOrigin(openSink, origin), directory, own, logger });
 }
 
 // The code of a service is loaded only if the node needs it.

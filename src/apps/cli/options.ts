@@ -126,6 +126,7 @@ export interface DropOptions extends AccessOptions {
 /** Options of `quorlite recover`. `data` is the absolute path of the data directory. */
 export interface RecoverOptions {
   readonly data: string;
+  readonly separate: boolean;
   readonly dryRun: boolean;
   readonly yes: boolean;
   readonly json: boolean;
@@ -279,6 +280,10 @@ export const recoverOptions: OptionTable<RecoverOptions> = {
   data: option(filePath('directory'), {
     about: 'data directory of the node',
     default: './quorlite-data',
+  }),
+  separate: option(flag(), {
+    about: "make a separate cluster of a clone, without the original's archive, backups and sinks",
+    default: 'false',
   }),
   dryRun: option(flag(), { about: "only show the state of the node's logs", default: 'false' }),
   yes: option(flag(), {

@@ -55,7 +55,8 @@ export type ErrorCode =
   | 'wrong-cluster'
   /**
    * This node's id was first used with a different data directory. This happens, for example, if
-   * the node's disk is replaced and the node restarts with its old id.
+   * the node's disk is replaced and the node restarts with its old id, or if the directory is a
+   * clone.
    */
   | 'wrong-incarnation'
   /** A file or peer has a format or version this build does not read. */

@@ -20,6 +20,7 @@ import { BackupCoverage } from './coverage.ts';
 import { EMPTY_BYTES_MAX } from './empty-database.ts';
 import { belongsTo, prefixed, recordName, timed } from './object-name.ts';
 import { openBackupStore } from './open-store.ts';
+import { OriginGuard } from './origin-guard.ts';
 import type { BackupPlan } from './plan.ts';
 import { type BackupRecord, readRecord } from './record.ts';
 
@@ -70,6 +71,7 @@ export class BackupSchedule {
   readonly #options: ScheduleOptions;
   readonly #target: ObjectStore;
   readonly #wanted: readonly string[];
+  readonly #guard: OriginGuard;
   readonly #coverage: BackupCoverage;
   readonly #requests = new AbortController();
   readonly #jobs = new Map<string, Job>();
@@ -80,6 +82,7 @@ export class BackupSchedule {
     this.#wanted = options.plan.databases ?? ['main'];
     this.#coverage = new BackupCoverage(options.databases, this.#wanted, options.logger);
     this.#target = openBackupStore(options.plan.place, this.#requests.signal);
+    this.#guard = new OriginGuard(this.#target, options.plan, options.databases);
   }
 
   get counts(): BackupCounts {
@@ -194,6 +197,7 @@ export class BackupSchedule {
     const record = await readRecord(this.#target, stored);
     job.newest = record === 'malformed' ? null : record;
     if (job.newest?.source !== source || job.newest.index !== changedIndex) {
+      await this.#guard.check(stored);
       job.newest = await this.#store(stored, { database, source }, signal);
       this.#counts.stored++;
       const { object, index } = job.newest;

@@ -15,10 +15,22 @@ const TABLE =
  *
  * `keys` is a copy of the archive's newest keys object. Up to `reserved`, a writer may upload
  * objects without a condition. `revision` counts the changes of these two.
+ *
+ * `origins` and `originSink` are described in `origin.ts`.
  */
 export type Notes = Partial<
   Record<
-    'cluster' | 'number' | 'at' | 'restore' | 'since' | 'names' | 'keys' | 'reserved' | 'revision',
+    | 'cluster'
+    | 'number'
+    | 'at'
+    | 'restore'
+    | 'since'
+    | 'names'
+    | 'keys'
+    | 'reserved'
+    | 'revision'
+    | 'origins'
+    | 'originSink',
     string
   >
 >;

@@ -9,6 +9,7 @@ import { noData } from '../../database/requests/no-data.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import type { NodeReport } from '../../database/requests/report.ts';
 import { checkName, keepMain, MAIN } from '../catalog/names.ts';
+import { readOrigin } from '../catalog/origin.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import { saveSinkPosition } from '../catalog/transitions.ts';
 import type { Named } from '../control/agent.ts';
@@ -19,6 +20,7 @@ import type {
   DatabaseInfo,
   DatabasePage,
   DatabaseRegistry,
+  Origin,
   PastRequest,
   RestoreRequest,
   SinkPosition,
@@ -58,6 +60,7 @@ export class NodeDatabases implements DatabaseRegistry {
   readonly #management: Management;
   readonly #names: RecordNames;
   readonly #gates = new Map<string, Database>();
+  #separation: Promise<void> | null = null;
   #member: Member | null = null;
 
   constructor({ users, ...ports }: MemberPorts & { readonly users: Users }) {
@@ -95,6 +98,19 @@ export class NodeDatabases implements DatabaseRegistry {
     return this.#member?.node.history ?? null;
   }
 
+  /** Set while the catalog of a separated clone still has the original's archive and sinks. */
+  get separation(): Promise<void> | null {
+    return this.#separation;
+  }
+
+  /** Returns what belongs to the cluster from which this one was separated. */
+  async origin(): Promise<Origin> {
+    const { table, agent } = this.#entered;
+    // A node that has just joined may be replaying the catalog from before the separation.
+    await agent.catchUp(FIND_MS);
+    return readOrigin(table);
+  }
+
   /** Starts following the catalog. Called once the node is a cluster member. */
   enter(node: DatabaseNode, catalog: ReplicatedDatabase): ClusterParts {
     const member = assembleMember(
@@ -107,10 +123,14 @@ export class NodeDatabases implements DatabaseRegistry {
     );
     this.#member = member;
     const recovery = loadRecovery(node.opened.disk, node.opened.storage.directory.path);
-    if (recovery !== null)
-      void noteRecovery(member, recovery).then(
-        this.readiness.hold('the recovery has not ended yet'),
-      );
+    if (recovery !== null) {
+      const release = this.readiness.hold('the recovery has not ended yet');
+      const ended = noteRecovery(member, recovery).then(() => {
+        this.#separation = null;
+        release();
+      });
+      if (recovery.origins.length > 0) this.#separation = ended;
+    }
     publishReadings(member);
     member.agent.start(catalog);
     return member;
@@ -141,7 +161,7 @@ export class NodeDatabases implements DatabaseRegistry {
   }
 
   knownForSinks(): readonly DatabaseInfo[] {
-    return describeForSinks(this.#member);
+    return this.#separation === null ? describeForSinks(this.#member) : [];
   }
 
   knownPage(options: PageOptions, where?: Where): DatabasePage {

@@ -11,12 +11,13 @@ import type { Disk } from '../../base/disk/disk.ts';
 import { replaceFile } from '../../base/disk/replace-file.ts';
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
-import type { GroupId } from '../../base/pure/ids.ts';
+import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import type { Random } from '../../base/pure/prng.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { notedStart } from '../catalog/archive-notes.ts';
 import type { Change } from '../catalog/ask.ts';
+import { separatedFrom } from '../catalog/origin.ts';
 import { placeRecovered } from '../catalog/placement/transitions.ts';
 import type { Jump } from '../catalog/records.ts';
 import { abandon } from '../catalog/transitions.ts';
@@ -46,6 +47,8 @@ export interface Recovery {
   readonly jumps: Readonly<Record<GroupId, Jump>>;
   /** The groups that were about to get a name, and whose data only the lost nodes had. */
   readonly lostCopies: readonly GroupId[];
+  /** The clusters that go on running, and whose archive, backups and sinks are not this one's. */
+  readonly origins: readonly ClusterId[];
 }
 
 /** The log of a group on the survivor. */
@@ -60,9 +63,15 @@ export interface SurvivingLog {
 export function planRecovery(
   { disk, random }: { readonly disk: Disk; readonly random: Random },
   directory: string,
-  { logs, lostCopies }: { readonly logs: readonly SurvivingLog[] } & Pick<Recovery, 'lostCopies'>,
+  {
+    logs,
+    lostCopies,
+    origins: given,
+  }: { readonly logs: readonly SurvivingLog[] } & Omit<Recovery, 'jumps'>,
 ): ReadonlyMap<GroupId, Jump> {
-  const earlier = loadRecovery(disk, directory)?.jumps ?? {};
+  const unfinished = loadRecovery(disk, directory);
+  const earlier = unfinished?.jumps ?? {};
+  const origins = [...new Set([...(unfinished?.origins ?? []), ...given])];
   const jumps = new Map<GroupId, Jump>();
   for (const { group, end, begins } of logs) {
     const used = Math.max(end, begins);
@@ -71,7 +80,7 @@ export function planRecovery(
     jumps.set(group, [from, to >= used ? to : farAbove(used, random)]);
   }
   const all = { ...earlier, ...Object.fromEntries(jumps) };
-  const text = JSON.stringify({ format: 1, jumps: all, lostCopies });
+  const text = JSON.stringify({ format: 1, jumps: all, lostCopies, origins });
   replaceFile(disk, pathIn(directory), encodeText(text));
   return jumps;
 }
@@ -82,7 +91,7 @@ export function loadRecovery(disk: Disk, directory: string): Recovery | null {
   if (!disk.exists(path)) return null;
   const text = decodeText(disk.readAll(path));
   try {
-    return { lostCopies: [], ...(JSON.parse(text) as Pick<Recovery, 'jumps'>) };
+    return { lostCopies: [], origins: [], ...(JSON.parse(text) as Pick<Recovery, 'jumps'>) };
   } catch (cause) {
     throw new QuorliteError('corrupt', `Cannot read ${path}: it is not JSON`, { cause });
   }
@@ -118,13 +127,14 @@ export async function noteRecovery(
   }
 }
 
-function changesFor({ jumps, lostCopies }: Recovery, hasColumn: boolean): Change[] {
+function changesFor({ jumps, lostCopies, origins }: Recovery, hasColumn: boolean): Change[] {
   const append = `UPDATE databases SET jumps = json_insert(jumps, '$[#]', json(one.value))
     FROM json_each(?) AS one WHERE databases.id = CAST(one.key AS INTEGER)`;
   return [
     ...(hasColumn ? [] : COLUMNS),
     [append, JSON.stringify(jumps)],
     ...lostCopies.flatMap(abandon),
+    ...(origins.length > 0 ? separatedFrom(origins) : []),
     [`UPDATE sqlite_sequence SET seq = seq + ${LOST_GROUPS_MAX} WHERE name = 'databases'`],
   ];
 }

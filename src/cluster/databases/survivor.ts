@@ -3,7 +3,7 @@ import { NodeDisk } from '../../base/disk/node-disk.ts';
 import { must } from '../../base/pure/assert.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
-import type { GroupId } from '../../base/pure/ids.ts';
+import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { Random } from '../../base/pure/prng.ts';
 import { VERSION } from '../../base/pure/version.ts';
@@ -50,6 +50,8 @@ export interface RecoveryPorts {
 export interface Surviving {
   readonly groups: readonly KeptGroup[];
   readonly records: Catalog['databases'];
+  /** The clusters from which the node is separated; none if it takes the place of its cluster. */
+  readonly origins: readonly ClusterId[];
 }
 
 /**
@@ -76,8 +78,12 @@ export function openSurvivor(directory: string, logger: Logger): Promise<Survivo
       records = await readRecords(catalog);
       return listedIn(records);
     },
-    prepare: (stored, groups) =>
-      moveLogEnds(ports, stored, { groups, records: must(records, () => 'No catalog was read') }),
+    prepare: (stored, groups, origins) =>
+      moveLogEnds(ports, stored, {
+        groups,
+        origins,
+        records: must(records, () => 'No catalog was read'),
+      }),
   });
 }
 
@@ -128,7 +134,7 @@ export async function moveLogEnds(
 ): Promise<KeptGroup[]> {
   const { disk, clock, logger } = ports;
   const { directory } = stored.storage;
-  const jumps = planRecovery(ports, directory.path, sortOut(surviving));
+  const jumps = planRecovery(ports, directory.path, { ...surviving, ...sortOut(surviving) });
   const history = new HistoryStore({
     disk,
     clock,

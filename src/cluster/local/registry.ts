@@ -8,6 +8,13 @@ import type { NodeReport } from '../../database/requests/report.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 import type { ScriptOutcome } from '../../sqlite/request/script-part.ts';
 
+/** What belongs to the cluster from which this one was separated. Without one, both are empty. */
+export interface Origin {
+  readonly clusters: readonly string[];
+  /** The URL of its sink from `--cdc-config`, unless that is local to a node. */
+  readonly sinks: readonly string[];
+}
+
 /** The description of a database that is returned to clients. */
 export interface DatabaseInfo {
   readonly name: string;
@@ -112,6 +119,7 @@ export interface DatabaseRegistry {
   knownAs(name: string): DatabaseInfo | undefined;
   /** The same for `main`, and the databases that have sinks. */
   knownForSinks(): readonly DatabaseInfo[];
+  origin(): Promise<Origin>;
   /** Like `known`, for one page. It describes no other database. */
   knownPage(options: PageOptions, where?: Where): DatabasePage;
   /** Catches up with the cluster, then lists all databases, sorted by name. */

@@ -1,6 +1,5 @@
 import type { Timer } from '../../base/pure/clock.ts';
-import type { ErrorText } from '../../base/pure/error-table.ts';
-import { type ErrorCode, QuorliteError } from '../../base/pure/errors.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Address, ClusterId, GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
 import type { Hello, Packet, TransportEvents } from '../peer/transport.ts';
 import { EMPTY_CONFIG } from '../raft/config-codec.ts';
@@ -13,7 +12,8 @@ import { Group } from './groups/group.ts';
 import { Groups } from './groups/groups.ts';
 import { membersIn } from './groups/hosted-group.ts';
 import { Host } from './host.ts';
-import { admit, RemovedError } from './membership/admission.ts';
+import { NodeIdentity } from './identity/identity.ts';
+import { RemovedError } from './membership/admission.ts';
 import { Contacts } from './membership/contacts.ts';
 import { Entrance, newClusterId } from './membership/entrance.ts';
 import { foundedGroup, foundersOfCopy } from './membership/founding.ts';
@@ -30,15 +30,12 @@ import {
   type NodePorts,
   type RestoredGroup,
 } from './node-ports.ts';
-import { RefusalLog } from './refusal-log.ts';
 
 /** How long a removed node stays connected, so that all nodes learn of the removal. */
 const REMOVAL_GRACE_MS = 1000;
 
 /** How many recovering groups a greeting names, so that it fits. Replies tell of the others. */
 const ANNOUNCED_MAX = 1000;
-
-const REFUSAL = /^(wrong-incarnation|wrong-version|not-member|wrong-cluster): (.*)$/s;
 
 /** Runs one cluster node: joins or bootstraps the cluster, runs its groups, and admits peers. */
 export class NodeHost implements TransportEvents {
@@ -53,13 +50,13 @@ export class NodeHost implements TransportEvents {
   /** The entry format of each node that this process has been connected to. */
   readonly #formats = new Map<Incarnation, number>();
   readonly #abilities = new Map<Incarnation, readonly string[]>();
-  readonly #refusals = new RefusalLog();
   readonly #options: NodeHostOptions;
   readonly #ports: NodePorts;
   readonly #events: NodeHostEvents;
   readonly #host: Host;
   readonly #contacts: Contacts;
   readonly #entrance: Entrance;
+  readonly #identity: NodeIdentity;
   readonly #reaper: Reaper;
   /** All groups that are in memory. */
   readonly #awake = new Map<GroupId, Group>();
@@ -91,6 +88,7 @@ export class NodeHost implements TransportEvents {
       enter: (log) => this.#enter(log),
       fail: (error) => this.fail(error),
     });
+    this.#identity = this.#makeIdentity();
     this.#host = new Host(ports);
     this.chains = new Chains(options, ports, this.#host);
     this.groups = this.#makeGroups();
@@ -103,7 +101,7 @@ export class NodeHost implements TransportEvents {
         inside: () => this.#inside(),
         refusal: (member) => {
           const entryFormat = this.formatOf(member.incarnation) ?? options.entryFormat;
-          return this.admit({ ...this.#hello(), ...member, entryFormat, cluster: null });
+          return this.#identity.admitJoin({ ...this.#hello(), ...member, entryFormat });
         },
         mayJoin: options.mayJoin,
         schedule: () => this.#host.schedule(CLUSTER_GROUP),
@@ -190,20 +188,16 @@ export class NodeHost implements TransportEvents {
     this.#peerAddress = peerAddress;
     const restored = this.#ports.restored(CLUSTER_GROUP);
     this.#ports.transport.setHello(this.#hello());
-    if (restored !== null && membersIn(restored).length > 0) {
-      // The cluster id is missing if this node crashed while creating the cluster. An id is saved
-      // before it is sent to other nodes, so no node knows the lost id and a new one is safe.
-      if (this.#cluster === null) this.#belongTo(newClusterId(this.#ports.random));
-      this.#enter(restored);
-      return true;
-    }
-    if (this.#cluster !== null) {
-      // The node joined earlier but has no log yet. The leader will send it.
-      this.#enter(restored);
-      return true;
-    }
+    const members = membersIn(restored);
+    // The cluster id is missing if this node crashed while creating the cluster. An id is saved
+    // before it is sent to other nodes, so no node knows the lost id and a new one is safe.
+    if (members.length > 0 && this.#cluster === null)
+      this.#belongTo(newClusterId(this.#ports.random));
+    // A node that has joined may have no log yet. The leader will send it.
+    if (members.length > 0 || this.#cluster !== null)
+      return this.#identity.start(members, () => this.#enter(restored));
     this.#entrance.forgetFirst();
-    this.#connect();
+    this.#identity.start([], () => this.#identity.connect());
     this.#entrance.start();
     return this.#contacts.plan.isAlone && this.#options.initialData === null;
   }
@@ -216,7 +210,7 @@ export class NodeHost implements TransportEvents {
     this.#entrance.setJoinPlan(plan);
     if (this.#cluster === null && plan.founders !== founders)
       this.#contacts.greetAgain(this.#hello());
-    this.#connect();
+    this.#identity.connect();
   }
 
   /**
@@ -259,6 +253,7 @@ export class NodeHost implements TransportEvents {
   close(): void {
     this.#stopped = true;
     this.#entrance.stop();
+    this.#identity.stop();
     this.#reaper.close();
     this.#removalTimer?.cancel();
     this.chains.close();
@@ -275,9 +270,9 @@ export class NodeHost implements TransportEvents {
 
   onConnected(peer: Hello): void {
     if (this.#stopped) return;
-    this.#refusals.forget(peer.peerAddress);
     this.#formats.set(peer.incarnation, peer.entryFormat);
     if (peer.role !== 'witness') this.#abilities.set(peer.incarnation, peer.abilities ?? []);
+    this.#identity.onConnected(peer);
     this.#host.onConnected(peer);
     this.#contacts.onConnected(peer);
     this.groups.repairs.onConnected(peer.id);
@@ -294,26 +289,24 @@ export class NodeHost implements TransportEvents {
     this.chains.onDisconnected(peer);
   }
 
-  admit(peer: Hello): ErrorText | null {
-    const { removed } = this.#newRoster();
-    const { id } = this.#options;
-    const { config, leastFormat } = this;
-    return admit({ id, cluster: this.#cluster, config, removed, leastFormat }, peer);
+  admit(peer: Hello): string | null {
+    return this.#identity.admit(peer);
   }
 
   onRefused(address: Address, reason: string): void {
-    this.#refusals.log(address, reason, this.#ports.logger);
-    const [, code, text = ''] = REFUSAL.exec(reason) ?? [];
-    if (code === undefined) return;
-    if (code === 'not-member') {
-      this.#roster.onRefused();
-      this.#onRemoved();
-      return;
-    }
-    // A peer rejected this node, so stop. The exception is `wrong-cluster` if this cluster has
-    // other members: the peer may just be an unrelated node that took over a member's address.
-    const isEnd = code !== 'wrong-cluster' || this.config.members.length <= 1;
-    if (isEnd) this.fail(new QuorliteError(code as ErrorCode, text));
+    if (!this.#stopped) this.#identity.onRefused(address, reason);
+  }
+
+  #makeIdentity(): NodeIdentity {
+    return new NodeIdentity({
+      options: this.#options,
+      ports: this.#ports,
+      contacts: this.#contacts,
+      roster: () => this.#newRoster(),
+      host: this,
+      hasLeader: () => (this.#awake.get(CLUSTER_GROUP)?.replica.raft.leader ?? null) !== null,
+      onRemoved: () => this.#onRemoved(),
+    });
   }
 
   #inside(): MemberContext | null {
@@ -335,7 +328,7 @@ export class NodeHost implements TransportEvents {
       recovering.unshift(CLUSTER_GROUP);
     }
     recovering.splice(ANNOUNCED_MAX);
-    const build = { version, entryFormat, abilities };
+    const build = { version, entryFormat, abilities, ...this.#identity.hello };
     return { ...this.self, ...build, cluster: this.#cluster, founders, recovering };
   }
 
@@ -363,7 +356,7 @@ export class NodeHost implements TransportEvents {
       this.#onMembers();
       // The newest configuration in the log may not be known as committed yet.
       this.#followConfig(group);
-      this.#connect();
+      this.#identity.connect();
       this.#events.onEntered(group);
     });
   }
@@ -426,7 +419,7 @@ export class NodeHost implements TransportEvents {
           if (!isCluster) return;
           this.#roster.noteOwnRole(this.config);
           for (const done of this.#unconfigured.splice(0)) done();
-          this.#connect();
+          this.#identity.connect();
           this.#followConfig(opened);
         },
         onLeadership: ({ role, leader }) => {
@@ -454,7 +447,7 @@ export class NodeHost implements TransportEvents {
     for (const hello of [this.self, ...this.#ports.transport.connected()])
       membership.onHello(hello);
     this.chains.onLeader();
-    if (leader !== null && this.#contacts.onLeader()) this.#connect();
+    if (leader !== null && this.#contacts.onLeader()) this.#identity.connect();
   }
 
   #followConfig({ replica }: Group): void {
@@ -469,7 +462,7 @@ export class NodeHost implements TransportEvents {
     this.#removalTimer = this.#ports.clock.after(REMOVAL_GRACE_MS, () => {
       this.#roster.forget();
       if (this.wasRemoved) this.#onRemoved();
-      else this.#connect();
+      else this.#identity.connect();
     });
   }
 
@@ -480,10 +473,6 @@ export class NodeHost implements TransportEvents {
   #newRoster(): Roster {
     this.#roster.note(this.#awake.get(CLUSTER_GROUP)?.replica.raft.settledConfig ?? null);
     return this.#roster;
-  }
-
-  #connect(): void {
-    this.#contacts.connect([...this.config.members, ...this.#newRoster().all]);
   }
 
   /** Stops the node, including its heartbeats, after a fatal error. */

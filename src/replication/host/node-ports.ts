@@ -2,6 +2,7 @@ import type { Clock } from '../../base/pure/clock.ts';
 import type { Address, ClusterId, GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { Random } from '../../base/pure/prng.ts';
+import type { StartNotes } from '../journal/directory.ts';
 import type { SnapshotStore } from '../journal/snapshots.ts';
 import type { Calls } from '../peer/calls.ts';
 import type { Transport } from '../peer/transport.ts';
@@ -45,6 +46,16 @@ export interface NodeJournal {
   forget(group: GroupId, done: () => void): void;
 }
 
+/** What tells a data directory from its clones. */
+export interface DirectoryPort {
+  /** Whether the journal had no damage at the start, so that its position cannot have decreased. */
+  readonly isIntact: boolean;
+  /** Returns the number of the journal's last durable frame. */
+  readonly position: () => number;
+  readonly notes: () => StartNotes;
+  readonly note: (notes: Partial<StartNotes>) => void;
+}
+
 /** The I/O dependencies of a node. The simulator supplies its own implementations. */
 export interface NodePorts {
   readonly clock: Clock;
@@ -63,6 +74,8 @@ export interface NodePorts {
   /** The same for a group that lives on elsewhere. The journal keeps its `tombstone`. */
   vacateGroup(group: GroupId, tombstone: RestoredGroup, done: () => void): void;
   readonly snapshots: SnapshotStore;
+  /** Absent in the tests of the core, which clone no directory. */
+  readonly directory?: DirectoryPort | undefined;
   /** Remembers, durably, which cluster this data directory belongs to. */
   readonly rememberCluster: (cluster: ClusterId) => void;
 }
@@ -77,6 +90,8 @@ export interface NodeHostOptions extends Participation {
   readonly abilities?: readonly string[];
   readonly clientAddress: Address;
   readonly plan: JoinPlan;
+  /** Whether service discovery replaces `plan` after the start. */
+  readonly usesDiscovery?: boolean;
   /** Initial content for a new cluster's first database; null for an empty database. */
   readonly initialData: InitialData | null;
   readonly electionTimeoutMs: number;

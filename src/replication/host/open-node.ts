@@ -216,6 +216,7 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
     restored: (group) => storage.restored(group),
     ...removalOf(storage, snapshots, options),
     snapshots,
+    directory: storage.port,
     rememberCluster: (joined) => rememberCluster(storage, joined),
   };
   const settings = { ...options, ...identityOf(storage), ...parts.choices, plan };

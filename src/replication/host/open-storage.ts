@@ -7,7 +7,7 @@ import type { Logger } from '../../base/pure/logger.ts';
 import type { Random } from '../../base/pure/prng.ts';
 import { DataDirectory } from '../journal/directory.ts';
 import { Journal, JOURNAL_DEFAULTS } from '../journal/journal.ts';
-import type { RestoredGroup } from './node-ports.ts';
+import type { DirectoryPort, RestoredGroup } from './node-ports.ts';
 
 /** Options of `openStorage`. The caller must hold the lock on the data directory. */
 export interface StorageOptions {
@@ -30,6 +30,7 @@ export interface StorageOptions {
 export interface NodeStorage {
   readonly directory: DataDirectory;
   readonly journal: Journal;
+  readonly port: DirectoryPort;
   /** The groups that had a log when the storage was opened. */
   readonly groups: readonly GroupId[];
   /** The log of a group; null when there is none. */
@@ -67,9 +68,18 @@ export function openStorage(options: StorageOptions): NodeStorage {
   for (const finding of report.findings) {
     logger.warn?.(`Journal: ${finding.message}`, { ...finding });
   }
+  const isIntact =
+    report.findings.every(({ verdict }) => verdict === 'torn' || verdict === 'harmless') &&
+    groups.values().every(({ recovering }) => recovering === null);
   return {
     directory,
     journal,
+    port: {
+      isIntact,
+      position: () => journal.status().durableSeq,
+      notes: () => directory.notes,
+      note: (notes) => directory.note(notes),
+    },
     groups: [...groups.keys()],
     restored: (group) => {
       const known = groups.get(group);

@@ -22,6 +22,9 @@ export interface KeptGroup {
   readonly isUnusable: boolean;
 }
 
+/** Whether the new cluster takes the place of the old one, or runs beside it. */
+export type RecoveryPurpose = 'replace' | 'separate';
+
 /** What the catalog says of a group. */
 export interface Listed {
   /** Null for a database that is still being made. */

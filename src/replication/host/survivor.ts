@@ -12,7 +12,13 @@ import { CLUSTER_GROUP } from './node-ports.ts';
 import type { MachinePlace } from './open-node.ts';
 import { openStorage } from './open-storage.ts';
 import { readCatalog, type StoredNode } from './read-catalog.ts';
-import { examineListed, type KeptGroup, type Listed, makeClusterAlone } from './recover.ts';
+import {
+  examineListed,
+  type KeptGroup,
+  type Listed,
+  makeClusterAlone,
+  type RecoveryPurpose,
+} from './recover.ts';
 
 /** Options for opening the databases of a stopped node. */
 export interface SurvivorOptions<M extends Machine> {
@@ -27,6 +33,7 @@ export interface SurvivorOptions<M extends Machine> {
   readonly prepare: (
     stored: StoredNode,
     databases: readonly KeptDatabase[],
+    origins: readonly ClusterId[],
   ) => Promise<readonly KeptGroup[]>;
 }
 
@@ -46,8 +53,10 @@ export interface Survivor {
   /** The cluster members known to this node. */
   readonly members: readonly NodeId[];
   readonly databases: readonly KeptDatabase[];
+  /** Whether a start has found that the directory is a clone. */
+  readonly isClone: boolean;
   /** Turns this node into a single-node cluster. If the call is interrupted, call it again. */
-  makeCluster(): Promise<ClusterId>;
+  makeCluster(purpose?: RecoveryPurpose): Promise<ClusterId>;
   close(): Promise<void>;
 }
 
@@ -89,11 +98,14 @@ async function open<M extends Machine>(options: SurvivorOptions<M>, undo: Undo):
     cluster: directory.cluster,
     members,
     databases,
-    makeCluster: () =>
-      Promise.race([
-        makeClusterAlone(storage, TIME.random, () => options.prepare(stored, databases)),
+    isClone: directory.notes.clone !== null,
+    makeCluster: async (purpose = 'replace') => {
+      const origins = purpose === 'separate' ? directory.addOrigin() : [];
+      return await Promise.race([
+        makeClusterAlone(storage, TIME.random, () => options.prepare(stored, databases, origins)),
         failed.promise,
-      ]),
+      ]);
+    },
     close: () => undo.run(),
   };
 }

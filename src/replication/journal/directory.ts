@@ -13,8 +13,16 @@ export const DIRECTORY_VERSION = 2;
 const INCARNATION_DIGITS = 16;
 const NODE_ID_LENGTH_MAX = 255;
 
+/** What a start leaves for the next one. */
+export interface StartNotes {
+  /** The join addresses with which the node last ran. */
+  readonly join: readonly Address[];
+  /** Set if the directory is a clone of the node at the peer address `original`. */
+  readonly clone: { readonly original: Address; readonly evidence: string } | null;
+}
+
 /** The contents of `quorlite.json`. */
-interface Identification {
+interface Identification extends Partial<StartNotes> {
   readonly formatVersion: number;
   readonly clusterId: ClusterId | null;
   readonly nodeId: NodeId;
@@ -25,6 +33,8 @@ interface Identification {
   readonly hasLeft: boolean;
   /** Member addresses of the cluster that the node left. Cleared when it joins a cluster. */
   readonly rejoin: readonly Address[];
+  /** The clusters from which `quorlite recover --separate` has separated the directory. */
+  readonly origins?: readonly ClusterId[];
 }
 
 /** Options for opening a data directory. */
@@ -116,6 +126,11 @@ export class DataDirectory {
   /** Member addresses of the cluster that this node left before its directory was reset. */
   get rejoin(): readonly Address[] {
     return this.#identification.rejoin;
+  }
+
+  get notes(): StartNotes {
+    const { join = [], clone = null } = this.#identification;
+    return { join, clone };
   }
 
   /** The version of quorlite that created the directory. */
@@ -215,7 +230,25 @@ export class DataDirectory {
 
   /** Replaces the recorded cluster id. Members of the previous cluster then reject this node. */
   changeCluster(cluster: ClusterId): void {
-    const identification = { ...this.#identification, clusterId: cluster, rejoin: [] };
+    this.#update({ clusterId: cluster, rejoin: [], ...(this.notes.clone && { clone: null }) });
+  }
+
+  /** Durably changes some notes. It writes nothing if they are the same. */
+  note(notes: Partial<StartNotes>): void {
+    const changed = { ...this.notes, ...notes };
+    if (JSON.stringify(changed) !== JSON.stringify(this.notes)) this.#update(changed);
+  }
+
+  /** Durably adds the current cluster to those that the directory comes from, and returns them. */
+  addOrigin(): readonly ClusterId[] {
+    const { clusterId, origins: earlier = [] } = this.#identification;
+    const origins = clusterId === null ? earlier : [...new Set([...earlier, clusterId])];
+    this.#update({ origins });
+    return origins;
+  }
+
+  #update(fields: Partial<Identification>): void {
+    const identification = { ...this.#identification, ...fields };
     writeIdentification(this.#disk, this.path, identification);
     this.#identification = identification;
   }
@@ -350,6 +383,19 @@ export function readIdentification(disk: Disk, file: string): Identification {
     incarnation,
     createdBy: by,
     hasLeft: hasLeft === true,
-    rejoin: Array.isArray(rejoin) ? rejoin.filter((one) => typeof one === 'string') : [],
+    rejoin: textsIn(rejoin),
+    ...('join' in fields && { join: textsIn(fields['join']), clone: cloneIn(fields['clone']) }),
+    ...('origins' in fields && { origins: textsIn(fields['origins']) }),
   };
+}
+
+function textsIn(list: unknown): string[] {
+  return Array.isArray(list) ? list.filter((one) => typeof one === 'string') : [];
+}
+
+function cloneIn(field: unknown): StartNotes['clone'] {
+  const { original, evidence } = (field ?? {}) as Readonly<Record<string, unknown>>;
+  return typeof original === 'string' && typeof evidence === 'string'
+    ? { original, evidence }
+    : null;
 }

@@ -6,6 +6,7 @@ import type { Logger } from '../../base/pure/logger.ts';
 import type { Random } from '../../base/pure/prng.ts';
 import { type Identity, type Preamble, PROTOCOL_VERSION, encodePreamble } from './handshake.ts';
 import type { PeerLimits } from './limits.ts';
+import { refusalOfPeer } from './same-node.ts';
 import type { Channel, Hello } from './transport.ts';
 import type { Tunnel } from './tunnel.ts';
 
@@ -59,11 +60,6 @@ export function preambleProblem(context: PeerContext, preamble: Preamble): strin
 }
 
 /** Returns why a peer with this identity must be rejected, or null to accept it. */
-export function identityProblem(context: PeerContext, { hello, session }: Identity): string | null {
-  const own = context.hello();
-  if (hello.incarnation === own.incarnation && session !== context.session) {
-    return `another process is using the data directory of ${own.id}, or a copy of that directory`;
-  }
-  if (hello.id === own.id) return `both nodes have the id ${own.id}`;
-  return context.admit(hello);
+export function identityProblem(context: PeerContext, { hello }: Identity): string | null {
+  return refusalOfPeer(context.hello(), hello, (peer) => context.admit(peer));
 }

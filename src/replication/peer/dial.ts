@@ -77,7 +77,7 @@ export class Link implements ConnectionOwner {
   /** The certificate error that was last logged, to avoid repeating it; empty if there is none. */
   #problem = '';
   #timer: Timer | null = null;
-  /** True while waiting to reconnect after a network failure. */
+  /** True while waiting to reconnect after a network failure or a refusal. */
   #inBackoff = false;
 
   constructor(context: PeerContext, target: LinkTarget, events: LinkEvents) {
@@ -111,7 +111,7 @@ export class Link implements ConnectionOwner {
   }
 
   /**
-   * Reconnects now if the link is waiting to retry after a network failure. Called when the peer
+   * Reconnects now if the link is waiting to retry after a failure. Called when the peer
    * has just dialled this node, which shows that it is reachable again.
    */
   skipBackoff(): void {
@@ -275,6 +275,8 @@ export class Link implements ConnectionOwner {
 
   #refused(reason: string): void {
     this.restart('slow');
+    // A peer that has refused this node, and then dials it, has probably changed its mind.
+    this.#inBackoff = !this.#stopped;
     this.#events.onRefused(this, reason);
   }
 

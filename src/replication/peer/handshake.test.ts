@@ -77,6 +77,19 @@ describe('the handshake', () => {
     assert.deepEqual(goldenLines(), golden);
   });
 
+  test('appends the process to a hello, after the role, the zone and the abilities', () => {
+    for (const [journalPosition, end] of [
+      [300, '00000005ac02'],
+      [null, '0000000500'],
+    ] as const) {
+      const process = { startedAtMs: 5, journalPosition };
+      const sent = { ...identity, hello: { ...identity.hello, process } };
+      const frame = frameOf(encodeHello(sent, transcript, null));
+      assert.equal(Buffer.from(frame.payload).toString('hex').slice(-end.length), end);
+      assert.deepEqual(decodeHello(frame, transcript, null), sent);
+    }
+  });
+
   for (const secret of [null, 'correct horse']) {
     const how = secret === null ? 'without a secret' : 'with a secret';
 

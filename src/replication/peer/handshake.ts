@@ -51,6 +51,7 @@ const CHANNELS: readonly Channel[] = ['control', 'bulk'];
 
 const SECRET = 1;
 const CLUSTER = 1;
+const PROCESS = 2;
 const SELF = 1;
 
 /** The first message that each side sends on a new connection. */
@@ -221,7 +222,7 @@ export function encodeSignal(kind: number): Uint8Array {
 
 function encodeIdentity({ hello, session }: Identity): Uint8Array {
   const writer = new ByteWriter()
-    .u8(hello.cluster === null ? 0 : CLUSTER)
+    .u8((hello.cluster === null ? 0 : CLUSTER) | (hello.process === undefined ? 0 : PROCESS))
     .text(session)
     .text(hello.id)
     .text(hello.incarnation)
@@ -233,10 +234,13 @@ function encodeIdentity({ hello, session }: Identity): Uint8Array {
     .u32(hello.entryFormat)
     .varint(hello.recovering.length);
   for (const group of hello.recovering) writer.varint(group);
-  const { abilities = [] } = hello;
-  writeRole(writer, hello, abilities.length > 0);
-  if (abilities.length > 0) writer.varint(abilities.length);
+  const { abilities = [], process } = hello;
+  const isFollowed = abilities.length > 0 || process !== undefined;
+  writeRole(writer, hello, isFollowed);
+  if (isFollowed) writer.varint(abilities.length);
   for (const name of abilities) writer.text(name);
+  if (process !== undefined)
+    writer.varint(process.startedAtMs).varint(process.journalPosition ?? 0);
   return writer.copy();
 }
 
@@ -256,6 +260,10 @@ function decodeIdentity(content: Uint8Array): Identity | null {
   const abilities: string[] = [];
   for (let left = reader.left > 0 ? reader.varint() : 0; left > 0 && !reader.failed; left--)
     abilities.push(reader.text());
+  const process =
+    (flags & PROCESS) === 0
+      ? null
+      : { startedAtMs: reader.varint(), journalPosition: reader.varint() || null };
   if (reader.failed) return null;
   if (id === '' || session.length !== SESSION_DIGITS) return null;
   return {
@@ -272,6 +280,7 @@ function decodeIdentity(content: Uint8Array): Identity | null {
       entryFormat,
       recovering,
       ...(abilities.length === 0 ? {} : { abilities }),
+      ...(process === null ? {} : { process }),
     },
   };
 }

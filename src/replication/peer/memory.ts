@@ -5,6 +5,7 @@ import type { Address, NodeId } from '../../base/pure/ids.ts';
 import { channelOf, decodePacket, encodePacket, payloadBytesMax } from './codec.ts';
 import { FrameReader } from './frame.ts';
 import { DEFAULT_LIMITS } from './limits.ts';
+import { refusalOfPeer } from './same-node.ts';
 import type { Channel, Hello, Packet, Transport, TransportEvents } from './transport.ts';
 
 /** One direction of one channel between two nodes. */
@@ -279,8 +280,11 @@ export class MemoryTransport implements Transport {
     const expected = wanted.id ?? other.id;
     if (expected !== other.id)
       return `expected node ${expected} at this address, found ${other.id}`;
-    if (other.id === this.id) return `both nodes have the id ${this.id}`;
-    const refusal = other.#events?.admit(this.#hello) ?? null;
+    const refusal = refusalOfPeer(
+      other.#hello,
+      this.#hello,
+      (peer) => other.#events?.admit(peer) ?? null,
+    );
     if (refusal !== null) return refusal;
     const own = this.#events?.admit(other.#hello) ?? null;
     return own === null ? null : `this node does not accept ${other.id}: ${own}`;

@@ -88,6 +88,13 @@ export class Peer implements ConnectionOwner {
   }
 
   attachIncoming(connection: Connection, identity: Identity): void {
+    if (this.#isRival(identity)) {
+      // Keep the connected process. If its machine has restarted, a ping ends its sockets at once.
+      // If the machine is gone, they time out. The new process dials again in either case.
+      connection.close();
+      for (const socket of this.incoming) socket.ping();
+      return;
+    }
     this.#setIdentity(identity);
     // A second socket on one channel means that the peer has abandoned the first.
     if (this.#incomingOf(connection.channel) !== null) this.end('the peer reconnected', 'soon');
@@ -159,6 +166,11 @@ export class Peer implements ConnectionOwner {
       this.#held = [];
       this.#events.onIncomingClosed(this);
     }
+  }
+
+  /** Whether another process with the same data directory is connected. */
+  #isRival({ hello, session }: Identity): boolean {
+    return this.hello?.incarnation === hello.incarnation && this.#identity?.session !== session;
   }
 
   #setIdentity(identity: Identity): void {

@@ -180,6 +180,23 @@ test('two processes with the same data directory reject each other', async () =>
   assert.match(a.log.join(), /another process is using the data directory of a/);
 });
 
+test('a process with the same data directory waits until the connected one is gone', async () => {
+  await using nodes = new Stage(arena());
+  const [a, b] = await nodes.pair();
+  const rival = await nodes.start('b');
+  const retried = Promise.withResolvers<void>();
+  let handshakes = 0;
+  a.admitting = () => {
+    if (++handshakes > 4) retried.resolve();
+    return null;
+  };
+  rival.transport.connect([{ id: 'a', address: a.address }]);
+  await retried.promise;
+  assert.deepEqual(a.log, ['+b']);
+  await b.transport.close();
+  await rival.until(() => rival.isConnectedTo('a'), 'the second process to connect');
+});
+
 test('admit() decides whether a known node id may connect with a new data directory', async () => {
   // The replaced node must not reconnect, or the two nodes named b would displace each other.
   const backoff = { backoffMsMin: 600_000, backoffMsMax: 600_000 };

@@ -59,6 +59,13 @@ export interface Hello extends Member {
   readonly founders: string;
   /** Open groups in which the node may have lost log entries that it had acknowledged. */
   readonly recovering: readonly GroupId[];
+  /** Tells the node from its clones, and from its earlier processes. Absent before release 0.5. */
+  readonly process?: {
+    /** Milliseconds since 1970. It is only compared for equality. */
+    readonly startedAtMs: number;
+    /** The number of its journal's last durable frame at that time; null if that is damaged. */
+    readonly journalPosition: number | null;
+  };
 }
 
 /** The transport's event callbacks. They are never called from within a transport method. */

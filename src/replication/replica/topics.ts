@@ -24,6 +24,10 @@ export const TOPIC = {
   logEnds: 18,
   /** Asks a node for the time of its own clock, and for that of the majority. */
   clock: 19,
+  /** A one-way message with the position of the sender's journal. */
+  journalPosition: 110,
+  /** A one-way message with the new address of another member. */
+  addressHint: 111,
   /** An empty request, used to measure the round-trip time. */
   ping: 13,
   /** Asks the leader to execute a command. */

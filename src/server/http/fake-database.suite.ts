@@ -200,6 +200,7 @@ export function databasesOf(main: Database): DatabaseRegistry {
     find: refuse,
     knownAs: () => undefined,
     knownForSinks: () => [],
+    origin: () => Promise.resolve({ clusters: [], sinks: [] }),
     tokens: { issue: refuse, find: refuse },
     placement: { report: refuse, drain: refuse, move: refuse, rebalance: refuse },
     known: () => ONLY_MAIN,

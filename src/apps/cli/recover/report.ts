@@ -1,5 +1,6 @@
 import type { ClusterId } from '../../../base/pure/ids.ts';
 import type { KeptDatabase, Survivor } from '../../../cluster/databases/survivor.ts';
+import type { RecoveryPurpose } from '../../../replication/host/recover.ts';
 
 /** The state found in the data directory of the surviving node. */
 export type Found = Pick<Survivor, 'id' | 'cluster' | 'members' | 'databases'>;
@@ -8,7 +9,10 @@ export type Found = Pick<Survivor, 'id' | 'cluster' | 'members' | 'databases'>;
  * Formats the report of `quorlite recover`. It shows the last log entry of each database, warns of
  * data loss, and explains how to choose the node to recover from.
  */
-export function describe({ id, cluster, members, databases }: Found): string {
+export function describe(
+  { id, cluster, members, databases }: Found,
+  purpose: RecoveryPurpose = 'replace',
+): string {
   const rows = databases.map((database) => {
     const { index, term } = database.last;
     return [nameOf(database), String(term), String(index), remarkOn(database)] as const;
@@ -21,9 +25,18 @@ export function describe({ id, cluster, members, databases }: Found): string {
     return [name.padEnd(widths[0] ?? 0), ...numbers, remark].join('  ').trimEnd();
   });
   const others = members.filter((member) => member !== id).join(', ');
-  return `Node ${id} of cluster ${cluster ?? 'without an id'} (${members.join(', ')}) has:
+  const state = `Node ${id} of cluster ${cluster ?? 'without an id'} (${members.join(', ')}) has:
 
-${lines.join('\n')}
+${lines.join('\n')}`;
+  if (purpose === 'separate') {
+    return `${state}
+
+The new cluster is node ${id} alone, with this data and these users. It has no sinks, and writes
+neither to the archive nor to the automatic backups of the original. Do this only on a clone.
+
+`;
+  }
+  return `${state}
 
 Log entries that only other nodes have will be lost, even acknowledged ones. Run this command
 with --dry-run on every surviving node, and recover only the one with the newest log (the

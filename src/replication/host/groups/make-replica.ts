@@ -18,6 +18,7 @@ import { Replica } from '../../replica/replica.ts';
 import { TOPIC } from '../../replica/topics.ts';
 import type { Chains } from '../chains/chains.ts';
 import type { Host } from '../host.ts';
+import { adviceOnViolation } from '../identity/lost-state.ts';
 import {
   isWitness,
   type NodeHostOptions,
@@ -100,7 +101,12 @@ export function makeReplica(parts: ReplicaParts): MadeReplica {
         host.schedule(group);
       },
       onProtocolError: (from, reason) => {
-        logger.error?.('Another node violated the replication protocol', { node: from, reason });
+        const advice = adviceOnViolation(reason, { self: options.id, peer: from });
+        logger.error?.('Another node violated the replication protocol', {
+          node: from,
+          reason,
+          ...advice,
+        });
         transport.disconnect(from, reason);
       },
       ...events,

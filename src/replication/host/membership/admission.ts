@@ -75,7 +75,8 @@ export function admit(view: AdmissionView, peer: Hello): ErrorText | null {
       `Cannot join as ${peer.id}: a member with this id already joined with ` +
       `another data directory. The new directory lacks that member's votes and log entries. ` +
       `Remove the member from the cluster (quorlite cluster remove ${peer.id}) and start ` +
-      `this node again, or restore the old data directory`;
+      `this node again. If the member's disk is only not mounted, mount it. Do not restore a ` +
+      'snapshot of it: that can lose acknowledged writes';
     return `wrong-incarnation: ${text}`;
   }
   return null;

@@ -1,11 +1,14 @@
 import type { Clock } from '../../../base/pure/clock.ts';
-import type { NodeId } from '../../../base/pure/ids.ts';
+import type { Address, NodeId } from '../../../base/pure/ids.ts';
 import type { Hello, Transport } from '../../peer/transport.ts';
 import type { Member } from '../../raft/config.ts';
 import type { Measures } from '../../replica/measures.ts';
 import { Absence } from './absence.ts';
 import type { JoinPlan } from './join-plan.ts';
 import { isUnchanged } from './member.ts';
+
+/** No node has this id, so a dial that expects it ends after the handshake. */
+const NOBODY: NodeId = '';
 
 /** Manages this node's connections to its peers and tracks disconnected members. */
 export class Contacts {
@@ -18,7 +21,6 @@ export class Contacts {
   #plan: JoinPlan;
   /** The cluster members listed in the join response. */
   #hosts: readonly Member[] = [];
-  /** Whether this node has seen a leader since it started. */
   #hasLeader = false;
 
   constructor(
@@ -38,6 +40,11 @@ export class Contacts {
   /** The current settings for joining or bootstrapping a cluster. */
   get plan(): JoinPlan {
     return this.#plan;
+  }
+
+  /** Whether this node has seen a leader since it started. */
+  get hasLeader(): boolean {
+    return this.#hasLeader;
   }
 
   /** Replaces the join settings. Call `connect` afterwards. */
@@ -75,9 +82,10 @@ export class Contacts {
 
   /**
    * Connects to `members`. If an id occurs twice, its first occurrence is used. Until this node has
-   * found its cluster, it also connects to the addresses that were configured for joining.
+   * found its cluster, it also connects to the addresses that were configured for joining. The
+   * addresses in `probed` are dialled only to hear their refusals.
    */
-  connect(members: readonly Member[]): void {
+  connect(members: readonly Member[], probed: readonly Address[]): void {
     const self = this.#self;
     // The address in a peer's handshake is newer than the one in the configuration.
     const heard = new Map(this.#transport.connected().map((one) => [one.incarnation, one]));
@@ -91,7 +99,9 @@ export class Contacts {
     const isFound = this.#hasLeader && peers.length > 0;
     const places = isFound ? [] : this.#plan.join;
     const others = places.filter((place) => peers.every(({ address }) => address !== place));
-    this.#transport.connect([...peers, ...others.map((address) => ({ id: null, address }))]);
+    const wanted = [...peers, ...others.map((address) => ({ id: null, address }))];
+    const probes = probed.filter((place) => wanted.every(({ address }) => address !== place));
+    this.#transport.connect([...wanted, ...probes.map((address) => ({ id: NOBODY, address }))]);
   }
 
   /**

@@ -1,0 +1,44 @@
+/** An operator clones, moves and joins nodes, while a client writes to production. */
+
+import type { Cluster } from '../cluster.ts';
+import type { CloneStep } from '../plan.ts';
+import { joinLoners, replaceFounder } from './loners.ts';
+import { moveNodes, restoreSnapshot } from './moves.ts';
+import { SINK, Site } from './site.ts';
+import { separateClone, startClones } from './staging.ts';
+
+const STEPS: Readonly<Record<CloneStep, (site: Site) => Promise<void>>> = {
+  clone: startClones,
+  separate: separateClone,
+  move: moveNodes,
+  snapshot: restoreSnapshot,
+  loners: joinLoners,
+  founder: replaceFounder,
+};
+
+/** Takes the steps, and checks production after each. */
+export async function tellClones(cluster: Cluster, steps: readonly CloneStep[]): Promise<void> {
+  const { world, bucket } = cluster;
+  const site = new Site(cluster);
+  // The bucket and the receivers have no faults, so that a wrong upload or delivery shows at once.
+  world.isWorking = false;
+  await site.insist(cluster.any(site.draw), 'set up', async ({ db }) => {
+    await db.databases.configure('main', { sinks: { out: { url: SINK } } });
+    await db.execute('CREATE TABLE IF NOT EXISTS t (n)');
+  });
+  await site.check();
+  if (world.plan.hasArchive) {
+    const look = (): string | null => (bucket.isEmpty ? 'the archive stays empty' : null);
+    world.violate('archive', await world.eventually(15_000, look));
+  }
+  const working = site.work();
+  for (const step of steps) {
+    // The nodes connect to each other again.
+    await world.sleep(2000);
+    await STEPS[step](site);
+    await site.check();
+  }
+  site.isWriting = false;
+  await working;
+  await site.check();
+}

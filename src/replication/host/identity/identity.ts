@@ -1,0 +1,280 @@
+/**
+ * Decides whether a process is the member whose data directory it has, for this node and for its
+ * peers. docs/clones.md states the rules, and what they cannot tell apart.
+ *
+ * - A member that still answers is never displaced.
+ * - A member at a new address opens no log until `StartCheck` has passed.
+ * - A directory that was found to be a clone records that, because its original may be away at its
+ *   next start.
+ */
+
+import { must } from '../../../base/pure/assert.ts';
+import type { ErrorText } from '../../../base/pure/error-table.ts';
+import { type ErrorCode, messageOf, QuorliteError } from '../../../base/pure/errors.ts';
+import type { Address, ClusterId } from '../../../base/pure/ids.ts';
+import type { StartNotes } from '../../journal/directory.ts';
+import { sameDirectory } from '../../peer/same-node.ts';
+import type { Hello } from '../../peer/transport.ts';
+import type { Config, Member } from '../../raft/config.ts';
+import { admit } from '../membership/admission.ts';
+import type { Contacts } from '../membership/contacts.ts';
+import type { Roster } from '../membership/roster.ts';
+import type { NodeHostOptions, NodePorts } from '../node-ports.ts';
+import { RefusalLog } from '../refusal-log.ts';
+import { AddressHints } from './address-hints.ts';
+import { OtherClusters } from './other-clusters.ts';
+import { PeerProcesses } from './peer-processes.ts';
+import { CLONE, cloneError, FOREIGN, lonerError, PENDING } from './refusals.ts';
+import { StartCheck } from './start-check.ts';
+
+const FATAL = /^(wrong-incarnation|wrong-version|not-member|wrong-cluster): (.*)$/s;
+
+/** What `NodeIdentity` needs of its node. */
+export interface IdentityParts {
+  readonly options: NodeHostOptions;
+  readonly ports: NodePorts;
+  readonly contacts: Contacts;
+  readonly roster: () => Roster;
+  readonly host: {
+    readonly self: Member;
+    readonly cluster: ClusterId | null;
+    readonly config: Config;
+    readonly leastFormat: number;
+    fail(error: Error): void;
+  };
+  readonly hasLeader: () => boolean;
+  readonly onRemoved: () => void;
+}
+
+/** Handles the handshakes and refusals of one node. Call `start` when it listens. */
+export class NodeIdentity {
+  /** What this node adds to its handshakes. */
+  readonly hello: Pick<Hello, 'process'>;
+  readonly #parts: IdentityParts;
+  readonly #peers: PeerProcesses;
+  readonly #hints: AddressHints;
+  readonly #refusals = new RefusalLog();
+  readonly #otherClusters: OtherClusters;
+  /** The members that the log had at the start. */
+  #stored: readonly Member[] = [];
+  /** The address of this node among those, if it has started at another. */
+  #movedFrom: Address | null = null;
+  #check: StartCheck | null = null;
+  #isClone = false;
+
+  constructor(parts: IdentityParts) {
+    const { options, ports } = parts;
+    this.#parts = parts;
+    this.#peers = new PeerProcesses(options.id, ports);
+    this.#hints = new AddressHints({
+      ...ports,
+      members: () => this.#members,
+      onChange: () => this.connect(),
+    });
+    this.#otherClusters = new OtherClusters(ports);
+    const { directory, clock } = ports;
+    const startedAtMs = Math.max(0, Math.round(clock.calendar()));
+    const journalPosition = directory?.isIntact === true ? directory.position() : null;
+    this.hello = directory === undefined ? {} : { process: { startedAtMs, journalPosition } };
+  }
+
+  /**
+   * Calls `proceed` once the node may take part, which is at once unless its addresses are new.
+   * `stored` are the members in its log. Returns false if it has to wait for other nodes.
+   */
+  start(stored: readonly Member[], proceed: () => void): boolean {
+    const { options, ports, host } = this.#parts;
+    const { id, incarnation, peerAddress } = host.self;
+    const { directory } = ports;
+    const clone = directory?.notes().clone ?? null;
+    this.#stored = stored;
+    if (clone !== null && clone.original !== peerAddress) {
+      this.#stopAsClone(clone.evidence);
+      return true;
+    }
+    const recorded = stored.find((member) => member.incarnation === incarnation)?.peerAddress;
+    if (recorded !== undefined && recorded !== peerAddress) this.#movedFrom = recorded;
+    if (directory !== undefined) {
+      this.#peers.start(directory.position);
+      this.#hints.start();
+    }
+    const onPassed = (): void => {
+      this.#check = null;
+      this.#note({ join: options.plan.join, clone: null });
+      proceed();
+    };
+    if (!this.#needsCheck()) {
+      onPassed();
+      return true;
+    }
+    const others = stored.filter((one) => one.id !== id).map((one) => one.peerAddress);
+    // A cluster of one may be a separated clone, whose former address is that of its original.
+    const all = others.length === 0 ? [] : stored.map((one) => one.peerAddress);
+    this.#check = new StartCheck({
+      ...ports,
+      id,
+      cluster: host.cluster,
+      others,
+      addresses: () => [...new Set([...all, ...this.#join])],
+      required: () => this.#required(),
+      onPassed,
+    });
+    this.#check.start();
+    return this.#required().length === 0 && options.usesDiscovery !== true;
+  }
+
+  stop(): void {
+    this.#check?.stop();
+    this.#peers.stop();
+    this.#hints.stop();
+  }
+
+  /** Connects to the members, and to the addresses where a clone or another cluster would show. */
+  connect(): void {
+    const { options, ports, contacts, host } = this.#parts;
+    if (this.#check !== null) {
+      this.#check.dial();
+      return;
+    }
+    const { peerAddress } = host.self;
+    const { join } = options.plan;
+    const members = [...host.config.members, ...this.#parts.roster().all];
+    const isWatching = ports.directory !== undefined && peerAddress !== '';
+    // A list with this node's own address is the same on all nodes.
+    if (isWatching && !join.includes(peerAddress)) this.#otherClusters.onMembers(members, join);
+    // A clone that advertises the address of its original finds the original there.
+    const own = isWatching && this.#stored.length > 1 && !contacts.hasLeader ? [peerAddress] : [];
+    contacts.connect(this.#hints.apply(members), [...own, ...this.#otherClusters.vacated]);
+  }
+
+  /** Returns why a node may not become a member, or null. */
+  admitJoin(peer: Hello): ErrorText | null {
+    return this.#admitMember({ ...peer, cluster: null });
+  }
+
+  /** Returns why a peer may not connect, or null. */
+  admit(peer: Hello): string | null {
+    // The port stays open until the owner of a stopped node closes it.
+    if (this.#isClone) return 'the node at this address is a clone, and has stopped';
+    if (this.#check !== null) return this.#check.refusalOf(peer);
+    const refusal = this.#admitMember(peer);
+    if (refusal?.startsWith('wrong-cluster') === true && this.#members.length === 1)
+      this.#otherClusters.onDialled(peer);
+    const member = this.#members.find(({ incarnation }) => incarnation === peer.incarnation);
+    return refusal ?? this.#peers.admit(peer, member?.peerAddress ?? null);
+  }
+
+  onConnected(peer: Hello): void {
+    this.#refusals.forget(peer.peerAddress);
+    this.#peers.onConnected(peer);
+    this.#hints.watch();
+  }
+
+  onRefused(address: Address, reason: string): void {
+    const { host, ports } = this.#parts;
+    const { id, peerAddress } = host.self;
+    this.#check?.onRefused(address, reason);
+    const isOwn = address === peerAddress || address === this.#movedFrom;
+    const isNamed = this.#join.includes(address);
+    const isOfPeer = this.#members.some((one) => one.id !== id && one.peerAddress === address);
+    const isLoner = this.#check !== null && this.#members.length === 1;
+    const [, code, text = ''] = FATAL.exec(reason) ?? [];
+    if (reason === sameDirectory(id) && isOwn) this.#onClone(`${id} was running at ${address}`);
+    else if (reason === sameDirectory(id) && this.#check !== null)
+      // Either of the two may be the real one, so nothing is recorded.
+      this.#stopAsClone(`${id} was running at ${address}`);
+    else if (this.#otherClusters.vacated.includes(address)) {
+      if (code === 'wrong-cluster') this.#otherClusters.onFound(address);
+    } else if (reason.startsWith(CLONE)) this.#onClone(reason.slice(CLONE.length));
+    else if (isOwn && !isNamed && !isOfPeer)
+      ports.logger.debug?.('not a clone', { address, reason });
+    else if (isLoner && (reason === FOREIGN || code === 'wrong-cluster'))
+      host.fail(lonerError(id, host.cluster, address));
+    else if (code === 'wrong-cluster' && this.#members.length > 1) {
+      // An unrelated node may have taken over a member's address, so this node goes on.
+      if (this.#parts.hasLeader()) this.#otherClusters.onFound(address);
+      else this.#refusals.log(address, reason, ports.logger);
+    } else if (!reason.includes(PENDING)) {
+      this.#refusals.log(address, reason, ports.logger);
+      if (code !== undefined) this.#onRejected(new QuorliteError(code as ErrorCode, text));
+    }
+  }
+
+  get #members(): readonly Member[] {
+    const { members } = this.#parts.host.config;
+    return members.length > 0 ? members : this.#stored;
+  }
+
+  /** The join addresses of other nodes. */
+  get #join(): readonly Address[] {
+    const { contacts, host } = this.#parts;
+    return contacts.plan.join.filter((address) => address !== host.self.peerAddress);
+  }
+
+  get #hasNewJoin(): boolean {
+    const { join } = must(this.#parts.ports.directory, () => 'No directory').notes();
+    return this.#join.some((address) => !join.includes(address));
+  }
+
+  #admitMember(peer: Hello): ErrorText | null {
+    const { options, host, roster } = this.#parts;
+    const { cluster, config, leastFormat } = host;
+    return admit({ id: options.id, cluster, config, removed: roster().removed, leastFormat }, peer);
+  }
+
+  #needsCheck(): boolean {
+    const { ports, options } = this.#parts;
+    if (ports.directory === undefined || this.#stored.length === 0) return false;
+    const hasMoved = this.#movedFrom !== null;
+    if (this.#stored.length > 1) return hasMoved;
+    // The only member of a cluster meets other nodes only through its join addresses.
+    return (
+      this.#hasNewJoin || (hasMoved && (this.#join.length > 0 || options.usesDiscovery === true))
+    );
+  }
+
+  /** Returns the join addresses if they contradict the log: they are new, and name no member. */
+  #required(): readonly Address[] {
+    const join = this.#join;
+    const namesMember = this.#stored.some(({ peerAddress }) => join.includes(peerAddress));
+    return this.#stored.length > 1 && this.#hasNewJoin && !namesMember ? join : [];
+  }
+
+  #onRejected(error: QuorliteError): void {
+    if (error.code !== 'not-member') this.#parts.host.fail(error);
+    // A removed node needs its log, which names the members to join again. It is then told anew.
+    else if (this.#check === null) {
+      this.#parts.roster().onRefused();
+      this.#parts.onRemoved();
+    } else this.#check.pass();
+  }
+
+  #onClone(evidence: string): void {
+    const { host, ports, hasLeader } = this.#parts;
+    const original = this.#movedFrom;
+    // A node that works at its recorded address goes on: the peer may have met the clone first.
+    if (original === null && hasLeader()) {
+      this.#refusals.log(host.self.peerAddress, `${CLONE}${evidence}`, ports.logger);
+      return;
+    }
+    if (original !== null) this.#note({ clone: { original, evidence } });
+    this.#stopAsClone(evidence);
+  }
+
+  #stopAsClone(evidence: string): void {
+    const { host, ports } = this.#parts;
+    this.#isClone = true;
+    ports.transport.connect([]);
+    host.fail(cloneError(host.self.id, evidence));
+  }
+
+  /** A failure is only logged, because a node must start on a full disk. */
+  #note(notes: Partial<StartNotes>): void {
+    const { directory, logger } = this.#parts.ports;
+    try {
+      directory?.note(notes);
+    } catch (error) {
+      logger.warn?.('Cannot update quorlite.json', { reason: messageOf(error) });
+    }
+  }
+}

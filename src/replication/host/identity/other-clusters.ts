@@ -1,0 +1,68 @@
+/**
+ * The first node of a cluster often has no join addresses. If it starts again without its data, it
+ * creates a second cluster, and only the former members can notice that. So they keep dialling it.
+ */
+
+import type { Address } from '../../../base/pure/ids.ts';
+import type { Hello } from '../../peer/transport.ts';
+import type { Member } from '../../raft/config.ts';
+import type { NodePorts } from '../node-ports.ts';
+
+/** The error is repeated this often, while its cause lasts. */
+const REPEAT_MS = 60_000;
+
+/** Reports a second cluster, on both of its sides. */
+export class OtherClusters {
+  readonly #ports: Pick<NodePorts, 'clock' | 'logger'>;
+  /** The members that this process has seen at its join addresses. */
+  readonly #seeds = new Map<Address, Member>();
+  #vacated: readonly Address[] = [];
+  #loggedAtMs = -Infinity;
+
+  constructor(ports: Pick<NodePorts, 'clock' | 'logger'>) {
+    this.#ports = ports;
+  }
+
+  /** The join addresses whose members were removed. */
+  get vacated(): readonly Address[] {
+    return this.#vacated;
+  }
+
+  /** Updates `vacated`. `seeds` are the addresses of nodes that may have no join addresses. */
+  onMembers(members: readonly Member[], seeds: readonly Address[]): void {
+    for (const member of members)
+      if (seeds.includes(member.peerAddress)) this.#seeds.set(member.peerAddress, member);
+    const isGone = ({ incarnation }: Member): boolean =>
+      members.every((member) => member.incarnation !== incarnation);
+    this.#vacated = [...this.#seeds.values()].filter(isGone).map((one) => one.peerAddress);
+  }
+
+  /** Call it when this node, the only member of its cluster, is dialled from another. */
+  onDialled({ id, peerAddress, cluster }: Hello): void {
+    this.#log('This node is a cluster of its own, but another cluster expects a member here', {
+      peer: id,
+      address: peerAddress,
+      cluster,
+      advice:
+        'The two clusters do not share their writes. If this node replaces a lost one, stop it, ' +
+        `set its data directory aside, and start it with --join ${peerAddress}`,
+    });
+  }
+
+  /** Call it when this node, whose cluster works, has dialled a node of another. */
+  onFound(address: Address): void {
+    this.#log('Another cluster runs at the address of a member or former member', {
+      address,
+      advice:
+        'The two clusters do not share their writes. If that node replaces a lost one, stop it, ' +
+        'set its data directory aside, and start it with --join. Change nothing on this node',
+    });
+  }
+
+  #log(message: string, fields: Readonly<Record<string, string | null>>): void {
+    const { clock, logger } = this.#ports;
+    if (clock.now() - this.#loggedAtMs < REPEAT_MS) return;
+    this.#loggedAtMs = clock.now();
+    logger.error?.(message, fields);
+  }
+}
