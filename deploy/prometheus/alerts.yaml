@@ -138,6 +138,14 @@ groups:
         annotations:
           summary: 'The application on {{ $labels.instance }} has {{ $value }} files that are not protected'
           runbook: docs/runbook/QuorliteFileUnprotected.md
+      - alert: QuorliteCertificateExpires
+        expr: >-
+          quorlite_certificate_expiry_timestamp_seconds{kind="certificate"} - time() < 14 * 86400
+          or quorlite_certificate_expiry_timestamp_seconds{kind="ca"} - time() < 60 * 86400
+        labels: { severity: warning }
+        annotations:
+          summary: 'The {{ $labels.kind }} for the {{ $labels.port }} port of {{ $labels.instance }} ends soon, or has ended'
+          runbook: docs/runbook/QuorliteCertificateExpires.md
       - alert: QuorliteClockWrong
         expr: abs(quorlite_clock_offset_seconds) > 2 or increase(quorlite_clock_steps_back_total[1h]) > 0
         for: 1m

@@ -1,3 +1,4 @@
+import { CertificateWatch } from '../base/net/certificate-watch.ts';
 import { PeerTls } from '../base/net/tls-peers.ts';
 import type { Clock } from '../base/pure/clock.ts';
 import { messageOf, QuorliteError } from '../base/pure/errors.ts';
@@ -28,7 +29,7 @@ import { authenticatesPeers } from './check.ts';
 import { guardOf } from './join-guard.ts';
 import type { NodeSettings } from './node-settings.ts';
 import { makeDatabases, openNode } from './open-node.ts';
-import type { Servers, Shown } from './servers.ts';
+import type { Servers, Shown, startServers } from './servers.ts';
 
 /** Time allowed for running requests to finish at shutdown. */
 const GRACE_MS = 10_000;
@@ -39,6 +40,7 @@ const NO_SERVERS: Servers = {
   httpUrl: null,
   clientAddress: '',
   grpcAddress: '',
+  enter: () => {},
   stop: () => Promise.resolve(),
 };
 
@@ -85,16 +87,12 @@ export async function assembleNode(
   const releases = archive?.mayRestore
     ? [databases.readiness.hold('the cluster is being restored'), application.hold()]
     : [];
-  const parts = { databases, users, backups, archive, sinks, discovery, application };
-  const peerTls = settings.tls === null ? null : new PeerTls(settings.tls, logger);
+  const certificates = new CertificateWatch(logger);
+  const parts = { databases, certificates, users, backups, archive, sinks, discovery, application };
+  const peerTls = peerTlsOf(settings, certificates);
   let node: RunningNode;
   // The callback is only called once a leader is known, so `node` is assigned by then.
-  const server =
-    settings.http === null && settings.grpc === undefined
-      ? NO_SERVERS
-      : await (
-          await import('./servers.ts')
-        ).startServers(settings, parts, (id) => node.grpcAddressOf(id));
+  const server = await serversOf(settings, parts, (id) => node.grpcAddressOf(id));
   const { httpUrl, clientAddress, grpcAddress } = server;
   try {
     const initialFile = backups?.initialFile ?? null;
@@ -109,6 +107,7 @@ export async function assembleNode(
       usesDiscovery: discovery !== null,
       isArchived: (settings.archive ?? null) !== null,
       onEntered: async (entered: ClusterParts): Promise<void> => {
+        server.enter(entered.node);
         application.enter(entered, databases);
         if (databases.separation !== null) await databases.separation;
         await archive?.start(entered, alignVolumes);
@@ -151,7 +150,20 @@ function sinksOf(
   return new Sinks({ clock, open: sparingOrigin(openSink, origin), directory, own, logger });
 }
 
+function peerTlsOf({ tls, logger }: NodeSettings, certificates: CertificateWatch): PeerTls | null {
+  if (tls === null) return null;
+  const peerTls = new PeerTls(tls, logger);
+  certificates.add('peer', peerTls.store);
+  return peerTls;
+}
+
 // The code of a service is loaded only if the node needs it.
+
+async function serversOf(...given: Parameters<typeof startServers>): Promise<Servers> {
+  const [{ http, grpc }] = given;
+  if (http === null && grpc === undefined) return NO_SERVERS;
+  return await (await import('./servers.ts')).startServers(...given);
+}
 
 async function backupsOf(settings: NodeSettings): Promise<AutoBackups | null> {
   if (settings.autoBackup === null && settings.autoRestore === null) return null;
@@ -171,7 +183,16 @@ async function archiveOf(
 
 function runServices(
   node: RunningNode,
-  { server, backups, archive, sinks, discovery, application, clientAddress }: Services,
+  {
+    server,
+    backups,
+    archive,
+    sinks,
+    discovery,
+    application,
+    certificates,
+    clientAddress,
+  }: Services,
   settings: NodeSettings,
 ): Pick<RunningNode, 'stop' | 'stopped'> {
   const { sidecar } = settings;
@@ -193,7 +214,9 @@ function runServices(
     failure = QuorliteError.from(error, 'disk');
     await node.stop();
   });
+  certificates.start();
   void stopped.then(() => {
+    certificates.stop();
     ending.abort();
     application.stop();
   });

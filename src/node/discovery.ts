@@ -50,7 +50,14 @@ export function discoveryOf({
 export async function useDiscovery(
   node: RunningNode,
   { discovery, clientAddress }: { readonly discovery: Discovery; readonly clientAddress: Address },
-  { role, peerAdvertise, bootstrapExpect: expect, clusterSecret, logger }: NodeSettings,
+  {
+    role,
+    peerAdvertise,
+    bootstrapExpect: expect,
+    clusterSecret,
+    clusterSecrets,
+    logger,
+  }: NodeSettings,
 ): Promise<void> {
   const { id, database, stopped } = node;
   const ending = new AbortController();
@@ -61,7 +68,8 @@ export async function useDiscovery(
     peerAddress: peerAdvertise ?? node.peerAddress,
     clientUrl: clientAddress === '' ? '' : clientUrl(clientAddress),
   };
-  discovery.listen?.({ address: node.peerAddress, secret: clusterSecret ?? '' }, ending.signal);
+  const secrets = clusterSecrets ?? { current: [clusterSecret ?? ''] };
+  discovery.listen?.({ address: node.peerAddress, secrets }, ending.signal);
   const mayBootstrap = role === 'voter';
   await guide({ node, discovery, self, mayBootstrap, expect, logger }, ending.signal);
   const leader = () => (database.leader()?.id === id ? self : null);

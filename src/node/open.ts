@@ -1,6 +1,7 @@
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 
+import { loadSecrets } from '../base/net/cluster-secrets.ts';
 import {
   completeTls,
   type PeerTlsSettings,
@@ -81,6 +82,8 @@ export interface OpenOptions extends Partial<Defaults> {
   readonly replaceAfterMs?: number;
   /** The secret shared by all nodes. Required when they are on different machines. */
   readonly secret?: string;
+  /** A file with the secret, instead of `secret`. It can change while the node runs. */
+  readonly secretFile?: string;
   /**
    * Certificates for connections between nodes. Set them on all nodes or on none. If omitted,
    * connections are not encrypted. See docs/tls.md.
@@ -216,6 +219,7 @@ const OPEN_OPTIONS: NamesOf<OpenOptions> = {
   copies: true,
   replaceAfterMs: true,
   secret: true,
+  secretFile: true,
   tls: { ...SERVER_TLS, verifyName: true, noVerify: true } satisfies NamesOf<OpenOptions['tls']>,
   transport: true,
   id: true,
@@ -365,7 +369,10 @@ function settingsOf(options: OpenOptions): NodeSettings {
     peerAdvertise: options.advertise ?? null,
     join: peers.length === 0 ? join : peers,
     bootstrapExpect: peers.length === 0 ? 0 : new Set([...peers, self]).size,
-    clusterSecret: options.secret ?? null,
+    ...loadSecrets(
+      { secret: options.secret ?? null, file: options.secretFile ?? null },
+      options.logger ?? silentLogger,
+    ),
     auth: options.auth ?? null,
     jwtKey: options.jwtKey,
     tls: options.tls === undefined ? null : completeTls(options.tls),

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 
+import type { CertificateWatch } from '../base/net/certificate-watch.ts';
 import { HTTP_PROTOCOLS, TlsAcceptor } from '../base/net/tls-acceptor.ts';
 import { CredentialStore } from '../base/net/tls-credentials.ts';
 import { clientUrl, parseAddress, secureClientAddress } from '../base/pure/address.ts';
@@ -12,10 +13,12 @@ import type { ArchiveService } from '../cluster/archive/service.ts';
 import type { AutoBackups } from '../cluster/backups/auto-backups.ts';
 import type { NodeDatabases } from '../cluster/databases/databases.ts';
 import type { Discovery } from '../cluster/discovery/discovery.ts';
+import type { DatabaseNode } from '../cluster/local/database-node.ts';
 import type { Sinks } from '../cluster/sinks/sinks.ts';
 import type { BackupCounts } from '../database/requests/report.ts';
 import { writeApplicationMetrics } from '../server/metrics/application-metrics.ts';
 import { writeClockMetrics } from '../server/metrics/clock-metrics.ts';
+import { writeCredentialMetrics } from '../server/metrics/credential-metrics.ts';
 import type { Exposition } from '../server/metrics/exposition.ts';
 import { writeHistoryMetrics } from '../server/metrics/history-metrics.ts';
 import { writePlacementMetrics } from '../server/metrics/placement-metrics.ts';
@@ -33,6 +36,8 @@ export interface Servers {
   readonly clientAddress: Address;
   /** The advertised gRPC address. Empty if the gRPC server is off. */
   readonly grpcAddress: Address;
+  /** Call it when the node has become a member. */
+  enter(node: DatabaseNode): void;
   /** Rejects new requests, and waits at most `graceMs` for running requests to finish. */
   stop(graceMs: number): Promise<void>;
 }
@@ -44,6 +49,7 @@ export interface Shown {
   readonly sinks: Sinks;
   readonly discovery: Discovery | null;
   readonly application: Application;
+  readonly certificates: CertificateWatch;
 }
 
 type Parts = Shown & Pick<HttpServerOptions, 'users'> & { readonly databases: NodeDatabases };
@@ -64,13 +70,13 @@ export async function startServers(
   // If both HTTP and gRPC are enabled, each gets half of the available file descriptors.
   const descriptors = connectionsPossible() / (settings.proxy === undefined ? 1 : 2);
   const connectionsMax = Math.ceil(descriptors / (http && grpc ? 2 : 1));
-  const common = { logger, connectionsMax };
+  const common = { logger, connectionsMax, certificates: given.certificates };
   let grpcAddress = '';
   const server =
     http &&
     new HttpServer({
       ...parts,
-      ...optionsOf(http, HTTP_PROTOCOLS, common),
+      ...optionsOf(http, 'http', common),
       sections: () => ({ ...parts.sections(), ...(grpc && { grpc: { addr: grpcAddress } }) }),
       directory: parts.databases.users,
       version: VERSION,
@@ -89,7 +95,7 @@ export async function startServers(
         import('../server/grpc/server.ts'),
       );
       const inFlight = server?.inFlight ?? null;
-      const options = { ...parts, ...optionsOf(grpc, ['h2'], common), inFlight, addressOf };
+      const options = { ...parts, ...optionsOf(grpc, 'grpc', common), inFlight, addressOf };
       const listener = await startGrpcServer(grpc.listen, options);
       running.push(listener);
       grpcAddress = grpc.advertise ?? listener.address;
@@ -103,13 +109,19 @@ export async function startServers(
     (http?.tls ?? null) === null ? address : secureClientAddress(address);
   const httpUrl = server === null ? null : clientUrl(withScheme(server.address));
   const clientAddress = server === null ? '' : withScheme(http?.advertise ?? server.address);
-  return { httpUrl, clientAddress, grpcAddress, stop };
+  return {
+    httpUrl,
+    clientAddress,
+    grpcAddress,
+    stop,
+    enter: (node) => server?.documents.enter(node),
+  };
 }
 
 /** Returns what the services add to `/status` and `/metrics`. */
 function reportsOf(
-  { application, backups, archive, sinks, discovery, databases }: Parts,
-  { sidecar }: NodeSettings,
+  { application, backups, archive, sinks, discovery, databases, certificates }: Parts,
+  { sidecar, clusterSecret, clusterSecrets }: NodeSettings,
 ) {
   const { unprotected } = application;
   return {
@@ -134,6 +146,8 @@ function reportsOf(
       writeClockMetrics(out, databases.clock);
       writePlacementMetrics(out, databases.placement.counts());
       writeApplicationMetrics(out, application);
+      const secrets = clusterSecrets?.current.length ?? Number(clusterSecret !== null);
+      writeCredentialMetrics(out, certificates.ends, secrets);
       sidecar?.writeMetrics(out);
     },
   };
@@ -141,16 +155,26 @@ function reportsOf(
 
 function optionsOf(
   { listen, advertise, allowHosts, bodyBytesMax, tls }: GrpcSettings,
-  protocols: readonly string[],
-  { logger, connectionsMax }: { readonly logger: Logger; readonly connectionsMax: number },
+  port: 'http' | 'grpc',
+  {
+    logger,
+    connectionsMax,
+    certificates,
+  }: Pick<Shown, 'certificates'> & { readonly logger: Logger; readonly connectionsMax: number },
 ): Pick<HttpServerOptions, 'hosts' | 'tls' | 'limits'> {
   const own = [listen, advertise ?? listen].map((address) => parseAddress(address)?.host ?? '');
+  const protocols = port === 'http' ? HTTP_PROTOCOLS : ['h2'];
   const timeoutMs = DEFAULT_HTTP_LIMITS.headersTimeoutMs;
   return {
     hosts: own.concat(allowHosts),
     tls:
       tls &&
-      new TlsAcceptor({ ...tls, store: new CredentialStore(tls, logger), protocols, timeoutMs }),
+      new TlsAcceptor({
+        ...tls,
+        store: certificates.add(port, new CredentialStore(tls, logger)),
+        protocols,
+        timeoutMs,
+      }),
     limits: {
       ...DEFAULT_HTTP_LIMITS,
       bodyBytesMax,

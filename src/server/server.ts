@@ -12,11 +12,12 @@ import type { BackupCounts } from '../database/requests/report.ts';
 import type { WriteQueueOptions } from '../sqlite/request/write-queue-options.ts';
 import { applicationRoutes, type ApplicationSource } from './admin/application-routes.ts';
 import { backupRoutes } from './admin/backup-routes.ts';
-import { clusterRoutes, type ServerStatus } from './admin/cluster-routes.ts';
+import { clusterRoutes, ownStatus, type ServerStatus } from './admin/cluster-routes.ts';
 import { consoleRoutes } from './admin/console-routes.ts';
 import { databaseRoutes } from './admin/database-routes.ts';
 import { activeRoutes, healthRoutes, type MoreChecks } from './admin/health-routes.ts';
 import { monitoringRoutes } from './admin/monitoring-routes.ts';
+import { type DocumentRequest, NodeDocuments } from './admin/node-documents.ts';
 import { placementRoutes } from './admin/placement-routes.ts';
 import { profileRoutes } from './admin/profile-routes.ts';
 import { userRoutes } from './admin/user-routes.ts';
@@ -46,7 +47,7 @@ import { PlainConnections } from './http/plain-connections.ts';
 import { Answers } from './http/response.ts';
 import { Router } from './http/router.ts';
 import { tracedRoutes } from './http/traced-routes.ts';
-import type { MonitoringSources } from './metrics/metrics.ts';
+import { metricsText, type MonitoringSources } from './metrics/metrics.ts';
 import { ProcessMeasures } from './metrics/process-measures.ts';
 import { RequestMeasures } from './metrics/requests.ts';
 import { libsqlRoutes } from './replicas/libsql.ts';
@@ -106,6 +107,7 @@ export class HttpServer {
   readonly routes: Readonly<Record<string, Route>>;
   /** Counts the database requests in progress. Shared with the gRPC server. */
   readonly inFlight: InFlight;
+  readonly documents: NodeDocuments = new NodeDocuments((request) => this.#document(request));
   readonly #options: HttpServerOptions;
   readonly #server: Server;
   readonly #answers: Answers;
@@ -142,7 +144,12 @@ export class HttpServer {
     this.inFlight = inFlight;
     this.routes = tracedRoutes({
       ...new DataRoutes({ answers, inFlight, queues: this.#queues }).routes,
-      ...clusterRoutes({ answers, logger, server: () => this.#status() }),
+      ...clusterRoutes({
+        answers,
+        logger,
+        server: () => this.#status(),
+        documents: this.documents,
+      }),
       ...backupRoutes({ answers, logger }),
       ...changeRoutes({ answers, gate, subscribers: this.#subscribers }),
       ...tursoRoutes({ answers, subscribers: this.#subscribers }),
@@ -156,7 +163,7 @@ export class HttpServer {
       ...activeRoutes(answers, () => options.isActive?.() === true),
       ...applicationRoutes(answers, options.applicationControl),
       ...hranaRoutes({ answers, inFlight, version }),
-      ...monitoringRoutes(answers, this.#monitoring),
+      ...monitoringRoutes(answers, this.#monitoring, this.documents),
       ...profileRoutes(answers),
       ...consoleRoutes({ answers, databases, asksUsers }),
       ...otherRoutes(answers),
@@ -409,6 +416,14 @@ export class HttpServer {
       backups: backupCounts,
       writeMore: this.#options.writeMetrics,
     };
+  }
+
+  async #document(request: DocumentRequest): Promise<string> {
+    if (request.kind === 'metrics') return metricsText(this.#monitoring);
+    const { databases, logger } = this.#options;
+    const sources = { logger, server: () => this.#status() };
+    const database = await databases.find(request.database);
+    return JSON.stringify(await ownStatus(sources, database, request.timeoutMs));
   }
 
   #status(): ServerStatus {

@@ -13,6 +13,7 @@ import { addDatabaseCommands } from './database/commands.ts';
 import { addDoctorCommands } from './doctor/commands.ts';
 import { addExecCommand } from './exec/command.ts';
 import { addImportCommand } from './import/command.ts';
+import { addInitCommand } from './init/command.ts';
 import {
   backupOptions,
   demoOptions,
@@ -79,6 +80,7 @@ function addNodes(program: Command, onExit: (code: number) => void): void {
     onExit,
   );
   addSidecarCommands(program, onExit);
+  addInitCommand(program, onExit);
 }
 
 function addTrials(program: Command, onExit: (code: number) => void): void {

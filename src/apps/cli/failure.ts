@@ -1,10 +1,15 @@
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { addressSpaceLimit } from './obstacles.ts';
 
 const FREE_SPACE = 'Free some space and start again; no acknowledged writes were lost';
 
-/** Formats a fatal error as one line, and adds advice if the disk is full. */
+const NO_MEMORY = /allocation failed|(?:could not|cannot) allocate|out of memory/i;
+
+/** Formats a fatal error as one line, and adds advice if the disk or address space is full. */
 export function describeFailure(error: unknown): string {
   const message = messageOf(error).replaceAll(/\s*\n\s*/g, ' ');
+  const limit = NO_MEMORY.test(message) ? addressSpaceLimit() : null;
+  if (limit !== null) return `${message}. ${limit.problem}. ${limit.remedy}`;
   const full = error instanceof QuorliteError && error.code === 'disk-full';
   return full ? `${message}. ${FREE_SPACE}` : message;
 }

@@ -145,3 +145,21 @@ test('CredentialStore loads a rejected key once its permissions are corrected', 
   pass();
   assert.equal(store.current.cert.toString(), second.cert);
 });
+
+test('CredentialStore replaces a valid certificate only by one within its dates', (t) => {
+  using folder = new CertificateFolder();
+  const pass = clockOf(t);
+  const lines: string[] = [];
+  const files = { ...folder.pair('n', first), ca: null };
+  const store = new CredentialStore(files, recordingLogger(lines));
+  const expired = authority.issue({ commonName: 'n', from: daysFromNow(-3), to: daysFromNow(-2) });
+  const early = authority.issue({ commonName: 'early', from: daysFromNow(0.25) });
+  for (const issued of [expired, early]) {
+    folder.pair('n', issued);
+    pass();
+    assert.equal(store.current.cert.toString(), first.cert);
+  }
+  assert.match(lines.join('\n'), /^error .*n.crt expired on.*\nerror .*is not valid before.*$/);
+  t.mock.timers.enable({ apis: ['Date'], now: daysFromNow(0.5) });
+  assert.equal(store.current.cert.toString(), early.cert);
+});

@@ -2,8 +2,10 @@ import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { createSecureContext, type SecureContext } from 'node:tls';
 
+import { must } from '../pure/assert.ts';
 import { messageOf, QuorliteError } from '../pure/errors.ts';
 import type { Logger } from '../pure/logger.ts';
+import { FileChanges } from '../system/file-changes.ts';
 import { readPemFile } from '../system/settings-file.ts';
 
 /** Paths of the TLS certificate and key files, in PEM format. */
@@ -22,10 +24,20 @@ export interface Credentials {
   readonly key: Buffer;
   readonly ca: Buffer | undefined;
   readonly context: SecureContext;
+  readonly required: readonly RequiredCertificate[];
 }
 
-/** Minimum interval between checks for changed files. Only new connections trigger a check. */
-const CHECK_INTERVAL_MS = 1_000;
+/** Whether a certificate is in the node's own chain, or is that of its CA. */
+export type CertificateKind = 'certificate' | 'ca';
+
+/** The certificate in `file` whose end makes connections fail. */
+export interface RequiredCertificate {
+  readonly kind: CertificateKind;
+  readonly file: string;
+  readonly certificate: X509Certificate;
+}
+
+const PEM_CERTIFICATE = /-----BEGIN ([A-Z0-9 ]*CERTIFICATE)-----[^-]+-----END \1-----/g;
 
 /** Permission bits that a private key file must not have: any access by group or others. */
 const FORBIDDEN_MODE = 0o077;
@@ -38,51 +50,62 @@ const FORBIDDEN_MODE_FOR_ROOT = 0o037;
 /**
  * Holds this node's certificate and reloads it when its files change. If the new files are invalid,
  * it logs the error once and keeps the previous certificate.
+ * A certificate outside its dates never replaces one within them.
  */
 export class CredentialStore {
   readonly files: CertificateFiles;
   readonly #logger: Logger;
   #credentials: Credentials;
-  #stamp: string;
-  #checkedAtMs = performance.now();
+  readonly #changes: FileChanges;
+  /** What the files have now, while its dates keep it from being used. */
+  #waiting: Credentials | null = null;
 
   /** @throws {QuorliteError} `configuration` when the files cannot be used */
   constructor(files: CertificateFiles, logger: Logger) {
     this.files = files;
     this.#logger = logger;
-    this.#stamp = stampOf(files);
+    this.#changes = new FileChanges(
+      [files.cert, files.key, files.ca].filter((one) => one !== null),
+    );
     this.#credentials = readCredentials(files);
     this.#warnOfDates();
   }
 
   /** The credentials to use for a new connection, reloaded if the files have changed. */
   get current(): Credentials {
-    const now = performance.now();
-    if (now - this.#checkedAtMs >= CHECK_INTERVAL_MS) {
-      this.#checkedAtMs = now;
-      this.#reloadIfChanged();
+    if (this.#changes.poll()) this.#reload();
+    if (this.#waiting !== null && this.#objectionTo(this.#waiting) === null) {
+      this.#credentials = this.#waiting;
+      this.#waiting = null;
+      const { cert } = this.files;
+      this.#logger.info?.('Reloaded the TLS certificate for new connections', { cert });
+      this.#warnOfDates();
     }
     return this.#credentials;
   }
 
-  #reloadIfChanged(): void {
-    // Record the files' metadata before reading them. If they change during the read, the next
-    // check then sees a difference and reloads them.
-    const stamp = stampOf(this.files);
-    if (stamp === this.#stamp) return;
-    this.#stamp = stamp;
-    const { cert } = this.files;
+  #reload(): void {
+    let reason: string | null;
+    this.#waiting = null;
     try {
-      this.#credentials = readCredentials(this.files);
-      this.#logger.info?.('Reloaded the TLS certificate for new connections', { cert });
-      this.#warnOfDates();
+      this.#waiting = readCredentials(this.files);
+      reason = this.#objectionTo(this.#waiting);
     } catch (error) {
-      const reason = messageOf(error);
-      this.#logger.error?.('Cannot load the new certificate; keeping the old one', {
-        cert,
-        reason,
-      });
+      reason = messageOf(error);
     }
+    if (reason === null) return;
+    const { cert } = this.files;
+    this.#logger.error?.('Cannot load the new certificate; keeping the old one', { cert, reason });
+  }
+
+  /** Says which certificate of `next` is outside its dates while the one in use is not. */
+  #objectionTo(next: Credentials): string | null {
+    for (const [at, { file, certificate }] of next.required.entries()) {
+      const problem = dateProblem(certificate);
+      const used = must(this.#credentials.required[at], () => `${file} was not loaded`).certificate;
+      if (problem !== null && dateProblem(used) === null) return `${file} ${problem}`;
+    }
+    return null;
   }
 
   #warnOfDates(): void {
@@ -102,24 +125,6 @@ export function dateProblem(certificate: X509Certificate): string | null {
   return null;
 }
 
-/**
- * Returns a fingerprint of the certificate files. The fingerprint changes whenever the content,
- * permissions or symlink target of one of the files changes.
- */
-function stampOf({ cert, key, ca }: CertificateFiles): string {
-  const stamps = [cert, key, ca].map((path) => {
-    if (path === null) return '';
-    try {
-      const status = statSync(path, { bigint: true });
-      return `${status.ino}-${status.size}-${status.mtimeNs}-${status.mode}-${status.ctimeNs}`;
-    } catch (error) {
-      // There is no need to throw. The caller reports the problem when it tries to read the file.
-      return messageOf(error);
-    }
-  });
-  return stamps.join();
-}
-
 function readCredentials(files: CertificateFiles): Credentials {
   const cert = readPem(files.cert, 'certificate');
   const key = readPem(files.key, 'private key');
@@ -127,11 +132,30 @@ function readCredentials(files: CertificateFiles): Credentials {
   const privateKey = parse(files.key, 'private key', () => createPrivateKey(key));
   checkKey(files, certificate, privateKey);
   const ca = files.ca === null ? undefined : readPem(files.ca, 'CA certificate');
+  const chain = certificatesIn(files.cert, 'certificate', cert);
+  const required: RequiredCertificate[] = [
+    { kind: 'certificate', file: files.cert, certificate: firstOf(chain) },
+  ];
   if (ca !== undefined && files.ca !== null) {
-    parse(files.ca, 'CA certificate', () => new X509Certificate(ca));
+    // Of several authorities, those count that have signed this node. The last to end is enough.
+    const all = certificatesIn(files.ca, 'CA certificate', ca).reverse();
+    const issuer = all.find((one) => chain.some((signed) => signed.verify(one.publicKey)));
+    required.push({ kind: 'ca', file: files.ca, certificate: issuer ?? firstOf(all) });
   }
   const context = parse(files.cert, 'certificate', () => createSecureContext({ cert, key, ca }));
-  return { cert, key, ca, context };
+  return { cert, key, ca, context, required };
+}
+
+/** Returns the certificates of a file, at least one, in the order of their ends. */
+function certificatesIn(path: string, what: string, pem: Buffer): X509Certificate[] {
+  const blocks = pem.toString('latin1').match(PEM_CERTIFICATE) ?? [pem];
+  return blocks
+    .map((block) => parse(path, what, () => new X509Certificate(block)))
+    .sort((a, b) => a.validToDate.getTime() - b.validToDate.getTime());
+}
+
+function firstOf(certificates: readonly X509Certificate[]): X509Certificate {
+  return must(certificates[0], () => 'A file without a certificate was accepted');
 }
 
 function checkKey(files: CertificateFiles, certificate: X509Certificate, key: KeyObject): void {

@@ -19,6 +19,10 @@ export class PeerTls {
     this.#store = new CredentialStore(settings, logger);
   }
 
+  get store(): CredentialStore {
+    return this.#store;
+  }
+
   /** Creates the acceptor for incoming peer connections. `protocols` are the ALPN protocols. */
   acceptor(timeoutMs: number, protocols: readonly string[] = []): TlsAcceptor {
     return new TlsAcceptor({ ...this.#settings, store: this.#store, protocols, timeoutMs });

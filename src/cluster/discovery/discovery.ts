@@ -1,3 +1,4 @@
+import type { ClusterSecrets } from '../../base/net/cluster-secrets.ts';
 import type { Address, Incarnation, NodeId } from '../../base/pure/ids.ts';
 
 /** The ways to find the nodes of a cluster. rqlite supports all of them except `gossip`. */
@@ -39,7 +40,10 @@ export interface Discovery {
   readonly mode: DiscoveryMode;
 
   /** Listens on `address` for other nodes until `signal` is aborted. Only gossip needs this. */
-  listen?(at: { readonly address: Address; readonly secret: string }, signal: AbortSignal): void;
+  listen?(
+    at: { readonly address: Address; readonly secrets: ClusterSecrets },
+    signal: AbortSignal,
+  ): void;
 
   /** Looks up the addresses of the nodes. */
   find(signal: AbortSignal): Promise<Found>;

@@ -2,6 +2,7 @@ import { createHmac, randomInt, timingSafeEqual } from 'node:crypto';
 import { createSocket, type Socket } from 'node:dgram';
 import { isIPv6 } from 'node:net';
 
+import type { ClusterSecrets } from '../../base/net/cluster-secrets.ts';
 import { parseAddress } from '../../base/pure/address.ts';
 import { ByteReader, ByteWriter } from '../../base/pure/bytes.ts';
 import type { Fields } from '../../base/pure/fields.ts';
@@ -56,20 +57,24 @@ class Gossip implements Discovery {
   }
 
   listen(
-    { address, secret }: { readonly address: Address; readonly secret: string },
+    { address, secrets }: { readonly address: Address; readonly secrets: ClusterSecrets },
     signal: AbortSignal,
   ): void {
-    const key = `gossip ${this.#settings.key} ${secret}`;
+    const keys = (): string[] =>
+      secrets.current.map((secret) => `gossip ${this.#settings.key} ${secret}`);
     const { host = '', port = 0 } = parseAddress(address) ?? {};
     const socket = createSocket({ type: isIPv6(host) ? 'udp6' : 'udp4', signal });
     socket.on('error', (error) => {
       this.#failure = listenError('peers', `${address} (UDP)`, error);
     });
-    socket.on('message', (bytes) => this.#merge(decodeGossip(bytes, key)));
+    socket.on('message', (bytes) => this.#merge(keys().flatMap((key) => decodeGossip(bytes, key))));
     socket.bind(port, host, () => {
-      const timer = setInterval(() => this.#sendRound(socket, key), ROUND_MS);
+      const send = (): void => {
+        for (const key of keys()) this.#sendRound(socket, key);
+      };
+      const timer = setInterval(send, ROUND_MS);
       socket.once('close', () => clearInterval(timer));
-      this.#sendRound(socket, key);
+      send();
     });
   }
 

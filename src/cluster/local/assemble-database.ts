@@ -92,6 +92,7 @@ export function assembleDatabase(
     onlyReads: (statements, rights) =>
       replica.isOutside ? statements.every(isSingleSelect) : machine.onlyReads(statements, rights),
     connected: () => transport.connected(),
+    refusalAt: (address) => host.refusalAt(address),
     usable: () =>
       !replica.core.status().recovering &&
       !replica.damaged &&

@@ -1,3 +1,4 @@
+import type { ClusterSecrets } from '../../base/net/cluster-secrets.ts';
 import type { PeerTls } from '../../base/net/tls-peers.ts';
 import type { Address, NodeId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
@@ -57,6 +58,8 @@ export interface NodeOptions extends Participation {
   readonly showChanges?: ShowChanges | undefined;
   /** The secret with which nodes authenticate each other, or null. */
   readonly clusterSecret: string | null;
+  /** Replaces `clusterSecret` if that can change while the node runs. */
+  readonly clusterSecrets?: ClusterSecrets;
   /** TLS for connections between nodes; null for no encryption. */
   readonly peerTls: PeerTls | null;
   /** The transport between nodes. Default: `tcp`. */

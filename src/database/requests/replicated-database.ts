@@ -103,6 +103,8 @@ export interface DatabaseParts {
   readonly pages: LocalPages;
   readonly onlyReads: Database['onlyReads'];
   readonly connected: () => readonly PeerView[];
+  /** Returns why handshakes with a peer address fail, or null. */
+  readonly refusalAt: (address: string) => string | null;
   /** Returns false while the local replica cannot be used, for example because it is damaged. */
   readonly usable: () => boolean;
   readonly status: () => DatabaseStatus;
@@ -386,8 +388,13 @@ export class ReplicatedDatabase implements GroupDatabase {
       reachable: id === own || peers.has(id),
       version: id === own ? version : (peers.get(id)?.version ?? ''),
       roundTripMs: 0,
-      error: id === own || peers.has(id) ? '' : 'not connected',
+      error: id === own || peers.has(id) ? '' : this.#absenceAt(peerAddress),
     }));
+  }
+
+  #absenceAt(address: string): string {
+    const refusal = this.#parts.refusalAt(address);
+    return refusal === null ? 'not connected' : `handshake refused: ${refusal}`;
   }
 
   #measure(view: NodeView, timeoutMs: number): Promise<NodeView> {

@@ -297,6 +297,11 @@ export class NodeHost implements TransportEvents {
     if (!this.#stopped) this.#identity.onRefused(address, reason);
   }
 
+  /** Returns why handshakes with `address` fail at present, or null. */
+  refusalAt(address: Address): string | null {
+    return this.#identity.refusalAt(address);
+  }
+
   #makeIdentity(): NodeIdentity {
     return new NodeIdentity({
       options: this.#options,

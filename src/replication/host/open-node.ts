@@ -2,6 +2,7 @@ import type { Disk } from '../../base/disk/disk.ts';
 import { checkFreeSpace } from '../../base/disk/free-space.ts';
 import { DirectoryLock } from '../../base/disk/lock.ts';
 import { NodeDisk } from '../../base/disk/node-disk.ts';
+import type { ClusterSecrets } from '../../base/net/cluster-secrets.ts';
 import type { PeerTls } from '../../base/net/tls-peers.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
@@ -61,6 +62,8 @@ export interface OpenNodeOptions extends Participation {
   readonly usesDiscovery: boolean;
   readonly initialData: InitialData | null;
   readonly clusterSecret: string | null;
+  /** Replaces `clusterSecret` if that can change while the node runs. */
+  readonly clusterSecrets?: ClusterSecrets;
   readonly peerTls: PeerTls | null;
   /** The transport between nodes. Default: `tcp`. */
   readonly transport?: TransportName | TransportFactory;
@@ -387,6 +390,7 @@ function transportOptions(
   return {
     listen: options.peerAddress,
     secret: options.clusterSecret,
+    secrets: options.clusterSecrets,
     tls: options.peerTls,
     logger: options.logger,
     hello: {

@@ -15,6 +15,7 @@ import {
   makePreamble,
   ownIdentity,
   preambleProblem,
+  renewalOf,
 } from './context.ts';
 import type { Frame } from './frame.ts';
 import {
@@ -204,8 +205,8 @@ class IncomingHandshake implements ConnectionOwner {
   #hello: Uint8Array = NO_BYTES;
   /** The peer's identity; null until this node has accepted the peer's hello frame. */
   #identity: Identity | null = null;
-  /** Whether the peer's hello frame was signed with the correct cluster secret. */
-  #hasSecret = false;
+  /** The cluster secret with which the peer has signed its hello frame, if any. */
+  #secret: string | null = null;
 
   constructor(
     context: PeerContext,
@@ -263,8 +264,7 @@ class IncomingHandshake implements ConnectionOwner {
     }
     this.#hello = frame.payload;
     const context = this.#context;
-    const identity = decodeHello(frame, this.#transcript, context.secret);
-    this.#hasSecret = typeof identity !== 'string';
+    const identity = this.#verify(frame, this.#transcript);
     if (this.#problem !== null) {
       this.#refuse({ reason: `TLS: ${this.#problem}`, self: false });
       return;
@@ -283,11 +283,28 @@ class IncomingHandshake implements ConnectionOwner {
       return;
     }
     this.#identity = identity;
-    connection.say(encodeWelcome(ownIdentity(context), frame, this.#transcript, context.secret));
+    connection.renewal = renewalOf(context, {
+      side: 'acceptor',
+      transcript: this.#transcript,
+      secret: this.#secret,
+    });
+    connection.say(encodeWelcome(ownIdentity(context), frame, this.#transcript, this.#secret));
   }
 
   onEnd(): void {
     this.#done();
+  }
+
+  /** Decodes a hello frame with the first secret that fits, and remembers that secret. */
+  #verify(frame: Frame, transcript: Transcript): Identity | string {
+    let result: Identity | string = '';
+    for (const secret of this.#context.secrets?.current ?? [null]) {
+      result = decodeHello(frame, transcript, secret);
+      if (typeof result === 'string') continue;
+      this.#secret = secret;
+      break;
+    }
+    return result;
   }
 
   #onConfirm(connection: Connection, frame: Frame, identity: Identity): void {
@@ -305,8 +322,8 @@ class IncomingHandshake implements ConnectionOwner {
     // A refusal is normally signed with the cluster secret, but an attacker could use that
     // signature to test guesses of the secret offline. So sign with a random key, unless the client
     // has proved that it knows the secret.
-    const isHidden = this.#context.secret !== null && !this.#hasSecret;
-    const secret = isHidden ? hexadecimal(this.#context.random, 32) : this.#context.secret;
+    const isHidden = this.#context.secrets !== null && this.#secret === null;
+    const secret = isHidden ? hexadecimal(this.#context.random, 32) : this.#secret;
     this.#closeWith(encodeRefusal(refusal, this.#hello, this.#transcript, secret), refusal.reason);
   }
 

@@ -11,6 +11,7 @@ import {
   startsLikePreamble,
 } from './handshake.ts';
 import { Outbox } from './outbox.ts';
+import type { SecretRenewal } from './renewal.ts';
 import type { Channel } from './transport.ts';
 import { TunnelRefusal, type TunnelStream } from './tunnel.ts';
 
@@ -49,6 +50,8 @@ export class Connection {
    * value is set during the handshake.
    */
   channel: Channel = 'control';
+  /** Set by the handshake, if the cluster has a secret. */
+  renewal: SecretRenewal | null = null;
   readonly outbox: Outbox;
 
   readonly #socket: Duplex & Pick<Socket, 'destroySoon'>;
@@ -117,7 +120,7 @@ export class Connection {
 
   /** Sends a keepalive frame, so that the peer does not close the connection as idle. */
   ping(): void {
-    this.say(PING);
+    this.say(this.renewal?.ping() ?? PING);
   }
 
   /** Whether no data has been received for `silenceMsMax`. Call it periodically. */
@@ -163,6 +166,7 @@ export class Connection {
 
   readonly #onFrame = (frame: Frame): boolean => {
     if (!this.#open || frame.kind !== CONNECTION_KINDS.ping) this.owner.onFrame(this, frame);
+    else if (this.renewal !== null) this.renewal.received = new Uint8Array(frame.payload);
     return !this.#ended;
   };
 }

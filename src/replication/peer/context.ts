@@ -1,11 +1,13 @@
 import { randomBytes } from 'node:crypto';
 
+import type { ClusterSecrets } from '../../base/net/cluster-secrets.ts';
 import type { PeerTls } from '../../base/net/tls-peers.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { Random } from '../../base/pure/prng.ts';
 import { type Identity, type Preamble, PROTOCOL_VERSION, encodePreamble } from './handshake.ts';
 import type { PeerLimits } from './limits.ts';
+import { type Authentication, SecretRenewal } from './renewal.ts';
 import { refusalOfPeer } from './same-node.ts';
 import type { Channel, Hello } from './transport.ts';
 import type { Tunnel } from './tunnel.ts';
@@ -16,8 +18,8 @@ export interface PeerContext {
   readonly random: Random;
   readonly logger: Logger;
   readonly limits: PeerLimits;
-  /** The secret shared by the nodes of a cluster; null if none is required. */
-  readonly secret: string | null;
+  /** The secrets shared by the nodes of a cluster; null if none is required. */
+  readonly secrets: ClusterSecrets | null;
   /** The TLS layer; null if connections are not encrypted. */
   readonly tls: PeerTls | null;
   /** The protocol that wraps the frames (WebSocket or gRPC); null for plain TCP or TLS. */
@@ -43,9 +45,17 @@ export function makePreamble(context: PeerContext, channel: Channel): Uint8Array
   return encodePreamble({
     version: PROTOCOL_VERSION,
     channel,
-    secret: context.secret !== null,
+    secret: context.secrets !== null,
     nonce: randomBytes(16),
   });
+}
+
+/** Returns what keeps a connection authenticated after its handshake; null without a secret. */
+export function renewalOf(
+  { secrets }: PeerContext,
+  handshake: Authentication,
+): SecretRenewal | null {
+  return secrets && new SecretRenewal(secrets, handshake);
 }
 
 /** Returns why the peer's preamble is incompatible with this node, or null if it is compatible. */
@@ -53,7 +63,7 @@ export function preambleProblem(context: PeerContext, preamble: Preamble): strin
   if (preamble.version !== PROTOCOL_VERSION) {
     return `the peer uses protocol version ${preamble.version}, this node uses ${PROTOCOL_VERSION}`;
   }
-  if (preamble.secret === (context.secret !== null)) return null;
+  if (preamble.secret === (context.secrets !== null)) return null;
   return preamble.secret
     ? 'the peer has a cluster secret and this node has none'
     : 'the peer has no cluster secret and this node requires one';

@@ -1,6 +1,7 @@
 import { connect, type Socket } from 'node:net';
 
 import type { HostPort } from '../../base/pure/address.ts';
+import { must } from '../../base/pure/assert.ts';
 import type { Timer } from '../../base/pure/clock.ts';
 import type { Address, NodeId } from '../../base/pure/ids.ts';
 import { between } from '../../base/pure/prng.ts';
@@ -11,12 +12,14 @@ import {
   makePreamble,
   ownIdentity,
   preambleProblem,
+  renewalOf,
 } from './context.ts';
 import { FRAME_HEADER_BYTES, type Frame } from './frame.ts';
 import {
   CONNECTION_KINDS,
   type Identity,
   type Transcript,
+  WRONG_SECRET,
   decodePreamble,
   decodeRefusal,
   decodeWelcome,
@@ -24,7 +27,7 @@ import {
   encodeSignal,
 } from './handshake.ts';
 import type { Channel } from './transport.ts';
-import { SAME_TRANSPORT, TunnelStream } from './tunnel.ts';
+import { PEER_PORT, SAME_TRANSPORT, TunnelStream } from './tunnel.ts';
 
 /** The callbacks that a `Link`, the outgoing connection to a peer, calls on its owner. */
 export interface LinkEvents {
@@ -70,6 +73,9 @@ export class Link implements ConnectionOwner {
   #identity: Identity | null = null;
   #handshake: { readonly channel: Channel; transcript: Transcript; hello: Uint8Array } | null =
     null;
+  /** The secret of the current handshake, and how many of the list the peer has just rejected. */
+  #secret: string | null = null;
+  #secretsRejected = 0;
   #open = false;
   #stopped = false;
   #failures = 0;
@@ -134,8 +140,8 @@ export class Link implements ConnectionOwner {
     const theirs = bytes && decodePreamble(bytes);
     if (bytes === null || theirs === null) {
       this.#refused(
-        'the server at this address is not a quorlite node, or its TLS or transport settings ' +
-          `differ from those of this node; ${SAME_TRANSPORT}`,
+        `the server at this address is not a quorlite node's peer port; ${PEER_PORT}. ` +
+          `Otherwise its TLS or transport settings differ: ${SAME_TRANSPORT}`,
       );
       return;
     }
@@ -146,7 +152,10 @@ export class Link implements ConnectionOwner {
     }
     if (this.#handshake === null) return;
     const transcript = { dialler: this.#handshake.transcript.dialler, acceptor: bytes };
-    const hello = encodeHello(ownIdentity(this.#context), transcript, this.#context.secret);
+    const secrets = this.#context.secrets?.current ?? null;
+    this.#secret =
+      secrets && must(secrets[this.#secretsRejected % secrets.length], () => 'No secret');
+    const hello = encodeHello(ownIdentity(this.#context), transcript, this.#secret);
     const payload = hello.subarray(FRAME_HEADER_BYTES);
     this.#handshake = { channel: this.#handshake.channel, transcript, hello: payload };
     connection.say(hello);
@@ -158,10 +167,11 @@ export class Link implements ConnectionOwner {
       return;
     }
     const { hello, transcript } = this.#handshake;
-    const refusal = decodeRefusal(frame, hello, transcript, this.#context.secret);
+    const refusal = decodeRefusal(frame, hello, transcript, this.#secret);
     // If this node has reached itself, retry without reporting an error. With a load balancer or
     // a stale DNS record, the same address may lead to another node later.
     if (refusal?.self === true) this.restart('slow');
+    else if (refusal?.reason.startsWith(WRONG_SECRET)) this.#onWrongSecret(refusal.reason);
     else if (refusal !== null) this.#refused(refusal.reason);
     else this.#onWelcome(connection, frame, this.#handshake);
   }
@@ -176,7 +186,7 @@ export class Link implements ConnectionOwner {
     frame: Frame,
     { channel, transcript, hello }: { channel: Channel; transcript: Transcript; hello: Uint8Array },
   ): void {
-    const identity = decodeWelcome(frame, hello, transcript, this.#context.secret);
+    const identity = decodeWelcome(frame, hello, transcript, this.#secret);
     const problem = typeof identity === 'string' ? identity : this.#problemWith(identity);
     if (problem !== null || typeof identity === 'string') {
       this.#refused(problem ?? '');
@@ -193,6 +203,11 @@ export class Link implements ConnectionOwner {
     this.#identity = identity;
     this.#handshake = null;
     this.#timer?.cancel();
+    connection.renewal = renewalOf(this.#context, {
+      side: 'dialler',
+      transcript,
+      secret: this.#secret,
+    });
     connection.open();
     connection.say(CONFIRM);
     if (channel === 'control') this.#dial('bulk');
@@ -212,6 +227,7 @@ export class Link implements ConnectionOwner {
     this.#open = true;
     this.#failures = 0;
     this.#refusals = 0;
+    this.#secretsRejected = 0;
     this.#problem = '';
     this.#events.onOpen(this, identity);
   }
@@ -270,10 +286,22 @@ export class Link implements ConnectionOwner {
       });
     }
     this.#problem = problem;
-    this.restart('slow');
+    this.#refused(`this node does not accept the peer: ${problem}`);
+  }
+
+  /** Tries the next secret at once. Only the rejection of the last one counts as a refusal. */
+  #onWrongSecret(reason: string): void {
+    this.#secretsRejected++;
+    if (this.#secretsRejected >= (this.#context.secrets?.current.length ?? 0)) {
+      this.#refused(reason);
+      return;
+    }
+    this.#drop();
+    this.start();
   }
 
   #refused(reason: string): void {
+    this.#secretsRejected = 0;
     this.restart('slow');
     // A peer that has refused this node, and then dials it, has probably changed its mind.
     this.#inBackoff = !this.#stopped;

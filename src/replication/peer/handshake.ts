@@ -41,7 +41,8 @@ export const CONNECTION_KINDS: Record<
 export const WRONG_PORT_MESSAGE =
   'quorlite: this port is for other nodes; use the client port.\r\n';
 
-const WRONG_SECRET = 'the remote node does not have the cluster secret of this node';
+/** How the reason of a refusal begins if its proof is wrong. */
+export const WRONG_SECRET = 'the remote node does not have the cluster secret of this node';
 
 const MAGIC = encodeText('QUORLITE');
 const NONCE_BYTES = 16;
@@ -76,6 +77,9 @@ export interface Transcript {
   readonly dialler: Uint8Array;
   readonly acceptor: Uint8Array;
 }
+
+/** One end of a connection. */
+export type Side = keyof Transcript;
 
 /** The reason why the accepting node rejects a connection. */
 export interface Refusal {
@@ -220,6 +224,29 @@ export function encodeSignal(kind: number): Uint8Array {
   return writer.copy();
 }
 
+/** Encodes a ping with which `side` proves that it knows `secrets`. */
+export function encodePing(
+  secrets: readonly string[],
+  side: Side,
+  transcript: Transcript,
+): Uint8Array {
+  const proofs = secrets.map((secret) => prove(secret, `${side} ping`, [], transcript));
+  return sign(CONNECTION_KINDS.ping, NO_BYTES, Buffer.concat(proofs));
+}
+
+/** Whether the payload of a ping from `side` has the proof of `secret`. */
+export function pingProves(
+  payload: Uint8Array,
+  secret: string,
+  side: Side,
+  transcript: Transcript,
+): boolean {
+  const expected = prove(secret, `${side} ping`, [], transcript);
+  for (let at = 0; at < Math.min(payload.length, HANDSHAKE_BYTES_MAX); at += PROOF_BYTES)
+    if (proves(payload.subarray(at, at + PROOF_BYTES), expected)) return true;
+  return false;
+}
+
 function encodeIdentity({ hello, session }: Identity): Uint8Array {
   const writer = new ByteWriter()
     .u8((hello.cluster === null ? 0 : CLUSTER) | (hello.process === undefined ? 0 : PROCESS))
@@ -306,7 +333,7 @@ function unsign(
 /** Computes a handshake HMAC. The label prevents replaying one side's HMAC as the other's. */
 function prove(
   secret: string | null,
-  label: 'dialler' | 'acceptor' | 'refusal',
+  label: Side | `${Side} ping` | 'refusal',
   content: readonly Uint8Array[],
   transcript: Transcript,
 ): Uint8Array {

@@ -155,6 +155,7 @@ test('a listener with another protocol or protocol version is reported', async (
   });
   for (const [bytes, reason] of [
     [encodeText('SSH-2.0-OpenSSH_9.2\r\n'), /is not a quorlite node/],
+    [encodeText('HTTP/1.1 400 Bad Request\r\n'), /HTTP port, give that node's --peer address/],
     [later, /the peer uses protocol version 3, this node uses 2/],
   ] as const) {
     await using server = createServer((socket) => {
@@ -252,7 +253,13 @@ test('a node warns when peers cannot reach its advertised address', async () => 
   assert.deepEqual(warnings, [
     [
       'peer is reachable but has not connected back to this node',
-      { peer: 'b', advertised: '127.0.0.1:1' },
+      {
+        peer: 'b',
+        advertised: '127.0.0.1:1',
+        advice:
+          'Other machines cannot reach a loopback address. ' +
+          'Set --peer to an address of this machine',
+      },
     ],
   ]);
   assert.deepEqual(a.log, []);

@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto';
 
+import type { ClusterSecrets } from '../../base/net/cluster-secrets.ts';
 import type { PeerTls } from '../../base/net/tls-peers.ts';
-import { parseAddress } from '../../base/pure/address.ts';
+import { isLoopback, parseAddress } from '../../base/pure/address.ts';
 import { assert } from '../../base/pure/assert.ts';
 import type { Clock, Timer } from '../../base/pure/clock.ts';
 import type { Address, NodeId } from '../../base/pure/ids.ts';
@@ -30,6 +31,8 @@ export interface TcpOptions {
   readonly hello: Hello;
   /** The cluster secret. It must be the same on all nodes, or null on all. */
   readonly secret: string | null;
+  /** Replaces `secret` if that can change. Two nodes connect if they have one in common. */
+  readonly secrets?: ClusterSecrets | undefined;
   /** Null disables encryption. Either all nodes of a cluster use TLS, or none does. */
   readonly tls: PeerTls | null;
   readonly clock: Clock;
@@ -77,7 +80,7 @@ export class TcpTransport implements Transport {
       random: options.random,
       logger: options.logger,
       limits: { ...DEFAULT_LIMITS, ...options.limits },
-      secret: options.secret,
+      secrets: options.secrets ?? (options.secret === null ? null : { current: [options.secret] }),
       tls: options.tls,
       tunnel: options.tunnel ?? null,
       session: randomBytes(8).toString('hex'),
@@ -313,6 +316,9 @@ export class TcpTransport implements Transport {
     this.#context.logger.warn?.('peer is reachable but has not connected back to this node', {
       peer,
       advertised: this.#hello.peerAddress,
+      advice: isLoopback(this.#hello.peerAddress)
+        ? 'Other machines cannot reach a loopback address. Set --peer to an address of this machine'
+        : 'Open this address in the firewall, or set --peer-advertise to one that the peer reaches',
     });
   }
 
@@ -331,6 +337,8 @@ export class TcpTransport implements Transport {
       for (const connection of [...peer.incoming, ...outgoing]) {
         if (connection === null || connection.ended) continue;
         connection.ping();
+        if (connection.renewal?.checkRevoked() === true)
+          this.disconnect(peer.id, 'it knows only a cluster secret that this node has removed');
         const silent = connection.isSilent(nowMs, limits.silenceMsMax);
         if (silent && !stalled)
           peer.end(`the peer sent nothing for ${limits.silenceMsMax} ms`, 'soon');

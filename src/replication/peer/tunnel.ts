@@ -9,6 +9,10 @@ import type { Address } from '../../base/pure/ids.ts';
  */
 export const CHUNK_BYTES_MAX: number = 64 * 1024;
 
+/** Advice for the operator when an address answers in another protocol. */
+export const PEER_PORT =
+  "if it is a node's HTTP port, give that node's --peer address instead (port 4002 by default)";
+
 /** Advice for the operator when two nodes use incompatible transports. */
 export const SAME_TRANSPORT =
   'use the same --peer-transport on all nodes, and enable TLS on all nodes or on none';
@@ -38,7 +42,10 @@ export interface Carrier {
 /** The remote node uses a different peer transport. An operator must fix the configuration. */
 export class TunnelRefusal extends Error {
   constructor(transport: string, detail: string) {
-    super(`the remote node rejected the ${transport} transport (${detail}); ${SAME_TRANSPORT}`);
+    super(
+      `the remote node rejected the ${transport} transport (${detail}); ${SAME_TRANSPORT}; ` +
+        PEER_PORT,
+    );
     this.name = 'TunnelRefusal';
   }
 }

@@ -20,6 +20,8 @@ export const TOPIC = {
   sleep: 15,
   /** Requests the address at which a node serves gRPC. */
   grpcAddress: 16,
+  /** Asks a node for its `/status` or `/metrics`. */
+  nodeDocument: 90,
   /** Asks a node where the logs of its Raft groups end. */
   logEnds: 18,
   /** Asks a node for the time of its own clock, and for that of the majority. */

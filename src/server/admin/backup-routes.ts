@@ -7,13 +7,16 @@ import { type ClusterRoutesOptions, redirects } from './cluster-routes.ts';
 
 /** `GET /db/backup` */
 export function backupRoutes(
-  options: Omit<ClusterRoutesOptions, 'server'>,
+  options: Pick<ClusterRoutesOptions, 'answers' | 'logger'>,
 ): Readonly<Record<string, Route>> {
   const methods = { GET: backupHandler(options) };
   return { '/db/backup*': { permissions: ['backup'], methods } };
 }
 
-function backupHandler({ answers, logger }: Omit<ClusterRoutesOptions, 'server'>): Handler {
+function backupHandler({
+  answers,
+  logger,
+}: Pick<ClusterRoutesOptions, 'answers' | 'logger'>): Handler {
   return async (exchange) => {
     const { method, parameters, response, database } = exchange;
     const { backup: content, noLeader, timeoutMs } = parameters;

@@ -9,6 +9,7 @@ import type { Answers } from '../http/response.ts';
 import { isReachable, locationOn } from '../rqlite/data-routes.ts';
 import { nodeDocument, nodesJson } from '../rqlite/nodes.ts';
 import { statusDocument, subDocument, type StatusSources } from '../rqlite/status.ts';
+import type { NodeDocuments } from './node-documents.ts';
 
 /** The server state that `/status` reports. */
 export type ServerStatus = Pick<
@@ -29,6 +30,7 @@ export interface ClusterRoutesOptions {
   readonly answers: Answers;
   readonly logger: Logger;
   readonly server: () => ServerStatus;
+  readonly documents: NodeDocuments;
 }
 
 /**
@@ -142,22 +144,39 @@ function snapshotHandler({ answers }: ClusterRoutesOptions): Handler {
 }
 
 /** `GET /status` */
-function statusHandler({ answers, logger, server }: ClusterRoutesOptions): Handler {
-  return async ({ response, parameters, database }) => {
-    const leader = await findLeader(database, parameters.timeoutMs);
-    const nodes = await database.nodes(NO_PROBE_MS).catch((error: unknown) => {
-      // `/status` should work even without a leader, so respond with an empty node list.
-      logger.debug?.('Cannot list the nodes for the /status response', { error });
-      return [];
-    });
-    const document = statusDocument({
-      ...server(),
-      database: database.status(),
-      nodes,
-      ready: database.readiness().store && leader !== null,
-    });
+function statusHandler(options: ClusterRoutesOptions): Handler {
+  const { answers, documents } = options;
+  return async ({ response, parameters, database, name }) => {
+    const { node, timeoutMs } = parameters;
+    const request = { kind: 'status', database: name, timeoutMs } as const;
+    const document =
+      node === ''
+        ? await ownStatus(options, database, timeoutMs)
+        : (JSON.parse(await documents.fetch(node, request)) as StatusDocument);
     answers.json(response, subDocument(document, parameters.key), parameters.pretty);
   };
+}
+
+type StatusDocument = ReturnType<typeof statusDocument>;
+
+/** Returns this node's `/status`, with the state of `database`. */
+export async function ownStatus(
+  { logger, server }: Pick<ClusterRoutesOptions, 'logger' | 'server'>,
+  database: Database,
+  timeoutMs: number,
+): Promise<StatusDocument> {
+  const leader = await findLeader(database, timeoutMs);
+  const nodes = await database.nodes(NO_PROBE_MS).catch((error: unknown) => {
+    // `/status` should work even without a leader, so respond with an empty node list.
+    logger.debug?.('Cannot list the nodes for the /status response', { error });
+    return [];
+  });
+  return statusDocument({
+    ...server(),
+    database: database.status(),
+    nodes,
+    ready: database.readiness().store && leader !== null,
+  });
 }
 
 /**

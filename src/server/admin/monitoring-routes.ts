@@ -4,14 +4,20 @@ import { CONTENT_TYPE } from '../metrics/exposition.ts';
 import { metricsText, type MonitoringSources } from '../metrics/metrics.ts';
 import { variablesOf } from '../metrics/variables.ts';
 import { subDocument } from '../rqlite/status.ts';
+import type { NodeDocuments } from './node-documents.ts';
 
 /** `GET /metrics` for Prometheus (quorlite extension), and `GET /debug/vars`. */
 export function monitoringRoutes(
   answers: Answers,
   sources: MonitoringSources,
+  documents: NodeDocuments,
 ): Readonly<Record<string, Route>> {
-  const metrics: Handler = ({ response }) => {
-    const text = Buffer.from(metricsText(sources));
+  const metrics: Handler = async ({ response, parameters: { node, timeoutMs } }) => {
+    const text = Buffer.from(
+      node === ''
+        ? metricsText(sources)
+        : await documents.fetch(node, { kind: 'metrics', timeoutMs }),
+    );
     answers.pieces(response, 200, { contentType: CONTENT_TYPE }, [text]);
   };
   const variables: Handler = ({ response, parameters }) => {

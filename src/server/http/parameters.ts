@@ -54,7 +54,7 @@ export interface Parameters {
   readonly database: string | null;
   /** quorlite extension: the new database name for a rename or fork, or the nodes of a move. */
   readonly to: string;
-  /** quorlite extension: the node to drain, or empty. */
+  /** quorlite extension: the node to drain or to report on, or empty. */
   readonly node: string;
   /** quorlite extension: ends a drain. */
   readonly undo: boolean;

@@ -22,16 +22,18 @@ export async function status(options: ViewOptions): Promise<number> {
 /** Formats a summary. The number of lines follows the nodes, and not the databases. */
 export function statusLines(summary: Summary): readonly string[] {
   const { leader, databases, partial, nodes, archive, placement, problems } = summary;
-  const rows = nodes.map(({ id, url, version, voter, up, leads, lagEntries, diskFreeBytes }) => [
-    id,
-    up ? 'up' : 'DOWN',
-    roleOf({ voter, leader: id === leader }),
-    countText(leads),
-    countText(lagEntries),
-    diskFreeBytes === null ? '-' : bytesText(diskFreeBytes),
-    version || '-',
-    url || '-',
-  ]);
+  const rows = nodes.map(
+    ({ id, url, version, voter, up, cutOff, leads, lagEntries, diskFreeBytes }) => [
+      id,
+      up ? 'up' : downText(cutOff),
+      roleOf({ voter, leader: id === leader }),
+      countText(leads),
+      countText(lagEntries),
+      diskFreeBytes === null ? '-' : bytesText(diskFreeBytes),
+      version || '-',
+      url || '-',
+    ],
+  );
   const covered = partial ? ` (LEADS and LAG cover only ${REPORTED_MAX} of those in use)` : '';
   return [
     headlineOf(summary),
@@ -44,6 +46,10 @@ export function statusLines(summary: Summary): readonly string[] {
     `Archive:   ${archiveText(archive)}`,
     ...problemLines(problems),
   ];
+}
+
+function downText(cutOff: true | undefined): string {
+  return cutOff ? 'CUT OFF' : 'DOWN';
 }
 
 function headlineOf({ available, leader, nodes }: Summary): string {

@@ -16,8 +16,10 @@ export interface NodeSummary {
   readonly url: string;
   readonly version: string;
   readonly voter: boolean;
-  /** Whether it answers this command or another node. */
+  /** Whether it answers this command or another node, and is not cut off. */
   readonly up: boolean;
+  /** Present if it runs, but is connected to none of the other nodes that run. */
+  readonly cutOff?: true;
   /** How many of the databases in use it leads. */
   readonly leads: number | null;
   /** How many log entries of those databases it lacks. */
@@ -54,7 +56,7 @@ export interface Summary {
 /** Summarizes a survey. */
 export function summaryOf({ nodes: surveyed, databases, application = null }: Survey): Summary {
   const seen = surveyed.flatMap((one) => observationOf(one) ?? []);
-  const nodes = surveyed.map((one) => nodeOf(one, seen));
+  const nodes = surveyed.map((one) => nodeOf(one, seen, surveyed));
   const voters = nodes.filter(({ voter }) => voter);
   const hasMajority = 2 * voters.filter(({ up }) => up).length > voters.length;
   const leader = leaderOf(surveyed);
@@ -76,14 +78,34 @@ function observationOf({ sighting }: Surveyed): Observation | null {
   return sighting.kind === 'seen' ? sighting.observation : null;
 }
 
-function isUp({ member, sighting }: Surveyed): boolean {
+function isRunning({ member, sighting }: Surveyed): boolean {
   return member.reachable || sighting.kind === 'seen';
 }
 
-function nodeOf(surveyed: Surveyed, seen: readonly Observation[]): NodeSummary {
+function isCutOff(node: Surveyed, all: readonly Surveyed[]): boolean {
+  const own = observationOf(node);
+  if (own === null || (numberOf(own, 'members_connected') ?? 0) > 0) return false;
+  return all.some((other) => other !== node && isRunning(other));
+}
+
+function isUp(node: Surveyed, all: readonly Surveyed[]): boolean {
+  return isRunning(node) && !isCutOff(node, all);
+}
+
+/** If the node that listed the members is cut off itself, its errors for the others say why. */
+function errorOf({ member }: Surveyed, all: readonly Surveyed[]): string {
+  const other = all.find((one) => isRunning(one) && !one.member.reachable);
+  return member.error || other?.member.error || 'not connected';
+}
+
+function nodeOf(
+  surveyed: Surveyed,
+  seen: readonly Observation[],
+  all: readonly Surveyed[],
+): NodeSummary {
   const { id, url, version, voter } = surveyed.member;
   const own = observationOf(surveyed);
-  const up = isUp(surveyed);
+  const up = isUp(surveyed, all);
   // Only leaders report lag. They do not know how much a node has that is down.
   const lags = seen
     .flatMap(({ metrics }) => samplesOf(metrics, 'replication_lag_entries'))
@@ -96,6 +118,7 @@ function nodeOf(surveyed: Surveyed, seen: readonly Observation[]): NodeSummary {
     version,
     voter,
     up,
+    ...(isCutOff(surveyed, all) && { cutOff: true }),
     leads,
     lagEntries: isLagKnown ? lags.reduce((sum, { value }) => sum + value, 0) : null,
     diskFreeBytes: own === null ? null : numberOf(own, 'disk_free_bytes'),
@@ -143,8 +166,13 @@ function problemsOf(
   seen: readonly Observation[],
   application: ApplicationSighting | null,
 ): Finding[] {
-  const members = surveyed.map((one) => ({ ...one.member, reachable: isUp(one) }));
-  const running = surveyed.filter(isUp);
+  const members = surveyed.map((one) => ({
+    ...one.member,
+    reachable: isUp(one, surveyed),
+    error: errorOf(one, surveyed),
+  }));
+  const running = surveyed.filter(isRunning);
+  const othersUp = members.filter(({ reachable }) => reachable).length - 1;
   // The writer may be a node that could not be asked.
   const knowsWriter = seen.length === running.length || archiveOf(seen)?.writer !== null;
   const all = [
@@ -152,7 +180,7 @@ function problemsOf(
     ...(knowsWriter ? judgeArchive(seen) : []),
     ...judgeStuck(placementSeen(seen)?.stuck ?? 0),
     ...judgeApplication(application, seen),
-    ...running.flatMap((one) => problemsOfNode(one, running.length - 1)),
+    ...running.flatMap((one) => problemsOfNode(one, othersUp)),
   ];
   return (['error', 'warning'] as const).flatMap((wanted) =>
     all.filter(({ level }) => level === wanted),

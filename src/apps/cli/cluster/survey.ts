@@ -4,7 +4,7 @@ import { messageOf } from '../../../base/pure/errors.ts';
 import type { NodeInfo } from '../../../sdk/remote/administration.ts';
 import { connectTo, type Destination, memberAt, portFor, urlsOf } from '../connect.ts';
 import { type ApplicationSighting, sightApplication } from '../doctor/application.ts';
-import { type Observation, observe } from '../doctor/observe.ts';
+import { type Observation, observe, observeThrough } from '../doctor/observe.ts';
 import { askAny, membersOf } from './members.ts';
 
 /** What a node says about itself, or why it could not be asked. */
@@ -54,11 +54,13 @@ export async function survey(destination: Destination, timeoutMs: number): Promi
     const answering = idOf(sighting) ?? id;
     return answering === id ? sighting : { kind: 'unseen', reason: `${answering} answers there` };
   };
-  const nodes = members.map(async (member) => {
+  const nodes = members.map(async (member): Promise<Surveyed> => {
     const sighting = await advertised(member);
     if (sighting.kind === 'seen') return { member, sighting };
     const own = (await given).find((one) => idOf(one) === member.id);
-    return { member, sighting: own ?? sighting };
+    if (own !== undefined) return { member, sighting: own };
+    const observation = await observeThrough(port, member, timeoutMs);
+    return { member, sighting: observation === null ? sighting : { kind: 'seen', observation } };
   });
   const surveyed = await Promise.all(nodes);
   const seen = surveyed.flatMap(({ sighting }) =>

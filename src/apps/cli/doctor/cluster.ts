@@ -6,7 +6,7 @@ import type { AccessOptions } from '../options/access.ts';
 import { judgeApplication, sightApplication } from './application.ts';
 import { judgeArchive } from './archive.ts';
 import { attempt, type Finding, judge } from './finding.ts';
-import { type Observation, observe } from './observe.ts';
+import { type Observation, observe, observeThrough } from './observe.ts';
 import { judgePlacement, placementSeen } from './placement.ts';
 import { judgeMembers, judgeNode, judgeSettings, judgeSidecar } from './rules.ts';
 
@@ -25,7 +25,7 @@ export async function checkCluster(options: AccessOptions): Promise<readonly Fin
     const each = members
       .filter(({ reachable }) => reachable)
       .map(async (member) => {
-        const findings = await checkMember(member, destination, (one) => seen.push(one));
+        const findings = await checkMember(member, { destination, port }, (one) => seen.push(one));
         return findings.map((finding) => ({ ...finding, node: member.id }));
       });
     const findings = (await Promise.all(each)).flat();
@@ -51,14 +51,14 @@ async function checkPlacement(
 }
 
 function checkMember(
-  { id, url }: NodeInfo,
-  destination: Destination,
+  member: NodeInfo,
+  { destination, port }: { readonly destination: Destination; readonly port: HttpPort },
   onObserved: (observation: Observation) => void,
 ): Promise<readonly Finding[]> {
   const advice =
     "The node was not checked. Run this command in the nodes' network, or fix --http-advertise.";
   return attempt({ level: 'warning', check: 'address', advice }, async () => {
-    if (url === '')
+    if (member.url === '')
       return [
         judge('address', 'The node has HTTP disabled', [
           true,
@@ -66,12 +66,20 @@ function checkMember(
           'Enable HTTP so that this node can be checked.',
         ]),
       ];
-    await using port = await connectTo(memberAt(destination, url));
-    const observation = await observe(port);
-    const answering = observation.status.store.node_id;
-    if (answering !== id)
-      throw new Error(`The node advertises ${url}, but node ${answering} answers there`);
+    const observation = await observeAt(member, destination).catch(async (error: unknown) => {
+      const relayed = await observeThrough(port, member);
+      if (relayed === null) throw error;
+      return relayed;
+    });
     onObserved(observation);
     return [...judgeNode(observation), ...judgeSidecar(observation.status.sidecar)];
   });
+}
+
+async function observeAt({ id, url }: NodeInfo, destination: Destination): Promise<Observation> {
+  await using port = await connectTo(memberAt(destination, url));
+  const observation = await observe(port);
+  const answering = observation.status.store.node_id;
+  if (answering === id) return observation;
+  throw new Error(`The node advertises ${url}, but node ${answering} answers there`);
 }

@@ -1,5 +1,4 @@
 import { spawnSync } from 'node:child_process';
-import { X509Certificate } from 'node:crypto';
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import path from 'node:path';
 
@@ -21,14 +20,18 @@ import { discoveryOf } from '../../../node/discovery.ts';
 import { readIdentification } from '../../../replication/journal/directory.ts';
 import { findVisibility } from '../../run/volume/mounts.ts';
 import { measureSyncs } from '../bench/syncs.ts';
+import { addressSpaceLimit, foreignFile } from '../obstacles.ts';
 import type { RunOptions } from '../run-command/options.ts';
 import type { ServeOptions } from '../serve/options.ts';
+import { secretsOf } from '../serve/secrets.ts';
 import { FLAGS, settingsOf } from '../serve/serve.ts';
 import { checkAddresses } from './addresses.ts';
+import { judgeEnd } from './credentials.ts';
 import { judgeSpace, judgeSync } from './disk.ts';
 import { attempt, type Finding, judge } from './finding.ts';
 
-const RENEW_MS = 14 * 24 * 3_600_000;
+/** With less address space, a node may not even open its first databases and threads. */
+const ADDRESS_SPACE_BYTES_MIN = 8 * 2 ** 30;
 const TIMEDATECTL_MS = 5000;
 
 /** `quorlite doctor node`: checks this machine and the options without starting a node. */
@@ -43,7 +46,7 @@ export async function checkNode(options: RunOptions): Promise<readonly Finding[]
   for (const [check, run, advice] of steps) {
     findings.push(...(await attempt({ level: 'error', check, advice }, () => run(options))));
   }
-  return [...findings, checkClock(), ...(await checkAddresses(options))];
+  return [...findings, ...checkAddressSpace(), checkClock(), ...(await checkAddresses(options))];
 }
 
 /** Validates the options and the files they name, using the same code as a starting node. */
@@ -69,7 +72,8 @@ function checkOptions(options: ServeOptions): readonly Finding[] {
       'Remove --sync-delay: it slows every write down.',
     ]),
     ...users,
-    ...certificates.map(checkCertificate),
+    ...checkSecrets(options),
+    ...checkCertificates(certificates),
   ];
 }
 
@@ -79,19 +83,33 @@ async function checkMount({ volume }: RunOptions): Promise<readonly Finding[]> {
   return [judge('volume', `A volume can be mounted, and ${viewers} will see it`)];
 }
 
-function checkCertificate(files: CertificateFiles): Finding {
-  const certificate = new X509Certificate(new CredentialStore(files, silentLogger).current.cert);
-  const problem = dateProblem(certificate);
-  const end = certificate.validToDate;
-  return judge(
-    'certificate',
-    `${files.cert} ${problem ?? `expires on ${end.toISOString()}`}`,
-    [problem !== null, 'error', 'Replace the certificate, or correct the clock.'],
-    [end.getTime() - Date.now() < RENEW_MS, 'warning', 'Renew the certificate.'],
-  );
+function checkSecrets(options: ServeOptions): readonly Finding[] {
+  const warnings: string[] = [];
+  secretsOf(options, { ...silentLogger, warn: (text) => void warnings.push(text) });
+  return warnings.map((text) => judge('secret', text, [true, 'warning', 'See docs/rotation.md.']));
+}
+
+function checkCertificates(ports: readonly CertificateFiles[]): readonly Finding[] {
+  const all = ports.flatMap((files) => new CredentialStore(files, silentLogger).current.required);
+  const distinct = new Map(all.map((one) => [one.certificate.fingerprint256, one]));
+  return [...distinct.values()].map(({ kind, file, certificate }) => {
+    const problem = dateProblem(certificate);
+    if (problem === null) return judgeEnd(file, kind, certificate.validToDate);
+    const advice = 'Replace the certificate, or correct the clock.';
+    return judge('certificate', `${file} ${problem}`, [true, 'error', advice]);
+  });
+}
+
+function checkAddressSpace(): readonly Finding[] {
+  const limit = addressSpaceLimit();
+  if (limit === null) return [];
+  const level = limit.bytes < ADDRESS_SPACE_BYTES_MIN ? 'error' : 'warning';
+  return [judge('memory', limit.problem, [true, level, `${limit.remedy}.`])];
 }
 
 function checkData({ data, id }: ServeOptions): readonly Finding[] {
+  const foreign = foreignFile(data);
+  if (foreign !== null) return [judge('data', foreign.problem, [true, 'error', foreign.remedy])];
   const file = path.join(data, 'quorlite.json');
   const stored = existsSync(file) ? readIdentification(new NodeDisk(), file) : null;
   if (stored === null || stored.hasLeft)

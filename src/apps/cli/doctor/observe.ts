@@ -1,5 +1,7 @@
+import { isLoopback } from '../../../base/pure/address.ts';
 import type { UnprotectedFile } from '../../../base/pure/application-report.ts';
 import type { ArchiveStatus } from '../../../cluster/archive/archiver.ts';
+import type { NodeInfo } from '../../../sdk/remote/administration.ts';
 import type { HttpPort } from '../../../sdk/remote/http-port.ts';
 import type { Reported } from '../../sidecar/health.ts';
 
@@ -28,10 +30,29 @@ export interface Observation {
 }
 
 /** Fetches one node's status and metrics, without retries. @throws {Error} on failure */
-export async function observe(port: HttpPort, timeoutMs: number = ANSWER_MS): Promise<Observation> {
-  const metrics = await get(port, '/metrics', timeoutMs);
+export function observe(port: HttpPort, timeoutMs: number = ANSWER_MS): Promise<Observation> {
+  return observeWith(port, '', timeoutMs);
+}
+
+/**
+ * Observes a member that serves HTTP only on its own machine, through the node of `port`. Returns
+ * null for any other member, or if that fails, as it does with nodes of release 0.4.
+ */
+export async function observeThrough(
+  port: HttpPort,
+  { id, url, reachable }: NodeInfo,
+  timeoutMs: number = ANSWER_MS,
+): Promise<Observation | null> {
+  if (!reachable || !isLoopback(url.replace(/^\w+:\/\//, ''))) return null;
+  const query = `?node=${encodeURIComponent(id)}`;
+  const observation = await observeWith(port, query, timeoutMs).catch(() => null);
+  return observation?.status.store.node_id === id ? observation : null;
+}
+
+async function observeWith(port: HttpPort, query: string, timeoutMs: number): Promise<Observation> {
+  const metrics = await get(port, `/metrics${query}`, timeoutMs);
   const sentMs = Date.now();
-  const status = JSON.parse(await get(port, '/status', timeoutMs)) as Status;
+  const status = JSON.parse(await get(port, `/status${query}`, timeoutMs)) as Status;
   const roundTripMs = Date.now() - sentMs;
   const offsetMs = Date.parse(status.node.current_time) - sentMs - roundTripMs / 2;
   return { status, metrics, offsetMs, roundTripMs };

@@ -2,6 +2,7 @@ import type { UnprotectedFile } from '../../../base/pure/application-report.ts';
 import { AGREED_MS } from '../../../cluster/clock/agreement.ts';
 import type { NodeInfo } from '../../../sdk/remote/administration.ts';
 import { problemsOf, type Reported } from '../../sidecar/health.ts';
+import { judgeCredentials } from './credentials.ts';
 import { judgeSpace, judgeSync } from './disk.ts';
 import { type Finding, judge } from './finding.ts';
 import { type Observation, samplesOf } from './observe.ts';
@@ -40,7 +41,7 @@ export function judgeMembers(members: readonly NodeInfo[]): readonly Finding[] {
         check: 'address',
         node: id,
         message: `The cluster cannot reach ${peerAddress}: ${error}`,
-        advice: `Start the node, or remove it. ${runbook('MemberMissing')}`,
+        advice: `${remedyFor(error)}. ${runbook('MemberMissing')}`,
       })),
     ...judgeEqual(
       'version',
@@ -76,7 +77,7 @@ export function judgeNode(observation: Observation): readonly Finding[] {
     judge('address', `The node is connected to ${connected} of ${others} other members`, [
       connected < others,
       'warning',
-      `Check the disconnected members and the firewall. ${runbook('MemberMissing')}`,
+      `If no error names the cause, check the firewall. ${runbook('MemberMissing')}`,
     ]),
     ...(status.unprotected_files ?? []).map(judgeFile),
     ...samplesOf(metrics, 'raft_has_leader').map(({ database, value }) =>
@@ -115,6 +116,7 @@ export function judgeNode(observation: Observation): readonly Finding[] {
       'warning',
       'Synchronize the clocks of both machines with NTP.',
     ]),
+    ...judgeCredentials(metrics),
     ...problems.filter(({ level }) => level !== 'ok'),
   ];
 }
@@ -148,6 +150,14 @@ export function judgeSettings(nodes: readonly Observation[]): readonly Finding[]
 export function judgeFile({ path, reason, remedy }: UnprotectedFile): Finding {
   const advice = `${remedy}. ${runbook('FileUnprotected')}`;
   return judge('files', `${path} is not protected: ${reason}`, [true, 'warning', advice]);
+}
+
+/** Chooses the advice for the `error` of an unreachable member in `/nodes`. */
+function remedyFor(error: NodeInfo['error']): string {
+  if (!error?.startsWith('handshake refused')) return 'Start the node, or remove it';
+  if (error.includes('cluster secret')) return 'The node runs. Give all nodes the same secret';
+  if (error.includes('certificate')) return 'The node runs. Correct the certificate or the CA';
+  return 'A process answers at this address. Correct what the refusal names';
 }
 
 function judgeClock(aheadS: number, stepsBack: number): readonly Finding[] {

@@ -98,6 +98,7 @@ async function volumesOf(options: RunOptions, settings: NodeSettings): Promise<G
     'the configuration (--config)': options.config,
     'the file of the version (--app-version-file)': options.appVersionFile,
     'the file of users (--auth)': settings.auth,
+    'the cluster secret (--cluster-secret-file)': options.clusterSecretFile,
     'the certificate for other nodes': settings.tls?.cert,
     'the certificate for clients': settings.http?.tls?.cert,
     "the node's temporary folder (TMPDIR)": tmpdir(),

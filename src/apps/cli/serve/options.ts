@@ -56,6 +56,7 @@ export interface ServeOptions {
   readonly bootstrapExpect: number;
   readonly peerTransport: TransportName;
   readonly clusterSecret: string | null;
+  readonly clusterSecretFile: string | null;
   readonly role: Role;
   readonly zone: string;
   readonly copies: number;
@@ -180,9 +181,15 @@ export const serveOptions: OptionTable<ServeOptions> = {
     about: 'how nodes connect; must match on all nodes. websocket works through HTTP proxies',
     default: 'tcp',
   }),
-  clusterSecret: optional(text('secret'), {
+  clusterSecretFile: optional(filePath('file'), {
     group: CLUSTER,
-    about: 'shared secret that authenticates nodes; needed if --peer is not a loopback address',
+    about:
+      'file with the secret that authenticates nodes; needed if --peer is not a loopback ' +
+      'address. It is read again when it changes',
+  }),
+  clusterSecret: optional(secret('secret'), {
+    group: CLUSTER,
+    about: 'that secret itself, for the environment or the --config file',
   }),
   role: option(oneOf(ROLES), {
     group: CLUSTER,

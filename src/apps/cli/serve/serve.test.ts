@@ -36,13 +36,13 @@ test('serve requires an address that others can reach', () => {
 });
 
 test('serve requires a secret when the peer address is not loopback', () => {
-  refuses({ peer: '10.0.0.1:4002' }, /same --cluster-secret$/);
+  refuses({ peer: '10.0.0.1:4002' }, /same --cluster-secret-file$/);
 });
 
 test('serve requires a secret when there are users', () => {
   refuses(
     { auth: 'users.json' },
-    /Cannot use --auth without a cluster secret: .* same --cluster-secret$/,
+    /Cannot use --auth without a cluster secret: .* same --cluster-secret-file$/,
   );
   check({ auth: 'users.json', clusterSecret: 'x' });
 });
@@ -50,7 +50,7 @@ test('serve requires a secret when there are users', () => {
 test('serve accepts certificates from a private CA instead of a secret', () => {
   const tls = { peerCert: 'n.crt', peerKey: 'n.key', peerVerifyClient: 'true' };
   check({ peer: '10.0.0.1:4002', peerCa: 'ca.crt', ...tls });
-  refuses({ peer: '10.0.0.1:4002', ...tls }, /same --cluster-secret$/);
+  refuses({ peer: '10.0.0.1:4002', ...tls }, /same --cluster-secret-file$/);
 });
 
 test('serve rejects incomplete TLS options', () => {

@@ -4,7 +4,7 @@ import { isatty } from 'node:tty';
 import { pathToFileURL } from 'node:url';
 
 import { isLoopback } from '../../../base/pure/address.ts';
-import { QuorliteError } from '../../../base/pure/errors.ts';
+import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
 import { watchMemory } from '../../../base/system/memory-watch.ts';
 import { memoryShare, setMemoryBytes } from '../../../base/system/memory.ts';
@@ -15,11 +15,13 @@ import type { NodeSettings } from '../../../node/node-settings.ts';
 import { isFromFirstRelease } from '../../../node/upgrade/index.ts';
 import { RemovedError } from '../../../replication/host/membership/admission.ts';
 import { DEFAULT_WRITE_QUEUE } from '../../../sqlite/request/write-queue-options.ts';
-import { describeFailure } from '../failure.ts';
+import { describeFailure, withRemedy } from '../failure.ts';
 import { createLogger } from '../logger.ts';
+import { foreignFile } from '../obstacles.ts';
 import { SUPERVISED_VARIABLE } from '../processes.ts';
 import { limitNewSpace, limitOldSpace } from './heap.ts';
 import type { ServeOptions } from './options.ts';
+import { secretsOf } from './secrets.ts';
 import { httpTlsOf, peerTlsOf } from './tls.ts';
 
 /** The exit code when the node stops without being asked to (EX_SOFTWARE in sysexits.h). */
@@ -32,7 +34,7 @@ const REMOVED = 78;
 export const FLAGS: OptionNames = {
   httpAdvertise: '--http-advertise',
   peerAdvertise: '--peer-advertise',
-  clusterSecret: '--cluster-secret',
+  clusterSecret: '--cluster-secret-file',
   heartbeat: '--heartbeat',
   electionTimeout: '--election-timeout',
   auth: '--auth',
@@ -135,7 +137,12 @@ async function startNode(
   settings: NodeSettings,
   print: (line: string) => void,
 ): Promise<AssembledNode> {
-  const node = await assembleNode(settings);
+  const node = await assembleNode(settings).catch((error: unknown) => {
+    const isDenied = /EACCES|EPERM|readonly|unable to open/.test(messageOf(error));
+    const found = isDenied ? foreignFile(settings.directory) : null;
+    if (found === null) throw error;
+    throw withRemedy(QuorliteError.from(error, 'disk'), true, `${found.problem}. ${found.remedy}`);
+  });
   print(
     `quorlite ${node.id} ${node.httpUrl === null ? 'runs' : `serves ${node.httpUrl}`} ` +
       `(peers on ${node.peerAddress}, data in ${settings.directory})`,
@@ -158,7 +165,7 @@ export function settingsOf(options: ServeOptions, logger: Logger): NodeSettings 
     join: options.join,
     bootstrapExpect: options.bootstrapExpect,
     transport: options.peerTransport,
-    clusterSecret: options.clusterSecret,
+    ...secretsOf(options, logger),
     role: options.role,
     zone: options.zone,
     copies: options.copies,

@@ -53,7 +53,7 @@ export class NodeIdentity {
   readonly #parts: IdentityParts;
   readonly #peers: PeerProcesses;
   readonly #hints: AddressHints;
-  readonly #refusals = new RefusalLog();
+  readonly #refusals = new RefusalLog({ now: () => this.#parts.ports.clock.now() });
   readonly #otherClusters: OtherClusters;
   /** The members that the log had at the start. */
   #stored: readonly Member[] = [];
@@ -168,6 +168,10 @@ export class NodeIdentity {
     this.#refusals.forget(peer.peerAddress);
     this.#peers.onConnected(peer);
     this.#hints.watch();
+  }
+
+  refusalAt(address: Address): string | null {
+    return this.#refusals.reasonAt(address);
   }
 
   onRefused(address: Address, reason: string): void {

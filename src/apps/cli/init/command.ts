@@ -1,0 +1,40 @@
+import type { Command } from 'commander';
+
+import { addCommand } from '../command.ts';
+import { initOptions } from './options.ts';
+
+/** Adds `quorlite init`. */
+export function addInitCommand(program: Command, onExit: (code: number) => void): void {
+  addCommand(
+    program,
+    {
+      name: 'init',
+      summary: 'Write the files of a secure cluster, in a folder for each machine.',
+      notes:
+        'Examples:\n' +
+        '  quorlite init 10.0.0.1 10.0.0.2 10.0.0.3\n' +
+        '  quorlite init db1 db2 db3 --volume /srv/app/data -- /srv/app/start\n' +
+        '  quorlite init --add 10.0.0.4\n' +
+        'It contacts no machine, and overwrites no file. See docs/production.md.\n',
+      argument: null,
+      rest: {
+        name: '[machine...]',
+        about: "addresses or host names; after --, the application's command",
+      },
+      options: initOptions,
+      envPrefix: 'QUORLITE_INIT_',
+      run: async (options, _first, _second, words) => {
+        // Commander removes the two dashes from a subcommand's words, but not from its parent's.
+        const dashes = program.args.indexOf('--');
+        const command = dashes < 0 ? [] : program.args.slice(dashes + 1);
+        const hosts = words.slice(0, words.length - command.length);
+        const { init } = await import('./init.ts');
+        console.log((await init({ ...options, hosts, command })).join('\n'));
+        return 0;
+      },
+    },
+    onExit,
+  );
+  // Options may follow the machines.
+  program.commands.at(-1)?.passThroughOptions(false);
+}

@@ -1,0 +1,64 @@
+import { isIP } from 'node:net';
+
+import { stringify } from 'smol-toml';
+
+import { formatAddress } from '../../../base/pure/address.ts';
+import { NODE_NAME } from './certificates.ts';
+import type { ClusterRecord } from './folder.ts';
+import { ACTIVE_PORT, CONFIG_DIRECTORY, type PlannedMachine, STATE_DIRECTORY } from './layout.ts';
+
+/** Returns a machine's `quorlite.toml`. Only a founder may take part in forming a cluster. */
+export function configurationOf(
+  { layout, machines }: ClusterRecord,
+  { id, host }: PlannedMachine,
+  isFounder: boolean,
+): string {
+  const { httpPort, peerPort, names, application } = layout;
+  // A machine often resolves its own name to a loopback address, so it cannot listen on a name.
+  const isName = isIP(host) === 0;
+  const listen = (port: number): string =>
+    formatAddress({ host: isName && host !== 'localhost' ? '0.0.0.0' : host, port });
+  const joined = machines.filter((one) => isFounder || one.id !== id);
+  const allowed = names.filter((name) => isIP(name) === 0);
+  const pem = `${CONFIG_DIRECTORY}/node.pem`;
+  const node = {
+    id,
+    data: `${STATE_DIRECTORY}/data`,
+    http: listen(httpPort),
+    peer: listen(peerPort),
+    ...(isName && {
+      'http-advertise': `${host}:${httpPort}`,
+      'peer-advertise': `${host}:${peerPort}`,
+    }),
+    ...(allowed.length > 0 && { 'http-allow-host': allowed }),
+    join: joined.map((one) => formatAddress({ host: one.host, port: peerPort })),
+    ...(isFounder && { 'bootstrap-expect': machines.length }),
+  };
+  const security = {
+    auth: `${CONFIG_DIRECTORY}/users.json`,
+    'cluster-secret-file': `${CONFIG_DIRECTORY}/cluster-secret`,
+    'http-cert': pem,
+    'http-key': pem,
+    'peer-cert': pem,
+    'peer-key': pem,
+    'peer-ca': `${CONFIG_DIRECTORY}/ca.crt`,
+    'peer-verify-client': true,
+    'peer-verify-common-name': NODE_NAME,
+  };
+  const run = application && {
+    volume: application.volume,
+    ...(application.proxy.length > 0 && {
+      proxy: application.proxy.map((route) =>
+        route.replace(/^\d+/, (port) => listen(Number(port))),
+      ),
+    }),
+    ...(application.health !== null && { health: application.health }),
+    'active-listen': listen(ACTIVE_PORT),
+    'stop-timeout': '30s',
+  };
+  const sections = [node, security, run]
+    .filter((one) => one !== null)
+    .map((one) => stringify(one).trim());
+  const head = `# \`quorlite ${run === null ? 'serve' : 'run'} --help\` lists all options.`;
+  return `${[head, ...sections].join('\n\n')}\n`;
+}

@@ -1,0 +1,130 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+
+import { optionsOf } from '../command.ts';
+import { runOptions } from '../run-command/options.ts';
+import { makeProgram } from '../run.ts';
+
+function setUp(t: TestContext) {
+  const root = fs.mkdtempSync(join(tmpdir(), 'quorlite-init-'));
+  const dir = join(root, "ann's cluster");
+  t.after(() => fs.rmSync(root, { recursive: true }));
+  t.mock.method(console, 'log', () => {});
+  const read = (name: string): string => fs.readFileSync(join(dir, name), 'utf8');
+  const names = (): string[] => fs.readdirSync(dir, { recursive: true, encoding: 'utf8' });
+  return {
+    dir,
+    read,
+    names,
+    files: () => names().filter((name) => fs.statSync(join(dir, name)).isFile()),
+    init: (line: string, ...more: string[]) =>
+      makeProgram(() => {}).parseAsync(['init', '--dir', dir, ...line.split(' '), ...more], {
+        from: 'user',
+      }),
+    options: (folder: string) =>
+      optionsOf(
+        { options: runOptions, envPrefix: 'NONE_' },
+        { config: join(dir, folder, 'quorlite.toml') },
+      ),
+    verify: (ca: string, pem: string) =>
+      execFileSync('openssl', ['verify', '-x509_strict', '-CAfile', ca, pem], { cwd: dir }),
+  };
+}
+
+test("init gives machines their certificates, but no password and not the CA's key", async (t) => {
+  const { dir, init, read, names, files, options, verify } = setUp(t);
+  await init('10.0.0.1 DB2.example.com [fd00:0::3] --name db.example.com');
+  for (const name of ['.', ...names()]) assert.equal(fs.statSync(join(dir, name)).mode & 0o77, 0);
+  const script = '. ./client.env; test -f "$QUORLITE_CA"; echo "${QUORLITE_USER#admin:}"';
+  const password = execFileSync('sh', ['-ec', script], { cwd: dir, encoding: 'utf8' });
+  for (const secret of [password, read('ca.key'), read('prometheus-password')])
+    assert.equal(files().filter((name) => read(name).includes(secret.trim())).length, 1);
+  verify('ca.crt', 'n1/node.pem');
+  assert(new X509Certificate(read('n2/node.pem')).checkHost('db2.example.com'));
+  assert(new X509Certificate(read('n3/node.pem')).checkHost('db.example.com'));
+  assert(new X509Certificate(read('n3/node.pem')).checkIP('fd00::3'));
+  assert.partialDeepStrictEqual(options('n2'), {
+    peer: '0.0.0.0:4002',
+    peerAdvertise: 'db2.example.com:4002',
+    join: ['10.0.0.1:4002', 'db2.example.com:4002', '[fd00::3]:4002'],
+    bootstrapExpect: 3,
+    peerVerifyClient: true,
+  });
+});
+
+test("init passes the application's command to systemd word for word", async (t) => {
+  const { init, read, options } = setUp(t);
+  await init(
+    '10.0.0.1 --volume /srv/a --proxy 8080=127.0.0.1:3000 -- go --add --',
+    '$A 5% "b"',
+    ';',
+  );
+  assert(read('n1/quorlite.service').includes(' -- go --add -- "$$A 5%% \\"b\\"" ";"\n'));
+  assert.partialDeepStrictEqual(options('n1'), {
+    volume: ['/srv/a'],
+    proxy: [{ listen: '10.0.0.1:8080', target: '127.0.0.1:3000' }],
+  });
+});
+
+test('later runs of init build on each other, and change no file', async (t) => {
+  const { dir, init, read, files, options, verify } = setUp(t);
+  await init('a b c');
+  const first = files();
+  const before = first.map(read);
+  await assert.rejects(init('a b c'), /exists\. Use --add/);
+  await assert.rejects(init('--add b'), /add --forget n2/);
+  await assert.rejects(init('--drop-old-secret'), /no old secret/);
+  await assert.rejects(init('--renew --http-port 5000'), /only for a new cluster/);
+  await init('--new-secret');
+  await assert.rejects(init('--new-secret'), /finish the last change/);
+  await init('--add b --forget n2');
+  await init('--drop-old-secret --renew');
+  const both = read('update-3/n4/cluster-secret') + read('n1/cluster-secret');
+  assert.equal(read('update-2/n4/cluster-secret'), both);
+  assert.equal(options('update-2/n4').bootstrapExpect, 0);
+  assert.deepEqual(options('update-2/n4').join, ['a:4002', 'c:4002']);
+  assert.deepEqual(fs.readdirSync(join(dir, 'update-3')), ['cluster.json', 'n1', 'n3', 'n4']);
+  verify('ca.crt', 'update-3/n4/node.pem');
+  assert.deepEqual(first.map(read), before);
+  fs.rmSync(join(dir, 'ca.key'));
+  await assert.rejects(init('--renew'), /put the CA's key back/);
+});
+
+test("init --renew extends an old CA, and each accepts the other's certificates", async (t) => {
+  const { init, read, verify } = setUp(t);
+  t.mock.timers.enable({ apis: ['Date'], now: Date.now() - 2900 * 86_400_000 });
+  await init('a --days 3000');
+  t.mock.timers.reset();
+  await init('--renew');
+  const endOf = (name: string): Date => new X509Certificate(read(name)).validToDate;
+  assert(endOf('update-1/n1/ca.crt') > endOf('ca.crt'));
+  verify('ca.crt', 'update-1/n1/node.pem');
+  verify('update-1/ca.crt', 'n1/node.pem');
+});
+
+test('init writes nothing for a command line that cannot work', async (t) => {
+  const { dir, init } = setUp(t);
+  for (const [line, message] of [
+    ['--days 5', /give the addresses/],
+    ['a A', /given twice/],
+    ['10.0.0.1:4002', /Give ports with/],
+    ['0.0.0.0', /not the IP address/],
+    ['127.0.0.1 10.0.0.2', /loopback/],
+    ['a --http-port 4002', /two uses/],
+    ['a --run-as root', /other than root/],
+    ['a --volume /srv/a', /command after --/],
+    ['a -- go', /with --volume/],
+    ['a --volume data -- go', /absolute path/],
+    ['a --volume /var/lib -- go', /cannot have a volume/],
+    ['a --volume /srv/a -- ./go', /add --workdir/],
+    ['a --volume /srv/a --proxy 80=127.0.0.1:3000 -- go', /above 1023/],
+    ['--renew', /has no cluster\.json/],
+  ] as const)
+    await assert.rejects(init(line), message);
+  assert(!fs.existsSync(dir));
+});

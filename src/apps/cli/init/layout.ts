@@ -1,0 +1,145 @@
+/** Checks the command line of `quorlite init`, and turns it into the layout of a cluster. */
+
+import { isIP } from 'node:net';
+import { posix } from 'node:path';
+
+import { formatAddress, isLoopback } from '../../../base/pure/address.ts';
+import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
+import { NODES_MAX } from '../options.ts';
+import { reachableAddress } from '../options/value.ts';
+import { proxyOptions } from '../run-command/proxy-options.ts';
+import type { InitOptions } from './options.ts';
+
+/** The command line of `quorlite init`. */
+export interface InitRequest extends InitOptions {
+  readonly hosts: readonly string[];
+  readonly command: readonly string[];
+}
+
+/** A machine. An IPv6 host has no brackets. */
+export interface PlannedMachine {
+  readonly id: string;
+  readonly host: string;
+}
+
+/** What is the same on all machines. */
+export interface MachineLayout {
+  readonly httpPort: number;
+  readonly peerPort: number;
+  readonly names: readonly string[];
+  readonly user: string;
+  readonly application:
+    | (Pick<InitRequest, 'command' | 'volume' | 'proxy' | 'health'> & { readonly workdir: string })
+    | null;
+}
+
+/** Where a machine has its configuration. */
+export const CONFIG_DIRECTORY = '/etc/quorlite';
+
+/** Where a machine has its data. */
+export const STATE_DIRECTORY = '/var/lib/quorlite';
+
+/** Where a load balancer asks which machine runs the application. */
+export const ACTIVE_PORT = 4080;
+
+/** The unit makes these read-only, or gives the service its own. */
+const CLOSED_FOLDER = /^\/(?:usr|boot|efi|etc|tmp|var\/tmp)\//;
+
+/** @throws {QuorliteError} `configuration` */
+export function layoutOf(request: InitRequest): MachineLayout {
+  const httpPort = request.httpPort ?? 4001;
+  const peerPort = request.peerPort ?? 4002;
+  const user = request.runAs ?? 'quorlite';
+  if (!/^[a-z_][\w-]{0,30}$/i.test(user) || user === 'root')
+    throw initError('--run-as must be the name of a user other than root');
+  const application = applicationOf(request);
+  const ports = [httpPort, peerPort, ...request.proxy.map(portOf)];
+  if (application !== null) ports.push(ACTIVE_PORT);
+  const twice = ports.find((port, at) => ports.indexOf(port) < at);
+  if (twice !== undefined) throw initError(`port ${twice} has two uses. Choose another`);
+  return { httpPort, peerPort, names: request.name.map(hostOf), user, application };
+}
+
+/** Gives new machines their ids. @throws {QuorliteError} `configuration` */
+export function planMachines(
+  hosts: readonly string[],
+  known: readonly PlannedMachine[],
+  idsUsed: number,
+): readonly PlannedMachine[] {
+  const given = hosts.flatMap((word) => word.split(',')).filter((word) => word !== '');
+  if (given.length === 0 || given.length > NODES_MAX)
+    throw initError(`give the addresses of 1 to ${NODES_MAX} machines, as in 10.0.0.1 10.0.0.2`);
+  const added = given.map((text, at) => ({ id: `n${idsUsed + at + 1}`, host: hostOf(text) }));
+  for (const { id, host } of added) {
+    const old = known.find((one) => one.host === host);
+    if (old !== undefined)
+      throw initError(`${old.id} has the address ${host}. To replace it, add --forget ${old.id}`);
+    if (added.some((one) => one.host === host && one.id !== id))
+      throw initError(`${host} is given twice. Each node needs its own machine`);
+  }
+  const kinds = [...known, ...added].map(({ host }) =>
+    isLoopback(formatAddress({ host, port: 1 })),
+  );
+  if (new Set(kinds).size > 1)
+    throw initError('other machines cannot reach a loopback address. Give one of the network');
+  return added;
+}
+
+/** Returns the folder in a value of `--volume`. */
+export function folderOf(volume: string): string {
+  return posix.normalize(volume.replace(/=[^/]*$/, ''));
+}
+
+/** Returns the error for a request that cannot be met. */
+export function initError(reason: string): QuorliteError {
+  return new QuorliteError('configuration', `Cannot write the cluster's files: ${reason}`);
+}
+
+function applicationOf(request: InitRequest): MachineLayout['application'] {
+  const { command, volume, proxy, health } = request;
+  const [program] = command;
+  if (program === undefined) {
+    if (volume.length + proxy.length === 0 && (health ?? request.workdir) === null) return null;
+    throw initError("give the application's command after --");
+  }
+  if (volume.length === 0) throw initError("give the application's folder with --volume");
+  const workdir = request.workdir ?? STATE_DIRECTORY;
+  const folders = volume.map(folderOf);
+  for (const folder of [workdir, ...folders])
+    if (!/^\/[^\p{Cc}\\]*$/u.test(folder))
+      throw initError(`give ${folder} as an absolute path on the machines`);
+  for (const folder of folders.map((one) => posix.join(one, '/'))) {
+    const data = `${STATE_DIRECTORY}/data/`;
+    if (CLOSED_FOLDER.test(folder) || data.startsWith(folder) || folder.startsWith(data))
+      throw initError(`the service cannot have a volume at ${folder}. Use a folder in /srv`);
+  }
+  if (request.workdir === null && /^[^/].*\//.test(program))
+    throw initError(`give ${program} as an absolute path, or add --workdir`);
+  return { command, volume, proxy, health, workdir };
+}
+
+function portOf(route: string): number {
+  const port = Number(/^(\d+)=/.exec(route)?.[1]);
+  if (!(port >= 1024))
+    throw initError('--proxy needs a port above 1023 and a target, as in 8080=127.0.0.1:3000');
+  try {
+    proxyOptions.proxy.parse(`0.0.0.0:${route}`);
+  } catch (error) {
+    throw initError(`--proxy ${route}: ${messageOf(error)}`);
+  }
+  return port;
+}
+
+function hostOf(text: string): string {
+  const bare = text.replace(/^\[(.*)\]$/, '$1').toLowerCase();
+  try {
+    const host = isIP(bare) === 6 ? new URL(`http://[${bare}]`).hostname.slice(1, -1) : bare;
+    reachableAddress().parse(formatAddress({ host, port: 1 }));
+    return host;
+  } catch {
+    throw initError(
+      `${text} is not the IP address or host name of a machine. ` +
+        'Give ports with --http-port and --peer-port, and a command after --',
+    );
+  }
+}

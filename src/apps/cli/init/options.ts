@@ -1,0 +1,83 @@
+import { option, optional, type OptionTable } from '../options/table.ts';
+import { count, filePath, flag, text, textList } from '../options/value.ts';
+import { lifecycleOptions } from '../run-command/lifecycle-options.ts';
+
+const APPLICATION = 'Application:';
+const LATER = 'Later changes:';
+const PORT = count({ min: 1024, max: 65_535 });
+
+/** Options of `quorlite init`. */
+export interface InitOptions {
+  readonly dir: string;
+  readonly days: number;
+  readonly httpPort: number | null;
+  readonly peerPort: number | null;
+  readonly name: readonly string[];
+  readonly runAs: string | null;
+  readonly volume: readonly string[];
+  readonly proxy: readonly string[];
+  readonly health: string | null;
+  readonly workdir: string | null;
+  readonly add: boolean;
+  readonly forget: readonly string[];
+  readonly renew: boolean;
+  readonly newSecret: boolean;
+  readonly dropOldSecret: boolean;
+}
+
+/** Their definitions. */
+export const initOptions: OptionTable<InitOptions> = {
+  dir: option(filePath('directory'), {
+    about: "the folder for the cluster's files",
+    default: './quorlite-cluster',
+  }),
+  days: option(count({ min: 1, max: 3000 }), {
+    about: "how long the machines' certificates are valid",
+    default: '730',
+  }),
+  httpPort: optional(PORT, { about: 'port for clients, instead of 4001' }),
+  peerPort: optional(PORT, { about: 'port for other nodes, instead of 4002' }),
+  name: option(textList('host'), {
+    about: "further names or addresses for all certificates, such as a load balancer's",
+    default: '',
+  }),
+  runAs: optional(text('user'), {
+    about: 'system user of the node and the application, instead of quorlite',
+  }),
+  volume: option(textList('dir[=name]'), {
+    group: APPLICATION,
+    about: "absolute path of the application's folder on the machines",
+    default: '',
+  }),
+  proxy: option(textList('port=target'), {
+    group: APPLICATION,
+    about: 'pass this port of each machine to the application, as in 8080=127.0.0.1:3000',
+    default: '',
+  }),
+  health: lifecycleOptions.health,
+  workdir: optional(text('directory'), {
+    group: APPLICATION,
+    about: "absolute path of the application's working directory",
+  }),
+  add: option(flag(), {
+    group: LATER,
+    about: 'write folders for further machines',
+    default: 'false',
+  }),
+  forget: option(textList('id'), {
+    group: LATER,
+    about: 'write nothing more for these machines, which you have removed from the cluster',
+    default: '',
+  }),
+  renew: option(flag(), { group: LATER, about: 'write new certificates', default: 'false' }),
+  newSecret: option(flag(), {
+    group: LATER,
+    about: 'add a new cluster secret beside the old one',
+    default: 'false',
+  }),
+  dropOldSecret: option(flag(), {
+    group: LATER,
+    about: 'remove the old secret, once all machines have the new one',
+    default: 'false',
+  }),
+};

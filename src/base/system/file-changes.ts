@@ -1,0 +1,41 @@
+import { statSync } from 'node:fs';
+
+import { messageOf } from '../pure/errors.ts';
+
+/** Minimum interval between two looks at the files. */
+const CHECK_INTERVAL_MS = 1_000;
+
+/**
+ * Notices when the content, permissions or symlink target of some files change. Create it before
+ * reading them: if they change during the read, the next poll then reports that.
+ */
+export class FileChanges {
+  readonly #paths: readonly string[];
+  #stamp: string;
+  #checkedAtMs = performance.now();
+
+  constructor(paths: readonly string[]) {
+    this.#paths = paths;
+    this.#stamp = paths.map(stampOf).join();
+  }
+
+  /** Returns true once for each change. */
+  poll(): boolean {
+    const nowMs = performance.now();
+    if (nowMs - this.#checkedAtMs < CHECK_INTERVAL_MS) return false;
+    this.#checkedAtMs = nowMs;
+    const before = this.#stamp;
+    this.#stamp = this.#paths.map(stampOf).join();
+    return this.#stamp !== before;
+  }
+}
+
+function stampOf(path: string): string {
+  try {
+    const status = statSync(path, { bigint: true });
+    return `${status.ino}-${status.size}-${status.mtimeNs}-${status.mode}-${status.ctimeNs}`;
+  } catch (error) {
+    // There is no need to throw. The caller reports the problem when it tries to read the file.
+    return messageOf(error);
+  }
+}
