@@ -13,6 +13,7 @@ import { portOf } from '../../src/node/node-port.ts';
 import type { NodeSettings } from '../../src/node/node-settings.ts';
 import { DEFAULTS } from '../../src/sdk/api/options.ts';
 import { Quorlite } from '../../src/sdk/api/quorlite.ts';
+import { hasBeats } from '../common/beats.ts';
 import { MachineClock } from '../common/clock.ts';
 import { MachineDisk } from '../common/disk.ts';
 import type { Lifetime } from '../common/lifetime.ts';
@@ -266,6 +267,7 @@ export class Machine {
       sleepAfterMs,
       // Otherwise the limit would depend on the memory of the machine that runs the simulator.
       awakeMax: this.#world.plan.seed % 3 === 1 ? 4 : Infinity,
+      beatGroupsMin: hasBeats(this.#world.plan.seed) ? 1 : Infinity,
       transactionLimits: { idleMs: 1000, totalMs: 10_000 },
       journal: { segmentBytes: 65_536, sync },
       // A node that was away must often take a snapshot of the database that replicas follow.

@@ -32,5 +32,14 @@ export function throughCodec(packet: Packet, from: NodeId, to: NodeId): Packet {
 /** Whether `packet` is a consensus message, which may be lost, duplicated or reordered. */
 export function isConsensusPacket(packet: Packet): boolean {
   if (packet.kind !== 'note') return packet.kind === 'raft';
-  return packet.topic === TOPIC.chain || packet.topic === TOPIC.chainEntries;
+  return (
+    packet.topic === TOPIC.chain || packet.topic === TOPIC.chainEntries || isBeatPacket(packet)
+  );
+}
+
+/** Whether `packet` has the heartbeats of many groups, or their replies. */
+export function isBeatPacket(packet: Packet): boolean {
+  return (
+    packet.kind === 'note' && (packet.topic === TOPIC.beat || packet.topic === TOPIC.beatReply)
+  );
 }

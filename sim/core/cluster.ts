@@ -172,6 +172,8 @@ export class Cluster {
   }
 
   #onSent(from: Lifetime, packet: Packet): void {
+    for (const one of this.nodes[from.node]?.participants ?? [])
+      one.group.contact.onSent(one, packet);
     const group = this.#groupOf(packet);
     const participant = group.participants[from.node];
     if (participant !== undefined && participant.lifetime === from)

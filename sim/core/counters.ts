@@ -45,6 +45,8 @@ export const COUNTERS = [
   'verifications',
   'verificationsPartial',
   'groupsAsleep',
+  'quietLeaders',
+  'quietFollowers',
   'witnessTransfers',
   'versionQueries',
   'removalsAcknowledged',

@@ -6,6 +6,7 @@ import type { Counter } from './counters.ts';
 import { GlobalLog } from './global-log.ts';
 import { stepInvariants } from './invariants/all.ts';
 import { leaseExclusion } from './invariants/lease-exclusion.ts';
+import { TrueContact } from './invariants/true-contact.ts';
 import { Comparisons } from './invariants/verification.ts';
 import type { MachineKind } from './machine-kind.ts';
 import { Oracle } from './oracle.ts';
@@ -24,6 +25,7 @@ export class SimulatedGroup {
   readonly globalLog: GlobalLog = new GlobalLog();
   readonly comparisons: Comparisons = new Comparisons();
   readonly watch: Watch;
+  readonly contact: TrueContact = new TrueContact();
   /** Stores which nodes form the group's replication chain. Null if the group uses Raft. */
   readonly chain: SimulatedCatalog | null;
   /** If true, simulated nodes that start from now on do not unload this group when it is idle. */

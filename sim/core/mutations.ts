@@ -14,6 +14,7 @@ import type { MachineDisk } from '../common/disk.ts';
 import type { ClientPort } from './client-port.ts';
 import type { SimulatedMachine } from './machine-kind.ts';
 import type { MachineRule } from './model-machine.ts';
+import { beatMutations } from './mutations/beats.ts';
 import { chainMutations } from './mutations/chain.ts';
 import { coreMutations } from './mutations/core.ts';
 import { executionMutations } from './mutations/execution.ts';
@@ -79,5 +80,6 @@ export const MUTATIONS: readonly Mutation[] = [
   ...coreMutations,
   ...promiseMutations,
   ...ruleMutations,
+  ...beatMutations,
   ...chainMutations,
 ];

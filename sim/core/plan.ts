@@ -4,6 +4,7 @@
  */
 import type { ChainPolicy, Protocol } from '../../src/base/pure/chain-policy.ts';
 import type { SyncMode } from '../../src/replication/journal/sync-policy.ts';
+import { hasBeats } from '../common/beats.ts';
 import { Randomness, type Draw, STREAM } from '../common/random.ts';
 import { drawFaults } from './plan-faults.ts';
 
@@ -150,6 +151,8 @@ export interface Setup {
   readonly delayMsMin: number;
   readonly delayMsMean: number;
   readonly leases: boolean;
+  /** Whether heartbeats travel together: between all nodes, or all but one of release 0.4. */
+  readonly beats?: 'all' | 'mixed';
   /**
    * If true, the last of the initial nodes is a witness, which votes but stores no data. This
    * applies only to the second replication group, in runs that have two.
@@ -182,7 +185,9 @@ export type SetupOverrides = Partial<Pick<Setup, 'nodes' | 'machine' | 'safetyMs
 /** Generates the plan for a seed. */
 export function drawPlan(seed: number, overrides: SetupOverrides = {}): Plan {
   const randomness = new Randomness(seed);
-  const setup = drawSetup(randomness.stream(STREAM.setup, 0), overrides);
+  const drawn = drawSetup(randomness.stream(STREAM.setup, 0), overrides);
+  const beats = seed % 5 === 0 ? 'mixed' : 'all';
+  const setup: Setup = hasBeats(seed) ? { ...drawn, beats } : drawn;
   return { seed, setup, faults: drawFaults(randomness, setup) };
 }
 

@@ -25,6 +25,7 @@ import { Executions } from './executions.ts';
 import { chainStateOf, stateOf } from './internals.ts';
 import type { SimulatedNode, Environment } from './node.ts';
 import type { Participant } from './participant.ts';
+import { knowsBeats, watchBeats } from './watched-beats.ts';
 import { watchJournal, watchMachine } from './watched-ports.ts';
 
 const DATA = '/data';
@@ -96,7 +97,8 @@ export class NodeProcess {
       refuseWrites(refuse);
     };
     mutation?.host?.(host, node);
-    void opened.transport.start(host);
+    const parts = { node, clock: this.clock, setup };
+    void opened.transport.start(setup.beats === undefined ? host : watchBeats(host, parts));
     events.onUp();
     opened.start();
   }
@@ -212,6 +214,7 @@ export class NodeProcess {
       entryFormat: ENTRY_FORMAT,
       persist: null,
       sleepAfterMs: setup.sleepAfterMs ?? NEVER_MS,
+      beatGroupsMin: knowsBeats(setup, node) ? 1 : Infinity,
       initialData: null,
       logger: this.#recoveryLogger(),
       journal: { segmentBytes: setup.segmentBytes, sync: setup.sync },

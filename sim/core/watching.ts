@@ -11,7 +11,7 @@ import type { Replica } from '../../src/replication/replica/replica.ts';
 import type { Events } from '../common/events.ts';
 import type { Lifetime } from '../common/lifetime.ts';
 import { fold, hashText } from '../common/random.ts';
-import { isConsensusPacket } from '../common/wire.ts';
+import { isBeatPacket, isConsensusPacket } from '../common/wire.ts';
 import type { Counter } from './counters.ts';
 import { type Hooks, hooksOf } from './hooks.ts';
 import { stateOf } from './internals.ts';
@@ -331,7 +331,7 @@ function keyOf(message: Message): number {
 }
 
 function chainMessageOf(packet: Packet): ChainMessage | null {
-  if (packet.kind !== 'note') return null;
+  if (packet.kind !== 'note' || isBeatPacket(packet)) return null;
   return isConsensusPacket(packet) ? decodeChainMessage(packet.body, { from: '', to: '' }) : null;
 }
 

@@ -108,8 +108,7 @@ export interface OpenDatabaseOptions {
  * @throws {QuorliteError} `wrong-version`, `disk`
  */
 export async function openDatabase(options: OpenDatabaseOptions): Promise<DatabaseMachine> {
-  const { directory, isSettled, disk, clock, logger, writeTimeoutMs, sqlite } = options;
-  const { pool, limits, sql } = options;
+  const { directory, isSettled, disk, clock, logger } = options;
   const main = await new Promise<MainFile>((resolve, reject) => {
     MainFile.open({ disk, clock, path: directory, isSettled }, ({ error, result }) => {
       if (error === null) resolve(result);
@@ -120,6 +119,16 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<Databa
     const text = 'The database is unusable until another node sends a copy of it';
     logger.warn?.(text, { reason: main.problem });
   }
+  try {
+    return machineOn(main, options);
+  } catch (error) {
+    main.close();
+    throw error;
+  }
+}
+
+function machineOn(main: MainFile, options: OpenDatabaseOptions): DatabaseMachine {
+  const { directory, disk, clock, logger, writeTimeoutMs, sqlite, pool, limits, sql } = options;
   if (sql.pageCache !== null) main.useCache(sql.pageCache);
   const spillPath = sql.spillPath(directory);
   return new DatabaseMachine({

@@ -1,5 +1,3 @@
-import { readFileSync } from 'node:fs';
-
 import type { CertificateWatch } from '../base/net/certificate-watch.ts';
 import { HTTP_PROTOCOLS, TlsAcceptor } from '../base/net/tls-acceptor.ts';
 import { CredentialStore } from '../base/net/tls-credentials.ts';
@@ -7,6 +5,7 @@ import { clientUrl, parseAddress, secureClientAddress } from '../base/pure/addre
 import type { Address, NodeId } from '../base/pure/ids.ts';
 import type { Logger } from '../base/pure/logger.ts';
 import { VERSION } from '../base/pure/version.ts';
+import { spareDescriptors } from '../base/system/open-files.ts';
 import { loadOptional } from '../base/system/package-files.ts';
 import type { Application } from '../cluster/application/application.ts';
 import type { ArchiveService } from '../cluster/archive/service.ts';
@@ -68,7 +67,7 @@ export async function startServers(
   const { databases, users } = given;
   const parts = { databases, users, logger, ...reportsOf(given, settings) };
   // If both HTTP and gRPC are enabled, each gets half of the available file descriptors.
-  const descriptors = connectionsPossible() / (settings.proxy === undefined ? 1 : 2);
+  const descriptors = spareDescriptors() / (settings.proxy === undefined ? 1 : 2);
   const connectionsMax = Math.ceil(descriptors / (http && grpc ? 2 : 1));
   const common = { logger, connectionsMax, certificates: given.certificates };
   let grpcAddress = '';
@@ -182,27 +181,4 @@ function optionsOf(
       bodyBytesTotalMax: Math.max(DEFAULT_HTTP_LIMITS.bodyBytesTotalMax, bodyBytesMax),
     },
   };
-}
-
-/** File descriptors reserved for database files, peer connections and Node.js itself. */
-const RESERVED_DESCRIPTORS = 256;
-
-/**
- * Returns how many client connections fit in the file descriptor limit. Running out of descriptors
- * would make the journal fail and stop the node.
- */
-export function connectionsPossible(): number {
-  try {
-    return connectionsWithin(readFileSync('/proc/self/limits', 'utf8'));
-  } catch {
-    // Only Linux has this file. Elsewhere the limit is not known.
-    return Number.POSITIVE_INFINITY;
-  }
-}
-
-/** Computes the client connection limit from the content of `/proc/self/limits`. */
-export function connectionsWithin(limits: string): number {
-  const soft = /^Max open files +(\d+)/m.exec(limits)?.[1];
-  if (soft === undefined) return Number.POSITIVE_INFINITY;
-  return Math.max(1, Number(soft) - RESERVED_DESCRIPTORS);
 }

@@ -56,7 +56,7 @@ const SHARES: Readonly<Record<Share, readonly [divisor: number, max: number]>> =
   threads: [64 * MIB, 64],
   /** Restores that run at the same time, and as many listings. Each caches 32 MiB of pages. */
   rebuilds: [512 * MIB, 4],
-  /** The databases in memory. Each also has open files, and sends heartbeats. */
+  /** The databases in memory. `open-files.ts` may lower it. */
   awake: [2 * MIB, 1000],
   /** SQLite's heap on the main thread, on a worker thread, and for a file that is being loaded. */
   mainHeap: [8, 64 * MIB],

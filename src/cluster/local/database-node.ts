@@ -5,7 +5,7 @@ import { decodeError } from '../../base/pure/error-table.ts';
 import type { Address, GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
 import { waitUntil } from '../../base/pure/polling.ts';
 import { VERSION } from '../../base/pure/version.ts';
-import { memoryShare } from '../../base/system/memory.ts';
+import { databaseLimits } from '../../base/system/open-files.ts';
 import { SystemClock } from '../../base/system/system.ts';
 import { FormerChanges } from '../../database/changes/former-changes.ts';
 import { Recorder } from '../../database/history/recorder.ts';
@@ -118,6 +118,7 @@ export class DatabaseNode {
     });
     const logs = storage.groups.filter((group) => endOf(storage.restored(group)).index > 0);
     this.#inherited = new Set([...logs, ...storage.directory.groups]);
+    node.host.groups.wakes.onRefused = (id, error) => this.#held.get(id)?.refuseWaiting(error);
     node.calls.handle(CLUSTER_GROUP, TOPIC.grpcAddress, (_from, _body, answer) => {
       answer(null, encodeText(options.grpcAddress ?? ''));
     });
@@ -149,7 +150,7 @@ export class DatabaseNode {
         isOptional: initialFile.isOptional,
         write: (path) => opened().#importInitial(initialFile, path),
       },
-      awakeMax: options.awakeMax ?? memoryShare('awake'),
+      ...(options.awakeMax === undefined && databaseLimits()),
       version: VERSION,
       entryFormat: RELEASE_FORMAT,
       abilities: abilitiesOf(sqlite.functions?.declarations.map(({ name }) => name) ?? []),

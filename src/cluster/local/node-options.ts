@@ -74,8 +74,10 @@ export interface NodeOptions extends Participation {
   readonly transactionLimits: TransactionLimits;
   /** Idle time after which a database is unloaded from memory. */
   readonly sleepAfterMs: number;
-  /** Beyond this many databases in memory, they sleep sooner. Default: by the memory budget. */
+  /** Beyond this many databases in memory, they sleep sooner. Default: by memory and open files. */
   readonly awakeMax?: number;
+  /** See `NodeHostOptions.beatGroupsMin`. */
+  readonly beatGroupsMin?: number;
   /** The log size that triggers compaction. */
   readonly compactBytes: number;
   /** How often to save the database to disk as a checkpoint; null for the default. */

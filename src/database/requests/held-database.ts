@@ -80,6 +80,11 @@ export class HeldDatabase implements GroupAccess {
     this.inside = null;
     this.#sleeper = null;
     this.#refusal = reason;
+    this.refuseWaiting(reason);
+  }
+
+  /** Rejects the requests that wait for the database to be loaded. Later ones try again. */
+  refuseWaiting(reason: QuorliteError): void {
     this.#waking?.reject(reason);
     this.#waking = null;
   }

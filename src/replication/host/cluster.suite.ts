@@ -106,6 +106,7 @@ export interface HowToStart {
   readonly trailingBytes?: number;
   /** See `NodeHostOptions.awakeMax`. */
   readonly awakeMax?: number;
+  readonly openMax?: number;
 }
 
 /** The default options of a test node. */
@@ -174,14 +175,15 @@ export class TestNode {
       incarnation,
       founders: plan.founders,
     });
-    this.host = this.#makeHost(plan, { role, trailingBytes, awakeMax: options.awakeMax });
+    const { awakeMax, openMax } = options;
+    this.host = this.#makeHost(plan, { role, trailingBytes, awakeMax, openMax });
     void this.transport.start(this.host);
     this.host.start(address);
   }
 
   #makeHost(
     plan: JoinPlan,
-    options: Pick<NodeHostOptions, 'role' | 'trailingBytes' | 'awakeMax'>,
+    options: Pick<NodeHostOptions, 'role' | 'trailingBytes' | 'awakeMax' | 'openMax'>,
   ): NodeHost {
     const { directory, journal } = this.storage;
     const { node: id, incarnation, cluster: known } = directory;

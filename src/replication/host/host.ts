@@ -1,8 +1,14 @@
 import type { Clock, Timer } from '../../base/pure/clock.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
-import type { Hello, Transport } from '../peer/transport.ts';
+import type { Hello, Packet, Transport } from '../peer/transport.ts';
 import type { CoreMessage } from '../replica/core.ts';
 import type { Replica } from '../replica/replica.ts';
+import { TOPIC } from '../replica/topics.ts';
+import type { BeatPort } from './beats/port.ts';
+import { BeatReceiver } from './beats/receiver.ts';
+import { BeatSender } from './beats/sender.ts';
+import { decodeBeat, decodeBeatReply } from './beats/wire.ts';
+import { CLUSTER_GROUP, type NodeHostOptions } from './node-ports.ts';
 
 /**
  * Maximum number of passes over the replicas before yielding to the event loop. More than one may
@@ -12,6 +18,17 @@ const ROUNDS_MAX = 8;
 
 /** Minimum interval between timer ticks, so that nearly equal deadlines share one tick. */
 const TICK_MS = 4;
+
+/** With fewer groups, separate heartbeats cost too little to matter. */
+const BEAT_GROUPS_MIN = 8;
+
+/** How often the quiet replicas are checked for a periodic checkpoint that is due. */
+const QUIET_TICK_MS = 1000;
+
+type BeatOptions = Pick<
+  NodeHostOptions,
+  'id' | 'heartbeatIntervalMs' | 'electionTimeoutMs' | 'beatGroupsMin'
+>;
 
 /** The part of the journal that the host uses. */
 export interface Flushable {
@@ -28,12 +45,21 @@ export interface Flushable {
  *
  * A turn normally waits for the end of the event loop iteration, so that concurrent requests share
  * the turn. If requests arrive one at a time, the turn does not wait.
+ *
+ * The heartbeats to each other node travel together (`beats/sender.ts`). A replica that has nothing
+ * else to do becomes quiet, and gets neither ticks nor turns until it has work or a message.
  */
 export class Host {
   readonly #clock: Clock;
   readonly #transport: Transport;
   readonly #journal: Flushable;
   readonly #replicas = new Map<GroupId, Replica>();
+  /** The replicas that are not quiet. */
+  readonly #ticking = new Set<Replica>();
+  readonly #sender: BeatSender;
+  readonly #receiver: BeatReceiver;
+  readonly #beatGroupsMin: number;
+  #quietTickAt = 0;
   /** The replicas that have work, each once: those whose `isDirty` is set. */
   #dirty: Replica[] = [];
   #scheduled = false;
@@ -43,24 +69,53 @@ export class Host {
   #tickedAt = 0;
   #closed = false;
 
-  constructor(options: {
-    readonly clock: Clock;
-    readonly transport: Transport;
-    readonly journal: Flushable;
-  }) {
-    this.#clock = options.clock;
-    this.#transport = options.transport;
-    this.#journal = options.journal;
+  /** `deliver` gets the messages that arrive inside beats, as packets. */
+  constructor(
+    ports: {
+      readonly clock: Clock;
+      readonly transport: Transport;
+      readonly journal: Flushable;
+    },
+    options: BeatOptions,
+    deliver: (from: NodeId, packet: Packet) => void,
+  ) {
+    this.#clock = ports.clock;
+    this.#transport = ports.transport;
+    this.#journal = ports.journal;
+    this.#beatGroupsMin = options.beatGroupsMin ?? BEAT_GROUPS_MIN;
+    const port: BeatPort = {
+      self: options.id,
+      clock: ports.clock,
+      intervalMs: options.heartbeatIntervalMs,
+      silenceMs: options.electionTimeoutMs / 2,
+      replica: (group) => this.#replicas.get(group),
+      beginQuiet: (replica, quiet) => {
+        replica.raft.beginQuiet(quiet);
+        replica.isQuiet = true;
+        this.#ticking.delete(replica);
+      },
+      endQuiet: (replica) => this.#endQuiet(replica),
+      send: (to, topic, body) => {
+        ports.transport.send(to, { kind: 'note', group: CLUSTER_GROUP, topic, body });
+      },
+      deliver: (group, message) => deliver(message.from, { kind: 'raft', group, message }),
+    };
+    this.#sender = new BeatSender(port);
+    this.#receiver = new BeatReceiver(port);
   }
 
   /** Registers a replica and starts running it. */
   add(replica: Replica): void {
     this.#replicas.set(replica.group, replica);
+    this.#ticking.add(replica);
+    if (this.#replicas.size >= this.#beatGroupsMin) this.#sender.start();
     this.schedule(replica.group);
   }
 
   /** Unregisters and closes a replica. */
   remove(replica: Replica): void {
+    this.#endQuiet(replica);
+    this.#ticking.delete(replica);
     this.#replicas.delete(replica.group);
     replica.close();
   }
@@ -69,6 +124,7 @@ export class Host {
   schedule(group: GroupId): void {
     const replica = this.#replicas.get(group);
     if (replica === undefined || this.#closed) return;
+    this.#endQuiet(replica);
     this.#mark(replica);
     if (this.#scheduled || this.#turning) return;
     this.#scheduled = true;
@@ -78,27 +134,82 @@ export class Host {
 
   /** Delivers a consensus message to a group. */
   onMessage(group: GroupId, message: CoreMessage): void {
-    this.#replicas.get(group)?.onMessage(message);
+    const replica = this.#replicas.get(group);
+    if (replica === undefined) return;
+    this.#endQuiet(replica);
+    replica.onMessage(message);
+  }
+
+  /** Handles a Raft message, a beat or its reply. Returns false for any other packet. */
+  onPacket(from: NodeId, packet: Packet): boolean {
+    if (packet.kind === 'raft') this.onMessage(packet.group, packet.message);
+    else if (packet.kind !== 'note') return false;
+    else if (packet.topic === TOPIC.beat) this.#onBeat(from, packet.body);
+    else if (packet.topic === TOPIC.beatReply) this.#onBeatReply(from, packet.body);
+    else return false;
+    return true;
+  }
+
+  /** Lets a message travel with a beat or its reply. Returns false if the caller must send it. */
+  addToBeat(group: GroupId, message: CoreMessage): boolean {
+    if (message.kind === 'heartbeat') return this.#sender.take(group, message);
+    return message.kind === 'heartbeat-reply' && this.#receiver.take(group, message);
   }
 
   onConnected(peer: Hello): void {
     for (const replica of this.#replicas.values()) {
+      this.#endQuiet(replica);
       replica.core.connectionOpened(peer.id, peer.recovering.includes(replica.group));
       this.schedule(replica.group);
     }
+    this.#sender.onConnected(peer.id);
+    this.#receiver.forget(peer.id);
   }
 
   onDisconnected(peer: NodeId): void {
     for (const replica of this.#replicas.values()) {
+      this.#endQuiet(replica);
       replica.core.connectionClosed(peer);
       this.schedule(replica.group);
     }
+    this.#sender.onDisconnected(peer);
+    this.#receiver.forget(peer);
   }
 
   close(): void {
     this.#closed = true;
     this.#timer?.cancel();
     for (const replica of this.#replicas.values()) replica.close();
+  }
+
+  /** A note that cannot be read counts as lost. */
+  #onBeat(from: NodeId, body: Uint8Array): void {
+    const beat = decodeBeat(body);
+    if (beat === null) return;
+    this.#receiver.onBeat(from, beat);
+    this.#arm(this.#receiver.dueMs);
+    if (!this.#scheduled) this.#flush();
+  }
+
+  #onBeatReply(from: NodeId, body: Uint8Array): void {
+    const reply = decodeBeatReply(body);
+    if (reply !== null) this.#sender.onReply(from, reply);
+  }
+
+  #endQuiet(replica: Replica): void {
+    if (!replica.isQuiet) return;
+    replica.raft.endQuiet({ now: this.#clock.now(), heartbeatDueMs: this.#sender.dueMs });
+    replica.isQuiet = false;
+    this.#ticking.add(replica);
+    this.#sender.onQuietEnded(replica);
+    this.#receiver.onQuietEnded(replica);
+    this.#arm(replica.deadline());
+  }
+
+  #flush(): void {
+    this.#sender.flush(this.#ticking);
+    this.#receiver.flush();
+    this.#transport.flush();
   }
 
   #mark(replica: Replica): void {
@@ -120,15 +231,15 @@ export class Host {
       this.#dirty = [];
       for (const replica of batch) replica.isDirty = false;
       for (const replica of batch) replica.drain();
-      this.#transport.flush();
+      this.#flush();
       this.#journal.flush();
       if (this.#stopped()) return;
       for (const replica of batch) {
-        if (!replica.isClosed) tickAt = Math.min(tickAt, replica.deadline());
+        if (!replica.isClosed && !replica.isQuiet) tickAt = Math.min(tickAt, replica.deadline());
       }
     }
     this.#turning = false;
-    this.#transport.flush();
+    this.#flush();
     for (const replica of this.#dirty) this.schedule(replica.group);
     this.#arm(tickAt);
   }
@@ -144,7 +255,7 @@ export class Host {
   /** Sets the timer to `deadline`, unless it already fires sooner. */
   #arm(deadline: number): void {
     const at = Math.max(deadline, this.#tickedAt + TICK_MS);
-    if (at >= this.#timerAt) return;
+    if (at >= this.#timerAt || this.#closed) return;
     this.#timer?.cancel();
     this.#timerAt = at;
     this.#timer = this.#clock.after(Math.max(0, at - this.#clock.now()), () => {
@@ -158,15 +269,21 @@ export class Host {
     if (this.#closed) return;
     const now = this.#clock.now();
     this.#tickedAt = now;
-    for (const replica of this.#replicas.values()) {
+    if (now >= this.#quietTickAt) {
+      this.#quietTickAt = now + QUIET_TICK_MS;
+      for (const replica of this.#replicas.values()) if (replica.isQuiet) replica.tickQuietly(now);
+    }
+    this.#receiver.tick(now);
+    this.#sender.tick(now);
+    for (const replica of this.#ticking) {
       if (replica.deadline() > now) continue;
       replica.tick(now);
       this.#mark(replica);
     }
     this.#turn();
     if (this.#stopped()) return;
-    let tickAt = Infinity;
-    for (const replica of this.#replicas.values()) tickAt = Math.min(tickAt, replica.deadline());
+    let tickAt = Math.min(this.#sender.dueMs, this.#receiver.dueMs);
+    for (const replica of this.#ticking) tickAt = Math.min(tickAt, replica.deadline());
     this.#arm(tickAt);
   }
 }

@@ -89,7 +89,7 @@ export class NodeHost implements TransportEvents {
       fail: (error) => this.fail(error),
     });
     this.#identity = this.#makeIdentity();
-    this.#host = new Host(ports);
+    this.#host = new Host(ports, options, (from, packet) => this.onPacket(from, packet));
     this.chains = new Chains(options, ports, this.#host);
     this.groups = this.#makeGroups();
     this.requests = new ClusterRequests({
@@ -264,8 +264,8 @@ export class NodeHost implements TransportEvents {
 
   onPacket(from: NodeId, packet: Packet): void {
     if (this.#stopped || this.groups.onPacket(from, packet)) return;
-    if (packet.kind === 'raft') this.#host.onMessage(packet.group, packet.message);
-    else if (!this.chains.onPacket(from, packet)) this.#ports.calls.onPacket(from, packet);
+    if (this.#host.onPacket(from, packet)) return;
+    if (!this.chains.onPacket(from, packet)) this.#ports.calls.onPacket(from, packet);
   }
 
   onConnected(peer: Hello): void {
@@ -376,6 +376,8 @@ export class NodeHost implements TransportEvents {
       isWitness: this.#options.role === 'witness',
       sleepAfterMs: this.#options.sleepAfterMs,
       awakeMax: this.#options.awakeMax ?? Infinity,
+      openMax: this.#options.openMax ?? Infinity,
+      isPresent: (id) => this.#contacts.absence.isPresent(id),
       restored: (group) => (group === FIRST_GROUP ? this.#entrance.firstLog : restored(group)),
       found: (group, write) => {
         journal.append(group, write, () => {});

@@ -111,6 +111,10 @@ export interface NodeHostOptions extends Participation {
   readonly sleepAfterMs: number;
   /** Beyond this many groups in memory, the least used sleep sooner. Default: no limit. */
   readonly awakeMax?: number | undefined;
+  /** While this many groups are in memory, no request wakes another. Default: no limit. */
+  readonly openMax?: number | undefined;
+  /** Once this many groups have been in memory, their heartbeats travel together. Default: 8. */
+  readonly beatGroupsMin?: number | undefined;
 }
 
 /**

@@ -70,8 +70,10 @@ export interface OpenNodeOptions extends Participation {
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
   readonly sleepAfterMs: number;
-  /** See `NodeHostOptions.awakeMax`. */
+  /** See `NodeHostOptions` for these three. */
   readonly awakeMax?: number | undefined;
+  readonly openMax?: number | undefined;
+  readonly beatGroupsMin?: number | undefined;
   readonly compactBytes: number;
   /** When to sync the state machine to disk; null for the default. */
   readonly persist: PersistOptions | null;
@@ -164,10 +166,17 @@ async function open(options: OpenNodeOptions, undo: Undo): Promise<OpenedNode> {
     undo.defer(() => lock.close());
   }
   const machinesOf = (directory: DataDirectory): MachinePorts => {
-    const machines = new Machines(async (group, isSettled) => {
-      const place = { disk, clock, isSettled, directory: directory.claimDatabase(group) };
-      return options.openMachine(group, place);
-    });
+    const machines = new Machines(
+      async (group, isSettled) => {
+        const place = { disk, clock, isSettled, directory: directory.claimDatabase(group) };
+        return options.openMachine(group, place);
+      },
+      {
+        clock,
+        logger: options.logger,
+        refuse: (group, error) => node.host.groups.wakes.onRefused(group, error),
+      },
+    );
     undo.defer(() => machines.closeAll());
     return {
       openMachine: (group, done) => machines.open(group, done),

@@ -14,7 +14,7 @@ import { takeEffects } from './drain.ts';
 import type { Effects, Role, SnapshotMark } from './effects.ts';
 import { countOwnVote } from './election.ts';
 import type { Entry, Index, Term } from './entry.ts';
-import type { Message } from './message.ts';
+import type { Heartbeat, HeartbeatReply, Message } from './message.ts';
 import { completeOptions, type RaftOptions } from './options.ts';
 import {
   type ConfigProposal,
@@ -24,10 +24,18 @@ import {
   refusal,
   type RefusalReason,
 } from './proposals.ts';
+import {
+  endQuiet,
+  isRepeatedHeartbeat,
+  isRepeatedReply,
+  type QuietPeer,
+  quietPeers,
+  readPulses,
+} from './quiet.ts';
 import { leaseValid, registerRead } from './reads.ts';
 import { finishRecovery } from './recovery.ts';
 import { compact, receiveSnapshot, snapshotStatus } from './snapshot.ts';
-import { type Fitness, type Restored, State } from './state.ts';
+import { type Fitness, type Quiet, type Restored, State } from './state.ts';
 import { type PeerStatus, type RaftStatus, roleOf, statusOf } from './status.ts';
 import { step } from './step.ts';
 import { deadline, tick } from './timing.ts';
@@ -169,6 +177,31 @@ export class Raft {
     return deadline(this.#state);
   }
 
+  /** Returns the connected followers if this leader may become quiet (quiet.ts), and else null. */
+  quietPeers(isConnected: (id: NodeId) => boolean): readonly QuietPeer[] | null {
+    return quietPeers(this.#state, isConnected);
+  }
+
+  /** Whether this follower may become quiet with `heartbeat`, and would answer it with `fit`. */
+  isRepeatedHeartbeat(heartbeat: Heartbeat, fit: boolean): boolean {
+    return isRepeatedHeartbeat(this.#state, heartbeat, fit);
+  }
+
+  /** Whether a quiet leader may `step` through `reply` and stay quiet. */
+  isRepeatedReply(reply: HeartbeatReply): boolean {
+    return isRepeatedReply(this.#state, reply);
+  }
+
+  /** From now on, this member needs no ticks, and the driver repeats its last heartbeat. */
+  beginQuiet(quiet: Quiet): void {
+    this.#state.quiet = quiet;
+  }
+
+  /** Returns to ticks. A leader sends its next heartbeat at `heartbeatDueMs`. */
+  endQuiet(times: { readonly now: number; readonly heartbeatDueMs: number }): void {
+    endQuiet(this.#state, times);
+  }
+
   /** Returns the entries in (after, through], all of which must be in the log. */
   entries(after: Index, through: Index): readonly Entry[] {
     return this.#state.log.entries(after, through);
@@ -203,11 +236,13 @@ export class Raft {
   leaderContactAge(now: number): number {
     const { role, contact } = this.#state;
     if (role.kind === 'leader') return 0;
+    readPulses(this.#state);
     return contact.heardFrom === null ? Number.POSITIVE_INFINITY : now - contact.heardMs;
   }
 
   /** Whether the leader may serve reads without contacting a quorum; see lease.ts. */
   leaseValid(now: number): boolean {
+    readPulses(this.#state);
     return leaseValid(this.#state, now);
   }
 

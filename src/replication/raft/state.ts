@@ -142,6 +142,23 @@ export interface LeaderContact {
   lost: boolean;
 }
 
+/** The latest heartbeat or reply that another node has sent for all quiet groups (quiet.ts). */
+export interface Pulse {
+  /** When it arrived. */
+  heardMs: number;
+  /** When the heartbeat was sent, on the leader's clock. */
+  sentAtMs: number;
+}
+
+/** The pulses on which a quiet member relies. A leader's count from the time `sinceMs`. */
+export type Quiet =
+  | { readonly kind: 'follower'; readonly pulse: Pulse }
+  | {
+      readonly kind: 'leader';
+      readonly sinceMs: number;
+      readonly pulses: ReadonlyMap<NodeId, Pulse>;
+    };
+
 /**
  * The complete Raft state of one node in one group. The other files in this module are functions
  * that operate on it. Only `roles.ts` assigns `role`, `term`, `vote` and `leader`.
@@ -181,6 +198,8 @@ export class State {
   timeoutCheckDeferred = false;
   readonly timer: ElectionTimer;
   readonly contact: LeaderContact;
+  /** Null while this member gets ticks. */
+  quiet: Quiet | null = null;
 
   /** How suitable this node is as leader. Set by the code that uses this Raft module. */
   fitness: Fitness = 'fit';

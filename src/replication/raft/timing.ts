@@ -36,12 +36,19 @@ export function deadline(state: State): number {
   return Math.min(timer.dueMs, asked + state.settings.electionTimeoutMs);
 }
 
+/** Returns the next multiple of the interval, so that a node's groups send heartbeats together. */
+export function nextHeartbeatAt(
+  now: number,
+  { intervalMs }: { readonly intervalMs: number },
+): number {
+  return (Math.floor(now / intervalMs) + 1) * intervalMs;
+}
+
 function tickLeader(state: State, leader: Leader): void {
   checkTransfer(state, leader);
   if (state.now < leader.heartbeatDueMs) return;
-  // Align to multiples of the interval, so that all groups of a node send heartbeats together.
-  const { heartbeatIntervalMs } = state.settings;
-  leader.heartbeatDueMs = (Math.floor(state.now / heartbeatIntervalMs) + 1) * heartbeatIntervalMs;
+  const intervalMs = state.settings.heartbeatIntervalMs;
+  leader.heartbeatDueMs = nextHeartbeatAt(state.now, { intervalMs });
   startReadRound(state, leader);
   sendHeartbeats(state, leader, 'all');
 }

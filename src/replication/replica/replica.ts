@@ -46,6 +46,8 @@ export class Replica {
   isClosed = false;
   /** Set by the host while it has to call `drain`. */
   isDirty = false;
+  /** Set by the host while it calls only `tickQuietly`; see `raft/quiet.ts`. */
+  isQuiet = false;
 
   constructor(options: ReplicaOptions) {
     const { core, machine, clock, port, measures } = options;
@@ -186,6 +188,12 @@ export class Replica {
     return !isUsed && this.repair.isIdle && this.core.isSettled;
   }
 
+  /** Whether only Raft's own timers need ticks. */
+  get mayBeQuiet(): boolean {
+    if (this.isChain || this.isDirty || this.outstanding > 0) return false;
+    return this.#execution.isIdle && this.repair.isIdle && this.core.isSettled;
+  }
+
   /** Whether a long command runs, or a transaction is open. A new leader would abort it. */
   get isBusy(): boolean {
     return this.#execution.isBusy;
@@ -292,6 +300,11 @@ export class Replica {
       this.#proposals.expire(now);
       if (this.#reads.expire(now)) this.#port.schedule();
     }
+    this.#compaction.tick(now);
+  }
+
+  /** Compacts the log when it is due. */
+  tickQuietly(now: number): void {
     this.#compaction.tick(now);
   }
 

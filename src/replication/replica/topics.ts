@@ -32,6 +32,9 @@ export const TOPIC = {
   addressHint: 111,
   /** An empty request, used to measure the round-trip time. */
   ping: 13,
+  /** One-way messages with the heartbeats of all groups between two nodes, and their replies. */
+  beat: 80,
+  beatReply: 81,
   /** Asks the leader to execute a command. */
   propose: 20,
   /** Asks the leader to serve a read. */

@@ -3,9 +3,9 @@
 import { isLoopback } from '../../../base/pure/address.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
 import { memoryShare } from '../../../base/system/memory.ts';
+import { spareDescriptors } from '../../../base/system/open-files.ts';
 import type { ApplicationProxy, ProxySettings } from '../../../cluster/proxy/proxy.ts';
 import type { NodeSettings } from '../../../node/node-settings.ts';
-import { connectionsPossible } from '../../../node/servers.ts';
 import { connectToTarget, listenOnRoutes } from '../../run/proxy/sockets.ts';
 import type { RunOptions } from './options.ts';
 import { mayReach } from './proxy-options.ts';
@@ -27,7 +27,7 @@ export async function withProxy(options: RunOptions, node: NodeSettings): Promis
     waitMs: options.proxyWait,
     waitingMax: WAITING_MAX,
     // The proxy has half of the descriptors, and a connection takes two.
-    connectionsMax: Math.min(memoryShare('proxied'), Math.ceil(connectionsPossible() / 4)),
+    connectionsMax: Math.min(memoryShare('proxied'), Math.ceil(spareDescriptors() / 4)),
   };
   return { ...node, proxy };
 }

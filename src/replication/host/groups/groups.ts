@@ -31,10 +31,11 @@ import { Repairs } from './repairs.ts';
 import { endOf, logOf } from './sleep.ts';
 import { isTombstone, tombstoneOf } from './tombstone.ts';
 import { Usage } from './usage.ts';
+import { WakeQueue, type WakeQueuePort } from './wake-queue.ts';
 import { WitnessMachine } from './witness-machine.ts';
 
 /** The node services that `Groups` uses. */
-export interface GroupsPort {
+export interface GroupsPort extends Pick<WakeQueuePort, 'openMax' | 'isPresent'> {
   readonly clock: Clock;
   readonly calls: Calls;
   /** The unique id of this node's data directory. */
@@ -103,6 +104,7 @@ export class Groups {
   /** A replaceable callback; see `MembershipPort.catchUp`. */
   catchUp: (done: (isCurrent: boolean) => void) => void = (done) => done(true);
   readonly repairs: Repairs;
+  readonly wakes: WakeQueue;
   readonly #port: GroupsPort;
   readonly #idle: IdleGroups;
   readonly #groups = new Map<GroupId, HostedGroup>();
@@ -122,6 +124,7 @@ export class Groups {
       wake: (hosted) => this.#wake(hosted),
       onElsewhere: (group, end) => this.#onElsewhere(group, end),
     });
+    this.wakes = new WakeQueue(sets, { ...port, wake: (hosted) => this.#want(hosted) });
     this.#idle = new IdleGroups(sets, {
       ...port,
       use: (hosted) => this.#use(hosted),
@@ -282,6 +285,7 @@ export class Groups {
     }
     if (hosted === undefined) return;
     this.#awake.delete(hosted);
+    this.wakes.delete(hosted);
     // Process the queued requests. The group is gone, so their senders get an error response.
     this.#deliver(hosted);
   }
@@ -289,11 +293,13 @@ export class Groups {
   /** Makes a group available to local clients, then calls `onAwake`. No-op if already available. */
   wake(group: GroupId): void {
     const hosted = this.#groups.get(group);
-    if (hosted === undefined) return;
-    if (hosted.stage === 'awake') {
-      this.#use(hosted);
-      return;
-    }
+    if (hosted === undefined || this.#closed) return;
+    if (hosted.stage === 'awake') this.#use(hosted);
+    else if (hosted.stage === 'asleep') this.wakes.add(hosted);
+    else this.#want(hosted);
+  }
+
+  #want(hosted: HostedGroup): void {
     hosted.isWanted = true;
     this.#wake(hosted);
   }
@@ -349,6 +355,7 @@ export class Groups {
   close(): void {
     this.#closed = true;
     this.#idle.close();
+    this.wakes.close();
     this.repairs.close();
   }
 
@@ -409,7 +416,8 @@ export class Groups {
       core.protocol === 'raft' && (core.role === 'learner' || core.status().recovering);
     if (isPassive && isAlone) this.#callVoters(hosted);
     if (isHeld) group.replica.repair.hold();
-    if (!isHeld || hosted.isWanted) this.#use(hosted);
+    const wasQueued = this.wakes.delete(hosted);
+    if (!isHeld || hosted.isWanted || wasQueued) this.#use(hosted);
     hosted.isWanted = false;
     this.#deliver(hosted);
     this.#idle.lookSoon();

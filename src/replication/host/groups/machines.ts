@@ -1,6 +1,26 @@
+import { isOutOfFiles } from '../../../base/disk/out-of-files.ts';
+import type { Clock, Timer } from '../../../base/pure/clock.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { GroupId } from '../../../base/pure/ids.ts';
+import type { Logger } from '../../../base/pure/logger.ts';
 import type { Machine } from '../../replica/machine.ts';
+import { CLUSTER_GROUP } from '../node-ports.ts';
+
+/** The delay before an open is repeated that found no free file descriptor. */
+const RETRY_MS = 250;
+
+/** After each such number of failures, the requests that wait for the group fail. */
+const FAILURES_MAX = 20;
+
+type OnOpened = (error: Error | null, machine: Machine | null) => void;
+
+/** What `Machines` needs while the process has too many open files. */
+export interface MachinesPort {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Fails the requests that wait for a group. */
+  refuse(group: GroupId, error: QuorliteError): void;
+}
 
 /**
  * Opens a group's state machine. `isSettled` is true if this process closed it cleanly earlier, in
@@ -15,25 +35,48 @@ export class Machines {
   readonly #open = new Map<Machine, GroupId>();
   /** The groups whose state machines this process has closed. */
   readonly #settled = new Set<GroupId>();
+  readonly #port: MachinesPort;
+  readonly #retries = new Map<GroupId, Timer>();
+  #isClosed = false;
 
-  constructor(make: MakeMachine) {
+  constructor(make: MakeMachine, port: MachinesPort) {
+    this.#port = port;
     this.#make = make;
   }
 
-  /** Opens a group's state machine and calls `done` with it or with the error. */
-  open(group: GroupId, done: (error: Error | null, machine: Machine | null) => void): void {
+  /**
+   * Opens a group's state machine and calls `done` with it or with the error. Without a free file
+   * descriptor, it tries again, except for the cluster's group, which opens at the node's start.
+   */
+  open(group: GroupId, done: OnOpened, failures: number = 0): void {
+    this.#retries.delete(group);
     const opening = this.#make(group, this.#settled.delete(group)).then(
       (machine) => {
         this.#opening.delete(opening);
         this.#open.set(machine, group);
         done(null, machine);
       },
-      (error: unknown) => {
+      (cause: unknown) => {
         this.#opening.delete(opening);
-        done(QuorliteError.from(error, 'disk'), null);
+        const error = QuorliteError.from(cause, 'disk');
+        if (isOutOfFiles(error) && group !== CLUSTER_GROUP) this.#retry(group, done, failures + 1);
+        else done(error, null);
       },
     );
     this.#opening.add(opening);
+  }
+
+  #retry(group: GroupId, done: OnOpened, failures: number): void {
+    if (this.#isClosed) return;
+    const { clock, logger } = this.#port;
+    const text =
+      'Cannot open a database: the node has too many open files. ' +
+      'Raise the limit (ulimit -n, LimitNOFILE)';
+    if (failures === 1) logger.warn?.(text, { group });
+    if (failures % FAILURES_MAX === 0)
+      this.#port.refuse(group, new QuorliteError('overloaded', text));
+    const timer = clock.after(RETRY_MS, () => this.open(group, done, failures));
+    this.#retries.set(group, timer);
   }
 
   /** Closes a state machine, after which its files can be reopened. */
@@ -46,6 +89,8 @@ export class Machines {
 
   /** Closes all state machines, including those still being opened. */
   async closeAll(): Promise<void> {
+    this.#isClosed = true;
+    for (const timer of this.#retries.values()) timer.cancel();
     await Promise.all(this.#opening);
     await Promise.all([...this.#open.keys()].map((machine) => this.close(machine)));
   }

@@ -57,7 +57,7 @@ function start(disk: MemoryDisk, applied: number) {
     options: OPTIONS,
     ports,
     restored: storage.restored(CLUSTER_GROUP),
-    host: new Host(ports),
+    host: new Host(ports, OPTIONS, () => {}),
     measures: new Measures(),
     events: {
       fatal: () => {},

@@ -91,7 +91,7 @@ export function makeReplica(parts: ReplicaParts): MadeReplica {
     port: {
       send: (message) => {
         if (message.kind === 'version-query') measures.versionQueries++;
-        transport.send(message.to, packetOf(group, message));
+        if (!host.addToBeat(group, message)) transport.send(message.to, packetOf(group, message));
       },
       ...(core.protocol === 'chain' ? { needLease: () => parts.chains.needLease(group) } : {}),
       append: (id, write, done) => {
