@@ -1,14 +1,18 @@
 // node bench/tenants.ts [COUNT] [PART…]: a database for each of COUNT tenants on three nodes of the
-// built package, with history and an archive. The parts are idle, outage, fairness and migrate.
+// built package, with history and an archive. The parts are growth, idle, reads, outage, fairness
+// and migrate.
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 
 import { median } from './statistics.ts';
 import { inTurns, rateOf, secondsSince, TenantCluster } from './tenant-cluster.ts';
+import { readLightly, sharesOf } from './tenant-reads.ts';
 
 const FEW = 100;
 const SAMPLES = 60;
+/** As many as a node keeps awake. */
+const READ_TENANTS_MAX = 1000;
 const WRITERS = 200;
 const LOAD_MS = 10_000;
 const IDLE_MS = 30_000;
@@ -20,26 +24,37 @@ const ENDLESS = 'WITH n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n) SELECT 
 const LARGE = `WITH n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n WHERE i < 20000)
   INSERT OR REPLACE INTO note SELECT i, hex(randomblob(100)) FROM n`;
 
-const PARTS: Readonly<Record<string, () => Promise<void>>> = { idle, outage, fairness, migrate };
+const PARTS: Readonly<Record<string, () => Promise<void>>> = {
+  idle,
+  reads,
+  outage,
+  fairness,
+  migrate,
+};
 
 const [given = '10000', ...parts] = process.argv.slice(2);
 const count = Number(given);
 const nameOf = (at: number): string => `tenant${at}`;
 
 await using cluster = await TenantCluster.start();
-await grow(0, FEW);
-// The first round only warms the nodes up.
-await costs('warm', FEW - SAMPLES);
-const few = await costs('few', FEW - SAMPLES);
-await grow(FEW, count);
-const many = await costs('many', count - SAMPLES);
-for (const [name, { ms, cpuMs }] of many) {
-  const before = few.get(name) ?? { ms: NaN, cpuMs: NaN };
-  const ratio = (a: number, b: number): string =>
-    `${a.toFixed(1)} ms, ${(a / b).toFixed(2)} times that with ${FEW}`;
-  console.log(`${name}: ${ratio(ms, before.ms)}; CPU of all nodes ${ratio(cpuMs, before.cpuMs)}`);
-}
+if (parts.length === 0 || parts.includes('growth')) await growth();
+else await grow(0, count);
 for (const part of parts.length === 0 ? Object.keys(PARTS) : parts) await PARTS[part]?.();
+
+async function growth(): Promise<void> {
+  await grow(0, FEW);
+  // The first round only warms the nodes up.
+  await costs('warm', FEW - SAMPLES);
+  const few = await costs('few', FEW - SAMPLES);
+  await grow(FEW, count);
+  const many = await costs('many', count - SAMPLES);
+  for (const [name, { ms, cpuMs }] of many) {
+    const before = few.get(name) ?? { ms: NaN, cpuMs: NaN };
+    const ratio = (a: number, b: number): string =>
+      `${a.toFixed(1)} ms, ${(a / b).toFixed(2)} times that with ${FEW}`;
+    console.log(`${name}: ${ratio(ms, before.ms)}; CPU of all nodes ${ratio(cpuMs, before.cpuMs)}`);
+  }
+}
 
 async function grow(from: number, to: number): Promise<void> {
   const [startedMs, cpuMs] = [performance.now(), cluster.cpuMs()];
@@ -85,11 +100,14 @@ async function idle(): Promise<void> {
   console.log(`the third node, killed, serves ${(ms / 1000).toFixed(1)} s after its start`);
   await cluster.asleep();
   await delay(SETTLE_MS);
-  const before = cluster.nodes.map((at) => cluster.cpuMs([at]));
-  await delay(IDLE_MS);
-  const shares = before.map((used, at) => (100 * (cluster.cpuMs([at]) - used)) / IDLE_MS);
-  const cores = shares.map((share) => share.toFixed(1)).join(', ');
+  const cores = await sharesOf(cluster, IDLE_MS);
   console.log(`idle: ${cores} % of a core; ${cluster.memory().join(', ')} MiB`);
+}
+
+function reads(): Promise<void> {
+  const length = Math.min(count, READ_TENANTS_MAX);
+  const names = Array.from({ length }, (_, at) => nameOf(at));
+  return readLightly(cluster, names);
 }
 
 async function outage(): Promise<void> {

@@ -17,12 +17,9 @@ import { itemAt } from '../craq/testbed.ts';
 import { inTurns } from '../tenant-cluster.ts';
 import { createDatabases, DATABASES } from './databases.ts';
 
-/**
- * How many databases get writes. The others sleep: each that is awake costs four messages per
- * heartbeat, so 300 would use up the cap of three nodes without a write.
- */
-const BUSY = 18;
-const CLIENTS = 2 * BUSY;
+/** Each client writes to this many databases of one team in turn, so that all stay awake. */
+const DATABASES_PER_CLIENT = 4;
+const CLIENTS = Math.ceil(DATABASES / DATABASES_PER_CLIENT);
 /** Under a light load for this long, the nodes spread the leaders. */
 const SPREAD_MS = 2.5 * SURVEY_MS;
 const LIGHT_PAUSE_MS = 2000;
@@ -62,11 +59,15 @@ async function measure(size: number, cap: number): Promise<number> {
   const names = await prepare(root);
 
   const load = { written: 0, isOn: true, isLight: true };
+  const busy = new Set<unknown>();
   const writing = inTurns(CLIENTS, CLIENTS, async (client) => {
-    const db = root.database(itemAt(names, client % BUSY));
-    while (load.isOn) {
+    const first = client * DATABASES_PER_CLIENT;
+    const own = names.slice(first, first + DATABASES_PER_CLIENT).map((name) => root.database(name));
+    for (let turn = 0; load.isOn; turn++) {
+      const db = itemAt(own, turn % own.length);
       await db.execute('UPDATE t SET v = hex(randomblob(250))');
       load.written++;
+      busy.add(db);
       if (load.isLight) await pause(LIGHT_PAUSE_MS);
     }
   });
@@ -75,6 +76,7 @@ async function measure(size: number, cap: number): Promise<number> {
   load.isLight = false;
   await Promise.race([writing, pause(WARM_UP_MS)]);
   await setCap(cap);
+  busy.clear();
   const start = { ms: performance.now(), written: load.written };
   await Promise.race([writing, pause(MEASURE_MS)]);
   const written = load.written - start.written;
@@ -90,9 +92,9 @@ async function measure(size: number, cap: number): Promise<number> {
     `${(sum(({ messages }) => messages[kind]) / written).toFixed(1)} ${kind}`;
   const cores = sum(({ cpuMicroseconds }) => cpuMicroseconds) / 1000 / elapsedMs;
   console.log(
-    `${size} nodes, ${BUSY} of ${DATABASES} databases, cap ${cap}: ${rate.toFixed(1)} writes/s`,
+    `${size} nodes, ${busy.size} busy databases, cap ${cap}: ${rate.toFixed(1)} writes/s`,
   );
-  console.log(`  % of the cap: ${usages.map(({ busy }) => Math.round(100 * busy)).join(' ')}`);
+  console.log(`  % of the cap: ${usages.map((one) => Math.round(100 * one.busy)).join(' ')}`);
   console.log(
     `  messages per write: ${(['write', 'log', 'control'] as const).map(perWrite).join(', ')}`,
   );
@@ -100,16 +102,15 @@ async function measure(size: number, cap: number): Promise<number> {
   return rate;
 }
 
-/** Creates the databases. Returns the names of the busy ones, equally many from each team. */
+/** Creates the databases. Returns their names, ordered by team. */
 async function prepare(root: Quorlite): Promise<string[]> {
   await createDatabases(root);
   const all = (await root.databases.list())
     .filter(({ settings }) => settings.copies > 0)
     .sort((a, b) => String(a.nodes).localeCompare(String(b.nodes)));
-  const names = Array.from(
-    { length: BUSY },
-    (_, at) => itemAt(all, Math.floor(((at + 0.5) * all.length) / BUSY)).name,
+  const names = all.map(({ name }) => name);
+  await inTurns(names.length, 8, (at) =>
+    root.database(itemAt(names, at)).execute('CREATE TABLE t AS SELECT 0 AS v'),
   );
-  for (const name of names) await root.database(name).execute('CREATE TABLE t AS SELECT 0 AS v');
   return names;
 }

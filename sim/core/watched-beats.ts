@@ -1,4 +1,4 @@
-/** Lets the checks see a process whose heartbeats travel together, and whose groups get no turns. */
+/** Lets the checks see a process whose heartbeats travel together, and its quiet groups. */
 
 import type { Clock } from '../../src/base/pure/clock.ts';
 import type { NodeId } from '../../src/base/pure/ids.ts';

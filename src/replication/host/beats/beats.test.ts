@@ -81,7 +81,7 @@ test('quiet groups replace a leader at once when its connections close', () => {
 });
 
 for (const isLost of [false, true]) {
-  test(`beats no longer stand for a closed leader, if the news ${isLost ? 'is lost' : 'arrives'}`, () => {
+  test(`beats end for a closed leader if the news ${isLost ? 'is lost' : 'arrives'}`, () => {
     const cluster = new TestCluster();
     addGroups(cluster, 10);
     const lostUntil = isLost ? cluster.clock.now() + 100 : 0;

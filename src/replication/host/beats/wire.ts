@@ -8,6 +8,7 @@ const VERSION = 1;
 
 /** With these limits, a note fits the control channel, which keeps the notes in order. */
 export const ITEMS_MAX = 256;
+/** With more unconfirmed groups, a reply confirms none. */
 export const UNCONFIRMED_MAX = 1024;
 
 const KINDS = ['once', 'standing', 'ended'] as const;
