@@ -16,13 +16,14 @@ const PROBE_MS = 500;
 /** Reads on a fixed schedule, through each node in turn, and without retries. */
 export async function readLightly(cluster: TenantCluster, names: readonly string[]): Promise<void> {
   await cluster.asleep();
-  const load = { isOn: true, sent: 0, failed: 0, slowestMs: 0 };
+  const load = { isOn: true, sent: 0, slowestMs: 0 };
+  const failures: string[] = [];
   const unanswered = new Set(names);
   const read = async (turn: number): Promise<void> => {
     const name = String(names[turn % names.length]);
     const sentMs = performance.now();
     const body = await ask(`${cluster.urls[turn % 3]}/db/query?db=${name}&q=SELECT+*+FROM+note`);
-    if (!body.includes('"columns"')) load.failed++;
+    if (!body.includes('"columns"')) failures.push(body);
     load.slowestMs = Math.max(load.slowestMs, performance.now() - sentMs);
     unanswered.delete(name);
   };
@@ -49,7 +50,8 @@ export async function readLightly(cluster: TenantCluster, names: readonly string
   load.isOn = false;
   await sending;
   console.log(`awake, without reads: ${await sharesOf(cluster, IDLE_MS)} % of a core`);
-  console.log(`${load.failed} of ${load.sent} reads failed; ${cluster.memory().join(', ')} MiB`);
+  console.log(`${failures.length} of ${load.sent} reads failed; ${cluster.memory().join(', ')} MiB`);
+  for (const reason of new Set(failures)) console.log(`  ${reason}`);
 }
 
 /** Measures the CPU time of each node for a while, and formats it as percentages of a core. */
