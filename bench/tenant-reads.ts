@@ -50,7 +50,9 @@ export async function readLightly(cluster: TenantCluster, names: readonly string
   load.isOn = false;
   await sending;
   console.log(`awake, without reads: ${await sharesOf(cluster, IDLE_MS)} % of a core`);
-  console.log(`${failures.length} of ${load.sent} reads failed; ${cluster.memory().join(', ')} MiB`);
+  console.log(
+    `${failures.length} of ${load.sent} reads failed; ${cluster.memory().join(', ')} MiB`,
+  );
   for (const reason of new Set(failures)) console.log(`  ${reason}`);
 }
 

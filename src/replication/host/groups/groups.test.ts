@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import type { GroupId, NodeId } from '../../../base/pure/ids.ts';
 import type { Machine } from '../../replica/machine.ts';
+import { TOPIC } from '../../replica/topics.ts';
 import { SECOND, SLEEP_AFTER_MS, TestCluster, type TestNode } from '../cluster.suite.ts';
 import { CLUSTER_GROUP } from '../node-ports.ts';
 
@@ -270,3 +271,31 @@ test('found() fails on a replica, which could never send the data to the voters'
   const founded = host.found(SECOND, () => assert.fail('the data must not be copied'));
   await assert.rejects(founded, { code: 'unavailable', message: /one of a, b$/ });
 });
+
+for (const asksLeader of [true, false]) {
+  const reads = asksLeader ? 'linearizable' : 'local';
+  test(`a leader does not keep saving a group that only a follower's ${reads} reads use`, (t) => {
+    const cluster = new TestCluster();
+    const { members } = cluster.leaderOf(CLUSTER_GROUP).replica(CLUSTER_GROUP).raft.config;
+    const usages = cluster.all().map((node) => node.open(SECOND, members, false));
+    usages[1]?.begin();
+    cluster.node('a').host.groups.wake(SECOND);
+    const leader = cluster.leaderOf(SECOND);
+    const persists = t.mock.method(leader.machine(SECOND), 'persist');
+    const sends = t.mock.method(leader.transport, 'send');
+    for (let second = 0; second < 30; second++) {
+      cluster.clock.advance(1000);
+      if (asksLeader)
+        cluster
+          .node('b')
+          .replica(SECOND)
+          .read(Infinity, () => {});
+    }
+    const offers = sends.mock.calls.filter(
+      ({ arguments: [to, packet] }) =>
+        to === 'b' && packet.kind === 'call' && packet.topic === TOPIC.settle,
+    );
+    assert.equal(persists.mock.callCount(), asksLeader ? 0 : 1);
+    assert.ok(offers.length <= (asksLeader ? 0 : 10), `${offers.length} offers`);
+  });
+}

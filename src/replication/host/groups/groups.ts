@@ -308,6 +308,7 @@ export class Groups {
   onPacket(from: NodeId, packet: Packet): boolean {
     if (!('group' in packet)) return false;
     const hosted = this.#groups.get(packet.group);
+    if (hosted?.staysAwake === false) hosted.usage.onPacket(packet);
     if (hosted === undefined || hosted.isReady) return false;
     const isAwake = hosted.stage === 'awake';
     if (isAwake && packet.kind !== 'call') return false;

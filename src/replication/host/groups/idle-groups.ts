@@ -5,6 +5,7 @@ import { waitUntil } from '../../../base/pure/polling.ts';
 import type { Calls } from '../../peer/calls.ts';
 import type { Config } from '../../raft/config.ts';
 import type { Position } from '../../raft/entry.ts';
+import type { Replica } from '../../replica/replica.ts';
 import { type HostedGroup, type HostedGroups, isBehind, isLeaderless } from './hosted-group.ts';
 import { endOf, SleepAgreement, type Sleeping, sleepPosition } from './sleep.ts';
 
@@ -54,6 +55,8 @@ export class IdleGroups {
   readonly #groups: HostedGroups;
   readonly #port: IdleGroupsPort;
   readonly #agreement: SleepAgreement;
+  /** When a group may be offered again that another member has refused to unload. */
+  readonly #offerAt = new WeakMap<Replica, number>();
   #timer: Timer | null = null;
   #closed = false;
 
@@ -135,6 +138,7 @@ export class IdleGroups {
       );
     const replica = hosted.open?.group.replica;
     if (replica?.isReady !== true) return false;
+    if (this.#port.clock.now() < (this.#offerAt.get(replica) ?? -Infinity)) return false;
     // Closing a group compacts its log, so a follower that lacks an entry would need a snapshot.
     const { progress, last } = replica.raft.status();
     const present = this.#presentOf(hosted, replica.raft.config);
@@ -170,11 +174,18 @@ export class IdleGroups {
       const others = present.filter((id) => id !== leader);
       this.#agreement.offer(others, { group, at }, (agreed) => {
         end();
+        if (!agreed) this.#offerAt.set(replica, this.#nextOfferAt(hosted));
         if (!agreed || !this.#canSleepAt(hosted, at)) return;
         this.#agreement.tell(others, { group, at });
         this.#port.sleep(hosted);
       });
     });
+  }
+
+  /** The longer a group has been in use only on other nodes, the less often they are asked. */
+  #nextOfferAt({ usage }: HostedGroup): number {
+    const { clock, sleepAfterMs } = this.#port;
+    return clock.now() + Math.min(sleepAfterMs, (usage.idleMs - sleepAfterMs) / 2);
   }
 
   /** Handles the leader's request to save an idle group to disk before the group is unloaded. */
@@ -206,7 +217,8 @@ export class IdleGroups {
       );
     };
     const { replica } = open.group;
-    if (!hosted.isUsed && !isBehind(hosted)) {
+    const isSaved = hosted.isUsed ? replica.raft.first > replica.raft.last : !isBehind(hosted);
+    if (isSaved) {
       look();
       return;
     }

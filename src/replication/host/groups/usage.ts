@@ -1,4 +1,6 @@
 import type { Clock } from '../../../base/pure/clock.ts';
+import type { Packet } from '../../peer/transport.ts';
+import { TOPIC } from '../../replica/topics.ts';
 
 /** Counts the requests running on this node for one Raft group, and measures its idle time. */
 export class Usage {
@@ -19,6 +21,14 @@ export class Usage {
   end(): void {
     this.#count--;
     this.#endedAt = this.#clock.now();
+  }
+
+  /** Counts a packet as a request if another node has sent it for one of its own clients. */
+  onPacket(packet: Packet): void {
+    const isForwarded =
+      packet.kind === 'call' && (packet.topic === TOPIC.read || packet.topic === TOPIC.propose);
+    const isRead = packet.kind === 'raft' && packet.message.kind === 'read-request';
+    if (isForwarded || isRead) this.#endedAt = this.#clock.now();
   }
 
   /** Milliseconds since the last request ended; 0 while one is under way. */
