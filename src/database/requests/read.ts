@@ -360,7 +360,8 @@ export class ReadService {
 
   #wait(request: ReadRequest, deadline: number, leaderDeadline: number, open: OpenRead): void {
     const { replica, clock } = this.#options;
-    if (replica.isClosed || clock.now() >= Math.min(deadline, leaderDeadline)) {
+    const now = clock.now();
+    if (replica.isClosed || now >= deadline || (now >= leaderDeadline && !replica.isWaking())) {
       if (replica.isClosed) open.reject(stopping());
       else if (replica.isOutside) open.reject(outsideChain(replica));
       else open.reject(new QuorliteError('no-leader', 'leader not found'));

@@ -320,7 +320,7 @@ export class WriteService {
       return;
     }
     const now = this.#clock.now();
-    if (now >= write.deadline || now >= write.leaderDeadline) {
+    if (now >= write.deadline || (now >= write.leaderDeadline && !this.#replica.isWaking())) {
       settle.reject(reason ?? new QuorliteError('no-leader', 'leader not found'));
       return;
     }

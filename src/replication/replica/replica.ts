@@ -48,6 +48,8 @@ export class Replica {
   isDirty = false;
   /** Set by the host while it calls only `tickQuietly`; see `raft/quiet.ts`. */
   isQuiet = false;
+  /** A replaceable callback: whether a leader may be late because the members are still waking. */
+  isWaking: () => boolean = () => false;
 
   constructor(options: ReplicaOptions) {
     const { core, machine, clock, port, measures } = options;

@@ -417,6 +417,7 @@ export class Groups {
       core.protocol === 'raft' && (core.role === 'learner' || core.status().recovering);
     if (isPassive && isAlone) this.#callVoters(hosted);
     if (isHeld) group.replica.repair.hold();
+    if (!hosted.staysAwake) this.wakes.onOpened(group.replica);
     const wasQueued = this.wakes.delete(hosted);
     if (!isHeld || hosted.isWanted || wasQueued) this.#use(hosted);
     hosted.isWanted = false;

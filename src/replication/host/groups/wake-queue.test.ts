@@ -3,9 +3,9 @@ import { test } from 'node:test';
 
 import { SECOND, TestCluster } from '../cluster.suite.ts';
 import { CLUSTER_GROUP } from '../node-ports.ts';
-import { WAKING_MAX } from './wake-queue.ts';
+import { FIRST_PLACES } from './wake-queue.ts';
 
-const GROUPS = Array.from({ length: 3 * WAKING_MAX }, (_, at) => SECOND + 1 + at);
+const GROUPS = Array.from({ length: 48 }, (_, at) => SECOND + 1 + at);
 
 test('wake() opens a few groups at a time, and serves one that a peer wakes meanwhile', () => {
   const cluster = new TestCluster();
@@ -15,9 +15,9 @@ test('wake() opens a few groups at a time, and serves one that a peer wakes mean
     for (const node of cluster.all()) node.open(group, members, false);
     host.groups.wake(group);
   }
-  assert.equal(host.groups.awake, WAKING_MAX);
+  assert.equal(host.groups.awake, FIRST_PLACES);
   cluster.node('b').host.groups.wake(SECOND);
-  cluster.clock.advance(100);
+  cluster.clock.advance(200);
   assert.ok(GROUPS.every((group) => replicas.get(group)?.isReady === true));
   assert.equal(replicas.get(SECOND)?.raft.leader, 'b');
 });
@@ -30,8 +30,10 @@ test('wake() does not wait for groups whose majority is down', () => {
   for (const group of GROUPS) node.open(group, [self, lost], false);
   for (const one of cluster.all()) one.open(SECOND, node.host.config.members, false);
   for (const group of [...GROUPS, SECOND]) groups.wake(group);
-  cluster.clock.advance(100);
+  cluster.clock.advance(200);
   assert.ok(node.replica(SECOND).isReady);
+  assert.equal(node.replica(SECOND + 1).isWaking(), false);
+  assert.equal(node.replica(SECOND).isWaking(), true);
 });
 
 test('wake() waits for room among the open files, and is refused if none comes', () => {

@@ -2,10 +2,19 @@ import type { Clock, Timer } from '../../../base/pure/clock.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { GroupId, NodeId } from '../../../base/pure/ids.ts';
 import { hasQuorum } from '../../raft/quorum.ts';
+import type { Replica } from '../../replica/replica.ts';
 import type { HostedGroup, HostedGroups } from './hosted-group.ts';
 
-/** This many groups wake at a time. Their elections share the syncs of the journal. */
-export const WAKING_MAX = 16;
+/** How many groups wake at a time at first. Their elections share the syncs of the journal. */
+export const FIRST_PLACES = 4;
+const PLACES_MIN = 2;
+const PLACES_MAX = 16;
+
+/** A wake that takes this long halves the places. Each round of faster ones adds a place. */
+const SLOW_MS = 1000;
+
+/** For this long after a wake, requests keep waiting for a leader if a majority is connected. */
+const PATIENCE_MS = 15_000;
 
 /** After this long, a wake no longer counts, so that a group without a leader blocks none. */
 const STUCK_MS = 2000;
@@ -41,6 +50,7 @@ export class WakeQueue {
   readonly #started = new Map<HostedGroup, number>();
   /** When the queue was last empty, or last started a wake. */
   #movedAt = 0;
+  #places = FIRST_PLACES;
   #timer: Timer | null = null;
 
   constructor(groups: HostedGroups, port: WakeQueuePort) {
@@ -52,7 +62,14 @@ export class WakeQueue {
   add(hosted: HostedGroup): void {
     if (this.#waiting.size === 0) this.#movedAt = this.#port.clock.now();
     this.#waiting.add(hosted);
-    if (this.#timer === null) this.#advance();
+    if (this.#timer === null) this.#advance(false);
+  }
+
+  /** Call it with the new replica of a group that may sleep, whatever has woken it. */
+  onOpened(replica: Replica): void {
+    const { clock } = this.#port;
+    const until = clock.now() + PATIENCE_MS;
+    replica.isWaking = (): boolean => clock.now() < until && this.#hasMajority(replica);
   }
 
   /** Takes a group out of the queue. Returns whether it was waiting. */
@@ -65,13 +82,14 @@ export class WakeQueue {
     this.#timer?.cancel();
   }
 
-  #advance(): void {
+  #advance(isPeriodic: boolean): void {
     const { clock, openMax } = this.#port;
     const now = clock.now();
-    for (const [hosted, since] of this.#started)
-      if (now - since >= STUCK_MS || !this.#isWaking(hosted)) this.#started.delete(hosted);
+    this.#review(now, isPeriodic);
+    let taken = [...this.#started.values()].filter((since) => now - since < STUCK_MS).length;
     for (const hosted of this.#waiting) {
-      if (this.#started.size >= WAKING_MAX || this.#groups.awake.size >= openMax) break;
+      if (taken >= this.#places || this.#groups.awake.size >= openMax) break;
+      taken++;
       this.#waiting.delete(hosted);
       this.#started.set(hosted, now);
       this.#movedAt = now;
@@ -81,17 +99,32 @@ export class WakeQueue {
     if (this.#waiting.size === 0) return;
     this.#timer ??= clock.after(CHECK_MS, () => {
       this.#timer = null;
-      this.#advance();
+      this.#advance(true);
     });
   }
 
-  /** Whether the group is being opened, or is in an election that can succeed. */
-  #isWaking({ stage, open, isReady }: HostedGroup): boolean {
-    if (open === null) return stage === 'waking';
-    if (!isReady) return true;
+  /** Forgets the wakes that have ended. Only a periodic check knows how long they took. */
+  #review(now: number, isPeriodic: boolean): void {
+    for (const [hosted, since] of this.#started) {
+      const progress = this.#progressOf(hosted);
+      if (progress === 'waking' && now - since < PATIENCE_MS) continue;
+      this.#started.delete(hosted);
+      if (progress !== 'led' || !isPeriodic) continue;
+      if (now - since < SLOW_MS) this.#places = Math.min(PLACES_MAX, this.#places + 1 / this.#places);
+      else this.#places = Math.max(PLACES_MIN, this.#places / 2);
+    }
+  }
+
+  #progressOf({ stage, open, isReady }: HostedGroup): 'waking' | 'led' | 'hopeless' {
+    if (open === null) return stage === 'waking' ? 'waking' : 'hopeless';
+    if (!isReady) return 'waking';
     const { replica } = open.group;
-    if (replica.isLeader ? replica.isReady : replica.leadership.leader !== null) return false;
-    return hasQuorum(replica.core.config, (id) => this.#port.isPresent(id));
+    if (replica.isLeader ? replica.isReady : replica.leadership.leader !== null) return 'led';
+    return this.#hasMajority(replica) ? 'waking' : 'hopeless';
+  }
+
+  #hasMajority({ core: { config } }: Replica): boolean {
+    return config.voters.length > 0 && hasQuorum(config, (id) => this.#port.isPresent(id));
   }
 
   #refuseAll(): void {
