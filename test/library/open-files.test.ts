@@ -6,7 +6,7 @@ import { test } from 'node:test';
 
 import { open } from '../../src/index.ts';
 
-test('a node without a file descriptor for a database refuses it, and opens it later', async (t) => {
+test('a node without a file descriptor for a database refuses it, but runs on', async (t) => {
   const directory = fs.mkdtempSync(join(tmpdir(), 'quorlite-open-files-'));
   t.after(() => fs.rmSync(directory, { recursive: true }));
   {

@@ -21,6 +21,7 @@ interface NodeState {
   waiting?: number;
   /** If the database is closed, the id of the database that replaces it. */
   isSealed?: boolean;
+  wakes?: boolean;
 }
 
 /**
@@ -48,6 +49,7 @@ function read(
     leadership: { leader: 'n1' },
     waiting: state.waiting ?? 0,
     whenLeaderChanges: () => () => {},
+    isWaking: () => state.wakes === true,
     applied: 7,
     // Simulate a leader that cannot reach a majority: confirming a read always times out.
     read: (_deadline: number, done: (outcome: ReadOutcome) => void) => {
@@ -121,6 +123,15 @@ for (const level of ['weak', 'strong'] as const) {
     assert.deepEqual(ended, ['rows']);
   });
 }
+
+test('read() waits longer for the leader of a database that is waking', () => {
+  const state = { isReady: false, damaged: false, wakes: true };
+  const { clock, ended } = read('weak', state);
+  clock.advance(4000);
+  state.isReady = true;
+  clock.advance(100);
+  assert.deepEqual(ended, ['rows']);
+});
 
 test('read() fails a weak read if no leader becomes ready in time', () => {
   const { clock, ended } = read('weak', { isReady: false, damaged: false });

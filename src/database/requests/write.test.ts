@@ -51,6 +51,7 @@ function forward(
       whenLeaderChanges: () => () => {},
       waiting,
       isClosed,
+      isWaking: () => false,
     } as unknown as Replica,
     rpc: {
       ask: ({ body }, done) => {

@@ -110,7 +110,8 @@ export class WakeQueue {
       if (progress === 'waking' && now - since < PATIENCE_MS) continue;
       this.#started.delete(hosted);
       if (progress !== 'led' || !isPeriodic) continue;
-      if (now - since < SLOW_MS) this.#places = Math.min(PLACES_MAX, this.#places + 1 / this.#places);
+      if (now - since < SLOW_MS)
+        this.#places = Math.min(PLACES_MAX, this.#places + 1 / this.#places);
       else this.#places = Math.max(PLACES_MIN, this.#places / 2);
     }
   }
