@@ -16,7 +16,9 @@ const LENGTH = 1;
 const REST = 2;
 /** Index of the header field that is 1 once a worker may send. */
 const GIVEN = 3;
-const HEAD_BYTES = 16;
+/** Index of the header field that counts the parts that were sent. */
+const SENT = 4;
+const HEAD_BYTES = 24;
 
 const EMPTY = 0;
 const FULL = 1;
@@ -34,6 +36,12 @@ export function giveChannel(channel: SharedArrayBuffer): void {
 /** Whether no worker has had the channel, so that its request can begin again. */
 export function isUnused(channel: SharedArrayBuffer): boolean {
   return new Int32Array(channel)[GIVEN] === 0;
+}
+
+/** Returns the number of the part that waits for the receiver, or null if it has taken all. */
+export function unreadPart(channel: SharedArrayBuffer): number | null {
+  const head = new Int32Array(channel, 0, HEAD_BYTES / 4);
+  return Atomics.load(head, STATE) === FULL ? Atomics.load(head, SENT) : null;
 }
 
 /**
@@ -78,6 +86,7 @@ function fill(channel: SharedArrayBuffer, rest: Uint8Array): void {
   const head = new Int32Array(channel, 0, HEAD_BYTES / 4);
   const bytes = rest.subarray(0, PART_BYTES_MAX);
   new Uint8Array(channel, HEAD_BYTES).set(bytes);
+  Atomics.add(head, SENT, 1);
   head[LENGTH] = bytes.length;
   head[REST] = rest.length - bytes.length;
   Atomics.store(head, STATE, FULL);

@@ -6,13 +6,18 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import { below, Sfc32 } from '../../base/pure/prng.ts';
 import { TestClock } from '../../replication/journal/harness.suite.ts';
 import { Readers } from '../../sqlite/pages/readers.ts';
-import { type Queue, WorkerPool } from './pool.ts';
+import { makeChannel, sendPiece } from '../state/piece-channel.ts';
+import type { Queue } from './pool-state.ts';
+import { WorkerPool } from './pool.ts';
 import type { ThreadEvents, WorkerThread } from './protocol.ts';
 
 interface FakeThread {
   readonly events: ThreadEvents;
   readonly open: Set<number>;
-  order: { job: { name: string; kind: string }; timeoutMs: number } | null;
+  order: {
+    job: { name: string; kind: string; channel: SharedArrayBuffer };
+    timeoutMs: number;
+  } | null;
   state: string;
 }
 
@@ -74,7 +79,10 @@ function setUp({ threadsMax = 8, readWorkers = 2, hasRoom = true } = {}) {
     settle,
     database: () => pool.addQueue({ versions: { readers: new Readers() } } as never),
     run: (queue: Queue, kind: string, name: string, time = MINUTE): void => {
-      const job = kind === 'stream' ? { kind: 'backup', name } : { kind, name, channel: null };
+      const job =
+        kind === 'stream'
+          ? { kind: 'backup', name, channel: makeChannel() }
+          : { kind, name, channel: null };
       const end = (outcome: string): void => {
         assert(!outcomes.has(name), `${name} ended twice`);
         outcomes.set(name, outcome);
@@ -228,6 +236,40 @@ test('each database has a limited queue, and a stream waits at most 30 seconds',
   pass(30_000);
   assert.deepEqual([outcomes.size, outcomes.has('a0'), outcomes.has('b')], [1024, false, false]);
   assert.match(String(outcomes.get('a1')), /^timeout: .*no thread was free/);
+});
+
+for (const kind of ['stream', 'read', 'file']) {
+  test(`a long ${kind} gets a thread from the downloads of two other databases`, () => {
+    const { database, run, pass, running, outcomes } = setUp({ threadsMax: 16 });
+    for (const name of ['a', 'b']) {
+      const queue = database();
+      for (let at = 0; at < 10; at++) run(queue, 'stream', `${name}${at}`);
+    }
+    pass(10_000);
+    assert.equal(outcomes.size, 0);
+    run(database(), kind, 'third');
+    pass(8000);
+    assert.match(running(), /third/);
+    assert.match([...outcomes].join(';'), /^a7,overloaded: [^;]*$/);
+  });
+}
+
+test('among many databases, only a stalled download gives way to another download', () => {
+  const { database, run, pass, running, outcomes, threadOf } = setUp({ threadsMax: 5 });
+  for (const name of ['a', 'b', 'c', 'd', 'e']) run(database(), 'stream', name);
+  pass(10_000);
+  assert.equal(running(), 'a b c d');
+  sendPiece(threadOf('b').order?.job.channel ?? assert.fail(), Uint8Array.of(1));
+  pass(5000);
+  assert.deepEqual([running(), [...outcomes.keys()]], ['a c d e', ['b']]);
+});
+
+test('downloads that keep going cannot take all threads from loads', () => {
+  const { database, run, pass, running } = setUp({ threadsMax: 5 });
+  for (const name of ['a', 'b', 'c', 'd']) run(database(), 'stream', name);
+  run(database(), 'file', 'load');
+  pass(7000);
+  assert.equal(running(), 'a b c load');
 });
 
 test('a thread has few databases open, and stops after an idle minute', async () => {

@@ -5,6 +5,7 @@
  * - Jobs that last never take the last thread, and a database's long reads leave one of its
  *   `readWorkers` free. A read that finds no room when it turns out to be long is interrupted, and
  *   starts again when there is.
+ * - Streams give way to databases that find no thread (`fair-share.ts`).
  * - An open transaction keeps its thread, so stopping a stuck job harms no other database.
  * - Beyond `readWorkers` threads, the pool grows only while no thread becomes free.
  */
@@ -14,9 +15,20 @@ import type { Clock, Dating, Timer } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Settle } from '../../base/pure/settle.ts';
 import { checkMemory, releaseSharedMemory } from '../../base/system/memory-watch.ts';
-import type { MainFile } from '../../sqlite/pages/main-file.ts';
-import type { PageVersions } from '../../sqlite/pages/versions.ts';
-import type { Job, Report, Result, StartThread, WorkerThread } from './protocol.ts';
+import { shareOf, streamToStop, StreamWatch } from './fair-share.ts';
+import {
+  isLasting,
+  type Kind,
+  kindOf,
+  type PooledDatabase,
+  type Queue,
+  type Task,
+  type Thread,
+  type TimedJob,
+  useOf,
+  waitsForClient,
+} from './pool-state.ts';
+import type { Report, Result, StartThread, WorkerThread } from './protocol.ts';
 
 /** How long a job may overrun its time limit, or ignore an interrupt, before its thread stops. */
 const GRACE_MS = 1000;
@@ -39,6 +51,9 @@ const WAITING_MAX = 1024;
 const STREAMS_MAX = 8;
 const STREAM_WAIT_MS = 30_000;
 
+/** After a job has waited this long, a stream of another database may have to give way. */
+const RECLAIM_MS = 5000;
+
 /** The number of files on which a node works at a time. */
 const FILES_MAX = 4;
 
@@ -59,56 +74,6 @@ export interface WorkerPoolOptions {
   readonly hasRoom: () => boolean;
 }
 
-/** A database that threads can open. `directory` is for temporary files. */
-export interface PooledDatabase {
-  readonly versions: PageVersions;
-  readonly main: MainFile;
-  readonly directory: string;
-}
-
-/** The source of jobs: a database, or with null the node's loads. */
-export interface Queue {
-  readonly id: number;
-  readonly database: PooledDatabase | null;
-  /** Oldest first. */
-  readonly waiting: Set<Task>;
-}
-
-/** A job, and how long it may take. */
-export interface TimedJob {
-  readonly job: Job;
-  /** The total time limit, including the wait for a thread. */
-  readonly timeoutMs: number;
-  /** The limit on the time that the job runs on a thread. */
-  readonly workMs: number;
-}
-
-type Kind = 'write' | 'read' | 'long read' | 'stream' | 'file';
-
-interface Task extends Pick<TimedJob, 'job' | 'workMs'> {
-  readonly queue: Queue;
-  readonly deadline: number;
-  readonly settle: Settle<Result>;
-  kind: Kind;
-  /** Ends the wait for a thread. */
-  timer: Timer | null;
-}
-
-type Activity =
-  | { readonly kind: 'starting' | 'idle'; readonly queue: null }
-  | { readonly kind: 'running'; readonly queue: Queue; readonly task: Task; readonly since: number }
-  /** The result of an interrupted read is not wanted. A kept thread has an open transaction. */
-  | { readonly kind: 'interrupted' | 'kept'; readonly queue: Queue };
-
-interface Thread {
-  readonly worker: WorkerThread;
-  /** The reader number of each database that the thread has open, least recently used first. */
-  readonly open: Map<Queue, number>;
-  activity: Activity;
-  /** Limits the time of `activity`. */
-  timer: Timer | null;
-}
-
 /** Runs jobs on threads that start on demand. When its last queue is closed, it has no threads. */
 export class WorkerPool {
   readonly #options: WorkerPoolOptions;
@@ -119,6 +84,8 @@ export class WorkerPool {
   /** The threads that have been told to stop, and may still read their databases. */
   readonly #stopping = new Map<Thread, Promise<void>>();
   #stall: Timer | null = null;
+  readonly #streams = new StreamWatch();
+  #reclaiming: Timer | null = null;
   #lastId = 0;
 
   constructor(options: WorkerPoolOptions) {
@@ -141,8 +108,10 @@ export class WorkerPool {
    * previous one has kept. Returns a function that cancels the job.
    */
   run(queue: Queue, { job, timeoutMs, workMs }: TimedJob, settle: Settle<Result>): () => void {
-    const deadline = this.#options.clock.now() + timeoutMs;
-    const task: Task = { job, workMs, queue, deadline, settle, kind: kindOf(job), timer: null };
+    const waitsSince = this.#options.clock.now();
+    const deadline = waitsSince + timeoutMs;
+    const kind = kindOf(job);
+    const task: Task = { job, workMs, queue, deadline, settle, kind, waitsSince, timer: null };
     const kept = job.kind === 'write' ? this.#writerOf(queue) : undefined;
     if (!this.#queues.has(queue)) settle.reject(stopping());
     else if (kept !== undefined) this.#give(kept, task);
@@ -187,6 +156,7 @@ export class WorkerPool {
     this.#turns.add(task.queue);
     this.#dispatch();
     if (!task.queue.waiting.has(task)) return;
+    this.#watchStreams();
     const leftMs = Math.max(0, task.deadline - clock.now());
     const waitMs = task.kind === 'stream' ? Math.min(leftMs, STREAM_WAIT_MS) : leftMs;
     task.timer = clock.after(waitMs, () => {
@@ -236,13 +206,31 @@ export class WorkerPool {
     }
   }
 
+  /** Databases take turns. A lasting job lets that of a database with fewer threads go first. */
   #nextTask(): Task | null {
+    const takesLasting = this.#takesLasting;
+    let next: Task | null = null;
+    let fewest = Infinity;
     for (const queue of this.#turns) {
-      const refused = new Set<Kind>();
-      for (const task of queue.waiting) {
-        if (!refused.has(task.kind) && this.#mayStart(queue, task.kind)) return task;
-        refused.add(task.kind);
-      }
+      const task = this.#firstOf(queue, takesLasting);
+      if (task === null) continue;
+      const share = shareOf(queue, this.#threads);
+      if (next === null && (share === 0 || mayTakeLast(task.kind))) return task;
+      if (share >= fewest || mayTakeLast(task.kind)) continue;
+      next = task;
+      fewest = share;
+    }
+    return next;
+  }
+
+  /** Returns the oldest job of `queue` that is within the limits of its database. */
+  #firstOf(queue: Queue, takesLasting: boolean): Task | null {
+    const refused = new Set<Kind>();
+    for (const task of queue.waiting) {
+      const { kind } = task;
+      if (refused.has(kind)) continue;
+      if ((takesLasting || mayTakeLast(kind)) && this.#mayStart(queue, kind)) return task;
+      refused.add(kind);
     }
     return null;
   }
@@ -257,21 +245,51 @@ export class WorkerPool {
       case 'long read':
         return this.#mayStart(queue, 'read') && this.#takesLongRead(queue);
       case 'stream':
-        return (
-          this.#takesLasting && this.#using(queue, kind) < Math.min(STREAMS_MAX, threadsMax >> 1)
-        );
+        return this.#using(queue, kind) < Math.min(STREAMS_MAX, threadsMax >> 1);
       case 'file':
-        return this.#takesLasting && this.#using(queue, kind) < FILES_MAX;
+        return this.#using(queue, kind) < FILES_MAX;
+    }
+  }
+
+  /** Calls `#reclaim` regularly, while jobs wait and streams run. */
+  #watchStreams(): void {
+    if (this.#reclaiming !== null || this.#turns.size === 0) return;
+    if (!this.#threads.some(({ activity }) => useOf(activity) === 'stream')) return;
+    this.#reclaiming = this.#options.clock.after(LONG_MS, () => {
+      this.#reclaim();
+      this.#reclaiming = null;
+      this.#watchStreams();
+    });
+  }
+
+  /** If the pool is full, stops up to one stream for each database that has waited long. */
+  #reclaim(): void {
+    const { clock, threadsMax } = this.#options;
+    const now = clock.now();
+    let streams = this.#streams.look(this.#threads, now);
+    const isFull = this.#threads.length >= Math.min(threadsMax, THREADS_MAX[checkMemory()]);
+    if (this.#takesLasting && !isFull) return;
+    const queues = [...this.#turns];
+    queues.sort((a, b) => shareOf(a, this.#threads) - shareOf(b, this.#threads));
+    // The jobs are chosen first, because a stopped stream lets its own database start another.
+    for (const task of queues.flatMap((queue) => this.#firstOf(queue, true) ?? [])) {
+      if (!task.queue.waiting.has(task) || now - task.waitsSince < RECLAIM_MS) continue;
+      const thread = streamToStop(task, streams, { threads: this.#threads, threadsMax });
+      if (thread === null) continue;
+      task.waitsSince = now;
+      streams = streams.filter((stream) => stream.thread !== thread);
+      const text = 'The download was stopped, because another database needed its thread';
+      this.#stop(thread, new QuorliteError('overloaded', `${text}. Read it faster, or run fewer`));
     }
   }
 
   #takesLongRead(queue: Queue): boolean {
     const longMax = Math.max(1, this.#options.readWorkers - 1);
-    return this.#takesLasting && this.#using(queue, 'long read') < longMax;
+    return this.#using(queue, 'long read') < longMax;
   }
 
   get #takesLasting(): boolean {
-    const lasting = this.#threads.filter(({ activity }) => (useOf(activity) ?? 'read') !== 'read');
+    const lasting = this.#threads.filter(isLasting);
     return lasting.length < Math.max(1, this.#options.threadsMax - 1);
   }
 
@@ -335,7 +353,9 @@ export class WorkerPool {
   }
 
   #onLong(thread: Thread, task: Task, leftMs: number): void {
-    const mustMove = task.kind === 'read' && leftMs > 0 && !this.#takesLongRead(task.queue);
+    const hasRoom = this.#takesLasting && this.#takesLongRead(task.queue);
+    const mustMove = task.kind === 'read' && leftMs > 0 && !hasRoom;
+    this.#watchStreams();
     if (task.kind === 'read') task.kind = 'long read';
     if (!mustMove) this.#bound(thread, leftMs);
     else {
@@ -415,21 +435,9 @@ export class WorkerPool {
   }
 }
 
-function kindOf(job: Job): Kind {
-  if (job.kind === 'backup') return 'stream';
-  return job.kind === 'read' && job.channel !== null ? 'stream' : job.kind;
-}
-
-/** Returns the kind of job that a thread counts for, or null if it has none. */
-function useOf(activity: Activity): Kind | null {
-  if (activity.kind === 'running') return activity.task.kind;
-  if (activity.kind === 'interrupted') return 'read';
-  return activity.kind === 'kept' ? 'write' : null;
-}
-
-/** Such a thread takes no more memory, and other jobs cannot wait for it. */
-function waitsForClient({ activity }: Thread): boolean {
-  return activity.kind === 'kept' || useOf(activity) === 'stream';
+/** Whether a job of this kind may take the last thread. */
+function mayTakeLast(kind: Kind): boolean {
+  return kind === 'write' || kind === 'read';
 }
 
 /** Whether the next write needs what this one has left in its connection. */

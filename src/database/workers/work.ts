@@ -2,7 +2,8 @@
 
 import type { FileWork } from '../load/file-job.ts';
 import type { LongWork } from '../state/long-work.ts';
-import type { PooledDatabase, WorkerPool } from './pool.ts';
+import type { PooledDatabase } from './pool-state.ts';
+import type { WorkerPool } from './pool.ts';
 
 /** A backup or a load that takes longer than a day has probably been abandoned. */
 const DAY = { timeoutMs: 86_400_000, workMs: 86_400_000 };
