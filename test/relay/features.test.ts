@@ -62,6 +62,21 @@ test('a result of 100 MB is streamed, and is refused in one piece', async () => 
   assert.equal(relayed, await refusal(1));
 });
 
+test('reads of every form continue during a write transaction', async () => {
+  await create('reading');
+  const db = cluster.node(0).database('reading');
+  const reads = ['WITH x AS (SELECT 1) SELECT * FROM x', 'PRAGMA table_info(t)', "SELECT ';'"];
+  await db.transaction(async (transaction) => {
+    for (const sql of [...reads, '/* why */ SELECT 1', 'EXPLAIN DELETE FROM t']) {
+      await transaction.execute('INSERT INTO t (v) VALUES (1)');
+      const body = JSON.stringify({ requests: [{ type: 'execute', stmt: { sql } }] });
+      const response = await fetch(`${url}/dev/reading/v2/pipeline`, { method: 'POST', body });
+      assert.match(await response.text(), /"rows":\[\[/);
+    }
+  });
+  assert.deepEqual(await db.query('SELECT count(*) AS n FROM t'), [{ n: 5 }]);
+});
+
 test('readers that leave a stream free their threads', async () => {
   await large();
   const db = cluster.node(0).database('large');

@@ -5,7 +5,7 @@ import { pull } from '../../database/replicas/pull.ts';
 import { Abilities } from '../../database/requests/abilities.ts';
 import { Changes, type FormerNodes } from '../../database/requests/changes.ts';
 import { Headers } from '../../database/requests/headers.ts';
-import { type DatabaseEngine, isSingleSelect } from '../../database/requests/no-data.ts';
+import { type DatabaseEngine } from '../../database/requests/no-data.ts';
 import { ReadService } from '../../database/requests/read.ts';
 import { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import type { DatabaseStatus } from '../../database/requests/request.ts';
@@ -15,6 +15,7 @@ import type { Group } from '../../replication/host/groups/group.ts';
 import type { Usage } from '../../replication/host/groups/usage.ts';
 import type { OpenedNode } from '../../replication/host/open-node.ts';
 import { rpcOver } from '../../replication/peer/rpc.ts';
+import { readsByText } from '../../sqlite/execute/reads-by-text.ts';
 import type { NodeOptions } from './node-options.ts';
 
 /** What a database needs from its node. */
@@ -90,7 +91,7 @@ export function assembleDatabase(
     pages: new LocalPages({ replica, machine, clock, random, idleMs: limits.idleMs }),
     headers: new Headers({ replica, machine, rpc, clock }),
     onlyReads: (statements, rights) =>
-      replica.isOutside ? statements.every(isSingleSelect) : machine.onlyReads(statements, rights),
+      replica.isOutside ? statements.every(readsByText) : machine.onlyReads(statements, rights),
     connected: () => transport.connected(),
     refusalAt: (address) => host.refusalAt(address),
     usable: () =>

@@ -4,6 +4,7 @@ import type { Caller } from '../../base/pure/caller.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
 import type { Index } from '../../replication/raft/entry.ts';
+import { readsByText } from '../../sqlite/execute/reads-by-text.ts';
 import { checkBackup } from '../../sqlite/request/backup.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
 import { checkWork } from '../../sqlite/request/limits.ts';
@@ -17,7 +18,6 @@ import type { Database } from '../requests/database.ts';
 import { encodeForwardedRead, encodeForwardedWrite } from '../requests/forward.ts';
 import type { GroupAccess, GroupDatabase } from '../requests/group-database.ts';
 import type { Revision } from '../requests/headers.ts';
-import { isSingleSelect } from '../requests/no-data.ts';
 import { transactionEnded } from '../requests/open-transactions.ts';
 import { notLeader, unknownOutcome } from '../requests/outcome-errors.ts';
 import type {
@@ -140,7 +140,7 @@ export class RemoteDatabase implements GroupDatabase, GroupAccess {
   }
 
   onlyReads(statements: readonly Statement[]): boolean {
-    return statements.every(isSingleSelect);
+    return statements.every(readsByText);
   }
 
   leader(): NodeView | null {

@@ -1,6 +1,5 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
-import type { Statement } from '../../sqlite/request/command.ts';
 import type { DatabaseMachine } from '../machine/machine.ts';
 import type { NodeView } from './request.ts';
 
@@ -82,14 +81,6 @@ export function outsideChain({ core }: Replica): QuorliteError {
   const members = core.config.voters.join(', ');
   const text = `This node is not in the replication chain. Send the request to one of ${members}`;
   return new QuorliteError('no-data', text);
-}
-
-/**
- * Whether the SQL is a single SELECT or VALUES statement, and therefore read-only. This check is
- * for nodes that have no copy of the database, and so cannot prepare the statement.
- */
-export function isSingleSelect({ sql }: Statement): boolean {
-  return /^\s*(?:select|values)\b[^;]*(?:;\s*)?$/i.test(sql);
 }
 
 function refuse(): never {

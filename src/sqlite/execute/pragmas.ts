@@ -97,6 +97,13 @@ export function reachOf(name: string, value: string | null): PragmaReach {
   return ABOUT_CONNECTIONS.has(folded) ? 'nothing' : 'schema';
 }
 
+/** Whether a PRAGMA changes neither the database nor a stored setting. `name` is in lower case. */
+export function isReadingPragma(name: string, value: string | null): boolean {
+  const { kind } = usePragma(name, value);
+  if (kind !== 'native') return kind === 'answer' || kind === 'request';
+  return value === null ? name !== 'incremental_vacuum' : !CHANGES.has(name);
+}
+
 /** Decides how to handle a PRAGMA. `value` is its argument, or null if it has none. */
 export function usePragma(name: string, value: string | null): PragmaUse {
   const folded = name.toLowerCase();
