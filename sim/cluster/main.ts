@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 
 import { BUGS } from './bugs.ts';
+import { hasTenants } from './eras/tenants.ts';
 import { findBug } from './find-bug.ts';
 import { drawPlan, MOVE_PHASES, PHASES, type Plan } from './plan.ts';
 import { run } from './run.ts';
@@ -14,6 +15,7 @@ const USAGE = `npm run sim:cluster -- [options]
   --seconds N     run one seed after another for this long (default: 60)
   --seeds N       run this many seeds instead
   --eras          run only the seeds in which one cluster follows another
+  --tenants       run only those of them in which names go from one tenant to another
   --space         run only the seeds in which the disks are tight
   --teams         run only the seeds in which databases move between nodes
   --crowded       run only the seeds in which nodes of teams are drained, full or unreliable
@@ -40,6 +42,7 @@ const { values, positionals } = parseArgs({
     seeds: { type: 'string' },
     'until-failure': { type: 'boolean', default: false },
     eras: { type: 'boolean', default: false },
+    tenants: { type: 'boolean', default: false },
     space: { type: 'boolean', default: false },
     teams: { type: 'boolean', default: false },
     crowded: { type: 'boolean', default: false },
@@ -104,6 +107,7 @@ async function soak(): Promise<void> {
     const plan = drawPlan(next);
     if (!mayShow(process.env['SIM_BUG'] ?? '', plan)) continue;
     if (values.eras && plan.disasters.length === 0) continue;
+    if (values.tenants && !hasTenants(plan)) continue;
     if (values.space && plan.tight === null) continue;
     if (values.teams && plan.teams === undefined) continue;
     if (values.crowded && plan.crowding === undefined) continue;

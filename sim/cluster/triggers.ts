@@ -1,5 +1,6 @@
 /** Some deliberate bugs show only under certain faults. The search for them skips other seeds. */
 
+import { hasTenants } from './eras/tenants.ts';
 import { jumpOf } from './faults.ts';
 import { type Fault, type FaultKind, type Plan, starvesVolume } from './plan.ts';
 import { hasReplicas, movesReplicas, replacesPositions } from './replicas.ts';
@@ -42,6 +43,8 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
   'teams: recover makes an empty database of one elsewhere': ({ hasArchive }) => hasArchive,
   'eras: a node trusts its own clock': (plan) =>
     plan.roles.length > 1 && lasting(plan, ['clock']) > 0,
+  "eras: a tenant's restore takes another database": hasTenants,
+  "eras: a tenant's dropped database comes back as another": hasTenants,
   'eras: the time never steps back': hasJump,
   'eras: a stamp is taken at its word': hasJump,
   'eras: a jump of the clock expires history': hasJump,

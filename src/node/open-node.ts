@@ -57,7 +57,7 @@ export async function openNode(
       ended.resolve(error);
     },
   });
-  databases.readiness.wait(() => node.status(null), entered.resolve);
+  databases.wait(() => node.status(null), entered.resolve);
   if (node.opened.start() && (upgrade?.isAlone ?? true))
     await Promise.race([entered.promise, ended.promise]);
   return {

@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 
 import { WebSocket } from 'ws';
 
@@ -161,6 +162,72 @@ for (const [name, replace] of Object.entries(SUCCESSIONS)) {
     assert.deepEqual(await db.database(name).query('SELECT * FROM t'), []);
   });
 }
+
+for (const end of ['dropped', 'renamed']) {
+  test(`no restore gives a token the data of an earlier tenant that was ${end}`, async () => {
+    const name = `tenant-${end}`;
+    await create(name);
+    const { index } = await db.database(name).execute('CREATE TABLE secret (a)');
+    await delay(5);
+    const at = new Date();
+    await delay(5);
+    await (end === 'dropped' ? databases.drop(name) : databases.rename(name, 'earlier'));
+    await create(name);
+    const token = await databases.token(name);
+    const refusal = { code: 'invalid-request', message: /another database had that name.*Fork/ };
+    for (const force of [false, true])
+      await assert.rejects(databases.restore(name, { at, force }), refusal);
+    await databases.drop(name);
+    await assert.rejects(databases.restore(name, { at }), refusal);
+    await databases.restore(name);
+    await databases.restore(name, { at: index });
+    await db.database(name).execute('CREATE TABLE own (a)');
+    await using tenant = connect({ nodes: [http], database: name, token });
+    await assert.rejects(tenant.query('SELECT * FROM secret'), /no such table/);
+    for await (const first of tenant.changes({ since: 0 })) {
+      assert.doesNotMatch(JSON.stringify(first), /secret/);
+      break;
+    }
+    // A fork has the earlier data, and is another database under any name.
+    await databases.fork(name, 'looked-at', { at });
+    assert.deepEqual(await db.database('looked-at').query('SELECT * FROM secret'), []);
+    await databases.drop(name);
+    await databases.rename('looked-at', name);
+    assert.equal(await opens(token, name), false);
+  });
+}
+
+test('without a key, such a restore warns, unless a user has rights on the name', async () => {
+  await using plain = await open({ directory: join(folder, 'swapped') });
+  await plain.databases.create('shop');
+  await plain.database('shop').execute('CREATE TABLE earlier (a)');
+  await delay(5);
+  const at = new Date();
+  await delay(5);
+  await plain.databases.drop('shop');
+  await plain.databases.create('shop');
+  await plain.users.add('root', { perms: ['all'], password: 'x' });
+  const { warnings, undo } = await plain.databases.restore('shop', { at });
+  assert.match(String(warnings), /content of another database/);
+  assert.notEqual(undo, null);
+  await plain.users.add('ann', { databases: { shop: { perms: ['query'] } } });
+  await assert.rejects(plain.databases.restore('shop', { at }), /another database had that name/);
+});
+
+test("libSQL's token for default opens main, unless a database has that name", async () => {
+  await databases.configure('main', { changes: true });
+  const token = issuer.sign({ id: 'default' });
+  const reading = issuer.sign({ p: { ro: { ns: ['default'] } } });
+  for (const each of [token, reading]) assert.equal(await opens(each, 'main'), true);
+  assert.equal(await statusOf(reading, '/db/execute', ['CREATE TABLE no (a)']), 401);
+  await using misled = connect({ nodes: [http], database: 'default', token });
+  await assert.rejects(misled.query('SELECT 1'), /is called "main" here/);
+  await create('default');
+  assert.deepEqual([await opens(token, 'default'), await opens(token, 'main')], [true, false]);
+  const issued = await databases.token('default');
+  await databases.drop('default');
+  assert.equal(await opens(issued, 'main'), false);
+});
 
 test('a token of another cluster with the same key does not open main', async () => {
   await databases.configure('main', { changes: true });

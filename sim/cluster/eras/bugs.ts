@@ -22,6 +22,12 @@ export const ERA_BUGS: Readonly<Record<string, readonly Edit[]>> = {
       'const then = newest ? null : this.holderAt(name, moment);',
     ],
   ],
+  "eras: a tenant's restore takes another database": [
+    ['cluster/history/other-database.ts', '!hasTenant(name)', 'true'],
+  ],
+  "eras: a tenant's dropped database comes back as another": [
+    ['cluster/history/other-database.ts', 'newest === null', 'newest?.endedMs !== null'],
+  ],
   'eras: history never expires': [
     [
       'database/history/store.ts',

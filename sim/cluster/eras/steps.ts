@@ -6,6 +6,7 @@ import type { Invariant } from '../world.ts';
 import { judge } from './judge.ts';
 import { changed, type Content, type Identity, type Mark, type Promised } from './model.ts';
 import type { Owner } from './owner.ts';
+import { hasTenants, sourceOf, TENANT_NAMES } from './tenants.ts';
 
 /** A request takes some time, so the edge of a window is not sharp. */
 const EDGE_MS = 1000;
@@ -89,6 +90,28 @@ export class Steps {
     const text = `${name} has [${answer.value.ids.join()}] instead of [${rows.join()}]`;
     owner.setting.cluster.world.violate('names', text);
     owner.model.contents = this.#with(name, answer.value.ids);
+  }
+
+  /** Gives a free name to a second tenant, who asks for the time of the first, also after a drop. */
+  async changeTenant(name: string): Promise<void> {
+    const owner = this.#owner;
+    const { world } = owner.setting.cluster;
+    const databases = Object.fromEntries(
+      owner.names.map((one) => [one, { perms: ['query'] } as const]),
+    );
+    await owner.demand('add the tenant', owner.model.contents, async (_, { db }) => {
+      await db.users.add('tenant', { databases });
+    });
+    await this.create(name);
+    await this.write(name);
+    await world.sleep(EDGE_MS);
+    const mark = owner.mark();
+    await world.sleep(EDGE_MS);
+    await this.#drop(name);
+    await this.create(name);
+    await this.#restore(name, mark);
+    await this.#drop(name);
+    await this.#restore(name, mark);
   }
 
   /** Looks at the past of a name through a fork, and leaves the database as it is. */
@@ -253,10 +276,13 @@ export class Steps {
   }
 
   /** Restores a name to a time, at which another database may have had it. */
-  async #restore(name: string): Promise<void> {
+  async #restore(name: string, given: Mark | null = null): Promise<void> {
     const { setting, model, draw } = this.#owner;
     const beganMs = setting.cluster.world.now;
-    const mark = draw.pick(model.marks.slice(-20));
+    const mark = given ?? draw.pick(model.marks.slice(-20));
+    const { world } = setting.cluster;
+    const isRented = hasTenants(world.plan) && TENANT_NAMES.includes(name);
+    const source = isRented ? sourceOf(model, name, mark) : 'own';
     const promised = this.#promisedAt(name, mark);
     if (promised === null || !setting.hasRightTime(beganMs)) return;
     const answer = await this.#replace(
@@ -265,6 +291,11 @@ export class Steps {
       promised.mayBeEarlier ? null : promised.rows,
     );
     const what = `a restore of ${name} to ${mark.time}`;
+    const isGuarded = answer?.kind === 'refused' && answer.message.includes('another database had');
+    if (isGuarded && source !== 'own') return world.count("restore by time: refused as another's");
+    const isDone = answer === null || answer.kind === 'done';
+    if (isDone && source === 'other' && setting.hasRightTime(beganMs))
+      world.violate('users', `${what} gave its tenant the rows of another database`);
     const question = {
       kind: 'restore by time',
       what,

@@ -31,6 +31,7 @@ import type { Mark } from './model.ts';
 import { Owner, type OwnerOptions } from './owner.ts';
 import { type Era, Setting } from './setting.ts';
 import { Steps } from './steps.ts';
+import { hasTenants, TENANT_NAMES } from './tenants.ts';
 
 const DAY_MS = 86_400_000;
 
@@ -38,7 +39,7 @@ const DAY_MS = 86_400_000;
 const OWNERS: readonly OwnerOptions[] = [
   { names: ['main'], settings: { historyMs: DAY_MS } },
   { names: ['shop'], settings: { historyMs: DAY_MS, changes: true } },
-  { names: ['prod', 'staging', 'old'], settings: { historyMs: DAY_MS } },
+  { names: TENANT_NAMES, settings: { historyMs: DAY_MS } },
   { names: ['brief', 'briefer'], settings: { historyMs: 12_000 } },
 ];
 
@@ -100,6 +101,8 @@ class Story {
     main.model.contents = new Map([['main', main.newContent([])]]);
     await this.#calmDown();
     await this.#checkFollowers(1);
+    for (const { owner, steps } of hasTenants(world.plan) ? this.#clients : [])
+      if (owner.names === TENANT_NAMES) await steps.changeTenant('prod');
     const [mark] = await Promise.all([reuseAndErase(main), writeSteadily(this.#setting)]);
     if (!world.plan.hasArchive) return;
     await awaitArchive(this.#setting, this.#owners);

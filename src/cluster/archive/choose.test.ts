@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { LATEST } from '../../database/history/moment.ts';
-import { chooseAll } from './choose.ts';
+import { chooseAll, chooseByName, isOfEarlierDatabase } from './choose.ts';
 import { type Archived, emptyManifest } from './manifest.ts';
 
 /** A group whose only span has `index` as its first state, at `clockMs`. */
@@ -63,5 +63,19 @@ test('chooseAll() warns of a replaced database whose last entries were never upl
     const [names, warnings] = choose(150, replaced, next);
     assert.deepEqual(names, ['a c-1']);
     assert.match(warnings.join('\n'), /^The archive may lack changes of a after .* earlier state$/);
+  }
+});
+
+test('isOfEarlierDatabase() tells a reused name from a load and from a restored cluster', () => {
+  const first = group('c-1', [0, 10], { endedMs: 200, ending: 'whole' });
+  for (const [key, lineage, isEarlier] of [
+    ['c-2', 'c-2', true],
+    ['c-2', 'c-1', false],
+    ['d-2', 'd-2', false],
+  ] as const) {
+    const groups = [first, group(key, [9, 200], { lineage, begins: 9, namedMs: 200, order: 2 })];
+    const manifest = { ...emptyManifest(), databases: Object.fromEntries(groups) };
+    const choice = chooseByName({ manifest }, 'a', { ...LATEST, clockMs: 150 });
+    assert.equal(isOfEarlierDatabase({ manifest }, 'a', choice), isEarlier, `${key} ${lineage}`);
   }
 });

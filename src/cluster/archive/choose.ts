@@ -77,6 +77,18 @@ export function chooseByName(
   throw new QuorliteError('unknown-database', `the archive has no such database. It has: ${names}`);
 }
 
+/** Whether a later database of the same cluster has taken `name` from the one that was chosen. */
+export function isOfEarlierDatabase(
+  { manifest }: Pick<Reader, 'manifest'>,
+  name: string,
+  { archived }: Pick<Choice, 'archived'>,
+): boolean {
+  const clusterIn = (key: string): string => key.slice(0, key.lastIndexOf('-'));
+  const own = groupsIn(manifest).filter(({ key }) => clusterIn(key) === clusterIn(archived.key));
+  const [newest] = new Timeline(own).lastHolders(name);
+  return newest !== undefined && newest.lineage !== archived.lineage;
+}
+
 /** Finds the state of every database at a time, or the newest. @throws {QuorliteError} */
 export function chooseAll({ manifest }: Pick<Reader, 'manifest'>, moment: Moment): ClusterChoice {
   const groups = groupsIn(manifest);

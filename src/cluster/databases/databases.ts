@@ -8,6 +8,7 @@ import type { Database } from '../../database/requests/database.ts';
 import { noData } from '../../database/requests/no-data.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import type { NodeReport } from '../../database/requests/report.ts';
+import type { DatabaseStatus } from '../../database/requests/request.ts';
 import { checkName, keepMain, MAIN } from '../catalog/names.ts';
 import { readOrigin } from '../catalog/origin.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
@@ -58,6 +59,7 @@ export class NodeDatabases implements DatabaseRegistry {
   readonly readiness: Readiness = new Readiness();
   readonly #ports: MemberPorts;
   readonly #management: Management;
+  readonly #logins: Users;
   readonly #names: RecordNames;
   readonly #gates = new Map<string, Database>();
   #separation: Promise<void> | null = null;
@@ -65,6 +67,7 @@ export class NodeDatabases implements DatabaseRegistry {
 
   constructor({ users, ...ports }: MemberPorts & { readonly users: Users }) {
     this.#ports = ports;
+    this.#logins = users;
     this.users = new CatalogUsers(users, ports.random, () => {
       const { table, agent } = this.#entered;
       return { table, catchUp: (timeoutMs) => agent.catchUp(timeoutMs) };
@@ -86,6 +89,11 @@ export class NodeDatabases implements DatabaseRegistry {
     this.main = this.#gateOf(MAIN);
     this.tokens = new DatabaseTokens(this.#names, users, () => this.#entered);
     this.placement = new Placements(() => this.#entered);
+  }
+
+  /** Marks the node as started. Calls `onUsable` when `main` accepts requests. */
+  wait(status: () => DatabaseStatus, onUsable: () => void): void {
+    this.readiness.wait(status, onUsable);
   }
 
   /** The time of the cluster; null until this node is a member. */
@@ -117,6 +125,7 @@ export class NodeDatabases implements DatabaseRegistry {
       { ...this.#ports, node, catalog },
       {
         onUsers: (documents) => this.users.follow(documents),
+        hasTenant: (name) => this.#logins.hasTenant(name),
         onMatched: (lost) => this.#onMatched(lost),
         gateOf: (name) => this.#gateOf(name),
       },
@@ -289,8 +298,9 @@ export class NodeDatabases implements DatabaseRegistry {
 
   #onMatched(lost: readonly string[]): void {
     if (this.#member === null) return;
-    const { reconciler, mover } = this.#member;
+    const { agent, reconciler, mover } = this.#member;
     for (const name of lost) if (name !== MAIN) this.#gates.delete(name);
+    this.#logins.signed?.followNames(agent.named);
     reconciler.look();
     mover.look();
     this.readiness.awaitMain(this.#member);

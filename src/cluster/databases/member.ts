@@ -7,6 +7,7 @@ import { Agent } from '../control/agent.ts';
 import { Operations } from '../control/operations.ts';
 import type { Parts } from '../control/parts.ts';
 import { Reconciler } from '../control/reconciler.ts';
+import type { HasTenant } from '../history/other-database.ts';
 import { TimeTravel } from '../history/time-travel.ts';
 import { Undos } from '../history/undos.ts';
 import type { DatabaseInfo } from '../local/registry.ts';
@@ -41,7 +42,8 @@ export interface Management {
   renewCodes(name: string): Promise<void>;
 }
 
-type MemberHooks = ConstructorParameters<typeof Agent>[1] & Pick<Management, 'gateOf'>;
+type MemberHooks = ConstructorParameters<typeof Agent>[1] &
+  Pick<Management, 'gateOf'> & { readonly hasTenant: HasTenant };
 
 /** Builds the services of a member. The caller starts its agent. */
 export function assembleMember(
@@ -57,7 +59,7 @@ export function assembleMember(
   const upkeep = new Upkeep(parts, (name) => hooks.gateOf(name));
   const operations = new Operations(parts, reconciler);
   const undos = new Undos(parts);
-  const past = new TimeTravel({ ...parts, operations, undos });
+  const past = new TimeTravel({ ...parts, operations, undos }, hooks.hasTenant);
   const mover = new Mover(parts);
   node.host.groups.knowsGroupsOf = (id) => reconciler.knowsGroupsOf(id);
   return { ...parts, catalog, reconciler, upkeep, mover, operations, past, undos };

@@ -26,6 +26,7 @@ import type { CommitsRequest, RestoreRequest } from '../local/registry.ts';
 import { Admission } from './admission.ts';
 import { type OwnHolder, retiredIn, timelineOf } from './holders.ts';
 import { makePages, rebuildIn, sinceMsOf, withSource } from './local-history.ts';
+import { checkSource, type HasTenant } from './other-database.ts';
 import { type LoadParts, publish, settingsAnew } from './publish.ts';
 import type { Timeline } from './timeline.ts';
 import { type Reservation, warningsOf } from './undos.ts';
@@ -59,11 +60,13 @@ interface Commits {
 /** Lists, forks and restores earlier states. A node that lacks one passes the request on. */
 export class TimeTravel {
   readonly #parts: LoadParts;
+  readonly #hasTenant: HasTenant;
   readonly #peers: Peers<Question>;
   /** A restore may take an hour, and a listing must not wait for that. */
   readonly #admissions = { restores: new Admission(), listings: new Admission() };
 
-  constructor(parts: LoadParts) {
+  constructor(parts: LoadParts, hasTenant: HasTenant) {
+    this.#hasTenant = hasTenant;
     this.#parts = parts;
     this.#peers = new Peers(parts.node, TOPIC.history, async (question, signal) =>
       encodeText(JSON.stringify(await this.#admit(question, signal))),
@@ -211,6 +214,8 @@ export class TimeTravel {
         'it exists, so give the time or the log index as "at"',
       );
     const { record, last, within } = this.#find(timeline, name, moment);
+    const groups = { newest, source: record };
+    const ofSource = question.kind === 'fork' ? [] : checkSource(name, groups, this.#hasTenant);
     const model = question.kind === 'fork' ? last : (newest ?? last);
     node.checkMayFound(model.settings.protocol === 'chain');
     const isForced = question.kind === 'restore' && question.isForced === true;
@@ -255,6 +260,7 @@ export class TimeTravel {
     // An empty database has no commit.
     const clockMs = point.clockMs || Math.min(moment.clockMs, node.clock.calendar());
     const restored = { index: point.index, time: timeText(clockMs), undo };
+    warnings = [...ofSource, ...warnings];
     return warnings.length === 0 ? restored : { ...restored, warnings };
   }
 

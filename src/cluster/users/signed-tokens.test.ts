@@ -58,6 +58,7 @@ test('accessFor() says why a signed token is refused', async () => {
     [issuer.sign({ id: 'a', p: {} }), /names no database/],
     [issuer.sign([]), /payload must be an object/],
     [issuer.sign({ id: 7 }), /"id" must be/],
+    [issuer.sign({ id: 'a', a: 'rwa' }), /"a" must be/],
     [issuer.sign({ id: 'a', a: 'all' }), /"a" must be/],
     [issuer.sign({ p: { rw: { ns: 'a' } } }), /"p.rw.ns" must be a list/],
     [issuer.sign({ id: 'a', perm: [] }), /"perm" is not supported/],

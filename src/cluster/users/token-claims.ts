@@ -3,6 +3,7 @@
  * `libsql-server/src/auth` of https://github.com/tursodatabase/libsql.
  */
 
+import { MAIN } from '../catalog/names.ts';
 import { AccessError } from './access.ts';
 import type { Permission } from './permission.ts';
 import type { DatabaseGrant, Grants } from './user.ts';
@@ -14,6 +15,9 @@ export const WRITING: readonly Permission[] = [...READING, 'execute'];
 
 /** libSQL's rights. The `a` stands for ATTACH, which quorlite does not have. */
 const RIGHTS = { ro: READING, roa: READING, rw: WRITING, rwa: WRITING } as const;
+
+/** libSQL's name for the database of a URL that names none. */
+export const LIBSQL_MAIN = 'default';
 
 /** These narrow a token elsewhere, so to ignore them would grant more than its issuer meant. */
 const UNSUPPORTED = ['aud', 'perm'];
@@ -48,6 +52,14 @@ export function claimsOf(payload: unknown): Claims {
   };
 }
 
+/** Returns a token's rights, with those on libSQL's default database also on `main`. */
+export function withMain({ grants, identity }: Claims): Grants {
+  const grant = grants.databases[LIBSQL_MAIN];
+  // A token with an identity was issued here, for a database that had this very name.
+  if (grant === undefined || identity !== undefined) return grants;
+  return { ...grants, databases: { [MAIN]: grant, ...grants.databases } };
+}
+
 /** Returns the error for a token that gives no access. */
 export function refusal(reason: string): AccessError {
   return new AccessError('wrong-credentials', `the token is refused: ${reason}`);
@@ -62,7 +74,8 @@ function grantedByName({ id = null, a = null }: Fields): [string, DatabaseGrant]
   if (id === null) return [];
   if (typeof id !== 'string') throw refusal('"id" must be the name of a database');
   const [, perms] = Object.entries(RIGHTS).find(([right]) => right === (a ?? 'rw')) ?? [];
-  if (perms === undefined) throw refusal('"a" must be "ro" or "rw"');
+  // In libSQL, `rwa` is only a list of `p`.
+  if (perms === undefined || a === 'rwa') throw refusal('"a" must be "ro" or "rw"');
   return [[id, { perms, tables: {} }]];
 }
 

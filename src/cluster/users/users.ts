@@ -75,6 +75,12 @@ export class Users {
     this.#change();
   }
 
+  /** Whether a signed token may exist for a database, or a user has rights on its name. */
+  hasTenant(database: string): boolean {
+    const isNamed = ({ databases }: User): boolean => Object.hasOwn(databases, database);
+    return this.signed !== null || this.#byName.values().some(isNamed);
+  }
+
   /** Returns the user with this name, or null. */
   find(username: string): User | null {
     return this.#byName.get(username) ?? null;

@@ -17,6 +17,7 @@ import { MAIN } from '../../cluster/catalog/names.ts';
 import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
 import { type Access, AccessError, isForAdministrators } from '../../cluster/users/access.ts';
 import { DATABASE_PERMISSIONS, type Permission } from '../../cluster/users/permission.ts';
+import { LIBSQL_MAIN } from '../../cluster/users/token-claims.ts';
 import type { Users } from '../../cluster/users/users.ts';
 import type { Database } from '../../database/requests/database.ts';
 
@@ -182,6 +183,7 @@ export async function findDatabase(
     const isUnknown = cause instanceof QuorliteError && cause.code === 'unknown-database';
     if (!isUnknown || access.permits('status', name)) throw cause;
     const text = `there is no database ${JSON.stringify(name.slice(0, NAME_LENGTH_MAX))}`;
-    throw new QuorliteError('unknown-database', text, { cause });
+    const hint = name === LIBSQL_MAIN ? `. libSQL's default database is called "${MAIN}" here` : '';
+    throw new QuorliteError('unknown-database', text + hint, { cause });
   }
 }

@@ -8,7 +8,13 @@ import { NodeDisk } from '../../../base/disk/node-disk.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { nodeSqlite } from '../../../base/system/originals.ts';
 import { checkNoJournal, putInPlace } from '../../../base/system/save-file.ts';
-import { type Choice, chooseByName, momentIn, periodsOf } from '../../../cluster/archive/choose.ts';
+import {
+  type Choice,
+  chooseByName,
+  isOfEarlierDatabase,
+  momentIn,
+  periodsOf,
+} from '../../../cluster/archive/choose.ts';
 import { groupsIn, type Keyed } from '../../../cluster/archive/holders.ts';
 import { Inventory } from '../../../cluster/archive/inventory.ts';
 import type { Span } from '../../../cluster/archive/manifest.ts';
@@ -49,6 +55,8 @@ export function restore(
   return withReader({ archiveKey }, from, (reader) =>
     explained(`Cannot restore ${db} to ${momentText(moment)}`, async () => {
       const choice = chooseByName(reader, db, momentIn(reader, moment, Date.now()));
+      if (isOfEarlierDatabase(reader, db, choice))
+        process.stderr.write(`This is an earlier database named ${db}, not the newest.\n`);
       if (choice.warning !== null) process.stderr.write(`${choice.warning}.\n`);
       const point = await writeFile(reader, choice, file);
       process.stdout.write(`Restored ${db} as of ${momentText(point)} to ${file}.\n`);
