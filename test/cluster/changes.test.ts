@@ -40,8 +40,10 @@ test('changes are recorded when enabled, and can be read on every node', async (
   // A node that starts from a snapshot has no records of earlier changes, so it fetches them from
   // its peers.
   await database.compact();
-  const joined = await cluster.open(1, { join: [cluster.peerAddress(0)] });
+  const joined = await cluster.open(cluster.nodes.length, { join: [cluster.peerAddress(0)] });
   await joined.entered;
+  await joined.databases.list(20_000);
+  await joined.database.caughtUp(20_000);
   await until('the new node to catch up', () =>
     joined.database.status().appliedIndex >= last ? true : null,
   );

@@ -9,6 +9,7 @@ import { credentials, status } from '@grpc/grpc-js';
 import { findFreePorts, isPortFree } from '../../src/apps/cli/ports.ts';
 import { Authority, CertificateFolder } from '../../src/base/net/certificates.suite.ts';
 import { open } from '../../src/index.ts';
+import { LibraryCluster } from '../library/nodes.ts';
 import { METHOD, one } from './calls.ts';
 import { ReflectionClient } from './reflection-client.ts';
 
@@ -29,12 +30,18 @@ const tls = {
   ca: folder.write('ca', authority.cert),
   verifyClient: true,
 };
-const db = await open({
-  directory: `${folder.path}/data`,
+// Only the first node serves gRPC, also when test/relay adds others.
+const clusterSecret = 'the secret of this test cluster';
+const cluster = await LibraryCluster.start(1, { clusterSecret });
+await cluster.node(0).close();
+const db = await cluster.open(0, {
+  clusterSecret,
   auth: folder.write('users.json', JSON.stringify(users)),
   http: { listen: '127.0.0.1:0', tls, bodyBytesMax: 4096 },
   grpc: { listen: `127.0.0.1:${port}` },
 });
+cluster.nodes[0] = db;
+await db.databases.list();
 await db.execute`CREATE TABLE city (a)`;
 await db.execute`CREATE TABLE secret AS SELECT 'hidden' AS a`;
 const ca = Buffer.from(authority.cert);
@@ -44,7 +51,7 @@ const client = new ReflectionClient(
 );
 after(async () => {
   client[Symbol.dispose]();
-  await db.close();
+  await cluster[Symbol.asyncDispose]();
   folder[Symbol.dispose]();
 });
 

@@ -13,6 +13,7 @@ import { RELAYED } from './redirect.ts';
 
 /** The suites. Each has the beginnings of the tests that cannot run this way, with the reason. */
 const SUITES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'cluster/changes': {},
   'cluster/http': {},
   'cluster/idempotency': {},
   'cluster/load': { 'a script reaches the change stream': 'it makes n1 the leader' },
@@ -20,7 +21,9 @@ const SUITES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'cluster/transactions': {},
   'compat/protobuf': {},
   'compat/replicas': {},
+  'fault/changes': {},
   'grpc/cluster': {},
+  'grpc/gate': {},
   'library/client': {},
   'library/foreign-keys': {},
   'library/hrana-clients': {},
