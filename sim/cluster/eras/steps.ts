@@ -92,7 +92,7 @@ export class Steps {
     owner.model.contents = this.#with(name, answer.value.ids);
   }
 
-  /** Gives a free name to a second tenant, who asks for the time of the first, also after a drop. */
+  /** Gives a name to a second tenant, who asks for the time of the first, also after a drop. */
   async changeTenant(name: string): Promise<void> {
     const owner = this.#owner;
     const { world } = owner.setting.cluster;

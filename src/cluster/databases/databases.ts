@@ -1,5 +1,5 @@
 import type { Caller } from '../../base/pure/caller.ts';
-import { QuorliteError } from '../../base/pure/errors.ts';
+import type { QuorliteError } from '../../base/pure/errors.ts';
 import type { Commit, DroppedDatabase, Restored } from '../../base/pure/history.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { PageOptions } from '../../base/pure/name-page.ts';

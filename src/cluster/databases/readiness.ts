@@ -72,7 +72,7 @@ export class Readiness {
     return member;
   }
 
-  /** Ends the wait as soon as `main` is ready. Call it whenever the node has matched the catalog. */
+  /** Ends the wait once `main` is ready. Call it whenever the node has matched the catalog. */
   awaitMain(member: Member): void {
     const { agent, node, clock } = member;
     const phase = this.#phase;
