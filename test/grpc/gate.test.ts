@@ -31,11 +31,11 @@ const tls = {
   verifyClient: true,
 };
 // Only the first node serves gRPC, also when test/relay adds others.
-const clusterSecret = 'the secret of this test cluster';
-const cluster = await LibraryCluster.start(1, { clusterSecret });
+const secret = 'the secret of this test cluster';
+const cluster = await LibraryCluster.start(1, { secret });
 await cluster.node(0).close();
 const db = await cluster.open(0, {
-  clusterSecret,
+  secret,
   auth: folder.write('users.json', JSON.stringify(users)),
   http: { listen: '127.0.0.1:0', tls, bodyBytesMax: 4096 },
   grpc: { listen: `127.0.0.1:${port}` },

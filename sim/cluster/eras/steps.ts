@@ -100,6 +100,7 @@ export class Steps {
       owner.names.map((one) => [one, { perms: ['query'] } as const]),
     );
     await owner.demand('add the tenant', owner.model.contents, async (_, { db }) => {
+      await db.users.add('*', { perms: ['all'] });
       await db.users.add('tenant', { databases });
     });
     await this.create(name);
