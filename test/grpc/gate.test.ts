@@ -55,6 +55,17 @@ after(async () => {
   folder[Symbol.dispose]();
 });
 
+/** Only the leader answers ReSqlite's methods. Under test/relay, this node refers to it. */
+const REFERRED = cluster.nodes.length > 1 ? ['command', 'read', 'send'] : [];
+
+/** Returns the methods in `names` that this node answers itself. */
+function served(names: string): string {
+  return names
+    .split(' ')
+    .filter((name) => !REFERRED.includes(name))
+    .join(' ');
+}
+
 function as(user: string, password = 'x'): Record<string, string> {
   return { authorization: `Basic ${btoa(`${user}:${password}`)}` };
 }
@@ -81,6 +92,7 @@ async function allowed(sql: string, fields: Record<string, string>): Promise<str
         ([first]: { responseStatus?: status }[]) => first?.responseStatus ?? status.OK,
         (error: unknown) => (error as { code: status }).code,
       );
+    if (code === status.FAILED_PRECONDITION && REFERRED.includes(name)) continue;
     if (code === status.OK) names.push(name);
     else assert.ok(code === status.UNAUTHENTICATED || code === status.ABORTED, `${name}: ${code}`);
   }
@@ -91,9 +103,12 @@ test('every method checks users, permissions and rights on tables', async () => 
   const [select, insert] = ['SELECT * FROM city', 'INSERT INTO city VALUES (1)'];
   for (const stranger of [{}, as('reader', 'wrong'), { ...as('writer'), 'quorlite-database': 'b' }])
     assert.equal(await allowed(select, stranger), '');
-  assert.equal(await allowed(select, as('reader')), 'query batch transaction read send');
+  assert.equal(await allowed(select, as('reader')), served('query batch transaction read send'));
   assert.equal(await allowed(insert, as('reader')), '');
-  assert.equal(await allowed(insert, as('writer')), 'execute batch transaction command send');
+  assert.equal(
+    await allowed(insert, as('writer')),
+    served('execute batch transaction command send'),
+  );
   assert.equal(await allowed('SELECT * FROM secret', as('reader')), '');
   assert.equal(await allowed('SELECT * FROM secret', as('writer')), '');
   assert.equal(await allowed('DELETE FROM secret', as('writer')), '');
