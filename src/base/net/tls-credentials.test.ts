@@ -31,6 +31,8 @@ test('CredentialStore says what to do about files that cannot be used', () => {
   using folder = new CertificateFolder();
   const files = { ...folder.pair('first', first), ca: folder.write('ca.crt', authority.cert) };
   accepts(files);
+  const damaged = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n';
+  accepts({ ...files, ca: folder.write('bundle.crt', authority.cert + damaged) });
   const text = folder.write('text', 'hello');
   const missing = path.join(folder.path, 'missing');
   refuses({ ...files, cert: missing }, /missing as certificate: there is no such file$/);

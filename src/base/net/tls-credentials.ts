@@ -139,7 +139,9 @@ function readCredentials(files: CertificateFiles): Credentials {
   if (ca !== undefined && files.ca !== null) {
     // Of several authorities, those count that have signed this node. The last to end is enough.
     const all = certificatesIn(files.ca, 'CA certificate', ca).reverse();
-    const issuer = all.find((one) => chain.some((signed) => signed.verify(one.publicKey)));
+    const issuer = all.find((one) =>
+      chain.some((signed) => signed.checkIssued(one) && signed.verify(one.publicKey)),
+    );
     required.push({ kind: 'ca', file: files.ca, certificate: issuer ?? firstOf(all) });
   }
   const context = parse(files.cert, 'certificate', () => createSecureContext({ cert, key, ca }));
@@ -148,10 +150,16 @@ function readCredentials(files: CertificateFiles): Credentials {
 
 /** Returns the certificates of a file, at least one, in the order of their ends. */
 function certificatesIn(path: string, what: string, pem: Buffer): X509Certificate[] {
-  const blocks = pem.toString('latin1').match(PEM_CERTIFICATE) ?? [pem];
-  return blocks
-    .map((block) => parse(path, what, () => new X509Certificate(block)))
-    .sort((a, b) => a.validToDate.getTime() - b.validToDate.getTime());
+  const certificates = [parse(path, what, () => new X509Certificate(pem))];
+  for (const [block] of pem.toString('latin1').matchAll(PEM_CERTIFICATE).drop(1)) {
+    try {
+      certificates.push(new X509Certificate(block));
+    } catch {
+      // Node also reads a file of authorities only up to its first damaged certificate.
+      break;
+    }
+  }
+  return certificates.sort((a, b) => a.validToDate.getTime() - b.validToDate.getTime());
 }
 
 function firstOf(certificates: readonly X509Certificate[]): X509Certificate {

@@ -52,8 +52,10 @@ isolatedTest({
     await system.boot();
     // This system has its own /dev, but no udev to give the device its usual mode.
     await system.sh('chmod 666 /dev/fuse');
+    // PrivateDevices needs these.
+    await system.sh('mkdir -p /dev/pts /dev/shm; ln -sf pts/ptmx /dev/ptmx');
     await exercise(system).catch(async (cause: unknown) => {
-      throw new Error(await system.sh('tail -n 30 /run/*.log || true'), { cause });
+      throw new Error(await system.sh('tail -n 30 /run/*.log /dev/console || true'), { cause });
     });
   },
 });
