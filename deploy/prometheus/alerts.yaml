@@ -85,7 +85,7 @@ groups:
           summary: 'No automatic backup of database {{ $labels.database }} has succeeded for an hour'
           runbook: docs/runbook/QuorliteBackupsFail.md
       - alert: QuorliteArchiveBehind
-        expr: max(quorlite_archive_lag_seconds) > 60 or max(quorlite_archive_writer) == 0
+        expr: max(quorlite_archive_lag_seconds) > 60 or max(quorlite_archive_writer) == 0 or max(quorlite_archive_unshared_nodes) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -196,6 +196,13 @@ groups:
         annotations:
           summary: 'The sink {{ $labels.sink }} of database {{ $labels.database }} is {{ $value | humanizeDuration }} behind'
           runbook: docs/runbook/QuorliteSinkBehind.md
+      - alert: QuorliteWorkOverdue
+        expr: quorlite_background_overdue > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Background work ({{ $labels.work }}) is overdue for {{ $value }} databases on {{ $labels.instance }}'
+          runbook: docs/runbook/QuorliteWorkOverdue.md
       - alert: QuorliteSidecarStopped
         expr: quorlite_sidecar_stopped > 0
         for: 5m

@@ -93,11 +93,10 @@ function strayFiles(cluster: Cluster): string | null {
   return null;
 }
 
-/** Only `main`, chains and databases with sinks stay in memory. */
+/** Only `main` and chains stay in memory. */
 function wronglyAwake(cluster: Cluster): string | null {
   const busy = databasesOf(cluster).filter(
-    ({ name, settings: { protocol, sinks } }) =>
-      name === 'main' || protocol === 'chain' || Object.keys(sinks).length > 0,
+    ({ name, settings: { protocol } }) => name === 'main' || protocol === 'chain',
   );
   for (const { id, running } of cluster.members) {
     const awake = running?.node.database.status().databasesAwake ?? 0;

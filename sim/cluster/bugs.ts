@@ -1,6 +1,7 @@
 /** Deliberate bugs, which show that runs of whole nodes find real ones. Each edits the source. */
 
 import { APPLICATION_BUGS } from './application-bugs.ts';
+import { BACKGROUND_BUGS } from './background/bugs.ts';
 import { CLONE_BUGS } from './clones/bugs.ts';
 import { ERA_BUGS } from './eras/bugs.ts';
 import { HISTORY_BUGS } from './history-bugs.ts';
@@ -40,6 +41,7 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
     ],
   ],
   ...HISTORY_BUGS,
+  ...BACKGROUND_BUGS,
   ...ERA_BUGS,
   ...SPACE_BUGS,
   ...TEAM_BUGS,

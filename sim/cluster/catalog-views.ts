@@ -24,7 +24,6 @@ const COMPARED = [
   'unsettled',
   'chains',
   'fenced',
-  'withSinks',
   'operations',
   'planned',
   'users',

@@ -14,6 +14,7 @@ import type { Violation } from './world.ts';
 const USAGE = `npm run sim:cluster -- [options]
   --seconds N     run one seed after another for this long (default: 60)
   --seeds N       run this many seeds instead
+  --background    run only the seeds in which sinks, backups and the archive have many databases
   --eras          run only the seeds in which one cluster follows another
   --tenants       run only those of them in which names go from one tenant to another
   --space         run only the seeds in which the disks are tight
@@ -41,6 +42,7 @@ const { values, positionals } = parseArgs({
     from: { type: 'string', default: String(Math.floor(Date.now() / 1000) * 1000) },
     seeds: { type: 'string' },
     'until-failure': { type: 'boolean', default: false },
+    background: { type: 'boolean', default: false },
     eras: { type: 'boolean', default: false },
     tenants: { type: 'boolean', default: false },
     space: { type: 'boolean', default: false },
@@ -106,6 +108,7 @@ async function soak(): Promise<void> {
   for (let next = from; !isOver(); next++) {
     const plan = drawPlan(next);
     if (!mayShow(process.env['SIM_BUG'] ?? '', plan)) continue;
+    if (values.background && plan.outage === undefined) continue;
     if (values.eras && plan.disasters.length === 0) continue;
     if (values.tenants && !hasTenants(plan)) continue;
     if (values.space && plan.tight === null) continue;

@@ -66,6 +66,9 @@ export const MOVE_PHASES: readonly string[] = [
   'deleting',
 ].map((phase) => `move ${phase}`);
 
+/** How a team loses its majority. With `none`, the cluster has one node. */
+export type Outage = 'none' | 'kill' | 'cut' | 'isolate';
+
 /** A fault. `node` and `other` select among the nodes that exist when it begins. */
 export interface Fault {
   readonly atMs: number;
@@ -126,6 +129,8 @@ export interface Plan {
   readonly volume?: SqliteHabits;
   /** If set, the only clients are an application and the operator of `lifecycle/`. */
   readonly hasOperator?: true;
+  /** If set, the run tells the story of `background/`. With an archive, it also has backups. */
+  readonly outage?: Outage;
   /** Whether that application runs under the gate, with clients of the proxy. */
   readonly isGated?: true;
   /** If set, an operator restores the volume, and the clocks are off by up to `skewMs`. */
@@ -137,6 +142,7 @@ const VOLUME_SEEDS_FROM = 10_000;
 const CROWDED_SEEDS_FROM = 60_000;
 const CLONE_SEEDS_FROM = 60_000;
 const GATE_SEEDS_FROM = 20_000;
+const BACKGROUND_SEEDS_FROM = 60_000;
 const RESTORE_SEEDS_FROM = 50_000;
 
 const CLUSTERS: readonly (readonly Role[])[] = [
@@ -155,6 +161,7 @@ const CLUSTERS: readonly (readonly Role[])[] = [
 export function drawPlan(seed: number): Plan {
   const draw = new Randomness(seed).stream(STREAM.plan, 0);
   if (seed % 20 === 6 && seed > CLONE_SEEDS_FROM) return drawClones(seed, draw);
+  if (seed % 40 === 22 && seed > BACKGROUND_SEEDS_FROM) return drawBackground(seed, draw);
   if (seed % 5 === 0) return drawEras(seed, draw);
   if (seed % 10 === 8) return drawSpace(seed, draw);
   if (seed % 40 === 39 && seed > CROWDED_SEEDS_FROM) return drawCrowded(seed, draw);
@@ -240,6 +247,26 @@ function drawEras(seed: number, draw: Draw): Plan {
     aim: draw.percent(30) ? draw.pick(PHASES) : null,
     disasters: Array.from({ length: draw.between(1, 2) }, () => draw.pick(ends)),
     tight: null,
+  };
+}
+
+function drawBackground(seed: number, draw: Draw): Plan {
+  const turn = Math.floor(seed / 40) % 5;
+  const outage = (['none', 'kill', 'cut', 'isolate', 'none'] as const)[turn] as Outage;
+  const workMs = 4000;
+  const faults = Array.from({ length: 2 }, () => drawFault(draw, ERA_FAULTS, workMs));
+  return {
+    ...drawEras(seed, draw),
+    roles: Array<Role>(outage === 'none' ? 1 : 5).fill('voter'),
+    sleepAfterMs: 2000,
+    workMs,
+    // Without the archive and backups, nothing else wakes a database for its sink.
+    hasArchive: turn > 0,
+    giveUpPercent: 0,
+    faults: faults.map((fault) => ({ ...fault, forMs: Math.min(fault.forMs, workMs) })),
+    aim: null,
+    disasters: [],
+    outage,
   };
 }
 

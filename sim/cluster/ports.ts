@@ -11,6 +11,7 @@ import type { Lifetime } from '../common/lifetime.ts';
 import { STREAM } from '../common/random.ts';
 import { temporaryDirectory } from '../common/temporary-directory.ts';
 import { simulatedThread, type ThreadParts } from '../common/workers.ts';
+import { backupPortsOf } from './background/backups.ts';
 import type { Bucket } from './bucket.ts';
 import type { World } from './world.ts';
 
@@ -45,6 +46,7 @@ export function portsOf(world: World, place: Place): NodePorts {
     transport: ({ hello }) => network.attach(lifetime, hello),
     sql: sqlOf(world, lifetime, { clock, disk }),
     makeArchive: (settings) => place.bucket.serviceFor(lifetime, settings),
+    backups: world.plan.outage && world.plan.hasArchive ? backupPortsOf(world, lifetime) : null,
     openSink: ({ url }) => Promise.resolve(targetOf(world, place, url)),
   };
 }
@@ -83,6 +85,7 @@ function targetOf(world: World, { lifetime, receiver }: Place, url: string): Tar
     send: ({ messages }) =>
       new Promise((resolve, reject) => {
         world.events.at(lifetime.time + draw.exponential(5), lifetime, () => {
+          if (world.refusing.has(url)) return reject(new Error('the receiver is down'));
           const fails = world.isWorking && draw.percent(10);
           if (!fails || draw.percent(50)) receiver(url, messages);
           if (fails) reject(new Error('the receiver failed'));

@@ -6,6 +6,7 @@ import { Application } from './application.ts';
 import { checkArchive } from './archived.ts';
 import { checkAtRest } from './at-rest.ts';
 import { Audit } from './audit.ts';
+import { tellBackground } from './background/story.ts';
 import { watchCatalogViews } from './catalog-views.ts';
 import { tellClones } from './clones/story.ts';
 import { Cluster } from './cluster.ts';
@@ -103,6 +104,7 @@ async function story(cluster: Cluster, states: States): Promise<void> {
   const { world } = cluster;
   if (world.plan.crowding !== undefined) return tellCrowded(cluster, world.plan.crowding);
   if (world.plan.clones !== undefined) return tellClones(cluster, world.plan.clones);
+  if (world.plan.outage !== undefined) return tellBackground(cluster, world.plan.outage);
   await setUp(cluster);
   const faults = new Faults(cluster);
   const audit = new Audit(cluster, states);

@@ -37,6 +37,8 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
   'teams: relayed pages are out of order': hasReplicas,
   'teams: no database sleeps while a standby votes': ({ faults, roles }) =>
     roles.includes('standby') && faults.some(({ kind }) => kind === 'lose'),
+  'background: all teams share one queue': ({ outage }) => outage === 'cut',
+  'background: a sink without a leader is not reported': ({ outage }) => outage === 'kill',
   'teams: zones are ignored': ({ teams }) => (teams?.zones ?? 1) > 1,
   'teams: all nodes vote in the catalog': ({ roles }) => roles.length > 5,
   'teams: the archive misses writes on other nodes': ({ hasArchive }) => hasArchive,
@@ -109,6 +111,7 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
 
 /** Whether `plan` is worth a run in the search for `bug`. Every plan is if there is no bug. */
 export function mayShow(bug: string, plan: Plan): boolean {
+  if (bug !== '' && bug.startsWith('background: ') !== (plan.outage !== undefined)) return false;
   if (bug !== '' && bug.startsWith('eras: ') !== plan.disasters.length > 0) return false;
   if (bug !== '' && bug.startsWith('space: ') !== (plan.tight !== null)) return false;
   if (bug !== '' && bug.startsWith('clones: ') !== (plan.clones !== undefined)) return false;

@@ -21,6 +21,7 @@ export type Invariant =
   | 'catalog'
   | 'archive'
   | 'available'
+  | 'backup'
   | 'calm'
   | 'clock'
   | 'connection'
@@ -40,6 +41,7 @@ export type Invariant =
   | 'placement'
   | 'recorded'
   | 'replica'
+  | 'reports'
   | 'restored'
   | 'running'
   | 'sessions'
@@ -88,6 +90,10 @@ export class World {
   readonly deaf: Set<string> = new Set();
   /** The nodes that receive no entries of any other database. */
   readonly starved: Set<string> = new Set();
+  /** The URLs of the sinks whose receivers refuse everything. */
+  readonly refusing: Set<string> = new Set();
+  /** The objects of automatic backups, by name. */
+  readonly backups: Map<string, Uint8Array> = new Map();
   /** How many faults are in force, and when the last one ended. */
   readonly faults: { count: number; endedMs: number } = { count: 0, endedMs: 0 };
   /** The nodes that are slow to read the catalog. */

@@ -10,7 +10,8 @@ import { Application } from '../cluster/application/application.ts';
 import type { RestoreSource } from '../cluster/archive/restore-cluster.ts';
 import type { ArchiveService, ArchiveSettings } from '../cluster/archive/service.ts';
 import type { AutoBackups } from '../cluster/backups/auto-backups.ts';
-import type { ClusterParts } from '../cluster/databases/cluster-parts.ts';
+import type { BackupPorts } from '../cluster/backups/schedule.ts';
+import type { ClusterParts, ScheduledNode } from '../cluster/databases/cluster-parts.ts';
 import type { NodeDatabases } from '../cluster/databases/databases.ts';
 import type { AssemblyPorts, NodeOptions, RunningNode } from '../cluster/local/node-options.ts';
 import { readCdcConfig } from '../cluster/sinks/cdc-config.ts';
@@ -47,10 +48,12 @@ const NO_SERVERS: Servers = {
 /** The ports of a node, and of its archive. */
 export interface NodePorts extends AssemblyPorts {
   readonly makeArchive: (settings: ArchiveSettings) => ArchiveService;
+  /** Automatic backups, in place of those of the settings. */
+  readonly backups: BackupPorts | null;
 }
 
 /** A running node with its servers. */
-export interface AssembledNode extends RunningNode {
+export interface AssembledNode extends ScheduledNode {
   readonly renewCodes: NodeDatabases['renewCodes'];
   readonly application: Application;
   /** The URL for clients, or null without an HTTP server. */
@@ -78,7 +81,7 @@ export async function assembleNode(
   const now = (): number => (databases.clock ?? clock).calendar();
   const signed = jwtKey === undefined ? null : new SignedTokens(readTokenKeys(jwtKey), now);
   const users = new Users(listed, signed);
-  const backups = await backupsOf(settings);
+  const backups = await backupsOf(settings, ports.backups ?? null);
   const sinks = sinksOf(settings, ports, () => databases.origin());
   const databases = makeDatabases({ logger, users, ports });
   const discovery = settings.discovery && (await import('./discovery.ts')).discoveryOf(settings);
@@ -125,13 +128,14 @@ export async function assembleNode(
   const services = { ...parts, server, clientAddress };
   return {
     ...node,
+    databases,
     application,
     httpUrl,
     users: databases.users,
     renewCodes: (name) => databases.renewCodes(name),
     clock,
     random,
-    ...runServices(node, services, settings),
+    ...runServices({ ...node, databases }, services, settings),
   };
 }
 
@@ -165,10 +169,13 @@ async function serversOf(...given: Parameters<typeof startServers>): Promise<Ser
   return await (await import('./servers.ts')).startServers(...given);
 }
 
-async function backupsOf(settings: NodeSettings): Promise<AutoBackups | null> {
-  if (settings.autoBackup === null && settings.autoRestore === null) return null;
+async function backupsOf(
+  settings: NodeSettings,
+  ports: BackupPorts | null,
+): Promise<AutoBackups | null> {
+  if (settings.autoBackup === null && settings.autoRestore === null && ports === null) return null;
   const { AutoBackups } = await import('../cluster/backups/auto-backups.ts');
-  return new AutoBackups(settings, process.env);
+  return new AutoBackups(settings, process.env, ports);
 }
 
 async function archiveOf(
@@ -182,7 +189,7 @@ async function archiveOf(
 }
 
 function runServices(
-  node: RunningNode,
+  node: ScheduledNode,
   {
     server,
     backups,

@@ -16,6 +16,7 @@ import type { DatabaseNode } from '../cluster/local/database-node.ts';
 import type { Sinks } from '../cluster/sinks/sinks.ts';
 import type { BackupCounts } from '../database/requests/report.ts';
 import { writeApplicationMetrics } from '../server/metrics/application-metrics.ts';
+import { writeBackgroundMetrics } from '../server/metrics/background-metrics.ts';
 import { writeClockMetrics } from '../server/metrics/clock-metrics.ts';
 import { writeCredentialMetrics } from '../server/metrics/credential-metrics.ts';
 import type { Exposition } from '../server/metrics/exposition.ts';
@@ -76,7 +77,10 @@ export async function startServers(
     new HttpServer({
       ...parts,
       ...optionsOf(http, 'http', common),
-      sections: () => ({ ...parts.sections(), ...(grpc && { grpc: { addr: grpcAddress } }) }),
+      sections: (database) => ({
+        ...parts.sections(database),
+        ...(grpc && { grpc: { addr: grpcAddress } }),
+      }),
       directory: parts.databases.users,
       version: VERSION,
       allowOrigin: http.allowOrigin,
@@ -124,7 +128,10 @@ function reportsOf(
 ) {
   const { unprotected } = application;
   return {
-    sections: (): Readonly<Record<string, unknown>> => ({
+    sections: (database?: {
+      readonly group: number | null;
+    }): Readonly<Record<string, unknown>> => ({
+      ...backgroundOf(databases, database?.group ?? null),
       ...(backups?.status ? { auto_backups: backups.status } : {}),
       ...(archive?.status ? { archive: archive.status } : {}),
       ...(discovery === null ? {} : { disco: discovery.status() }),
@@ -141,6 +148,7 @@ function reportsOf(
     writeMetrics: (out: Exposition): void => {
       writeSinks(out, sinks.reports);
       writeHistoryMetrics(out, databases.history, archive?.status ?? null);
+      writeBackgroundMetrics(out, databases.scheduler?.reports.summaries ?? {});
       writeProxyMetrics(out, application.proxyCounts);
       writeClockMetrics(out, databases.clock);
       writePlacementMetrics(out, databases.placement.counts());
@@ -150,6 +158,15 @@ function reportsOf(
       sidecar?.writeMetrics(out);
     },
   };
+}
+
+/** Returns the section on background work: for the database of the request, and for all. */
+function backgroundOf({ scheduler }: NodeDatabases, group: number | null): object {
+  const all = scheduler?.reports.summaries ?? {};
+  if (scheduler === null || Object.keys(all).length === 0) return {};
+  const { databases } = scheduler.parts.agent.catalog;
+  const name = group === null ? null : (databases.get(group)?.name ?? null);
+  return { background: { database: name === null ? {} : scheduler.reports.of(name), all } };
 }
 
 function optionsOf(

@@ -4,7 +4,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 
 import { silentLogger } from '../../src/base/pure/logger.ts';
+import { openBackupStore } from '../../src/cluster/backups/open-store.ts';
 import { BackupSchedule } from '../../src/cluster/backups/schedule.ts';
+import { FileSpool } from '../../src/cluster/backups/spool.ts';
 import { TestCluster, until } from './nodes.ts';
 import { execute } from './sql.ts';
 
@@ -13,7 +15,7 @@ const NOTHING = { stored: 0, failed: 0, unchanged: 0, known: 0, databases: [] };
 test('a database is backed up after it changes, and can sleep afterwards', async (t) => {
   const transactionLimits = { idleMs: 50, totalMs: 1000 };
   await using cluster = await TestCluster.start(1, { sleepAfterMs: 100, transactionLimits });
-  const { databases, id: self } = cluster.node(0);
+  const { databases } = cluster.node(0);
   for (const name of ['shop', 'unused']) await databases.create(name, 10_000);
   const shop = await databases.find('shop');
   await execute(shop, ['CREATE TABLE t (x)']);
@@ -33,14 +35,14 @@ test('a database is backed up after it changes, and can sleep afterwards', async
       databases: ['*'],
     },
     databases,
-    self,
-    file: join(cluster.root, 'backup.tmp'),
+    store: openBackupStore({ type: 'file', directory }, t.signal),
+    spool: new FileSpool(cluster.root, silentLogger),
     logger: silentLogger,
   };
   const schedule = new BackupSchedule(options);
   const ending = new AbortController();
   t.after(() => ending.abort());
-  const running = schedule.run(ending.signal);
+  const running = schedule.run(databases.scheduler, ending.signal);
   await until('a backup', async () => {
     const files = await readdir(directory);
     return files.join() === 'shop_db,shop_db.newest.json' ? true : null;
@@ -58,7 +60,7 @@ test('a database is backed up after it changes, and can sleep afterwards', async
   const later = new BackupSchedule(options);
   const ended = new AbortController();
   t.after(() => ended.abort());
-  const again = later.run(ended.signal);
+  const again = later.run(databases.scheduler, ended.signal);
   await until('the existing backup to be detected', () => (later.counts.known > 0 ? true : null));
   ended.abort();
   await again;

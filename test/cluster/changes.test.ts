@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { silentLogger } from '../../src/base/pure/logger.ts';
 import { SYSTEM_CLOCK } from '../../src/base/system/system.ts';
-import { Sinks } from '../../src/cluster/sinks/sinks.ts';
+import { Sink } from '../../src/cluster/sinks/sink.ts';
 import { openTarget } from '../../src/cluster/targets/open-target.ts';
 import type { Database } from '../../src/database/requests/database.ts';
 import { TestCluster, until } from './nodes.ts';
@@ -62,7 +62,7 @@ test('changes are recorded when enabled, and can be read on every node', async (
   assert.deepEqual(await entriesAfter(database, 0), [next]);
 });
 
-test('a position is saved only if its sink and its database are still the same', async (t) => {
+test('a position is saved only if its sink and its database are still the same', async () => {
   await using cluster = await TestCluster.start(1);
   const node = cluster.node(0);
   const { databases } = node;
@@ -76,19 +76,19 @@ test('a position is saved only if its sink and its database are still the same',
    */
   const save = async (): Promise<unknown> => {
     await (await databases.find('a')).caughtUp(20_000);
-    const known = t.mock.method(databases, 'knownForSinks', () => [before]);
-    const end = new AbortController();
-    const sinks = new Sinks({
-      clock: SYSTEM_CLOCK,
-      open: openTarget,
-      directory: cluster.root,
-      own: null,
-      logger: silentLogger,
-    });
-    const running = sinks.run(node, end.signal);
-    end.abort();
-    await running;
-    known.mock.restore();
+    const sink = new Sink(
+      {
+        clock: SYSTEM_CLOCK,
+        open: openTarget,
+        directory: cluster.root,
+        own: null,
+        logger: silentLogger,
+      },
+      { database: 'a', sink: 'out' },
+    );
+    const changes = () => Promise.resolve({ records: [], through: 0 });
+    sink.deliver(before, { node: node.id, databases, row: () => before, feed: () => changes });
+    await sink.stop();
     return (await databases.list(20_000))[0]?.settings.sinks['out'];
   };
   await set(null);

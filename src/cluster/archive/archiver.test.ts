@@ -11,7 +11,6 @@ async function errorsOfFailedTurn({ keepsLead }: { keepsLead: boolean }): Promis
   const node = {
     isLeader: true,
     isWitness: true,
-    host: { groups: {} },
     opened: { calls: { handle: () => {} } },
   };
   const transferLeadership = async (): Promise<void> => {
@@ -22,7 +21,8 @@ async function errorsOfFailedTurn({ keepsLead }: { keepsLead: boolean }): Promis
   const logger = { error: (text: string) => errors.push(text) };
   const parts = { node, logger, agent: { isStopped: false }, clock: { now: () => 0 } };
   const archiver = new Archiver({ store: { place: 'file:///archive' } } as never);
-  await archiver.run(parts as never, { transferLeadership } as never, stop.signal);
+  const scheduler = { parts, addQueue: () => ({}), reports: { sources: new Map() } };
+  await archiver.run(scheduler as never, { transferLeadership } as never, stop.signal);
   return errors;
 }
 

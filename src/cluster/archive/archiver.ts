@@ -8,12 +8,15 @@ import { messageOf } from '../../base/pure/errors.ts';
 import { pauseAfter } from '../../base/pure/polling.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
+import { OVERDUE_MS, type WorkState } from '../background/reports.ts';
+import type { Scheduler } from '../background/scheduler.ts';
 import { readNotes, startIn } from '../catalog/archive-notes.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import type { Shared } from './backlogs.ts';
 import { Outdated } from './log-writer.ts';
 import type { Compress, Output } from './objects.ts';
 import { type Access, SealedStore } from './sealed-store.ts';
+import { ArchiveSharing } from './sharing.ts';
 import { Sources } from './sources.ts';
 import { withDeadlines } from './store.ts';
 import { takeOver } from './take-over.ts';
@@ -31,6 +34,10 @@ const WRITE_MS = 1000;
 
 /** How often the writer looks for new entries, and other nodes whether they have become it. */
 const LOOK_MS = 200;
+
+/** How many groups are woken or asked for at the same time, and how many bases are uploaded. */
+const ASKING_MAX = 16;
+const COPYING_MAX = 4;
 
 const PAUSES = { pauseMs: 200, pauseMsMax: 5000 };
 
@@ -68,6 +75,8 @@ export interface ArchiveStatus {
   readonly gaps: number;
   /** How often the store had lost objects. */
   readonly losses: number;
+  /** The nodes that cannot read what the writer puts into a directory. Absent if all can. */
+  readonly unshared?: readonly string[];
   /** A loss that is not repaired yet, or the last failure, while the archive is behind. */
   readonly error: string | null;
 }
@@ -78,6 +87,8 @@ export class Archiver {
   #parts: Parts | null = null;
   #writer: ArchiveWriter | null = null;
   #teams: TeamWatch | null = null;
+  #sharing: ArchiveSharing | null = null;
+  #queues: Shared['queues'] | null = null;
   /** The term of the catalog in which `#writer` has read the archive. */
   #term = 0;
   /** When the next log object may be written. */
@@ -106,18 +117,26 @@ export class Archiver {
     const isWriter = this.#parts?.node.isLeader === true;
     const lagMs = Math.round(nowMs - since);
     const failure = lagMs < USUAL_LAG_MS ? null : (this.#error?.reason ?? null);
-    const error = failure ?? this.#loss?.reason ?? null;
+    const error = failure ?? this.#sharing?.problem ?? this.#loss?.reason ?? null;
     const isChecked = writer !== null && writer.isWhole && nowMs < writer.uncheckedAt;
     const isHealthy = isWriter && isChecked && lagMs < HEALTHY_LAG_MS && error === null;
-    return { url: this.#options.store.place, isWriter, isHealthy, lagMs, ...this.#counts, error };
+    const { place: url } = this.#options.store;
+    const status = { url, isWriter, isHealthy, lagMs, ...this.#counts, error };
+    const unshared = this.#sharing?.unshared ?? [];
+    return unshared.length === 0 ? status : { ...status, unshared };
   }
 
   /** Runs until `signal` is aborted, and then uploads what is left. Never rejects. */
-  async run(parts: Parts, catalog: ReplicatedDatabase, signal: AbortSignal): Promise<void> {
-    const { node, agent } = parts;
+  async run(scheduler: Scheduler, catalog: ReplicatedDatabase, signal: AbortSignal): Promise<void> {
+    const { parts } = scheduler;
+    const { agent, clock } = parts;
     this.#parts = parts;
-    node.host.groups.onWoken = (group) => this.#writer?.onWoken(group);
-    const shared = this.#share(parts);
+    this.#sharing = new ArchiveSharing(parts, withDeadlines(this.#options.store, clock));
+    scheduler.onWoken = (group) => this.#writer?.onWoken(group);
+    const states = (): Iterable<WorkState> => this.#writer?.states() ?? [];
+    scheduler.reports.sources.set('archive', { overdueMs: OVERDUE_MS, states });
+    this.#queues = { ask: scheduler.addQueue(ASKING_MAX), copy: scheduler.addQueue(COPYING_MAX) };
+    const shared = this.#share(parts, this.#queues);
     let isRefused = false;
     for (let failures = 0; !signal.aborted && !agent.isStopped;) {
       let pauseMs: number;
@@ -127,7 +146,7 @@ export class Archiver {
         isRefused = false;
       } catch (error) {
         // An earlier attempt, or the previous leader, may have written the object after all.
-        if (error instanceof Outdated) this.#writer = null;
+        if (error instanceof Outdated) this.#dropWriter();
         if (!(error instanceof Outdated) || failures > 0) this.#fail(error);
         isRefused = failures > 0 && needsOperator(error);
         pauseMs = isRefused ? REFUSED_MS : pauseAfter(failures++, PAUSES);
@@ -148,17 +167,19 @@ export class Archiver {
     }
     const { term } = catalog.status();
     // Another node may have written the archive in between.
-    if (term !== this.#term || !node.isLeader) this.#writer = null;
+    if (term !== this.#term || !node.isLeader) this.#dropWriter();
     this.#term = term;
     if (!node.isLeader) {
       this.#stuckSince = Infinity;
       this.#loss = null;
       this.#teams = null;
+      this.#sharing?.forget();
       return LOOK_MS;
     }
     this.#teams ??= new TeamWatch(shared.parts);
     await this.#teams.look();
     const outcome = await this.#turn(shared, catalog, startedAt >= this.#writeAt);
+    if (this.#writer !== null) this.#sharing?.check(this.#writer.number);
     if (outcome === 'full') return 0;
     if (outcome === 'written') this.#writeAt = startedAt + WRITE_MS;
     const untilWriteMs = this.#writeAt - clock.now();
@@ -201,7 +222,13 @@ export class Archiver {
     return new ArchiveWriter(shared, log, { ...this.#options, cluster, start });
   }
 
-  #share(parts: Parts): Shared {
+  #dropWriter(): void {
+    this.#writer = null;
+    this.#queues?.ask.clear();
+    this.#queues?.copy.clear();
+  }
+
+  #share(parts: Parts, queues: Shared['queues']): Shared {
     const { compress, keys } = this.#options;
     const { random, clock } = parts;
     const access = { store: withDeadlines(this.#options.store, clock), keys };
@@ -210,7 +237,7 @@ export class Archiver {
     return {
       parts,
       sources: new Sources(parts, output),
-      running: { asking: 0, copying: 0 },
+      queues,
       onFailure: (error) => this.#fail(error),
       onGap: () => this.#counts.gaps++,
       onLoss: (reason) => this.#onLoss(parts, reason),
@@ -230,7 +257,7 @@ export class Archiver {
     const { clock, logger } = this.#parts;
     const reason = messageOf(error);
     const isBroken = error instanceof AssertionError;
-    if (isBroken) this.#writer = null;
+    if (isBroken) this.#dropWriter();
     // The requests of a deposed writer fail, for example in a partition. Its successor goes on.
     if (!isBroken && !this.#parts.node.isLeader) return;
     this.#counts.failures++;

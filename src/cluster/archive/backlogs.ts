@@ -4,10 +4,12 @@
  */
 
 import { assert, must, unreachable } from '../../base/pure/assert.ts';
-import { QuorliteError } from '../../base/pure/errors.ts';
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { momentText } from '../../database/history/moment.ts';
 import type { Index } from '../../replication/raft/entry.ts';
+import type { WorkState } from '../background/reports.ts';
+import type { TaskQueue } from '../background/task-queue.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import {
   type BaseState,
@@ -22,10 +24,6 @@ import {
 import { type Archived, type End, groupOf, lastSpanOf, type Manifest } from './manifest.ts';
 import { type BaseAt, type Entries, entriesAfter, type Sources } from './sources.ts';
 
-/** How many groups are woken or asked for at the same time, and how many bases are uploaded. */
-const ASKING_MAX = 16;
-const COPYING_MAX = 4;
-
 /** The pauses after a question without news, after failures, and after a renewal without a base. */
 const POLL_MS = 500;
 const ASK_AGAIN_MS = 1000;
@@ -36,8 +34,8 @@ const RENEW_AGAIN_MS = 60_000;
 export interface Shared {
   readonly parts: Parts;
   readonly sources: Sources;
-  /** The tasks that are running, also those of an earlier writer. */
-  readonly running: { asking: number; copying: number };
+  /** The scheduler's queues. Tasks of an earlier writer may still run in them. */
+  readonly queues: Readonly<Record<'ask' | 'copy', TaskQueue>>;
   readonly onGap: () => void;
   readonly onLoss: (reason: string) => void;
   readonly onFailure: (error: unknown) => void;
@@ -67,6 +65,10 @@ interface Followed {
   base: BaseState;
   /** Since when the archive has lacked something, on the monotonic clock; null if it does not. */
   behindSince: number | null;
+  /** When the archive was last found to have all of the group. */
+  succeededAt: number | null;
+  /** Why the last task has failed, or null. */
+  error: string | null;
 }
 
 /** The backlogs of all groups, for as long as this node writes the archive. */
@@ -82,6 +84,8 @@ export class Backlogs {
   readonly #doubted = new Set<Followed>();
   /** When the previous turn was. What a turn finds new may have waited since then. */
   #turnedAt: number;
+  /** `Situation.wornMs` at that turn. */
+  #wornMs = 0;
 
   constructor(shared: Shared, manifest: Manifest) {
     this.#shared = shared;
@@ -94,6 +98,15 @@ export class Backlogs {
     let since = Infinity;
     for (const { behindSince } of this.#active) since = Math.min(since, behindSince ?? since);
     return since;
+  }
+
+  /** Yields the state of each database that still exists. */
+  *states(): Generator<WorkState> {
+    for (const { key, behindSince, succeededAt, error } of this.#all.values()) {
+      const archived = this.#manifest.databases[key];
+      if (archived?.endedMs === null)
+        yield { database: archived.name, dueSince: behindSince, succeededAt, error };
+    }
   }
 
   /** When the oldest base was begun that is not in the manifest yet, or Infinity. */
@@ -115,6 +128,8 @@ export class Backlogs {
       key,
       group: groupOf(key),
       behindSince: null,
+      succeededAt: null,
+      error: null,
     };
     followed.behindSince ??= changedAt;
     this.#all.set(key, followed);
@@ -151,13 +166,14 @@ export class Backlogs {
       const since = followed.behindSince ?? this.#turnedAt;
       followed.behindSince = since;
       for (const work of due)
-        if (work.kind !== 'add') this.#start(followed, work, archived);
+        if (work.kind !== 'add') this.#start(followed, work);
         else ready.push({ key, since, take: (next) => this.#take(followed, work.what, next) });
       const isAtRest = due[0]?.kind === 'complete' && followed.base.kind === 'none';
       const isWatched = local.kind === 'asleep' || local.kind === 'elsewhere';
       if (isAtRest && isWatched) this.#active.delete(followed);
     }
     this.#turnedAt = now;
+    this.#wornMs = wornMs;
     return ready.sort((a, b) => a.since - b.since);
   }
 
@@ -179,14 +195,13 @@ export class Backlogs {
     return { kind: 'awake', last: machine.recorder.last, applied: machine.applied, isInTouch };
   }
 
-  #start(followed: Followed, work: Exclude<Work, { kind: 'add' }>, archived: Archived): void {
-    const { running } = this.#shared;
+  #start(followed: Followed, work: Exclude<Work, { kind: 'add' }>): void {
     switch (work.kind) {
       case 'ask':
-        if (running.asking < ASKING_MAX) void this.#ask(followed, archived.name, work.after);
-        return;
       case 'copy':
-        if (running.copying < COPYING_MAX) void this.#copy(followed, archived, work.at);
+        this.#shared.queues[work.kind].submit(followed.group, () =>
+          this.#perform(followed, work.kind),
+        );
         return;
       case 'complete':
         this.#caughtUp(followed, null);
@@ -198,12 +213,30 @@ export class Backlogs {
     }
   }
 
+  /** Does a task when its turn has come. The archive may have moved on since it was submitted. */
+  async #perform(followed: Followed, kind: 'ask' | 'copy'): Promise<boolean> {
+    const archived = this.#manifest.databases[followed.key];
+    if (archived?.ending !== null) return true;
+    try {
+      const local = this.#localLog(followed.group);
+      const now = this.#shared.parts.clock.now();
+      const due = nextWork(followed, { archived, local, now, wornMs: this.#wornMs });
+      const work = due.find((one) => one.kind === kind);
+      if (work?.kind === 'ask') await this.#ask(followed, archived.name, work.after);
+      if (work?.kind === 'copy') await this.#copy(followed, archived, work.at);
+      followed.error = null;
+    } catch (error) {
+      followed.error = messageOf(error);
+      this.#fail(error);
+    }
+    return followed.error === null;
+  }
+
   async #ask(followed: Followed, database: string, after: End): Promise<void> {
-    const { parts, sources, running, onGap } = this.#shared;
+    const { parts, sources, onGap } = this.#shared;
     const { clock, logger } = parts;
     const askedAt = clock.now();
     followed.entries = { kind: 'asking' };
-    running.asking++;
     try {
       const applied = await this.#appliedElsewhere(followed.group);
       const entries = await sources.entries(followed.group, after);
@@ -221,9 +254,7 @@ export class Backlogs {
       } else followed.entries = { kind: 'fetched', entries };
     } catch (error) {
       followed.entries = { kind: 'unchecked', askAt: clock.now() + ASK_AGAIN_MS };
-      this.#fail(error);
-    } finally {
-      running.asking--;
+      throw error;
     }
   }
 
@@ -238,13 +269,12 @@ export class Backlogs {
   }
 
   async #copy(followed: Followed, archived: Archived, at: BaseAt): Promise<void> {
-    const { parts, sources, running } = this.#shared;
+    const { parts, sources } = this.#shared;
     const { clock, agent } = parts;
     const begunMs = clock.calendar();
     const { number } = this.#manifest;
     const renews = typeof at === 'string' ? null : { number, bytes: lastSpanOf(archived).bytes };
     followed.base = { kind: 'uploading', begunMs };
-    running.copying++;
     try {
       const base = await sources.base(followed.group, at);
       if (base !== null) followed.base = { kind: 'uploaded', begunMs, base, renews };
@@ -255,9 +285,7 @@ export class Backlogs {
       else this.#giveUp(followed, archived);
     } catch (error) {
       followed.base = { kind: 'none', copyAt: clock.now() + COPY_AGAIN_MS, renewAt: 0 };
-      this.#fail(error);
-    } finally {
-      running.copying--;
+      throw error;
     }
   }
 
@@ -276,6 +304,7 @@ export class Backlogs {
     // The answer to an earlier question may arrive after a check has found damage.
     if (this.#manifest.databases[followed.key]?.spans.at(-1)?.isDamaged === true) return;
     followed.behindSince = asOf;
+    followed.succeededAt = asOf ?? this.#shared.parts.clock.now();
     this.#doubted.delete(followed);
   }
 

@@ -100,7 +100,7 @@ export class ArchiveService {
       if (!this.#stopping.signal.aborted) throw error;
     });
     if (this.#stopping.signal.aborted) return;
-    const ended = this.#archiver?.run(parts, parts.catalog, this.#stopping.signal);
+    const ended = this.#archiver?.run(parts.scheduler, parts.catalog, this.#stopping.signal);
     if (ended !== undefined) this.#running = { parts, ended };
   }
 

@@ -1,6 +1,7 @@
 import { must } from '../../base/pure/assert.ts';
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import { timeAfter } from '../../base/pure/readings.ts';
+import type { WorkState } from '../background/reports.ts';
 import { noted, readNotes, type Start } from '../catalog/archive-notes.ts';
 import type { Catalog } from '../catalog/records.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
@@ -86,6 +87,15 @@ export class ArchiveWriter {
   /** Since when the archive has lacked something of a database, or Infinity. */
   get behindSince(): number {
     return this.#backlogs.behindSince;
+  }
+
+  /** The number of the newest log object. */
+  get number(): number {
+    return this.#log.manifest.number;
+  }
+
+  states(): Iterable<WorkState> {
+    return this.#backlogs.states();
   }
 
   /** When the archive counts as unchecked. */

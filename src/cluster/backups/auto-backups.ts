@@ -1,10 +1,13 @@
 import type { Environment } from '../../base/pure/fields.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { BackupCounts } from '../../database/requests/report.ts';
-import type { InitialFile, RunningNode } from '../local/node-options.ts';
+import type { ScheduledNode } from '../databases/cluster-parts.ts';
+import type { InitialFile } from '../local/node-options.ts';
+import { openBackupStore } from './open-store.ts';
 import { readBackupPlan, readRestorePlan } from './plan.ts';
 import { fetchBackup } from './restore.ts';
-import { BackupSchedule } from './schedule.ts';
+import { type BackupPorts, BackupSchedule } from './schedule.ts';
+import { FileSpool } from './spool.ts';
 
 /** The options of `AutoBackups`. */
 export interface AutoBackupOptions {
@@ -25,17 +28,25 @@ export class AutoBackups {
    */
   readonly initialFile: InitialFile | null;
   readonly #stopping = new AbortController();
-  readonly #makeSchedule: (node: RunningNode) => BackupSchedule | null;
+  readonly #makeSchedule: (node: ScheduledNode) => BackupSchedule | null;
   #schedule: BackupSchedule | null = null;
 
   /** @throws {QuorliteError} `configuration` if a configuration file is unreadable or invalid */
-  constructor(options: AutoBackupOptions, environment: Environment) {
+  constructor(
+    options: AutoBackupOptions,
+    environment: Environment,
+    ports: BackupPorts | null = null,
+  ) {
     const { autoBackup, autoRestore, directory, logger } = options;
     const plan = autoBackup === null ? null : readBackupPlan(autoBackup, environment);
     const restore = autoRestore === null ? null : readRestorePlan(autoRestore, environment);
-    const file = `${directory}/backup.tmp`;
-    this.#makeSchedule = ({ databases, id: self }) =>
-      plan === null ? null : new BackupSchedule({ plan, databases, self, file, logger });
+    this.#makeSchedule = ({ databases }) => {
+      if (ports !== null) return new BackupSchedule({ ...ports, databases, logger });
+      if (plan === null) return null;
+      const store = openBackupStore(plan.place, this.#stopping.signal);
+      const spool = new FileSpool(directory, logger);
+      return new BackupSchedule({ plan, store, spool, databases, logger });
+    };
     this.initialFile =
       restore === null
         ? null
@@ -62,10 +73,12 @@ export class AutoBackups {
    * aborted earlier: the node could take that for a failed download, and start with an empty
    * database.
    */
-  async run(node: RunningNode): Promise<void> {
+  async run(node: ScheduledNode): Promise<void> {
     const { signal } = this.#stopping;
     void node.stopped.then(() => this.#stopping.abort());
     this.#schedule = this.#makeSchedule(node);
-    await this.#schedule?.run(signal);
+    await Promise.race([node.entered, node.stopped]);
+    const { scheduler } = node.databases;
+    if (scheduler !== null && !signal.aborted) await this.#schedule?.run(scheduler, signal);
   }
 }

@@ -10,13 +10,17 @@ const SAMPLED_MAX = 20;
 
 /** Keeps a cluster that was made of a clone away from the backups of its original. */
 export class OriginGuard {
-  readonly #store: ObjectStore;
+  readonly #store: Pick<ObjectStore, 'get' | 'has'>;
   readonly #plan: BackupPlan;
   readonly #databases: DatabaseRegistry;
   #origins: readonly ClusterId[] | null = null;
   #isSampled = false;
 
-  constructor(store: ObjectStore, plan: BackupPlan, databases: DatabaseRegistry) {
+  constructor(
+    store: Pick<ObjectStore, 'get' | 'has'>,
+    plan: BackupPlan,
+    databases: DatabaseRegistry,
+  ) {
     this.#store = store;
     this.#plan = plan;
     this.#databases = databases;

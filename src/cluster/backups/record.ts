@@ -16,7 +16,7 @@ export interface BackupRecord {
 
 /** Reads the metadata of the newest backup. Returns null if it or the backup itself is missing. */
 export async function readRecord(
-  store: ObjectStore,
+  store: Pick<ObjectStore, 'get' | 'has'>,
   name: string,
 ): Promise<BackupRecord | 'malformed' | null> {
   const stored = await store.get(recordName(name));

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -7,16 +7,19 @@ import { test, type TestContext } from 'node:test';
 
 import { recordingLogger } from '../../base/pure/logger.suite.ts';
 import { silentLogger } from '../../base/pure/logger.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
+import { Duty } from '../background/duty.ts';
+import { openBackupStore } from './open-store.ts';
 import { BackupSchedule, type ScheduleOptions } from './schedule.ts';
+import { FileSpool } from './spool.ts';
 
-test('BackupSchedule.run() only warns if it cannot remove its temporary file', async (t) => {
+test('FileSpool.clear() only warns if it cannot remove its temporary file', async (t) => {
   const directory = await mkdtemp(join(tmpdir(), 'quorlite-schedule-'));
   t.after(() => rm(directory, { recursive: true }));
   const lines: string[] = [];
-  const plan = { place: { type: 'file', directory }, intervalMs: 1000 };
-  // Removing `file` fails because it is a directory.
-  const options = { plan, file: directory, logger: recordingLogger(lines) };
-  await new BackupSchedule(options as unknown as ScheduleOptions).run(AbortSignal.abort());
+  // Removing it fails because it is a directory.
+  await mkdir(join(directory, 'backup.tmp'));
+  await new FileSpool(directory, recordingLogger(lines)).clear();
   assert.match(lines.join(), /^warn Cannot remove the temporary backup file/);
 });
 
@@ -41,13 +44,29 @@ async function backUpOnce(
   const known = () => [...others, { name: 'main' }];
   const knownAs = (name) => known().find((one) => one.name === name);
   const end = new AbortController();
+  const named = new Map(
+    known().map(({ name, chain }) => [
+      name,
+      { record: { settings: { protocol: chain && 'chain' } } },
+    ]),
+  );
+  const scheduler = {
+    parts: { clock: SYSTEM_CLOCK, node: { id: self }, agent: { named } },
+    reports: { sources: new Map() },
+    addQueue: () => ({ submit: (_group, task) => task(), stop: () => {} }),
+    addDuty: (check) => {
+      const duty = new Duty(SYSTEM_CLOCK, check);
+      for (const name of named.keys()) duty.checkIn(name, 0);
+      return duty;
+    },
+  };
   await new BackupSchedule({
     plan: { place: { type: 'file', directory }, name: 'db', intervalMs: 1000, databases: ['*'] },
-    databases: { main, find: () => main, known, knownAs },
-    self,
-    file: join(directory, 'backup.tmp'),
+    databases: { main, find: () => main, known, knownAs, origin: () => ({ clusters: [] }) },
+    store: openBackupStore({ type: 'file', directory }, end.signal),
+    spool: new FileSpool(directory, silentLogger),
     logger: { ...silentLogger, info: () => end.abort(), warn: () => end.abort() },
-  } as unknown as ScheduleOptions).run(end.signal);
+  } as unknown as ScheduleOptions).run(scheduler as never, end.signal);
   return (await readdir(directory)).filter((name) => name.endsWith('_db'));
 }
 

@@ -1,31 +1,36 @@
-import { open, rm, statfs } from 'node:fs/promises';
-import path from 'node:path';
-import { pipeline } from 'node:stream/promises';
-
+import { must } from '../../base/pure/assert.ts';
 import { encodeText } from '../../base/pure/bytes.ts';
 import { formatDuration } from '../../base/pure/duration.ts';
 import { messageOf } from '../../base/pure/errors.ts';
-import type { NodeId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { pauseAfter } from '../../base/pure/polling.ts';
-import { LargeFile } from '../../base/system/large-file.ts';
-import { SYSTEM_CLOCK } from '../../base/system/system.ts';
-import { sleep } from '../../base/system/waiting.ts';
+import { whenAborted } from '../../base/system/waiting.ts';
 import type { Database } from '../../database/requests/database.ts';
 import type { BackupCounts } from '../../database/requests/report.ts';
 import type { DatabaseStatus } from '../../database/requests/request.ts';
+import type { Duty } from '../background/duty.ts';
+import { OVERDUE_MS, type WorkState } from '../background/reports.ts';
+import type { Scheduler } from '../background/scheduler.ts';
+import type { TaskQueue } from '../background/task-queue.ts';
+import { MAIN } from '../catalog/names.ts';
 import type { DatabaseRegistry } from '../local/registry.ts';
-import { contentOf, folderOf, type ObjectStore, type Range } from '../objects/object-store.ts';
+import { contentOf, folderOf, type ObjectStore } from '../objects/object-store.ts';
 import { BackupCoverage } from './coverage.ts';
 import { EMPTY_BYTES_MAX } from './empty-database.ts';
 import { belongsTo, prefixed, recordName, timed } from './object-name.ts';
-import { openBackupStore } from './open-store.ts';
 import { OriginGuard } from './origin-guard.ts';
 import type { BackupPlan } from './plan.ts';
 import { type BackupRecord, readRecord } from './record.ts';
+import type { BackupSpool, SaveBackup } from './spool.ts';
 
-/** How often to check whether this node is the leader and a backup is due. */
+/** How often to check whether this node has become the leader of `main`, or of a chain. */
 const CHECK_INTERVAL_MS = 1000;
+
+/** A database is checked at least this often, because a timer cannot wait for weeks. */
+const CHECK_MS_MAX = 3_600_000;
+
+/** How often a backup that is due is submitted again. */
+const REQUEUE_MS = 5000;
 
 /** Timeout of a request to the cluster. */
 const REQUEST_TIMEOUT_MS = 30_000;
@@ -34,13 +39,16 @@ const REQUEST_TIMEOUT_MS = 30_000;
 const PAUSE_MS = 1000;
 const PAUSE_MS_MAX = 300_000;
 
-/** The options of a `BackupSchedule`. */
-export interface ScheduleOptions {
+/** What is backed up, and where it goes. The simulator supplies its own. */
+export interface BackupPorts {
   readonly plan: BackupPlan;
+  readonly store: Pick<ObjectStore, 'place' | 'has' | 'get' | 'put' | 'clean'>;
+  readonly spool: BackupSpool;
+}
+
+/** The options of a `BackupSchedule`. */
+export interface ScheduleOptions extends BackupPorts {
   readonly databases: DatabaseRegistry;
-  readonly self: NodeId;
-  /** Path of the temporary file that holds a backup during its upload. */
-  readonly file: string;
   readonly logger: Logger;
 }
 
@@ -53,41 +61,51 @@ interface Job {
   error: string;
   /** Says that the database is empty while others have data. Otherwise ''. */
   warning: string;
-  /** When a backup was last stored or found to be current, in milliseconds since 1970. */
-  goodMs?: number;
-  /** When the next backup is due, on the `performance.now()` clock. */
+  /** When a backup was last stored or found to be current, on the monotonic clock. */
+  goodAt: number | null;
+  /** When the next backup is due. After a failure, the next attempt follows at `tryAt`. */
   dueAt: number;
+  tryAt: number;
+  /** `tryAt` on the calendar. */
+  next: Date;
+}
+
+interface Running {
+  readonly scheduler: Scheduler;
+  readonly duty: Duty;
+  readonly queue: TaskQueue;
+  readonly signal: AbortSignal;
 }
 
 /**
- * Periodically backs up the databases that have changed, one at a time. A chain-replicated database
- * is backed up by the first node of its chain. All other databases are backed up by the leader of
- * the `main` database.
- *
- * Each backup is written to a local file before it is uploaded, so that a slow upload does not
- * block the database.
+ * Periodically backs up the databases that have changed. A chain-replicated database is backed up
+ * by the first node of its chain. All other databases are backed up by the leader of `main`.
  */
 export class BackupSchedule {
   readonly #options: ScheduleOptions;
-  readonly #target: ObjectStore;
+  readonly #target: BackupPorts['store'];
   readonly #wanted: readonly string[];
   readonly #guard: OriginGuard;
   readonly #coverage: BackupCoverage;
-  readonly #requests = new AbortController();
   readonly #jobs = new Map<string, Job>();
+  /** The attempts that are under way. Two for one name would write the same objects. */
+  readonly #attempts = new Map<string, Promise<boolean>>();
   readonly #counts = { stored: 0, failed: 0, unchanged: 0, known: 0 };
+  #running: Running | null = null;
+  #leadsMain = false;
 
   constructor(options: ScheduleOptions) {
     this.#options = options;
-    this.#wanted = options.plan.databases ?? ['main'];
+    this.#wanted = options.plan.databases ?? [MAIN];
     this.#coverage = new BackupCoverage(options.databases, this.#wanted, options.logger);
-    this.#target = openBackupStore(options.plan.place, this.#requests.signal);
+    this.#target = options.store;
     this.#guard = new OriginGuard(this.#target, options.plan, options.databases);
   }
 
   get counts(): BackupCounts {
-    const databases = [...this.#jobs].map(([name, { failures, goodMs }]) => {
-      return { name, isFailing: failures > 0, goodMs };
+    const databases = [...this.#jobs].map(([name, job]) => {
+      const goodMs = job.goodAt === null ? undefined : this.#dateOf(job.goodAt).getTime();
+      return { name, isFailing: this.#errorOf(name, job) !== '', goodMs };
     });
     return { ...this.#counts, databases };
   }
@@ -98,12 +116,12 @@ export class BackupSchedule {
    */
   get status(): Readonly<Record<string, unknown>> {
     const { intervalMs, compress } = this.#options.plan;
-    const databases = [...this.#jobs].map(([name, { newest, error, warning, dueAt }]) => {
-      const next = new Date(Date.now() + dueAt - performance.now());
+    const databases = [...this.#jobs].map(([name, job]) => {
+      const { newest, warning, next } = job;
       const status = {
         last_upload_time: newest?.time ?? null,
         last_upload_index: newest?.index ?? 0,
-        last_error: error,
+        last_error: this.#errorOf(name, job),
         warning,
         next_upload_time: next.toISOString(),
       };
@@ -117,46 +135,105 @@ export class BackupSchedule {
     };
   }
 
-  /** Makes backups until `signal` is aborted. Never rejects. */
-  async run(signal: AbortSignal): Promise<void> {
-    const { plan } = this.#options;
-    const checkIntervalMs = Math.min(CHECK_INTERVAL_MS, plan.intervalMs);
-    signal.addEventListener('abort', () => this.#requests.abort(signal.reason));
-    await this.#removeFile();
-    while (!signal.aborted) {
-      await this.#runDueJobs(signal);
-      await sleep(SYSTEM_CLOCK, checkIntervalMs, signal);
+  /** Makes backups until `signal` is aborted, and the last one has ended. Never rejects. */
+  async run(scheduler: Scheduler, signal: AbortSignal): Promise<void> {
+    const { plan, spool } = this.#options;
+    await spool.clear();
+    const queue = scheduler.addQueue(1);
+    const duty = scheduler.addDuty((name) => this.#check(name));
+    this.#running = { scheduler, duty, queue, signal };
+    const overdueMs = Math.max(OVERDUE_MS, plan.intervalMs);
+    scheduler.reports.sources.set('backup', { overdueMs, states: () => this.#states() });
+    await whenAborted(signal);
+    duty.stop();
+    queue.stop();
+    await Promise.all(this.#attempts.values());
+  }
+
+  get #started(): Running {
+    return must(this.#running, () => 'The backups have not started');
+  }
+
+  get #now(): number {
+    return this.#started.scheduler.parts.clock.now();
+  }
+
+  #dateOf(at: number): Date {
+    return new Date(this.#started.scheduler.parts.clock.calendar() + at - this.#now);
+  }
+
+  /** A backup that is not even attempted, for lack of a majority, fails too. */
+  #errorOf(name: string, { error, dueAt }: Job): string {
+    return (this.#now >= dueAt ? this.#started.scheduler.obstacleOf(name) : null) ?? error;
+  }
+
+  *#states(): Generator<WorkState> {
+    const now = this.#now;
+    for (const [database, { goodAt, dueAt, error }] of this.#jobs) {
+      const dueSince = now >= dueAt ? dueAt : null;
+      yield { database, succeededAt: goodAt, dueSince, error: error || null };
     }
   }
 
-  async #runDueJobs(signal: AbortSignal): Promise<void> {
-    this.#list();
-    for (const [name, job] of this.#jobs) {
-      if (performance.now() >= job.dueAt && !signal.aborted) await this.#try(name, job, signal);
+  /** Keeps a job for a database if this node must back it up, and submits it when it is due. */
+  #check(name: string): number {
+    const { scheduler, queue } = this.#started;
+    const { agent, node } = scheduler.parts;
+    if (name === MAIN) this.#followLeader();
+    const record = agent.named.get(name)?.record;
+    const isChain = record?.settings.protocol === 'chain';
+    const head = isChain ? this.#options.databases.knownAs(name)?.chain?.order[0] : undefined;
+    const pollMs = Math.min(CHECK_INTERVAL_MS, this.#options.plan.intervalMs);
+    const leaderMs = name === MAIN || isChain ? pollMs : Infinity;
+    const isWanted = this.#wanted.includes('*')
+      ? record !== undefined
+      : this.#wanted.includes(name);
+    if (!isWanted || !(head === undefined ? this.#leadsMain : head === node.id)) {
+      this.#jobs.delete(name);
+      return leaderMs;
     }
+    const job = this.#jobs.get(name) ?? newJob(this.#now, this.#dateOf(this.#now));
+    this.#jobs.set(name, job);
+    const leftMs = job.tryAt - this.#now;
+    if (leftMs > 0) return Math.min(leaderMs, leftMs, CHECK_MS_MAX);
+    // The attempt reports a name that no database has.
+    if (record === undefined) void this.#attempt(name);
+    else queue.submit(record.id, () => this.#attempt(name));
+    // After a rename, the queue may still have the task of the earlier name.
+    return Math.min(leaderMs, REQUEUE_MS);
   }
 
-  /** Keeps one job for each database that this node must back up. */
-  #list(): void {
-    const { databases, self } = this.#options;
-    const wanted = this.#wanted;
-    const leader = databases.main.leader()?.id;
-    const all = wanted.includes('*') ? databases.known().map(({ name }) => name) : wanted;
-    const headOf = (name: string): string | undefined => databases.knownAs(name)?.chain?.order[0];
-    const names = new Set(all.filter((name) => (headOf(name) ?? leader) === self));
-    for (const name of this.#jobs.keys()) if (!names.has(name)) this.#jobs.delete(name);
-    for (const name of names) if (!this.#jobs.has(name)) this.#jobs.set(name, newJob());
+  #followLeader(): void {
+    const { scheduler, duty } = this.#started;
+    const { agent, node } = scheduler.parts;
+    const leads = this.#options.databases.main.leader()?.id === node.id;
+    if (leads === this.#leadsMain) return;
+    this.#leadsMain = leads;
+    const names = this.#wanted.includes('*') ? agent.named.keys() : this.#wanted;
+    for (const name of names) duty.checkIn(name, 0);
   }
 
-  async #try(name: string, job: Job, signal: AbortSignal): Promise<void> {
+  async #attempt(name: string): Promise<boolean> {
+    const job = this.#jobs.get(name);
+    if (job === undefined || this.#attempts.has(name)) return true;
+    const attempt = this.#try(name, job, this.#started.signal);
+    this.#attempts.set(name, attempt);
+    const hasSucceeded = await attempt;
+    this.#attempts.delete(name);
+    this.#started.duty.checkIn(name, 0);
+    return hasSucceeded;
+  }
+
+  async #try(name: string, job: Job, signal: AbortSignal): Promise<boolean> {
     const { plan, logger } = this.#options;
     let pauseMs = plan.intervalMs;
     try {
       await this.#update(name, job, signal);
-      job.goodMs = Date.now();
+      job.goodAt = this.#now;
       job.warning = await this.#coverage.check(name, job.warning);
       job.failures = 0;
       job.error = '';
+      job.dueAt = this.#now + pauseMs;
     } catch (error) {
       pauseMs = pauseAfter(job.failures++, { pauseMs: PAUSE_MS, pauseMsMax: PAUSE_MS_MAX });
       job.error = messageOf(error);
@@ -164,17 +241,10 @@ export class BackupSchedule {
         this.#counts.failed++;
         logger.warn?.('Cannot store a backup', { database: name, reason: job.error });
       }
-    } finally {
-      await this.#removeFile();
     }
-    job.dueAt = performance.now() + pauseMs;
-  }
-
-  async #removeFile(): Promise<void> {
-    const { file, logger } = this.#options;
-    await rm(file, { force: true }).catch((error: unknown) => {
-      logger.warn?.('Cannot remove the temporary backup file', { reason: messageOf(error) });
-    });
+    job.tryAt = this.#now + pauseMs;
+    job.next = this.#dateOf(job.tryAt);
+    return job.failures === 0;
   }
 
   /** Backs up one database, unless the newest stored backup already contains its last change. */
@@ -198,7 +268,9 @@ export class BackupSchedule {
     job.newest = record === 'malformed' ? null : record;
     if (job.newest?.source !== source || job.newest.index !== changedIndex) {
       await this.#guard.check(stored);
-      job.newest = await this.#store(stored, { database, source }, signal);
+      job.newest = await this.#options.spool.use(databaseBytes, (save) =>
+        this.#store(stored, { database, source, save }, signal),
+      );
       this.#counts.stored++;
       const { object, index } = job.newest;
       logger.info?.('Stored a backup', { database: name, object, index });
@@ -208,40 +280,31 @@ export class BackupSchedule {
 
   async #store(
     name: string,
-    { database, source }: { readonly database: Database; readonly source: string },
+    { database, source, save }: { database: Database; source: string; save: SaveBackup },
     signal: AbortSignal,
   ): Promise<BackupRecord> {
-    const { plan, file, logger } = this.#options;
+    const { plan, logger } = this.#options;
     const { vacuum, compress } = plan;
-    const { bavail, bsize } = await statfs(path.dirname(file));
-    if (bavail * bsize < 2 * database.status().databaseBytes)
-      throw new Error('this node has too little free disk space for a copy of the database');
     const { index, pieces } = await database.backup({
       content: { format: 'binary', vacuum, compress, tables: [] },
       level: 'linearizable',
       timeoutMs: REQUEST_TIMEOUT_MS,
     });
-    await pipeline(pieces, new LargeFile(file), { signal });
+    const content = await save(pieces, signal);
     const isOwn = (object: string): boolean => belongsTo(name, object);
     await this.#target.clean(folderOf(name), isOwn).catch((error: unknown) => {
       logger.info?.('Cannot remove unfinished backup uploads', { reason: messageOf(error) });
     });
-    const time = new Date();
+    const time = this.#dateOf(this.#now);
     const object = plan.timestamp ? timed(name, time) : name;
-    await putFile(this.#target, object, file);
+    await this.#target.put(object, content);
     const record = { object, source, index, time: time.toISOString() };
     await this.#target.put(recordName(name), contentOf(encodeText(JSON.stringify(record))));
     return record;
   }
 }
 
-async function putFile(store: ObjectStore, name: string, source: string): Promise<void> {
-  await using file = await open(source);
-  const read = async ({ offset, bytes }: Range): Promise<Uint8Array> =>
-    (await file.read(new Uint8Array(bytes), { position: offset })).buffer;
-  await store.put(name, { bytes: (await file.stat()).size, read });
-}
-
-function newJob(): Job {
-  return { status: null, newest: null, failures: 0, error: '', warning: '', dueAt: 0 };
+function newJob(now: number, next: Date): Job {
+  const times = { goodAt: null, dueAt: now, tryAt: now, next };
+  return { status: null, newest: null, failures: 0, error: '', warning: '', ...times };
 }

@@ -48,7 +48,6 @@ const SUBSETS: Readonly<Record<Subset, (record: DatabaseRecord) => boolean>> = {
   unsettled: (record) => record.maker !== null || record.replaces !== null || !isAligned(record),
   chains: ({ settings }) => settings.protocol === 'chain',
   fenced: ({ header }) => header.writer !== undefined,
-  withSinks: ({ settings }) => Object.keys(settings.sinks).length > 0,
   volumes: ({ settings }) => settings.volume !== undefined,
 };
 
@@ -61,7 +60,6 @@ const EMPTY: Pick<Catalog, Large> = {
   unsettled: new SortedMap(),
   chains: new SortedMap(),
   fenced: new SortedMap(),
-  withSinks: new SortedMap(),
   volumes: new SortedMap(),
   operations: [],
   planned: new SortedMap(),
@@ -106,7 +104,6 @@ export function changed(
     unsettled: subset('unsettled'),
     chains: subset('chains'),
     fenced: subset('fenced'),
-    withSinks: subset('withSinks'),
     volumes: subset('volumes'),
     users: before.users.with(new Map([...gone<string>('users'), ...users])),
     cohorts: cohortsAfter(before.cohorts, replaced, records),

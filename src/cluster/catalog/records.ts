@@ -107,7 +107,7 @@ export interface ApplicationOrders {
  * The parts of `databases` that need regular attention. A database is `unsettled` while it is being
  * made, or its log lacks its header.
  */
-export type Subset = 'unsettled' | 'chains' | 'fenced' | 'withSinks' | 'volumes';
+export type Subset = 'unsettled' | 'chains' | 'fenced' | 'volumes';
 
 /** The whole catalog at one point in time. */
 export interface Catalog extends Readonly<Record<Subset, SortedMap<GroupId, DatabaseRecord>>> {

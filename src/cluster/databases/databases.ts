@@ -36,7 +36,7 @@ import { createForClient } from './create.ts';
 import { DatabaseTokens, type RecordNames } from './database-tokens.ts';
 import { dropDatabase, dropPlanned, eraseDropped } from './drops.ts';
 import { forkDatabase } from './fork.ts';
-import { describe, describeForSinks, describeNamed, pageIn, withWindows } from './listing.ts';
+import { describe, describeNamed, pageIn, withWindows } from './listing.ts';
 import { addToDatabase, loadDatabase } from './loads.ts';
 import {
   assembleMember,
@@ -99,6 +99,11 @@ export class NodeDatabases implements DatabaseRegistry {
   /** The time of the cluster; null until this node is a member. */
   get clock(): DatabaseNode['clock'] | null {
     return this.#member?.node.clock ?? null;
+  }
+
+  /** Runs the background work; null until this node is a member. */
+  get scheduler(): Member['scheduler'] | null {
+    return this.#member?.scheduler ?? null;
   }
 
   /** The earlier states on this node; null until it is a member. */
@@ -167,10 +172,6 @@ export class NodeDatabases implements DatabaseRegistry {
 
   knownAs(name: string): DatabaseInfo | undefined {
     return describeNamed(this.#member, name);
-  }
-
-  knownForSinks(): readonly DatabaseInfo[] {
-    return this.#separation === null ? describeForSinks(this.#member) : [];
   }
 
   knownPage(options: PageOptions, where?: Where): DatabasePage {
@@ -303,6 +304,7 @@ export class NodeDatabases implements DatabaseRegistry {
     this.#logins.signed?.followNames(agent.named);
     reconciler.look();
     mover.look();
+    this.#member.scheduler.onCatalog();
     this.readiness.awaitMain(this.#member);
   }
 

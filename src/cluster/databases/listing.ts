@@ -3,7 +3,6 @@
 import { must } from '../../base/pure/assert.ts';
 import type { HistoryWindow } from '../../base/pure/history.ts';
 import { pageOf, type PageOptions } from '../../base/pure/name-page.ts';
-import { MAIN } from '../catalog/names.ts';
 import { idsIn } from '../catalog/placement/placement.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import { viewOf } from '../control/chains.ts';
@@ -30,13 +29,6 @@ export function describe(parts: Parts | null, name: string, record: DatabaseReco
 export function describeNamed(parts: Parts | null, name: string): DatabaseInfo | undefined {
   const named = parts?.agent.named.get(name);
   return named && describe(parts, name, named.record);
-}
-
-/** Describes `main`, and the databases that have sinks. */
-export function describeForSinks(parts: Parts | null): DatabaseInfo[] {
-  const records = [...(parts?.agent.catalog.withSinks.values() ?? [])];
-  const names = new Set([MAIN, ...records.flatMap(({ name }) => name ?? [])]);
-  return [...names].flatMap((name) => describeNamed(parts, name) ?? []);
 }
 
 /** Describes one page of the databases that this node knows. Of the others, it reads the names. */

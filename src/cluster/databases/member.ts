@@ -1,6 +1,7 @@
 import type { QuorliteError } from '../../base/pure/errors.ts';
 import type { Database } from '../../database/requests/database.ts';
 import { NEW_SETTINGS } from '../../sqlite/request/database-settings.ts';
+import { Scheduler } from '../background/scheduler.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import { CatalogTable } from '../catalog/table.ts';
 import { Agent } from '../control/agent.ts';
@@ -56,19 +57,20 @@ export function assembleMember(
   const agent = new Agent({ ...ports, node, table }, hooks);
   const parts = { ...ports, node, table, agent };
   const reconciler = new Reconciler(parts);
-  const upkeep = new Upkeep(parts, (name) => hooks.gateOf(name));
+  const scheduler = new Scheduler(parts);
+  const upkeep = new Upkeep(scheduler, (name) => hooks.gateOf(name));
   const operations = new Operations(parts, reconciler);
   const undos = new Undos(parts);
   const past = new TimeTravel({ ...parts, operations, undos }, hooks.hasTenant);
   const mover = new Mover(parts);
   node.host.groups.knowsGroupsOf = (id) => reconciler.knowsGroupsOf(id);
-  return { ...parts, catalog, reconciler, upkeep, mover, operations, past, undos };
+  return { ...parts, catalog, reconciler, scheduler, upkeep, mover, operations, past, undos };
 }
 
 /** Stops the background work of a member. */
 export function stopMember(member: Member, reason: QuorliteError): void {
   member.reconciler.stop();
-  member.upkeep.stop();
+  member.scheduler.stop();
   member.mover.stop();
   member.agent.stop(reason);
 }

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import { BUILT_IN } from '../../base/pure/built-in.ts';
-import type { Clock, Timer } from '../../base/pure/clock.ts';
+import type { Clock } from '../../base/pure/clock.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
@@ -9,6 +9,8 @@ import type { Database } from '../../database/requests/database.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import type { Header } from '../../database/state/header.ts';
 import type { Index } from '../../replication/raft/entry.ts';
+import type { Scheduler } from '../background/scheduler.ts';
+import type { TaskQueue } from '../background/task-queue.ts';
 import { ask, run } from '../catalog/ask.ts';
 import { type DatabaseRecord, isAligned } from '../catalog/records.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
@@ -57,6 +59,13 @@ export const FREE_SPACE: string = `SELECT CASE
 /** The warning when the log of a database has lost its header, or the catalog has. */
 export const WRONG_HEADER = 'The settings of a database differ from the catalog: repairing them';
 
+/** What is known about a database in memory. */
+interface Watched {
+  checkAt: number;
+  /** The log index of its last write at the previous check, if maintenance was due then. */
+  seen: Index | null;
+}
+
 type Column = 'optimized' | 'vacuumed';
 
 /**
@@ -70,15 +79,12 @@ export class Upkeep {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #startedMs: number;
-  /**
-   * The log index of each database's last write, as seen at the previous check. Only databases that
-   * are due for maintenance are listed.
-   */
-  #seen = new Map<GroupId, Index>();
-  /** The timer for the next check, or null once this node has stopped. */
-  #timer: Timer | null;
+  readonly #startedAt: number;
+  readonly #queue: TaskQueue;
+  readonly #watched = new Map<string, Watched>();
 
-  constructor(parts: Parts, gateOf: (name: string) => Database) {
+  constructor(scheduler: Scheduler, gateOf: (name: string) => Database) {
+    const { parts } = scheduler;
     const { clock, logger } = parts;
     this.codes = new CodeRenewal(parts, gateOf);
     this.#parts = parts;
@@ -87,50 +93,58 @@ export class Upkeep {
     this.#logger = logger;
     // The nodes have not compared their clocks yet.
     this.#startedMs = parts.node.opened.clock.calendar();
-    this.#timer = this.#lookLater();
+    this.#startedAt = clock.now();
+    // Maintenance needs much CPU time, so it gets few places.
+    this.#queue = scheduler.addQueue(1);
+    scheduler.addDuty((name) => this.#check(name));
   }
 
-  stop(): void {
-    this.#timer?.cancel();
-    this.#timer = null;
-  }
-
-  #lookLater(): Timer {
-    return this.#clock.after(CHECK_INTERVAL_MS, () => {
-      // Schedule the next check only after this one ends, because maintenance is CPU-heavy.
-      const end = (): void => {
-        if (this.#timer !== null) this.#timer = this.#lookLater();
-      };
-      // Ignore errors: a database may be dropped during the check.
-      this.#look().then(end, end);
-    });
-  }
-
-  async #look(): Promise<void> {
+  #check(name: string): number {
     const { agent, node } = this.#parts;
+    const id = agent.named.get(name)?.record.id;
     // A witness may lead for a moment, but has neither headers nor data.
-    if (node.isWitness) return;
-    const before = this.#seen;
-    this.#seen = new Map();
-    for (const [id, held] of Array.from(node.awake)) {
-      const [record, { inside }] = [agent.catalog.databases.get(id), held];
-      if (record === undefined || record.name === null) continue;
-      const { name } = record;
-      if (inside === null || inside.leader()?.id !== node.id) continue;
-      await this.#checkHeader(record, inside).catch(() => {});
-      await this.codes.renew(name);
-      const columns = this.#dueOf(record);
-      if (columns.length === 0 || record.header.isSealed) continue;
-      const { changedIndex } = inside.status();
-      this.#seen.set(record.id, changedIndex);
-      if (before.get(record.id) !== changedIndex) continue;
-      for (const column of columns) {
-        if (this.#timer === null) return;
-        const problem = await this.#keepUp(record.id, this.#gateOf(name), column).catch(messageOf);
-        const about = { database: name, reason: problem };
-        const task = column === 'vacuumed' ? 'VACUUM' : 'PRAGMA optimize';
-        if (problem !== null) this.#logger.warn?.(`Automatic ${task} failed`, about);
-      }
+    const replica = id === undefined || node.isWitness ? null : node.host.groups.replica(id);
+    if (id === undefined || replica === null) {
+      this.#watched.delete(name);
+      return Infinity;
+    }
+    const now = this.#clock.now();
+    // All databases are checked at the same times, and so share a timer.
+    const leftMs = CHECK_INTERVAL_MS - ((now - this.#startedAt) % CHECK_INTERVAL_MS);
+    const watched = this.#watched.get(name) ?? { checkAt: Infinity, seen: null };
+    this.#watched.set(name, watched);
+    if (now >= watched.checkAt && replica.leadership.leader === node.id)
+      // The database may be dropped meanwhile. The next check tries again after any other error.
+      this.#queue.submit(id, () =>
+        this.#maintain(id, watched).then(
+          () => true,
+          () => false,
+        ),
+      );
+    watched.checkAt = now + leftMs;
+    return leftMs;
+  }
+
+  async #maintain(id: GroupId, watched: Watched): Promise<void> {
+    const { agent, node } = this.#parts;
+    const record = agent.catalog.databases.get(id);
+    const inside = node.awake.get(id)?.inside ?? null;
+    const before = watched.seen;
+    watched.seen = null;
+    if (record === undefined || record.name === null || inside?.leader()?.id !== node.id) return;
+    const { name } = record;
+    await this.#checkHeader(record, inside).catch(() => {});
+    await this.codes.renew(name);
+    const columns = this.#dueOf(record);
+    if (columns.length === 0 || record.header.isSealed) return;
+    watched.seen = inside.status().changedIndex;
+    if (before !== watched.seen) return;
+    for (const column of columns) {
+      if (agent.isStopped) return;
+      const problem = await this.#keepUp(id, this.#gateOf(name), column).catch(messageOf);
+      const about = { database: name, reason: problem };
+      const task = column === 'vacuumed' ? 'VACUUM' : 'PRAGMA optimize';
+      if (problem !== null) this.#logger.warn?.(`Automatic ${task} failed`, about);
     }
   }
 

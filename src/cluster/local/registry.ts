@@ -117,8 +117,6 @@ export interface DatabaseRegistry {
   known(): readonly DatabaseInfo[];
   /** The same for one name. */
   knownAs(name: string): DatabaseInfo | undefined;
-  /** The same for `main`, and the databases that have sinks. */
-  knownForSinks(): readonly DatabaseInfo[];
   origin(): Promise<Origin>;
   /** Like `known`, for one page. It describes no other database. */
   knownPage(options: PageOptions, where?: Where): DatabasePage;

@@ -31,7 +31,7 @@ const SAVE_MS = 1000;
 /** Timeout for saving the sink's position at shutdown. */
 const LAST_SAVE_MS = 1000;
 
-/** How often the sink's position is saved while there is nothing to send. */
+/** How often the sink's position is saved while its filters leave out all new changes. */
 const SAVE_IDLE_MS = 60_000;
 
 /**
@@ -146,8 +146,10 @@ export class Delivery {
       this.#rest = null;
       return part;
     }, this.#position);
+    // The database stays awake until the position is saved.
+    const waitMs = this.#saved === String(this.#position.index - 1) ? WAIT_MS : SAVE_MS;
     for (;;) {
-      const leftMs = Math.min(WAIT_MS, Math.max(0, Math.ceil(until - clock.now())));
+      const leftMs = Math.min(waitMs, Math.max(0, Math.ceil(until - clock.now())));
       const records = await cursor.records(reader.isInTransaction ? WAIT_MS : leftMs);
       const [through, { generation }] = [cursor.after ?? 0, cursor];
       from = Math.min(from, records[0]?.index ?? through + 1);
@@ -193,8 +195,9 @@ export class Delivery {
     }
     if (signal.aborted) return;
     this.#oldestMs = Infinity;
+    const isAtRest = through < this.#position.index;
     this.#position = { index: Math.max(through + 1, this.#position.index), count: 0, generation };
-    await this.#save(this.#hasSent ? SAVE_MS : SAVE_IDLE_MS);
+    await this.#save(this.#hasSent || isAtRest ? SAVE_MS : SAVE_IDLE_MS);
   }
 
   /** Sends the parcels of a batch, each only after the receiver has accepted the one before. */

@@ -39,6 +39,7 @@ export class Replica {
   readonly #proposals: Proposals;
   readonly #reads: Reads;
   readonly #appliedWaits = new AppliedWaits();
+  readonly #observers = new AppliedWaits();
   readonly #leaderChanges: LeaderChanges;
   #leadership: Leadership;
   #sweepAt = 0;
@@ -229,6 +230,12 @@ export class Replica {
     return () => {};
   }
 
+  /** Like `whenApplied` for the next entry, but the group may sleep. That also calls `done`. */
+  observeNext(done: () => void): () => void {
+    const index = this.applied + 1;
+    return this.isClosed ? this.whenApplied(index, done) : this.#observers.add(index, done);
+  }
+
   /** Calls `done` when a leader becomes known or ready for writes. Returns a cancel function. */
   whenLeaderChanges(done: () => void): () => void {
     return this.#leaderChanges.wait(done);
@@ -367,6 +374,7 @@ export class Replica {
     this.#compaction.paused = true;
     this.#execution.close();
     this.#appliedWaits.close();
+    this.#observers.close();
     this.#endWaits();
   }
 
@@ -462,6 +470,7 @@ export class Replica {
   #wakeApplied(): void {
     this.#reads.applied(this.#readable);
     this.#appliedWaits.reached(this.applied);
+    this.#observers.reached(this.applied);
   }
 
   /** The highest log index that reads may see, or -1 while the database is damaged. */

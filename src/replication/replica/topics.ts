@@ -76,6 +76,8 @@ export const TOPIC = {
   formerChanges: 45,
   /** Asks a node for data that the archive lacks. It uses the channel for bulk data. */
   archive: 32_796,
+  /** Asks a node for the first bytes of an object, as its own directory of the archive has it. */
+  archiveSample: 130,
   /** Carries the application's proxied connections. It uses the channel for bulk data. */
   proxy: 32_800,
   /** A one-way chain replication message that carries no log entries. */

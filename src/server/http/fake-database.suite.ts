@@ -199,7 +199,6 @@ export function databasesOf(main: Database): DatabaseRegistry {
     report: () => null,
     find: refuse,
     knownAs: () => undefined,
-    knownForSinks: () => [],
     origin: () => Promise.resolve({ clusters: [], sinks: [] }),
     tokens: { issue: refuse, find: refuse },
     placement: { report: refuse, drain: refuse, move: refuse, rebalance: refuse },

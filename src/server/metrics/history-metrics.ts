@@ -45,4 +45,9 @@ export function writeHistoryMetrics(
     'Times that the writer has found objects of the archive missing.',
     one(archive?.losses),
   );
+  out.gauge(
+    'quorlite_archive_unshared_nodes',
+    'Nodes that cannot read what the writer puts into the directory of the archive.',
+    one(archive && (archive.unshared?.length ?? 0)),
+  );
 }

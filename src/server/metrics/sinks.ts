@@ -1,7 +1,7 @@
 import type { SinkReport } from '../../cluster/sinks/sinks.ts';
 import type { Exposition, Sample } from './exposition.ts';
 
-/** Writes the metrics of sinks. All nodes have the counters; only the leader has the gauges. */
+/** Writes the metrics of sinks. All nodes have the counters; followers lack the gauges. */
 export function writeSinks(out: Exposition, reports: readonly SinkReport[]): void {
   const each = (valueOf: (report: SinkReport) => number | null): readonly Sample[] =>
     reports.flatMap((report) => {
@@ -25,12 +25,12 @@ export function writeSinks(out: Exposition, reports: readonly SinkReport[]): voi
   );
   out.gauge(
     'quorlite_sink_failing',
-    '1 while the last attempt of a sink has failed; reported only by the leader.',
+    '1 while the last attempt of a sink has failed; not reported by followers.',
     each(({ delivery }) => delivery && Number(delivery.failures > 0)),
   );
   out.gauge(
     'quorlite_sink_lag_seconds',
-    'Age of the oldest change that a sink is sending; reported only by the leader.',
+    'Age of the oldest change that a sink is sending, or how long it has waited for a leader.',
     each(({ delivery }) => delivery && delivery.lagMs / 1000),
   );
 }

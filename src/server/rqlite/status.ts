@@ -18,7 +18,7 @@ export interface StatusSources {
   /** Where the HTTP server listens. */
   readonly address: string;
   /** Returns extra top-level sections to include in the `/status` response. */
-  readonly sections: () => Document;
+  readonly sections: (database: DatabaseStatus) => Document;
   /** The server's TLS settings, or null if it does not use TLS. */
   readonly tls: Pick<TlsAcceptor, 'files' | 'verifiesClients'> | null;
   /** Whether clients must authenticate. */
@@ -69,7 +69,7 @@ export function statusDocument(sources: StatusSources): Document {
       queue: sources.queues,
     },
     store: storeDocument(sources),
-    ...sources.sections(),
+    ...sources.sections(database),
     // rqlite lists its loaded SQLite extensions here. quorlite lists user-defined functions.
     ...(functions.length === 0 ? {} : { extensions: { names: functions } }),
     quorlite: {

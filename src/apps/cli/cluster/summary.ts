@@ -4,6 +4,7 @@ import type { PlacementCounts } from '../../../cluster/placement/report.ts';
 import { REPORTED_MAX } from '../../../database/requests/report.ts';
 import { type ApplicationSighting, judgeApplication } from '../doctor/application.ts';
 import { judgeArchive } from '../doctor/archive.ts';
+import { judgeBackground } from '../doctor/background.ts';
 import type { Finding } from '../doctor/finding.ts';
 import { type Observation, samplesOf } from '../doctor/observe.ts';
 import { judgeStuck, placementSeen } from '../doctor/placement.ts';
@@ -179,6 +180,7 @@ function problemsOf(
     ...judgeMembers(members).filter(({ check }) => check !== 'quorum'),
     ...(knowsWriter ? judgeArchive(seen) : []),
     ...judgeStuck(placementSeen(seen)?.stuck ?? 0),
+    ...judgeBackground(seen),
     ...judgeApplication(application, seen),
     ...running.flatMap((one) => problemsOfNode(one, othersUp)),
   ];

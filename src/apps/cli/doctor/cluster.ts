@@ -5,6 +5,7 @@ import { connectTo, type Destination, memberAt, withPassword } from '../connect.
 import type { AccessOptions } from '../options/access.ts';
 import { judgeApplication, sightApplication } from './application.ts';
 import { judgeArchive } from './archive.ts';
+import { judgeBackground } from './background.ts';
 import { attempt, type Finding, judge } from './finding.ts';
 import { type Observation, observe, observeThrough } from './observe.ts';
 import { judgePlacement, placementSeen } from './placement.ts';
@@ -33,6 +34,7 @@ export async function checkCluster(options: AccessOptions): Promise<readonly Fin
       ...judgeMembers(members),
       ...judgeSettings(seen),
       ...judgeArchive(seen),
+      ...judgeBackground(seen),
       ...(await checkPlacement(port, seen)),
       ...judgeApplication(await sightApplication(port, seen), seen),
       ...findings,

@@ -1,6 +1,7 @@
 import { isLoopback } from '../../../base/pure/address.ts';
 import type { UnprotectedFile } from '../../../base/pure/application-report.ts';
 import type { ArchiveStatus } from '../../../cluster/archive/archiver.ts';
+import type { ByWorkKind, WorkSummary } from '../../../cluster/background/reports.ts';
 import type { NodeInfo } from '../../../sdk/remote/administration.ts';
 import type { HttpPort } from '../../../sdk/remote/http-port.ts';
 import type { Reported } from '../../sidecar/health.ts';
@@ -14,6 +15,7 @@ interface Status {
   readonly store: { readonly node_id: string; readonly election_timeout: string };
   readonly unprotected_files?: readonly UnprotectedFile[];
   readonly application?: object;
+  readonly background?: { readonly all: ByWorkKind<WorkSummary> };
   readonly sidecar?: Reported;
   /** Release 0.3 does not check its archive, and leaves out `isHealthy` and `losses`. */
   readonly archive?: Omit<ArchiveStatus, 'isHealthy' | 'losses'> & Partial<ArchiveStatus>;

@@ -144,6 +144,11 @@ export class Groups {
     return this.#awake.size;
   }
 
+  /** How many groups are in memory beyond the limit. */
+  get excess(): number {
+    return Math.max(0, this.#awake.size - this.#port.awakeMax);
+  }
+
   get awakeIds(): GroupId[] {
     return [...this.#awake].map(({ plan }) => plan.group);
   }

@@ -1,0 +1,87 @@
+/** A backup is written to a local file first, so that a slow upload does not block its database. */
+
+import { open, readdir, rm, statfs } from 'node:fs/promises';
+import path from 'node:path';
+import type { Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+
+import { messageOf } from '../../base/pure/errors.ts';
+import type { Logger } from '../../base/pure/logger.ts';
+import { LargeFile } from '../../base/system/large-file.ts';
+import type { Content, Range } from '../objects/object-store.ts';
+
+const PREFIX = 'backup.tmp';
+
+/** Writes a backup to the spool, and returns the way to read it back. */
+export type SaveBackup = (pieces: Readable, signal: AbortSignal) => Promise<Content>;
+
+/** Holds backups during their upload. */
+export interface BackupSpool {
+  /** Removes what an earlier process has left. Never rejects. */
+  clear(): Promise<void>;
+  /** Provides room for one backup of about `bytes`, until `work` has ended. */
+  use<T>(bytes: number, work: (save: SaveBackup) => Promise<T>): Promise<T>;
+}
+
+/** Temporary files in the data directory. */
+export class FileSpool implements BackupSpool {
+  readonly #directory: string;
+  readonly #logger: Logger;
+  /** The end of each backup that is under way, with the size of its database. */
+  readonly #running = new Map<Promise<void>, number>();
+  #files = 0;
+
+  constructor(directory: string, logger: Logger) {
+    this.#directory = directory;
+    this.#logger = logger;
+  }
+
+  async clear(): Promise<void> {
+    try {
+      for (const name of await readdir(this.#directory))
+        if (name.startsWith(PREFIX)) await rm(path.join(this.#directory, name));
+    } catch (error) {
+      this.#warn(error);
+    }
+  }
+
+  async use<T>(bytes: number, work: (save: SaveBackup) => Promise<T>): Promise<T> {
+    const ended = Promise.withResolvers<void>();
+    await this.#reserve(bytes, ended.promise);
+    const file = path.join(this.#directory, `${PREFIX}.${this.#files++}`);
+    try {
+      return await work((pieces, signal) => save(file, pieces, signal));
+    } finally {
+      await rm(file, { force: true }).catch((error: unknown) => this.#warn(error));
+      this.#running.delete(ended.promise);
+      ended.resolve();
+    }
+  }
+
+  /** Waits for other backups to end, if the disk has no room beside them. */
+  async #reserve(bytes: number, ended: Promise<void>): Promise<void> {
+    for (;;) {
+      const { bavail, bsize } = await statfs(this.#directory);
+      const needed = this.#running.values().reduce((sum, other) => sum + other, bytes);
+      if (bavail * bsize >= 2 * needed) break;
+      if (this.#running.size === 0)
+        throw new Error('this node has too little free disk space for a copy of the database');
+      await Promise.race(this.#running.keys());
+    }
+    this.#running.set(ended, bytes);
+  }
+
+  #warn(error: unknown): void {
+    this.#logger.warn?.('Cannot remove the temporary backup file', { reason: messageOf(error) });
+  }
+}
+
+async function save(name: string, pieces: Readable, signal: AbortSignal): Promise<Content> {
+  const written = new LargeFile(name);
+  await pipeline(pieces, written, { signal });
+  const read = async ({ offset, bytes }: Range): Promise<Uint8Array> => {
+    await using file = await open(name);
+    return (await file.read(new Uint8Array(bytes), { position: offset })).buffer;
+  };
+  return { bytes: written.length, read };
+}
