@@ -90,7 +90,8 @@ export class LocalUsage {
     const { machines, opened } = this.#parts.node;
     const { disk, storage } = opened;
     return (
-      machines.get(id)?.bytes ?? fileBytes(disk, `${storage.directory.databasePath(id)}/main.db`)
+      machines.get(id)?.bytes ??
+      fileBytes(disk, `${storage.directory.databaseLocation(id)}/main.db`)
     );
   }
 

@@ -158,9 +158,14 @@ export class DataDirectory {
     return `${this.path}/snapshots`;
   }
 
+  /** Returns where the directory of a group's database is, or would be. */
+  databaseLocation(group: GroupId): string {
+    return `${this.path}/databases/${group}`;
+  }
+
   /** Returns the directory of a group's database, creating it if necessary. */
   databasePath(group: GroupId): string {
-    const directory = `${this.path}/databases/${group}`;
+    const directory = this.databaseLocation(group);
     if (!this.#disk.exists(directory)) {
       this.#disk.makeDirectory(directory);
       // Make the new directory durable now. The journal later drops the entries that were applied
