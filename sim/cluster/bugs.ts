@@ -6,6 +6,7 @@ import { CLONE_BUGS } from './clones/bugs.ts';
 import { ERA_BUGS } from './eras/bugs.ts';
 import { HISTORY_BUGS } from './history-bugs.ts';
 import { LIFECYCLE_BUGS } from './lifecycle/bugs.ts';
+import { RENEWAL_BUGS } from './renewal/bugs.ts';
 import { SPACE_BUGS } from './space/bugs.ts';
 import { TEAM_BUGS } from './teams/bugs.ts';
 import { VOLUME_BUGS } from './volume/bugs.ts';
@@ -45,6 +46,7 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
   ...ERA_BUGS,
   ...SPACE_BUGS,
   ...TEAM_BUGS,
+  ...RENEWAL_BUGS,
   ...VOLUME_BUGS,
   ...CLONE_BUGS,
   ...APPLICATION_BUGS,

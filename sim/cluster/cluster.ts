@@ -68,6 +68,11 @@ export class Cluster {
     this.#seeds = [survivor.number];
   }
 
+  /** Makes later machines join through these. */
+  joinThrough(machines: readonly Machine[]): void {
+    this.#seeds = machines.map(({ number }) => number);
+  }
+
   /** Starts a new machine. */
   add(role: Role, restores?: Restoring): Machine {
     const number = this.#lostCount + this.machines.length + 1;

@@ -36,7 +36,7 @@ const RESTART_MS = 500;
 const LITTLE_HISTORY_BYTES = 150_000;
 
 /** A few undos of the story of `space/` fit into this. */
-const TIGHT_HISTORY_BYTES = 600_000;
+export const TIGHT_HISTORY_BYTES = 600_000;
 
 /** How a request ended. With `lost`, its process died meanwhile; with `down`, none ran. */
 export type Outcome<T> =
@@ -254,6 +254,7 @@ export class Machine {
       ...(this.isOffline ? {} : bucket.settings),
       ...(this.#world.plan.hasLittleHistory ? { historyBytesMax: LITTLE_HISTORY_BYTES } : {}),
       ...(this.#world.plan.tight === 'limit' ? { historyBytesMax: TIGHT_HISTORY_BYTES } : {}),
+      ...(this.#world.plan.renewal && { historyBytesMax: TIGHT_HISTORY_BYTES, trailingBytes: 0 }),
       restoreFrom: this.restores === undefined ? null : 'sim:',
       restoreAt: this.restores?.at ?? null,
       directory: DATA,

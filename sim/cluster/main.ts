@@ -17,6 +17,7 @@ const USAGE = `npm run sim:cluster -- [options]
   --background    run only the seeds in which sinks, backups and the archive have many databases
   --eras          run only the seeds in which one cluster follows another
   --tenants       run only those of them in which names go from one tenant to another
+  --past          run only the seeds in which all nodes are replaced, and the past must stay
   --space         run only the seeds in which the disks are tight
   --teams         run only the seeds in which databases move between nodes
   --crowded       run only the seeds in which nodes of teams are drained, full or unreliable
@@ -45,6 +46,7 @@ const { values, positionals } = parseArgs({
     background: { type: 'boolean', default: false },
     eras: { type: 'boolean', default: false },
     tenants: { type: 'boolean', default: false },
+    past: { type: 'boolean', default: false },
     space: { type: 'boolean', default: false },
     teams: { type: 'boolean', default: false },
     crowded: { type: 'boolean', default: false },
@@ -111,6 +113,7 @@ async function soak(): Promise<void> {
     if (values.background && plan.outage === undefined) continue;
     if (values.eras && plan.disasters.length === 0) continue;
     if (values.tenants && !hasTenants(plan)) continue;
+    if (values.past && plan.renewal === undefined) continue;
     if (values.space && plan.tight === null) continue;
     if (values.teams && plan.teams === undefined) continue;
     if (values.crowded && plan.crowding === undefined) continue;

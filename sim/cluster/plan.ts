@@ -125,6 +125,8 @@ export interface Plan {
   readonly crowding?: Crowding;
   /** If set, the run tells the story of `clones/`, with these steps. */
   readonly clones?: readonly CloneStep[];
+  /** If set, the run tells the story of `renewal/`, in which all nodes go in this way. */
+  readonly renewal?: 'moves' | 'removals' | 'losses';
   /** If set, the only client is an application on a volume, with these habits. */
   readonly volume?: SqliteHabits;
   /** If set, the only clients are an application and the operator of `lifecycle/`. */
@@ -141,6 +143,7 @@ export interface Plan {
 const VOLUME_SEEDS_FROM = 10_000;
 const CROWDED_SEEDS_FROM = 60_000;
 const CLONE_SEEDS_FROM = 60_000;
+const RENEWAL_SEEDS_FROM = 60_000;
 const GATE_SEEDS_FROM = 20_000;
 const BACKGROUND_SEEDS_FROM = 60_000;
 const RESTORE_SEEDS_FROM = 50_000;
@@ -163,6 +166,7 @@ export function drawPlan(seed: number): Plan {
   if (seed % 20 === 6 && seed > CLONE_SEEDS_FROM) return drawClones(seed, draw);
   if (seed % 40 === 22 && seed > BACKGROUND_SEEDS_FROM) return drawBackground(seed, draw);
   if (seed % 5 === 0) return drawEras(seed, draw);
+  if (seed % 40 === 29 && seed > RENEWAL_SEEDS_FROM) return drawRenewal(seed, draw);
   if (seed % 10 === 8) return drawSpace(seed, draw);
   if (seed % 40 === 39 && seed > CROWDED_SEEDS_FROM) return drawCrowded(seed, draw);
   if (seed % 10 === 7 || seed % 20 === 19) return drawTeams(seed, draw);
@@ -267,6 +271,24 @@ function drawBackground(seed: number, draw: Draw): Plan {
     aim: null,
     disasters: [],
     outage,
+  };
+}
+
+function drawRenewal(seed: number, draw: Draw): Plan {
+  const faults = Array.from({ length: draw.below(5) }, () => ({
+    ...drawFault(draw, ERA_FAULTS, 20_000),
+    forMs: draw.pick([100, 1000, 3000]),
+  }));
+  return {
+    ...drawEras(seed, draw),
+    roles: ['voter', 'voter', 'voter'],
+    sleepAfterMs: 2000,
+    hasArchive: false,
+    giveUpPercent: 0,
+    faults: faults.sort((a, b) => a.atMs - b.atMs),
+    aim: null,
+    disasters: [],
+    renewal: draw.pick(['moves', 'removals', 'losses'] as const),
   };
 }
 

@@ -24,6 +24,7 @@ import { Past } from './past.ts';
 import { watchPhases } from './phases.ts';
 import type { Plan } from './plan.ts';
 import { Recorded } from './recorded.ts';
+import { tellRenewal } from './renewal/story.ts';
 import { ClientReplicas } from './replicas.ts';
 import { Session, SESSION_TABLES, SHARED } from './sessions.ts';
 import { tellSpace } from './space/story.ts';
@@ -105,6 +106,7 @@ async function story(cluster: Cluster, states: States): Promise<void> {
   if (world.plan.crowding !== undefined) return tellCrowded(cluster, world.plan.crowding);
   if (world.plan.clones !== undefined) return tellClones(cluster, world.plan.clones);
   if (world.plan.outage !== undefined) return tellBackground(cluster, world.plan.outage);
+  if (world.plan.renewal !== undefined) return tellRenewal(cluster, states);
   await setUp(cluster);
   const faults = new Faults(cluster);
   const audit = new Audit(cluster, states);

@@ -32,6 +32,10 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
   'volume: restore lets a copy start before all databases are replaced': ({ roles, volume }) =>
     roles.length > 1 && volume?.handlesFiles === true,
   'volume: a retry has a new key': (plan) => starvesVolume(plan) && plan.roles.length > 1,
+  'past: a former node hands nothing over': ({ renewal }) => renewal === 'moves',
+  'past: a removal does not wait': ({ renewal }) => renewal === 'removals',
+  'past: a dropped database gets no new keeper': ({ renewal }) => renewal === 'losses',
+  'past: a snapshot starts no fetch': ({ renewal }) => renewal === 'losses',
   'teams: a lost node is not replaced': ({ faults, roles }) =>
     roles.length > 4 && faults.some(({ kind }) => kind === 'lose'),
   'teams: relayed pages are out of order': hasReplicas,
@@ -113,6 +117,7 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
 export function mayShow(bug: string, plan: Plan): boolean {
   if (bug !== '' && bug.startsWith('background: ') !== (plan.outage !== undefined)) return false;
   if (bug !== '' && bug.startsWith('eras: ') !== plan.disasters.length > 0) return false;
+  if (bug !== '' && bug.startsWith('past: ') !== (plan.renewal !== undefined)) return false;
   if (bug !== '' && bug.startsWith('space: ') !== (plan.tight !== null)) return false;
   if (bug !== '' && bug.startsWith('clones: ') !== (plan.clones !== undefined)) return false;
   if (bug.startsWith('clones: separate') && !plan.hasArchive) return false;

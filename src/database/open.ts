@@ -97,6 +97,7 @@ export interface OpenDatabaseOptions {
   readonly limits: DatabaseMachineOptions['limits'];
   readonly makeRecorder?: DatabaseMachineOptions['makeRecorder'];
   readonly handOverChanges?: DatabaseMachineOptions['handOverChanges'];
+  readonly onSnapshot?: DatabaseMachineOptions['onSnapshot'];
   readonly sqlite: SharedSqlite;
   readonly pool: WorkerPool;
   readonly sql: SqlPort;
@@ -142,6 +143,7 @@ function machineOn(main: MainFile, options: OpenDatabaseOptions): DatabaseMachin
     limits,
     makeRecorder: options.makeRecorder,
     handOverChanges: options.handOverChanges,
+    onSnapshot: options.onSnapshot,
     freeBytes: () => disk.freeBytes(directory),
     sqlite,
     makeLongWork: (versions) => longWorkOf(pool, { versions, main, directory: dirname(spillPath) }),

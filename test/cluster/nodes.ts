@@ -38,7 +38,7 @@ export class TestCluster implements AsyncDisposable {
   /** Starts a cluster of `count` nodes and waits until it accepts writes. */
   static async start(count: number, options: TestOptions = {}): Promise<TestCluster> {
     const root = await mkdtemp(join(tmpdir(), 'quorlite-test-'));
-    const cluster = new TestCluster(root, await findFreePorts(count + 3), options);
+    const cluster = new TestCluster(root, await findFreePorts(count + Math.max(3, count)), options);
     const others = cluster.#ports.slice(0, count).map((port) => `${HOST}:${port}`);
     await Promise.all(
       others.map((_, at) => cluster.open(at, { join: others, bootstrapExpect: count })),

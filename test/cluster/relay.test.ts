@@ -3,8 +3,6 @@
 /** Requests through a node that has no copy of their database, or is getting one. */
 
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { after, test } from 'node:test';
 
 import { WaitingCaller } from '../../src/base/pure/caller.ts';
@@ -65,13 +63,12 @@ test('a node that is still getting its copy does not read from an empty database
   });
 });
 
-test('the oldest changes lead to the newest, although a former node has older ones', async () => {
+test('the oldest changes lead to the newest, although a move brought older ones', async () => {
   const settings = { changes: true, changesMaxBytes: 65_536 };
   const { database, nodes, outside } = await create('pruned', settings);
   const { placement } = cluster.node(0).databases;
   await placement.move('pruned', [`n${outside + 1}`, ...nodes.slice(1)]);
-  const moved = join(cluster.directory(IDS.findIndex((id) => id === nodes[0])), 'moved');
-  await until('the end of the move', () => existsSync(moved) || null);
+  await until('the move', async () => (await placement.report()).remaining === 0 || null);
   const members = cluster.nodes.flatMap((node) => (node?.id === nodes[0] ? [] : (node ?? [])));
   let last = 0;
   for (let round = 0; round < 8; round++) {

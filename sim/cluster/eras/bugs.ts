@@ -34,7 +34,7 @@ export const ERA_BUGS: Readonly<Record<string, readonly Edit[]>> = {
       'endedMs !== null && isExpired(clock, endedMs, windowMs)',
       'false',
     ],
-    ['database/history/store.ts', 'isOld(file) && file === kept.files[0]', 'false'],
+    ['database/history/store.ts', 'isExpired(clock, summary.newestMs, ageMs)', 'false'],
   ],
   'eras: force deletes all databases': [
     [

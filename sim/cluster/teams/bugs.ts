@@ -69,23 +69,6 @@ export const TEAM_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'teams: all nodes vote in the catalog': [
     ['cluster/control/agent.ts', 'catalog.teams.size > 0 ? FEW_VOTERS : Infinity', 'Infinity'],
   ],
-  'teams: a former node keeps no history': [
-    [
-      'cluster/local/database-node.ts',
-      'opened().history.retire(group, directory);',
-      'if (!hasMoved) opened().history.retire(group, directory);',
-    ],
-  ],
-  'teams: a database that returns leaves its old file behind': [
-    ['cluster/local/database-node.ts', 'opened().history.reinstate(group, place.directory);', ''],
-  ],
-  'teams: a former node keeps no changed rows': [
-    [
-      'cluster/local/database-node.ts',
-      'if (hasMoved) opened().formerChanges.keep(group, directory);',
-      '',
-    ],
-  ],
   'teams: the oldest changes may end at a gap': [
     ['database/changes/former-changes.ts', '(through ?? 0) >= reach', 'true'],
   ],

@@ -63,10 +63,10 @@ export function entriesAfter(
 ): Entries {
   const blocks: Uint8Array[] = [];
   let [end, bytes] = [after, 0];
-  for (const stored of store.blocks(group, after.index)) {
-    const { kind, from, to } = stored;
+  for (const stored of store.entries(group, after.index)) {
+    const { from, to } = stored;
     if (bytes >= PART_BYTES) return { after, blocks, end, rest: 'more' };
-    if (kind !== 'entries' || from.index > end.index || to.index <= end.index) continue;
+    if (from.index > end.index || to.index <= end.index) continue;
     const block = to.index <= (last?.index ?? Infinity) ? stored.read() : null;
     if (block === null) continue;
     // Each node cuts its blocks at other entries.

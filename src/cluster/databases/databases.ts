@@ -299,12 +299,13 @@ export class NodeDatabases implements DatabaseRegistry {
 
   #onMatched(lost: readonly string[]): void {
     if (this.#member === null) return;
-    const { agent, reconciler, mover } = this.#member;
+    const { agent, reconciler, mover, exchange } = this.#member;
     for (const name of lost) if (name !== MAIN) this.#gates.delete(name);
     this.#logins.signed?.followNames(agent.named);
     reconciler.look();
     mover.look();
     this.#member.scheduler.onCatalog();
+    exchange.look();
     this.readiness.awaitMain(this.#member);
   }
 

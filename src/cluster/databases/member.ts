@@ -12,6 +12,7 @@ import type { HasTenant } from '../history/other-database.ts';
 import { TimeTravel } from '../history/time-travel.ts';
 import { Undos } from '../history/undos.ts';
 import type { DatabaseInfo } from '../local/registry.ts';
+import { PastExchange } from '../past/exchange.ts';
 import { Mover } from '../placement/mover.ts';
 import type { ClusterParts } from './cluster-parts.ts';
 import { Upkeep } from './upkeep.ts';
@@ -25,6 +26,7 @@ export type MemberPorts = Pick<Parts, 'clock' | 'random' | 'logger'>;
 /** The parts of a node that is a member of a cluster. */
 export interface Member extends ClusterParts {
   readonly upkeep: Upkeep;
+  readonly exchange: PastExchange;
   readonly mover: Mover;
   readonly past: TimeTravel;
 }
@@ -62,9 +64,23 @@ export function assembleMember(
   const operations = new Operations(parts, reconciler);
   const undos = new Undos(parts);
   const past = new TimeTravel({ ...parts, operations, undos }, hooks.hasTenant);
-  const mover = new Mover(parts);
-  node.host.groups.knowsGroupsOf = (id) => reconciler.knowsGroupsOf(id);
-  return { ...parts, catalog, reconciler, scheduler, upkeep, mover, operations, past, undos };
+  const exchange = new PastExchange(parts);
+  const mover = new Mover(parts, exchange.handOver);
+  node.host.groups.knowsGroupsOf = (id) =>
+    reconciler.knowsGroupsOf(id) && exchange.departures.mayLeave(id);
+  node.host.groups.whyNeeded = (id) => exchange.departures.whyNeeded(id);
+  return {
+    ...parts,
+    catalog,
+    reconciler,
+    scheduler,
+    upkeep,
+    exchange,
+    mover,
+    operations,
+    past,
+    undos,
+  };
 }
 
 /** Stops the background work of a member. */
@@ -72,5 +88,6 @@ export function stopMember(member: Member, reason: QuorliteError): void {
   member.reconciler.stop();
   member.scheduler.stop();
   member.mover.stop();
+  member.exchange.stop();
   member.agent.stop(reason);
 }

@@ -77,6 +77,8 @@ export class DatabaseNode {
   readonly formerChanges: FormerChanges;
   /** A replaceable callback for the nodes with a group's earlier changes. Null if unknown. */
   formerOf: (group: GroupId) => FormerNodes | null = () => null;
+  /** A replaceable callback for each group that has installed a snapshot. */
+  onSnapshot: (group: GroupId) => void = () => {};
   readonly #options: NodeOptions;
   readonly #node: OpenedNode;
   readonly #machines: ReadonlyMap<GroupId, DatabaseMachine>;
@@ -115,6 +117,7 @@ export class DatabaseNode {
       clock,
       logger,
       path: `${storage.directory.path}/moved`,
+      directoryOf: (group) => `${storage.directory.path}/databases/${group}`,
     });
     const logs = storage.groups.filter((group) => endOf(storage.restored(group)).index > 0);
     this.#inherited = new Set([...logs, ...storage.directory.groups]);
@@ -167,8 +170,8 @@ export class DatabaseNode {
         return machine;
       },
       beforeRemoval: (group, directory, hasMoved) => {
-        opened().history.retire(group, directory);
-        if (hasMoved) opened().formerChanges.keep(group, directory);
+        if (hasMoved) opened().discardPast(group);
+        else opened().history.retire(group, directory);
       },
       events: {
         onEntered: (group) => {
@@ -408,6 +411,12 @@ export class DatabaseNode {
     });
   }
 
+  /** Deletes the past of a group. Other nodes must have taken it over. */
+  discardPast(group: GroupId): void {
+    this.history.discard(group);
+    this.formerChanges.discard(group);
+  }
+
   isVacating(group: GroupId): boolean {
     return this.#vacating.has(group);
   }
@@ -461,10 +470,11 @@ export class DatabaseNode {
   #pastOf(
     group: GroupId,
     directory: string,
-  ): Pick<OpenDatabaseOptions, 'makeRecorder' | 'handOverChanges'> {
+  ): Pick<OpenDatabaseOptions, 'makeRecorder' | 'handOverChanges' | 'onSnapshot'> {
     return {
       makeRecorder: (main: MainFile) =>
         group === CLUSTER_GROUP ? null : new Recorder(this.history, group, main),
+      onSnapshot: () => this.onSnapshot(group),
       handOverChanges: () => this.formerChanges.keep(group, directory),
     };
   }

@@ -8,7 +8,8 @@ import { arrivedAt } from '../catalog/placement/placement.ts';
 import { changesFor } from '../catalog/placement/transitions.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
-import { checkpoint } from '../history/local-history.ts';
+import type { PastHandOver } from '../past/hand-over.ts';
+import { exchangesPast } from '../past/keepers.ts';
 
 /** The pause between two looks while a database moves to this node, and at other work. */
 const MOVING_MS = 25;
@@ -23,14 +24,16 @@ const VACATING_MAX = 4;
  */
 export class Mover {
   readonly #parts: Parts;
+  readonly #past: PastHandOver;
   /** The groups for which a step is under way. */
   readonly #busy = new Set<GroupId>();
+  #vacating = 0;
   #timer: Timer | null = null;
   #isStopped = false;
 
-  constructor(parts: Parts) {
+  constructor(parts: Parts, past: PastHandOver) {
     this.#parts = parts;
-    parts.node.formerChanges.onKept = (): void => this.#lookAfter(0);
+    this.#past = past;
   }
 
   /** Starts the steps that are due. Call it after each change of the catalog. */
@@ -42,18 +45,14 @@ export class Mover {
     );
     for (const record of arriving)
       if (this.#arrivalOf(record) !== null) this.#start(record.id, () => this.#noteArrival(record));
-    for (const id of agent.surplus
-      .values()
-      .filter((one) => this.#isUnneeded(one))
-      .take(VACATING_MAX))
-      this.#start(id, () => this.#vacate(id));
-    node.formerChanges.sweep((group) => {
-      const settings = agent.catalog.databases.get(group)?.settings ?? null;
-      return settings !== null && node.keepsChanges ? { ...settings, changes: true } : settings;
-    });
+    // A node of release 0.4 cannot take over the past, so the copy stays until the upgrade ends.
+    const surplus = exchangesPast(agent.catalog) ? agent.surplus : new Set<GroupId>();
+    for (const id of surplus) {
+      if (this.#vacating >= VACATING_MAX) break;
+      if (this.#isUnneeded(id)) this.#start(id, () => this.#vacate(id));
+    }
     this.#timer?.cancel();
-    const isWaiting = agent.surplus.size > 0 || !node.formerChanges.isEmpty;
-    if (arriving.length > 0 || isWaiting)
+    if (arriving.length > 0 || surplus.size > 0)
       this.#lookAfter(arriving.length > 0 ? MOVING_MS : WAITING_MS);
   }
 
@@ -99,6 +98,7 @@ export class Mover {
   async #noteArrival(record: DatabaseRecord): Promise<void> {
     const { agent, node, table } = this.#parts;
     const { id, placed, placement } = record;
+    await this.#past.awaitArrival(record);
     // A successor may have taken the group elsewhere, which only a majority can tell.
     await node.held.get(id)?.use((database) => database.caughtUp(STEP_MS));
     const settled = this.#arrivalOf(record);
@@ -117,9 +117,15 @@ export class Mover {
   }
 
   async #vacate(id: GroupId): Promise<void> {
-    const { agent, node } = this.#parts;
-    // That saves the history and the changed rows, which stay on this node.
-    await node.held.get(id)?.use(() => checkpoint(this.#parts, id));
+    const { agent } = this.#parts;
+    this.#vacating++;
+    try {
+      await this.#past.give(id);
+    } finally {
+      this.#vacating--;
+      // If this fails, the other copies get their turn first.
+      if (agent.surplus.delete(id)) agent.surplus.add(id);
+    }
     if (!this.#isStopped && this.#isUnneeded(id)) agent.vacate(id);
   }
 }

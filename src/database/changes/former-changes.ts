@@ -1,8 +1,7 @@
 /**
- * The changed rows that this node recorded before a database moved away, or before it installed a
- * snapshot. A snapshot has no changes, and in time every node may have begun anew with one, so a
- * consumer that is behind gets them from here. Each unbroken run of changes has a folder
- * `GROUP-INDEX`, named after the entry at which it ends.
+ * The changed rows from before a database's last snapshot: those that this node had recorded, and
+ * those that it has fetched from others. Each unbroken run of changes has a folder `GROUP-INDEX`,
+ * named after the entry at which it ends. Reads also see the saved changes beside the database.
  */
 
 import { isExpired } from '../../base/pure/clock.ts';
@@ -11,31 +10,87 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
-import { ChangeFiles, type HistoryPart, type HistoryPlace } from './history-files.ts';
+import {
+  changeFilePath,
+  ChangeFiles,
+  type ChangeFileSummary,
+  type HistoryPart,
+  type HistoryPlace,
+  type StoredPart,
+} from './history-files.ts';
 
 /** The pause between two searches for expired files, and how many folders each visits. */
 const SWEEP_MS = 5000;
 const SWEPT_MAX = 20;
 
+/** An empty file beside a database; see `mayLack`. */
+const MAY_LACK = 'changes.partial';
+
+interface FormerChangesPlace extends HistoryPlace {
+  readonly logger: Logger;
+  /** Returns the directory of a database, which need not exist. */
+  readonly directoryOf: (group: GroupId) => string;
+}
+
 /** The folders of all such databases. Files that cannot be read count as not kept. */
 export class FormerChanges {
-  /** A replaceable callback for a new folder, which needs `sweep` from then on. */
-  onKept: () => void = () => {};
-  readonly #place: HistoryPlace & { readonly logger: Logger };
+  readonly #place: FormerChangesPlace;
   /** The folders of each group. A sweep moves the groups that it visits to the end. */
   readonly #folders = new Map<GroupId, Set<string>>();
   #sweepAt = 0;
 
   /** The folder `place.path` is created with the first file. @throws {QuorliteError} `disk` */
-  constructor(place: HistoryPlace & { readonly logger: Logger }) {
+  constructor(place: FormerChangesPlace) {
     const { disk, path } = place;
     this.#place = place;
     for (const name of disk.exists(path) ? disk.list(path) : [])
       if (/^\d+-\d+$/.test(name)) this.#add(Number.parseInt(name, 10), `${path}/${name}`);
   }
 
-  get isEmpty(): boolean {
-    return this.#folders.size === 0;
+  /** Whether a group has a folder. */
+  has(group: GroupId): boolean {
+    return this.#folders.has(group);
+  }
+
+  /** Whether this node has installed a snapshot, and has yet to find the oldest changes since. */
+  mayLack(group: GroupId): boolean {
+    return this.#place.disk.exists(`${this.#place.directoryOf(group)}/${MAY_LACK}`);
+  }
+
+  setMayLack(group: GroupId, mayLack: boolean): void {
+    const { disk, logger, directoryOf } = this.#place;
+    const path = `${directoryOf(group)}/${MAY_LACK}`;
+    try {
+      if (mayLack === this.mayLack(group)) return;
+      if (mayLack) disk.open(path, 'create').close();
+      else disk.remove(path);
+      disk.syncDirectory(directoryOf(group));
+    } catch (error) {
+      logger.warn?.('Cannot note which changes this node has', { group, reason: messageOf(error) });
+    }
+  }
+
+  /** Takes the synced file `source`, which has this range. @throws {QuorliteError} `disk` */
+  adopt(
+    group: GroupId,
+    { from, to }: Pick<ChangeFileSummary, 'from' | 'to'>,
+    source: string,
+  ): void {
+    this.#fill({ group, through: to }, (folder) =>
+      this.#place.disk.rename(source, changeFilePath(folder, from)),
+    );
+  }
+
+  /** Deletes the folders of a group that other nodes keep from now on. */
+  discard(group: GroupId): void {
+    const folders = this.#folders.get(group) ?? new Set();
+    this.#folders.delete(group);
+    for (const folder of this.#prune(folders, null)) this.#add(group, folder);
+  }
+
+  /** Describes all files with changes of a group. */
+  filesOf(group: GroupId): ChangeFileSummary[] {
+    return [...this.#runsOf(group, 0)].flatMap(({ summaries }) => summaries);
   }
 
   /** Takes the files of a database from its `directory`. A full disk only causes a warning. */
@@ -49,15 +104,20 @@ export class FormerChanges {
   }
 
   #take(group: GroupId, directory: string): void {
+    const files = new ChangeFiles({ ...this.#place, path: directory });
+    const { through } = files;
+    if (through !== null) this.#fill({ group, through }, (folder) => files.moveTo(folder));
+  }
+
+  #fill(
+    { group, through }: { group: GroupId; through: Index },
+    move: (folder: string) => void,
+  ): void {
     const { disk, path } = this.#place;
-    if (!disk.exists(directory)) return;
-    const files = this.#open(directory);
-    if (files === null || files.through === null) return;
-    const folder = `${path}/${group}-${files.through}`;
+    const folder = `${path}/${group}-${through}`;
     disk.makeDirectory(folder);
     this.#add(group, folder);
-    this.onKept();
-    files.moveTo(folder);
+    move(folder);
     for (const one of [folder, path, path.slice(0, path.lastIndexOf('/'))]) disk.syncDirectory(one);
   }
 
@@ -66,7 +126,7 @@ export class FormerChanges {
    * `reach`. Null without any.
    */
   beginning(group: GroupId, reach: Index): HistoryPart | null {
-    const starts = this.#filesOf(group)
+    const starts = [...this.#runsOf(group, 0)]
       .filter(({ through }) => (through ?? 0) >= reach)
       .flatMap(({ after }) => after ?? []);
     return starts.length === 0 ? null : { records: [], through: Math.min(...starts) };
@@ -74,13 +134,23 @@ export class FormerChanges {
 
   /** Returns the next changes after `index`, or null if this node lacks them. */
   read(group: GroupId, index: Index): HistoryPart | null {
-    const files = this.#filesOf(group).find(
-      ({ after, through }) => (after ?? Infinity) <= index && index < (through ?? 0),
-    );
     try {
-      return files?.readAfter(index) ?? null;
+      const [part = null] = this.partsAfter(group, index);
+      return part;
     } catch {
       return null;
+    }
+  }
+
+  /** Yields the changes after `index`, up to the first gap. @throws {QuorliteError} `disk` */
+  *partsAfter(group: GroupId, index: Index): Generator<StoredPart> {
+    let reached = index;
+    for (const files of this.#runsOf(group, index)) {
+      if ((files.after ?? Infinity) > reached) continue;
+      for (let part = files.readAfter(reached); part !== null; part = files.readAfter(reached)) {
+        reached = part.through;
+        yield part;
+      }
     }
   }
 
@@ -121,13 +191,19 @@ export class FormerChanges {
     return [...folders].toSorted((a, b) => endOf(b) - endOf(a)).filter(remains);
   }
 
-  #filesOf(group: GroupId): ChangeFiles[] {
-    return [...(this.#folders.get(group) ?? [])].flatMap((folder) => this.#open(folder) ?? []);
+  /** Opens the runs that may go beyond `index`, oldest first. */
+  *#runsOf(group: GroupId, index: Index): Generator<ChangeFiles> {
+    const folders = [...(this.#folders.get(group) ?? [])].filter((one) => endOf(one) > index);
+    folders.sort((a, b) => endOf(a) - endOf(b));
+    for (const folder of [...folders, this.#place.directoryOf(group)]) {
+      const files = this.#open(folder);
+      if (files !== null) yield files;
+    }
   }
 
   #open(path: string): ChangeFiles | null {
     try {
-      return new ChangeFiles({ ...this.#place, path });
+      return new ChangeFiles({ ...this.#place, path }, 'reader');
     } catch {
       return null;
     }

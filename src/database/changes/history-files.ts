@@ -51,6 +51,19 @@ export interface HistoryPart {
   readonly through: Index;
 }
 
+/** The changes of one block, with the time by which they expire. @internal */
+export interface StoredPart extends HistoryPart {
+  readonly clockMs: number;
+}
+
+/** One file: it has the changes after `from`, up to `to`. @internal */
+export interface ChangeFileSummary {
+  readonly from: Index;
+  readonly to: Index;
+  readonly bytes: number;
+  readonly clockMs: number;
+}
+
 /** The storage location of a change history. @internal */
 export interface HistoryPlace {
   readonly disk: Disk;
@@ -67,18 +80,21 @@ export class ChangeFiles {
   readonly #place: HistoryPlace;
   #blocks: Block[] = [];
 
-  /** Scans the existing history files. @throws {QuorliteError} `disk` */
-  constructor(place: HistoryPlace) {
+  /** Scans the files. Their owner deletes those before a gap. @throws {QuorliteError} `disk` */
+  constructor(place: HistoryPlace, role: 'owner' | 'reader' = 'owner') {
     this.#place = place;
     for (const name of place.disk.list(place.path)) {
       if (!NAME.test(name)) continue;
       const found = blocksOf(place.disk, `${place.path}/${name}`);
       const isNext = found[0]?.after === this.#blocks.at(-1)?.through;
-      if (!isNext) this.clear();
+      // A crash can leave a new file without a block, which is no gap.
+      if (found.length === 0) continue;
+      if (!isNext && role === 'owner') this.clear();
+      if (!isNext) this.#blocks = [];
       this.#blocks.push(...found);
     }
     const last = this.#blocks.at(-1);
-    if (last !== undefined && this.#read(last) === null) this.#blocks.pop();
+    if (role === 'owner' && last !== undefined && this.#read(last) === null) this.#blocks.pop();
   }
 
   /** The log index after which the stored changes start; null if there are no blocks. */
@@ -95,15 +111,28 @@ export class ChangeFiles {
     return this.#blocks.reduce((sum, { length }) => sum + length, 0);
   }
 
+  get summaries(): ChangeFileSummary[] {
+    const files = new Map<string, ChangeFileSummary>();
+    for (const { path, after, through, length, clockMs } of this.#blocks) {
+      const { from, bytes } = files.get(path) ?? { from: after, bytes: 0 };
+      files.set(path, { from, to: through, bytes: bytes + length, clockMs });
+    }
+    return [...files.values()];
+  }
+
   /**
    * Returns the next change records after log index `index`, reading only one block. The list of
    * records can be empty. Returns null if that block is damaged or does not exist.
    */
-  readAfter(index: Index): HistoryPart | null {
+  readAfter(index: Index): StoredPart | null {
     const block = this.#blocks.find(({ through }) => through > index);
     const records = block === undefined ? null : this.#read(block);
     if (block === undefined || records === null) return null;
-    return { records: records.filter((record) => record.index > index), through: block.through };
+    return {
+      records: records.filter((record) => record.index > index),
+      through: block.through,
+      clockMs: block.clockMs,
+    };
   }
 
   /**
@@ -123,20 +152,19 @@ export class ChangeFiles {
     const end = last === undefined ? 0 : last.position + HEADER_BYTES + last.length;
     const isNew =
       last === undefined || (end >= fileBytes && !isInTransaction && records.length > 0);
-    const path = isNew ? `${directory}/changes-${String(after).padStart(16, '0')}.log` : last.path;
+    const path = isNew ? changeFilePath(directory, after) : last.path;
     const position = isNew ? 0 : end;
     const payload = encodeRecords(records);
     const { length } = payload;
     const crc = checksum(payload);
     const clockMs = records.at(-1)?.clockMs ?? last?.clockMs ?? Math.floor(clock.calendar());
-    const header = new ByteWriter(HEADER_BYTES).u32(MAGIC).u32(length);
-    header.u53(after).u53(through).u53(clockMs).u32(crc).u32(checksum(header.view()));
+    const header = encodeHeader({ length, crc, after, through, clockMs });
     // If the new file already exists, it is left over from a write that failed, so remove it.
     if (isNew && disk.exists(path)) disk.remove(path);
     const file = disk.open(path, isNew ? 'create' : 'existing');
     try {
       file.write(payload, position + HEADER_BYTES);
-      file.write(header.view(), position);
+      file.write(header, position);
       this.#blocks.push({ path, position, length, crc, after, through, clockMs });
       const isFull = position + HEADER_BYTES + length >= fileBytes;
       yield isLast || isFull ? synced(file) : pause(clock);
@@ -190,6 +218,32 @@ export class ChangeFiles {
     const records = readRecords(reader);
     return reader.failed ? null : records;
   }
+}
+
+/** Returns the path of the file whose changes begin after that index. @internal */
+export function changeFilePath(directory: string, after: Index): string {
+  return `${directory}/changes-${String(after).padStart(16, '0')}.log`;
+}
+
+/** Encodes the block with the changes after log index `after`. @internal */
+export function encodeChangeBlock(
+  { records, through, clockMs }: StoredPart,
+  after: Index,
+): Uint8Array {
+  const payload = encodeRecords(records);
+  const fields = { length: payload.length, crc: checksum(payload), after, through, clockMs };
+  return Buffer.concat([encodeHeader(fields), payload]);
+}
+
+function encodeHeader({
+  length,
+  crc,
+  after,
+  through,
+  clockMs,
+}: Omit<Block, 'path' | 'position'>): Uint8Array {
+  const header = new ByteWriter(HEADER_BYTES).u32(MAGIC).u32(length);
+  return header.u53(after).u53(through).u53(clockMs).u32(crc).u32(checksum(header.view())).view();
 }
 
 /** Lists the blocks of a file, stopping at the first incomplete one. */

@@ -182,7 +182,13 @@ test('save() keeps the newest changes, however small the size limit is', () => {
 
 test('changes that snapshots have overtaken are handed over, and share one limit', () => {
   const disk = testDisk(clock);
-  const former = new FormerChanges({ disk, clock, logger: silentLogger, path: '/data/moved' });
+  const former = new FormerChanges({
+    disk,
+    clock,
+    logger: silentLogger,
+    path: '/data/moved',
+    directoryOf: () => '/data/none',
+  });
   const openAt = (index: number): ChangeHistory =>
     new ChangeHistory({ disk, clock, path: '/data' }, index, () => former.keep(1, '/data'));
   const starts = [0, 8, 100];

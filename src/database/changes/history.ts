@@ -93,7 +93,8 @@ export class ChangeHistory {
     if (index < this.after) return null;
     for (let after = index; after < this.#saved;) {
       const part = this.#files.readAfter(after);
-      if (part === null || part.records.length > 0) return part;
+      if (part === null) return null;
+      if (part.records.length > 0) return { records: part.records, through: part.through };
       after = part.through;
     }
     return this.#recentFrom(this.#firstAfter(index));

@@ -101,6 +101,11 @@ export function decodeHead(block: Uint8Array): BlockHead | null {
   return { kind, from, to, bytes: HEAD_BYTES + length };
 }
 
+/** Returns the checksum of a header, which covers that of the payload. */
+export function headSumOf(block: Uint8Array): number {
+  return new ByteReader(block, HEAD_SUM_AT).u32();
+}
+
 /** Whether a block has the bytes with which it was written. */
 export function isIntact(block: Uint8Array): boolean {
   if (decodeHead(block)?.bytes !== block.length) return false;

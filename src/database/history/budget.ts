@@ -32,7 +32,7 @@ export interface Undo {
 /** What a node has of one group. */
 export interface Holding {
   readonly group: GroupId;
-  /** Oldest first. */
+  /** The segments, and then the node's own files. Both are oldest first. */
   readonly files: readonly HistoryFile[];
   /** The size of its last `main.db`, if it was dropped or replaced. */
   readonly retiredBytes: number | null;
@@ -114,6 +114,7 @@ export function lackOfRoom(
 }
 
 function isNeeded(file: HistoryFile, { index }: Undo): boolean {
+  if (file.segment !== null) return false;
   return !file.isKnown || file.summary.through >= index;
 }
 

@@ -2,9 +2,10 @@ import type { Commit } from '../../base/pure/history.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { decodeEntry } from '../state/entry.ts';
 import { type Checkpoint, entriesOf } from './block.ts';
+import type { StoredBlock } from './history-file.ts';
 import { isWithin, type Moment, placeOf, timeText } from './moment.ts';
 import type { PageFile } from './page-file.ts';
-import { blocksOf, forward, rewind, type Source, startsOf, undo } from './past.ts';
+import { forward, rewind, type Source, startsOf, undo } from './past.ts';
 import { Replay } from './replay.ts';
 import { changesOf, readSchema } from './schema.ts';
 
@@ -91,9 +92,14 @@ async function firstIndex(
   { until, limit, isSchemaOnly }: Selection,
 ): Promise<number> {
   let [count, below] = [0, Infinity];
-  for (const stored of isSchemaOnly ? [] : (await blocksOf(source)).toReversed()) {
+  const blocks: StoredBlock[] = [];
+  for (const stored of isSchemaOnly ? [] : source.store.entries(source.group, -1)) {
+    blocks.push(stored);
     if (source.pace.isDue) await source.pace.pause();
-    const block = stored.kind === 'entries' && isWithin(stored.from, until) ? stored.read() : null;
+  }
+  for (const stored of blocks.toReversed()) {
+    if (source.pace.isDue) await source.pace.pause();
+    const block = isWithin(stored.from, until) ? stored.read() : null;
     if (block === null) continue;
     for (const { index, data } of entriesOf(block)) {
       const entry = decodeEntry(data);

@@ -1,9 +1,19 @@
 import type { Disk } from '../../base/disk/disk.ts';
 import type { Index } from '../../replication/raft/entry.ts';
-import { type BlockHead, type Checkpoint, decodeHead, HEAD_BYTES, isIntact } from './block.ts';
+import {
+  type BlockHead,
+  type Checkpoint,
+  decodeHead,
+  HEAD_BYTES,
+  headSumOf,
+  isIntact,
+} from './block.ts';
+import type { IndexRange } from './ranges.ts';
 
 /** A block on disk. */
 export interface StoredBlock extends BlockHead {
+  /** Equal blocks have the same. */
+  readonly headSum: number;
   /** Returns the whole block, or null if it is damaged or has been deleted. */
   read(): Uint8Array | null;
 }
@@ -21,12 +31,15 @@ export interface Summary {
 /** A file of blocks. Only the process that has created it appends to it, so its end may be torn. */
 export class HistoryFile {
   readonly path: string;
+  /** Its range if it is a segment, or null if this node has recorded it. */
+  readonly segment: IndexRange | null;
   readonly #disk: Disk;
   #summary: Summary | null = null;
   /** No block before this position goes beyond this log index. */
   #skipped = { position: 0, through: 0 };
 
-  constructor(disk: Disk, path: string) {
+  constructor(disk: Disk, path: string, segment: IndexRange | null = null) {
+    this.segment = segment;
     this.#disk = disk;
     this.path = path;
   }
@@ -73,7 +86,12 @@ export class HistoryFile {
         const [position, head] = [at, decodeHead(bytes.subarray(0, file.read(bytes, at)))];
         if (head === null || position + head.bytes > size) break;
         at += head.bytes;
-        if (head.to.index > after) blocks.push({ ...head, read: () => this.#read(position, head) });
+        if (head.to.index > after)
+          blocks.push({
+            ...head,
+            headSum: headSumOf(bytes),
+            read: () => this.#read(position, head),
+          });
         else if (blocks.length === 0) this.#skipped = { position: at, through: after };
       }
     } finally {

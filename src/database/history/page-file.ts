@@ -106,6 +106,11 @@ export class PageFile implements BaseFile, Disposable {
   /** Takes the size from page 1, at the end of a transaction. Yields after each step. */
   *commit(): Generator<void> {
     const pageCount = this.#chunkOf(this.#load(1, false)).readUInt32BE(PAGE_BYTES + PAGE_COUNT_AT);
+    yield* this.resize(pageCount);
+  }
+
+  /** Sets the number of pages. Yields after each step. */
+  *resize(pageCount: number): Generator<void> {
     // If the database grows again, a page that no entry writes must consist of zeros.
     for (let page = pageCount + 1; page <= this.pageCount; page++) {
       this.#edit(page, true);

@@ -1,6 +1,8 @@
 /**
  * Rebuilds an earlier state from a node's own disk: copies `main.db`, undoes checkpoints back to
  * the last one before the moment, checks all pages, and replays the entries from there.
+ * A moment that another node has recorded takes more steps: a replay up to the end of each segment
+ * on the way, and then the undo blocks of that segment.
  *
  * Checkpoints may change `main.db` during the copy. That does no harm: each writes its undo blocks
  * first, and these hold old bytes, so applying them to a page that still has those changes nothing.
@@ -19,12 +21,15 @@ import { StoredPages } from '../../sqlite/pages/stored-pages.ts';
 import { decodeEntry } from '../state/entry.ts';
 import { stateOf } from '../state/metadata.ts';
 import { type Checkpoint, entriesOf, payloadOf, type Point } from './block.ts';
+import type { StoredSegment } from './group-history.ts';
 import { checkpointsIn, type StoredBlock } from './history-file.ts';
-import { isWithin, type Moment, momentText, placeOf } from './moment.ts';
+import { isWithin, LATEST, type Moment, momentText, placeOf } from './moment.ts';
 import type { Pace } from './pace.ts';
 import type { PageFile } from './page-file.ts';
+import { coversIndex } from './ranges.ts';
 import { checkpointOf, type SavedPages } from './recorder.ts';
 import { type Rebuilt, Replay } from './replay.ts';
+import { recordedIn, usableSegments } from './segments.ts';
 import type { HistoryStore } from './store.ts';
 
 const PAGES_PER_TURN = 128;
@@ -37,6 +42,13 @@ export interface Source {
   /** The last entry of the database, or null if this node may have missed it. */
   readonly end: Pick<Point, 'index' | 'digest'> | null;
   readonly pace: Pace;
+}
+
+/** The way to a state: back to a checkpoint of this node, and from there through segments. */
+interface RewindRoute {
+  readonly own: Checkpoint;
+  /** Each leads to the state `index`. */
+  readonly steps: readonly { readonly segment: StoredSegment; readonly index: Index }[];
 }
 
 /** Lists the blocks that go beyond the log index `after`, as they were written. */
@@ -55,8 +67,34 @@ export async function blocksOf(
 /** Returns the checkpoints from which a replay can start, oldest first. */
 export async function startsOf(source: Source): Promise<Checkpoint[]> {
   const [{ index }, present] = [checkpointOf(source.saved), presentOf(source)];
-  const earlier = [...checkpointsIn(await blocksOf(source))].filter((one) => one.index < index);
+  const { store, group, pace } = source;
+  const blocks = await blocksOf(source);
+  const all = [...checkpointsIn(blocks)];
+  for (const segment of usableSegments(recordedIn(blocks, index), store.segments(group))) {
+    all.push(...checkpointsIn(segment.blocks(-1)));
+    if (pace.isDue) await pace.pause();
+  }
+  const earlier = all.filter((one) => one.index < index).sort((a, b) => a.index - b.index);
   return present === null ? earlier : [...earlier, present];
+}
+
+async function routeTo(source: Source, start: Checkpoint): Promise<RewindRoute> {
+  const direct = { own: start, steps: [] };
+  const segments = source.store.segments(source.group);
+  if (!coversIndex(segments, start.index)) return direct;
+  const present = checkpointOf(source.saved);
+  const recorded = recordedIn(await blocksOf(source), present.index);
+  const ranges = [{ ...recorded.tail, start: present }, ...recorded.intervals];
+  const usable = usableSegments(recorded, segments);
+  const steps: RewindRoute['steps'][number][] = [];
+  for (let { index } = start; ;) {
+    const own = ranges.find((range) => coversIndex([range], index));
+    if (own !== undefined) return { own: own.start, steps };
+    const segment = usable.find(({ from, to }) => from <= index && index < to);
+    if (segment === undefined) return direct;
+    steps.unshift({ segment, index });
+    index = segment.to;
+  }
 }
 
 /** Returns the present checkpoint, if a replay can start from it. */
@@ -89,13 +127,15 @@ export async function rewind(source: Source, start: Checkpoint, pages: PageFile)
   const { saved, pace } = source;
   const inOrder = saved instanceof MainFile ? saved.inOrder(saved) : saved;
   const piece = new Uint8Array(PAGES_PER_TURN * PAGE_BYTES);
-  for (let first = 1; first <= start.pageCount; first += PAGES_PER_TURN) {
-    const count = Math.min(PAGES_PER_TURN, Math.min(start.pageCount, saved.pageCount) - first + 1);
+  const route = await routeTo(source, start);
+  const { pageCount } = route.own;
+  for (let first = 1; first <= pageCount; first += PAGES_PER_TURN) {
+    const count = Math.min(PAGES_PER_TURN, Math.min(pageCount, saved.pageCount) - first + 1);
     for (let at = 0; at < count; at++) inOrder.read(first + at, piece, at * PAGE_BYTES);
     if (count > 0) pages.fill(first, piece.subarray(0, count * PAGE_BYTES));
     await pace.pause();
   }
-  await undo(source, start, pages);
+  await follow(source, { ...route, start }, pages);
   let sum = 0;
   for (let first = 1; first <= start.pageCount; first += PAGES_PER_TURN) {
     sum = pages.sum(first, Math.min(PAGES_PER_TURN, start.pageCount - first + 1), sum);
@@ -107,10 +147,39 @@ export async function rewind(source: Source, start: Checkpoint, pages: PageFile)
 
 /** Applies the undo blocks back to `start`, and returns whether all of them were intact. */
 export async function undo(source: Source, start: Checkpoint, pages: PageFile): Promise<boolean> {
+  return follow(source, { ...(await routeTo(source, start)), start }, pages);
+}
+
+async function follow(
+  source: Source,
+  { own, steps, start }: RewindRoute & { readonly start: Checkpoint },
+  pages: PageFile,
+): Promise<boolean> {
   const { pace } = source;
-  const blocks = (await blocksOf(source, start.index)).filter(
-    ({ kind, from }) => kind === 'undo' && from.index >= start.index,
-  );
+  let reached = own;
+  // A segment may end with entries that follow a seal.
+  const replayTo = (index: Index): Promise<void> =>
+    forward({ ...source, end: null }, new Replay(pages, reached, { ...LATEST, index }));
+  let isComplete = await applyUndo(await blocksOf(source, own.index), own, { pages, pace });
+  for (const { segment, index } of steps) {
+    await replayTo(segment.to);
+    const blocks = segment.blocks(-1);
+    const next = [...checkpointsIn(blocks)].findLast((one) => one.index <= index);
+    if (next === undefined)
+      throw new QuorliteError('not-kept', 'that part of the history has just been deleted');
+    if (!(await applyUndo(blocks, next, { pages, pace }))) isComplete = false;
+    reached = next;
+  }
+  await replayTo(start.index);
+  return isComplete;
+}
+
+async function applyUndo(
+  all: readonly StoredBlock[],
+  start: Checkpoint,
+  { pages, pace }: { readonly pages: PageFile; readonly pace: Pace },
+): Promise<boolean> {
+  const blocks = all.filter(({ kind, from }) => kind === 'undo' && from.index >= start.index);
   let isComplete = true;
   for (const stored of blocks.toReversed()) {
     // A crash can tear the blocks of a checkpoint that never took effect.
@@ -119,7 +188,7 @@ export async function undo(source: Source, start: Checkpoint, pages: PageFile): 
     else pages.change(payloadOf(block), start.pageCount);
     await pace.pause();
   }
-  pages.pageCount = start.pageCount;
+  for (const _ of pages.resize(start.pageCount)) if (pace.isDue) await pace.pause();
   return isComplete;
 }
 
@@ -135,11 +204,11 @@ export async function forward(
   replay: BlockTaker,
 ): Promise<void> {
   const isAtEnd = (): boolean => replay.isDone || replay.read.index >= (end?.index ?? Infinity);
-  for (const stored of store.blocks(group, replay.read.index)) {
+  for (const stored of store.entries(group, replay.read.index)) {
     if (isAtEnd()) return;
     const { index } = replay.read;
     // After a restart, the entries since the last checkpoint are written again.
-    const fits = stored.kind === 'entries' && stored.from.index <= index && index < stored.to.index;
+    const fits = stored.from.index <= index && index < stored.to.index;
     const block = fits ? stored.read() : null;
     if (block !== null) for (const _ of replay.take(block)) if (pace.isDue) await pace.pause();
     if (block !== null || pace.isDue) await pace.pause();

@@ -1,3 +1,5 @@
+// tidy-allow sizes: every change of the files must keep one account of their space
+
 /**
  * The history of all databases on one node. History never stops a node, and never makes a write
  * fail: after any error, the node gives up the history of that database and begins anew.
@@ -23,8 +25,16 @@ import {
   type Space,
   type Undo,
 } from './budget.ts';
+import {
+  entryBlocks,
+  insertSegment,
+  recordedBlocks,
+  segmentsIn,
+  type StoredSegment,
+} from './group-history.ts';
 import { checkpointsIn, HistoryFile, type StoredBlock } from './history-file.ts';
 import type { Pace } from './pace.ts';
+import type { IndexRange } from './ranges.ts';
 
 /** A file is closed at this size. Deleting a larger one would not free its space at once. */
 const FILE_BYTES = 4_194_304;
@@ -53,6 +63,8 @@ const UNUSED_MS = 120_000;
 const RETIRED_KINDS = ['db', 'state', 'state.next', 'db-wal'];
 
 const NAME = /^(\d+)(?:-(\d+)\.log|\.db|\.state|\.state\.next|\.db-wal)$/;
+
+const SEGMENT = /^(\d+)-(\d+)-(\d+)\.past$/;
 
 /** An empty file that reserves an undo. */
 const MARKER = /^(\d+)-(\d+)\.(undo|load)$/;
@@ -85,6 +97,13 @@ export interface HistoryStoreOptions {
   readonly temporaryPath: string | null;
 }
 
+/** Synced files with the end of a group, from another node. */
+export interface FetchedEnd {
+  readonly entries: string;
+  /** If given, it replaces this node's `main.db`, and all that the node has recorded. */
+  readonly base: { readonly db: string; readonly state: string } | null;
+}
+
 interface Kept extends Holding {
   readonly files: HistoryFile[];
   readonly unsynced: Set<HistoryFile>;
@@ -102,6 +121,8 @@ interface Kept extends Holding {
 export class HistoryStore {
   /** Returns how long a database keeps history, or null if the database is not known yet. */
   keepingOf: (group: GroupId) => Keeping | null = () => null;
+  /** A replaceable callback for each group whose history an error has deleted. */
+  onGivenUp: (group: GroupId) => void = () => {};
   /** How many files were deleted before their time, because of the limit, the disk or an error. */
   givenUp = 0;
   readonly options: HistoryStoreOptions;
@@ -111,6 +132,8 @@ export class HistoryStore {
   /** The groups that the present round of sweeps has yet to visit. */
   #unswept: GroupId[] = [];
   readonly #urgent: GroupId[] = [];
+  /** Up to which log index each group has given way for space. That is not fetched again. */
+  readonly #evicted = new Map<GroupId, Index>();
   #serial = 0;
   #timer: Timer | null = null;
   #warnAt = 0;
@@ -125,6 +148,9 @@ export class HistoryStore {
       const [, owner, index, kind] = MARKER.exec(name) ?? [];
       if (kind === 'undo' || kind === 'load')
         this.#setUndo(this.#keptOf(Number(owner)), { kind, index: Number(index), bytes: 0 });
+      const [, holder, from, to] = SEGMENT.exec(name) ?? [];
+      if (holder !== undefined)
+        this.#addSegment(Number(holder), { from: Number(from), to: Number(to) });
       const [, group, serial] = NAME.exec(name) ?? [];
       if (group === undefined) continue;
       const kept = this.#keptOf(Number(group));
@@ -150,19 +176,72 @@ export class HistoryStore {
     return this.options.bytesMax !== 0 && (this.keepingOf(group)?.windowMs ?? 1) > 0;
   }
 
+  /** Returns the size and the duration at which a file of a group ends. */
+  fileLimitsOf(group: GroupId): { readonly bytes: number; readonly spanMs: number } {
+    const bytesMax = this.options.bytesMax ?? HISTORY_BYTES;
+    const spanMs = (this.keepingOf(group)?.windowMs ?? Infinity) / FILES_PER_WINDOW;
+    return { bytes: Math.min(FILE_BYTES, bytesMax / FILES_PER_WINDOW), spanMs };
+  }
+
+  /** Whether a segment is worth fetching: nothing as new has had to give way. */
+  wouldKeep(group: GroupId, { from }: IndexRange): boolean {
+    return this.records(group) && from >= (this.#evicted.get(group) ?? 0);
+  }
+
+  /** Takes the synced file `source` as a segment. @throws {QuorliteError} `disk`, `disk-full` */
+  adoptSegment(group: GroupId, range: IndexRange, source: string): void {
+    const { disk, path } = this.options;
+    if (!disk.exists(path)) this.#makeFolder();
+    if (this.segments(group).some(({ from, to }) => from === range.from && to === range.to)) return;
+    disk.rename(source, this.#segmentPath(group, range));
+    disk.syncDirectory(path);
+    const { bytes } = this.#addSegment(group, range).summary;
+    // That visits all groups, so the next sweep accounts for a small file.
+    if (bytes >= this.fileLimitsOf(group).bytes / 4) this.#makeRoom();
+  }
+
+  /** Whether another node's last state of a group fits. Only an undo displaces other history. */
+  hasRoomForEnd(group: GroupId, { bytes, undo }: { bytes: number; undo: Undo | null }): boolean {
+    if (!this.records(group)) return false;
+    if (!this.options.disk.exists(this.options.path)) this.#makeFolder();
+    const others = [...this.#groups.values()].filter((one) => one.group !== group);
+    const wanted = { group, files: [], retiredBytes: bytes, undo };
+    if (undo !== null) return lackOfRoom(wanted, others, this.#space()) === null;
+    return !this.#evicted.has(group) && excessOf(others, this.#space()).bytes + bytes <= 0;
+  }
+
+  /** Takes the end of a group that was dropped or replaced. @throws {QuorliteError} `disk` */
+  adoptEnd(group: GroupId, { entries, base }: FetchedEnd): void {
+    const { disk, path } = this.options;
+    const kept = this.#keptOf(group);
+    if (base !== null) {
+      this.#setUndo(kept, null);
+      for (const file of kept.files.filter(({ segment }) => segment === null))
+        this.#drop(kept, file);
+      for (const kind of RETIRED_KINDS.toReversed()) this.#remove(`${path}/${group}.${kind}`);
+      // After a crash, no old file may stand beside a new one, and no state beside a missing `db`.
+      for (const kind of ['db', 'state'] as const) {
+        disk.syncDirectory(path);
+        disk.rename(base[kind], `${path}/${group}.${kind}`);
+      }
+      kept.retiredBytes = this.#sizeOf(`${path}/${group}.db`);
+    }
+    const file = new HistoryFile(disk, this.#nextPath(group));
+    disk.rename(entries, file.path);
+    disk.syncDirectory(path);
+    kept.files.push(file);
+  }
+
   /** Appends a block, but does not sync it. */
   append(group: GroupId, block: Uint8Array): void {
     const { disk, clock, path } = this.options;
     const kept = this.#keptOf(group);
-    const spanMs = (this.keepingOf(group)?.windowMs ?? Infinity) / FILES_PER_WINDOW;
-    const bytesMax = this.options.bytesMax ?? HISTORY_BYTES;
-    const fileBytes = Math.min(FILE_BYTES, bytesMax / FILES_PER_WINDOW);
+    const { spanMs, bytes: fileBytes } = this.fileLimitsOf(group);
     try {
       const isOld = clock.now() - (kept.open?.sinceMs ?? 0) > spanMs;
       if (kept.open === null || isOld || kept.open.file.summary.bytes >= fileBytes) {
         if (!disk.exists(path)) this.#makeFolder();
-        const name = `${group}-${String(++this.#serial).padStart(12, '0')}.log`;
-        kept.open = { file: HistoryFile.create(disk, `${path}/${name}`), sinceMs: clock.now() };
+        kept.open = { file: HistoryFile.create(disk, this.#nextPath(group)), sinceMs: clock.now() };
         kept.files.push(kept.open.file);
       }
       kept.open.file.append(block);
@@ -217,17 +296,29 @@ export class HistoryStore {
     }
   }
 
-  /** Lists the blocks of a database that go beyond log index `after`, as they were written. */
-  *blocks(group: GroupId, after: Index = -1): Generator<StoredBlock> {
-    const files = this.#groups.get(group)?.files ?? [];
-    for (const file of files.slice()) if (files.includes(file)) yield* file.blocks(after);
+  /** Lists the blocks beyond log index `after` that this node has recorded, in that order. */
+  blocks(group: GroupId, after: Index = -1): Generator<StoredBlock> {
+    return recordedBlocks(this.#groups.get(group)?.files ?? [], after);
+  }
+
+  /** Lists the blocks of entries beyond `after`, with those of the segments. */
+  entries(group: GroupId, after: Index): Generator<StoredBlock> {
+    return entryBlocks(this.#groups.get(group)?.files ?? [], after);
+  }
+
+  /** Returns the segments of a group, by their beginning. */
+  segments(group: GroupId): StoredSegment[] {
+    return segmentsIn(this.#groups.get(group)?.files ?? []);
   }
 
   /** Returns the first checkpoint from which the entries are kept, or null. */
   oldest(group: GroupId): Checkpoint | null {
     const kept = this.#groups.get(group);
     if (kept === undefined) return null;
-    if (kept.oldest === null) [kept.oldest = null] = checkpointsIn(this.blocks(group));
+    if (kept.oldest !== null) return kept.oldest;
+    const [own = null] = checkpointsIn(this.blocks(group));
+    const [fetched = null] = checkpointsIn(this.segments(group)[0]?.blocks(-1) ?? []);
+    kept.oldest = (fetched?.index ?? Infinity) < (own?.index ?? Infinity) ? fetched : own;
     return kept.oldest;
   }
 
@@ -263,6 +354,10 @@ export class HistoryStore {
     return null;
   }
 
+  undoOf(group: GroupId): Undo | null {
+    return this.#groups.get(group)?.undo ?? null;
+  }
+
   standingOf(group: GroupId): Standing {
     const kept = this.#groups.get(group);
     if (kept === undefined) return 'none';
@@ -287,8 +382,8 @@ export class HistoryStore {
   }
 
   /**
-   * Gives a database that comes back to this node the files that `retire` took. The copy that
-   * replaces them then adds its undo blocks, so the earlier history stays usable.
+   * Gives a database that comes back to this node the files that release 0.4 has kept. The
+   * copy that replaces them then adds its undo blocks, so the earlier history stays usable.
    */
   reinstate(group: GroupId, directory: string): void {
     const { disk, path } = this.options;
@@ -307,6 +402,21 @@ export class HistoryStore {
     this.options.logger.warn?.('This node has given up the history of a database', fields);
     this.givenUp++;
     this.#clear(group);
+    this.onGivenUp(group);
+  }
+
+  /** Deletes the history of a group that other nodes keep from now on. */
+  discard(group: GroupId): void {
+    const { disk, path } = this.options;
+    this.#evicted.delete(group);
+    if (!this.#groups.has(group)) return;
+    this.#clear(group);
+    try {
+      // The group may return, and its new `main.db` would not fit the old files.
+      disk.syncDirectory(path);
+    } catch (error) {
+      this.options.logger.warn?.('Cannot delete old history', { reason: messageOf(error) });
+    }
   }
 
   /** Makes the next sweep visit groups out of turn, such as those that were erased. */
@@ -365,11 +475,16 @@ export class HistoryStore {
         isExpired(clock, summary.newestMs, ageMs) && isExpired(clock, summary.lastMs, ageMs);
       for (const file of kept.files.slice()) {
         if (!file.isKnown && clock.now() > readUntil) break;
-        if (isOld(file) && file === kept.files[0]) this.#removeOldest(kept);
+        if (!isOld(file)) continue;
+        // A newer segment may stand before the node's oldest file.
+        if (file === kept.files[0]) this.#removeOldest(kept);
+        else if (file === kept.files.find(({ segment }) => segment === null))
+          this.#drop(kept, file);
       }
     }
     // These visit all groups, so they wait for the end of a round while the disk has room.
     if (this.#unswept.length > 0 && this.#space().freeBytes >= FREE_BYTES.history) return;
+    for (const group of this.#evicted.keys()) if (!this.records(group)) this.#evicted.delete(group);
     this.#releaseUndos();
     this.#makeRoom();
   }
@@ -412,6 +527,9 @@ export class HistoryStore {
         logger.warn?.('This node deletes history early, for its limit or for free space', fields);
       }
       const before = bytesOf(kept);
+      const [oldest] = kept.files;
+      const through = oldest?.isKnown === true ? oldest.summary.through : 0;
+      this.#evicted.set(kept.group, Math.max(through, this.#evicted.get(kept.group) ?? 0));
       this.#removeOldest(kept);
       freed += before - bytesOf(kept);
       this.givenUp++;
@@ -443,13 +561,34 @@ export class HistoryStore {
     return `${this.options.path}/${group}-${index}.${kind}`;
   }
 
-  #removeOldest(kept: Kept): void {
-    const { group } = kept;
-    const file = kept.files.shift();
+  #nextPath(group: GroupId): string {
+    return `${this.options.path}/${group}-${String(++this.#serial).padStart(12, '0')}.log`;
+  }
+
+  #segmentPath(group: GroupId, { from, to }: IndexRange): string {
+    return `${this.options.path}/${group}-${from}-${to}.past`;
+  }
+
+  #addSegment(group: GroupId, range: IndexRange): HistoryFile {
+    const kept = this.#keptOf(group);
+    const file = new HistoryFile(this.options.disk, this.#segmentPath(group, range), range);
+    insertSegment(kept.files, file, range);
+    kept.oldest = null;
+    return file;
+  }
+
+  #drop(kept: Kept, file: HistoryFile): void {
+    kept.files.splice(kept.files.indexOf(file), 1);
     kept.oldest = null;
     if (file === kept.open?.file) kept.open = null;
-    if (file !== undefined) kept.unsynced.delete(file);
-    if (file !== undefined) this.#remove(file.path);
+    kept.unsynced.delete(file);
+    this.#remove(file.path);
+  }
+
+  #removeOldest(kept: Kept): void {
+    const { group } = kept;
+    const [file] = kept.files;
+    if (file !== undefined) this.#drop(kept, file);
     if (kept.files.length > 0 || kept.undo !== null) return;
     for (const kind of RETIRED_KINDS) this.#remove(`${this.options.path}/${group}.${kind}`);
     kept.retiredBytes = null;

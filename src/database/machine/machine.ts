@@ -363,6 +363,7 @@ export class DatabaseMachine implements Machine {
       this.#pageSource?.restart();
       this.#adoptTip();
       this.#isBroken = false;
+      this.#options.onSnapshot?.();
       done(mark.index);
     });
   }

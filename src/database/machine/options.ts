@@ -30,6 +30,8 @@ export interface DatabaseMachineOptions {
   readonly makeLongWork: (versions: PageVersions) => LongWork;
   /** Default: the database has no history. */
   readonly makeRecorder?: ((main: MainFile) => Recorder | null) | undefined;
+  /** Called when a snapshot has replaced the database. */
+  readonly onSnapshot?: (() => void) | undefined;
   /** See `KeptChangesOptions`. */
   readonly handOverChanges?: (() => void) | undefined;
 }

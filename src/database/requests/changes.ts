@@ -73,6 +73,8 @@ export interface FormerNodes {
   readonly nodes:
     | { readonly kind: 'members' }
     | { readonly kind: 'placed'; readonly ids: readonly NodeId[] };
+  /** Whether another node may have changes before `index` that this one has yet to fetch. */
+  readonly mayLackBefore: (index: Index) => boolean;
   /** Carries the question that a member would get. */
   readonly ask: Rpc['ask'];
 }
@@ -192,7 +194,11 @@ export class Changes {
     const ids = this.#idsOf(former, silent);
     const parts = await Promise.all(ids.map((to) => this.#ask(to, OLDEST, via)));
     const oldest = Math.min(reach, ...startsIn(parts));
-    return oldest < reach ? this.#oldestBefore(oldest, silent) : reach;
+    if (oldest < reach) return this.#oldestBefore(oldest, silent);
+    const missed =
+      former.nodes.kind === 'placed' ? ids.filter((_, at) => parts[at] === 'no-answer') : silent;
+    if (missed.length > 0 && former.mayLackBefore(reach)) throw mayBeginEarlier(reach, missed);
+    return reach;
   }
 
   /**
@@ -279,10 +285,14 @@ export class Changes {
   *#keepers(
     silent: readonly NodeId[],
   ): Generator<{ readonly to: NodeId; readonly via: Pick<Rpc, 'ask'> }> {
-    for (const to of this.#others) yield { to, via: this.#options.rpc };
     const former = this.#options.former?.() ?? null;
+    const self = this.#options.self();
+    if (former !== null) yield { to: self, via: former };
+    for (const to of this.#others) yield { to, via: this.#options.rpc };
     if (former === null) return;
-    for (const to of this.#idsOf(former, silent)) yield { to, via: former };
+    for (const to of this.#idsOf(former, silent)) if (to !== self) yield { to, via: former };
+    // A former node may have handed its changes to this one meanwhile.
+    yield { to: self, via: former };
   }
 
   /** Returns the nodes to ask for earlier changes. `silent` members have just failed to answer. */
@@ -332,6 +342,12 @@ export class Changes {
 
 function startsIn(answers: readonly (HistoryPart | string)[]): Index[] {
   return answers.flatMap((part) => (typeof part === 'string' ? [] : part.through));
+}
+
+function mayBeginEarlier(index: Index, silent: readonly NodeId[]): QuorliteError {
+  const text = `Cannot find the oldest changes: ${silent.join(', ')} did not answer`;
+  const remedy = `Try again later, remove a node that is lost, or start after entry ${index}`;
+  return new QuorliteError('not-kept', `${text}. ${remedy}`, { reason: 'unreachable' });
 }
 
 function notReachable(index: Index, silent: readonly NodeId[]): QuorliteError {

@@ -51,6 +51,7 @@ export const FORMAT_OF = {
   teams: 4,
   volumes: 5,
   orders: 5,
+  past: 5,
   usage: 5,
 } as const;
 

@@ -72,12 +72,14 @@ export const TOPIC = {
   relay: 43,
   /** Sends back a piece of a long answer to `relay`. */
   relayPiece: 44,
-  /** Asks a node for the changed rows of a database that has moved away from it. */
+  /** Asks a node for the changed rows in its files, without waking the database. */
   formerChanges: 45,
   /** Asks a node for data that the archive lacks. It uses the channel for bulk data. */
   archive: 32_796,
   /** Asks a node for the first bytes of an object, as its own directory of the archive has it. */
   archiveSample: 130,
+  /** Offers, copies or hands over the past of a database. It uses the channel for bulk data. */
+  past: 32_810,
   /** Carries the application's proxied connections. It uses the channel for bulk data. */
   proxy: 32_800,
   /** A one-way chain replication message that carries no log entries. */

@@ -107,6 +107,15 @@ export function* readState(
   return { mark: { index: record.index, digest: record.digest, metadata }, sums };
 }
 
+/** Reads the index and the metadata of a trailer, without checking them. @throws as `readState` */
+export function peekState(file: DiskFile): Pick<StateMark, 'index' | 'metadata'> {
+  const recordAt = file.size() - RECORD_BYTES;
+  const record = readExactly(file, new Uint8Array(RECORD_BYTES), recordAt);
+  const { index, metadataBytes } = decodeRecord(record);
+  const metadata = new Uint8Array(Math.min(metadataBytes, recordAt));
+  return { index, metadata: readExactly(file, metadata, recordAt - metadataBytes) };
+}
+
 /** Encodes the fixed-length record at the end of the file. The caller prepends the checksum. */
 function encodeRecord({ mark, sums }: StoredState): Uint8Array {
   const { index, digest, metadata } = mark;

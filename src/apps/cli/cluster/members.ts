@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 
 import { isOutcomeUnknown } from '../../../base/pure/error-table.ts';
-import { hasCode, QuorliteError } from '../../../base/pure/errors.ts';
+import { hasCode, messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import type { Cluster } from '../../../sdk/api/cluster.ts';
 import { type NodeDocument, type NodeInfo, toNode } from '../../../sdk/remote/administration.ts';
 import type { HttpPort } from '../../../sdk/remote/http-port.ts';
@@ -44,8 +44,6 @@ export async function remove(options: RemoveOptions, id: string): Promise<number
   await using port = await connectTo(options);
   const report = await glanceAt(port);
   const isPlaced = report !== null && hasPlacement(report);
-  if (isPlaced && report.nodes.some((node) => node.id === id))
-    console.error(`Warning: ${id} takes its part of the history of databases with "copies" along.`);
   if (!options.yes && !(await confirm(`Remove ${id} from the cluster for good?`)))
     throw unconfirmed(`remove ${id}`);
   if (isPlaced) await removeWatching(port, id, options.wait);
@@ -82,7 +80,7 @@ export async function removeWithin(
       if (hasCode(error, 'no-leader')) throw withRemedy(error, true, NO_LEADER);
       const mayGoOn = isOutcomeUnknown(error) || hasCode(error, 'timeout');
       if (!mayGoOn || performance.now() >= deadline) throw withRemedy(error, mayGoOn, MAY_GO_ON);
-      console.error(`Still waiting for the removal of ${id}`);
+      console.error(`Still waiting for the removal of ${id}: ${messageOf(error)}`);
       await setTimeout(RETRY_MS);
     }
   }

@@ -30,7 +30,7 @@ export interface Placement {
   readonly goal: readonly Incarnation[] | null;
   /** Those of earlier goals of the present move. */
   readonly others: readonly Incarnation[];
-  /** Those that it has left. They keep its history and its changed rows for a while. */
+  /** Those that it has left. They may have yet to hand over its past. */
   readonly former: readonly Incarnation[];
   /** A committed entry of its log at which `nodes` were its members. */
   readonly settled: Position;

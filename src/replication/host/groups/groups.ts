@@ -94,6 +94,8 @@ const WAITING_MAX = 256;
 export class Groups {
   /** A replaceable callback that tells whether this node knows every group that node `id` is in. */
   knowsGroupsOf: (id: NodeId) => boolean = () => true;
+  /** A replaceable callback; see `MembershipPort.whyNeeded`. */
+  whyNeeded: (id: NodeId) => string | null = () => null;
   /**
    * A replaceable callback for each group that wakes, or whose log has grown on other nodes. A
    * sleeping group's log does not change.

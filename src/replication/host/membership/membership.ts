@@ -31,6 +31,8 @@ export interface MembershipPort {
   readonly absence: Absence;
   /** Whether node `id` is still a member of any database, and so cannot leave the cluster. */
   readonly isNeeded: (id: NodeId) => boolean;
+  /** Returns a sentence on what else the removal of node `id` waits for, or null. */
+  readonly whyNeeded?: (id: NodeId) => string | null;
   /** Returns this node's replica of the group that defines the cluster's members. */
   readonly clusterReplica: () => Replica | undefined;
   /** Calls `done` with true once `follow` has been told of all earlier decisions. */
@@ -402,7 +404,8 @@ export class Membership {
         this.#whenGone(member, deadline, done);
       });
     } else {
-      done(`timeout: Node ${member.id} is not removed yet. It will leave once no database uses it`);
+      const reason = this.#port.whyNeeded?.(member.id) ?? 'It will leave once no database uses it';
+      done(`timeout: Node ${member.id} is not removed yet. ${reason}`);
     }
   }
 

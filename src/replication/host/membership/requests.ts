@@ -13,6 +13,9 @@ import { encodeJoinAnswer, type Fields, joiningIn, parseFields } from './join.ts
 import type { Membership } from './membership.ts';
 import type { JoinGuard } from './participation.ts';
 
+/** This part of a forwarded removal's time is left for the answer that says why it waits. */
+const ANSWER_SHARE = 0.1;
+
 /** The state that a cluster member needs to handle join and remove requests. */
 export interface MemberContext {
   readonly cluster: ClusterId;
@@ -130,7 +133,9 @@ export class ClusterRequests {
       // A request for a former member may be the retry of one whose response was lost.
       const { members, departed = [] } = membership.config;
       if ([...members, ...departed].some((one) => one.id === id)) {
-        membership.remove(id, deadline, (outcome) => answer(outcome, NO_BYTES));
+        const leftMs = deadline - this.#ports.clock.now();
+        const earlyMs = fields['forwarded'] === true ? leftMs * ANSWER_SHARE : 0;
+        membership.remove(id, deadline - earlyMs, (outcome) => answer(outcome, NO_BYTES));
         return;
       }
       const ids = members.map((member) => member.id).join(', ');

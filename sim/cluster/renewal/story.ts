@@ -1,0 +1,139 @@
+/** The story in which every node is restarted and then replaced. `promises.ts` has its model. */
+
+import { decodeText } from '../../../src/base/pure/bytes.ts';
+import { QuorliteError } from '../../../src/base/pure/errors.ts';
+import { Calls } from '../../../src/replication/peer/calls.ts';
+import { TOPIC } from '../../../src/replication/replica/topics.ts';
+import type { Cluster } from '../cluster.ts';
+import { Faults } from '../faults.ts';
+import type { Machine, Running } from '../machine.ts';
+import { idsIn } from '../rows.ts';
+import type { States } from '../states.ts';
+import { MOVABLE, PromisedPast } from './promises.ts';
+
+/** A node that runs this long without a fault has fetched what it lacked. */
+const CALM_MS = 12_000;
+
+/** How long one step of the operator may take, under faults. */
+const STEP_MS = 120_000;
+
+/** Each answer with a part of the past takes this long, as if the past were large. */
+const TRANSFER_MS = 250;
+
+/** Runs the story. */
+export async function tellRenewal(cluster: Cluster, states: States): Promise<void> {
+  const call = Reflect.get(Calls.prototype, 'call');
+  Calls.prototype.call = function (this: Calls, to, question, done): () => void {
+    const isTransfer =
+      question.topic === TOPIC.past && decodeText(question.body).includes('"read"');
+    if (!isTransfer) return call.call(this, to, question, done);
+    const nodes = cluster.machines.map(({ running }) => running && states.partsOf(running));
+    const clock = nodes.find((parts) => parts?.node.opened.calls === this)?.clock;
+    cluster.world.count('pieces of the past fetched');
+    return call.call(this, to, question, (result) =>
+      clock === undefined ? done(result) : void clock.after(TRANSFER_MS, () => done(result)),
+    );
+  };
+  try {
+    await tell(cluster);
+  } finally {
+    Object.assign(Calls.prototype, { call });
+  }
+}
+
+async function tell(cluster: Cluster): Promise<void> {
+  const { world } = cluster;
+  const past = new PromisedPast(cluster);
+  const old = [...cluster.machines];
+  for (const machine of old) await awaitMember(cluster, machine);
+  await past.begin();
+  const faults = new Faults(cluster);
+  for (const machine of old) {
+    await machine.stop();
+    await past.write();
+    // The databases sleep, so the node needs a snapshot.
+    await world.sleep(2 * world.plan.sleepAfterMs);
+    machine.start();
+    await awaitMember(cluster, machine);
+    await past.write();
+  }
+  const writing = keepWriting(cluster, past);
+  if (world.plan.renewal === 'losses') await loseInTurn(cluster, old);
+  else await replaceTogether(cluster, old);
+  world.isWorking = false;
+  await Promise.all([faults.repairAll(), writing]);
+  await world.sleep(Math.max(0, world.faults.endedMs + CALM_MS - world.now));
+  for (const machine of cluster.members) await awaitMember(cluster, machine);
+  await past.check();
+}
+
+async function keepWriting({ world }: Cluster, past: PromisedPast): Promise<void> {
+  const draw = world.drawFor('renewal');
+  while (world.isWorking) {
+    await past.write();
+    await world.sleep(draw.pick([200, 1000, 5000]));
+  }
+}
+
+/** Nothing but the cluster itself keeps the old nodes until the past has arrived. */
+async function replaceTogether(cluster: Cluster, old: readonly Machine[]): Promise<void> {
+  const added = old.map(() => cluster.add('voter'));
+  for (const machine of added) await awaitMember(cluster, machine);
+  const to = added.map(({ id }) => id);
+  if (cluster.world.plan.renewal === 'moves') {
+    for (const name of MOVABLE)
+      await operate(cluster, `move ${name}`, ({ node }) => node.databases.placement.move(name, to));
+    await awaitMoves(cluster);
+  }
+  // A node that is down is removed without its past, so no fault may hide all of them.
+  await awaitCalm(cluster, 2000);
+  await Promise.all(old.map((machine) => remove(cluster, machine)));
+}
+
+async function loseInTurn(cluster: Cluster, old: readonly Machine[]): Promise<void> {
+  for (const machine of old) {
+    cluster.joinThrough(cluster.members);
+    await awaitMember(cluster, cluster.add('voter'));
+    await awaitMoves(cluster);
+    await cluster.world.sleep(CALM_MS / 2);
+    await awaitCalm(cluster, CALM_MS);
+    machine.retire();
+    await remove(cluster, machine);
+  }
+}
+
+async function awaitCalm({ world }: Cluster, calmMs: number): Promise<void> {
+  while (world.faults.count > 0 || world.now < world.faults.endedMs + calmMs)
+    await world.sleep(250);
+}
+
+async function awaitMember(cluster: Cluster, machine: Machine): Promise<void> {
+  const { world } = cluster;
+  const read = { client: 'operator', what: 'read main', run: ({ db }: Running) => idsIn(db) };
+  world.violate('available', await world.eventually(STEP_MS, () => cluster.insist(machine, read)));
+}
+
+function awaitMoves(cluster: Cluster): Promise<void> {
+  return operate(cluster, 'await the moves', async ({ node }) => {
+    const report = await node.databases.placement.report();
+    if (report.remaining > 0) throw new QuorliteError('moved', JSON.stringify(report));
+  });
+}
+
+async function remove(cluster: Cluster, machine: Machine): Promise<void> {
+  machine.isDismissed = true;
+  await operate(cluster, `remove ${machine.id}`, ({ db }) => db.cluster.remove(machine.id));
+  machine.retire();
+}
+
+/** Repeats a request at the newest node until it succeeds. */
+async function operate(
+  cluster: Cluster,
+  what: string,
+  run: (running: Running) => Promise<unknown>,
+): Promise<void> {
+  const { world, machines } = cluster;
+  const attempt = (): Promise<string | null> =>
+    cluster.insist(machines.at(-1) as Machine, { client: 'operator', what, run });
+  world.violate('available', await world.eventually(STEP_MS, attempt));
+}

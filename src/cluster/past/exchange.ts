@@ -1,0 +1,237 @@
+/**
+ * The *past* of a group is its history, its recorded changes and, once it has ended, its last
+ * state. It is part of a copy: a keeper fetches what it lacks, and any other node hands over what
+ * it has. All of that follows from the catalog and the files, so a restart needs no other record.
+ */
+
+import { decodeText, encodeText } from '../../base/pure/bytes.ts';
+import type { Timer } from '../../base/pure/clock.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
+import { sleep } from '../../base/system/waiting.ts';
+import type { Member } from '../../replication/raft/config.ts';
+import { TOPIC } from '../../replication/replica/topics.ts';
+import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
+import { type Parts, STEP_MS } from '../control/parts.ts';
+import { Peers } from '../control/peers.ts';
+import { whenRemoved } from '../history/local-history.ts';
+import { PastDepartures } from './departures.ts';
+import { PastHandOver } from './hand-over.ts';
+import { hasWindow, type PastParts } from './inventory.ts';
+import { exchangesPast, groupsOfLineage, type Keepers, keepersOf, recordIn } from './keepers.ts';
+import type { PastLink, PastQuestion } from './messages.ts';
+import { PastQueue } from './queue.ts';
+import { PastReceiver } from './receiver.ts';
+import { PastSender } from './sender.ts';
+
+/** The pause between two looks at the members, at failed work, and at expired changes. */
+const LOOK_MS = 1000;
+
+/** How long a question may take. A piece can wait behind a snapshot on the same channel. */
+const ASK_MS = 10_000;
+const READ_MS = 60_000;
+
+/** A leaving node that is not done waits this long before it says so. */
+const LEAVING_MS = 200;
+
+/** How many databases the reason for a waiting removal names. */
+const NAMES_MAX = 3;
+
+/** Keeps the past of all groups on the nodes that should have it. */
+export class PastExchange {
+  readonly handOver: PastHandOver;
+  readonly departures: PastDepartures;
+  readonly #parts: PastParts;
+  readonly #sender: PastSender;
+  readonly #receiver: PastReceiver;
+  readonly #queue: PastQueue;
+  readonly #stopping = new AbortController();
+  /** What the last look saw, or null before the first. */
+  #seen: { catalog: Catalog; nodes: string; isLeaving: boolean } | null = null;
+  #absentSince: ReadonlyMap<Incarnation, number> = new Map();
+  /** The groups whose history a disk error has deleted since the last tick. */
+  readonly #givenUp = new Set<GroupId>();
+  #timer: Timer;
+
+  constructor(given: Parts) {
+    const { node, agent, clock, logger } = given;
+    const { signal } = this.#stopping;
+    const peers = new Peers<PastQuestion>(node, TOPIC.past, (question) => this.#answer(question));
+    const send = (to: NodeId, question: PastQuestion, timeoutMs: number): Promise<Uint8Array> =>
+      to === node.id ? this.#answer(question) : peers.ask(to, question, { timeoutMs });
+    const link: PastLink = {
+      ask: async <T>(to: NodeId, question: PastQuestion) =>
+        JSON.parse(decodeText(await send(to, question, ASK_MS))) as T,
+      read: (to, question) => send(to, question, READ_MS),
+    };
+    const parts = { ...given, signal, link };
+    this.#parts = parts;
+    this.handOver = new PastHandOver(parts);
+    this.departures = new PastDepartures(parts);
+    this.#sender = new PastSender(parts);
+    this.#receiver = new PastReceiver(parts);
+    this.#receiver.onAccepted = (group) => this.handOver.onAccepted(group);
+    const onStuck = (group: GroupId, reason: string): void => {
+      const database = recordIn(agent.catalog, group)?.name;
+      logger.warn?.('Cannot copy the past of a database between nodes', { database, reason });
+    };
+    this.#queue = new PastQueue({ clock, signal, onStuck, work: (group) => this.#settle(group) });
+    node.onSnapshot = (group) => this.#onSnapshot(group);
+    node.history.onGivenUp = (group) => void this.#givenUp.add(group);
+    this.#timer = clock.after(LOOK_MS, () => this.#tick());
+  }
+
+  /** Starts the work that has become due. Call it after each change of the catalog. */
+  look(): void {
+    const { agent, node } = this.#parts;
+    const { catalog } = agent;
+    if (!agent.isCurrent || !exchangesPast(catalog)) return;
+    const before = this.#seen;
+    const states = node.members.map((one) => [one.incarnation, one.role, this.#presenceOf(one)]);
+    const nodes = JSON.stringify([states, ...catalog.drains]);
+    const isLeaving = node.members.some(({ id, role }) => id === node.id && role === 'leaving');
+    this.#seen = { catalog, nodes, isLeaving };
+    if (node.isWitness || node.members.length === 1) return;
+    if (before?.isLeaving !== isLeaving) {
+      this.#queue.add([...catalog.databases.keys(), ...catalog.retired.keys()]);
+      return;
+    }
+    if (before.nodes !== nodes)
+      this.#queue.add([...this.#queue.unfinished, ...catalog.retired.keys()]);
+    if (before.catalog !== catalog) this.#queue.add(changedGroups(before.catalog, catalog));
+  }
+
+  stop(): void {
+    this.#stopping.abort(new QuorliteError('stopping', 'the node is stopping'));
+    this.#timer.cancel();
+  }
+
+  #tick(): void {
+    const { agent, node, clock } = this.#parts;
+    this.#timer = clock.after(LOOK_MS, () => this.#tick());
+    if (!agent.isCurrent) return;
+    const absent = node.members.filter(
+      (one) => one.id !== node.id && !node.isConnected(one.incarnation),
+    );
+    this.#absentSince = new Map(
+      absent.map(({ incarnation }) => [
+        incarnation,
+        this.#absentSince.get(incarnation) ?? clock.now(),
+      ]),
+    );
+    this.look();
+    this.#queue.retry();
+    this.#queue.add(this.#givenUp);
+    this.#givenUp.clear();
+    node.formerChanges.sweep((group) => {
+      const settings = agent.catalog.databases.get(group)?.settings ?? null;
+      return settings !== null && node.keepsChanges ? { ...settings, changes: true } : settings;
+    });
+  }
+
+  #presenceOf({ incarnation }: Member): 'present' | 'absent' | 'lost' {
+    const { node, clock } = this.#parts;
+    const since = this.#absentSince.get(incarnation);
+    if (since === undefined) return 'present';
+    return clock.now() - since < node.replaceAfterMs ? 'absent' : 'lost';
+  }
+
+  #onSnapshot(group: GroupId): void {
+    const { machines, formerChanges } = this.#parts.node;
+    if (machines.get(group)?.changes.isOn === true) formerChanges.setMayLack(group, true);
+    this.#receiver.onSnapshot(group);
+    this.#queue.add([group]);
+  }
+
+  async #settle(group: GroupId): Promise<'done' | 'waiting'> {
+    const { agent, node } = this.#parts;
+    const record = recordIn(agent.catalog, group);
+    // The first look visits all groups.
+    if (record === null || this.#seen === null) return 'done';
+    if (record.endedMs !== null && !hasWindow(this.#parts, group)) return 'done';
+    if (record.endedMs !== null) await whenRemoved(this.#parts, group);
+    const keepers = keepersOf(agent.catalog, record, node.members);
+    if (keepers.members.some(({ id }) => id === node.id)) return this.#keep(record, keepers);
+    const { isLeaving } = this.#seen;
+    const hasCopy = (): boolean => node.held.has(group) || node.isVacating(group);
+    const hasFiles = node.history.standingOf(group) !== 'none' || node.formerChanges.has(group);
+    const records = node.history.records(group) || record.settings.changes || node.keepsChanges;
+    // The `Mover` hands over the past of a copy that it deletes.
+    if (hasCopy() ? !isLeaving || !records : !hasFiles) return 'done';
+    if (keepers.kind === 'all' && keepers.moving.includes(node.incarnation)) return 'waiting';
+    if ((await this.handOver.give(group)) && !hasCopy()) node.discardPast(group);
+    return 'done';
+  }
+
+  async #keep(record: DatabaseRecord, keepers: Keepers): Promise<'done' | 'waiting'> {
+    const { history } = this.#parts.node;
+    if (keepers.kind === 'some' && history.standingOf(record.id) === 'none') return 'done';
+    const outcome = await this.#receiver.fetch(record.id, null);
+    if (outcome.kind === 'failed') throw new QuorliteError('unavailable', outcome.reason);
+    // A node that is only restarting may have the group, and needs no substitute.
+    if (
+      keepers.kind === 'some' &&
+      keepers.members.every((one) => this.#presenceOf(one) !== 'absent')
+    )
+      await this.handOver.spread(record, keepers);
+    if (outcome.kind !== 'partial') return 'done';
+    // No look may notice a node that was away for only a moment.
+    if (this.#absentSince.size === 0) throw new QuorliteError('unavailable', 'a node is absent');
+    return 'waiting';
+  }
+
+  async #answer(question: PastQuestion): Promise<Uint8Array> {
+    const json = (value: unknown): Uint8Array => encodeText(JSON.stringify(value));
+    this.#parts.signal.throwIfAborted();
+    switch (question.kind) {
+      case 'read':
+        return this.#sender.read(question);
+      case 'offer':
+        return json(await this.#sender.offer(question));
+      case 'fetch':
+        return json(await this.#receiver.answer(question));
+      case 'standing':
+        return json(this.#parts.node.history.standingOf(question.group));
+      case 'leaving':
+        return json(await this.#remaining());
+    }
+  }
+
+  /** Describes what this leaving node has yet to hand over, or returns null. */
+  async #remaining(): Promise<string | null> {
+    const { agent, clock } = this.#parts;
+    await agent.catchUp(STEP_MS);
+    this.look();
+    if (this.#queue.unfinished.length > 0) await sleep(clock, LEAVING_MS);
+    if (this.#seen?.isLeaving !== true) return 'its past';
+    const records = this.#queue.unfinished.flatMap((group) => recordIn(agent.catalog, group) ?? []);
+    const named = records.slice(0, NAMES_MAX).map(({ id, name, endedMs }) => {
+      const what = `the ${endedMs === null ? 'past' : 'dropped or replaced content'} of ${name}`;
+      const reason = this.#queue.failureOf(id);
+      return reason === null ? what : `${what} (${reason})`;
+    });
+    if (records.length > NAMES_MAX) named.push(`and ${records.length - NAMES_MAX} more`);
+    return records.length === 0 ? null : named.join(', ');
+  }
+}
+
+/** Returns the groups that have ended, or whose keepers may have changed. */
+function changedGroups(before: Catalog, catalog: Catalog): GroupId[] {
+  const ids = [
+    ...catalog.databases.changedSince(before.databases),
+    ...catalog.retired.changedSince(before.retired),
+  ];
+  const moved = ids.flatMap((id) => {
+    const record = recordIn(catalog, id);
+    const old = recordIn(before, id);
+    const isSame = record?.placed === old?.placed && record?.endedMs === old?.endedMs;
+    if (record === null || isSame) return [];
+    // A load on all nodes leaves the keepers of the earlier groups as they are.
+    const isPlaced = record.settings.copies > 0 || record.placed > 0;
+    return isPlaced ? groupsOfLineage(catalog, record) : [id];
+  });
+  const relinked = catalog.layouts
+    .keys()
+    .filter((id) => catalog.layouts.get(id)?.epoch !== before.layouts.get(id)?.epoch);
+  return [...moved, ...relinked];
+}

@@ -1,0 +1,95 @@
+import { messageOf } from '../../base/pure/errors.ts';
+import type { GroupId, NodeId } from '../../base/pure/ids.ts';
+import { sleep } from '../../base/system/waiting.ts';
+import type { DatabaseRecord } from '../catalog/records.ts';
+import { STEP_MS } from '../control/parts.ts';
+import { PastFetch } from './fetch.ts';
+import { PastInventory, type PastParts } from './inventory.ts';
+import { keepersOf, recordIn } from './keepers.ts';
+import type { FetchOutcome, FetchQuestion, PastLink } from './messages.ts';
+
+/** A question that takes longer gets the answer that the node is still working. */
+const ANSWER_MS = 2000;
+
+/** An outcome for which nobody has asked again is forgotten after this time. */
+const TICKET_MS = 60_000;
+
+const NO_KEEPER: FetchOutcome = { kind: 'failed', reason: 'the database is moving' };
+
+/** Runs the fetches of this node, one at a time for each group. */
+export class PastReceiver {
+  /** A replaceable callback for each group of which another node may now delete its part. */
+  onAccepted: (group: GroupId) => void = () => {};
+  readonly #parts: PastParts & { readonly link: PastLink };
+  /** The last fetch in the line of each group. */
+  readonly #lines = new Map<GroupId, Promise<FetchOutcome>>();
+  /** The groups that have installed a snapshot since their running fetch began. */
+  readonly #overtaken = new Set<GroupId>();
+  readonly #tickets = new Map<string, { outcome: Promise<FetchOutcome>; askedAt: number }>();
+
+  constructor(parts: PastParts & { readonly link: PastLink }) {
+    this.#parts = parts;
+  }
+
+  /** Call it when a group has installed a snapshot. */
+  onSnapshot(group: GroupId): void {
+    if (this.#lines.has(group)) this.#overtaken.add(group);
+  }
+
+  /** Fetches what this node lacks; see `FetchQuestion`. Never rejects. */
+  async fetch(group: GroupId, giver: NodeId | null): Promise<FetchOutcome> {
+    const fetching = Promise.resolve(this.#lines.get(group))
+      .then(() => this.#attempt(group, giver))
+      .catch(failureOf);
+    this.#lines.set(group, fetching);
+    const outcome = await fetching;
+    if (this.#lines.get(group) === fetching) this.#lines.delete(group);
+    return outcome;
+  }
+
+  /** Returns the outcome of a fetch that began after the first question with that ticket. */
+  async answer({ group, giver, ticket }: FetchQuestion): Promise<FetchOutcome | null> {
+    const { agent, clock } = this.#parts;
+    for (const [old, { askedAt }] of this.#tickets)
+      if (clock.now() > askedAt + TICKET_MS) this.#tickets.delete(old);
+    const outcome =
+      this.#tickets.get(ticket)?.outcome ??
+      agent.catchUp(STEP_MS).then(() => this.fetch(group, giver), failureOf);
+    this.#tickets.set(ticket, { outcome, askedAt: clock.now() });
+    const waiting = new AbortController();
+    const found = await Promise.race([outcome, sleep(clock, ANSWER_MS, waiting.signal)]);
+    waiting.abort();
+    if (found === undefined) return null;
+    this.#tickets.delete(ticket);
+    if (this.#keptRecord(group) === null) return NO_KEEPER;
+    this.onAccepted(group);
+    return found;
+  }
+
+  async #attempt(group: GroupId, giver: NodeId | null): Promise<FetchOutcome> {
+    const record = this.#keptRecord(group);
+    if (record === null) return NO_KEEPER;
+    this.#overtaken.delete(group);
+    const own = await PastInventory.take(this.#parts, record);
+    const fetch = giver === null && own.isWhole ? null : new PastFetch(this.#parts, own);
+    const outcome = (await fetch?.run(giver)) ?? { kind: 'complete' };
+    if (this.#overtaken.has(group)) return this.#attempt(group, giver);
+    if (this.#keptRecord(group)?.endedMs !== record.endedMs) return NO_KEEPER;
+    if (fetch?.hasOldestChanges !== false) this.#parts.node.formerChanges.setMayLack(group, false);
+    return outcome;
+  }
+
+  /** Returns the record of a group whose past this node should keep, or null. */
+  #keptRecord(group: GroupId): DatabaseRecord | null {
+    const { agent, node, signal } = this.#parts;
+    const record = recordIn(agent.catalog, group);
+    if (record === null || node.isVacating(group) || signal.aborted) return null;
+    const { members } = keepersOf(agent.catalog, record, node.members);
+    return members.some(({ incarnation }) => incarnation === node.incarnation) ? record : null;
+  }
+}
+
+/** Returns the outcome of an attempt that has thrown. */
+export function failureOf(error: unknown): FetchOutcome {
+  return { kind: 'failed', reason: messageOf(error) };
+}
