@@ -5,7 +5,7 @@ import type { GroupId, NodeId } from '../../../base/pure/ids.ts';
 import type { Role } from '../../../base/pure/role.ts';
 import { SECOND, TestCluster, type TestNode } from '../cluster.suite.ts';
 import { CLUSTER_GROUP } from '../node-ports.ts';
-import { SURVEY_MS } from './repairs.ts';
+import { Repairs, SURVEY_MS } from './repairs.ts';
 import { decodeEnds, encodeEnds } from './survey.ts';
 
 function register(cluster: TestCluster, group: GroupId) {
@@ -219,4 +219,21 @@ test('the answer to a survey has fixed bytes', () => {
   assert.deepEqual(decodeEnds(Uint8Array.of(...bytes, 9)), answer);
   assert.deepEqual(decodeEnds(bytes.subarray(0, 6)), { ...answer, mark: 0 });
   assert.equal(decodeEnds(bytes.subarray(0, 5)), null);
+});
+
+test('the repairs of one team do not wait for those of another', () => {
+  const lagging = { open: null, log: null, goal: { index: 1, term: 1 } };
+  const all = new Map(
+    Array.from({ length: 41 }, (_, group) => {
+      return [group, { ...lagging, plan: { group }, team: ['a', group < 40 ? 'b' : 'c'] }];
+    }),
+  );
+  const woken: GroupId[] = [];
+  const port = {
+    clock: { now: () => 0, after: () => null },
+    calls: { handle: () => {} },
+    wake: ({ plan }) => woken.push(plan.group),
+  };
+  new Repairs({ all } as never, port as never).follow([{ id: 'a' }] as never);
+  assert.deepEqual(woken.slice(15), [15, 40]);
 });

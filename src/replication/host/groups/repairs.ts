@@ -20,7 +20,7 @@ const SOON_MS = 1000;
 /** Interval between checks for groups to wake, while any is being repaired. */
 const REPAIR_MS = 100;
 
-/** This many groups are repaired at a time, or change their leader after one survey. */
+/** This many groups of a team are repaired at a time. As many change their leader per survey. */
 const AT_ONCE = 16;
 
 /** After this long, a repair no longer counts, so that a group without a majority blocks none. */
@@ -166,15 +166,19 @@ export class Repairs {
     const now = this.#port.clock.now();
     const before = this.#started;
     this.#started = new Map();
-    let active = 0;
+    // Each team has its own places, so that one without a majority delays no other.
+    const active = new Map<string, number>();
     for (const hosted of this.#suspects) {
+      const team = hosted.team?.join() ?? '';
+      const count = active.get(team) ?? 0;
+      if (count === AT_ONCE) continue;
       if (!this.#isHosted(hosted) || !this.#isDue(hosted, this.#lost)) {
         this.#suspects.delete(hosted);
         continue;
       }
       const since = before.get(hosted) ?? now;
       this.#started.set(hosted, since);
-      if (now - since < STUCK_MS && ++active === AT_ONCE) break;
+      if (now - since < STUCK_MS) active.set(team, count + 1);
     }
     for (const hosted of this.#started.keys()) this.#port.wake(hosted);
     if (this.#started.size > 0) this.#repairIn(REPAIR_MS);
