@@ -23,6 +23,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} refuses writes: its disk is full'
           runbook: docs/runbook/QuorliteDiskFull.md
+      - alert: QuorliteDiskSick
+        expr: quorlite_disk_sick == 1 or quorlite_disk_wait_seconds > 10
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: 'The disk of {{ $labels.instance }} hangs, or is far slower than the others'
+          runbook: docs/runbook/QuorliteDiskSick.md
       - alert: QuorliteRequestsFail
         expr: |
           sum by (instance) (rate(quorlite_http_request_duration_seconds_count{route!~"/active|/readyz|/healthz",outcome="failed"}[5m]))

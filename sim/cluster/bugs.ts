@@ -3,6 +3,7 @@
 import { APPLICATION_BUGS } from './application-bugs.ts';
 import { BACKGROUND_BUGS } from './background/bugs.ts';
 import { CLONE_BUGS } from './clones/bugs.ts';
+import { DISK_BUGS } from './disks/bugs.ts';
 import { ERA_BUGS } from './eras/bugs.ts';
 import { HISTORY_BUGS } from './history-bugs.ts';
 import { LIFECYCLE_BUGS } from './lifecycle/bugs.ts';
@@ -50,6 +51,7 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
   ...VOLUME_BUGS,
   ...CLONE_BUGS,
   ...APPLICATION_BUGS,
+  ...DISK_BUGS,
   ...LIFECYCLE_BUGS,
   'reconciler: every node judges the maker': [
     [

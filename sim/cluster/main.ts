@@ -26,6 +26,7 @@ const USAGE = `npm run sim:cluster -- [options]
   --gate          run only the seeds in which it does so under the gate
   --restores      run only the seeds in which a volume is restored
   --lifecycle     run only the seeds in which an operator deploys, moves and stops an application
+  --disks         run only the seeds in which disks hang or crawl
   --until-failure stop at the first violation
   --bugs [TEXT]   search for each deliberate bug whose name has the text; takes --seeds
   --from N        the first seed (default: derived from the current time)
@@ -55,6 +56,7 @@ const { values, positionals } = parseArgs({
     gate: { type: 'boolean', default: false },
     restores: { type: 'boolean', default: false },
     lifecycle: { type: 'boolean', default: false },
+    disks: { type: 'boolean', default: false },
     bugs: { type: 'boolean', default: false },
     seed: { type: 'string' },
     replay: { type: 'string' },
@@ -122,6 +124,7 @@ async function soak(): Promise<void> {
     if (values.gate && plan.isGated === undefined) continue;
     if (values.restores && plan.restores === undefined) continue;
     if (values.lifecycle && !plan.hasOperator) continue;
+    if (values.disks && plan.disks === undefined) continue;
     seeds++;
     const report = await run(plan, null, (violation) => {
       if (!values['until-failure']) return;

@@ -78,6 +78,20 @@ export interface Fault {
   readonly other: number;
 }
 
+/** What happens to the disk of `main`'s leader or follower, of the active node, or to all. */
+export interface DiskTrouble {
+  readonly kind: 'hang' | 'crawl' | 'stall';
+  readonly of: 'leader' | 'follower' | 'application' | 'all';
+}
+
+const DISK_TROUBLES: readonly DiskTrouble[] = [
+  ...(['leader', 'all', 'application', 'follower'] as const).flatMap((of): DiskTrouble[] => [
+    { kind: 'hang', of },
+    { kind: 'crawl', of },
+  ]),
+  { kind: 'stall', of: 'follower' },
+];
+
 /** How the store of the archive differs from S3. */
 export interface BucketTraits {
   /** What it does with the condition that a name is free. */
@@ -133,6 +147,8 @@ export interface Plan {
   readonly hasOperator?: true;
   /** If set, the run tells the story of `background/`. With an archive, it also has backups. */
   readonly outage?: Outage;
+  /** If set, the run tells the story of `disks/`. */
+  readonly disks?: DiskTrouble;
   /** Whether that application runs under the gate, with clients of the proxy. */
   readonly isGated?: true;
   /** If set, an operator restores the volume, and the clocks are off by up to `skewMs`. */
@@ -147,6 +163,7 @@ const RENEWAL_SEEDS_FROM = 60_000;
 const GATE_SEEDS_FROM = 20_000;
 const BACKGROUND_SEEDS_FROM = 60_000;
 const RESTORE_SEEDS_FROM = 50_000;
+const DISK_SEEDS_FROM = 60_000;
 
 const CLUSTERS: readonly (readonly Role[])[] = [
   ['voter'],
@@ -173,6 +190,7 @@ export function drawPlan(seed: number): Plan {
   if (seed % 40 === 13 && seed > RESTORE_SEEDS_FROM) return drawRestores(seed, draw);
   if (seed % 10 === 3 && seed > VOLUME_SEEDS_FROM) return drawVolume(seed, draw);
   if (seed % 20 === 1 && seed > VOLUME_SEEDS_FROM) return drawLifecycle(seed, draw);
+  if (seed % 40 === 14 && seed > DISK_SEEDS_FROM) return drawDisks(seed, draw);
   const roles = draw.pick(CLUSTERS);
   const isCalm = roles.includes('replica') && draw.percent(30);
   const some = draw.shuffle(FAULT_KINDS).slice(0, draw.between(2, 8));
@@ -422,6 +440,28 @@ function drawLifecycle(seed: number, draw: Draw): Plan {
     faults: faults.sort((a, b) => a.atMs - b.atMs),
     aim: null,
     disasters: [],
+  };
+}
+
+/** Each trouble comes in turn: first on three nodes with a chain, and then on teams of four. */
+function drawDisks(seed: number, draw: Draw): Plan {
+  const turn = Math.floor((seed - DISK_SEEDS_FROM) / 40);
+  const hasTeams = Math.floor(turn / DISK_TROUBLES.length) % 2 === 1;
+  return {
+    ...drawEras(seed, draw),
+    roles: Array<Role>(hasTeams ? 4 : 3).fill('voter'),
+    // A sync on the main thread that hangs is the fault `pause`.
+    sync: 'background',
+    sleepAfterMs: 2000,
+    thinkMs: 4000,
+    hasChains: !hasTeams,
+    application: 'one',
+    hasArchive: false,
+    giveUpPercent: 0,
+    faults: [],
+    aim: null,
+    disasters: [],
+    disks: DISK_TROUBLES[turn % DISK_TROUBLES.length] as DiskTrouble,
   };
 }
 

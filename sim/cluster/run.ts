@@ -12,6 +12,7 @@ import { tellClones } from './clones/story.ts';
 import { Cluster } from './cluster.ts';
 import { Connection, PAIR_TABLE } from './connection.ts';
 import { tellCrowded } from './crowded/story.ts';
+import { tellDisks } from './disks/story.ts';
 import { tellEras } from './eras/story.ts';
 import { Faults } from './faults.ts';
 import { checkHistories } from './histories.ts';
@@ -107,6 +108,7 @@ async function story(cluster: Cluster, states: States): Promise<void> {
   if (world.plan.clones !== undefined) return tellClones(cluster, world.plan.clones);
   if (world.plan.outage !== undefined) return tellBackground(cluster, world.plan.outage);
   if (world.plan.renewal !== undefined) return tellRenewal(cluster, states);
+  if (world.plan.disks !== undefined) return tellDisks(cluster);
   await setUp(cluster);
   const faults = new Faults(cluster);
   const audit = new Audit(cluster, states);

@@ -24,6 +24,13 @@ test('clones stay out of production, and moved nodes stay in it', async () => {
   assert.match(await simulate(['--clones', '--from', '60000', '--seeds', '4']), /^4 seeds from/);
 });
 
+test('a leader whose disk hangs hands over, and a new node waits for its data', async () => {
+  assert.match(
+    await simulate(['--disks', '--from', '1', '--seeds', '1']),
+    /^1 seeds.*hang of leader/s,
+  );
+});
+
 test('a run finds a deliberate bug', async () => {
   assert.match((await findBug('sleep: forgets the term', 3)) ?? '', /^seed \d+, /);
 });

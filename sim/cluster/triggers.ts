@@ -97,6 +97,9 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
     isBusy(plan) && plan.giveUpPercent >= 20,
   'gate: a streamed read does not wait': hasConversions,
   'cursor: ignores the generation': isBusy,
+  'disks: only a hang counts': ({ disks }) => disks?.kind === 'crawl',
+  'disks: the peers are not compared': ({ disks }) => disks?.of === 'all',
+  'disks: the application stays': ({ disks }) => disks?.of === 'application',
   'sleep: nobody compares logs': endsInBlackout,
   'sleep: a replica wakes no voters': ({ roles }) => roles.includes('replica'),
   'reconciler: never notes a departure': (plan) =>
@@ -130,6 +133,7 @@ export function mayShow(bug: string, plan: Plan): boolean {
   if (/^volume: restore .*archive/.test(bug) && !plan.hasArchive) return false;
   if (/^volume: .*WAL/.test(bug) && plan.volume?.journalModes.join() !== 'WAL') return false;
   if (bug !== '' && bug.startsWith('lifecycle: ') !== (plan.hasOperator === true)) return false;
+  if (bug !== '' && bug.startsWith('disks: ') !== (plan.disks !== undefined)) return false;
   if (bug.startsWith('replica: ') && !hasReplicas(plan)) return false;
   const copies = bug.includes('side by side') ? 'all' : 'one';
   const hasCopies = plan.application === copies && plan.roles.length > 1 && !plan.isCalm;

@@ -26,6 +26,7 @@ export type Invariant =
   | 'clock'
   | 'connection'
   | 'copies'
+  | 'disks'
   | 'equal'
   | 'expiry'
   | 'files'

@@ -10,6 +10,7 @@ import { connect } from '../../src/sdk/remote/connect.ts';
 import { FaultCluster } from '../fault/cluster.ts';
 import { run } from '../fault/isolated.ts';
 import { Network } from '../fault/network.ts';
+import { SlowDisks } from '../fault/slow-disks.ts';
 import { SmallDisk } from '../fault/small-disk.ts';
 import { findFaketime, WallClocks } from '../fault/wall-clocks.ts';
 import type { LongRunOptions } from './options.ts';
@@ -44,6 +45,7 @@ export class Testbed implements AsyncDisposable {
   readonly cluster: FaultCluster;
   readonly network: Network;
   readonly clocks: WallClocks;
+  readonly slowDisks: SlowDisks;
   /** The indexes of all nodes. */
   readonly nodes: readonly number[];
   /** A client of the whole cluster, which changes nodes when one fails. */
@@ -64,6 +66,7 @@ export class Testbed implements AsyncDisposable {
       directory,
       must(findFaketime(), () => 'libfaketime is missing'),
     );
+    this.slowDisks = new SlowDisks(directory);
     const data = path.join(directory, 'data');
     this.#direct = this.network.specs(data, NODE_ARGS);
     this.nodes = [...this.#direct.keys()];
@@ -133,7 +136,12 @@ export class Testbed implements AsyncDisposable {
       command: 'run',
       peer: spec.peer.replace(/.*:/, '127.0.0.1:'),
       args: [...spec.args, '--peer-advertise', spec.peer, '--', process.execPath, 'app.cjs'],
-      prefix: [...spec.prefix, ...environment, ...this.clocks.prefix(at, { delayS: 1 })],
+      prefix: [
+        ...spec.prefix,
+        ...environment,
+        ...this.clocks.prefix(at, { delayS: 1 }),
+        ...this.slowDisks.prefix(at),
+      ],
     };
   }
 }

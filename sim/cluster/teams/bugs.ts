@@ -73,7 +73,11 @@ export const TEAM_BUGS: Readonly<Record<string, readonly Edit[]>> = {
     ['database/changes/former-changes.ts', '(through ?? 0) >= reach', 'true'],
   ],
   'teams: a copy is read before it arrives': [
-    ['database/requests/replicated-database.ts', '!this.#hasCopy && isPlaced()', 'false'],
+    [
+      'database/requests/replicated-database.ts',
+      'if (isPlaced()) return true;',
+      'if (isPlaced()) return false;',
+    ],
   ],
   'teams: no database sleeps while a standby votes': [
     ['replication/host/groups/sleep.ts', 'isSettled(config, excused)', 'isSettled(config, [])'],

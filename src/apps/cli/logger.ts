@@ -1,9 +1,11 @@
 import { isatty } from 'node:tty';
 import { styleText } from 'node:util';
+import { isMainThread } from 'node:worker_threads';
 
 import pino from 'pino';
 
 import type { LogFields, Logger, LogLine } from '../../base/pure/logger.ts';
+import { logOutput, unblock } from './log-output.ts';
 import type { LogFormat, LogLevel } from './options.ts';
 
 type LineLevel = 'debug' | 'info' | 'warn' | 'error';
@@ -19,15 +21,18 @@ export interface LoggerSettings {
   readonly format: LogFormat;
 }
 
-/** Creates a logger that writes to stderr synchronously, so that no lines are lost on exit. */
+/** Creates a logger that writes to stderr. From now on, no write to stderr blocks. */
 export function createLogger(settings: LoggerSettings): Logger {
   const { level } = settings;
+  if (isMainThread) unblock(process.stderr);
   if (level === 'off') return makeLogger(() => undefined, {});
   // In a worker thread, `process.stderr` is never a terminal, and writes through the main thread.
   const pretty = settings.format === 'pretty' || (settings.format === 'auto' && isatty(2));
   const lowest = LEVELS.indexOf(level);
   const enabled = (candidate: LineLevel): boolean => LEVELS.indexOf(candidate) >= lowest;
   const writer = pretty ? prettyWriter() : jsonWriter(level);
+  logOutput(2).onDropped = (dropped): void =>
+    writer('error')('Lines were dropped, because nobody read the log', { dropped });
   return makeLogger((candidate) => (enabled(candidate) ? writer(candidate) : undefined), {});
 }
 
@@ -58,7 +63,7 @@ function makeLogger(writer: (level: LineLevel) => Write | undefined, base: LogFi
 }
 
 function prettyWriter(): (level: LineLevel) => Write {
-  const output = pino.destination({ fd: 2, sync: true });
+  const output = logOutput(2);
   return (level) => (message, fields) => {
     output.write(prettyLine(level, message, fields));
   };
@@ -68,7 +73,7 @@ function jsonWriter(level: LineLevel): (level: LineLevel) => Write {
   const settings = { level, base: null, timestamp: pino.stdTimeFunctions.isoTime };
   const output = pino(
     { ...settings, formatters: { level: (label: string) => ({ level: label }) } },
-    pino.destination({ fd: 2, sync: true }),
+    logOutput(2),
   );
   return (candidate) => (message, fields) => output[candidate](toPlain(fields), message);
 }

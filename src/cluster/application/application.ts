@@ -15,6 +15,7 @@ import { FileRecords } from './file-records.ts';
 import { ApplicationFiles } from './files.ts';
 import type { LocalFiles } from './local-files.ts';
 import { proxyPartsOf, withProxiedCopies } from './proxying.ts';
+import { Successors } from './successors.ts';
 import { type Supervision, Supervisor } from './supervisor.ts';
 import { UnprotectedFiles } from './unprotected.ts';
 import { Watch } from './watch.ts';
@@ -31,6 +32,7 @@ export interface ApplicationSettings {
 interface Entered {
   readonly parts: ClusterParts;
   readonly watch: Watch;
+  readonly successors: Successors;
   readonly files: ApplicationFiles;
   readonly volumes: Volumes;
   readonly proxy: ApplicationProxy;
@@ -114,10 +116,11 @@ export class Application {
       { ...parts, databases, unprotected: this.unprotected },
       this.#local,
     );
-    const proxy = new ApplicationProxy(proxyPartsOf(parts, this), this.#proxy);
-    this.proxyCounts = this.#proxy && proxy.counts;
-    this.#entered.resolve({ parts, proxy, watch, files, volumes });
     this.#control = new ApplicationControl(parts, () => this.#reportAs(parts.node.id));
+    const successors = new Successors(parts, this.#control);
+    const proxy = new ApplicationProxy(proxyPartsOf(parts, this, successors), this.#proxy);
+    this.proxyCounts = this.#proxy && proxy.counts;
+    this.#entered.resolve({ parts, proxy, successors, watch, files, volumes });
     void watch.run();
   }
 
@@ -135,11 +138,15 @@ export class Application {
 
   /** See `Supervisor.run`. Call it once the node is a member. */
   async supervise(supervision: Supervision, signal: AbortSignal): Promise<number> {
-    const { parts, watch, proxy } = await this.#entered.promise;
+    const { parts, watch, proxy, successors } = await this.#entered.promise;
     const hold = this.#hold;
     // Only the signal rejects this, and the supervisor then returns at once.
     if (hold !== null) await abortable(() => hold, signal).catch(() => {});
-    this.#supervisor = new Supervisor(parts, watch, withProxiedCopies(supervision, proxy));
+    this.#supervisor = new Supervisor(
+      { ...parts, successors },
+      watch,
+      withProxiedCopies(supervision, proxy),
+    );
     try {
       return await this.#supervisor.run(signal);
     } finally {

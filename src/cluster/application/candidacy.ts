@@ -8,10 +8,12 @@ import { sleep } from '../../base/system/waiting.ts';
 import { FORMAT_OF } from '../../database/state/entry.ts';
 import { admit, claim, resign } from '../catalog/application-transitions.ts';
 import type { ApplicationOrders, Catalog } from '../catalog/records.ts';
+import { isOnAllNodes } from '../control/first-copies.ts';
 import { STEP_MS } from '../control/parts.ts';
 import { Term } from '../control/term.ts';
 import type { ClusterParts } from '../databases/cluster-parts.ts';
 import { type Installation, obstacleOf } from './installation.ts';
+import type { Successors } from './successors.ts';
 import type { Watch } from './watch.ts';
 
 /** When a node may begin a term. */
@@ -32,7 +34,11 @@ export interface ClaimedTerm {
   readonly version: string | null;
 }
 
-type CandidacyParts = ClusterParts & { readonly watch: Watch; readonly installation: Installation };
+type CandidacyParts = ClusterParts & {
+  readonly watch: Watch;
+  readonly installation: Installation;
+  readonly successors: Successors;
+};
 
 /** A standby that lacks data lets the others go first for this long. */
 const LAGGING_MS = 2000;
@@ -121,11 +127,27 @@ export class Candidacy {
 
   /** Returns the version that this node would start. Rejects if it may not under `orders`. */
   async #qualify(orders: ApplicationOrders): Promise<string | null> {
+    await this.#checkData();
     const installed = await this.#parts.installation.inspect();
     const obstacle = obstacleOf(installed, orders.version);
     if (obstacle !== null) throw new Error(obstacle.message);
     if (!this.#options.runsEverywhere) await this.#options.check?.(this.hosts);
     return installed.version;
+  }
+
+  /** Rejects while this node's disk is sick, or its copies are on their way. */
+  async #checkData(): Promise<void> {
+    const { agent, clock, node, successors } = this.#parts;
+    const { problem } = node;
+    if (problem !== null && (successors.comeFirst || node.missingCopies() !== null))
+      throw new Error(problem);
+    if (!this.#options.runsEverywhere) return;
+    // An instance beside others reads linearizably, which fails while its node is far behind.
+    const lacking = await node.lacking(
+      (id) => isOnAllNodes(agent.catalog, id),
+      clock.now() + STEP_MS,
+    );
+    if (lacking > 0) throw new Error(`this node lacks a current copy of ${lacking} database(s)`);
   }
 
   #lacksData(): boolean {

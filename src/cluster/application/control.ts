@@ -43,7 +43,7 @@ export class ApplicationControl {
   async report(): Promise<ApplicationReport> {
     const { agent, node } = this.#parts;
     const ids = [node.id, ...this.#peers.others].sort();
-    const answers = await Promise.allSettled(ids.map((id) => this.#ask(id)));
+    const answers = await Promise.allSettled(ids.map((id) => this.reportOf(id)));
     const nodes = answers.flatMap((one) => (one.status === 'fulfilled' ? (one.value ?? []) : []));
     const unreachable = ids.filter((_, at) => answers[at]?.status === 'rejected');
     const names = await this.#databasesOf(nodes);
@@ -140,7 +140,8 @@ export class ApplicationControl {
     return [...names].filter((name) => agent.named.has(name)).sort();
   }
 
-  async #ask(id: NodeId): Promise<HostReport | null> {
+  /** Returns a node's report, or null if it has no command. Rejects if it does not answer. */
+  async reportOf(id: NodeId): Promise<HostReport | null> {
     if (id === this.#parts.node.id) return await this.#own();
     const answer = await this.#peers.ask(id, null, { timeoutMs: ASK_MS });
     return JSON.parse(decodeText(answer)) as HostReport | null;

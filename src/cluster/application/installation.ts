@@ -36,7 +36,8 @@ export class Installation {
   /** As of the latest inspection. */
   get report(): { readonly version: string | null; readonly obstacle: StartObstacle | null } {
     const { version } = this.#latest;
-    const problem = this.#latest.problem ?? this.#inspection.trouble?.() ?? null;
+    const problem =
+      this.#latest.problem ?? this.#inspection.trouble?.() ?? this.#parts.node.problem;
     const required = this.#parts.agent.catalog.orders.version;
     return { version, obstacle: obstacleOf({ version, problem }, required) };
   }

@@ -3,12 +3,14 @@
 import type { Parts } from '../control/parts.ts';
 import type { ApplicationProxy, ProxyParts } from '../proxy/proxy.ts';
 import { NO_GATE } from '../proxy/splice.ts';
+import type { Successors } from './successors.ts';
 import type { Supervision } from './supervisor.ts';
 
 /** Returns what a proxy needs of a cluster's member. */
 export function proxyPartsOf(
   { agent, clock, logger, node, random }: Parts,
   application: { readonly isActive: boolean },
+  successors: Successors,
 ): ProxyParts {
   const { calls, transport } = node.opened;
   return {
@@ -20,7 +22,7 @@ export function proxyPartsOf(
     isServing: () => application.isActive,
     isMember: (id) => node.members.some((member) => member.id === id),
     activePeer: () => {
-      const active = agent.catalog.active.node;
+      const active = successors.serving ?? agent.catalog.active.node;
       return active === node.id || application.isActive ? null : active;
     },
   };

@@ -10,6 +10,7 @@ import type { AnswerGate } from '../proxy/splice.ts';
 import { Candidacy, type CandidacyOptions, type ClaimedTerm } from './candidacy.ts';
 import { CopyHealth, type HealthCheck } from './health.ts';
 import { type Inspection, Installation } from './installation.ts';
+import type { Successors } from './successors.ts';
 import type { Watch } from './watch.ts';
 
 /** A running copy of the application. */
@@ -62,7 +63,9 @@ type Ending =
 /** Why a running copy ends. It is `signalled` when its node is asked to stop. */
 type EndCause =
   | { readonly kind: 'exited' | 'signalled' | 'ordered' }
-  | { readonly kind: 'deposed' | 'unhealthy'; readonly reason: string };
+  | { readonly kind: 'deposed' | 'unhealthy' | 'slow disk'; readonly reason: string };
+
+type SupervisorParts = ClusterParts & { readonly successors: Successors };
 
 interface RunningCopy {
   readonly term: Term;
@@ -99,7 +102,7 @@ const DAEMON_MS = 5000;
 /** Runs the application on this node whenever the node has the active copy. */
 export class Supervisor {
   readonly installation: Installation;
-  readonly #parts: ClusterParts;
+  readonly #parts: SupervisorParts;
   readonly #options: Supervision;
   readonly #candidacy: Candidacy;
   #activity: Activity = { kind: 'standby' };
@@ -110,7 +113,7 @@ export class Supervisor {
   #failedAt = -Infinity;
   #failure: CopyReport['failure'] = null;
 
-  constructor(parts: ClusterParts, watch: Watch, options: Supervision) {
+  constructor(parts: SupervisorParts, watch: Watch, options: Supervision) {
     this.#parts = parts;
     this.#options = options;
     this.installation = new Installation(parts, options);
@@ -283,6 +286,7 @@ export class Supervisor {
     if (cause.kind === 'signalled') return { kind: 'finished', code: isStopped ? 0 : (code ?? 0) };
     if (cause.kind === 'unhealthy')
       return { kind: 'failed', code: 1, reason: cause.reason, servedMs };
+    if (cause.kind === 'slow disk') return { kind: 'replaced' };
     if (cause.kind === 'ordered' || code === null) return { kind: 'replaced' };
     if (code !== 0) return { kind: 'failed', code, reason: `exited with code ${code}`, servedMs };
     if (servedMs < DAEMON_MS && !this.#isAlone)
@@ -305,7 +309,9 @@ export class Supervisor {
     void health.watch(over).then((reason) => {
       if (reason !== null) end({ kind: 'unhealthy', reason });
     });
-    const reason = await this.#accompany(term, over);
+    const onSlowDisk = (): void =>
+      end({ kind: 'slow disk', reason: 'the disk of its node is slow' });
+    const reason = await this.#accompany(term, over, onSlowDisk);
     if (reason !== null) end({ kind: 'deposed', reason });
     return reason === null && signal.aborted
       ? { kind: 'signalled' }
@@ -319,8 +325,12 @@ export class Supervisor {
   }
 
   /** Resolves with the reason why the copy must stop, or with null when `signal` is aborted. */
-  async #accompany(term: Term, signal: AbortSignal): Promise<string | null> {
-    const { agent, catalog, clock } = this.#parts;
+  async #accompany(
+    term: Term,
+    signal: AbortSignal,
+    onSlowDisk?: () => void,
+  ): Promise<string | null> {
+    const { agent, catalog, clock, node, successors } = this.#parts;
     const { cutOffMs, runsEverywhere } = this.#options;
     const isOver = (now: Catalog): boolean => term.isOver(now);
     for (let contactAt = clock.now(); !signal.aborted;) {
@@ -328,6 +338,12 @@ export class Supervisor {
       if (isOver(agent.catalog)) return 'another node takes over';
       if (runsEverywhere || catalog.leader() !== null) contactAt = clock.now();
       if (clock.now() - contactAt >= cutOffMs) return 'its node has lost the majority';
+      if (successors.canTakeOver && node.opened.disks.hangs) {
+        // The next term must not wait for a process that may be stuck in the disk.
+        void this.#candidacy.giveUp();
+        return 'the disk of its node hangs';
+      }
+      if (successors.canTakeOver) onSlowDisk?.();
       // Without a majority, the copy's calls wait, and so may its answers.
       if (this.#activity.kind === 'running' && catalog.leader() === null)
         this.#activity.health.excuse();

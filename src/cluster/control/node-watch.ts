@@ -74,7 +74,9 @@ export class NodeWatch {
       members,
       isPresent: (node) => present.has(node),
       lost: new Set(nodes.filter((node) => this.#downtime.isLost(node, present.has(node)))),
-      sick: new Set(),
+      sick: new Set(
+        members.filter(({ id }) => opened.disks.isSick(id)).map((one) => one.incarnation),
+      ),
       freeBytes,
       received,
       sizes: this.#sizes,

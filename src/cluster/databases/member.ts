@@ -1,10 +1,12 @@
 import type { QuorliteError } from '../../base/pure/errors.ts';
 import type { Database } from '../../database/requests/database.ts';
+import { sickDisk } from '../../database/requests/outcome-errors.ts';
 import { NEW_SETTINGS } from '../../sqlite/request/database-settings.ts';
 import { Scheduler } from '../background/scheduler.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import { CatalogTable } from '../catalog/table.ts';
 import { Agent } from '../control/agent.ts';
+import { awaitFirstCopies } from '../control/first-copies.ts';
 import { Operations } from '../control/operations.ts';
 import type { Parts } from '../control/parts.ts';
 import { Reconciler } from '../control/reconciler.ts';
@@ -66,6 +68,11 @@ export function assembleMember(
   const past = new TimeTravel({ ...parts, operations, undos }, hooks.hasTenant);
   const exchange = new PastExchange(parts);
   const mover = new Mover(parts, exchange.handOver);
+  void awaitFirstCopies(parts);
+  node.opened.disks.onHung = (): void => {
+    const error = sickDisk();
+    for (const held of node.held.values()) held.refuseWaiting(error);
+  };
   node.host.groups.knowsGroupsOf = (id) =>
     reconciler.knowsGroupsOf(id) && exchange.departures.mayLeave(id);
   node.host.groups.whyNeeded = (id) => exchange.departures.whyNeeded(id);

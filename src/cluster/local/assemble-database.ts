@@ -26,6 +26,7 @@ export interface DatabaseHost {
   /** Missing if the database never sleeps. */
   readonly usage?: Usage | undefined;
   readonly status: () => DatabaseStatus;
+  readonly nodeProblem: () => string | null;
   /** Returns null if the catalog does not list the database. */
   readonly former: () => FormerNodes | null;
 }
@@ -33,7 +34,7 @@ export interface DatabaseHost {
 /** Creates the `ReplicatedDatabase` for a loaded group. */
 export function assembleDatabase(
   group: Group,
-  { node, options, machine, usage, status, former }: DatabaseHost,
+  { node, options, machine, usage, status, former, nodeProblem }: DatabaseHost,
 ): ReplicatedDatabase {
   const { host, calls, clock, random, transport } = node;
   const { electionTimeoutMs, trailingBytes, transactionLimits: limits } = options;
@@ -98,6 +99,7 @@ export function assembleDatabase(
       !replica.core.status().recovering &&
       !replica.damaged &&
       (!replica.isChain || host.chains.coordinator !== null),
+    nodeProblem,
     status,
   });
 }

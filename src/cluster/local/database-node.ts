@@ -22,6 +22,7 @@ import { abilitiesOf } from '../../database/requests/abilities.ts';
 import type { FormerNodes } from '../../database/requests/changes.ts';
 import { HeldDatabase } from '../../database/requests/held-database.ts';
 import { NO_DATA } from '../../database/requests/no-data.ts';
+import { sickDisk } from '../../database/requests/outcome-errors.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import { replicatedPart } from '../../database/requests/replicated-part.ts';
 import { type NodeReport, reportOf, type ReportParts } from '../../database/requests/report.ts';
@@ -79,6 +80,8 @@ export class DatabaseNode {
   formerOf: (group: GroupId) => FormerNodes | null = () => null;
   /** A replaceable callback for each group that has installed a snapshot. */
   onSnapshot: (group: GroupId) => void = () => {};
+  /** A replaceable callback that says which first copies this node waits for, or returns null. */
+  missingCopies: () => string | null = () => null;
   readonly #options: NodeOptions;
   readonly #node: OpenedNode;
   readonly #machines: ReadonlyMap<GroupId, DatabaseMachine>;
@@ -217,6 +220,11 @@ export class DatabaseNode {
     return this.#machines;
   }
 
+  /** Why this node should get no requests for any database, or null. */
+  get problem(): string | null {
+    return this.#node.disks.problem ?? this.missingCopies();
+  }
+
   get electionTimeoutMs(): number {
     return this.#options.electionTimeoutMs;
   }
@@ -332,6 +340,7 @@ export class DatabaseNode {
 
   /** @throws {QuorliteError} `unavailable` if this node's role does not let it found a group */
   checkMayFound(isChain: boolean): void {
+    if (this.#node.disks.problem !== null) throw sickDisk();
     foundersOfCopy(this.host.config, this.host.self, isChain);
   }
 
@@ -485,6 +494,7 @@ export class DatabaseNode {
     const usage = this.#held.get(group.id)?.usage ?? undefined;
     const status = (): DatabaseStatus => this.status(group);
     const former = (): FormerNodes | null => this.formerOf(group.id);
-    return assembleDatabase(group, { node, options, machine, usage, status, former });
+    const nodeProblem = (): string | null => this.problem;
+    return assembleDatabase(group, { nodeProblem, node, options, machine, usage, status, former });
   }
 }

@@ -15,6 +15,7 @@ import { encodeRecords, readRecords } from '../changes/record.ts';
 import { unpackBody } from '../state/entry.ts';
 import { moved } from '../state/failure.ts';
 import { outsideChain } from './no-data.ts';
+import { sickDisk } from './outcome-errors.ts';
 
 /** Timeout for fetching changes from another node, which needs at most one disk read to reply. */
 const ASK_MS = 5000;
@@ -148,6 +149,7 @@ export class Changes {
     const { kept, replica, self } = this.#options;
     if (replica.isOutside && !replica.core.config.learners.includes(self()))
       throw outsideChain(replica);
+    if (replica.isLeftBehind) throw sickDisk();
     const isOff = (): boolean => kept !== null && kept.after === null;
     if (!isOff()) return;
     const isCurrent = await this.#catchUp();

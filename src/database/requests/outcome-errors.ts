@@ -1,6 +1,7 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
 import type { CommandOutcome, RefusalReason } from '../../replication/replica/outcome.ts';
+import type { Replica } from '../../replication/replica/replica.ts';
 import { transactionEnded } from './open-transactions.ts';
 
 /** Whether the command was rejected because leadership is changing, so a retry is safe. */
@@ -87,4 +88,35 @@ function refusal(reason: RefusalReason): QuorliteError {
 /** Returns the error of a read on a replica that was closed. */
 export function stopping(): QuorliteError {
   return new QuorliteError('stopping', 'Cannot read: the node is stopping');
+}
+
+/** Returns the error of a request that only this node could serve, while its disk is sick. */
+export function sickDisk(): QuorliteError {
+  const text = 'store not ready: the disk of this node hangs or is slow. Ask another node';
+  return new QuorliteError('not-ready', text);
+}
+
+/** Returns the error of a read that was not confirmed in time. */
+export function unconfirmed({ damaged, isChain }: Replica): QuorliteError {
+  if (damaged) return damagedHere();
+  if (!isChain)
+    return new QuorliteError(
+      'no-leader',
+      'leader not found: this read requires a majority of the nodes to confirm the leader',
+    );
+  return new QuorliteError(
+    'unavailable',
+    'Cannot read here: this node cannot reach the coordinator (the node that manages the ' +
+      'replication chain) or the last node of the chain. ' +
+      'This node may have been removed from the chain. Ask another node',
+  );
+}
+
+/** Returns the error of a read on a damaged copy. */
+export function damagedHere(): QuorliteError {
+  return new QuorliteError(
+    'corrupt',
+    'Cannot read here: the local database file is damaged. This node is waiting for a copy ' +
+      'from a peer. Ask another node',
+  );
 }

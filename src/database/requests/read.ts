@@ -34,7 +34,14 @@ import {
   transactionEnded,
   type TransactionLimits,
 } from './open-transactions.ts';
-import { errorOf, isLeaderChanging, stopping } from './outcome-errors.ts';
+import {
+  damagedHere,
+  errorOf,
+  isLeaderChanging,
+  sickDisk,
+  stopping,
+  unconfirmed,
+} from './outcome-errors.ts';
 import { NO_BOUNDS, type ReadRequest } from './request.ts';
 import { rejectIfOverloaded, tryAgain } from './waiting.ts';
 import type { WrittenReply } from './write.ts';
@@ -142,7 +149,8 @@ export class ReadService {
       return;
     }
     const { replica } = this.#options;
-    if (request.minIndex > replica.applied && !replica.isOutside) {
+    const isTooOld = request.minIndex > replica.applied;
+    if (isTooOld && !replica.isOutside && !replica.isLeftBehind) {
       this.#whenNewEnough(request, open);
       return;
     }
@@ -155,6 +163,11 @@ export class ReadService {
       // instead, which never returns stale data.
       const level = request.level === 'none' ? 'linearizable' : request.level;
       this.#onLeader({ ...request, level }, deadline, leaderDeadline, open);
+      return;
+    }
+    // A node with a sick disk hears the leader, but its data may stand still.
+    if (replica.isLeftBehind && request.level === 'none' && (isTooOld || request.freshnessMs > 0)) {
+      this.#linearizable(request, deadline, open);
       return;
     }
     switch (request.level) {
@@ -253,6 +266,11 @@ export class ReadService {
   }
 
   #linearizable(request: ReadRequest, deadline: number, open: OpenRead): void {
+    const { clock, replica } = this.#options;
+    if (replica.isLeftBehind) {
+      this.#avoidSickDisk({ ...request, level: 'linearizable' }, deadline, open);
+      return;
+    }
     if (rejectIfOverloaded(this.#options.replica, open)) return;
     open.endWait = this.#options.replica.read(deadline, (outcome) => {
       switch (outcome.kind) {
@@ -260,7 +278,9 @@ export class ReadService {
           this.#local(request, deadline, outcome.index, open);
           return;
         case 'timeout':
-          open.reject(unconfirmed(this.#options.replica));
+          if (replica.isLeftBehind && !open.isOver && clock.now() < deadline)
+            this.#linearizable(request, deadline, open);
+          else open.reject(unconfirmed(replica));
           return;
         case 'outside':
           if (!open.isOver) this.#onLeader(request, deadline, deadline, open);
@@ -271,6 +291,13 @@ export class ReadService {
     });
   }
 
+  #avoidSickDisk(request: ReadRequest, deadline: number, open: OpenRead): void {
+    const { leader } = this.#options.replica.leadership;
+    if (!request.forward || leader === this.#options.self()) open.reject(sickDisk());
+    else if (leader === null) this.#wait(request, deadline, deadline, open);
+    else this.#forward(leader, request, { deadline, leaderDeadline: deadline }, open);
+  }
+
   #onLeader(request: ReadRequest, deadline: number, leaderDeadline: number, open: OpenRead): void {
     const { replica } = this.#options;
     if (replica.isChain && request.level !== 'strong') {
@@ -279,6 +306,8 @@ export class ReadService {
     }
     if (replica.isLeader) {
       if (request.level === 'strong') this.#strong(request, deadline, leaderDeadline, open);
+      else if (request.level === 'linearizable' && replica.isReady)
+        this.#linearizable(request, deadline, open);
       // A new leader may not have applied all acknowledged writes yet, so wait for `isReady`.
       else if (replica.isReady) this.#local(request, deadline, 0, open);
       else this.#wait(request, deadline, leaderDeadline, open);
@@ -347,7 +376,7 @@ export class ReadService {
         if (error.code === 'not-leader')
           this.#wait(request, until.deadline, until.leaderDeadline, open);
         // A leader of an earlier release can still confirm that this node's data is current.
-        else if (error.code === 'wrong-version' && hasData)
+        else if (error.code === 'wrong-version' && hasData && !replica.isLeftBehind)
           this.#linearizable(request, until.deadline, open);
         else open.reject(error);
         return;
@@ -463,27 +492,4 @@ export class ReadService {
       caller.leave();
     };
   }
-}
-
-function unconfirmed({ damaged, isChain }: Replica): QuorliteError {
-  if (damaged) return damagedHere();
-  if (!isChain)
-    return new QuorliteError(
-      'no-leader',
-      'leader not found: this read requires a majority of the nodes to confirm the leader',
-    );
-  return new QuorliteError(
-    'unavailable',
-    'Cannot read here: this node cannot reach the coordinator (the node that manages the ' +
-      'replication chain) or the last node of the chain. ' +
-      'This node may have been removed from the chain. Ask another node',
-  );
-}
-
-function damagedHere(): QuorliteError {
-  return new QuorliteError(
-    'corrupt',
-    'Cannot read here: the local database file is damaged. This node is waiting for a copy ' +
-      'from a peer. Ask another node',
-  );
 }

@@ -10,6 +10,7 @@ import type { Settle } from '../../base/pure/settle.ts';
 import { memoryShare } from '../../base/system/memory.ts';
 import type { ClusterRequests } from '../../replication/host/membership/requests.ts';
 import type { Transfers } from '../../replication/host/membership/transfers.ts';
+import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import { decodePong } from '../../replication/host/pong.ts';
 import type { Rpc } from '../../replication/peer/rpc.ts';
 import type { Config, Member } from '../../replication/raft/config.ts';
@@ -51,6 +52,8 @@ import {
 } from './request.ts';
 import type { Verification, Verified, VerifyRequest } from './verify.ts';
 import type { WriteService, WrittenReply } from './write.ts';
+
+const NO_COPY = 'this node waits for its copy of the database';
 
 const NESTED = 'Cannot start a transaction within a transaction: use SAVEPOINT and RELEASE';
 
@@ -107,6 +110,8 @@ export interface DatabaseParts {
   readonly refusalAt: (address: string) => string | null;
   /** Returns false while the local replica cannot be used, for example because it is damaged. */
   readonly usable: () => boolean;
+  /** Returns why the whole node is not ready, or null. */
+  readonly nodeProblem: () => string | null;
   readonly status: () => DatabaseStatus;
 }
 
@@ -183,9 +188,9 @@ export class ReplicatedDatabase implements GroupDatabase {
 
   query(request: ReadRequest, epoch = 0): Promise<Reply> {
     return this.#answer(request.work, (settle) => {
-      const mustWait = request.level === 'none' && this.#awaitsCopy();
-      const read: ReadRequest = mustWait ? { ...request, level: 'linearizable' } : request;
-      this.#parts.reads.read(read, settle, epoch);
+      if (request.level === 'none' && this.#awaitsCopy())
+        this.#readOnArrival(request, settle, epoch);
+      else this.#parts.reads.read(request, settle, epoch);
     });
   }
 
@@ -219,9 +224,11 @@ export class ReplicatedDatabase implements GroupDatabase {
   readiness(): Readiness {
     const { replica, usable } = this.#parts;
     const { commit } = replica.core.status();
+    const reason = this.#parts.nodeProblem() ?? (this.#awaitsCopy() ? NO_COPY : null);
     return {
       leader: this.leader()?.clientAddress ?? null,
-      store: usable(),
+      store: reason === null && usable(),
+      ...(reason !== null && { reason }),
       caughtUp: replica.applied >= commit,
     };
   }
@@ -309,14 +316,29 @@ export class ReplicatedDatabase implements GroupDatabase {
     });
   }
 
-  /** Whether the database is moving to this node, whose own data is empty or of an earlier stay. */
+  #readOnArrival(request: ReadRequest, settle: Settle<WrittenReply>, epoch: number): void {
+    const reject = (error: QuorliteError): void => {
+      const isLate = error.code === 'no-leader' && this.#awaitsCopy();
+      settle.reject(isLate ? new QuorliteError('not-ready', `store not ready: ${NO_COPY}`) : error);
+    };
+    this.#parts.reads.read({ ...request, level: 'linearizable' }, { ...settle, reject }, epoch);
+  }
+
+  /** Whether this node's data is empty, incomplete or of an earlier stay. */
   #awaitsCopy(): boolean {
     const { replica, self, isPlaced } = this.#parts;
-    if (this.#hasCopy || replica.isChain) return false;
+    if (this.#hasCopy || replica.isChain || replica.isWitness) return false;
+    // The agent knows by itself whether its catalog is current.
+    if (replica.group === CLUSTER_GROUP) return false;
     const { config, configIndex, commit, recovering } = replica.raft.status();
-    const isMember = config.members.some(({ id }) => id === self().id);
-    this.#hasCopy = isMember && !recovering && replica.applied >= Math.min(configIndex, commit);
-    return !this.#hasCopy && isPlaced();
+    const isMember = config.members.some(({ incarnation }) => incarnation === self().incarnation);
+    // The first entry only lists the founders, whose empty database is a true state.
+    const joinedAt = configIndex > 1 ? Math.min(configIndex, commit) : 0;
+    this.#hasCopy = isMember && !recovering && replica.applied >= joinedAt;
+    if (this.#hasCopy) return false;
+    if (isPlaced()) return true;
+    // A node that has lost only log entries still has an earlier state.
+    return !recovering || replica.applied === 0;
   }
 
   #checkHasData(): void {

@@ -21,6 +21,10 @@ export interface NodeReport {
   readonly diskFreeBytes: number;
   /** Whether writes are being rejected because the disk is full. */
   readonly diskLow: boolean;
+  /** Whether the disk hangs or crawls, unlike those of the other nodes. */
+  readonly diskSick: boolean;
+  /** How long the pending sync has taken. */
+  readonly syncWaitedMs: number;
   /** The number of worker threads in use. */
   readonly threads: number;
   /** The number of cluster members. */
@@ -126,6 +130,8 @@ export function reportOf({ node, machines, threads, nameOf }: ReportParts): Node
     journalBytes: storage.journal.status().bytes,
     diskFreeBytes: space.freeBytes,
     diskLow: space.low,
+    diskSick: node.disks.problem !== null,
+    syncWaitedMs: node.disks.waitedMs,
     threads,
     members: host.config.members.length,
     connected: transport.connected().length,

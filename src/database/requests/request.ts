@@ -154,6 +154,8 @@ export interface Readiness {
   readonly leader: Address | null;
   /** False while the node is recovering lost data or waiting for a snapshot. */
   readonly store: boolean;
+  /** Why `store` is false, if the node has a sick disk or waits for its first copy. */
+  readonly reason?: string;
   /** Whether this node has applied all entries that it knows to be committed. */
   readonly caughtUp: boolean;
 }

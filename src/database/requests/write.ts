@@ -31,7 +31,13 @@ import {
   transactionEnded,
   type TransactionLimits,
 } from './open-transactions.ts';
-import { errorOf, isLeaderChanging, notLeader, unknownOutcome } from './outcome-errors.ts';
+import {
+  errorOf,
+  isLeaderChanging,
+  notLeader,
+  sickDisk,
+  unknownOutcome,
+} from './outcome-errors.ts';
 import { rejectIfOverloaded, tryAgain } from './waiting.ts';
 
 /** A write to be executed on the leader. */
@@ -114,6 +120,11 @@ export class WriteService {
   write(write: OutgoingWrite, settle: Settle<WrittenReply>): void {
     if (write.transaction !== null) {
       this.#continueTransaction(write, write.transaction, settle);
+      return;
+    }
+    if (this.#replica.isLeftBehind && this.#replica.isLeader && this.#replica.isChain) {
+      // A node that has forwarded the write finds the chain's next head by itself.
+      settle.reject(write.forward ? sickDisk() : notLeader());
       return;
     }
     if (this.#replica.isLeader) {

@@ -65,6 +65,7 @@ export class NodeHost implements TransportEvents {
   #cluster: ClusterId | null;
   #peerAddress: Address = '';
   #refusesWrites = false;
+  #isDiskSick = false;
   #votersMax = Infinity;
   /** Callbacks waiting for the first cluster configuration. */
   readonly #unconfigured: (() => void)[] = [];
@@ -241,6 +242,12 @@ export class NodeHost implements TransportEvents {
   refuseWrites(refuse: boolean): void {
     this.#refusesWrites = refuse;
     for (const { replica } of this.#awake.values()) replica.refuseWrites(refuse);
+  }
+
+  /** Sets whether all groups do without this node where they can, because its disk is sick. */
+  setDiskSick(isSick: boolean): void {
+    this.#isDiskSick = isSick;
+    for (const { replica } of this.#awake.values()) replica.setDiskSick(isSick);
   }
 
   /** Takes this node out of replication chains, tries to transfer leadership, then calls `done`. */
@@ -443,6 +450,7 @@ export class NodeHost implements TransportEvents {
     });
     this.#awake.set(group, opened);
     if (this.#refusesWrites) opened.replica.refuseWrites(true);
+    if (this.#isDiskSick) opened.replica.setDiskSick(true);
     if (opened.replica.core.status().recovering) this.#ports.transport.setHello(this.#hello());
     return opened;
   }

@@ -19,6 +19,7 @@ import { loadTransport, type TransportFactory, type TransportName } from '../pee
 import type { PersistOptions } from '../replica/compaction.ts';
 import type { Machine } from '../replica/machine.ts';
 import { DelayedDisk } from './delayed-disk.ts';
+import { DiskWatch } from './disks/disk-watch.ts';
 import type { InitialData } from './groups/found-on-copy.ts';
 import { membersIn } from './groups/hosted-group.ts';
 import { Machines } from './groups/machines.ts';
@@ -127,6 +128,7 @@ export interface OpenedNode {
   readonly transport: Transport;
   readonly storage: NodeStorage;
   readonly space: SpaceWatch;
+  readonly disks: DiskWatch;
   /** Returns the replication groups that have files on this node, including unused groups. */
   groupsStored(): readonly GroupId[];
   /** @throws {QuorliteError} `disk-full` if writing `bytes` would leave too little free space */
@@ -237,6 +239,8 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
   host.refuseWrites(space.low);
   late.host = host;
   undo.defer(() => host.close());
+  const disks = new DiskWatch({ ...ports, host, disk, journal }, options);
+  undo.defer(() => disks.close());
   if (late.failure !== null) throw late.failure;
   return {
     host,
@@ -246,6 +250,7 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
     transport,
     storage,
     space,
+    disks,
     groupsStored: () => [...storage.groups, ...directory.groups, ...snapshots.groups],
     checkFreeSpace: (bytes) => checkFreeSpace(disk, directory.snapshotsPath, bytes),
     start: () => host.start(options.peerAdvertise ?? transport.address ?? ownAddress(options)),

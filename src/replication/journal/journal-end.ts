@@ -53,6 +53,12 @@ export class JournalEnd {
     return this.#durableSeq;
   }
 
+  /** Whether `write` would first sync a marker, because the frames need a new segment. */
+  syncsBefore(writer: FrameWriter): boolean {
+    if (this.#unsyncedFrom === null || writer.frames === 0) return false;
+    return this.#tail + writer.sealedBytes > this.#active.bytes;
+  }
+
   /** Writes the frames of `writer`. Returns whether they needed a new segment. */
   write(writer: FrameWriter): boolean {
     const rolls = this.#tail + writer.sealedBytes > this.#active.bytes;

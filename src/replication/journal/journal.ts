@@ -29,6 +29,7 @@ import { Retirement } from './retirement.ts';
 import type { Identity } from './segment.ts';
 import type { Spares } from './spares.ts';
 import { SyncPolicy } from './sync-policy.ts';
+import { SyncTimer } from './sync-timer.ts';
 
 /** `status()` reports whether a batch of this many entries would be synced in the background. */
 const MANY_ENTRIES = 64;
@@ -50,6 +51,8 @@ interface Flush {
 export class Journal {
   /** Durations of all disk syncs, whether they blocked this thread or ran in the background. */
   readonly syncs: Histogram = new Histogram();
+  /** Measures the sync that runs in the background. After a slow sync, the next ones all do. */
+  readonly syncTimer: SyncTimer;
   readonly #options: JournalOptions;
   readonly #ledger: Ledger;
   readonly #meta: MetaFile;
@@ -77,6 +80,7 @@ export class Journal {
   /** Internal. Call `Journal.open` instead. */
   constructor(options: JournalOptions, opened: OpenedJournal) {
     this.#options = options;
+    this.syncTimer = new SyncTimer(options.clock);
     this.#identity = options.identity;
     this.#ledger = opened.ledger;
     this.#meta = opened.meta;
@@ -178,6 +182,7 @@ export class Journal {
    */
   close(): void {
     if (this.#state === 'open' && !this.#busy) this.#finish();
+    this.syncTimer.close();
     this.#idleTimer?.cancel();
     this.#idleTimer = null;
     if (this.#state === 'open') this.#state = 'closed';
@@ -207,6 +212,13 @@ export class Journal {
   #flushOnce(): boolean {
     const flush = this.#pending;
     if (flush.dones.length === 0 && this.#writer.frames === 0) return true;
+    const blocksInRoll = this.#end.syncsBefore(this.#writer) && !this.#closing;
+    if (blocksInRoll && !this.#policy.isInline(flush.entries)) {
+      // Sync the old segment in the background first. A slow disk must not stop the heartbeats.
+      this.#flushWanted = true;
+      this.#syncSoon({ changes: [], dones: [], entries: 0 });
+      return false;
+    }
     this.#pending = { changes: [], dones: [], entries: 0 };
     if (this.#writer.frames === 0) {
       // The batch only updates commit indexes, which need not be durable, so skip the disk.
@@ -255,7 +267,9 @@ export class Journal {
   #syncSoon(flush: Flush): void {
     const { clock } = this.#options;
     const start = clock.now();
+    this.syncTimer.begin();
     this.#end.active.file.syncSoon((error) => {
+      this.syncTimer.end();
       this.#synced(clock.now() - start, false);
       if (this.#state !== 'open') return;
       if (error) {
@@ -276,7 +290,9 @@ export class Journal {
   #saveMetaSoon(flush: Flush): void {
     try {
       this.#saveMeta();
+      this.syncTimer.begin();
       this.#meta.syncSoon((error) => {
+        this.syncTimer.end();
         if (this.#state !== 'open') return;
         if (error) this.#fail(error);
         else this.#resume(flush);

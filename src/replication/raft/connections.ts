@@ -1,5 +1,5 @@
 import type { NodeId } from '../../base/pure/ids.ts';
-import { redrawTimer } from './election-timer.ts';
+import { campaignsLast, redrawTimer } from './election-timer.ts';
 import { becomeFollower } from './roles.ts';
 import type { Fitness, State } from './state.ts';
 import { appointSuccessor, yieldLeadership } from './transfer.ts';
@@ -48,6 +48,7 @@ export function campaignSoon(state: State): void {
  * idle group. If another node is already the leader, the pre-vote fails harmlessly.
  */
 export function campaignNow(state: State): void {
+  if (state.fitness === 'slow' && campaignsLast(state)) return;
   if (state.role.kind === 'follower' && state.leader === null) state.timer.dueMs = state.now;
 }
 

@@ -18,13 +18,17 @@ const FAILOVER_RETRY_DELAYS = 4;
  */
 const UNFIT_TIMEOUTS = 4;
 
+/** Whether this node lets the other voters start their elections first. */
+export function campaignsLast({ fitness, config }: State): boolean {
+  return fitness === 'unfit' || (fitness === 'slow' && config.voters.length > 1);
+}
+
 /** Restarts the election timer with a new random timeout. */
 export function redrawTimer(state: State): void {
   const { timer } = state;
-  timer.timeoutMs =
-    state.fitness === 'unfit'
-      ? UNFIT_TIMEOUTS * drawTimeout(state.settings, state.random)
-      : (drawRetry(state) ?? drawTimeout(state.settings, state.random));
+  timer.timeoutMs = campaignsLast(state)
+    ? UNFIT_TIMEOUTS * drawTimeout(state.settings, state.random)
+    : (drawRetry(state) ?? drawTimeout(state.settings, state.random));
   timer.dueMs = state.now + timer.timeoutMs;
 }
 
@@ -54,7 +58,7 @@ export function cancelFailover(state: State): void {
 export function scheduleFailover(state: State): void {
   const { timer, settings, config, leader, id } = state;
   timer.failoverArmed = false;
-  if (state.fitness === 'unfit') return;
+  if (campaignsLast(state)) return;
   timer.failoverCampaigns = 0;
   const before = config.voters.filter((voter) => voter !== leader).indexOf(id);
   timer.dueMs = Math.min(timer.dueMs, state.now + Math.max(before, 0) * settings.failoverDelayMs);
@@ -79,7 +83,7 @@ export function postponeFailover(state: State): void {
 export function hastenFailover(state: State): void {
   const { timer } = state;
   if (timer.failoverArmed) scheduleFailover(state);
-  if (timer.failoverCampaigns === 0 && state.fitness !== 'unfit') timer.dueMs = state.now;
+  if (timer.failoverCampaigns === 0 && !campaignsLast(state)) timer.dueMs = state.now;
 }
 
 /**
@@ -90,7 +94,7 @@ export function hastenFailover(state: State): void {
  */
 export function shortenTimer(state: State): void {
   const isWaiting = state.leader === null && state.role.kind !== 'candidate';
-  if (state.fitness !== 'unfit' && !isWaiting) return;
+  if (!campaignsLast(state) && !isWaiting) return;
   const { timer } = state;
   timer.dueMs = Math.min(timer.dueMs, state.now + drawPause(state));
 }

@@ -20,11 +20,13 @@ import { drawTimeout, type State } from './state.ts';
 
 /** Handles an election timeout: campaigns if allowed, and otherwise clears the known leader. */
 export function onElectionTimeout(state: State): void {
-  const { contact, settings, timer } = state;
+  const { contact, role, settings, timer } = state;
   // No node may vote while the leader's lease may still be valid. A candidate votes for itself, so
   // this node must not start an election during that time either.
   const mustWait = settings.leases && hearsLeader(state, state.id) && otherVoters(state).length > 0;
   if (mustWait) timer.dueMs = contact.heardMs + drawTimeout(settings, state.random);
+  // A node whose disk hangs would raise its term unseen, and then reject the next leader.
+  else if (role.kind === 'candidate' && role.ticket > state.writes.done) redrawTimer(state);
   else if (state.promotable) campaign(state);
   else if (state.leader !== null) becomeFollower(state, state.term, null);
   else redrawTimer(state);

@@ -96,11 +96,13 @@ export interface Transfer {
  *
  * - `fit`: no restrictions.
  * - `limited`: its disk is full, for example. It can lead, but hands over to a fit member.
+ * - `slow`: its disk hangs or crawls. Like `limited`, but it also lets others win elections, and
+ *   hands over only if they have a majority without it.
  * - `unfit`: its data is wrong or absent. It leads only as a last resort, for example when no other
  *   node has the newest log entries. As leader it rejects proposals, and transfers leadership as
  *   soon as a follower has caught up.
  */
-export type Fitness = 'fit' | 'limited' | 'unfit';
+export type Fitness = 'fit' | 'limited' | 'slow' | 'unfit';
 
 /** The timer that decides when a node starts an election. */
 export interface ElectionTimer {

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../base/pure/ids.ts';
 import type { Index } from './entry.ts';
 import type { Progress } from './progress.ts';
-import { isVoter } from './quorum.ts';
+import { hasQuorum, isVoter } from './quorum.ts';
 import type { Leader, State } from './state.ts';
 
 /** Whether a leadership transfer was started. To see if it succeeds, watch for a new leader. */
@@ -41,7 +41,10 @@ export function transferLeadership(state: State, to: NodeId | null): TransferOut
 export function yieldLeadership(state: State, leader: Leader): void {
   if (state.fitness === 'fit' || leader.transfer !== null) return;
   const target = bestTarget(state, leader);
-  if (target === undefined || (state.fitness === 'limited' && !target.fit)) return;
+  if (target === undefined || (state.fitness !== 'unfit' && !target.fit)) return;
+  // An election that needs the vote of a slow disk may never end in time.
+  const follows = (id: NodeId): boolean => leader.peers.get(id)?.isFollowing === true;
+  if (state.fitness === 'slow' && !hasQuorum(state.config, follows)) return;
   transferLeadership(state, target.id);
 }
 

@@ -2,6 +2,9 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import type { Deferred, Effects, Write } from '../raft/effects.ts';
 import type { CoreMessage } from './core.ts';
 
+/** While a disk hangs, each heartbeat can add a reply. The oldest are lost, as on a network. */
+const HELD_MAX = 1024;
+
 /** The network and disk operations that the consensus algorithm needs. */
 export interface CarryPort {
   readonly group: GroupId;
@@ -50,7 +53,7 @@ export class Carry {
     }
     for (const deferred of effects.sendAfter) {
       if (deferred.ticket <= this.#doneTicket) this.#port.send(deferred.message);
-      else this.#held.push(deferred);
+      else if (this.#held.push(deferred) > HELD_MAX) this.#held.shift();
     }
   }
 

@@ -15,3 +15,10 @@ export function deliver(core: Core, message: CoreMessage, now: number): void {
     if (core.protocol === 'chain') core.step(message, now);
   } else if (core.protocol === 'raft') core.step(message, now);
 }
+
+/** Whether another member serves the group's requests if this node's disk is sick. */
+export function isDispensable({ role, protocol, config }: Core): boolean {
+  if (role !== 'leader') return config.members.length > 1;
+  // The head of a chain learns of its successor from the catalog, which a hung disk holds up.
+  return protocol === 'chain' && config.voters.length > 1;
+}

@@ -144,7 +144,7 @@ export class Reads {
   }
 
   /** Fails all pending reads with the outcome `kind`. */
-  close(kind: 'stopping' | 'outside' = 'stopping'): void {
+  close(kind: 'stopping' | 'outside' | 'timeout' = 'stopping'): void {
     const all = [...this.#fresh];
     for (const { waiters } of this.#asked.values()) all.push(...waiters);
     for (const { waiters } of this.#confirmed) all.push(...waiters);

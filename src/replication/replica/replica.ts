@@ -2,13 +2,13 @@ import { assert } from '../../base/pure/assert.ts';
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
 import type { ConfigChange } from '../raft/config.ts';
-import type { Effects, Leadership, Write } from '../raft/effects.ts';
+import type { Effects, Leadership } from '../raft/effects.ts';
 import type { Entry, Index } from '../raft/entry.ts';
 import type { Raft, TransferOutcome } from '../raft/raft.ts';
 import { AppliedWaits, Applier } from './applier.ts';
 import { Carry } from './carry.ts';
 import { Compaction } from './compaction.ts';
-import { type Core, type CoreMessage, deliver } from './core.ts';
+import { type Core, type CoreMessage, deliver, isDispensable } from './core.ts';
 import { Execution } from './execution.ts';
 import { LeaderChanges } from './leader-changes.ts';
 import type { ReplicaOptions, ReplicaPort } from './options.ts';
@@ -43,6 +43,7 @@ export class Replica {
   readonly #leaderChanges: LeaderChanges;
   #leadership: Leadership;
   #sweepAt = 0;
+  #isDiskSick = false;
   /** Set by `close`. */
   isClosed = false;
   /** Set by the host while it has to call `drain`. */
@@ -283,6 +284,19 @@ export class Replica {
     this.#port.schedule();
   }
 
+  /** Pass true while the disk hangs or crawls. This node then leads only if no other can. */
+  setDiskSick(isSick: boolean): void {
+    this.#isDiskSick = isSick;
+    this.#updateFitness();
+    this.#releaseRequests();
+    this.#port.schedule();
+  }
+
+  /** Whether the others go on without this node's sick disk. No request should wait for it. */
+  get isLeftBehind(): boolean {
+    return this.#isDiskSick && isDispensable(this.core);
+  }
+
   /** Handles a consensus message from another member. */
   onMessage(message: CoreMessage): void {
     if (this.isClosed) return;
@@ -389,9 +403,17 @@ export class Replica {
     this.#reads.close();
   }
 
+  /** Lets the requests that wait for a sick disk time out early, so that they can go elsewhere. */
+  #releaseRequests(): void {
+    if (!this.isLeftBehind) return;
+    this.#proposals.bound(this.#options.clock.now() + this.#options.electionTimeoutMs / 2);
+    this.#options.clock.defer(() => this.#reads.close('timeout'));
+  }
+
   /** Tells the consensus core whether this node has the data and disk space to be the leader. */
   #updateFitness(): void {
     if (this.#isUnfit) this.core.setFitness('unfit');
+    else if (this.#isDiskSick) this.core.setFitness('slow');
     else this.core.setFitness(this.#execution.lacksSpace ? 'limited' : 'fit');
   }
 
@@ -401,7 +423,10 @@ export class Replica {
   }
 
   #interpret(effects: Effects<CoreMessage>): void {
-    if (effects.write !== null) this.#onWrite(effects.write);
+    if (effects.write !== null) {
+      this.repair.onWrite(effects.write);
+      this.#compaction.wrote(effects.write);
+    }
     if (effects.leadership !== null) this.#onLeadership(effects.leadership);
     if (effects.config !== null) this.#port.onConfig(effects.config);
     for (const read of effects.reads) {
@@ -426,11 +451,6 @@ export class Replica {
     this.repair.onDurable(ticket);
   }
 
-  #onWrite(write: Write): void {
-    this.repair.onWrite(write);
-    this.#compaction.wrote(write);
-  }
-
   #onLeadership(leadership: Leadership): void {
     const before = this.#leadership;
     this.#leadership = leadership;
@@ -438,8 +458,8 @@ export class Replica {
     const isOver = before.role === 'leader' && leadership.role !== 'leader';
     if (isOver || leadership.term !== before.term) this.#execution.end();
     if (isOver) {
-      const commitWaitMs = 4 * this.#options.electionTimeoutMs;
-      this.#proposals.bound(this.#options.clock.now() + commitWaitMs);
+      this.#proposals.bound(this.#options.clock.now() + 4 * this.#options.electionTimeoutMs);
+      this.#releaseRequests();
     }
     if (leadership.leader !== null && leadership.leader !== before.leader) {
       if (this.#reads.askAgain()) this.#port.schedule();

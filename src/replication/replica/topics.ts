@@ -30,6 +30,8 @@ export const TOPIC = {
   journalPosition: 110,
   /** A one-way message with the new address of another member. */
   addressHint: 111,
+  /** Asks a node how long a sync of its disk takes. */
+  syncTime: 70,
   /** An empty request, used to measure the round-trip time. */
   ping: 13,
   /** One-way messages with the heartbeats of all groups between two nodes, and their replies. */

@@ -89,25 +89,38 @@ async function checkParts(
     return;
   }
   lines.push('[+]leader ok');
-  if (!readiness.store) {
-    fails('[+]store not ready');
+  // With `sync`, the caller wants to wait for copies that are on their way.
+  const waits = parameters.sync && (readiness.store || readiness.reason !== undefined);
+  const syncProblem = waits ? await syncProblemOf(database, databases, parameters.timeoutMs) : null;
+  const { store, reason } = database.readiness();
+  if (!store) {
+    fails(`[+]store not ready${reason === undefined ? '' : `: ${reason}`}`);
     return;
   }
   lines.push('[+]store ok');
-  if (parameters.sync) {
-    try {
-      await database.caughtUp(parameters.timeoutMs).catch(ignoreNotInChain);
-      const lacking = await databases.lacking(parameters.timeoutMs);
-      if (lacking > 0) throw new Error(`this node lacks a current copy of ${lacking} database(s)`);
-    } catch (error) {
-      fails(`[+]sync ${messageOf(error)}`);
-      return;
-    }
-    lines.push('[+]sync ok');
+  if (syncProblem !== null) {
+    fails(`[+]sync ${syncProblem}`);
+    return;
   }
+  if (parameters.sync) lines.push('[+]sync ok');
   const problem = await queryProblem(database, parameters.timeoutMs);
   if (problem === null) lines.push('[+]db ok');
   else fails(`[+]db not ok: (${problem})`);
+}
+
+/** Waits until this node has caught up. Returns why it has not, or null. */
+async function syncProblemOf(
+  database: Database,
+  databases: Copies,
+  timeoutMs: number,
+): Promise<string | null> {
+  try {
+    await database.caughtUp(timeoutMs).catch(ignoreNotInChain);
+    const lacking = await databases.lacking(timeoutMs);
+    return lacking > 0 ? `this node lacks a current copy of ${lacking} database(s)` : null;
+  } catch (error) {
+    return messageOf(error);
+  }
 }
 
 /** Runs a test query. Returns the error message, or null on success. */

@@ -100,6 +100,16 @@ function writeNode(out: Exposition, node: NodeReport): void {
     '1 while writes are refused because the disk is full.',
     Number(node.diskLow),
   );
+  out.gauge(
+    'quorlite_disk_sick',
+    '1 while the disk hangs or is far slower than those of the other nodes.',
+    Number(node.diskSick),
+  );
+  out.gauge(
+    'quorlite_disk_wait_seconds',
+    'How long the pending sync of the disk has taken.',
+    node.syncWaitedMs / 1000,
+  );
   out.counter(
     'quorlite_checkpoints_total',
     'Checkpoints, which write recent changes to the database file.',

@@ -88,7 +88,10 @@ function readFrames(fd: number, onFrame: (frame: Buffer) => void): void {
 /** A normal exit would wait for ever for the threads, which block in `read`. */
 function end(error: NodeJS.ErrnoException | null): void {
   try {
-    if (error !== null && !ENDINGS.has(error.code)) fs.writeSync(2, `${inspect(error)}\n`);
+    if (error === null || ENDINGS.has(error.code)) return;
+    // Another thread gets a moment to write, since a log that nobody reads would block this one.
+    fs.write(2, `${inspect(error)}\n`, () => {});
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 250);
   } finally {
     process.kill(process.pid, 'SIGKILL');
   }

@@ -13,6 +13,9 @@ import { type Observation, samplesOf } from './observe.ts';
  */
 const OFFSET_MS_MAX = 1000;
 
+/** A sync that takes longer is an error, even if no other disk is faster. */
+const SYNC_S_MAX = 10;
+
 /** Checks the quorum, reachability and versions in one node's list of cluster members. */
 export function judgeMembers(members: readonly NodeInfo[]): readonly Finding[] {
   const voters = members.filter(({ voter }) => voter);
@@ -69,6 +72,7 @@ export function judgeNode(observation: Observation): readonly Finding[] {
   const offset = `${Math.round(offsetMs)} ± ${Math.ceil(roundTripMs / 2)} ms`;
   const problems = [
     ...judgeClock(one('clock_offset_seconds'), one('clock_steps_back_total')),
+    judgeProgress(one('disk_sick') > 0, one('disk_wait_seconds')),
     judge('space', 'The node rejects writes because its disk is almost full', [
       one('disk_low') > 0,
       'error',
@@ -158,6 +162,14 @@ function remedyFor(error: NodeInfo['error']): string {
   if (error.includes('cluster secret')) return 'The node runs. Give all nodes the same secret';
   if (error.includes('certificate')) return 'The node runs. Correct the certificate or the CA';
   return 'A process answers at this address. Correct what the refusal names';
+}
+
+function judgeProgress(isSick: boolean, waitedS: number): Finding {
+  const message = isSick
+    ? 'The disk hangs or is far slower than the others, so the node hands over its work'
+    : `The disk hangs: a sync has taken ${Math.round(waitedS)} s so far`;
+  const advice = `Check the disk, or replace the node. ${runbook('DiskSick')}`;
+  return judge('sync', message, [isSick || waitedS > SYNC_S_MAX, 'error', advice]);
 }
 
 function judgeClock(aheadS: number, stepsBack: number): readonly Finding[] {

@@ -16,6 +16,7 @@ import { isFromFirstRelease } from '../../../node/upgrade/index.ts';
 import { RemovedError } from '../../../replication/host/membership/admission.ts';
 import { DEFAULT_WRITE_QUEUE } from '../../../sqlite/request/write-queue-options.ts';
 import { describeFailure, withRemedy } from '../failure.ts';
+import { unblock } from '../log-output.ts';
 import { createLogger } from '../logger.ts';
 import { foreignFile } from '../obstacles.ts';
 import { SUPERVISED_VARIABLE } from '../processes.ts';
@@ -83,6 +84,7 @@ export async function runNode(
   onStarted: (node: AssembledNode) => void,
   companion: Companion | null = null,
 ): Promise<number> {
+  unblock(process.stdout);
   exitWithParent();
   limitNewSpace();
   limitOldSpace();

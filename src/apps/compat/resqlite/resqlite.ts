@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { isLoopback, parseAddress } from '../../../base/pure/address.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import { interruptible } from '../../cli/interruptible.ts';
+import { unblock } from '../../cli/log-output.ts';
 import { option, type OptionTable, resolveOptions } from '../../cli/options/table.ts';
 import { addressList, flag } from '../../cli/options/value.ts';
 import { parseArguments } from '../rqlited/arguments.ts';
@@ -53,6 +54,7 @@ async function runNode(flags: Flags, signal: AbortSignal): Promise<number> {
     functions: flags.get('functions') ?? null,
     logger,
   });
+  unblock(process.stdout);
   console.log(`Listening on ${address}`);
   await Promise.race([interrupted, server.node.stopped]);
   await server.stop();

@@ -421,7 +421,8 @@ export class Groups {
     // A node that cannot be elected has to wake the others.
     const isAlone = hosted.waiting.every(({ packet }) => packet.kind === 'call');
     const isPassive =
-      core.protocol === 'raft' && (core.role === 'learner' || core.status().recovering);
+      core.protocol === 'raft' &&
+      (core.role === 'learner' || group.replica.isLeftBehind || core.status().recovering);
     if (isPassive && isAlone) this.#callVoters(hosted);
     if (isHeld) group.replica.repair.hold();
     if (!hosted.staysAwake) this.wakes.onOpened(group.replica);

@@ -102,6 +102,8 @@ export function sleepPosition(
 ): Position | null {
   const { raft } = replica;
   const { last, commit, applied, durable, config, recovering } = raft.status();
+  // The log begins after a snapshot that is still being installed, which a close would abandon.
+  if (replica.applied < raft.first - 1) return null;
   const term = raft.term(last);
   const isShort = replica.logBytes <= LOG_BYTES_MAX;
   const isComplete =

@@ -1,0 +1,22 @@
+/** The deliberate bugs around sick disks, and nodes without their data. */
+
+import type { Edit } from '../bugs.ts';
+
+const VERDICT = 'replication/host/disks/verdict.ts';
+
+/** The edits of each bug, by its name. */
+export const DISK_BUGS: Readonly<Record<string, readonly Edit[]>> = {
+  'disks: only a hang counts': [[VERDICT, ': score === SICK_SCORE', ': false']],
+  'disks: the peers are not compared': [[VERDICT, 'FAR_SLOWER * ms <= ownMs', 'true']],
+  'disks: a node stays sick': [[VERDICT, '? score > 0 :', '? true :']],
+  'disks: the application stays': [
+    ['cluster/application/successors.ts', 'obstacle === null &&', 'false &&'],
+  ],
+  'disks: a read waits for the sick disk': [
+    [
+      'replication/replica/replica.ts',
+      'return this.#isDiskSick && isDispensable(this.core)',
+      'return false',
+    ],
+  ],
+};

@@ -1,0 +1,120 @@
+/**
+ * The story of a sick disk, as docs/slow-disks.md promises it. One disk hangs or crawls, or all do,
+ * or a machine only stalls. Afterwards a node joins whose copies are held up.
+ */
+
+import { must } from '../../../src/base/pure/assert.ts';
+import { Application } from '../application.ts';
+import type { Cluster } from '../cluster.ts';
+import type { Machine } from '../machine.ts';
+import type { DiskTrouble } from '../plan.ts';
+import { DiskClients, isReady } from './clients.ts';
+import { joinWithoutData } from './newcomer.ts';
+
+/** How soon a node must have handed over. The election timeout is one second. */
+const HAND_OVER_MS = { hang: 5000, crawl: 15_000 } as const;
+
+/** A trouble outlasts the hand-over by this much, which includes a round of balancing. */
+const AFTERWARDS_MS = 20_000;
+const CALM_TROUBLE_MS = 15_000;
+const RETURN_MS = 15_000;
+
+/** With this factor, the mean of a sync is 700 ms. */
+const CRAWL_FACTOR = 1400;
+
+/** Runs the story. */
+export async function tellDisks(cluster: Cluster): Promise<void> {
+  const { world } = cluster;
+  const trouble = must(world.plan.disks, () => 'The plan has no trouble');
+  const clients = new DiskClients(cluster);
+  await clients.setUp();
+  const application = new Application(cluster);
+  const working = Promise.all([application.run(), clients.run()]);
+  await world.sleep(5000 + world.drawFor('trouble').below(2000));
+  world.note('fault', `${trouble.kind} of ${trouble.of}`);
+  world.count(`${trouble.kind} of ${trouble.of}`);
+  if (trouble.kind === 'stall' || trouble.of === 'all') await expectCalm(cluster, trouble);
+  else await expectHandOver(clients, await victimOf(cluster, trouble), trouble.kind);
+  for (const { disk } of cluster.members) disk.condition.slowFactor = 1;
+  world.violate('disks', await world.eventually(RETURN_MS, () => unready(cluster.members)));
+  world.isWorking = false;
+  await working;
+  await clients.check();
+  await application.check();
+  await joinWithoutData(cluster);
+}
+
+async function victimOf({ world, members }: Cluster, { of }: DiskTrouble): Promise<Machine> {
+  const fits = ({ running }: Machine): boolean =>
+    of === 'application'
+      ? running?.node.application.isActive === true
+      : running?.node.database.status().role === of;
+  await world.eventually(RETURN_MS, () => (members.some(fits) ? null : 'none'));
+  return must(members.find(fits), () => `No node is the ${of}`);
+}
+
+async function expectHandOver(
+  clients: DiskClients,
+  sick: Machine,
+  kind: keyof typeof HAND_OVER_MS,
+): Promise<void> {
+  const { world, members } = clients.cluster;
+  const others = members.filter((one) => one !== sick);
+  const endMs = world.now + HAND_OVER_MS[kind] + AFTERWARDS_MS;
+  world.note('fault', `the disk of ${sick.id}`);
+  if (kind === 'hang') sick.disk.condition.hangUntil = endMs;
+  else sick.disk.condition.slowFactor = CRAWL_FACTOR;
+  await world.sleep(HAND_OVER_MS[kind]);
+  await clients.expectService(sick);
+  await clients.expectWakes(sick);
+  const noSuccessor = (): string | null =>
+    others.some(isActive) && !isActive(sick) ? null : 'no other node has the application';
+  world.violate('disks', await world.eventually(5000, noSuccessor));
+  for (; world.now < endMs - 2000; await world.sleep(2000)) {
+    world.violate('disks', unready(others));
+    if (isReady(sick)) world.violate('disks', `${sick.id} is ready`);
+    if (isActive(sick)) world.violate('disks', `${sick.id} runs the application`);
+    // A former head may not know that it is replaced. Quick writes to the chain show that it is.
+    const led = sick.running?.node.databases
+      .report()
+      ?.awake.find(({ role, name }) => role === 'leader' && name !== 'chain');
+    if (led !== undefined) world.violate('disks', `${sick.id} leads ${led.name}`);
+    await clients.expectService(sick);
+  }
+  await world.sleep(Math.max(0, endMs - world.now));
+}
+
+/** No disk is worse than the others, so all nodes stay ready and `main` keeps its leader. */
+async function expectCalm(cluster: Cluster, trouble: DiskTrouble): Promise<void> {
+  const { world, members } = cluster;
+  const terms = (): string => members.map((one) => one.running?.node.database.status().term).join();
+  const before = terms();
+  const endMs = world.now + CALM_TROUBLE_MS;
+  for (const { disk } of members) {
+    if (trouble.kind === 'hang') disk.condition.hangUntil = endMs;
+    if (trouble.kind === 'crawl') disk.condition.slowFactor = CRAWL_FACTOR / 2;
+  }
+  if (trouble.kind === 'stall') stallInSyncs(await victimOf(cluster, trouble), endMs);
+  for (; world.now < endMs; await world.sleep(250)) world.violate('disks', unready(members));
+  if (terms() !== before) world.violate('disks', `the terms went from ${before} to ${terms()}`);
+}
+
+/** The process gets no CPU whenever it has begun a sync, so that each one seems to take long. */
+function stallInSyncs({ disk, lifetime }: Machine, endMs: number): void {
+  const { events } = disk;
+  const stall = (): void => {
+    if (events.now >= endMs) return;
+    events.at(events.now, null, () => lifetime?.stall(events.now + 400));
+    disk.onSync = stall;
+  };
+  disk.onSync = stall;
+}
+
+function unready(machines: readonly Machine[]): string | null {
+  const machine = machines.find((one) => !isReady(one));
+  return machine === undefined ? null : `${machine.id} is not ready`;
+}
+
+function isActive({ running }: Machine): boolean {
+  return running?.node.application.isActive === true;
+}

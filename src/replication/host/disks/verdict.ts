@@ -1,0 +1,40 @@
+/** Decides from a row of comparisons whether a disk is sick. */
+
+import { SLOW_SYNC_MS } from '../../journal/sync-timer.ts';
+
+/** A disk is far slower than another if its syncs take this many times as long. */
+const FAR_SLOWER = 10;
+
+/** A disk is sick at this score. A bad comparison adds one, and a good one takes two away. */
+const SICK_SCORE = 20;
+
+/** What a node thinks of its disk. */
+export interface DiskVerdict {
+  readonly isSick: boolean;
+  readonly score: number;
+}
+
+/** The verdict on a disk that gives no cause for doubt. */
+export const WELL: DiskVerdict = { isSick: false, score: 0 };
+
+/** The time of a sync on this node and on the other voters, at about the same moment. */
+export interface DiskComparison {
+  readonly ownMs: number;
+  readonly hangs: boolean;
+  readonly peers: readonly { readonly ms: number; readonly hasData: boolean }[];
+}
+
+/** Returns the verdict after one more comparison. */
+export function nextVerdict(before: DiskVerdict, comparison: DiskComparison): DiskVerdict {
+  const isWorse = isFarSlower(comparison);
+  if (comparison.hangs && (isWorse || before.isSick)) return { isSick: true, score: SICK_SCORE };
+  const score = isWorse ? Math.min(SICK_SCORE, before.score + 1) : Math.max(0, before.score - 2);
+  return { isSick: before.isSick ? score > 0 : score === SICK_SCORE, score };
+}
+
+/** A hand-over helps only if most peers are faster, and one of those can serve. */
+function isFarSlower({ ownMs, peers }: DiskComparison): boolean {
+  if (ownMs < SLOW_SYNC_MS) return false;
+  const faster = peers.filter(({ ms }) => FAR_SLOWER * ms <= ownMs);
+  return 2 * faster.length > peers.length && faster.some(({ hasData }) => hasData);
+}
