@@ -20,6 +20,9 @@ const STEP_MS = 120_000;
 /** Each answer with a part of the past takes this long, as if the past were large. */
 const TRANSFER_MS = 250;
 
+/** The same for removals, which take some seconds even without a past. */
+const SLOW_TRANSFER_MS = 2000;
+
 /** Runs the story. */
 export async function tellRenewal(cluster: Cluster, states: States): Promise<void> {
   const call = Reflect.get(Calls.prototype, 'call');
@@ -29,9 +32,11 @@ export async function tellRenewal(cluster: Cluster, states: States): Promise<voi
     if (!isTransfer) return call.call(this, to, question, done);
     const nodes = cluster.machines.map(({ running }) => running && states.partsOf(running));
     const clock = nodes.find((parts) => parts?.node.opened.calls === this)?.clock;
+    const isSlow = cluster.world.plan.renewal === 'removals' && cluster.world.isWorking;
+    const delayMs = isSlow ? SLOW_TRANSFER_MS : TRANSFER_MS;
     cluster.world.count('pieces of the past fetched');
     return call.call(this, to, question, (result) =>
-      clock === undefined ? done(result) : void clock.after(TRANSFER_MS, () => done(result)),
+      clock === undefined ? done(result) : void clock.after(delayMs, () => done(result)),
     );
   };
   try {

@@ -62,11 +62,11 @@ function pair(leaderOfB: NodeId) {
   return { requests: start('a', 'b'), seen };
 }
 
-test("remove() passes the client's timeout on to the leader", () => {
+test("remove() passes the client's timeout on, less the time for the answer", () => {
   const { requests, seen } = pair('b');
   const told: (string | null)[] = [];
   requests.remove('c', 1000, (error) => told.push(error));
-  assert.deepEqual([told, seen.deadlines], [[null], [1000]]);
+  assert.deepEqual([told, seen.deadlines], [[null], [900]]);
 });
 
 test('a request is forwarded only once, even if two nodes consider each other the leader', () => {
