@@ -20,8 +20,8 @@ const STEP_MS = 120_000;
 /** Each answer with a part of the past takes this long, as if the past were large. */
 const TRANSFER_MS = 250;
 
-/** The same for removals, which take some seconds even without a past. */
-const SLOW_TRANSFER_MS = 2000;
+/** The same for a dropped database during removals, so that it outlasts their moves. */
+const SLOW_TRANSFER_MS = 4000;
 
 /** Runs the story. */
 export async function tellRenewal(cluster: Cluster, states: States): Promise<void> {
@@ -31,8 +31,12 @@ export async function tellRenewal(cluster: Cluster, states: States): Promise<voi
       question.topic === TOPIC.past && decodeText(question.body).includes('"read"');
     if (!isTransfer) return call.call(this, to, question, done);
     const nodes = cluster.machines.map(({ running }) => running && states.partsOf(running));
-    const clock = nodes.find((parts) => parts?.node.opened.calls === this)?.clock;
-    const isSlow = cluster.world.plan.renewal === 'removals' && cluster.world.isWorking;
+    const caller = nodes.find((parts) => parts?.node.opened.calls === this);
+    const clock = caller?.clock;
+    const { group } = JSON.parse(decodeText(question.body)) as { group: number };
+    const isDropped = caller?.agent.catalog.retired.get(group)?.name === 'dropped-team';
+    const isSlow =
+      isDropped && cluster.world.plan.renewal === 'removals' && cluster.world.isWorking;
     const delayMs = isSlow ? SLOW_TRANSFER_MS : TRANSFER_MS;
     cluster.world.count('pieces of the past fetched');
     return call.call(this, to, question, (result) =>
