@@ -21,6 +21,10 @@ jobs:
   long-run:
     runs-on: ubuntu-24.04
     timeout-minutes: 350
+    strategy:
+      fail-fast: false
+      matrix:
+        flags: ['', '--drivers']
     env:
       DURATION: ${{ inputs.duration || '2h' }}
     steps:
@@ -36,7 +40,7 @@ jobs:
       - run: sudo apt-get update -qq && sudo apt-get install -y -qq iproute2 libfaketime
       - run: npm ci --no-audit --no-fund
       # Ubuntu lets only root set up the namespaces.
-      - run: sudo env "PATH=$PATH" npm run long-run -- --duration "$DURATION" --out build/long-run
+      - run: sudo env "PATH=$PATH" npm run long-run -- --duration "$DURATION" --out build/long-run ${{ matrix.flags }}
       - name: Porcupine catches a broken node
         if: ${{ !cancelled() }}
         run: |
@@ -45,7 +49,7 @@ jobs:
       - uses: actions/upload-artifact@v7
         if: always()
         with:
-          name: long-run
+          name: long-run${{ matrix.flags }}
           path: |
             build/long-run
             build/broken

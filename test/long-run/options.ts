@@ -12,6 +12,7 @@ export interface LongRunOptions {
   /** The absolute path of the directory for the results. */
   readonly out: string;
   readonly isBroken: boolean;
+  readonly usesDrivers: boolean;
 }
 
 /** The help text. */
@@ -22,6 +23,7 @@ export const USAGE = `npm run long-run -- [options]
   --nodes N        from 3 to 9; with 3, every node has every database (default: 4)
   --delay TIME     the round trip between two nodes, from 2ms to 200ms (default: 10ms)
   --out DIRECTORY  for the report, the history and the nodes' logs (default: build/long-run)
+  --drivers        run the application with the drivers, and not on a volume behind the proxy
   --broken         the last node answers linearizable reads from its own data; the run must fail
   --help           show this help`;
 
@@ -35,6 +37,7 @@ export function parseOptions(args: readonly string[]): LongRunOptions | 'help' {
       nodes: { type: 'string', default: '4' },
       delay: { type: 'string', default: '10ms' },
       out: { type: 'string', default: 'build/long-run' },
+      drivers: { type: 'boolean', default: false },
       broken: { type: 'boolean', default: false },
       help: { type: 'boolean', default: false },
     },
@@ -54,5 +57,6 @@ export function parseOptions(args: readonly string[]): LongRunOptions | 'help' {
     roundTripMs,
     out: path.resolve(values.out),
     isBroken: values.broken,
+    usesDrivers: values.drivers,
   };
 }

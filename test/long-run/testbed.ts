@@ -17,6 +17,7 @@ import type { LongRunOptions } from './options.ts';
 import { buildBrokenNode, PROGRAM_PATHS } from './programs.ts';
 import { RESULTS } from './results.ts';
 import { APPLICATION } from './workloads/application.ts';
+import { VOLUME_APPLICATION, VOLUME_ARGS } from './workloads/volume.ts';
 
 /** The node that is never killed and whose disk is never filled, so that a leak shows in it. */
 export const STEADY_NODE = 0;
@@ -99,6 +100,11 @@ export class Testbed implements AsyncDisposable {
     await this.cluster.restart(...this.nodes);
   }
 
+  /** Whether the application has the drivers. Otherwise it has a volume. */
+  get usesDrivers(): boolean {
+    return this.#options.usesDrivers;
+  }
+
   id(at: number): string {
     return this.cluster.node(at).spec.id;
   }
@@ -127,7 +133,8 @@ export class Testbed implements AsyncDisposable {
   #machine(directory: string, spec: NodeSpec, at: number): NodeSpec {
     const home = path.join(directory, spec.id);
     mkdirSync(home);
-    writeFileSync(path.join(home, 'app.cjs'), APPLICATION);
+    writeFileSync(path.join(home, 'app.cjs'), this.usesDrivers ? APPLICATION : VOLUME_APPLICATION);
+    const args = [...spec.args, ...(this.usesDrivers ? [] : VOLUME_ARGS)];
     const environment = ['env', `--chdir=${home}`];
     const isBroken = this.#options.isBroken && at === this.#options.nodes - 1;
     return {
@@ -135,7 +142,7 @@ export class Testbed implements AsyncDisposable {
       program: path.join(directory, isBroken ? PROGRAM_PATHS.brokenNode : PROGRAM_PATHS.node),
       command: 'run',
       peer: spec.peer.replace(/.*:/, '127.0.0.1:'),
-      args: [...spec.args, '--peer-advertise', spec.peer, '--', process.execPath, 'app.cjs'],
+      args: [...args, '--peer-advertise', spec.peer, '--', process.execPath, 'app.cjs'],
       prefix: [
         ...spec.prefix,
         ...environment,

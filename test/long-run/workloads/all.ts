@@ -6,6 +6,7 @@ import { registers } from './registers.ts';
 import { restores } from './restores.ts';
 import { stream } from './stream.ts';
 import { tenants } from './tenants.ts';
+import { volume } from './volume.ts';
 
 /** The workloads, which all run at the same time. */
 export const WORKLOADS: readonly Workload[] = [
@@ -14,6 +15,6 @@ export const WORKLOADS: readonly Workload[] = [
   tenants,
   stream,
   restores,
-  application,
+  (scene) => (scene.testbed.usesDrivers ? application(scene) : volume(scene)),
   moves,
 ];
