@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { inspect } from 'node:util';
 
 import type { QuorliteError } from '../../src/base/pure/errors.ts';
 import { TestCluster, until } from './nodes.ts';
@@ -67,8 +68,8 @@ test('refusals: a node of another cluster cannot join', async () => {
   await using second = await TestCluster.start(1);
   await second.stop(0);
   const stranger = await second.open(0, { id: 'n1', join: [first.peerAddress(0)] });
-  // The node stays in its own cluster and does not become a member of the other.
-  await second.leader();
+  // The node neither becomes a member of the other cluster, nor serves as a second one.
+  assert.match(inspect(await stranger.stopped), /wrong-cluster/);
   assert.equal(stranger.database.status().clusterId === '', false);
   assert.notEqual(stranger.database.status().clusterId, first.node(0).database.status().clusterId);
   assert.equal((await first.node(0).database.nodes(500)).length, 1);
