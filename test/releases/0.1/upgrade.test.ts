@@ -9,7 +9,7 @@ import { describe, test } from 'node:test';
 
 import { findFreePorts } from '../../../src/apps/cli/ports.ts';
 import { silentLogger } from '../../../src/base/pure/logger.ts';
-import { openSurvivor } from '../../../src/cluster/catalog/survivor.ts';
+import { openSurvivor } from '../../../src/cluster/databases/survivor.ts';
 import { beginUpgrade } from '../../../src/node/upgrade/index.ts';
 import { TestCluster, until } from '../../cluster/nodes.ts';
 import { Program, runProgram } from '../../cluster/program.ts';
