@@ -108,7 +108,8 @@ export const stateMutations: readonly Mutation[] = [
     setup: { nodes: 3, ...QUICK },
     faults: wipedFollower(),
     host: (host) => {
-      host.admit = () => null;
+      host.identity.admit = () => null;
+      host.identity.admitJoin = () => null;
     },
   },
 ];

@@ -43,6 +43,7 @@ export class NodeHost implements TransportEvents {
   readonly groups: Groups;
   /** Manages the groups that use chain replication, including their node order and leases. */
   readonly chains: Chains;
+  readonly identity: NodeIdentity;
   /** Handles requests to add a node to the cluster or to remove one. */
   readonly requests: ClusterRequests;
   readonly measures: Measures = new Measures();
@@ -56,7 +57,6 @@ export class NodeHost implements TransportEvents {
   readonly #host: Host;
   readonly #contacts: Contacts;
   readonly #entrance: Entrance;
-  readonly #identity: NodeIdentity;
   readonly #reaper: Reaper;
   /** All groups that are in memory. */
   readonly #awake = new Map<GroupId, Group>();
@@ -89,7 +89,7 @@ export class NodeHost implements TransportEvents {
       enter: (log) => this.#enter(log),
       fail: (error) => this.fail(error),
     });
-    this.#identity = this.#makeIdentity();
+    this.identity = this.#makeIdentity();
     this.#host = new Host(ports, options, (from, packet) => this.onPacket(from, packet));
     this.chains = new Chains(options, ports, this.#host);
     this.groups = this.#makeGroups();
@@ -102,7 +102,7 @@ export class NodeHost implements TransportEvents {
         inside: () => this.#inside(),
         refusal: (member) => {
           const entryFormat = this.formatOf(member.incarnation) ?? options.entryFormat;
-          return this.#identity.admitJoin({ ...this.#hello(), ...member, entryFormat });
+          return this.identity.admitJoin({ ...this.#hello(), ...member, entryFormat });
         },
         mayJoin: options.mayJoin,
         schedule: () => this.#host.schedule(CLUSTER_GROUP),
@@ -196,9 +196,9 @@ export class NodeHost implements TransportEvents {
       this.#belongTo(newClusterId(this.#ports.random));
     // A node that has joined may have no log yet. The leader will send it.
     if (members.length > 0 || this.#cluster !== null)
-      return this.#identity.start(members, () => this.#enter(restored));
+      return this.identity.start(members, () => this.#enter(restored));
     this.#entrance.forgetFirst();
-    this.#identity.start([], () => this.#identity.connect());
+    this.identity.start([], () => this.identity.connect());
     this.#entrance.start();
     return this.#contacts.plan.isAlone && this.#options.initialData === null;
   }
@@ -211,7 +211,7 @@ export class NodeHost implements TransportEvents {
     this.#entrance.setJoinPlan(plan);
     if (this.#cluster === null && plan.founders !== founders)
       this.#contacts.greetAgain(this.#hello());
-    this.#identity.connect();
+    this.identity.connect();
   }
 
   /**
@@ -260,7 +260,7 @@ export class NodeHost implements TransportEvents {
   close(): void {
     this.#stopped = true;
     this.#entrance.stop();
-    this.#identity.stop();
+    this.identity.stop();
     this.#reaper.close();
     this.#removalTimer?.cancel();
     this.chains.close();
@@ -279,7 +279,7 @@ export class NodeHost implements TransportEvents {
     if (this.#stopped) return;
     this.#formats.set(peer.incarnation, peer.entryFormat);
     if (peer.role !== 'witness') this.#abilities.set(peer.incarnation, peer.abilities ?? []);
-    this.#identity.onConnected(peer);
+    this.identity.onConnected(peer);
     this.#host.onConnected(peer);
     this.#contacts.onConnected(peer);
     this.groups.repairs.onConnected(peer.id);
@@ -297,16 +297,16 @@ export class NodeHost implements TransportEvents {
   }
 
   admit(peer: Hello): string | null {
-    return this.#identity.admit(peer);
+    return this.identity.admit(peer);
   }
 
   onRefused(address: Address, reason: string): void {
-    if (!this.#stopped) this.#identity.onRefused(address, reason);
+    if (!this.#stopped) this.identity.onRefused(address, reason);
   }
 
   /** Returns why handshakes with `address` fail at present, or null. */
   refusalAt(address: Address): string | null {
-    return this.#identity.refusalAt(address);
+    return this.identity.refusalAt(address);
   }
 
   #makeIdentity(): NodeIdentity {
@@ -340,7 +340,7 @@ export class NodeHost implements TransportEvents {
       recovering.unshift(CLUSTER_GROUP);
     }
     recovering.splice(ANNOUNCED_MAX);
-    const build = { version, entryFormat, abilities, ...this.#identity.hello };
+    const build = { version, entryFormat, abilities, ...this.identity.hello };
     return { ...this.self, ...build, cluster: this.#cluster, founders, recovering };
   }
 
@@ -368,7 +368,7 @@ export class NodeHost implements TransportEvents {
       this.#onMembers();
       // The newest configuration in the log may not be known as committed yet.
       this.#followConfig(group);
-      this.#identity.connect();
+      this.identity.connect();
       this.#events.onEntered(group);
     });
   }
@@ -434,7 +434,7 @@ export class NodeHost implements TransportEvents {
           if (!isCluster) return;
           this.#roster.noteOwnRole(this.config);
           for (const done of this.#unconfigured.splice(0)) done();
-          this.#identity.connect();
+          this.identity.connect();
           this.#followConfig(opened);
         },
         onLeadership: ({ role, leader }) => {
@@ -463,7 +463,7 @@ export class NodeHost implements TransportEvents {
     for (const hello of [this.self, ...this.#ports.transport.connected()])
       membership.onHello(hello);
     this.chains.onLeader();
-    if (leader !== null && this.#contacts.onLeader()) this.#identity.connect();
+    if (leader !== null && this.#contacts.onLeader()) this.identity.connect();
   }
 
   #followConfig({ replica }: Group): void {
@@ -478,7 +478,7 @@ export class NodeHost implements TransportEvents {
     this.#removalTimer = this.#ports.clock.after(REMOVAL_GRACE_MS, () => {
       this.#roster.forget();
       if (this.wasRemoved) this.#onRemoved();
-      else this.#identity.connect();
+      else this.identity.connect();
     });
   }
 
