@@ -45,7 +45,15 @@ const CROWDINGS = ['drains', 'full disk', 'no room', 'stall', 'crashes'] as cons
 export type Crowding = 'drains' | 'full disk' | 'no room' | 'stall' | 'crashes';
 
 /** What the operator of `clones/` does. */
-export type CloneStep = 'clone' | 'separate' | 'move' | 'snapshot' | 'loners' | 'founder';
+export type CloneStep =
+  | 'clone'
+  | 'separate'
+  | 'move'
+  | 'update'
+  | 'old directory'
+  | 'snapshot'
+  | 'loners'
+  | 'founder';
 
 /** Every phase in which a crash can meet an operation. `fenced`: all headers are written. */
 export const PHASES: readonly string[] = [
@@ -326,6 +334,9 @@ function drawClones(seed: number, draw: Draw): Plan {
   const rare = (['loners', 'separate', 'snapshot', 'founder'] as const).filter(
     (_, at) => at === Math.floor(seed / 20) % 4,
   );
+  const last = (['update', 'old directory'] as const).filter(
+    (_, at) => at === Math.floor(seed / 20) % 3,
+  );
   return {
     ...drawEras(seed, draw),
     roles: ['voter', 'voter', 'voter'],
@@ -334,7 +345,7 @@ function drawClones(seed: number, draw: Draw): Plan {
     faults: [],
     aim: null,
     disasters: [],
-    clones: draw.shuffle(['clone', 'clone', 'move', ...rare] as const),
+    clones: [...draw.shuffle(['clone', 'clone', 'move', ...rare] as const), ...last],
   };
 }
 

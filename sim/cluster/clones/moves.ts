@@ -1,6 +1,10 @@
 /** Nodes of production really move, or go back to a snapshot. None of them may exit. */
 
-import { imageOf, type Site, writeImage } from './site.ts';
+import { must } from '../../../src/base/pure/assert.ts';
+import { decodeText, encodeText } from '../../../src/base/pure/bytes.ts';
+import { DATA } from '../machine.ts';
+import { type Image, imageOf, type Site, writeImage } from './site.ts';
+import { cloneOf, expectExits } from './staging.ts';
 
 /** Starts one, two or all nodes at new addresses, or at each other's. */
 export async function moveNodes(site: Site): Promise<void> {
@@ -27,6 +31,46 @@ export async function moveNodes(site: Site): Promise<void> {
   }
 }
 
+/** A node of release 0.4 is updated and moved in one step. Its `--join` names a node that is gone. */
+export async function moveAndUpdate(site: Site): Promise<void> {
+  const machine = site.cluster.any(site.draw);
+  await machine.stop();
+  writeImage(machine.disk, withoutNotes(imageOf(machine)));
+  machine.command = { address: site.newAddress(), join: [site.newAddress()], bootstrapExpect: 0 };
+  machine.start();
+  site.world.count('moves with an update');
+}
+
+/** A node moves. Later its old directory starts, and meets a restarting member before it does. */
+export async function startOldDirectory(site: Site): Promise<void> {
+  const { cluster, world, draw } = site;
+  const members = draw.shuffle(cluster.members);
+  const moved = must(members[0], () => 'No member to move');
+  const misled = must(members[1], () => 'No member to restart');
+  const leader = must(members[2], () => 'No member to lead');
+  await moved.stop();
+  const old = cloneOf(site, moved);
+  old.command = moved.command;
+  moved.command = { ...moved.command, address: site.newAddress() };
+  moved.start();
+  await site.check();
+  // Without this leader, the old directory and the misled member would be a majority of their own.
+  await site.insist(leader, 'lead', ({ db }) => db.cluster.transferLeadership(leader.id));
+  misled.crash('kill');
+  const showMoved = site.cut([moved], [misled]);
+  const showOld = site.cut([old], [moved, leader]);
+  misled.start();
+  old.start();
+  await world.sleep(6000);
+  moved.lines.length = 0;
+  showMoved();
+  await site.expectLine([moved], /clone: .* was running at/);
+  showOld();
+  await expectExits(site, [old]);
+  old.retire();
+  world.count('old directories started');
+}
+
 /** Restores a snapshot of one node's disk. That node and its peers must name what happened. */
 export async function restoreSnapshot(site: Site): Promise<void> {
   const { cluster, world, draw } = site;
@@ -45,4 +89,12 @@ export async function restoreSnapshot(site: Site): Promise<void> {
   await site.expectLine(others, /went back in time/);
   await site.expectLine([machine], /went back in time/);
   world.count('snapshots restored');
+}
+
+/** Returns an image with the `quorlite.json` of release 0.4. */
+function withoutNotes(image: Image): Image {
+  const path = `${DATA}/quorlite.json`;
+  const text = decodeText(must(image.files.get(path), () => `No ${path}`));
+  const fields = { ...(JSON.parse(text) as object), join: undefined, clone: undefined };
+  return { ...image, files: new Map(image.files).set(path, encodeText(JSON.stringify(fields))) };
 }

@@ -73,7 +73,8 @@ export async function separateClone(site: Site): Promise<void> {
   clone.retire();
 }
 
-function cloneOf(site: Site, original: Machine): Machine {
+/** Returns a new machine with a snapshot of the disk of `original`. */
+export function cloneOf(site: Site, original: Machine): Machine {
   const clone = site.newMachine(original.id);
   writeImage(clone.disk, imageOf(original));
   return clone;
@@ -118,7 +119,11 @@ async function useClones(site: Site, clones: readonly Machine[], mayServe: boole
   }
 }
 
-async function expectExits({ world, exits }: Site, clones: readonly Machine[]): Promise<void> {
+/** Waits until each of `clones` has exited, and said that it is one. */
+export async function expectExits(
+  { world, exits }: Site,
+  clones: readonly Machine[],
+): Promise<void> {
   for (const clone of clones) {
     const complaint = await world.eventually(15_000, () => {
       const reason = exits.get(clone) ?? 'it still runs';

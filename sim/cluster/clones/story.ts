@@ -3,7 +3,7 @@
 import type { Cluster } from '../cluster.ts';
 import type { CloneStep } from '../plan.ts';
 import { joinLoners, replaceFounder } from './loners.ts';
-import { moveNodes, restoreSnapshot } from './moves.ts';
+import { moveAndUpdate, moveNodes, restoreSnapshot, startOldDirectory } from './moves.ts';
 import { SINK, Site } from './site.ts';
 import { separateClone, startClones } from './staging.ts';
 
@@ -11,6 +11,8 @@ const STEPS: Readonly<Record<CloneStep, (site: Site) => Promise<void>>> = {
   clone: startClones,
   separate: separateClone,
   move: moveNodes,
+  update: moveAndUpdate,
+  'old directory': startOldDirectory,
   snapshot: restoreSnapshot,
   loners: joinLoners,
   founder: replaceFounder,

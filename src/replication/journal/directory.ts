@@ -15,8 +15,8 @@ const NODE_ID_LENGTH_MAX = 255;
 
 /** What a start leaves for the next one. */
 export interface StartNotes {
-  /** The join addresses with which the node last ran. */
-  readonly join: readonly Address[];
+  /** The join addresses with which the node last ran. Null if that was before release 0.5. */
+  readonly join: readonly Address[] | null;
   /** Set if the directory is a clone of the node at the peer address `original`. */
   readonly clone: { readonly original: Address; readonly evidence: string } | null;
 }
@@ -129,7 +129,7 @@ export class DataDirectory {
   }
 
   get notes(): StartNotes {
-    const { join = [], clone = null } = this.#identification;
+    const { join = null, clone = null } = this.#identification;
     return { join, clone };
   }
 
@@ -310,6 +310,7 @@ function createIdentification(
     createdBy,
     hasLeft: false,
     rejoin,
+    join: [],
   };
   syncAncestors(disk, path);
   writeIdentification(disk, path, identification);
@@ -389,7 +390,8 @@ export function readIdentification(disk: Disk, file: string): Identification {
     createdBy: by,
     hasLeft: hasLeft === true,
     rejoin: textsIn(rejoin),
-    ...('join' in fields && { join: textsIn(fields['join']), clone: cloneIn(fields['clone']) }),
+    ...(Array.isArray(fields['join']) && { join: textsIn(fields['join']) }),
+    ...('clone' in fields && { clone: cloneIn(fields['clone']) }),
     ...('origins' in fields && { origins: textsIn(fields['origins']) }),
   };
 }

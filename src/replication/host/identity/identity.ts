@@ -57,7 +57,7 @@ export class NodeIdentity {
   readonly #otherClusters: OtherClusters;
   /** The members that the log had at the start. */
   #stored: readonly Member[] = [];
-  /** The address of this node among those, if it has started at another. */
+  /** The address of this node among those, if it has started at another and may be a clone. */
   #movedFrom: Address | null = null;
   #check: StartCheck | null = null;
   #isClone = false;
@@ -136,6 +136,7 @@ export class NodeIdentity {
       this.#check.dial();
       return;
     }
+    this.#confirmMove();
     const { peerAddress } = host.self;
     const { join } = options.plan;
     const members = [...host.config.members, ...this.#parts.roster().all];
@@ -168,6 +169,7 @@ export class NodeIdentity {
     this.#refusals.forget(peer.peerAddress);
     this.#peers.onConnected(peer);
     this.#hints.watch();
+    this.#confirmMove();
   }
 
   refusalAt(address: Address): string | null {
@@ -215,9 +217,25 @@ export class NodeIdentity {
     return contacts.plan.join.filter((address) => address !== host.self.peerAddress);
   }
 
-  get #hasNewJoin(): boolean {
+  /** Compares the join addresses with those of the last start. */
+  get #joinChange(): 'none' | 'new' | 'unknown' {
     const { join } = must(this.#parts.ports.directory, () => 'No directory').notes();
-    return this.#join.some((address) => !join.includes(address));
+    if (join === null) return this.#join.length > 0 ? 'unknown' : 'none';
+    return this.#join.some((address) => !join.includes(address)) ? 'new' : 'none';
+  }
+
+  /**
+   * Ends a move once the log has the new address. Clones can record their addresses among
+   * themselves, so one of the members that have not moved must also have accepted this node.
+   */
+  #confirmMove(): void {
+    if (this.#movedFrom === null) return;
+    const { host, ports } = this.#parts;
+    const { members } = host.config;
+    if (!isAmong(host.self, members)) return;
+    const unmoved = members.filter((member) => isAmong(member, this.#stored));
+    const isAccepted = ports.transport.connected().some((peer) => isAmong(peer, unmoved));
+    if (isAccepted || unmoved.length === 0) this.#movedFrom = null;
   }
 
   #admitMember(peer: Hello): ErrorText | null {
@@ -232,16 +250,15 @@ export class NodeIdentity {
     const hasMoved = this.#movedFrom !== null;
     if (this.#stored.length > 1) return hasMoved;
     // The only member of a cluster meets other nodes only through its join addresses.
-    return (
-      this.#hasNewJoin || (hasMoved && (this.#join.length > 0 || options.usesDiscovery === true))
-    );
+    if (this.#joinChange !== 'none') return true;
+    return hasMoved && (this.#join.length > 0 || options.usesDiscovery === true);
   }
 
   /** Returns the join addresses if they contradict the log: they are new, and name no member. */
   #required(): readonly Address[] {
     const join = this.#join;
     const namesMember = this.#stored.some(({ peerAddress }) => join.includes(peerAddress));
-    return this.#stored.length > 1 && this.#hasNewJoin && !namesMember ? join : [];
+    return this.#stored.length > 1 && this.#joinChange === 'new' && !namesMember ? join : [];
   }
 
   #onRejected(error: QuorliteError): void {
@@ -281,4 +298,9 @@ export class NodeIdentity {
       logger.warn?.('Cannot update quorlite.json', { reason: messageOf(error) });
     }
   }
+}
+
+/** Whether `members` has that data directory at that address. */
+function isAmong({ incarnation, peerAddress }: Member, members: readonly Member[]): boolean {
+  return members.some((one) => one.incarnation === incarnation && one.peerAddress === peerAddress);
 }
