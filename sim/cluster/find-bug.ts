@@ -2,6 +2,8 @@ import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
 const MAIN = fileURLToPath(new URL('main.ts', import.meta.url));
+/** Compiled code, which saves seconds in each run. Node compiles a file again if a bug edits it. */
+const CACHE = fileURLToPath(new URL('../../node_modules/.cache/quorlite-bugs', import.meta.url));
 
 /** The seeds that are known to pass without a bug, each with its simulator. */
 const healthySeeds = new Set<string>();
@@ -9,12 +11,7 @@ const healthySeeds = new Set<string>();
 /** Runs a simulator in a process of its own, with a bug if one is named. Returns its output. */
 export function simulate(args: readonly string[], bug = '', main: string = MAIN): Promise<string> {
   const edited = bug === '' ? [] : [`--import=${import.meta.resolve('./with-bug.ts')}`];
-  // The cache of compiled code must not get the edited source.
-  const env = {
-    ...process.env,
-    SIM_BUG: bug,
-    ...(bug === '' ? {} : { NODE_DISABLE_COMPILE_CACHE: '1' }),
-  };
+  const env = { ...process.env, SIM_BUG: bug, NODE_COMPILE_CACHE: CACHE };
   return new Promise((resolve) => {
     execFile(process.execPath, [...edited, main, ...args], { env }, (_error, stdout, stderr) =>
       resolve(stdout + stderr),
