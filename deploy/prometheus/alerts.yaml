@@ -229,7 +229,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: 'The sidecar on {{ $labels.instance }} has saved {{ $value }} conflicts'
+          summary: 'The sidecar on {{ $labels.instance }} has set aside {{ $value }} conflicts'
           runbook: docs/runbook/QuorliteSidecarConflicts.md
       - alert: QuorliteSidecarOrphans
         expr: quorlite_sidecar_orphans > 0

@@ -11,7 +11,7 @@ spec:
   selector: { app: app }
   ports: [{ name: peer, port: 4002 }]
 ---
-# Clients connect to this service. Every pod passes them on to the active copy.
+# Clients connect to this service. Every pod passes them on to the active node.
 apiVersion: v1
 kind: Service
 metadata: { name: app }

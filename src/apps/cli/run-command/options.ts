@@ -17,7 +17,7 @@ export interface SupervisionOptions {
 export const supervisionOptions: OptionTable<SupervisionOptions> = {
   cutOff: option(duration({ min: '100ms', max: '24h' }), {
     group,
-    about: 'stop the active copy when its node has had no majority for this long',
+    about: 'stop the application when its node has had no majority for this long',
     default: '10s',
   }),
   stopTimeout: option(duration({ min: '0', max: '1h' }), {

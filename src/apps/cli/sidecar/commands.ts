@@ -36,7 +36,7 @@ export function addSidecarCommands(program: Command, onExit: (code: number) => v
         "--keep cluster backs up the local table, then replaces it with the cluster's table.\n" +
         "--keep local applies the table's local definition to all nodes.\n" +
         'If the table was dropped locally, --keep local drops it on all nodes.\n' +
-        'Discarded rows are saved. See quorlite sidecar-conflicts.\n',
+        'Discarded rows are set aside. See quorlite sidecar-conflicts.\n',
       argument: { name: '<name>', about: 'the table, index, view or trigger to replicate again' },
       options: resumeOptions,
       envPrefix: 'QUORLITE_',
@@ -48,10 +48,11 @@ export function addSidecarCommands(program: Command, onExit: (code: number) => v
     program,
     {
       name: 'sidecar-conflicts',
-      summary: 'List, restore or delete the rows that a sidecar has saved.',
+      summary: 'List, restore or delete the rows that a sidecar has set aside.',
       notes:
-        'A sidecar saves each row or value that loses against a write of another node.\n' +
-        'Each file has a list of its own. The sidecar may keep running. See docs/sidecar.md.\n',
+        'A sidecar sets aside each row or value that loses against a write of another node.\n' +
+        'Each file has a list of its own. The sidecar may keep running.\n' +
+        'See docs/sidecar-all-write.md.\n',
       argument: null,
       options: conflictOptions,
       envPrefix: 'QUORLITE_',
@@ -76,7 +77,7 @@ export function addMarmotCommand(program: Command, onExit: (code: number) => voi
         'Admin API requests (-bind-pane) must send $AUTH_KEY as their Authorization header.\n' +
         'This command also reads the options of `quorlite sidecar` from environment variables.\n' +
         'For example, QUORLITE_CLUSTER_SECRET sets --cluster-secret.\n' +
-        'See docs/sidecar.md.\n',
+        'See docs/marmot.md.\n',
       run: async (all) => (await import('../../compat/marmot/marmot.ts')).marmot(all),
     },
     onExit,

@@ -85,7 +85,7 @@ export const sidecarOptions: OptionTable<SidecarOptions> = {
   }),
   force: option(flag(), {
     group,
-    about: 'let --cleanup discard unsent changes, conflicts and saved rows',
+    about: 'let --cleanup discard unsent changes, and conflicts with their rows',
     default: 'false',
   }),
   ...supervisionOptions,
@@ -114,14 +114,14 @@ export const conflictOptions: OptionTable<ConflictOptions> = {
     about: 'write the values of this conflict back; they are replicated like any write',
   }),
   set: optional(text('json'), {
-    about: 'values to restore instead of the saved ones, as {"COLUMN": VALUE}',
+    about: 'values to restore instead of the conflict\'s, as {"COLUMN": VALUE}',
   }),
   force: option(flag(), {
     about: 'restore a row even if that overwrites another, or undoes a deletion',
     default: 'false',
   }),
   dismiss: option(textList('id'), {
-    about: 'delete these conflicts and their saved rows, or "all"',
+    about: 'delete these conflicts and their rows, or "all"',
     default: '',
   }),
 };
