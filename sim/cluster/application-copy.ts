@@ -43,6 +43,8 @@ export class SimulatedCopy implements Copy {
   readonly term: Term;
   readonly #exit = Promise.withResolvers<number>();
   readonly #opened = new Map<string, Opened>();
+  /** The databases with a transaction. The final check must not share the last one's connection. */
+  readonly #busy = new Set<string>();
   #hasExited = false;
 
   constructor(parts: CopyParts, term: Term) {
@@ -63,6 +65,8 @@ export class SimulatedCopy implements Copy {
   /** Appends a row to a database. Returns the reason for a failure, or null. */
   async append(database: string): Promise<string | null> {
     const { world } = this.parts;
+    if (this.#busy.has(database)) return 'an earlier transaction has not ended';
+    this.#busy.add(database);
     let opened: Opened | undefined;
     try {
       opened = this.#opened.get(database) ?? (await this.#open(database));
@@ -75,6 +79,7 @@ export class SimulatedCopy implements Copy {
       world.note(`copy ${this.term.number}`, `${database}: ${error.code} (${error.message})`);
       return messageOf(error);
     } finally {
+      this.#busy.delete(database);
       opened?.connection.release();
     }
   }
