@@ -11,6 +11,8 @@ import { needProgram } from './programs.ts';
 
 needProgram('promtool', 'apt-get install prometheus');
 
+const DAY_S = 86_400;
+
 /** The metrics of a standby for 40 minutes, in promtool's notation. */
 const STANDBY = { serving: '0x40', stopped: '0x40', blocked: '0x40', failures_total: '0x40' };
 
@@ -26,7 +28,6 @@ const CASES: readonly (readonly [nodes: Partial<typeof STANDBY>[], alert: string
 ];
 
 test('each alert of the application fires in its case, and in no other', () => {
-  using directory = mkdtempDisposableSync(join(tmpdir(), 'quorlite-alerts-'));
   const tests = CASES.map(([nodes, alert]) => ({
     interval: '1m',
     input_series: nodes.flatMap((node, at) =>
@@ -35,17 +36,42 @@ test('each alert of the application fires in its case, and in no other', () => {
         values,
       })),
     ),
-    promql_expr_test: [
-      {
-        expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
-        eval_time: '40m',
-        exp_samples:
-          alert === null ? [] : [{ labels: `{alertname="QuorliteApplication${alert}"}`, value: 1 }],
-      },
-    ],
+    promql_expr_test: expectFiring(alert && `Application${alert}`),
   }));
+  checkRules(tests);
+});
+
+test('the alerts for the end of a certificate and for a sick disk fire at their limits', () => {
+  const end = 'certificate_expiry_timestamp_seconds';
+  const cases = [
+    [`${end}{kind="certificate"}`, 15 * DAY_S, null],
+    [`${end}{kind="certificate"}`, 13 * DAY_S, 'CertificateExpires'],
+    [`${end}{kind="certificate"}`, 45, 'CertificateExpires'],
+    [`${end}{kind="ca"}`, 61 * DAY_S, null],
+    [`${end}{kind="ca"}`, 59 * DAY_S, 'CertificateExpires'],
+    ['disk_sick', 0, null],
+    ['disk_sick', 1, 'DiskSick'],
+    ['disk_wait_seconds', 11, 'DiskSick'],
+  ] as const;
+  checkRules(
+    cases.map(([series, value, alert]) => ({
+      interval: '1m',
+      input_series: [{ series: `quorlite_${series}`, values: `${value}x40` }],
+      promql_expr_test: expectFiring(alert),
+    })),
+  );
+});
+
+function expectFiring(alert: string | null): readonly object[] {
+  const expr = 'count by (alertname) (ALERTS{alertstate="firing"})';
+  const samples = alert === null ? [] : [{ labels: `{alertname="Quorlite${alert}"}`, value: 1 }];
+  return [{ expr, eval_time: '40m', exp_samples: samples }];
+}
+
+function checkRules(tests: readonly object[]): void {
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'quorlite-alerts-'));
   const file = join(directory.path, 'cases.yaml');
   const rules = join(ROOT, 'deploy/prometheus/alerts.yaml');
   writeFileSync(file, JSON.stringify({ rule_files: [rules], tests }));
   execFileSync('promtool', ['test', 'rules', file], { encoding: 'utf8' });
-});
+}
