@@ -41,6 +41,11 @@ export class SlowDisks {
     return ['env', `SYNC_DELAY_LINK=${this.#link(at)}`, 'sh', '-c', preload, this.#library];
   }
 
+  /** Returns the variables that do the same for a node without other preloaded libraries. */
+  environment(at: number): NodeJS.ProcessEnv {
+    return { SYNC_DELAY_LINK: this.#link(at), LD_PRELOAD: this.#library };
+  }
+
   /** Sets the delay of a node's syncs, also of those that are under way. */
   set(at: number, delayMs: number): void {
     const next = `${this.#link(at)}.next`;

@@ -42,7 +42,7 @@ export function nextStart({ programs }: Machines): Promise<number> {
     program.stdout = program.stdout.replace('started', 'seen');
     return at;
   };
-  return until('the start of the command', look).catch((cause: unknown) => {
+  return until('the start of the command', look, 120_000).catch((cause: unknown) => {
     throw new Error(programs.map((program) => program?.stderr).join('\n'), { cause });
   });
 }

@@ -31,6 +31,8 @@ server.listen(Number(process.env.PORT), '127.0.0.1');
 export class Machines implements AsyncDisposable {
   readonly root: string = mkdtempSync(join(tmpdir(), 'quorlite-run-'));
   readonly programs: (Program | null)[] = [];
+  /** Further variables for each machine's next start. */
+  readonly environments: NodeJS.ProcessEnv[] = [];
   readonly #ports: readonly number[];
   readonly #count: number;
   readonly #advertised: string[] = [];
@@ -89,7 +91,7 @@ export class Machines implements AsyncDisposable {
       this.#count === 1 ? [] : ['--join', peers, '--bootstrap-expect', `${this.#count}`];
     const own = ['--id', `m${at}`, '--http', this.url(at).slice(7), '--peer', peer(at)];
     if (at in this.#advertised) own.push(`--peer-advertise=${this.#advertised[at]}`);
-    const env = { ...process.env, PORT: String(this.#ports[3 * at + 2]) };
+    const env = { ...process.env, ...this.environments[at], PORT: String(this.#ports[3 * at + 2]) };
     const words = ['run', ...own, ...cluster, ...ELECTION_ARGS, ...flags, '--', ...command];
     const program = new Program(words, '', { cwd: this.path(at), env });
     this.programs[at] = program;
