@@ -16,13 +16,14 @@ export class MountedDisk implements Disk {
 
   open(path: string, mode: 'create' | 'existing'): DiskFile {
     const machine = this.#machine;
-    if (mode === 'existing') return new MountedFile(machine, this.#lifetime, this.#inode(path));
+    if (mode === 'existing')
+      return new MountedFile(machine, this.#lifetime, { path, inode: this.#inode(path) });
     if (machine.find(path) !== undefined) throw broken(`open ${path}: it exists`);
     if (!machine.hasDirectory(directoryOf(path))) throw broken(`open ${path}: no such directory`);
     if (machine.condition.full) throw noSpace(`open ${path}`);
     const inode = new Inode();
     machine.link(path, inode, this.#lifetime.time);
-    return new MountedFile(machine, this.#lifetime, inode);
+    return new MountedFile(machine, this.#lifetime, { path, inode });
   }
 
   exists(path: string): boolean {
@@ -72,7 +73,9 @@ export class MountedDisk implements Disk {
   }
 
   syncDirectory(directory: string): void {
-    this.#lifetime.block(this.#machine.syncTakes(this.#lifetime.time));
+    const from = this.#lifetime.time;
+    this.#lifetime.block(this.#machine.syncTakes(from));
+    this.#machine.onBlock(directory, { from, to: this.#lifetime.time });
     if (this.#machine.fails('directory')) throw broken(`sync directory ${directory}`);
     this.#machine.keepNames(directory, this.#lifetime.time);
   }
@@ -101,11 +104,17 @@ class MountedFile implements DiskFile {
   readonly #machine: MachineDisk;
   readonly #lifetime: Lifetime;
   readonly #inode: Inode;
+  readonly #path: string;
 
-  constructor(machine: MachineDisk, lifetime: Lifetime, inode: Inode) {
+  constructor(
+    machine: MachineDisk,
+    lifetime: Lifetime,
+    { path, inode }: { readonly path: string; readonly inode: Inode },
+  ) {
     this.#machine = machine;
     this.#lifetime = lifetime;
     this.#inode = inode;
+    this.#path = path;
   }
 
   size(): number {
@@ -138,6 +147,7 @@ class MountedFile implements DiskFile {
     }
     const { time } = this.#lifetime;
     this.#machine.beginSync(this.#inode, time, time + takes);
+    this.#machine.onBlock(this.#path, { from: time, to: time + takes });
     this.#lifetime.block(takes);
   }
 

@@ -12,6 +12,12 @@ export const DISK_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'disks: the application stays': [
     ['cluster/application/successors.ts', 'obstacle === null &&', 'false &&'],
   ],
+  'disks: an unfit node offers to take over': [
+    ['cluster/application/installation.ts', 'this.#parts.node.problem', 'null'],
+  ],
+  'disks: a sick node works for its peers': [
+    ['cluster/control/peers.ts', 'problem !== null', 'false'],
+  ],
   'disks: a read waits for the sick disk': [
     [
       'replication/replica/replica.ts',

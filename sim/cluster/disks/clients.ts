@@ -1,3 +1,4 @@
+import type { DatabaseSettings } from '../../../src/sqlite/request/database-settings.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Machine, Running } from '../machine.ts';
 import { append, idsIn } from '../rows.ts';
@@ -7,6 +8,9 @@ const QUICK_MS = 150;
 
 /** A sick node gives some answer within this time. */
 const REFUSAL_MS = 8000;
+
+/** The syncs that may block a process whose disk crawls: for a new database, a copy, or an undo. */
+const MAY_BLOCK = /\/databases$|\/snapshots\b|\/history\b/;
 
 const SLEEPERS = ['sleeper1', 'sleeper2'] as const;
 
@@ -20,24 +24,36 @@ export class DiskClients {
   readonly cluster: Cluster;
   readonly #busy: readonly string[];
   readonly #acknowledged: { readonly name: string; readonly id: number }[] = [];
+  /** When each machine's process was blocked by one of `MAY_BLOCK`. */
+  readonly #blocks: { readonly machine: Machine; readonly from: number; readonly to: number }[] =
+    [];
   #lastId = 0;
 
   constructor(cluster: Cluster) {
     this.cluster = cluster;
     this.#busy = ['main', 'busy', ...(cluster.world.plan.hasChains ? ['chain'] : [])];
+    for (const machine of cluster.members)
+      machine.disk.onBlock = (path, span): void => {
+        const crawls = machine.disk.condition.slowFactor > 1;
+        if (crawls && MAY_BLOCK.test(path)) this.#blocks.push({ machine, ...span });
+      };
   }
 
   async setUp(): Promise<void> {
     const { members } = this.cluster;
-    const first = members[0] as Machine;
     const copies = members.length > 3 ? 3 : 0;
     for (const machine of members) await this.#insist(machine, ({ db }) => db.databases.list());
     for (const name of [...this.#busy, ...SLEEPERS]) {
       const settings = name === 'chain' ? ({ protocol: 'chain' } as const) : { copies };
-      if (name !== 'main')
-        await this.#insist(first, ({ db }) => db.databases.create(name, settings));
-      await this.#insist(first, (running) => this.#append(running, name));
+      await this.create(name, settings);
     }
+  }
+
+  /** Creates a database with one row. */
+  async create(name: string, settings: Partial<DatabaseSettings>): Promise<void> {
+    const first = this.cluster.members[0] as Machine;
+    if (name !== 'main') await this.#insist(first, ({ db }) => db.databases.create(name, settings));
+    await this.#insist(first, (running) => this.append(running, name));
   }
 
   /** Writes through any node, without waiting for earlier writes. */
@@ -48,7 +64,7 @@ export class DiskClients {
     const writes: Promise<unknown>[] = [];
     for (; world.isWorking; await world.sleep(500))
       for (const name of this.#busy) {
-        const run = (running: Running): Promise<void> => this.#append(running, name);
+        const run = (running: Running): Promise<void> => this.append(running, name);
         writes.push(cluster.ask(cluster.any(draw), { client: 'writer', what: name, run }));
       }
     await Promise.all(writes);
@@ -60,10 +76,10 @@ export class DiskClients {
     for (const name of this.#busy) {
       // The sick node may not know the chain's new members.
       const asked = members.filter((one) => name !== 'chain' || one !== sick);
-      await Promise.all(asked.map((one) => this.#expectUse(one, name)));
+      await Promise.all(asked.map((one) => this.expectUse(one, name)));
       if (name === 'chain') await this.#expectAnswer(sick, name);
     }
-    await this.#expectQuick(this.#wellBeside(sick), 'change the catalog', ({ db }) =>
+    await this.expectQuick(this.wellBeside(sick), 'change the catalog', ({ db }) =>
       db.databases.configure('busy', { shardLeader: '' }),
     );
   }
@@ -71,62 +87,73 @@ export class DiskClients {
   /** A database wakes without the sick node, even if that node is asked first. */
   async expectWakes(sick: Machine): Promise<void> {
     await this.#expectAnswer(sick, SLEEPERS[0]);
-    for (const name of SLEEPERS) await this.#expectUse(this.#wellBeside(sick), name);
+    for (const name of SLEEPERS) await this.expectUse(this.wellBeside(sick), name);
   }
 
   /** Every node has every acknowledged row. */
   async check(): Promise<void> {
     for (const machine of this.cluster.members)
       for (const name of [...this.#busy, ...SLEEPERS])
-        await this.#insist(machine, (running) => this.#read(running, name));
+        await this.#insist(machine, (running) => this.read(running, name));
   }
 
-  async #expectAnswer(sick: Machine, name: string): Promise<void> {
-    const { world } = this.cluster;
-    const startMs = world.now;
-    const run = (running: Running): Promise<void> => this.#append(running, name);
-    await this.cluster.ask(sick, { client: 'check', what: `try ${name}`, run });
-    if (world.now > startMs + REFUSAL_MS) world.violate('disks', `${sick.id} held a request up`);
-  }
-
-  #wellBeside(sick: Machine): Machine {
+  wellBeside(sick: Machine): Machine {
     return this.cluster.members.find((one) => one !== sick) as Machine;
   }
 
-  #expectUse(machine: Machine, name: string): Promise<void> {
-    return this.#expectQuick(machine, `use ${name}`, async (running) => {
-      await this.#append(running, name);
-      await this.#read(running, name);
+  expectUse(machine: Machine, name: string): Promise<void> {
+    return this.expectQuick(machine, `use ${name}`, async (running) => {
+      await this.append(running, name);
+      await this.read(running, name);
     });
   }
 
-  async #expectQuick(
+  async expectQuick(
     machine: Machine,
     what: string,
     run: (running: Running) => Promise<unknown>,
   ): Promise<void> {
     const { world } = this.cluster;
     const startMs = world.now;
-    const { kind } = await this.cluster.ask(machine, { client: 'check', what, run });
-    const ms = Math.round(world.now - startMs);
-    // A few syncs, such as that of a new directory, block the process of a disk that crawls.
-    const limitMs = machine.disk.condition.slowFactor > 1 ? REFUSAL_MS : QUICK_MS;
-    if (kind !== 'done' || ms > limitMs)
-      world.violate('disks', `${what} at ${machine.id} is ${kind} after ${ms} ms`);
+    await this.expectDone(machine, what, run);
+    const blockedMs = this.#blocks
+      .filter((block) => block.machine === machine)
+      .map(({ from, to }) => Math.min(to, world.now) - Math.max(from, startMs))
+      .reduce((sum, ms) => sum + Math.max(0, ms), 0);
+    const ms = Math.round(world.now - startMs - blockedMs);
+    if (ms > QUICK_MS) world.violate('disks', `${what} at ${machine.id} takes ${ms} ms`);
   }
 
-  async #append({ db }: Running, name: string): Promise<void> {
+  async expectDone(
+    machine: Machine,
+    what: string,
+    run: (running: Running) => Promise<unknown>,
+  ): Promise<void> {
+    const answer = await this.cluster.ask(machine, { client: 'check', what, run });
+    if (answer.kind !== 'done')
+      this.cluster.world.violate('disks', `${what} at ${machine.id}: ${JSON.stringify(answer)}`);
+  }
+
+  async append({ db }: Running, name: string): Promise<void> {
     const id = ++this.#lastId;
     await append(db.database(name), id, false);
     this.#acknowledged.push({ name, id });
   }
 
-  async #read({ db, node }: Running, name: string): Promise<void> {
+  async read({ db, node }: Running, name: string): Promise<void> {
     const owed = this.#acknowledged.filter((row) => row.name === name);
     const ids = await idsIn(db.database(name));
     const found = new Set(ids);
     if (found.size < ids.length || owed.some(({ id }) => !found.has(id)))
       this.cluster.world.violate('disks', `${name} at ${node.id} has the rows ${ids.join()}`);
+  }
+
+  async #expectAnswer(sick: Machine, name: string): Promise<void> {
+    const { world } = this.cluster;
+    const startMs = world.now;
+    const run = (running: Running): Promise<void> => this.append(running, name);
+    await this.cluster.ask(sick, { client: 'check', what: `try ${name}`, run });
+    if (world.now > startMs + REFUSAL_MS) world.violate('disks', `${sick.id} held a request up`);
   }
 
   async #insist(machine: Machine, run: (running: Running) => Promise<unknown>): Promise<void> {

@@ -1,6 +1,7 @@
 import type { Supervision } from '../../../src/cluster/application/supervisor.ts';
 import type { Cluster } from '../cluster.ts';
 import { isReady } from './clients.ts';
+import { offerOf } from './detours.ts';
 
 /** A node joins, and gets only the catalog. It is not ready, answers nothing and starts nothing. */
 export async function joinWithoutData(cluster: Cluster): Promise<void> {
@@ -34,6 +35,7 @@ export async function joinWithoutData(cluster: Cluster): Promise<void> {
   if (kind === 'done') world.violate('disks', `${machine.id} answers without its data`);
   if (isReady(machine)) world.violate('disks', `${machine.id} is ready without its data`);
   if (instance.hasStarted) world.violate('disks', `${machine.id} runs without its data`);
+  world.violate('disks', offerOf(machine));
   world.starved.clear();
   const look = (): string | null =>
     isReady(machine) && instance.hasStarted ? null : `${machine.id} does not begin to serve`;

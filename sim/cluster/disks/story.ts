@@ -9,13 +9,14 @@ import type { Cluster } from '../cluster.ts';
 import type { Machine } from '../machine.ts';
 import type { DiskTrouble } from '../plan.ts';
 import { DiskClients, isReady } from './clients.ts';
+import { expectDetours, prepareDetours } from './detours.ts';
 import { joinWithoutData } from './newcomer.ts';
 
 /** How soon a node must have handed over. The election timeout is one second. */
 const HAND_OVER_MS = { hang: 5000, crawl: 15_000 } as const;
 
 /** A trouble outlasts the hand-over by this much, which includes a round of balancing. */
-const AFTERWARDS_MS = 20_000;
+const AFTERWARDS_MS = 25_000;
 const CALM_TROUBLE_MS = 15_000;
 const RETURN_MS = 15_000;
 
@@ -60,6 +61,7 @@ async function expectHandOver(
 ): Promise<void> {
   const { world, members } = clients.cluster;
   const others = members.filter((one) => one !== sick);
+  await prepareDetours(clients, sick);
   const endMs = world.now + HAND_OVER_MS[kind] + AFTERWARDS_MS;
   world.note('fault', `the disk of ${sick.id}`);
   if (kind === 'hang') sick.disk.condition.hangUntil = endMs;
@@ -70,6 +72,7 @@ async function expectHandOver(
   const noSuccessor = (): string | null =>
     others.some(isActive) && !isActive(sick) ? null : 'no other node has the application';
   world.violate('disks', await world.eventually(5000, noSuccessor));
+  await expectDetours(clients, sick);
   for (; world.now < endMs - 2000; await world.sleep(2000)) {
     world.violate('disks', unready(others));
     if (isReady(sick)) world.violate('disks', `${sick.id} is ready`);
@@ -77,7 +80,7 @@ async function expectHandOver(
     // A former head may not know that it is replaced. Quick writes to the chain show that it is.
     const led = sick.running?.node.databases
       .report()
-      ?.awake.find(({ role, name }) => role === 'leader' && name !== 'chain');
+      ?.awake.find(({ role, name }) => role === 'leader' && !name.startsWith('chain'));
     if (led !== undefined) world.violate('disks', `${sick.id} leads ${led.name}`);
     await clients.expectService(sick);
   }

@@ -16,7 +16,7 @@ import { TOPIC } from '../../replication/replica/topics.ts';
 import { holdersFirst, mayHave } from '../catalog/placement/placement.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
-import { Peers } from '../control/peers.ts';
+import { Peers, refuseIfSick } from '../control/peers.ts';
 import { checkpoint, rebuildIn, withSource } from '../history/local-history.ts';
 import type { Base, End } from './manifest.ts';
 import { writeBase, writeReplies, type Output } from './objects.ts';
@@ -100,6 +100,7 @@ export class Sources {
     this.#parts = parts;
     this.#output = output;
     this.#peers = new Peers(parts.node, TOPIC.archive, async (question) => {
+      refuseIfSick(parts.node);
       await parts.agent.catchUp(STEP_MS);
       return this.#answer(question);
     });

@@ -13,6 +13,15 @@ export interface Patience {
   readonly signal?: AbortSignal;
 }
 
+/**
+ * Call it before answering a question that needs the disk. While that is sick, the asker gets the
+ * error of a node that is down, and so asks another. @throws {QuorliteError} `unavailable`
+ */
+export function refuseIfSick({ opened }: DatabaseNode): void {
+  const { problem } = opened.disks;
+  if (problem !== null) throw new QuorliteError('unavailable', problem);
+}
+
 /** Lets a node ask the others for history that it lacks. A question `Q` travels as JSON. */
 export class Peers<Q> {
   readonly #node: DatabaseNode;

@@ -62,6 +62,7 @@ export class Remotes {
       disk: node.uploads.disk,
       searchMs: 3 * node.electionTimeoutMs,
       nodesOf: (group) => this.#nodesOf(group),
+      isSick: (id) => node.opened.disks.isSick(id),
       ownLeaderOf: (group) => {
         const own = node.held.get(group)?.inside;
         return own?.isVoter === true ? (own.leader()?.id ?? null) : null;

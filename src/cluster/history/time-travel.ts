@@ -20,7 +20,7 @@ import { holdersFirst } from '../catalog/placement/placement.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import { keepDropped, keepFolder } from '../catalog/volume-rules.ts';
 import { STEP_MS } from '../control/parts.ts';
-import { Peers } from '../control/peers.ts';
+import { Peers, refuseIfSick } from '../control/peers.ts';
 import { cancelled } from '../control/staging.ts';
 import type { CommitsRequest, RestoreRequest } from '../local/registry.ts';
 import { Admission } from './admission.ts';
@@ -68,9 +68,10 @@ export class TimeTravel {
   constructor(parts: LoadParts, hasTenant: HasTenant) {
     this.#hasTenant = hasTenant;
     this.#parts = parts;
-    this.#peers = new Peers(parts.node, TOPIC.history, async (question, signal) =>
-      encodeText(JSON.stringify(await this.#admit(question, signal))),
-    );
+    this.#peers = new Peers(parts.node, TOPIC.history, async (question, signal) => {
+      refuseIfSick(parts.node);
+      return encodeText(JSON.stringify(await this.#admit(question, signal)));
+    });
   }
 
   restore(name: string, { caller, ...request }: RestoreRequest): Promise<Restored> {

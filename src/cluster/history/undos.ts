@@ -19,7 +19,7 @@ import { TOPIC } from '../../replication/replica/topics.ts';
 import { idsIn, mayHave } from '../catalog/placement/placement.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import type { Parts } from '../control/parts.ts';
-import { Peers } from '../control/peers.ts';
+import { Peers, refuseIfSick } from '../control/peers.ts';
 import { retiredIn } from './holders.ts';
 import { checkpoint } from './local-history.ts';
 
@@ -45,6 +45,7 @@ export class Undos {
   constructor(parts: Parts) {
     this.#parts = parts;
     this.#peers = new Peers(parts.node, TOPIC.undo, async (question) => {
+      if (question.kind === 'reserve') refuseIfSick(parts.node);
       const answer =
         question.kind === 'reserve'
           ? await this.#reserveHere(question.group, question.undo)

@@ -56,6 +56,7 @@ export function assembleDatabase(
       expiryOf: (key) => machine.replies?.expiryOf(key) ?? null,
     }),
     reads: new ReadService({
+      isSick: (id) => node.disks.isSick(id),
       ...common,
       usage,
       engine: machine,

@@ -29,6 +29,8 @@ export interface RouteParts {
   readonly searchMs: number;
   /** The nodes that may have a group, the likeliest first. @throws {QuorliteError} if none can */
   nodesOf(group: GroupId): readonly NodeId[];
+  /** Whether a node's disk is sick. Such a node is asked last. */
+  isSick(id: NodeId): boolean;
 }
 
 /** A request, and how it may be repeated. */
@@ -83,10 +85,8 @@ export class Route {
   }
 
   #nodes(): readonly NodeId[] {
-    const nodes = this.#parts.nodesOf(this.#group);
-    const { leader } = this;
-    if (leader === null || !nodes.includes(leader)) return nodes;
-    return [leader, ...nodes.filter((id) => id !== leader)];
+    const rank = (id: NodeId): number => (this.#parts.isSick(id) ? 2 : Number(id !== this.leader));
+    return this.#parts.nodesOf(this.#group).toSorted((a, b) => rank(a) - rank(b));
   }
 
   /** Returns an error if another node may be asked, and throws any other. */

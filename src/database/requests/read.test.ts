@@ -8,6 +8,7 @@ import { AppliedWaits } from '../../replication/replica/applier.ts';
 import type { ReadOutcome } from '../../replication/replica/outcome.ts';
 import type { Pending } from '../../replication/replica/proposals.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
+import { encodeForwardedRead } from './forward.ts';
 import { NODE } from './parts.suite.ts';
 import { ReadService } from './read.ts';
 import { NO_BOUNDS, type ReadRequest } from './request.ts';
@@ -212,4 +213,45 @@ test('read() with a staleness limit does not use a chain that has been replaced'
   assert.deepEqual(read('none', state, { maxLag: 0 }).ended, ['moved']);
   assert.deepEqual(read('none', state, { freshnessMs: Infinity }).ended, ['moved']);
   assert.deepEqual(read('none', state).ended, ['rows']);
+});
+
+test('a member whose disk turns out to be sick lets the sender of a read ask another', () => {
+  const waiting: ((outcome: ReadOutcome) => void)[] = [];
+  const errors: (string | null)[] = [];
+  const replica = {
+    isChain: true,
+    isLeftBehind: false,
+    applied: 7,
+    waiting: 0,
+    leadership: { leader: 'n2' },
+    core: { config: { voters: ['n2', 'n1'] } },
+    read: (_deadline: number, done: (outcome: ReadOutcome) => void) => {
+      waiting.push(done);
+      return () => {};
+    },
+  };
+  const body = encodeForwardedRead({
+    work: { statements: [], transaction: false, rows: true, format: 1 },
+    ...NO_BOUNDS,
+    level: 'linearizable',
+    timeoutMs: 5000,
+    transaction: null,
+    mayStayOpen: false,
+  });
+  const never = (): never => assert.fail('the member must neither read nor forward');
+  void new ReadService({
+    ...NODE,
+    replica: replica as unknown as Replica,
+    engine: { accepts: never, keep: never, query: never },
+    rpc: {
+      ask: never,
+      handle: (_topic, take) => void take('n3', body, (error) => void errors.push(error)),
+    },
+    clock: new ManualClock(),
+    leaderWaitMs: 1000,
+    leaderContactAgeMs: () => 0,
+  });
+  replica.isLeftBehind = true;
+  for (const done of waiting) done({ kind: 'timeout' });
+  assert.match(errors.join(), /^not-leader: /);
 });

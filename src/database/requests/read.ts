@@ -7,7 +7,7 @@ import { decodeError, encodeError } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Histogram } from '../../base/pure/histogram.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
-import { below, type Random } from '../../base/pure/prng.ts';
+import type { Random } from '../../base/pure/prng.ts';
 import type { Settle } from '../../base/pure/settle.ts';
 import type { Usage } from '../../replication/host/groups/usage.ts';
 import type { Respond, Rpc } from '../../replication/peer/rpc.ts';
@@ -43,6 +43,7 @@ import {
   unconfirmed,
 } from './outcome-errors.ts';
 import { NO_BOUNDS, type ReadRequest } from './request.ts';
+import { forwardedReadError, otherReader } from './sick-disk.ts';
 import { rejectIfOverloaded, tryAgain } from './waiting.ts';
 import type { WrittenReply } from './write.ts';
 
@@ -109,6 +110,8 @@ export interface ReadsOptions {
   readonly leaderWaitMs: number;
   /** Records the duration of each read executed on this node. */
   readonly durations: Histogram;
+  /** Whether another node's disk is known to be sick. */
+  readonly isSick?: (id: NodeId) => boolean;
   readonly usage?: Usage | undefined;
   /** Returns the milliseconds since the last contact with a leader. */
   leaderContactAgeMs(): number;
@@ -292,10 +295,10 @@ export class ReadService {
   }
 
   #avoidSickDisk(request: ReadRequest, deadline: number, open: OpenRead): void {
-    const { leader } = this.#options.replica.leadership;
-    if (!request.forward || leader === this.#options.self()) open.reject(sickDisk());
-    else if (leader === null) this.#wait(request, deadline, deadline, open);
-    else this.#forward(leader, request, { deadline, leaderDeadline: deadline }, open);
+    const other = otherReader(this.#options);
+    if (!request.forward) open.reject(sickDisk());
+    else if (other === null) this.#wait(request, deadline, deadline, open);
+    else this.#forward(other, request, { deadline, leaderDeadline: deadline }, open);
   }
 
   #onLeader(request: ReadRequest, deadline: number, leaderDeadline: number, open: OpenRead): void {
@@ -305,7 +308,8 @@ export class ReadService {
       return;
     }
     if (replica.isLeader) {
-      if (request.level === 'strong') this.#strong(request, deadline, leaderDeadline, open);
+      if (replica.isLeftBehind && replica.isChain) open.reject(sickDisk());
+      else if (request.level === 'strong') this.#strong(request, deadline, leaderDeadline, open);
       else if (request.level === 'linearizable' && replica.isReady)
         this.#linearizable(request, deadline, open);
       // A new leader may not have applied all acknowledged writes yet, so wait for `isReady`.
@@ -328,10 +332,9 @@ export class ReadService {
    * data. Otherwise it forwards the read to a random node of the chain.
    */
   #onMember(request: ReadRequest, until: Deadlines, open: OpenRead): void {
-    const { replica, random } = this.#options;
-    const { voters } = replica.core.config;
-    const member = replica.isOutside ? voters[below(random, voters.length)] : undefined;
-    if (member === undefined) this.#linearizable(request, until.deadline, open);
+    const { replica } = this.#options;
+    const member = replica.isOutside ? otherReader(this.#options) : null;
+    if (member === null) this.#linearizable(request, until.deadline, open);
     else if (request.forward) this.#forward(member, request, until, open);
     else open.reject(new QuorliteError('not-leader', outsideChain(replica).message));
   }
@@ -483,7 +486,7 @@ export class ReadService {
           answer(null, encodeForwardedReply(reply, forwarded));
         },
         reject: (error) => {
-          answer(encodeError(error), NO_BYTES);
+          answer(encodeError(forwardedReadError(this.#options.replica, error)), NO_BYTES);
         },
       },
       epoch,

@@ -39,7 +39,7 @@ import { type Fitness, type Quiet, type Restored, State } from './state.ts';
 import { type PeerStatus, type RaftStatus, roleOf, statusOf } from './status.ts';
 import { step } from './step.ts';
 import { deadline, tick } from './timing.ts';
-import { transferLeadership, type TransferOutcome } from './transfer.ts';
+import { mayTransferTo, transferLeadership, type TransferOutcome } from './transfer.ts';
 
 /**
  * The Raft core for one group on one node: a synchronous state machine with pre-vote, check-quorum,
@@ -97,6 +97,11 @@ export class Raft {
   /** Transfers leadership to node `to` or, if it is null, to the most up-to-date follower. */
   transferLeadership(to: NodeId | null): TransferOutcome {
     return transferLeadership(this.#state, to);
+  }
+
+  /** Whether this leader would accept `to` as its successor. Ask before choosing one. */
+  mayTransferTo(to: NodeId): boolean {
+    return mayTransferTo(this.#state, to);
   }
 
   /** Reports that the write numbered `ticket` and all earlier writes are durable. */

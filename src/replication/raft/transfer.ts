@@ -26,12 +26,19 @@ export function transferLeadership(state: State, to: NodeId | null): TransferOut
   if (role.kind !== 'leader') return { ok: false, reason: 'not-leader' };
   if (role.transfer !== null) return { ok: false, reason: 'transferring' };
   const target = to === null ? bestTarget(state, role) : role.peers.get(to);
-  if (target === undefined || !isSuitable(state, target)) return { ok: false, reason: 'no-target' };
-  // A healthy (`fit`) leader does not hand over to a node with a problem such as a full disk. That
-  // node would either not start an election, or transfer leadership straight back.
-  if (state.fitness === 'fit' && !target.fit) return { ok: false, reason: 'no-target' };
+  if (target === undefined || !mayTransferTo(state, target.id))
+    return { ok: false, reason: 'no-target' };
   role.transfer = { to: target.id, abortAtMs: null, sent: false };
   return { ok: true };
+}
+
+/** Whether this node leads, and would accept `to` as the target of a transfer. */
+export function mayTransferTo(state: State, to: NodeId): boolean {
+  const target = state.role.kind === 'leader' ? state.role.peers.get(to) : undefined;
+  if (target === undefined || !isSuitable(state, target)) return false;
+  // A healthy (`fit`) leader does not hand over to a node with a problem such as a full disk. That
+  // node would either not start an election, or transfer leadership straight back.
+  return state.fitness !== 'fit' || target.fit;
 }
 
 /**

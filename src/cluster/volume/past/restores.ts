@@ -14,7 +14,7 @@ import { TOPIC } from '../../../replication/replica/topics.ts';
 import type { Catalog } from '../../catalog/records.ts';
 import { volumeOfOperation } from '../../catalog/volume-rules.ts';
 import { STEP_MS } from '../../control/parts.ts';
-import { Peers } from '../../control/peers.ts';
+import { Peers, refuseIfSick } from '../../control/peers.ts';
 import type { ClusterParts } from '../../databases/cluster-parts.ts';
 import { checkVolume, isSwitching } from '../databases.ts';
 import { parsePastTime, type VolumeTarget } from './from-history.ts';
@@ -52,7 +52,10 @@ export class VolumeRestores {
 
   constructor(parts: ClusterParts) {
     this.#parts = parts;
-    this.#peers = new Peers(parts.node, TOPIC.volumeRestore, (token) => this.#attempt(token));
+    this.#peers = new Peers(parts.node, TOPIC.volumeRestore, (token) => {
+      refuseIfSick(parts.node);
+      return this.#attempt(token);
+    });
     parts.reconciler.restoreVolumes = (token) => this.#lead(token);
   }
 

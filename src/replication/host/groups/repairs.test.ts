@@ -237,3 +237,16 @@ test('the repairs of one team do not wait for those of another', () => {
   new Repairs({ all } as never, port as never).follow([{ id: 'a' }] as never);
   assert.deepEqual(woken.slice(15), [15, 40]);
 });
+
+test('the leaders are spread over the other voters while one has a sick disk', () => {
+  const cluster = new TestCluster();
+  const groups = [2, 3, 4, 5];
+  for (const group of groups) {
+    register(cluster, group)[0]?.begin();
+    cluster.node('a').host.groups.wake(group);
+  }
+  cluster.node('b').host.setDiskSick(true);
+  cluster.clock.advance(3 * SURVEY_MS);
+  const leaders = groups.map((group) => cluster.leaderOf(group).host.self.id);
+  assert.deepEqual(leaders.toSorted(), ['a', 'a', 'c', 'c']);
+});

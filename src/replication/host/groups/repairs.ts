@@ -208,8 +208,9 @@ export class Repairs {
       if (own.length - count === AT_ONCE) return;
       const replica = open?.group.replica;
       if (isPinned || replica?.isBusy !== false) continue;
-      const { voters } = replica.raft.config;
-      const least = loads.sort((a, b) => a.count - b.count).find(({ id }) => voters.includes(id));
+      const least = loads
+        .sort((a, b) => a.count - b.count)
+        .find(({ id }) => replica.raft.mayTransferTo(id));
       if (least === undefined || count - least.count < 2) continue;
       // Writes would wait while the successor catches up.
       const { commit, progress } = replica.raft.status();

@@ -109,3 +109,17 @@ test('a repeated removal succeeds after a restart, and that of an unknown node f
     assert.deepEqual(unknown, ['invalid-request: There is no member d; the members are a, b']);
   }
 });
+
+test('a leader that leaves passes over a successor with a sick disk', () => {
+  const cluster = new TestCluster();
+  cluster.openSecond('c');
+  const leader = cluster.leaderOf(CLUSTER_GROUP);
+  const [sick, well] = cluster.all().filter((one) => one !== leader) as [TestNode, TestNode];
+  sick.host.setDiskSick(true);
+  // The leader cannot tell by itself that it is free to go.
+  leader.host.groups.knowsGroupsOf = () => false;
+  cluster.clock.advance(1000);
+  const outcomes = remove(well, leader.host.self.id);
+  cluster.until(() => outcomes.length === 1);
+  assert.deepEqual(outcomes, [null]);
+});

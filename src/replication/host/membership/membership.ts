@@ -203,7 +203,8 @@ export class Membership {
   }
 
   #teamStep(team: TeamNodes): ReturnType<typeof nextTeamStep> {
-    return nextTeamStep(this.config, { ...this.#view, team, cluster: this.#wanted ?? [] });
+    const mayLead = (id: NodeId): boolean => this.#replica.raft.mayTransferTo(id);
+    return nextTeamStep(this.config, { ...this.#view, team, mayLead, cluster: this.#wanted ?? [] });
   }
 
   #moveTo(team: TeamNodes): void {
@@ -355,12 +356,14 @@ export class Membership {
    * that is leaving cannot make this check, because it stops receiving updates from the databases.
    */
   #yield(): boolean {
-    const { members, voters } = this.config;
+    const { members } = this.config;
     const { leader } = this.#replica.raft;
     const isLeaving = members.some(({ id, role }) => id === leader && role === 'leaving');
     const successor = members.find(
       ({ id, role }) =>
-        voters.includes(id) && role !== 'leaving' && this.#port.absence.of(id) === 0,
+        this.#replica.raft.mayTransferTo(id) &&
+        role !== 'leaving' &&
+        this.#port.absence.of(id) === 0,
     );
     if (!this.#replica.isLeader || !isLeaving || successor === undefined) return false;
     return this.#replica.transferLeadership(successor.id).ok;

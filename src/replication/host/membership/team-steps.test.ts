@@ -30,7 +30,14 @@ function after(config, steps) {
 /** Takes all steps, and returns the voters after each change of them. */
 function votersOnTheWay(from, to, absent = '') {
   const isPresent = (id) => !absent.includes(id);
-  const view = { leader: 'a', team: [...to], cluster: CLUSTER, isPresent, isCurrent: isPresent };
+  const view = {
+    leader: 'a',
+    team: [...to],
+    cluster: CLUSTER,
+    isPresent,
+    isCurrent: isPresent,
+    mayLead: isPresent,
+  };
   const seen = [from];
   let config = configOf(from);
   for (let step = nextTeamStep(config, view); step !== null; step = nextTeamStep(config, view)) {
@@ -57,6 +64,12 @@ for (const [from, to, absent, expected] of [
   test(`nextTeamStep() takes ${from} to ${to} while "${absent}" is absent`, () => {
     assert.deepEqual(votersOnTheWay(from, to, absent), expected);
   });
+
+test('nextTeamStep() passes over a successor with a sick disk', () => {
+  const all = { cluster: CLUSTER, isPresent: () => true, isCurrent: () => true };
+  const view = { ...all, leader: 'a', team: ['b', 'c', 'd'], mayLead: (id) => id !== 'b' };
+  assert.deepEqual(nextTeamStep(configOf('abcd'), view), { kind: 'transfer', to: 'c' });
+});
 
 test('fewVotersSteps() keeps five voters over the zones while nodes are lost in turn', () => {
   const members = CLUSTER.map(({ id }, at) => member(id, `z${Math.floor(at / 3)}`));

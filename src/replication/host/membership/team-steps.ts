@@ -21,6 +21,8 @@ export interface TeamView {
   isPresent(id: NodeId): boolean;
   /** Whether the member is reachable and caught up, so it would not delay commits. */
   isCurrent(id: NodeId): boolean;
+  /** False for a member that would refuse the lead, because its disk is sick or full. */
+  mayLead(id: NodeId): boolean;
 }
 
 /** The next thing for the leader to do. */
@@ -70,7 +72,9 @@ function nextVoteStep({ members, voters, learners }: Config, view: TeamView): Te
   const rank = ({ id }: Member): number => (id === leader ? 2 : Number(view.isPresent(id)));
   const [out] = voting.filter((one) => !staying.includes(one)).sort((a, b) => rank(a) - rank(b));
   const ready = learners.find((id) => view.isCurrent(id));
-  const successor = staying.find(({ id }) => id !== leader && view.isCurrent(id));
+  const successor = staying.find(
+    ({ id }) => id !== leader && view.isCurrent(id) && view.mayLead(id),
+  );
   const isFull = voters.length >= team.length;
   if (out?.id === leader && isFull && successor !== undefined)
     return { kind: 'transfer', to: successor.id };
