@@ -99,6 +99,8 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
   'cursor: ignores the generation': isBusy,
   'disks: only a hang counts': ({ disks }) => disks?.kind === 'crawl',
   'disks: the peers are not compared': ({ disks }) => disks?.of === 'all',
+  'disks: a sick node works for its peers': ({ disks }) =>
+    disks?.kind === 'hang' && disks.of !== 'all',
   'disks: the application stays': ({ disks }) => disks?.of === 'application',
   'sleep: nobody compares logs': endsInBlackout,
   'sleep: a replica wakes no voters': ({ roles }) => roles.includes('replica'),

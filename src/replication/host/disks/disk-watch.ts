@@ -105,15 +105,16 @@ export class DiskWatch {
   #beginRound(): void {
     const { clock, host, journal, transport } = this.#parts;
     const { isSick } = this.#verdict;
-    this.#timer = clock.after(this.#roundMs, () => this.#endRound());
+    const startMs = clock.now();
+    this.#timer = clock.after(this.#roundMs, () => this.#endRound(clock.now() - startMs));
     for (const { id } of transport.connected())
       if (isSick || host.config.voters.includes(id)) this.#peers.ask(id, isSick);
     if (this.#verdict.score > 0 && !journal.syncTimer.isPending) this.#probe.measure(() => {});
   }
 
-  #endRound(): void {
+  #endRound(elapsedMs: number): void {
     const { host, logger } = this.#parts;
-    const comparison = this.#compare();
+    const comparison = this.#compare(elapsedMs);
     const wasSick = this.#verdict.isSick;
     this.#verdict = nextVerdict(this.#verdict, comparison);
     const { isSick, score } = this.#verdict;
@@ -129,12 +130,13 @@ export class DiskWatch {
     if (isSick && comparison.hangs) this.onHung();
   }
 
-  #compare(): DiskComparison {
+  #compare(elapsedMs: number): DiskComparison {
     const { host, transport } = this.#parts;
     const peers = transport.connected().flatMap(({ id, role }) => {
       const ms = host.config.voters.includes(id) ? this.#peers.syncMsOf(id) : null;
       return ms === null ? [] : [{ ms, hasData: role !== 'witness' }];
     });
-    return { ownMs: this.#syncMs, hangs: this.hangs, peers };
+    const rounds = Math.max(1, Math.round(elapsedMs / this.#roundMs));
+    return { ownMs: this.#syncMs, rounds, hangs: this.hangs, peers };
   }
 }

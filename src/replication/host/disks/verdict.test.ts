@@ -6,7 +6,11 @@ import { type DiskComparison, nextVerdict, WELL } from './verdict.ts';
 
 function times(count: number, ownMs: number, others: readonly number[]): DiskComparison[] {
   const peers = others.map((ms) => ({ ms, hasData: true }));
-  return Array.from({ length: count }, () => ({ ownMs, hangs: ownMs >= 3000, peers }));
+  return Array.from({ length: count }, () => ({ ownMs, hangs: ownMs >= 3000, rounds: 1, peers }));
+}
+
+function late(count: number, rounds: number): DiskComparison[] {
+  return times(count, 300, [1, 1]).map((one) => ({ ...one, rounds }));
 }
 
 const HANG = times(1, 3000, [1, 1]);
@@ -17,12 +21,14 @@ const CASES: readonly (readonly [string, readonly DiskComparison[], boolean])[] 
   ['hangs without peers', times(50, 9000, []), false],
   [
     'hangs beside a witness',
-    [{ ownMs: 9000, hangs: true, peers: [{ ms: 1, hasData: false }] }],
+    [{ ownMs: 9000, hangs: true, rounds: 1, peers: [{ ms: 1, hasData: false }] }],
     false,
   ],
   ['still hangs when its peers are gone', [...HANG, ...times(50, 9000, [])], true],
   ['is slow for a moment', times(19, 300, [1, 1]), false],
   ['stays slow', times(20, 300, [1, 1]), true],
+  ['stays slow, and blocks the process', late(6, 4), true],
+  ['is slow around a long pause', late(2, 100), false],
   ['is one of two slow ones among three', times(50, 300, [1, 300]), false],
   ['is one of two slow ones among five', times(20, 300, [1, 1, 1, 300]), true],
   ['is slower, but fast enough', times(50, 100, [1, 1]), false],

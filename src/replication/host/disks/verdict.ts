@@ -8,6 +8,9 @@ const FAR_SLOWER = 10;
 /** A disk is sick at this score. A bad comparison adds one, and a good one takes two away. */
 const SICK_SCORE = 20;
 
+/** A late comparison counts for at most this many, so one long pause makes no disk sick. */
+const LATE_ROUNDS_MAX = 8;
+
 /** What a node thinks of its disk. */
 export interface DiskVerdict {
   readonly isSick: boolean;
@@ -21,6 +24,8 @@ export const WELL: DiskVerdict = { isSick: false, score: 0 };
 export interface DiskComparison {
   readonly ownMs: number;
   readonly hangs: boolean;
+  /** The rounds since the previous comparison. More than one if the process was blocked. */
+  readonly rounds: number;
   readonly peers: readonly { readonly ms: number; readonly hasData: boolean }[];
 }
 
@@ -28,7 +33,11 @@ export interface DiskComparison {
 export function nextVerdict(before: DiskVerdict, comparison: DiskComparison): DiskVerdict {
   const isWorse = isFarSlower(comparison);
   if (comparison.hangs && (isWorse || before.isSick)) return { isSick: true, score: SICK_SCORE };
-  const score = isWorse ? Math.min(SICK_SCORE, before.score + 1) : Math.max(0, before.score - 2);
+  // A disk that crawls also blocks the process. That must not put off the verdict.
+  const rounds = before.score > 0 ? Math.min(comparison.rounds, LATE_ROUNDS_MAX) : 1;
+  const score = isWorse
+    ? Math.min(SICK_SCORE, before.score + rounds)
+    : Math.max(0, before.score - 2);
   return { isSick: before.isSick ? score > 0 : score === SICK_SCORE, score };
 }
 
