@@ -125,6 +125,8 @@ export function mayShow(bug: string, plan: Plan): boolean {
   if (bug !== '' && bug.startsWith('past: ') !== (plan.renewal !== undefined)) return false;
   if (bug !== '' && bug.startsWith('space: ') !== (plan.tight !== null)) return false;
   if (bug !== '' && bug.startsWith('clones: ') !== (plan.clones !== undefined)) return false;
+  if (bug === 'clones: a move never ends') return plan.clones?.includes('old directory') === true;
+  if (bug.startsWith('clones: a second cluster')) return plan.clones?.includes('founder') === true;
   if (bug.startsWith('clones: separate') && !plan.hasArchive) return false;
   if (bug !== '' && bug.startsWith('teams: ') !== (plan.teams !== undefined)) return false;
   if (bug !== '' && /^teams: crowded, ([^:]+)/.exec(bug)?.[1] !== plan.crowding) return false;

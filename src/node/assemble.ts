@@ -107,6 +107,7 @@ export async function assembleNode(
       grpcAddress,
       joinAs,
       mayJoin,
+      authenticatesPeers: authenticatesPeers(settings),
       usesDiscovery: discovery !== null,
       isArchived: (settings.archive ?? null) !== null,
       onEntered: async (entered: ClusterParts): Promise<void> => {

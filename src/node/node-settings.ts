@@ -33,6 +33,7 @@ export interface NodeSettings
       | 'peerTls'
       | 'usesDiscovery'
       | 'mayJoin'
+      | 'authenticatesPeers'
       | 'keepsChanges'
       | 'showChanges'
       | 'ports'

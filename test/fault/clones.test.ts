@@ -40,6 +40,11 @@ async function logs(cluster: FaultCluster, at: number, pattern: RegExp): Promise
   );
 }
 
+/** Repeats a command until its output matches. */
+async function prints(args: readonly string[], pattern: RegExp): Promise<void> {
+  await until(`${pattern}`, async () => pattern.exec((await runProgram(args)).stdout));
+}
+
 function rowsAt(url: string): Promise<unknown> {
   return ask(url, 'query?level=linearizable', 'SELECT group_concat(n) FROM t');
 }
@@ -144,13 +149,18 @@ test('nodes that ran alone with the same id do not go on as three clusters', asy
   await logs(joined, 0, /belongs to cluster.*empty data directory/);
 });
 
-test('a first node that starts anew without --join is reported by both clusters', async () => {
+/** Returns nodes of which the first has no `--join`. */
+function seeded(args: readonly string[]): Promise<FaultCluster> {
   const peers: string[] = [];
-  await using cluster = await machines(({ peer }, at) => {
+  return machines(({ peer }, at) => {
     peers.push(peer);
     const seed = at === 0 ? [] : ['--join', must(peers[0], () => 'No first node')];
-    return { args: [...STABLE_LEADER, ...seed] };
+    return { args: [...STABLE_LEADER, ...seed, ...args] };
   });
+}
+
+/** Starts the cluster, removes its first node, and deletes the data of that. */
+async function loseFirst(cluster: FaultCluster): Promise<void> {
   await cluster.restart(0, 1, 2);
   await until('three voters', async () => {
     const nodes = await (await fetch(`${cluster.url(1)}/nodes`)).text();
@@ -160,13 +170,33 @@ test('a first node that starts anew without --join is reported by both clusters'
   assert.equal(removal.code, 0, removal.stderr);
   await until('the removed node to exit', () => cluster.exits[0] ?? null);
   await rm(cluster.node(0).spec.directory, { recursive: true });
+}
+
+test('a first node that starts anew without --join exits', async () => {
+  await using cluster = await seeded(['--cluster-secret', 'the secret of these three nodes']);
+  await loseFirst(cluster);
+  cluster.node(0).start();
+  await logs(cluster, 0, /created a second cluster.*start it with --join/);
+  assert.equal((await until('its exit', () => cluster.exits[1] ?? null)).code, 70);
+  await prints(['doctor', 'node', '--data', cluster.node(0).spec.directory], /a second cluster/);
+  await cluster.ready(1, 2);
+});
+
+test('without a secret, it is reported by both clusters', async () => {
+  await using cluster = await seeded([]);
+  await loseFirst(cluster);
   await cluster.restart(0);
   await logs(cluster, 0, /start it with --join.*cluster of its own/);
   await logs(cluster, 1, /Change nothing on this node.*Another cluster runs/);
+  await prints(['status', '--url', cluster.url(0)], /error +n1: The node is a cluster of its own/);
+  await prints(['doctor', 'cluster', '--url', cluster.url(1)], /Another cluster runs at 127/);
   await cluster.kill(0);
   await rm(cluster.node(0).spec.directory, { recursive: true });
   const { spec } = cluster.node(0);
-  await using again = await machines(() => ({ ...spec, args: ['--join', peers.join()] }));
+  await using again = await machines(() => ({
+    ...spec,
+    args: ['--join', cluster.node(1).spec.peer],
+  }));
   await again.restart(0);
 });
 
@@ -188,4 +218,6 @@ test('the log names the node with the writes that a restored snapshot has lost',
   cluster.node(leader).start();
   const advice = new RegExp(`went back in time.*Node n${leader + 1} has.*save its data directory`);
   await until('advice', () => cluster.lines.find(({ text }) => advice.test(text)) ?? null);
+  const finding = new RegExp(`error .*Node n${leader + 1} has acknowledged writes`);
+  await prints(['status', '--url', cluster.url(stopped)], finding);
 });

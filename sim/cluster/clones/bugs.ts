@@ -18,6 +18,12 @@ export const CLONE_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'clones: a clone forgets what it is': [
     [IDENTITY, 'this.#note({ clone: { original, evidence } })', 'void 0'],
   ],
+  'clones: a move never ends': [
+    [IDENTITY, 'if (isAccepted || unmoved.length === 0)', 'if (false)'],
+  ],
+  'clones: a second cluster forgets what it is': [
+    [IDENTITY, 'this.#note({ formerCluster: address })', 'void 0'],
+  ],
   'clones: equal ids hide different clusters': [
     ['replication/peer/same-node.ts', 'isForeign ? admit', 'false ? admit'],
   ],

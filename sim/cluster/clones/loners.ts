@@ -1,6 +1,7 @@
 /** Ordinary steps that make several clusters where the operator wants one. */
 
 import type { Machine } from '../machine.ts';
+import { runRecover } from '../recover.ts';
 import type { Site } from './site.ts';
 
 /** The default peer address, which is also the default id. */
@@ -38,7 +39,7 @@ export async function joinLoners(site: Site): Promise<void> {
   world.count('nodes joined that ran alone');
 }
 
-/** The first node has no `--join`, loses its disk, and starts again. Both clusters must say so. */
+/** The first node has no `--join`, loses its disk, and starts again. */
 export async function replaceFounder(site: Site): Promise<void> {
   const first = newLoner(site, 'a');
   const second = newLoner(site, 'b');
@@ -54,12 +55,60 @@ export async function replaceFounder(site: Site): Promise<void> {
   if (site.draw.percent(70))
     await site.insist(second, 'remove', ({ db }) => db.cluster.remove('a'));
   await site.world.sleep(2000);
-  first.start();
-  await site.expectLine([first], /cluster of its own.*--join/);
-  await site.expectLine(others, /Another cluster.*--join/);
+  if (site.draw.percent(70)) await startAmongMembers(site, first, others);
+  else await startUnseen(site, first, others);
   for (const other of others) await site.insist(other, 'list', ({ db }) => db.databases.list());
   for (const machine of [first, ...others]) machine.retire();
   site.world.count('founders replaced');
+}
+
+/** The new cluster stops, and stays stopped without the members until it is separated. */
+async function startAmongMembers(
+  site: Site,
+  first: Machine,
+  others: readonly Machine[],
+): Promise<void> {
+  await expectRefusedStart(site, first);
+  await site.expectLine(others, /Another cluster.*--join/);
+  const repair = site.cut([first], others);
+  first.crash('power');
+  await expectRefusedStart(site, first);
+  repair();
+  await runRecover(site.world, first, 'separate');
+  first.start();
+  await expectTwoClusters(site, first, others);
+}
+
+/** The new cluster may be the one that clients use by the time at which the members find it. */
+async function startUnseen(site: Site, first: Machine, others: readonly Machine[]): Promise<void> {
+  const repair = site.cut([first], others);
+  first.start();
+  await site.world.sleep(32_000);
+  repair();
+  await expectTwoClusters(site, first, others);
+}
+
+async function expectRefusedStart({ world, exits }: Site, machine: Machine): Promise<void> {
+  exits.delete(machine);
+  machine.start();
+  const complaint = await world.eventually(10_000, () => {
+    const reason = exits.get(machine) ?? 'it still runs';
+    return /second cluster.*--join/.test(reason) ? null : `a second cluster: ${reason}`;
+  });
+  world.violate('identity', complaint);
+}
+
+/** Both clusters report the other, and the new one goes on. */
+async function expectTwoClusters(
+  site: Site,
+  first: Machine,
+  others: readonly Machine[],
+): Promise<void> {
+  first.lines.length = 0;
+  await site.expectLine([first], /cluster of its own.*--join/);
+  await site.expectLine(others, /Another cluster.*--join/);
+  await site.world.sleep(2000);
+  await site.insist(first, 'list', ({ db }) => db.databases.list());
 }
 
 function newLoner(site: Site, id: string): Machine {

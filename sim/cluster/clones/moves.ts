@@ -31,7 +31,7 @@ export async function moveNodes(site: Site): Promise<void> {
   }
 }
 
-/** A node of release 0.4 is updated and moved in one step. Its `--join` names a node that is gone. */
+/** A node of release 0.4 is updated and moved at once. Its `--join` names a node that is gone. */
 export async function moveAndUpdate(site: Site): Promise<void> {
   const machine = site.cluster.any(site.draw);
   await machine.stop();
@@ -44,17 +44,23 @@ export async function moveAndUpdate(site: Site): Promise<void> {
 /** A node moves. Later its old directory starts, and meets a restarting member before it does. */
 export async function startOldDirectory(site: Site): Promise<void> {
   const { cluster, world, draw } = site;
-  const members = draw.shuffle(cluster.members);
-  const moved = must(members[0], () => 'No member to move');
-  const misled = must(members[1], () => 'No member to restart');
-  const leader = must(members[2], () => 'No member to lead');
+  const moved = cluster.any(draw);
   await moved.stop();
   const old = cloneOf(site, moved);
   old.command = moved.command;
   moved.command = { ...moved.command, address: site.newAddress() };
   moved.start();
   await site.check();
-  // Without this leader, the old directory and the misled member would be a majority of their own.
+  // Unless the third node leads, the old directory and the misled member elect a leader together.
+  const others = cluster.members.filter((one) => one !== moved);
+  const leader = others.find(
+    ({ running }) => running?.node.databases.scheduler?.parts.node.isLeader === true,
+  );
+  if (leader === undefined) return;
+  const misled = must(
+    others.find((one) => one !== leader),
+    () => 'No third member',
+  );
   await site.insist(leader, 'lead', ({ db }) => db.cluster.transferLeadership(leader.id));
   misled.crash('kill');
   const showMoved = site.cut([moved], [misled]);
@@ -88,6 +94,10 @@ export async function restoreSnapshot(site: Site): Promise<void> {
   machine.start();
   await site.expectLine(others, /went back in time/);
   await site.expectLine([machine], /went back in time/);
+  await site.insist(machine, 'list', ({ db }) => db.databases.list());
+  const problems = machine.running?.node.databases.report()?.identityProblems ?? [];
+  if (!problems.some(({ kind, subject }) => kind === 'went_back' && subject === machine.id))
+    world.violate('identity', `the metrics of ${machine.id} do not show that it went back`);
   world.count('snapshots restored');
 }
 

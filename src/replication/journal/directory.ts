@@ -19,6 +19,8 @@ export interface StartNotes {
   readonly join: readonly Address[] | null;
   /** Set if the directory is a clone of the node at the peer address `original`. */
   readonly clone: { readonly original: Address; readonly evidence: string } | null;
+  /** Set if the node has created its cluster by mistake: a peer address of the one that it had. */
+  readonly formerCluster: Address | null;
 }
 
 /** The contents of `quorlite.json`. */
@@ -129,8 +131,8 @@ export class DataDirectory {
   }
 
   get notes(): StartNotes {
-    const { join = null, clone = null } = this.#identification;
-    return { join, clone };
+    const { join = null, clone = null, formerCluster = null } = this.#identification;
+    return { join, clone, formerCluster };
   }
 
   /** The version of quorlite that created the directory. */
@@ -235,7 +237,7 @@ export class DataDirectory {
 
   /** Replaces the recorded cluster id. Members of the previous cluster then reject this node. */
   changeCluster(cluster: ClusterId): void {
-    this.#update({ clusterId: cluster, rejoin: [], ...(this.notes.clone && { clone: null }) });
+    this.#update({ clusterId: cluster, rejoin: [], clone: null, formerCluster: null });
   }
 
   /** Durably changes some notes. It writes nothing if they are the same. */
@@ -392,6 +394,7 @@ export function readIdentification(disk: Disk, file: string): Identification {
     rejoin: textsIn(rejoin),
     ...(Array.isArray(fields['join']) && { join: textsIn(fields['join']) }),
     ...('clone' in fields && { clone: cloneIn(fields['clone']) }),
+    ...(typeof fields['formerCluster'] === 'string' && { formerCluster: fields['formerCluster'] }),
     ...('origins' in fields && { origins: textsIn(fields['origins']) }),
   };
 }

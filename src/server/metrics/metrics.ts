@@ -135,6 +135,11 @@ function writeCluster(out: Exposition, node: NodeReport): void {
     'Other nodes that this one is connected to.',
     node.connected,
   );
+  out.gauge(
+    'quorlite_identity_problem',
+    '1 for each sign of a second cluster or a restored disk, by kind and subject.',
+    node.identityProblems.map(({ kind, subject }) => [{ kind, subject }, 1] as const),
+  );
   out.gauge('quorlite_calls_waiting', 'Pending requests to other nodes.', node.calls);
   out.counter(
     'quorlite_snapshots_sent_total',

@@ -114,7 +114,7 @@ function checkData({ data, id }: ServeOptions): readonly Finding[] {
   const stored = existsSync(file) ? readIdentification(new NodeDisk(), file) : null;
   if (stored === null || stored.hasLeft)
     return [judge('data', `${data} belongs to no cluster member: this node will start as new`)];
-  const { nodeId } = stored;
+  const { nodeId, clone = null, formerCluster = null } = stored;
   const isOpen = process.platform !== 'win32' && (statSync(data).mode & 0o001) !== 0;
   return [
     judge(
@@ -124,6 +124,12 @@ function checkData({ data, id }: ServeOptions): readonly Finding[] {
         id !== null && id !== nodeId,
         'error',
         `Use --id ${nodeId}, or set --data to another directory.`,
+      ],
+      [formerCluster !== null, 'error', 'It has created a second cluster. See docs/clones.md.'],
+      [
+        clone !== null,
+        'warning',
+        `It is a clone, and starts only at ${clone?.original}. See docs/clones.md.`,
       ],
       [isOpen, 'warning', `All local users can read the data: run chmod 700 ${data}`],
     ),

@@ -5,6 +5,7 @@ import { problemsOf, type Reported } from '../../sidecar/health.ts';
 import { judgeCredentials } from './credentials.ts';
 import { judgeSpace, judgeSync } from './disk.ts';
 import { type Finding, judge } from './finding.ts';
+import { judgeIdentity } from './identity.ts';
 import { type Observation, samplesOf } from './observe.ts';
 
 /**
@@ -71,6 +72,7 @@ export function judgeNode(observation: Observation): readonly Finding[] {
   const [connected, others] = [one('members_connected'), one('members') - 1];
   const offset = `${Math.round(offsetMs)} ± ${Math.ceil(roundTripMs / 2)} ms`;
   const problems = [
+    ...judgeIdentity(metrics),
     ...judgeClock(one('clock_offset_seconds'), one('clock_steps_back_total')),
     judgeProgress(one('disk_sick') > 0, one('disk_wait_seconds')),
     judge('space', 'The node rejects writes because its disk is almost full', [

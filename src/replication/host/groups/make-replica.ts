@@ -18,7 +18,7 @@ import { Replica } from '../../replica/replica.ts';
 import { TOPIC } from '../../replica/topics.ts';
 import type { Chains } from '../chains/chains.ts';
 import type { Host } from '../host.ts';
-import { adviceOnViolation } from '../identity/lost-state.ts';
+import { adviceOnLostWrites, holderOfLostWrites } from '../identity/lost-state.ts';
 import {
   isWitness,
   type NodeHostOptions,
@@ -101,11 +101,13 @@ export function makeReplica(parts: ReplicaParts): MadeReplica {
         host.schedule(group);
       },
       onProtocolError: (from, reason) => {
-        const advice = adviceOnViolation(reason, { self: options.id, peer: from });
+        const holder = holderOfLostWrites(reason, { self: options.id, peer: from });
+        if (holder !== null)
+          measures.identityProblems.note({ kind: 'lost_writes', subject: holder }, clock.now());
         logger.error?.('Another node violated the replication protocol', {
           node: from,
           reason,
-          ...advice,
+          ...(holder !== null && { advice: adviceOnLostWrites(holder) }),
         });
         transport.disconnect(from, reason);
       },

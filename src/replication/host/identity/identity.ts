@@ -5,7 +5,7 @@
  * - A member that still answers is never displaced.
  * - A member at a new address opens no log until `StartCheck` has passed.
  * - A directory that was found to be a clone records that, because its original may be away at its
- *   next start.
+ *   next start. So does one that has created a second cluster.
  */
 
 import { must } from '../../../base/pure/assert.ts';
@@ -16,15 +16,25 @@ import type { StartNotes } from '../../journal/directory.ts';
 import { sameDirectory } from '../../peer/same-node.ts';
 import type { Hello } from '../../peer/transport.ts';
 import type { Config, Member } from '../../raft/config.ts';
+import type { Measures } from '../../replica/measures.ts';
 import { admit } from '../membership/admission.ts';
 import type { Contacts } from '../membership/contacts.ts';
 import type { Roster } from '../membership/roster.ts';
 import type { NodeHostOptions, NodePorts } from '../node-ports.ts';
 import { RefusalLog } from '../refusal-log.ts';
 import { AddressHints } from './address-hints.ts';
+import { NewCluster } from './new-cluster.ts';
 import { OtherClusters } from './other-clusters.ts';
 import { PeerProcesses } from './peer-processes.ts';
-import { CLONE, cloneError, FOREIGN, lonerError, PENDING } from './refusals.ts';
+import {
+  CLONE,
+  cloneError,
+  FOREIGN,
+  lonerError,
+  PENDING,
+  SECOND_CLUSTER,
+  secondClusterError,
+} from './refusals.ts';
 import { StartCheck } from './start-check.ts';
 
 const FATAL = /^(wrong-incarnation|wrong-version|not-member|wrong-cluster): (.*)$/s;
@@ -40,6 +50,7 @@ export interface IdentityParts {
     readonly cluster: ClusterId | null;
     readonly config: Config;
     readonly leastFormat: number;
+    readonly measures: Measures;
     fail(error: Error): void;
   };
   readonly hasLeader: () => boolean;
@@ -55,6 +66,7 @@ export class NodeIdentity {
   readonly #hints: AddressHints;
   readonly #refusals = new RefusalLog({ now: () => this.#parts.ports.clock.now() });
   readonly #otherClusters: OtherClusters;
+  readonly #newCluster: NewCluster;
   /** The members that the log had at the start. */
   #stored: readonly Member[] = [];
   /** The address of this node among those, if it has started at another and may be a clone. */
@@ -64,14 +76,16 @@ export class NodeIdentity {
 
   constructor(parts: IdentityParts) {
     const { options, ports } = parts;
+    const { identityProblems } = parts.host.measures;
     this.#parts = parts;
-    this.#peers = new PeerProcesses(options.id, ports);
+    this.#peers = new PeerProcesses(options.id, ports, identityProblems);
     this.#hints = new AddressHints({
       ...ports,
       members: () => this.#members,
       onChange: () => this.connect(),
     });
-    this.#otherClusters = new OtherClusters(ports);
+    this.#otherClusters = new OtherClusters(ports, identityProblems);
+    this.#newCluster = new NewCluster(ports.clock, () => this.connect());
     const { directory, clock } = ports;
     const startedAtMs = Math.max(0, Math.round(clock.calendar()));
     const journalPosition = directory?.isIntact === true ? directory.position() : null;
@@ -87,7 +101,12 @@ export class NodeIdentity {
     const { id, incarnation, peerAddress } = host.self;
     const { directory } = ports;
     const clone = directory?.notes().clone ?? null;
+    const formerCluster = directory?.notes().formerCluster ?? null;
     this.#stored = stored;
+    if (formerCluster !== null) {
+      host.fail(secondClusterError(id, formerCluster));
+      return true;
+    }
     if (clone !== null && clone.original !== peerAddress) {
       this.#stopAsClone(clone.evidence);
       return true;
@@ -127,6 +146,7 @@ export class NodeIdentity {
     this.#check?.stop();
     this.#peers.stop();
     this.#hints.stop();
+    this.#newCluster.stop();
   }
 
   /** Connects to the members, and to the addresses where a clone or another cluster would show. */
@@ -145,7 +165,11 @@ export class NodeIdentity {
     if (isWatching && !join.includes(peerAddress)) this.#otherClusters.onMembers(members, join);
     // A clone that advertises the address of its original finds the original there.
     const own = isWatching && this.#stored.length > 1 && !contacts.hasLeader ? [peerAddress] : [];
-    contacts.connect(this.#hints.apply(members), [...own, ...this.#otherClusters.vacated]);
+    // The answer of a caller can stop this node, so it must not come from an unknown one.
+    if (options.plan.isAlone && options.authenticatesPeers === true && members.length > 0)
+      this.#newCluster.onCreated();
+    const probed = [...own, ...this.#otherClusters.vacated, ...this.#newCluster.asked];
+    contacts.connect(this.#hints.apply(members), probed);
   }
 
   /** Returns why a node may not become a member, or null. */
@@ -159,8 +183,7 @@ export class NodeIdentity {
     if (this.#isClone) return 'the node at this address is a clone, and has stopped';
     if (this.#check !== null) return this.#check.refusalOf(peer);
     const refusal = this.#admitMember(peer);
-    if (refusal?.startsWith('wrong-cluster') === true && this.#members.length === 1)
-      this.#otherClusters.onDialled(peer);
+    if (refusal?.startsWith('wrong-cluster') === true) return this.#refuseForeign(peer, refusal);
     const member = this.#members.find(({ incarnation }) => incarnation === peer.incarnation);
     return refusal ?? this.#peers.admit(peer, member?.peerAddress ?? null);
   }
@@ -185,7 +208,9 @@ export class NodeIdentity {
     const isOfPeer = this.#members.some((one) => one.id !== id && one.peerAddress === address);
     const isLoner = this.#check !== null && this.#members.length === 1;
     const [, code, text = ''] = FATAL.exec(reason) ?? [];
-    if (reason === sameDirectory(id) && isOwn) this.#onClone(`${id} was running at ${address}`);
+    if (this.#newCluster.hasAsked(address) && !isOfPeer) this.#onAnswer(address, reason);
+    else if (reason === sameDirectory(id) && isOwn)
+      this.#onClone(`${id} was running at ${address}`);
     else if (reason === sameDirectory(id) && this.#check !== null)
       // Either of the two may be the real one, so nothing is recorded.
       this.#stopAsClone(`${id} was running at ${address}`);
@@ -242,6 +267,29 @@ export class NodeIdentity {
     const { options, host, roster } = this.#parts;
     const { cluster, config, leastFormat } = host;
     return admit({ id: options.id, cluster, config, removed: roster().removed, leastFormat }, peer);
+  }
+
+  /** Returns the refusal of a node of another cluster, which is `usual` unless more is known. */
+  #refuseForeign(peer: Hello, usual: string): string {
+    if (this.#parts.hasLeader() && this.#otherClusters.replacesMember(peer, this.#members)) {
+      this.#otherClusters.onFound(peer.peerAddress);
+      return SECOND_CLUSTER;
+    }
+    if (this.#members.length === 1) {
+      this.#otherClusters.onDialled(peer);
+      this.#newCluster.onDialled(peer.peerAddress);
+    }
+    return usual;
+  }
+
+  /** Handles the refusal of a node that `NewCluster` has asked. */
+  #onAnswer(address: Address, reason: string): void {
+    const { host } = this.#parts;
+    if (!this.#newCluster.isNew) this.connect();
+    else if (reason === SECOND_CLUSTER && this.#members.length === 1) {
+      this.#note({ formerCluster: address });
+      host.fail(secondClusterError(host.self.id, address));
+    }
   }
 
   #needsCheck(): boolean {

@@ -13,6 +13,7 @@ import { ByteReader, ByteWriter, NO_BYTES } from '../../../base/pure/bytes.ts';
 import type { Timer } from '../../../base/pure/clock.ts';
 import type { Address, NodeId } from '../../../base/pure/ids.ts';
 import type { Hello } from '../../peer/transport.ts';
+import type { IdentityProblems } from '../../replica/identity-problems.ts';
 import { TOPIC } from '../../replica/topics.ts';
 import { CLUSTER_GROUP, type NodePorts } from '../node-ports.ts';
 import { CLONE, UNDECIDED } from './refusals.ts';
@@ -47,15 +48,17 @@ interface KnownProcess {
 export class PeerProcesses {
   readonly #self: NodeId;
   readonly #ports: NodePorts;
+  readonly #problems: IdentityProblems;
   readonly #known = new Map<NodeId, KnownProcess>();
   #startedAtMs: number;
   /** The position that all connected peers were told, or 0. */
   #reported = 0;
   #timer: Timer | null = null;
 
-  constructor(self: NodeId, ports: NodePorts) {
+  constructor(self: NodeId, ports: NodePorts, problems: IdentityProblems) {
     this.#self = self;
     this.#ports = ports;
+    this.#problems = problems;
     this.#startedAtMs = ports.clock.now();
   }
 
@@ -101,8 +104,10 @@ export class PeerProcesses {
     if (known !== null && keyOf(known.hello) === keyOf(peer)) return;
     const position = peer.process?.journalPosition ?? 0;
     this.#known.set(peer.id, { hello: peer, position, clones: new Set() });
-    if (known === null || !wentBack(known, peer)) return;
-    this.#ports.logger.error?.(WENT_BACK, { node: peer.id, advice: WENT_BACK_ADVICE });
+    // `admit` has refused an older directory anywhere but at the recorded address. So if the
+    // addresses differ, the process before was the stray one, and its journal proves nothing.
+    if (known?.hello.peerAddress !== peer.peerAddress || !wentBack(known, peer)) return;
+    this.#onWentBack({ node: peer.id, noticedBy: this.#self });
     this.#send(peer.id, { position: 0, wentBack: true });
   }
 
@@ -154,9 +159,13 @@ export class PeerProcesses {
     const known = this.#known.get(from);
     if (reader.failed || known === undefined) return;
     known.position = Math.max(known.position, position);
-    if ((flags & 1) === 0) return;
-    const fields = { node: this.#self, noticedBy: from, advice: WENT_BACK_ADVICE };
-    this.#ports.logger.error?.(WENT_BACK, fields);
+    if ((flags & 1) !== 0) this.#onWentBack({ node: this.#self, noticedBy: from });
+  }
+
+  #onWentBack(fields: { readonly node: NodeId; readonly noticedBy: NodeId }): void {
+    const { clock, logger } = this.#ports;
+    this.#problems.note({ kind: 'went_back', subject: fields.node }, clock.now());
+    logger.error?.(WENT_BACK, { ...fields, advice: WENT_BACK_ADVICE });
   }
 }
 

@@ -18,6 +18,11 @@ export const FOREIGN: string = `${PENDING}a node of another cluster is starting 
 /** The refusal of a node without a cluster, by a node that checks its own start. */
 export const STARTING: string = `${PENDING}the node at this address is starting`;
 
+/** The refusal, by a cluster that has a leader, of another cluster in the place of a member. */
+export const SECOND_CLUSTER: string =
+  'wrong-cluster: Cannot join: this node has the id and address of a member, but belongs to ' +
+  'another cluster. To replace that member, start it with an empty data directory';
+
 /** The refusal of a node of the same cluster, by the node `id` while it checks its own start. */
 export function checking(id: NodeId): string {
   return `${PENDING}node ${id} is checking that it is not a clone`;
@@ -41,5 +46,16 @@ export function lonerError(id: NodeId, cluster: ClusterId | null, address: Addre
     `Cannot join: node ${id} has run alone and belongs to cluster ${cluster}, but the node at ` +
       `${address} belongs to another. Clusters cannot be merged, so only one node can keep its ` +
       'data. If that is not this node, start it with an empty data directory',
+  );
+}
+
+/** Returns the error with which a node stops that has created a cluster instead of joining one. */
+export function secondClusterError(id: NodeId, member: Address): QuorliteError {
+  return new QuorliteError(
+    'wrong-cluster',
+    `Cannot run as ${id}: this node started without data and created a second cluster, while its ` +
+      `former cluster was running at ${member}. If its disk is only not mounted, mount it. ` +
+      `To replace the node, set this data directory aside, and start it with --join ${member}. ` +
+      'To keep both clusters, run quorlite recover --separate',
   );
 }

@@ -19,6 +19,8 @@ export interface Participation {
   /** How long to keep trying to join; null for no limit. */
   readonly joinTimeoutMs: number | null;
   readonly mayJoin: JoinGuard;
+  /** Whether every peer has proved that it has the cluster's secret or certificate. */
+  readonly authenticatesPeers?: boolean;
   readonly reapAfterMs: ReapLimits;
 }
 

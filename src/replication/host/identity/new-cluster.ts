@@ -1,0 +1,60 @@
+/**
+ * A node without join addresses that has just created a cluster may replace a lost member of
+ * another. If a node of another cluster dials it, it dials back, and the refusal says whether it
+ * does. Later it no longer asks: its clients may then depend on it, and the other cluster may be
+ * one that was given up.
+ */
+
+import type { Clock, Timer } from '../../../base/pure/clock.ts';
+import type { Address } from '../../../base/pure/ids.ts';
+
+/** A cluster is new for this long. That allows for an election in the other, and some redials. */
+const NEW_MS = 30_000;
+
+/** How many nodes are dialled back. The answer of one is enough. */
+const CALLERS_MAX = 8;
+
+/** The nodes that a new cluster asks. It asks none until `onCreated` is called. */
+export class NewCluster {
+  readonly #clock: Clock;
+  readonly #onChange: () => void;
+  readonly #callers = new Set<Address>();
+  #createdAtMs: number | null = null;
+  #timer: Timer | null = null;
+
+  /** `onChange` is called when `asked` has grown. */
+  constructor(clock: Clock, onChange: () => void) {
+    this.#clock = clock;
+    this.#onChange = onChange;
+  }
+
+  get isNew(): boolean {
+    return this.#createdAtMs !== null && this.#clock.now() - this.#createdAtMs < NEW_MS;
+  }
+
+  /** The addresses to dial. */
+  get asked(): readonly Address[] {
+    return this.isNew ? [...this.#callers] : [];
+  }
+
+  hasAsked(address: Address): boolean {
+    return this.#callers.has(address);
+  }
+
+  /** Only the first call counts. */
+  onCreated(): void {
+    this.#createdAtMs ??= this.#clock.now();
+  }
+
+  onDialled(from: Address): void {
+    if (!this.isNew || this.#callers.has(from) || this.#callers.size >= CALLERS_MAX) return;
+    this.#callers.add(from);
+    this.#timer?.cancel();
+    // The transport is in the middle of a handshake.
+    this.#timer = this.#clock.after(0, this.#onChange);
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+  }
+}
