@@ -12,8 +12,8 @@ export const FOLDERS: Readonly<Record<string, string>> = {
   volume: 'core fuse',
   database: 'state changes history replicas machine requests+pages relay session load workers .',
   cluster:
-    'discovery objects targets clock local catalog control users history past placement ' +
-    'background databases sinks backups archive proxy volume application',
+    'discovery objects targets clock local catalog control users history background ' +
+    'past placement databases sinks backups archive proxy volume application',
   server: 'common metrics http rqlite admin hrana changes replicas grpc driver .',
   sdk: 'api remote libsql driver+better-sqlite3+node-sqlite',
   node: 'upgrade . deprecated',

@@ -5,6 +5,7 @@ import type { SyncMode } from '../../src/replication/journal/sync-policy.ts';
 import { type Draw, Randomness, STREAM } from '../common/random.ts';
 import { drawHabits } from '../volume/programs.ts';
 import type { SqliteHabits } from '../volume/sqlite-program.ts';
+import { type Mishap, mishapOf } from './renewal/mishap-names.ts';
 
 /** The kinds of fault. `faults.ts` says what each does. */
 export const FAULT_KINDS = [
@@ -147,8 +148,8 @@ export interface Plan {
   readonly crowding?: Crowding;
   /** If set, the run tells the story of `clones/`, with these steps. */
   readonly clones?: readonly CloneStep[];
-  /** If set, the run tells the story of `renewal/`, in which all nodes go in this way. */
-  readonly renewal?: 'moves' | 'removals' | 'losses';
+  /** If set, the run tells the story of `renewal/`, in which nodes go in this way. */
+  readonly renewal?: 'moves' | 'removals' | 'losses' | Mishap;
   /** If set, the only client is an application on a volume, with these habits. */
   readonly volume?: SqliteHabits;
   /** If set, the only clients are an application and the operator of `lifecycle/`. */
@@ -301,6 +302,7 @@ function drawBackground(seed: number, draw: Draw): Plan {
 }
 
 function drawRenewal(seed: number, draw: Draw): Plan {
+  const mishap = mishapOf(seed);
   const faults = Array.from({ length: draw.below(5) }, () => ({
     ...drawFault(draw, ERA_FAULTS, 20_000),
     forMs: draw.pick([100, 1000, 3000]),
@@ -315,6 +317,7 @@ function drawRenewal(seed: number, draw: Draw): Plan {
     aim: null,
     disasters: [],
     renewal: draw.pick(['moves', 'removals', 'losses'] as const),
+    ...(mishap && { renewal: mishap, roles: ['voter'], faults: [] }),
   };
 }
 

@@ -25,6 +25,8 @@ import { Past } from './past.ts';
 import { watchPhases } from './phases.ts';
 import type { Plan } from './plan.ts';
 import { Recorded } from './recorded.ts';
+import { isMishap } from './renewal/mishap-names.ts';
+import { tellMishap } from './renewal/mishaps.ts';
 import { tellRenewal } from './renewal/story.ts';
 import { ClientReplicas } from './replicas.ts';
 import { Session, SESSION_TABLES, SHARED } from './sessions.ts';
@@ -107,6 +109,7 @@ async function story(cluster: Cluster, states: States): Promise<void> {
   if (world.plan.crowding !== undefined) return tellCrowded(cluster, world.plan.crowding);
   if (world.plan.clones !== undefined) return tellClones(cluster, world.plan.clones);
   if (world.plan.outage !== undefined) return tellBackground(cluster, world.plan.outage);
+  if (isMishap(world.plan.renewal)) return tellMishap(cluster, states, world.plan.renewal);
   if (world.plan.renewal !== undefined) return tellRenewal(cluster, states);
   if (world.plan.disks !== undefined) return tellDisks(cluster);
   await setUp(cluster);

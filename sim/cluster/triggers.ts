@@ -3,6 +3,7 @@
 import { hasTenants } from './eras/tenants.ts';
 import { jumpOf } from './faults.ts';
 import { type Fault, type FaultKind, type Plan, starvesVolume } from './plan.ts';
+import { isMishap } from './renewal/mishap-names.ts';
 import { hasReplicas, movesReplicas, replacesPositions } from './replicas.ts';
 
 type Trigger = (plan: Plan) => boolean;
@@ -123,6 +124,8 @@ export function mayShow(bug: string, plan: Plan): boolean {
   if (bug !== '' && bug.startsWith('background: ') !== (plan.outage !== undefined)) return false;
   if (bug !== '' && bug.startsWith('eras: ') !== plan.disasters.length > 0) return false;
   if (bug !== '' && bug.startsWith('past: ') !== (plan.renewal !== undefined)) return false;
+  const mishap = isMishap(plan.renewal) ? plan.renewal : undefined;
+  if (bug !== '' && /^past: ([^:]+):/.exec(bug)?.[1] !== mishap) return false;
   if (bug !== '' && bug.startsWith('space: ') !== (plan.tight !== null)) return false;
   if (bug !== '' && bug.startsWith('clones: ') !== (plan.clones !== undefined)) return false;
   if (bug === 'clones: a move never ends') return plan.clones?.includes('old directory') === true;

@@ -2,11 +2,13 @@
 
 import type { Edit } from '../bugs.ts';
 
+const DEPARTURES = 'cluster/past/departures.ts';
 const EXCHANGE = 'cluster/past/exchange.ts';
 const FETCH = 'cluster/past/fetch.ts';
+const HAND_OVER = 'cluster/past/hand-over.ts';
 const MOVER = 'cluster/placement/mover.ts';
 
-/** The edits of each bug, by its name. */
+/** The edits of each bug, by its name. A name with two colons has its mishap between them. */
 export const RENEWAL_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'past: a former node hands nothing over': [
     [MOVER, 'await this.#past.awaitArrival(record);', ''],
@@ -22,5 +24,30 @@ export const RENEWAL_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'past: a snapshot starts no fetch': [[EXCHANGE, 'this.#queue.add([group]);', '']],
   'past: an undo arrives without its reservation': [
     ['cluster/past/inventory.ts', 'store.undoOf(group)?.kind ?? null', 'null'],
+  ],
+  'past: restart: a new leader does not wait': [
+    [DEPARTURES, 'this.#dead.has(incarnation)', 'true'],
+  ],
+  'past: silence: it counts as a hand-over': [
+    [DEPARTURES, 'catch (error) {', 'catch (error) { return void (departure.remaining = null);'],
+  ],
+  'past: absent keeper: it counts as having declined': [
+    [HAND_OVER, '...silenceOf(keepers, present)', ''],
+    [HAND_OVER, 'link.ask(id, notice)', 'id'],
+  ],
+  'past: no room: nobody reports it': [[EXCHANGE, 'this.report.onUnkept(question);', '']],
+  'past: damage: it ends the fetch': [[FETCH, '&& !lacksRoom', '&& !lacksPart']],
+  'past: disk error: lost entries count as kept': [
+    ['cluster/past/inventory.ts', 'from: this.end,', 'from: tail.from,'],
+  ],
+  'past: silent spare: it is not asked again': [[HAND_OVER, 'silent.length > 0', 'false']],
+  'past: short absence: the fetch waits forever': [
+    [EXCHANGE, "this.#presenceOf(one) === 'present'", 'false'],
+  ],
+  'past: return: a database that returns leaves its old file behind': [
+    ['cluster/local/database-node.ts', 'opened().history.reinstate(group, place.directory);', ''],
+  ],
+  'past: leftovers: they are deleted unasked': [
+    [EXCHANGE, '(await this.handOver.give(group)) &&', ''],
   ],
 };

@@ -116,27 +116,30 @@ async function awaitCalm({ world }: Cluster, calmMs: number): Promise<void> {
     await world.sleep(250);
 }
 
-async function awaitMember(cluster: Cluster, machine: Machine): Promise<void> {
+/** Waits until a machine answers. */
+export async function awaitMember(cluster: Cluster, machine: Machine): Promise<void> {
   const { world } = cluster;
   const read = { client: 'operator', what: 'read main', run: ({ db }: Running) => idsIn(db) };
   world.violate('available', await world.eventually(STEP_MS, () => cluster.insist(machine, read)));
 }
 
-function awaitMoves(cluster: Cluster): Promise<void> {
+/** Waits until no database moves. */
+export function awaitMoves(cluster: Cluster): Promise<void> {
   return operate(cluster, 'await the moves', async ({ node }) => {
     const report = await node.databases.placement.report();
     if (report.remaining > 0) throw new QuorliteError('moved', JSON.stringify(report));
   });
 }
 
-async function remove(cluster: Cluster, machine: Machine): Promise<void> {
+/** Removes a node, and then switches its machine off. */
+export async function remove(cluster: Cluster, machine: Machine): Promise<void> {
   machine.isDismissed = true;
   await operate(cluster, `remove ${machine.id}`, ({ db }) => db.cluster.remove(machine.id));
   machine.retire();
 }
 
 /** Repeats a request at the newest node until it succeeds. */
-async function operate(
+export async function operate(
   cluster: Cluster,
   what: string,
   run: (running: Running) => Promise<unknown>,

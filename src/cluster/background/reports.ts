@@ -13,7 +13,7 @@ const LISTED_MAX = 10;
 const LOG_MS = 600_000;
 
 /** The kinds of work that protect a database. */
-export type WorkKind = 'sinks' | 'backup' | 'archive';
+export type WorkKind = 'sinks' | 'backup' | 'archive' | 'past';
 
 /** One kind of work for one database. The times are on the monotonic clock. */
 export interface WorkState {

@@ -67,6 +67,7 @@ export function assembleMember(
   const undos = new Undos(parts);
   const past = new TimeTravel({ ...parts, operations, undos }, hooks.hasTenant);
   const exchange = new PastExchange(parts);
+  scheduler.reports.sources.set('past', exchange.report);
   const mover = new Mover(parts, exchange.handOver);
   void awaitFirstCopies(parts);
   node.opened.disks.onHung = (): void => {
@@ -75,7 +76,7 @@ export function assembleMember(
   };
   node.host.groups.knowsGroupsOf = (id) =>
     reconciler.knowsGroupsOf(id) && exchange.departures.mayLeave(id);
-  node.host.groups.whyNeeded = (id) => exchange.departures.whyNeeded(id);
+  node.host.groups.removals = exchange.departures;
   return {
     ...parts,
     catalog,

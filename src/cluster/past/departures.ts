@@ -1,53 +1,63 @@
+import { messageOf } from '../../base/pure/errors.ts';
 import type { Incarnation, NodeId } from '../../base/pure/ids.ts';
+import { Absence } from '../../replication/host/membership/absence.ts';
 import type { Parts } from '../control/parts.ts';
 import { exchangesPast } from './keepers.ts';
 import type { PastLink } from './messages.ts';
 
-/** A leaving node counts as dead if its first answer takes this long. */
-const FIRST_ANSWER_MS = 5000;
-
-/** The same for later answers. A node that was handing its past over may be restarting. */
-const NEXT_ANSWER_MS = 15_000;
+/** A leaving node that disconnects has this long to restart. Each new leader counts anew. */
+const RESTART_MS = 15_000;
 
 interface Departure {
   /** What the node has yet to hand over, or null. */
   remaining: string | null;
-  /** When the removal stops waiting for an answer. */
-  deadline: number;
-  polledAt: number;
   isAsking: boolean;
 }
 
-/** On the catalog's leader, delays a removal until the node has handed its past over. */
+/**
+ * On the catalog's leader, delays a removal until the node has handed its past over. A connected
+ * node is never given up, however long its answer takes.
+ */
 export class PastDepartures {
   readonly #parts: Parts & { readonly link: PastLink };
   readonly #departures = new Map<Incarnation, Departure>();
+  /** The nodes that were down when their removal was requested here, and have not returned. */
+  readonly #dead = new Set<Incarnation>();
+  readonly #absence: Absence;
 
   constructor(parts: Parts & { readonly link: PastLink }) {
+    const { node, clock } = parts;
     this.#parts = parts;
+    this.#absence = new Absence(clock, (one) => one === node.incarnation || node.isConnected(one));
+  }
+
+  /** See `RemovalWatcher`. */
+  onRemoving(incarnation: Incarnation): void {
+    if (!this.#absence.isPresent(incarnation)) this.#dead.add(incarnation);
+  }
+
+  /** Forgets the nodes that have left or returned. */
+  tick(): void {
+    const members = new Set(this.#parts.node.members.map(({ incarnation }) => incarnation));
+    for (const one of this.#departures.keys()) if (!members.has(one)) this.#departures.delete(one);
+    for (const one of this.#dead)
+      if (!members.has(one) || this.#absence.isPresent(one)) this.#dead.delete(one);
   }
 
   /** Whether the leaving node `id` has no past to give, or is dead. Poll it until it holds. */
   mayLeave(id: NodeId): boolean {
-    const { node, agent, clock } = this.#parts;
-    const member = node.members.find((one) => one.id === id);
-    if (member === undefined || !exchangesPast(agent.catalog)) return true;
-    const now = clock.now();
-    // These have left, or another leader has watched them since.
-    for (const [incarnation, { polledAt }] of this.#departures)
-      if (now > polledAt + FIRST_ANSWER_MS) this.#departures.delete(incarnation);
-    const isPresent = id === node.id || node.isConnected(member.incarnation);
-    const departure = this.#departures.get(member.incarnation) ?? {
+    const { node, agent } = this.#parts;
+    const incarnation = node.members.find((one) => one.id === id)?.incarnation;
+    if (incarnation === undefined || !exchangesPast(agent.catalog)) return true;
+    const departure = this.#departures.get(incarnation) ?? {
       remaining: 'its past',
-      deadline: isPresent ? now + FIRST_ANSWER_MS : now,
-      polledAt: now,
       isAsking: false,
     };
-    this.#departures.set(member.incarnation, departure);
-    departure.polledAt = now;
-    if (departure.remaining === null) return true;
-    if (isPresent && !departure.isAsking) void this.#ask(id, departure);
-    return now >= departure.deadline;
+    this.#departures.set(incarnation, departure);
+    if (departure.remaining === null || this.#absence.of(incarnation) >= RESTART_MS) return true;
+    if (!this.#absence.isPresent(incarnation)) return this.#dead.has(incarnation);
+    if (!departure.isAsking) void this.#ask(id, departure);
+    return false;
   }
 
   /** Says what the removal of `id` waits for, or returns null if that is not its past. */
@@ -60,15 +70,11 @@ export class PastDepartures {
   }
 
   async #ask(id: NodeId, departure: Departure): Promise<void> {
-    const { link, clock, logger } = this.#parts;
     departure.isAsking = true;
     try {
-      departure.remaining = await link.ask<string | null>(id, { kind: 'leaving' });
-      departure.deadline = clock.now() + NEXT_ANSWER_MS;
-    } catch {
-      logger.info?.('A leaving node does not say whether it has handed its past over', {
-        node: id,
-      });
+      departure.remaining = await this.#parts.link.ask<string | null>(id, { kind: 'leaving' });
+    } catch (error) {
+      departure.remaining = `its past (${messageOf(error)})`;
     }
     departure.isAsking = false;
   }

@@ -20,8 +20,9 @@ import { PastHandOver } from './hand-over.ts';
 import { hasWindow, type PastParts } from './inventory.ts';
 import { exchangesPast, groupsOfLineage, type Keepers, keepersOf, recordIn } from './keepers.ts';
 import type { PastLink, PastQuestion } from './messages.ts';
-import { PastQueue } from './queue.ts';
+import { type PastProgress, PastQueue } from './queue.ts';
 import { PastReceiver } from './receiver.ts';
+import { PastReport } from './report.ts';
 import { PastSender } from './sender.ts';
 
 /** The pause between two looks at the members, at failed work, and at expired changes. */
@@ -37,10 +38,13 @@ const LEAVING_MS = 200;
 /** How many databases the reason for a waiting removal names. */
 const NAMES_MAX = 3;
 
+const DONE: PastProgress = { kind: 'done' };
+
 /** Keeps the past of all groups on the nodes that should have it. */
 export class PastExchange {
   readonly handOver: PastHandOver;
   readonly departures: PastDepartures;
+  readonly report: PastReport;
   readonly #parts: PastParts;
   readonly #sender: PastSender;
   readonly #receiver: PastReceiver;
@@ -54,7 +58,7 @@ export class PastExchange {
   #timer: Timer;
 
   constructor(given: Parts) {
-    const { node, agent, clock, logger } = given;
+    const { node, clock } = given;
     const { signal } = this.#stopping;
     const peers = new Peers<PastQuestion>(node, TOPIC.past, (question) => this.#answer(question));
     const send = (to: NodeId, question: PastQuestion, timeoutMs: number): Promise<Uint8Array> =>
@@ -71,13 +75,16 @@ export class PastExchange {
     this.#sender = new PastSender(parts);
     this.#receiver = new PastReceiver(parts);
     this.#receiver.onAccepted = (group) => this.handOver.onAccepted(group);
-    const onStuck = (group: GroupId, reason: string): void => {
-      const database = recordIn(agent.catalog, group)?.name;
-      logger.warn?.('Cannot copy the past of a database between nodes', { database, reason });
-    };
-    this.#queue = new PastQueue({ clock, signal, onStuck, work: (group) => this.#settle(group) });
+    this.#queue = new PastQueue({ clock, signal, work: (group) => this.#settle(group) });
+    this.report = new PastReport(parts, () => [
+      ...this.#queue.unfinished,
+      ...this.handOver.unfinished,
+    ]);
     node.onSnapshot = (group) => this.#onSnapshot(group);
-    node.history.onGivenUp = (group) => void this.#givenUp.add(group);
+    node.history.onGivenUp = (group) => {
+      this.#receiver.onGap(group);
+      this.#givenUp.add(group);
+    };
     this.#timer = clock.after(LOOK_MS, () => this.#tick());
   }
 
@@ -91,13 +98,13 @@ export class PastExchange {
     const nodes = JSON.stringify([states, ...catalog.drains]);
     const isLeaving = node.members.some(({ id, role }) => id === node.id && role === 'leaving');
     this.#seen = { catalog, nodes, isLeaving };
+    if (before?.nodes !== nodes) this.#queue.add(this.#queue.unfinished.map(({ group }) => group));
     if (node.isWitness || node.members.length === 1) return;
     if (before?.isLeaving !== isLeaving) {
       this.#queue.add([...catalog.databases.keys(), ...catalog.retired.keys()]);
       return;
     }
-    if (before.nodes !== nodes)
-      this.#queue.add([...this.#queue.unfinished, ...catalog.retired.keys()]);
+    if (before.nodes !== nodes) this.#queue.add(catalog.retired.keys());
     if (before.catalog !== catalog) this.#queue.add(changedGroups(before.catalog, catalog));
   }
 
@@ -109,6 +116,7 @@ export class PastExchange {
   #tick(): void {
     const { agent, node, clock } = this.#parts;
     this.#timer = clock.after(LOOK_MS, () => this.#tick());
+    this.departures.tick();
     if (!agent.isCurrent) return;
     const absent = node.members.filter(
       (one) => one.id !== node.id && !node.isConnected(one.incarnation),
@@ -139,16 +147,16 @@ export class PastExchange {
   #onSnapshot(group: GroupId): void {
     const { machines, formerChanges } = this.#parts.node;
     if (machines.get(group)?.changes.isOn === true) formerChanges.setMayLack(group, true);
-    this.#receiver.onSnapshot(group);
+    this.#receiver.onGap(group);
     this.#queue.add([group]);
   }
 
-  async #settle(group: GroupId): Promise<'done' | 'waiting'> {
+  async #settle(group: GroupId): Promise<PastProgress> {
     const { agent, node } = this.#parts;
     const record = recordIn(agent.catalog, group);
     // The first look visits all groups.
-    if (record === null || this.#seen === null) return 'done';
-    if (record.endedMs !== null && !hasWindow(this.#parts, group)) return 'done';
+    if (record === null || this.#seen === null) return DONE;
+    if (record.endedMs !== null && !hasWindow(this.#parts, group)) return DONE;
     if (record.endedMs !== null) await whenRemoved(this.#parts, group);
     const keepers = keepersOf(agent.catalog, record, node.members);
     if (keepers.members.some(({ id }) => id === node.id)) return this.#keep(record, keepers);
@@ -157,15 +165,16 @@ export class PastExchange {
     const hasFiles = node.history.standingOf(group) !== 'none' || node.formerChanges.has(group);
     const records = node.history.records(group) || record.settings.changes || node.keepsChanges;
     // The `Mover` hands over the past of a copy that it deletes.
-    if (hasCopy() ? !isLeaving || !records : !hasFiles) return 'done';
-    if (keepers.kind === 'all' && keepers.moving.includes(node.incarnation)) return 'waiting';
+    if (hasCopy() ? !isLeaving || !records : !hasFiles) return DONE;
+    if (keepers.kind === 'all' && keepers.moving.includes(node.incarnation))
+      return { kind: 'waiting', reason: 'the database is moving' };
     if ((await this.handOver.give(group)) && !hasCopy()) node.discardPast(group);
-    return 'done';
+    return DONE;
   }
 
-  async #keep(record: DatabaseRecord, keepers: Keepers): Promise<'done' | 'waiting'> {
+  async #keep(record: DatabaseRecord, keepers: Keepers): Promise<PastProgress> {
     const { history } = this.#parts.node;
-    if (keepers.kind === 'some' && history.standingOf(record.id) === 'none') return 'done';
+    if (keepers.kind === 'some' && history.standingOf(record.id) === 'none') return DONE;
     const outcome = await this.#receiver.fetch(record.id, null);
     if (outcome.kind === 'failed') throw new QuorliteError('unavailable', outcome.reason);
     // A node that is only restarting may have the group, and needs no substitute.
@@ -174,10 +183,13 @@ export class PastExchange {
       keepers.members.every((one) => this.#presenceOf(one) !== 'absent')
     )
       await this.handOver.spread(record, keepers);
-    if (outcome.kind !== 'partial') return 'done';
+    if (outcome.kind !== 'partial') return DONE;
     // No look may notice a node that was away for only a moment.
-    if (this.#absentSince.size === 0) throw new QuorliteError('unavailable', 'a node is absent');
-    return 'waiting';
+    const { absent, reason } = outcome;
+    const missed = this.#parts.node.members.filter(({ id }) => absent.includes(id));
+    if (missed.some((one) => this.#presenceOf(one) === 'present'))
+      throw new QuorliteError('unavailable', reason);
+    return { kind: 'waiting', reason };
   }
 
   async #answer(question: PastQuestion): Promise<Uint8Array> {
@@ -188,8 +200,15 @@ export class PastExchange {
         return this.#sender.read(question);
       case 'offer':
         return json(await this.#sender.offer(question));
-      case 'fetch':
-        return json(await this.#receiver.answer(question));
+      case 'fetch': {
+        const outcome = await this.#receiver.answer(question);
+        // The asking node may be content with another keeper.
+        if (outcome?.kind === 'failed') this.#queue.add([question.group]);
+        return json(outcome);
+      }
+      case 'unkept':
+        this.report.onUnkept(question);
+        return json(null);
       case 'standing':
         return json(this.#parts.node.history.standingOf(question.group));
       case 'leaving':
@@ -204,10 +223,12 @@ export class PastExchange {
     this.look();
     if (this.#queue.unfinished.length > 0) await sleep(clock, LEAVING_MS);
     if (this.#seen?.isLeaving !== true) return 'its past';
-    const records = this.#queue.unfinished.flatMap((group) => recordIn(agent.catalog, group) ?? []);
-    const named = records.slice(0, NAMES_MAX).map(({ id, name, endedMs }) => {
+    const records = this.#queue.unfinished.flatMap(({ group, reason }) => {
+      const record = recordIn(agent.catalog, group);
+      return record === null ? [] : { ...record, reason };
+    });
+    const named = records.slice(0, NAMES_MAX).map(({ name, endedMs, reason }) => {
       const what = `the ${endedMs === null ? 'past' : 'dropped or replaced content'} of ${name}`;
-      const reason = this.#queue.failureOf(id);
       return reason === null ? what : `${what} (${reason})`;
     });
     if (records.length > NAMES_MAX) named.push(`and ${records.length - NAMES_MAX} more`);

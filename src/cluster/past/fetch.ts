@@ -25,6 +25,8 @@ import type { FetchOutcome, LastState, PastItem, PastLink, PastOffer } from './m
 
 const NO_ROOM = '--history-size or the free disk space leaves no room for it';
 
+const NO_LINK = 'no node can send the commits between it and the later ones';
+
 type FetchParts = PastParts & { readonly link: PastLink };
 
 interface NodeOffer extends PastOffer {
@@ -41,8 +43,10 @@ export class PastFetch {
   /** The nodes that are not connected, and those that have failed to answer. */
   readonly #absent: NodeId[] = [];
   readonly #silent: NodeId[] = [];
-  /** Why something that was offered was not taken. */
+  /** Why this node has no room for something that was offered. */
   #refusal: string | null = null;
+  /** Why something could not be read. Another node may have it intact. */
+  #damage: string | null = null;
 
   constructor(parts: FetchParts, own: PastInventory) {
     this.#parts = parts;
@@ -111,7 +115,9 @@ export class PastFetch {
           formerChanges.adopt(this.#own.record.id, missing, file.path);
         });
     const haveAllAnswered = this.#absent.length + this.#silent.length === 0;
-    this.hasOldestChanges = haveAllAnswered || this.#offers.some((one) => one.hasOldestChanges);
+    this.hasOldestChanges =
+      haveAllAnswered ||
+      this.#offers.some((one) => one.hasOldestChanges && !this.#lacksChangesOf(one));
   }
 
   #wantedChanges(range: IndexRange): IndexRange[] {
@@ -207,6 +213,10 @@ export class PastFetch {
     }
     const from = Math.min(index, (seal ?? end) - 1);
     using entries = await this.#download(node, { kind: 'entries', from, to: end });
+    // The sender skips damaged entries, and the rest must not replace intact ones.
+    const blocks = new HistoryFile(store.options.disk, entries.path).blocks(-1);
+    if (this.#own.last !== null && recordedIn(blocks, index).tail.to < end)
+      throw new QuorliteError('corrupt', `the history after index ${index} is damaged`);
     using state = index === 0 ? null : await this.#download(node, { kind: 'state' });
     using db = index === 0 ? null : await this.#download(node, { kind: 'db' });
     const base = db && state && { db: db.path, state: state.path };
@@ -230,9 +240,13 @@ export class PastFetch {
     return segments.some((range) => !coversRange(history, range));
   }
 
+  #lacksChangesOf({ changes }: PastOffer): boolean {
+    return changes.some((range) => this.#wantedChanges(range).length > 0);
+  }
+
   #lacksPartOf(offer: PastOffer): boolean {
     const { id } = this.#own.record;
-    if (offer.changes.some((range) => this.#wantedChanges(range).length > 0)) return true;
+    if (this.#lacksChangesOf(offer)) return true;
     if (!hasWindow(this.#parts, id)) return false;
     const isReserved = (offer.last?.undo ?? null) !== null;
     if (isReserved && this.#parts.node.history.undoOf(id) === null) return true;
@@ -241,16 +255,22 @@ export class PastFetch {
 
   #outcomeFor(giver: NodeId | null): FetchOutcome {
     const offers = this.#offers.filter(({ node }) => giver === null || node === giver);
+    const lacksPart = offers.some((offer) => this.#lacksPartOf(offer));
+    const hasAll = !lacksPart && (giver === null ? this.#own.isWhole : offers.length > 0);
+    if (hasAll) return { kind: 'complete' };
     const missed = [...this.#absent, ...this.#silent];
-    const failure = { kind: 'failed', reason: `no answer from ${missed.join(', ')}` } as const;
-    if (offers.some((offer) => this.#lacksPartOf(offer))) {
-      if (this.#refusal !== null) return { kind: 'declined', reason: this.#refusal };
-      if (missed.length > 0) return failure;
-      return { kind: 'declined', reason: 'no node has the commits between it and the later ones' };
+    // A missed node may have anything, but it cannot make room for the giver's part.
+    const lacksRoom =
+      giver !== null && lacksPart && this.#refusal !== null && this.#damage === null;
+    if (missed.length > 0 && !lacksRoom) {
+      const reason = `no answer from ${missed.join(', ')}`;
+      if (giver !== null || this.#silent.length > 0) return { kind: 'failed', reason };
+      return { kind: 'partial', absent: this.#absent, reason };
     }
-    if (giver !== null) return offers.length === 0 ? failure : { kind: 'complete' };
-    if (missed.length === 0 || this.#own.isWhole) return { kind: 'complete' };
-    return this.#silent.length > 0 ? failure : { kind: 'partial' };
+    if (lacksPart) return { kind: 'declined', reason: this.#damage ?? this.#refusal ?? NO_LINK };
+    return giver === null
+      ? { kind: 'complete' }
+      : { kind: 'failed', reason: `${giver} is no member` };
   }
 
   /** Notes damage on a node instead of throwing, because another node may have the same intact. */
@@ -262,7 +282,7 @@ export class PastFetch {
         error instanceof DamagedPage ||
         (error instanceof QuorliteError && error.code === 'corrupt');
       if (!isDamage) throw error;
-      this.#refusal = `cannot read it from ${node}: ${error.message}`;
+      this.#damage = `cannot read it from ${node}: ${error.message}`;
     }
   }
 

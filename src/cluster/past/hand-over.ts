@@ -3,7 +3,7 @@
  * only if it has itself confirmed nothing meanwhile. So two nodes never rely on each other.
  */
 
-import { QuorliteError } from '../../base/pure/errors.ts';
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import type { Standing } from '../../database/history/store.ts';
@@ -15,6 +15,7 @@ import type { PastParts } from './inventory.ts';
 import { exchangesPast, groupsOfLineage, type Keepers, keepersOf, recordIn } from './keepers.ts';
 import type { FetchOutcome, FetchQuestion, PastLink } from './messages.ts';
 import { failureOf } from './receiver.ts';
+import type { PendingPast } from './report.ts';
 
 /** A keeper whose fetch fails is asked this often, with these pauses. It goes on by itself. */
 const ATTEMPTS_MAX = 3;
@@ -26,10 +27,18 @@ const STANDINGS: readonly Standing[] = ['reserved', 'kept', 'none'];
 export class PastHandOver {
   readonly #parts: PastParts & { readonly link: PastLink };
   readonly #running = new Set<{ readonly group: GroupId; hasAccepted: boolean }>();
+  readonly #pending = new Map<GroupId, PendingPast>();
   #tickets = 0;
 
   constructor(parts: PastParts & { readonly link: PastLink }) {
     this.#parts = parts;
+  }
+
+  /** The copies that this node would delete, if their past had arrived. */
+  get unfinished(): PendingPast[] {
+    for (const group of this.#pending.keys())
+      if (!this.#parts.agent.surplus.has(group)) this.#pending.delete(group);
+    return [...this.#pending.values()];
   }
 
   /** See `PastReceiver.onAccepted`. */
@@ -54,12 +63,46 @@ export class PastHandOver {
   }
 
   /**
-   * Gives this node's part to the keepers. Returns false, after a warning, if none can keep it.
+   * Gives this node's part to the keepers. Returns false, after a warning, if all decline it.
    *
    * @throws {QuorliteError} if the node must keep it and try again, as it must a reserved undo
    */
   async give(group: GroupId): Promise<boolean> {
-    const { agent, node, logger } = this.#parts;
+    const pending = this.#pending.get(group) ?? {
+      group,
+      dueSince: this.#parts.clock.now(),
+      reason: null,
+    };
+    this.#pending.set(group, pending);
+    try {
+      const isKept = await this.#give(group);
+      this.#pending.delete(group);
+      return isKept;
+    } catch (error) {
+      pending.reason = messageOf(error);
+      throw error;
+    }
+  }
+
+  /** Makes up the number of nodes that keep an ended group. @throws {QuorliteError} to retry */
+  async spread(record: DatabaseRecord, keepers: Keepers & { kind: 'some' }): Promise<void> {
+    const { node, link } = this.#parts;
+    const group = record.id;
+    const ranked = await this.#ranked(record, keepers);
+    let count = ranked.filter(({ standing }) => standing !== 'none').length;
+    for (const { id } of ranked.slice(count)) {
+      if (count >= keepers.count) return;
+      const outcome = await this.#ask(id, { group, giver: node.id }, () => true);
+      if (outcome.kind === 'failed') throw new QuorliteError('unavailable', outcome.reason);
+      if ((await link.ask<Standing>(id, { kind: 'standing', group })) !== 'none') count++;
+    }
+    const silent = silenceOf(keepers, ranked);
+    if (count < keepers.count && silent.length > 0)
+      throw new QuorliteError('unavailable', reasonsOf(silent));
+  }
+
+  async #give(group: GroupId): Promise<boolean> {
+    const { agent, node, logger, link } = this.#parts;
     const record = recordIn(agent.catalog, group);
     if (record === null || !exchangesPast(agent.catalog)) throw moved();
     const keepers = keepersOf(agent.catalog, record, node.members);
@@ -70,25 +113,16 @@ export class PastHandOver {
     );
     if (running.hasAccepted) throw moved();
     if (outcomes.some(({ kind }) => kind === 'complete')) return true;
-    const reason = reasonsOf(outcomes) || 'no node that could keep it is connected';
+    const reason = reasonsOf(outcomes) || 'no other node could keep it';
     const isFinal = outcomes.length > 0 && outcomes.every(({ kind }) => kind === 'declined');
     if (!isFinal || (await this.#hasOnlyUndo(record, keepers)))
       throw new QuorliteError('unavailable', reason);
+    // The keepers report it, because this node may be gone soon.
+    const notice = { kind: 'unkept', group, giver: node.id, reason } as const;
+    await Promise.all(keepers.members.map(({ id }) => link.ask(id, notice)));
     const text = 'No other node can keep a part of the past of a database';
     logger.warn?.(text, { database: record.name, reason });
     return false;
-  }
-
-  /** Makes up the number of nodes that keep an ended group. @throws {QuorliteError} to retry */
-  async spread(record: DatabaseRecord, keepers: Keepers & { kind: 'some' }): Promise<void> {
-    const ranked = await this.#ranked(record, keepers);
-    const lacking = ranked.slice(0, keepers.count).filter(({ standing }) => standing === 'none');
-    const question = { group: record.id, giver: null };
-    const outcomes = await Promise.all(
-      lacking.map(({ id }) => this.#ask(id, question, () => true)),
-    );
-    if (outcomes.some(({ kind }) => kind === 'failed'))
-      throw new QuorliteError('unavailable', reasonsOf(outcomes));
   }
 
   /** Whether this node has reserved the undo of an ended group, and no keeper has. */
@@ -103,14 +137,16 @@ export class PastHandOver {
     const question = { group: record.id, giver: this.#parts.node.id };
     const ask = ({ id }: { id: NodeId }): Promise<FetchOutcome> =>
       this.#ask(id, question, () => true);
-    if (keepers.kind === 'all')
-      return Promise.all(keepers.members.filter((member) => this.#isPresent(member)).map(ask));
+    if (keepers.kind === 'all') {
+      const present = keepers.members.filter((member) => this.#isPresent(member));
+      return [...(await Promise.all(present.map(ask))), ...silenceOf(keepers, present)];
+    }
     const ranked = await this.#ranked(record, keepers);
     const outcomes = await Promise.all(ranked.slice(0, keepers.count).map(ask));
     for (const spare of ranked.slice(keepers.count))
       if (outcomes.filter(({ kind }) => kind === 'complete').length < keepers.count)
         outcomes.push(await ask(spare));
-    return outcomes;
+    return [...outcomes, ...silenceOf(keepers, ranked)];
   }
 
   /** Returns the keepers that answer: first those that have the group, then the others in turn. */
@@ -166,6 +202,15 @@ export class PastHandOver {
     const { node } = this.#parts;
     return incarnation === node.incarnation || node.isConnected(incarnation);
   }
+}
+
+/** Returns a failure for each keeper that was not `reached`. It may have room when it returns. */
+function silenceOf(
+  { members }: Keepers,
+  reached: readonly { readonly id: NodeId }[],
+): FetchOutcome[] {
+  const silent = members.filter(({ id }) => reached.every((one) => one.id !== id));
+  return silent.map(({ id }) => ({ kind: 'failed', reason: `no answer from ${id}` }));
 }
 
 function reasonsOf(outcomes: readonly FetchOutcome[]): string {

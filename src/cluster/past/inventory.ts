@@ -84,11 +84,9 @@ export class PastInventory {
     if (!hasWindow(this.#parts, id)) return EVERYTHING;
     const { intervals, tail } = this.recorded;
     const segments = usableSegments(this.recorded, this.#parts.node.history.segments(id));
-    return joinRanges([
-      ...intervals,
-      ...segments,
-      endedMs === null ? { ...tail, to: OPEN_END } : tail,
-    ]);
+    // The tail ends before `end` if the node has given up entries, or records none.
+    const future = endedMs === null ? [{ from: this.end, to: OPEN_END }] : [];
+    return joinRanges([...intervals, ...segments, tail, ...future]);
   }
 
   /** The same for the recorded changes. */

@@ -62,16 +62,27 @@ export interface FetchQuestion {
 
 /** How a node's attempt to complete its past has ended. */
 export type FetchOutcome =
-  /** It has all that was offered. With `partial`, an absent node may have more. */
-  | { readonly kind: 'complete' | 'partial' }
+  /** It has all that was offered. */
+  | { readonly kind: 'complete' }
+  /** It has all that it can get, but the `absent` nodes may have more. */
+  | { readonly kind: 'partial'; readonly absent: readonly NodeId[]; readonly reason: string }
   /** With `declined`, it cannot keep or use the rest. After `failed`, a retry may succeed. */
   | { readonly kind: 'declined' | 'failed'; readonly reason: string };
+
+/** Tells a keeper that all keepers have declined a part of a node's past. The answer is null. */
+export interface UnkeptNotice {
+  readonly kind: 'unkept';
+  readonly group: GroupId;
+  readonly giver: NodeId;
+  readonly reason: string;
+}
 
 /** All questions. */
 export type PastQuestion =
   | OfferQuestion
   | ReadQuestion
   | FetchQuestion
+  | UnkeptNotice
   /** The answer is the node's `Standing` for the group. */
   | { readonly kind: 'standing'; readonly group: GroupId }
   /** Asks a leaving node what it has yet to hand over. The answer is a text, or null. */

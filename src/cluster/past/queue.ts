@@ -1,24 +1,27 @@
+import { must } from '../../base/pure/assert.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { pauseAfter } from '../../base/pure/polling.ts';
 import { nextTurn } from '../../base/system/waiting.ts';
+import type { PendingPast } from './report.ts';
 
 /** How many groups a node works on at a time, besides those that other nodes ask for. */
 const RUNNING_MAX = 4;
 
 const PAUSES = { pauseMs: 500, pauseMsMax: 15_000 };
 
-/** This many failures in a row take about a minute, and are reported. */
-const REPORTED_FAILURES = 8;
+/** With `waiting`, only a change among the nodes can help. */
+export type PastProgress =
+  | { readonly kind: 'done' }
+  | { readonly kind: 'waiting'; readonly reason: string };
 
 /** What a `PastQueue` calls. */
 export interface PastQueueOptions {
   readonly clock: Clock;
   readonly signal: AbortSignal;
-  /** Resolves with `waiting` if only a change among the nodes can help. A rejection is retried. */
-  readonly work: (group: GroupId) => Promise<'done' | 'waiting'>;
-  readonly onStuck: (group: GroupId, reason: string) => void;
+  /** A rejection is retried. */
+  readonly work: (group: GroupId) => Promise<PastProgress>;
 }
 
 /** The groups whose past may not be where it belongs. */
@@ -26,26 +29,25 @@ export class PastQueue {
   readonly #options: PastQueueOptions;
   readonly #due = new Set<GroupId>();
   readonly #running = new Set<GroupId>();
-  readonly #waiting = new Set<GroupId>();
-  readonly #failed = new Map<GroupId, { count: number; retryAt: number; reason: string }>();
+  readonly #pending = new Map<GroupId, PendingPast>();
+  readonly #failed = new Map<GroupId, { count: number; retryAt: number }>();
 
   constructor(options: PastQueueOptions) {
     this.#options = options;
   }
 
-  /** The groups that are not done, the failed ones first. */
-  get unfinished(): GroupId[] {
-    return [...new Set([...this.#failed.keys(), ...this.#running, ...this.#due, ...this.#waiting])];
-  }
-
-  /** Returns why the last attempt at a group has failed, or null. */
-  failureOf(group: GroupId): string | null {
-    return this.#failed.get(group)?.reason ?? null;
+  /** The groups that are not done, oldest first. */
+  get unfinished(): PendingPast[] {
+    return [...this.#pending.values()];
   }
 
   /** Works on `groups` soon. One that is running now runs again. */
   add(groups: Iterable<GroupId>): void {
-    for (const group of groups) this.#due.add(group);
+    const dueSince = this.#options.clock.now();
+    for (const group of groups) {
+      this.#due.add(group);
+      if (!this.#pending.has(group)) this.#pending.set(group, { group, dueSince, reason: null });
+    }
     for (const group of this.#due) {
       if (this.#running.size >= RUNNING_MAX || this.#options.signal.aborted) return;
       if (!this.#running.has(group)) void this.#run(group);
@@ -62,24 +64,24 @@ export class PastQueue {
   }
 
   async #run(group: GroupId): Promise<void> {
-    const { clock, signal, work, onStuck } = this.#options;
+    const { clock, signal, work } = this.#options;
+    const pending = must(this.#pending.get(group), () => `Group ${group} is not pending`);
     this.#due.delete(group);
-    this.#waiting.delete(group);
     this.#running.add(group);
     try {
       await nextTurn(clock);
       signal.throwIfAborted();
-      if ((await work(group)) === 'waiting') this.#waiting.add(group);
+      const progress = await work(group);
+      if (progress.kind === 'waiting') pending.reason = progress.reason;
+      else if (!this.#due.has(group)) this.#pending.delete(group);
       this.#failed.delete(group);
     } catch (error) {
       const count = this.#failed.get(group)?.count ?? 0;
-      const reason = messageOf(error);
+      pending.reason = messageOf(error);
       this.#failed.set(group, {
         count: count + 1,
         retryAt: clock.now() + pauseAfter(count, PAUSES),
-        reason,
       });
-      if (count === REPORTED_FAILURES) onStuck(group, reason);
     }
     this.#running.delete(group);
     this.add([]);

@@ -23,7 +23,7 @@ export class PastReceiver {
   readonly #parts: PastParts & { readonly link: PastLink };
   /** The last fetch in the line of each group. */
   readonly #lines = new Map<GroupId, Promise<FetchOutcome>>();
-  /** The groups that have installed a snapshot since their running fetch began. */
+  /** The groups that have got a new gap since their running fetch began. */
   readonly #overtaken = new Set<GroupId>();
   readonly #tickets = new Map<string, { outcome: Promise<FetchOutcome>; askedAt: number }>();
 
@@ -31,8 +31,8 @@ export class PastReceiver {
     this.#parts = parts;
   }
 
-  /** Call it when a group has installed a snapshot. */
-  onSnapshot(group: GroupId): void {
+  /** Call it when a group has installed a snapshot, or has given up its history. */
+  onGap(group: GroupId): void {
     if (this.#lines.has(group)) this.#overtaken.add(group);
   }
 

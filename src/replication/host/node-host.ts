@@ -423,7 +423,7 @@ export class NodeHost implements TransportEvents {
         (isCluster && !this.groups.knowsGroupsOf(id)) ||
         this.groups.hasMember(id) ||
         this.chains.hasMember(id),
-      whyNeeded: (id) => this.groups.whyNeeded(id),
+      removals: () => this.groups.removals,
       clusterReplica: () => this.#awake.get(CLUSTER_GROUP)?.replica,
       catchUp: (done) => this.groups.catchUp(done),
       votersMax: () => (isCluster || this.groups.staysAwake(group) ? this.#votersMax : Infinity),

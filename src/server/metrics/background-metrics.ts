@@ -7,7 +7,7 @@ export function writeBackgroundMetrics(out: Exposition, summaries: ByWorkKind<Wo
     Object.entries(summaries).map(([work, summary]) => [{ work }, valueOf(summary)]);
   out.gauge(
     'quorlite_background_waiting',
-    'Databases with work that is due, by work: sinks, backup, archive.',
+    'Databases with work that is due, by work: sinks, backup, archive, past.',
     each(({ waiting }) => waiting),
   );
   out.gauge(

@@ -13,6 +13,7 @@ import type { Machine } from '../../replica/machine.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { TOPIC } from '../../replica/topics.ts';
 import { foundedGroup, foundingWrite } from '../membership/founding.ts';
+import type { RemovalWatcher } from '../membership/membership.ts';
 import type { TeamNodes } from '../membership/team-steps.ts';
 import type { RestoredGroup } from '../node-ports.ts';
 import type { Group } from './group.ts';
@@ -94,8 +95,7 @@ const WAITING_MAX = 256;
 export class Groups {
   /** A replaceable callback that tells whether this node knows every group that node `id` is in. */
   knowsGroupsOf: (id: NodeId) => boolean = () => true;
-  /** A replaceable callback; see `MembershipPort.whyNeeded`. */
-  whyNeeded: (id: NodeId) => string | null = () => null;
+  removals: RemovalWatcher | null = null;
   /**
    * A replaceable callback for each group that wakes, or whose log has grown on other nodes. A
    * sleeping group's log does not change.

@@ -26,13 +26,20 @@ const LOST_MS = 10_000;
 /** Timeout for automatic membership changes. */
 const CHANGE_MS = 5000;
 
+/** A higher layer that delays removals. */
+export interface RemovalWatcher {
+  /** Called on the leader that accepts the request to remove a member. */
+  onRemoving(incarnation: Member['incarnation']): void;
+  /** Returns a sentence on what else the removal of node `id` waits for, or null. */
+  whyNeeded(id: NodeId): string | null;
+}
+
 /** What the `Membership` of a group asks its node. */
 export interface MembershipPort {
   readonly absence: Absence;
   /** Whether node `id` is still a member of any database, and so cannot leave the cluster. */
   readonly isNeeded: (id: NodeId) => boolean;
-  /** Returns a sentence on what else the removal of node `id` waits for, or null. */
-  readonly whyNeeded?: (id: NodeId) => string | null;
+  readonly removals?: () => RemovalWatcher | null;
   /** Returns this node's replica of the group that defines the cluster's members. */
   readonly clusterReplica: () => Replica | undefined;
   /** Calls `done` with true once `follow` has been told of all earlier decisions. */
@@ -133,6 +140,7 @@ export class Membership {
       done(`membership: Cannot remove ${id}: no other node would be left to vote`);
     else {
       const member = { ...known, role: 'leaving' } as const;
+      this.#port.removals?.()?.onRemoving(member.incarnation);
       this.#change({ steps: [{ kind: 'update', member }] }, deadline, wait);
     }
   }
@@ -407,7 +415,8 @@ export class Membership {
         this.#whenGone(member, deadline, done);
       });
     } else {
-      const reason = this.#port.whyNeeded?.(member.id) ?? 'It will leave once no database uses it';
+      const reason =
+        this.#port.removals?.()?.whyNeeded(member.id) ?? 'It will leave once no database uses it';
       done(`timeout: Node ${member.id} is not removed yet. ${reason}`);
     }
   }

@@ -1,0 +1,25 @@
+const MISHAPS = [
+  'restart',
+  'silence',
+  'absent keeper',
+  'no room',
+  'damage',
+  'disk error',
+  'silent spare',
+  'short absence',
+  'return',
+  'leftovers',
+] as const;
+
+/** A story of `mishaps.ts`. */
+export type Mishap = (typeof MISHAPS)[number];
+
+/** Returns the mishap of a seed of `--past`. Ten seeds with one follow ten without. */
+export function mishapOf(seed: number): Mishap | null {
+  return MISHAPS[(Math.floor(seed / 40) % (2 * MISHAPS.length)) - MISHAPS.length] ?? null;
+}
+
+/** Whether the `renewal` of a plan is a mishap. */
+export function isMishap(renewal: string | undefined): renewal is Mishap {
+  return MISHAPS.some((mishap) => mishap === renewal);
+}

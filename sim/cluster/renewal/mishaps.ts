@@ -1,0 +1,212 @@
+/**
+ * Short stories in which a fault meets the last copy of a past. Random faults rarely do, because
+ * three nodes have it.
+ */
+
+import { OVERDUE_MS } from '../../../src/cluster/background/reports.ts';
+import { DatabaseNode } from '../../../src/cluster/local/database-node.ts';
+import { PastReceiver } from '../../../src/cluster/past/receiver.ts';
+import type { Cluster } from '../cluster.ts';
+import { DATA, type Machine } from '../machine.ts';
+import type { States } from '../states.ts';
+import type { Mishap } from './mishap-names.ts';
+import { SHOP, SolePast } from './sole-past.ts';
+import { awaitMember, remove } from './story.ts';
+
+const STORIES: Readonly<Record<Mishap, (past: SolePast) => Promise<void>>> = {
+  restart: restartWhileLeaving,
+  silence: silenceWhileLeaving,
+  'absent keeper': loseOnlyKeeperWithRoom,
+  'no room': leaveWithoutRoom,
+  damage: damageOneSource,
+  'disk error': giveUpBeforeCheckpoint,
+  'silent spare': silenceSpareKeeper,
+  'short absence': interruptSource,
+  return: returnToFormerNodes,
+  leftovers: upgradeFormerNodes,
+};
+
+/** Runs the story of a mishap, on a cluster of one node. */
+export async function tellMishap(cluster: Cluster, states: States, mishap: Mishap): Promise<void> {
+  using past = new SolePast(cluster, states);
+  await awaitMember(cluster, past.first);
+  await STORIES[mishap](past);
+  cluster.world.count(`pasts judged after: ${mishap}`);
+}
+
+async function restartWhileLeaving(past: SolePast): Promise<void> {
+  const { cluster, first } = past;
+  await createAndWithhold(past);
+  const others = [await past.add(), await past.add()];
+  const removal = remove(cluster, first);
+  await past.pause(3000);
+  for (const machine of cluster.machines) machine.crash('power');
+  for (const machine of others) machine.start();
+  await past.pause(8000);
+  first.start();
+  await Promise.all([past.heal(), removal]);
+  await past.checkStates();
+}
+
+async function silenceWhileLeaving(past: SolePast): Promise<void> {
+  const { cluster, first } = past;
+  await createAndWithhold(past);
+  const others = [await past.add(), await past.add()];
+  past.drops = (_, to) => to === first.id;
+  const removal = remove(cluster, first);
+  await cluster.world.sleep(OVERDUE_MS + 5000);
+  for (const machine of cluster.machines) past.checkReport(machine, /no answer from n1/);
+  await Promise.all([past.heal(), removal]);
+  await past.heal();
+  for (const machine of others) past.checkReport(machine, null);
+  await past.checkStates();
+}
+
+async function loseOnlyKeeperWithRoom(past: SolePast): Promise<void> {
+  await createAndWithhold(past);
+  const roomy = await past.add();
+  await addTwoWithoutRoom(past);
+  roomy.crash('kill');
+  const removal = remove(past.cluster, past.first);
+  await past.heal();
+  roomy.start();
+  await Promise.all([awaitMember(past.cluster, roomy), removal]);
+  await past.checkStates();
+}
+
+async function leaveWithoutRoom(past: SolePast): Promise<void> {
+  const { cluster, first } = past;
+  await createAndWithhold(past);
+  await addTwoWithoutRoom(past);
+  await remove(cluster, first);
+  await cluster.world.sleep(OVERDUE_MS + 1000);
+  for (const machine of cluster.members) past.checkReport(machine, /from n1.*--history-size/);
+}
+
+async function damageOneSource(past: SolePast): Promise<void> {
+  const intact = await past.add();
+  await createAndWithhold(past);
+  await past.inside(past.first, ({ opened: { disk } }) => {
+    const names = disk.list(`${DATA}/history`).filter((one) => one.startsWith(`${past.group}-`));
+    for (const name of names) {
+      const file = disk.open(`${DATA}/history/${name}`, 'existing');
+      file.write(Uint8Array.of(1, 2, 3, 4), file.size() - 4);
+      file.close();
+    }
+  });
+  past.drops = (_, to) => to === intact.id;
+  await past.add();
+  await past.pause(4000);
+  await past.heal();
+  for (const machine of [past.first, intact]) await past.forget(machine);
+  await past.checkStates();
+}
+
+async function giveUpBeforeCheckpoint(past: SolePast): Promise<void> {
+  const other = await past.add();
+  await past.create(0);
+  await past.inside(past.first, ({ history }) => history.giveUp(past.group, 'a write has failed'));
+  await past.heal();
+  await past.forget(other);
+  await past.checkStates();
+}
+
+async function silenceSpareKeeper(past: SolePast): Promise<void> {
+  const { cluster } = past;
+  await past.add();
+  const lost = await past.add();
+  await past.create(3);
+  await past.demand(past.first, 'drop', ({ db }) => db.databases.drop(SHOP));
+  const spare = await past.add();
+  past.drops = (_, to) => to === spare.id;
+  lost.crash('kill');
+  await remove(cluster, lost);
+  await past.pause(4000);
+  await past.heal();
+  if (past.partsOf(spare).node.history.standingOf(past.group) !== 'reserved')
+    cluster.world.violate('undo', `${spare.id} has not replaced ${lost.id} as a keeper`);
+}
+
+/** The source is disconnected only while it is asked, and another node stays down. */
+async function interruptSource(past: SolePast): Promise<void> {
+  const { first } = past;
+  await createAndWithhold(past);
+  const down = await past.add();
+  const { node, clock } = past.partsOf(await past.add());
+  down.crash('kill');
+  down.isLost = true;
+  await past.pause(3000);
+  past.drops = (_, to) => {
+    if (to !== first.id) return false;
+    node.isConnected = () => false;
+    clock.after(5, () => Reflect.deleteProperty(node, 'isConnected'));
+    return true;
+  };
+  await past.pause(10_000);
+  await past.heal();
+  await past.forget(first);
+  await past.checkStates();
+}
+
+async function returnToFormerNodes(past: SolePast): Promise<void> {
+  await afterMoveOfOldRelease(past, async (former, present) => {
+    await past.write(past.first);
+    await past.compact(present);
+    await past.move(former);
+  });
+  await past.checkStates();
+}
+
+async function upgradeFormerNodes(past: SolePast): Promise<void> {
+  await afterMoveOfOldRelease(past, () => past.write(past.first));
+  for (const machine of past.cluster.machines.slice(0, 3)) await past.forget(machine);
+  await past.checkStates();
+}
+
+/**
+ * Moves a database to three other nodes as release 0.4 did: they fetch nothing, and the former ones
+ * keep their files. Restarts all nodes with today's behavior after `more`.
+ */
+async function afterMoveOfOldRelease(
+  past: SolePast,
+  more: (former: readonly Machine[], present: readonly Machine[]) => Promise<void>,
+): Promise<void> {
+  const { cluster, first } = past;
+  const fetch = Reflect.get(PastReceiver.prototype, 'fetch');
+  const discardPast = Reflect.get(DatabaseNode.prototype, 'discardPast');
+  PastReceiver.prototype.fetch = () => Promise.resolve({ kind: 'complete' });
+  DatabaseNode.prototype.discardPast = function (this: DatabaseNode, group): void {
+    this.history.retire(group, `${DATA}/databases/${group}`);
+  };
+  try {
+    const former = [first, await past.add(), await past.add()];
+    await past.create(3);
+    await past.move(former);
+    const present = [await past.add(), await past.add(), await past.add()];
+    await past.write(first);
+    await past.compact(former);
+    await past.move(present);
+    await more(former, present);
+    for (const machine of cluster.machines) machine.crash('kill');
+  } finally {
+    Object.assign(PastReceiver.prototype, { fetch });
+    Object.assign(DatabaseNode.prototype, { discardPast });
+  }
+  past.drops = (kind) => kind === 'read';
+  for (const machine of cluster.machines) machine.start();
+  await past.pause(4000);
+  await past.heal();
+}
+
+/** Makes a past that later nodes cannot fetch yet. */
+async function createAndWithhold(past: SolePast): Promise<void> {
+  await past.create(0);
+  await past.pause(500);
+  await past.compact(past.cluster.machines);
+  past.drops = (kind) => kind === 'read';
+}
+
+async function addTwoWithoutRoom(past: SolePast): Promise<void> {
+  for (const machine of [await past.add(), await past.add()])
+    await past.inside(machine, ({ history }) => Object.assign(history.options, { bytesMax: 0 }));
+}
