@@ -1,7 +1,8 @@
 /**
  * The sinks of a database are done when their stored positions equal the end of its log. Every node
  * with a copy can tell that without waking the database. Until then, the leader keeps it awake. If
- * it has no leader, those nodes report that the sinks wait, and one of them wakes it.
+ * it has no leader, those nodes report that the sinks wait, and one of them wakes it. Without
+ * a majority, a node cannot know the end of the log, so it reports them as waiting too.
  */
 
 import { messageOf } from '../../base/pure/errors.ts';
@@ -55,6 +56,8 @@ export class DatabaseSinks {
   #reached: Index | null = null;
   #succeededAt: number | null = null;
   #dueSince: number | null = null;
+  /** When this node first found that the database has no majority, or null if it has one. */
+  #doubtedSince: number | null = null;
   #wakeAt = 0;
   #wakeError: string | null = null;
 
@@ -67,8 +70,12 @@ export class DatabaseSinks {
   get state(): WorkState | null {
     if (this.#role === 'bystander') return null;
     const error = this.#role === 'leader' ? this.#failure : this.#whyWaiting;
-    const times = { succeededAt: this.#succeededAt, dueSince: this.#dueSince };
-    return { database: this.#name, ...times, error };
+    const dueAt = Math.min(
+      this.#noteDoubt() ?? Infinity,
+      (this.#dueSince ?? Infinity) + this.#batchDelayMs,
+    );
+    const dueSince = dueAt <= this.#now ? dueAt : null;
+    return { database: this.#name, succeededAt: this.#succeededAt, dueSince, error };
   }
 
   /** Returns null if another node reports the sink. */
@@ -77,9 +84,9 @@ export class DatabaseSinks {
     if (delivery !== null) return { ...delivery, state: 'running' };
     if (this.#role !== 'no leader') return null;
     const known = { index: this.#storedIndex(name), ...progress.totals };
-    if (this.#dueSince === null)
-      return { ...known, lagMs: 0, failures: 0, error: '', state: 'idle' };
-    const lagMs = Math.round(this.#now - this.#dueSince);
+    const since = this.#dueSince ?? this.#noteDoubt();
+    if (since === null) return { ...known, lagMs: 0, failures: 0, error: '', state: 'idle' };
+    const lagMs = Math.round(this.#now - since);
     const error = this.#parts.scheduler.obstacleOf(this.#name) ?? this.#whyWaiting;
     return { ...known, lagMs, failures: progress.failures, error, state: 'waiting' };
   }
@@ -139,6 +146,20 @@ export class DatabaseSinks {
     return this.#wakeError ?? this.#failure ?? 'the database has no leader yet';
   }
 
+  /** For how long the sinks may hold changes back on purpose. */
+  get #batchDelayMs(): number {
+    if (this.#failure !== null) return 0;
+    return Math.max(0, ...this.sinks.keys().map((name) => sinkOf(this.#record, name).batchDelayMs));
+  }
+
+  /** Updates and returns `#doubtedSince`. Reports call it, as a sleeping database has no checks. */
+  #noteDoubt(): number | null {
+    const isInDoubt =
+      this.#role === 'no leader' && this.#parts.scheduler.obstacleOf(this.#name) !== null;
+    this.#doubtedSince = isInDoubt ? (this.#doubtedSince ?? this.#now) : null;
+    return this.#doubtedSince;
+  }
+
   #storedIndex(name: string): Index {
     return (parsePosition(sinkOf(this.#record, name).position)?.index ?? 1) - 1;
   }
@@ -149,7 +170,7 @@ export class DatabaseSinks {
       this.sinkNamed(name).delivery?.index ?? this.#storedIndex(name);
     const reached = Math.min(...wanted.map(indexOf));
     if (isDone || reached > (this.#reached ?? Infinity)) {
-      this.#succeededAt = this.#now;
+      if (this.#noteDoubt() === null) this.#succeededAt = this.#now;
       this.#dueSince = null;
       this.#wakeError = null;
     }
