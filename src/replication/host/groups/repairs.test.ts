@@ -250,3 +250,25 @@ test('the leaders are spread over the other voters while one has a sick disk', (
   const leaders = groups.map((group) => cluster.leaderOf(group).host.self.id);
   assert.deepEqual(leaders.toSorted(), ['a', 'a', 'c', 'c']);
 });
+
+test('repairs that never end do not fill the memory, and leave places for another team', () => {
+  const lagging = { open: null, log: null, goal: { index: 1, term: 1 } };
+  const all = new Map<GroupId, object>();
+  const add = (group: GroupId, node: NodeId) =>
+    all.set(group, { ...lagging, plan: { group }, team: ['a', node] });
+  for (let group = 0; group < 500; group++) add(group, 'b');
+  const woken = new Set<GroupId>();
+  let now = 0;
+  const port = {
+    awakeMax: 48,
+    clock: { now: () => now, after: () => null },
+    calls: { handle: () => {} },
+    wake: ({ plan }) => woken.add(plan.group),
+  };
+  const repairs = new Repairs({ all } as never, port as never);
+  for (; now < 600_000; now += 5000) repairs.follow([{ id: 'a' }] as never);
+  assert.equal(woken.size, 48);
+  add(500, 'c');
+  repairs.follow([{ id: 'a' }] as never);
+  assert(woken.has(500));
+});

@@ -33,6 +33,8 @@ const BEHIND_MAX = 16;
 export interface RepairsPort extends SurveyPort {
   /** The unique id of this node's data directory. */
   readonly incarnation: Incarnation;
+  /** Beyond this many groups in memory, the least used sleep sooner. */
+  readonly awakeMax: number;
   /** Loads the group into memory, unless it is there. */
   wake(hosted: HostedGroup): void;
 }
@@ -168,17 +170,19 @@ export class Repairs {
     this.#started = new Map();
     // Each team has its own places, so that one without a majority delays no other.
     const active = new Map<string, number>();
+    // A group in repair cannot sleep, so stuck ones keep their places once they fill the memory.
+    const isFull = before.size >= this.#port.awakeMax;
     for (const hosted of this.#suspects) {
       const team = hosted.team?.join() ?? '';
       const count = active.get(team) ?? 0;
-      if (count === AT_ONCE) continue;
+      if (count >= AT_ONCE && !before.has(hosted)) continue;
       if (!this.#isHosted(hosted) || !this.#isDue(hosted, this.#lost)) {
         this.#suspects.delete(hosted);
         continue;
       }
       const since = before.get(hosted) ?? now;
       this.#started.set(hosted, since);
-      if (now - since < STUCK_MS) active.set(team, count + 1);
+      if (isFull || now - since < STUCK_MS) active.set(team, count + 1);
     }
     for (const hosted of this.#started.keys()) this.#port.wake(hosted);
     if (this.#started.size > 0) this.#repairIn(REPAIR_MS);
