@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 
 import type { PlacementReport } from '../../../base/pure/placement.ts';
 import { judgePlacement } from '../doctor/placement.ts';
 import { Progress } from '../progress.ts';
-import { awaitMoves } from './moves.ts';
+import { awaitMoves, drainNode, moveDatabase } from './moves.ts';
 import { moveLines } from './placement.ts';
 
 function reportOf(remaining: number, ...problems: string[]): PlacementReport {
@@ -37,4 +40,17 @@ test('judgePlacement() accepts moves, warns of lacking copies, and fails on prob
     judgePlacement(report).map(({ level }) => level);
   assert.deepEqual(levels(reportOf(3)), ['ok']);
   assert.deepEqual(levels({ ...reportOf(3, 'Absent'), lacking: 1 }), ['warning', 'error']);
+});
+
+test('a drain or move with nothing to wait for needs no permission for the status', async () => {
+  await using server = createServer(({ method }, response) => {
+    response.writeHead(method === 'POST' ? 200 : 401, { 'content-type': 'application/json' });
+    response.end(JSON.stringify(method === 'POST' ? reportOf(0) : { error: 'unauthorized' }));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const absent = { user: null, token: null, ca: null, cert: null, key: null };
+  const options = { ...absent, url, discover: false, wait: 60_000, to: ['a', 'b', 'c'] } as never;
+  assert.equal(await drainNode(options, 'd'), 0);
+  assert.equal(await moveDatabase(options, 'shop'), 0);
 });

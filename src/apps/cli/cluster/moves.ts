@@ -57,7 +57,8 @@ export async function runMoves(
   });
   for (const line of problemLines(last)) console.error(line);
   if (last.remaining === 0) {
-    const complaint = await shortfall(port);
+    // Only a command that has to wait needs the permission `status`.
+    const complaint = first.remaining === 0 ? null : await shortfall(port);
     if (complaint === null) say(['All databases are on their nodes.']);
     else console.error(complaint);
     return complaint === null ? 0 : 1;
