@@ -11,6 +11,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { WebSocket } from 'ws';
 
 import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { ClusterClock } from '../../src/cluster/clock/cluster-clock.ts';
 import { Issuer } from '../../src/cluster/users/signed-tokens.suite.ts';
 import { open } from '../../src/index.ts';
 import { connect } from '../../src/sdk/remote/index.ts';
@@ -210,23 +211,75 @@ test('without a key, such a restore warns, unless a user has rights on the name'
   const { warnings, undo } = await plain.databases.restore('shop', { at });
   assert.match(String(warnings), /content of another database/);
   assert.notEqual(undo, null);
+  const [shop] = await plain.databases.list({ match: 'shop' });
+  assert.equal(shop?.settings.signedTokens, false);
   await plain.users.add('ann', { databases: { shop: { perms: ['query'] } } });
   await assert.rejects(plain.databases.restore('shop', { at }), /another database had that name/);
 });
 
-test("libSQL's token for default opens main, unless a database has that name", async () => {
+/** Gives a name to a second database. Returns a time at which the first one had it. */
+async function reuse(name: string): Promise<Date> {
+  await create(name);
+  await delay(5);
+  const at = new Date();
+  await delay(5);
+  await databases.drop(name);
+  await create(name);
+  return at;
+}
+
+test("no signed token opens a fork of an earlier tenant's data until that is allowed", async () => {
+  const at = await reuse('let');
+  const byName = issuer.sign({ p: { rw: { ns: ['let', 'preview', 'copy', 'recent'] } } });
+  const { socket, ask } = await socketOf('let');
+  await ask(byName, OPEN);
+  await delay(5);
+  await databases.fork('let', 'recent', { at: new Date() });
+  assert.equal(await opens(byName, 'recent'), true);
+  await databases.fork('let', 'preview', { at });
+  await databases.fork('preview', 'copy');
+  for (const name of ['preview', 'copy']) {
+    await assert.rejects(databases.token(name), /earlier database.*signedTokens/);
+    assert.equal(await opens(byName, name), false);
+  }
+  await databases.drop('let');
+  await databases.rename('preview', 'let');
+  assert.equal(await opens(byName, 'let'), false);
+  assert.match(await ask(null, executing('SELECT * FROM t')), /accepts no signed tokens/);
+  socket.close();
+  await databases.configure('let', { signedTokens: true });
+  const tokens = [byName, await databases.token('let')];
+  for (const token of tokens) assert.equal(await opens(token, 'let'), true);
+  await databases.configure('let', { signedTokens: false });
+  for (const token of tokens) assert.equal(await opens(token, 'let'), false);
+});
+
+test('a dropped database without history does not come back as an earlier one', async (t) => {
+  const at = await reuse('brief');
+  await databases.configure('brief', { historyMs: 0 });
+  await databases.drop('brief');
+  // Some hours later, another operation removes its record from the catalog.
+  t.mock.method(
+    ClusterClock.prototype,
+    'isExpired',
+    (_: number, keptMs: number) => keptMs < 86_400_000,
+  );
+  await reuse('unrelated');
+  await assert.rejects(databases.restore('brief', { at }), /another database had that name/);
+});
+
+test('a token for default never opens main, and the refusal says what to do', async () => {
   await databases.configure('main', { changes: true });
   const token = issuer.sign({ id: 'default' });
-  const reading = issuer.sign({ p: { ro: { ns: ['default'] } } });
-  for (const each of [token, reading]) assert.equal(await opens(each, 'main'), true);
-  assert.equal(await statusOf(reading, '/db/execute', ['CREATE TABLE no (a)']), 401);
-  await using misled = connect({ nodes: [http], database: 'default', token });
-  await assert.rejects(misled.query('SELECT 1'), /is called "main" here/);
   await create('default');
-  assert.deepEqual([await opens(token, 'default'), await opens(token, 'main')], [true, false]);
-  const issued = await databases.token('default');
+  assert.equal(await opens(token, 'default'), true);
   await databases.drop('default');
-  assert.equal(await opens(issued, 'main'), false);
+  assert.equal(await opens(token, 'main'), false);
+  for (const database of ['main', 'default']) {
+    await using misled = connect({ nodes: [http], database, token });
+    await assert.rejects(misled.query('SELECT 1'), /is called "main" here/);
+  }
+  assert.equal(await opens(issuer.sign({ id: 'main' }), 'main'), true);
 });
 
 test('a token of another cluster with the same key does not open main', async () => {

@@ -103,6 +103,7 @@ export interface SetOptions extends AccessOptions, ProtocolOptions {
   readonly vacuum: number | null;
   readonly changes: 'on' | 'off' | null;
   readonly foreignKeys: 'on' | 'off' | null;
+  readonly signedTokens: 'on' | 'off' | null;
   readonly changesSize: number | null;
   readonly changesAge: number | null;
   readonly history: number | null;
@@ -255,6 +256,7 @@ export const setOptions: OptionTable<SetOptions> = {
   foreignKeys: optional(oneOf(['on', 'off']), {
     about: 'store PRAGMA foreign_keys as the default of all clients',
   }),
+  signedTokens: optional(oneOf(['on', 'off']), { about: 'let signed tokens open the database' }),
   changesSize: optional(size({ min: '64KiB', max: '64TiB' }), {
     about: 'approximate size limit of the recorded changes',
   }),

@@ -3,18 +3,21 @@
  * load or a restore keeps that, and no other database ever has it.
  *
  * A token's requests go through a gate that sees only that database under the name. So a request
- * that is retried while the name moves cannot reach the successor.
+ * that is retried while the name moves cannot reach the successor. A token without an identity
+ * follows the name. Neither kind sees a database whose setting `signedTokens` is false.
  */
 
-import { DatabaseGate, type Names, type Target } from '../../database/requests/database-gate.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { DatabaseGate, type Names } from '../../database/requests/database-gate.ts';
 import type { Database } from '../../database/requests/database.ts';
 import type { Named } from '../control/agent.ts';
 import type { Parts } from '../control/parts.ts';
 import type { TokenRegistry } from '../local/registry.ts';
 import { cannotSign } from '../users/signed-tokens.ts';
-import { refusal } from '../users/token-claims.ts';
+import { ANY_IDENTITY, refusal } from '../users/token-claims.ts';
 import { checkTokenOptions } from '../users/token-options.ts';
 import type { Users } from '../users/users.ts';
+import type { Management } from './member.ts';
 
 /** Finds databases by name, with their whole records. */
 export interface RecordNames extends Names {
@@ -26,49 +29,57 @@ export interface RecordNames extends Names {
 export class DatabaseTokens implements TokenRegistry {
   readonly #names: RecordNames;
   readonly #users: Users;
-  readonly #parts: () => Parts;
-  /** Queued writes stay in order only while they get the same gate. */
-  readonly #gates = new WeakMap<Target['held'], { name: string; gate: Database }>();
+  readonly #management: Management;
+  /** By the gate of a name, and by identity. Queued writes stay in order only with one gate. */
+  readonly #gates = new WeakMap<Database, Map<string, Database>>();
 
-  constructor(names: RecordNames, users: Users, parts: () => Parts) {
+  constructor(names: RecordNames, users: Users, management: Management) {
     this.#names = names;
     this.#users = users;
-    this.#parts = parts;
+    this.#management = management;
   }
 
   async issue(name: string, given: object): Promise<string> {
     const options = checkTokenOptions(given);
     const { signed } = this.#users;
     if (signed === null) throw cannotSign('this node has no key');
-    const parts = this.#parts();
+    const parts = this.#management.entered();
     // Not this node's own view, in which the name may still belong to a predecessor.
-    const identity = identityOf(parts, await this.#names.lookUp(name));
-    return signed.sign({ name, identity, ...options });
+    const named = await this.#names.lookUp(name);
+    if (!acceptsTokens(named))
+      throw new QuorliteError('invalid-request', `Cannot issue a token: ${noTokensText(name)}`);
+    return signed.sign({ name, identity: identityOf(parts, named), ...options });
   }
 
   async find(name: string, identity: string): Promise<Database> {
     const names = this.#only(identity);
-    const { held } = names.target(name) ?? (await names.lookUp(name));
-    const known = this.#gates.get(held);
-    if (known?.name === name) return known.gate;
-    const gate = new DatabaseGate(name, names);
-    this.#gates.set(held, { name, gate });
+    if (names.target(name) === undefined) await names.lookUp(name);
+    const ofName = this.#management.gateOf(name);
+    const gates = this.#gates.get(ofName) ?? new Map<string, Database>();
+    const gate = gates.get(identity) ?? new DatabaseGate(name, names);
+    gates.set(identity, gate);
+    this.#gates.set(ofName, gates);
     return gate;
   }
 
   /** Returns the names as a token sees them. */
   #only(identity: string): Names {
-    const [names, parts] = [this.#names, this.#parts()];
+    const names = this.#names;
+    const parts = this.#management.entered();
+    const isMeant = (named: Named): boolean =>
+      identity === ANY_IDENTITY || identityOf(parts, named) === identity;
     return {
       ...names,
       target: (name) => {
         const named = names.target(name);
-        return named && identityOf(parts, named) === identity ? named : undefined;
+        return named && isMeant(named) && acceptsTokens(named) ? named : undefined;
       },
       lookUp: async (name) => {
         const named = await names.lookUp(name);
-        if (identityOf(parts, named) === identity) return named;
-        throw refusal(`it was issued for another database named ${name}. Get a new one`);
+        if (!isMeant(named))
+          throw refusal(`it was issued for another database named ${name}. Get a new one`);
+        if (!acceptsTokens(named)) throw refusal(noTokensText(name));
+        return named;
       },
     };
   }
@@ -76,4 +87,15 @@ export class DatabaseTokens implements TokenRegistry {
 
 function identityOf({ node }: Parts, { record }: Named): string {
   return `${node.opened.host.cluster}/${record.lineage}`;
+}
+
+function acceptsTokens({ record }: Named): boolean {
+  return record.settings.signedTokens !== false;
+}
+
+function noTokensText(name: string): string {
+  return (
+    `${name} accepts no signed tokens. It may have the data of an earlier database whose name ` +
+    'was reused. If their holders may see its data, change its setting "signedTokens" to true'
+  );
 }

@@ -87,7 +87,7 @@ export class NodeDatabases implements DatabaseRegistry {
       renewCodes: (name) => this.renewCodes(name),
     };
     this.main = this.#gateOf(MAIN);
-    this.tokens = new DatabaseTokens(this.#names, users, () => this.#entered);
+    this.tokens = new DatabaseTokens(this.#names, users, this.#management);
     this.placement = new Placements(() => this.#entered);
   }
 
@@ -299,9 +299,8 @@ export class NodeDatabases implements DatabaseRegistry {
 
   #onMatched(lost: readonly string[]): void {
     if (this.#member === null) return;
-    const { agent, reconciler, mover, exchange } = this.#member;
+    const { reconciler, mover, exchange } = this.#member;
     for (const name of lost) if (name !== MAIN) this.#gates.delete(name);
-    this.#logins.signed?.followNames(agent.named);
     reconciler.look();
     mover.look();
     this.#member.scheduler.onCatalog();

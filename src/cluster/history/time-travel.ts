@@ -26,7 +26,7 @@ import type { CommitsRequest, RestoreRequest } from '../local/registry.ts';
 import { Admission } from './admission.ts';
 import { type OwnHolder, retiredIn, timelineOf } from './holders.ts';
 import { makePages, rebuildIn, sinceMsOf, withSource } from './local-history.ts';
-import { checkSource, type HasTenant } from './other-database.ts';
+import { checkOtherSource, type HasTenant, isOtherDatabase } from './other-database.ts';
 import { type LoadParts, publish, settingsAnew } from './publish.ts';
 import type { Timeline } from './timeline.ts';
 import { type Reservation, warningsOf } from './undos.ts';
@@ -206,7 +206,8 @@ export class TimeTravel {
   ): Promise<DatabaseRecord | Restored | null> {
     const { node, operations, signal } = parts;
     const { name, moment } = question;
-    const newest = timeline.lastHolders(name)[0]?.record ?? null;
+    const lastHolder = timeline.lastHolders(name)[0] ?? null;
+    const newest = lastHolder?.record ?? null;
     const isInPlace = question.kind === 'restore' && newest?.endedMs === null;
     if (question.kind === 'fork') operations.keepFree(question.to);
     else if (question.at === null && isInPlace)
@@ -215,8 +216,9 @@ export class TimeTravel {
         'it exists, so give the time or the log index as "at"',
       );
     const { record, last, within } = this.#find(timeline, name, moment);
-    const groups = { newest, source: record };
-    const ofSource = question.kind === 'fork' ? [] : checkSource(name, groups, this.#hasTenant);
+    const isOther = isOtherDatabase(record, lastHolder);
+    const ofSource =
+      isOther && question.kind === 'restore' ? checkOtherSource(name, this.#hasTenant) : [];
     const model = question.kind === 'fork' ? last : (newest ?? last);
     node.checkMayFound(model.settings.protocol === 'chain');
     const isForced = question.kind === 'restore' && question.isForced === true;
@@ -250,7 +252,7 @@ export class TimeTravel {
       name: to,
       pages,
       point,
-      settings,
+      settings: isOther ? { ...settings, signedTokens: false } : settings,
       check,
       lastIndex,
       operation: { revived, caller: callerOf(signal) },

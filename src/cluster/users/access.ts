@@ -20,7 +20,7 @@ export interface Access {
   readonly isPending?: true;
   /** True if the client sent no credentials, although the cluster has users. */
   readonly isAnonymous?: true;
-  /** With a signed token: the one database that a name may stand for, if the token says so. */
+  /** With a signed token: the identity that a database needs, if the token has its name. */
   readonly identityOf?: (database: string) => string | undefined;
   /** With a signed token: the time until it expires, which may be `Infinity`. */
   readonly leftMs?: () => number;

@@ -44,6 +44,7 @@ test("accessFor() translates libSQL's claims", async () => {
     [{ id: 'b', a: 'rw', exp: 1001, nbf: 1000, sub: 'ann' }, ` | ${WRITE}`],
     [{ p: { ro: { ns: ['a', 'b'] }, rw: { ns: ['b'] }, roa: null } }, `${READ} | ${WRITE}`],
     [{ id: 'a', p: { roa: { ns: ['b'] } } }, ` | ${READ}`],
+    [{ id: 'a', a: 'rwa' }, `${WRITE} | `],
     [{ id: '*' }, ' | '],
   ] as const)
     assert.equal(await rightsOf(users, issuer.sign(claims)), rights, JSON.stringify(claims));
@@ -58,7 +59,6 @@ test('accessFor() says why a signed token is refused', async () => {
     [issuer.sign({ id: 'a', p: {} }), /names no database/],
     [issuer.sign([]), /payload must be an object/],
     [issuer.sign({ id: 7 }), /"id" must be/],
-    [issuer.sign({ id: 'a', a: 'rwa' }), /"a" must be/],
     [issuer.sign({ id: 'a', a: 'all' }), /"a" must be/],
     [issuer.sign({ p: { rw: { ns: 'a' } } }), /"p.rw.ns" must be a list/],
     [issuer.sign({ id: 'a', perm: [] }), /"perm" is not supported/],

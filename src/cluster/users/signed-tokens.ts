@@ -2,14 +2,7 @@
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { type Access, accessOf } from './access.ts';
-import {
-  type Claims,
-  claimsOf,
-  LIBSQL_MAIN,
-  refusal,
-  tokenExpired,
-  withMain,
-} from './token-claims.ts';
+import { type Claims, claimsOf, refusal, tokenExpired } from './token-claims.ts';
 import type { TokenKeys } from './token-keys.ts';
 import type { Grants } from './user.ts';
 
@@ -42,17 +35,11 @@ export class SignedTokens {
   /** The tokens whose signature was valid, oldest first. */
   readonly #verified = new Map<string, Claims>();
   #cachedLength = 0;
-  #isDefaultMain = false;
 
   /** `now` returns the cluster's time in Unix milliseconds. */
   constructor(keys: TokenKeys, now: () => number) {
     this.#keys = keys;
     this.#now = now;
-  }
-
-  /** Takes the names of the databases. libSQL's `default` means `main` while none has that name. */
-  followNames(names: { has(name: string): boolean }): void {
-    this.#isDefaultMain = !names.has(LIBSQL_MAIN);
   }
 
   /** Returns the claims of a token that `verify` has accepted recently. */
@@ -78,8 +65,7 @@ export class SignedTokens {
 
   /** Returns what a token may do now, together with `others`. @throws {AccessError} */
   accessOf(claims: Claims, others: readonly Grants[]): Access {
-    const { identity, fromMs, untilMs } = claims;
-    const grants = this.#isDefaultMain ? withMain(claims) : claims.grants;
+    const { grants, identity, fromMs, untilMs } = claims;
     const nowMs = this.#now();
     if (nowMs >= untilMs) throw tokenExpired();
     if (nowMs < fromMs) throw refusal('it is not valid yet. Check the clock of its issuer');

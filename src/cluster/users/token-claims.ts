@@ -3,7 +3,6 @@
  * `libsql-server/src/auth` of https://github.com/tursodatabase/libsql.
  */
 
-import { MAIN } from '../catalog/names.ts';
 import { AccessError } from './access.ts';
 import type { Permission } from './permission.ts';
 import type { DatabaseGrant, Grants } from './user.ts';
@@ -16,8 +15,8 @@ export const WRITING: readonly Permission[] = [...READING, 'execute'];
 /** libSQL's rights. The `a` stands for ATTACH, which quorlite does not have. */
 const RIGHTS = { ro: READING, roa: READING, rw: WRITING, rwa: WRITING } as const;
 
-/** libSQL's name for the database of a URL that names none. */
-export const LIBSQL_MAIN = 'default';
+/** The identity in a token of another issuer: whichever database has the name. */
+export const ANY_IDENTITY = '*';
 
 /** These narrow a token elsewhere, so to ignore them would grant more than its issuer meant. */
 const UNSUPPORTED = ['aud', 'perm'];
@@ -25,8 +24,8 @@ const UNSUPPORTED = ['aud', 'perm'];
 /** What a token with a valid signature says. */
 export interface Claims {
   readonly grants: Grants;
-  /** The one database that a name may stand for, or undefined for whichever has the name. */
-  readonly identity: string | undefined;
+  /** The one database that a name may stand for, or `ANY_IDENTITY`. */
+  readonly identity: string;
   /** The token is valid from and until these Unix milliseconds. */
   readonly fromMs: number;
   readonly untilMs: number;
@@ -41,23 +40,14 @@ export function claimsOf(payload: unknown): Claims {
   if (unsupported !== undefined) throw refusal(`the claim "${unsupported}" is not supported`);
   const granted = (fields['p'] ?? null) === null ? grantedByName(fields) : grantedByList(fields);
   if (granted.length === 0) throw refusal('it names no database. Give it the claim "id" or "p"');
-  const identity = fields['quorlite'] ?? undefined;
-  if (identity !== undefined && typeof identity !== 'string')
-    throw refusal('"quorlite" must be a text');
+  const identity = fields['quorlite'] ?? ANY_IDENTITY;
+  if (typeof identity !== 'string') throw refusal('"quorlite" must be a text');
   return {
     grants: { perms: [], databases: Object.fromEntries(granted) },
     identity,
     fromMs: timeOf(fields, 'nbf') ?? -Infinity,
     untilMs: timeOf(fields, 'exp') ?? Infinity,
   };
-}
-
-/** Returns a token's rights, with those on libSQL's default database also on `main`. */
-export function withMain({ grants, identity }: Claims): Grants {
-  const grant = grants.databases[LIBSQL_MAIN];
-  // A token with an identity was issued here, for a database that had this very name.
-  if (grant === undefined || identity !== undefined) return grants;
-  return { ...grants, databases: { [MAIN]: grant, ...grants.databases } };
 }
 
 /** Returns the error for a token that gives no access. */
@@ -74,8 +64,7 @@ function grantedByName({ id = null, a = null }: Fields): [string, DatabaseGrant]
   if (id === null) return [];
   if (typeof id !== 'string') throw refusal('"id" must be the name of a database');
   const [, perms] = Object.entries(RIGHTS).find(([right]) => right === (a ?? 'rw')) ?? [];
-  // In libSQL, `rwa` is only a list of `p`.
-  if (perms === undefined || a === 'rwa') throw refusal('"a" must be "ro" or "rw"');
+  if (perms === undefined) throw refusal('"a" must be "ro" or "rw"');
   return [[id, { perms, tables: {} }]];
 }
 

@@ -17,7 +17,6 @@ import { MAIN } from '../../cluster/catalog/names.ts';
 import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
 import { type Access, AccessError, isForAdministrators } from '../../cluster/users/access.ts';
 import { DATABASE_PERMISSIONS, type Permission } from '../../cluster/users/permission.ts';
-import { LIBSQL_MAIN } from '../../cluster/users/token-claims.ts';
 import type { Users } from '../../cluster/users/users.ts';
 import type { Database } from '../../database/requests/database.ts';
 
@@ -58,6 +57,13 @@ const LOCAL = new RegExp(
 );
 
 const HOSTS_REMEMBERED_MAX = 64;
+
+/**
+ * libSQL's name for the database of a URL that names none. It is no alias of `main`, because a
+ * tenant may have had that name, and may still have a token for it.
+ */
+const LIBSQL_MAIN = 'default';
+const LIBSQL_HINT = `. libSQL's default database is called "${MAIN}" here, in URLs and in tokens`;
 
 /** Checks the host, origin and credentials of each request. */
 export class Gate {
@@ -133,7 +139,8 @@ export function checkPermissions(
   const place = DATABASE_PERMISSIONS.includes(missing)
     ? `on the database ${database}`
     : 'on the cluster';
-  const remedy = remedyOf(access, missing, permissions.includes('query'));
+  const meansMain = database === MAIN && access.permits(missing, LIBSQL_MAIN);
+  const remedy = meansMain ? LIBSQL_HINT : remedyOf(access, missing, permissions.includes('query'));
   const needed = isForAdministrators(missing, database)
     ? 'the all permission on the cluster, because it uses the files of a volume'
     : `the ${missing} permission ${place}`;
@@ -183,7 +190,7 @@ export async function findDatabase(
     const isUnknown = cause instanceof QuorliteError && cause.code === 'unknown-database';
     if (!isUnknown || access.permits('status', name)) throw cause;
     const text = `there is no database ${JSON.stringify(name.slice(0, NAME_LENGTH_MAX))}`;
-    const hint = name === LIBSQL_MAIN ? `. libSQL's default database is called "${MAIN}" here` : '';
+    const hint = name === LIBSQL_MAIN ? LIBSQL_HINT : '';
     throw new QuorliteError('unknown-database', text + hint, { cause });
   }
 }

@@ -7,7 +7,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
 import { type Access, accessOf } from '../../cluster/users/access.ts';
-import { refusal, tokenExpired } from '../../cluster/users/token-claims.ts';
+import { ANY_IDENTITY, refusal, tokenExpired } from '../../cluster/users/token-claims.ts';
 import type { Database } from '../../database/requests/database.ts';
 import { LIBSQL_SESSION } from '../../sqlite/request/session-state.ts';
 import { whenExpired } from '../common/expiry.ts';
@@ -163,7 +163,8 @@ export class HranaSockets {
           const access = async (): Promise<Access> => {
             const now = await gate.admit({ ...sender, authorization }, false);
             // The stream keeps its database when the client logs in with another token.
-            if ((now.identityOf?.(name) ?? identity) === identity) return now;
+            const needed = now.identityOf?.(name) ?? ANY_IDENTITY;
+            if (needed === ANY_IDENTITY || needed === identity) return now;
             throw refusal('the stream was opened with other credentials. Open a new one');
           };
           return new Stream({

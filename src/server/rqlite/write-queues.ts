@@ -1,5 +1,6 @@
 import type { Logger } from '../../base/pure/logger.ts';
 import type { Access } from '../../cluster/users/access.ts';
+import { ANY_IDENTITY } from '../../cluster/users/token-claims.ts';
 import type { Database } from '../../database/requests/database.ts';
 import type { WriteQueueOptions } from '../../sqlite/request/write-queue-options.ts';
 import { WriteQueue } from './write-queue.ts';
@@ -32,8 +33,10 @@ export class WriteQueues {
   of(name: string, database: Database, access: Access): WriteQueue {
     const place = name === 'main' ? MAIN : name;
     const rights = access.rightsOn(name, 'execute');
-    // A token for one database reaches it through a gate of its own.
-    const key = `${place} ${JSON.stringify([rights, access.identityOf?.(name) !== undefined])}`;
+    // Each kind of signed token reaches the database through a gate of its own.
+    const identity = access.identityOf?.(name);
+    const kind = [identity !== undefined, identity === ANY_IDENTITY];
+    const key = `${place} ${JSON.stringify([rights, kind])}`;
     const known = this.#queues.get(key);
     // Reuse the queue only if `name` still refers to the same database. It may have been dropped
     // and created again.

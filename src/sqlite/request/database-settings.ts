@@ -30,6 +30,11 @@ export interface DatabaseSettings {
    * can change it too.
    */
   readonly foreignKeys?: boolean;
+  /**
+   * With false, no signed token opens the database. A fork or restore sets that if it takes the
+   * content of an earlier database of the same name, which may have been another tenant's.
+   */
+  readonly signedTokens?: boolean;
   /** Whether row changes are recorded for subscribers (change capture). */
   readonly changes: boolean;
   /** Approximate size limit of the change history. 0 means no limit. */
@@ -107,6 +112,7 @@ const RANGES: Readonly<
       | 'chain'
       | 'copies'
       | 'foreignKeys'
+      | 'signedTokens'
       | 'volume'
     >,
     readonly [number, number]
@@ -130,7 +136,7 @@ const RANGES: Readonly<
  * checkSettings({ maxBytes: 1_000_000_000 });
  */
 export function checkSettings(given: unknown): Partial<DatabaseSettings> {
-  const names = [...Object.keys(DEFAULT_SETTINGS), 'foreignKeys'].join(', ');
+  const names = [...Object.keys(DEFAULT_SETTINGS), 'foreignKeys', 'signedTokens'].join(', ');
   if (typeof given !== 'object' || given === null || Array.isArray(given))
     throw refusal(`expected a JSON object with any of these fields: ${names}`);
   for (const [name, value] of Object.entries(given)) {
@@ -147,7 +153,7 @@ export function checkSettings(given: unknown): Partial<DatabaseSettings> {
         throw refusal('protocol must be "raft" or "chain"');
       continue;
     }
-    if (name === 'changes' || name === 'foreignKeys') {
+    if (name === 'changes' || name === 'foreignKeys' || name === 'signedTokens') {
       if (typeof value !== 'boolean') throw refusal(`the "${name}" setting must be true or false`);
       continue;
     }

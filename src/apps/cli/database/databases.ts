@@ -60,6 +60,7 @@ export function set(given: SetOptions, name: string): Promise<number> {
     vacuumIntervalMs: given.vacuum,
     changes: given.changes === null ? null : given.changes === 'on',
     foreignKeys: given.foreignKeys === null ? null : given.foreignKeys === 'on',
+    signedTokens: given.signedTokens === null ? null : given.signedTokens === 'on',
     changesMaxBytes: given.changesSize,
     changesMaxAgeMs: given.changesAge,
     historyMs: given.history,
@@ -86,6 +87,7 @@ export function set(given: SetOptions, name: string): Promise<number> {
       // A node of release 0.3 does not send this setting.
       ['copies', String(settings.copies || 0)],
       ['protocol', settings.protocol],
+      ...(settings.signedTokens === false ? [['signed-tokens', 'off']] : []),
       ...Object.entries(chain ?? {}).map(([key, value]) => [`chain-${key}`, String(value)]),
     ];
     for (const [option, value] of lines) process.stdout.write(`${option} = ${value}\n`);
