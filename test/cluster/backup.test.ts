@@ -104,6 +104,15 @@ test('the vacuum option shrinks a backup, and the compress option gzips it', asy
   assert.deepEqual([check, found, mode], ['ok', 'a needle', 'wal']);
 });
 
+test('the compress option alone gzips a backup, in every format', async () => {
+  for (const [format, mode] of Object.entries(MODES)) {
+    const response = await fetch(`${cluster.urls[0]}/db/backup?fmt=${format}&compress`);
+    const bytes = gunzipSync(await response.arrayBuffer());
+    const [check, , ...rest] = contentOf(await load(bytes, format));
+    assert.deepEqual([check, ...rest], ['ok', 'a needle', mode], format);
+  }
+});
+
 test('quorlite backup writes a file, or to standard output', async () => {
   const file = join(directory, 'saved.db');
   const url = ['--url', cluster.urls.join(',')];

@@ -124,7 +124,7 @@ export class Copies {
     const state = this.#options.versions.keep();
     // Reading pages costs the main thread no more than receiving them from a worker. Further
     // backups use the workers all the same, because those limit how many run at a time.
-    if (needsSqlite(content, state) || this.#backedUp !== null)
+    if (needsSqlite(content, state) || content.compress || this.#backedUp !== null)
       return this.#backUpOnWorker(state, content);
     const { clock } = this.#options;
     const all = filePieces(this.#pagesOf(state), content);
