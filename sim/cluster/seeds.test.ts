@@ -31,6 +31,13 @@ test('a leader whose disk hangs hands over, and a new node waits for its data', 
   );
 });
 
+test('a crawling node fetches no history, which would stall its chains', async () => {
+  assert.match(
+    await simulate(['--from', '3400294', '--seeds', '1']),
+    /^1 seeds.*crawl of application/s,
+  );
+});
+
 test('a run finds a deliberate bug', async () => {
   assert.match((await findBug('sleep: forgets the term', 3)) ?? '', /^seed \d+, /);
 });

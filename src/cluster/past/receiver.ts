@@ -3,6 +3,7 @@ import type { GroupId, NodeId } from '../../base/pure/ids.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import { STEP_MS } from '../control/parts.ts';
+import { refuseIfSick } from '../control/peers.ts';
 import { PastFetch } from './fetch.ts';
 import { PastInventory, type PastParts } from './inventory.ts';
 import { keepersOf, recordIn } from './keepers.ts';
@@ -69,6 +70,8 @@ export class PastReceiver {
   async #attempt(group: GroupId, giver: NodeId | null): Promise<FetchOutcome> {
     const record = this.#keptRecord(group);
     if (record === null) return NO_KEEPER;
+    // A fetch syncs on the main thread, so a sick disk would block the node.
+    refuseIfSick(this.#parts.node);
     this.#overtaken.delete(group);
     const own = await PastInventory.take(this.#parts, record);
     const fetch = giver === null && own.isWhole ? null : new PastFetch(this.#parts, own);
