@@ -132,6 +132,17 @@ async function rotate(): Promise<void> {
   }
 }
 
+async function changeOptions(): Promise<void> {
+  const config = '/etc/quorlite/quorlite.toml';
+  await atDesk(`echo 'zone = "b"' > options.toml; quorlite init --options options.toml`);
+  const install = 'quorlite-cluster/update-4/n4/install';
+  await assert.rejects(on(4, `echo 'zone="a"' >> ${config}; ${install}`), /sets zone already/);
+  await on(4, `sed -i 's/^zone.*/log-level = "warn"/' ${config}; ${install}; ${install}`);
+  const lines = await on(4, `grep -E '^(id|zone|log-level) ' ${config}`);
+  assert.equal(lines, 'id = "n4"\nlog-level = "warn"\nzone = "b"\n');
+  await assert.rejects(on(4, `sed -i '/^# End/d' ${config}; ${install}`), /Put the other back/);
+}
+
 /** Writes through all nodes during `work`, and returns the number of rows. */
 async function underLoad(work: () => Promise<void>): Promise<number> {
   const done = new AbortController();
@@ -179,6 +190,7 @@ async function scenario(): Promise<void> {
 
   added.kill('SIGKILL');
   await once(added, 'exit');
+  await changeOptions();
   await on(4, 'find /var/lib/quorlite/data/journal -type f -exec chown root {} +');
   const cause = /journal\/.* belongs to root.*chown -R/s;
   const doctor = `${AS_USER} quorlite doctor node --config /etc/quorlite/quorlite.toml`;

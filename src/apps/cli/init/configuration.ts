@@ -7,9 +7,20 @@ import { NODE_NAME } from './certificates.ts';
 import type { ClusterRecord } from './folder.ts';
 import { ACTIVE_PORT, CONFIG_DIRECTORY, type PlannedMachine, STATE_DIRECTORY } from './layout.ts';
 
+/** The lines around the options of `--options`. The script `install` uses them as patterns. */
+export const COMMON_MARKS = {
+  begin: '# Begin of the lines that quorlite init --options replaces',
+  end: '# End of those lines',
+} as const;
+
+/** Returns the part of `quorlite.toml` that has the options of `--options`. */
+export function commonSectionOf(options: ClusterRecord['options']): string {
+  return `${COMMON_MARKS.begin}\n${stringify(options).trim()}\n${COMMON_MARKS.end}\n`;
+}
+
 /** Returns a machine's `quorlite.toml`. Only a founder may take part in forming a cluster. */
 export function configurationOf(
-  { layout, machines }: ClusterRecord,
+  { layout, machines, options }: ClusterRecord,
   { id, host }: PlannedMachine,
   isFounder: boolean,
 ): string {
@@ -60,5 +71,5 @@ export function configurationOf(
     .filter((one) => one !== null)
     .map((one) => stringify(one).trim());
   const head = `# \`quorlite ${run === null ? 'serve' : 'run'} --help\` lists all options.`;
-  return `${[head, ...sections].join('\n\n')}\n`;
+  return [head, ...sections, commonSectionOf(options)].join('\n\n');
 }

@@ -15,6 +15,8 @@ export interface ClusterRecord {
   /** A random name, which is also that of the CA. */
   readonly name: string;
   readonly layout: MachineLayout;
+  /** The options of `--options` by their TOML keys, as a command line would give them. */
+  readonly options: Readonly<Record<string, string>>;
   readonly machines: readonly PlannedMachine[];
   /** How many ids were given out. None is used twice. */
   readonly idsUsed: number;

@@ -128,3 +128,49 @@ test('init writes nothing for a command line that cannot work', async (t) => {
     await assert.rejects(init(line), message);
   assert(!fs.existsSync(dir));
 });
+
+test('init --options reaches present and later machines, and refuses wrong options', async (t) => {
+  const { dir, init, read, options } = setUp(t);
+  const withOptions = (line: string, text: string) => {
+    fs.writeFileSync(`${dir}.toml`, text);
+    return init(`${line}--options`, `${dir}.toml`);
+  };
+  for (const [text, message] of [
+    ['archiv = "s3://a/b"', /did you mean archive/],
+    ['memory = "much"', /memory in .*toml:1/],
+    ['id = "a"', /init sets id/],
+    ['app-version = "1"', /Cannot use app-version/],
+    ['restore-at = "1h ago"', /every later restore/],
+  ] as const)
+    await assert.rejects(withOptions('a b c ', text), message);
+  assert(!fs.existsSync(dir));
+  await withOptions('a b c ', 'archive = "s3://a/b"');
+  await init('--add d');
+  for (const folder of ['n1', 'update-1/n4']) assert.equal(options(folder).archive, 's3://a/b');
+  await assert.rejects(withOptions('', 'bootstrap-expect = 1'), /init sets/);
+  await withOptions('', 'log-level = "warn"');
+  assert.match(read('update-2/n4/options.toml'), /^log-level = "warn"$/m);
+  await init('--add e');
+  assert.partialDeepStrictEqual(options('update-3/n5'), { archive: null, logLevel: 'warn' });
+});
+
+test('init --restore makes founders with the old CA and users, and a new secret', async (t) => {
+  const { dir, init, read, options, verify } = setUp(t);
+  await init('a b c');
+  await assert.rejects(init('--restore a b d'), /knows no archive/);
+  await assert.rejects(init('--restore --add d'), /replaces all machines/);
+  fs.writeFileSync(`${dir}.toml`, 'archive = "s3://a/b"');
+  await init('--restore a b d --options', `${dir}.toml`);
+  assert.partialDeepStrictEqual(options('update-1/n4'), {
+    join: ['a:4002', 'b:4002', 'd:4002'],
+    bootstrapExpect: 3,
+    archive: 's3://a/b',
+    restoreFrom: 's3://a/b',
+  });
+  verify('ca.crt', 'update-1/n6/node.pem');
+  assert.equal(read('update-1/n4/users.json'), read('n1/users.json'));
+  assert(!read('update-1/n4/cluster-secret').includes(read('n1/cluster-secret')));
+  const script = '. update-1/client.env; test -f "$QUORLITE_CA"; echo $QUORLITE_URL $QUORLITE_USER';
+  const shown = execFileSync('sh', ['-ec', script], { cwd: dir, encoding: 'utf8' });
+  assert.match(shown, /b:4001,https:\/\/d:4001 admin:\w{32}/);
+});

@@ -8,9 +8,10 @@ import { messageOf } from '../../../base/pure/errors.ts';
 import { hashPassword } from '../../../cluster/users/password.ts';
 import { kebabCase } from '../options/table.ts';
 import { certifyAuthority, certifyNode, DAY_MS, generateKey, type Signer } from './certificates.ts';
-import { configurationOf } from './configuration.ts';
+import { withCommonOptions } from './common-options.ts';
+import { commonSectionOf, configurationOf } from './configuration.ts';
 import { type ClusterRecord, type FileTexts, readFolder, writeFolder } from './folder.ts';
-import { setUpScript, shellWord, updateScript } from './install-script.ts';
+import { OPTIONS_FILE, setUpScript, shellWord, updateScript } from './install-script.ts';
 import {
   initError,
   type InitRequest,
@@ -45,7 +46,11 @@ const ONLY_AT_FIRST = [
 export async function init(request: InitRequest): Promise<readonly string[]> {
   const { add, forget, renew, newSecret, dropOldSecret } = request;
   const isUpdate = add || renew || newSecret || dropOldSecret || forget.length > 0;
-  return isUpdate ? update(request) : await create(request);
+  if (request.restore && isUpdate)
+    throw initError('--restore replaces all machines. Make other changes afterwards');
+  if (request.restore) return restore(request);
+  const changesOptions = request.options !== null && request.hosts.length === 0;
+  return isUpdate || changesOptions ? update(request) : await create(request);
 }
 
 async function create(request: InitRequest): Promise<readonly string[]> {
@@ -53,14 +58,17 @@ async function create(request: InitRequest): Promise<readonly string[]> {
   const machines = planMachines(request.hosts, [], 0);
   const layout = layoutOf(request);
   if (existsSync(dir))
-    throw initError(`${dir} exists. Use --add or --renew for its cluster, or give a new --dir`);
+    throw initError(
+      `${dir} exists. Use --add, --renew or --restore for its cluster, or give a new --dir`,
+    );
   const signer = { name: `quorlite-${randomText(8)}`, key: generateKey() };
   const admin = randomText(16);
   const prometheus = randomText(16);
-  const record: ClusterRecord = {
+  const bare: ClusterRecord = {
     format: 1,
     name: signer.name,
     layout,
+    options: {},
     machines,
     idsUsed: machines.length,
     secrets: [randomText(32)],
@@ -71,26 +79,48 @@ async function create(request: InitRequest): Promise<readonly string[]> {
       { username: '*', perms: ['ready'] },
     ],
   };
-  const urls = machines.map(
-    ({ host }) => `https://${formatAddress({ host, port: layout.httpPort })}`,
-  );
+  const record = withCommonOptions(bare, request.options);
   const files = {
     '.gitignore': '*\n',
     'ca.key': signer.key,
     'ca.crt': record.ca,
     'prometheus-password': `${prometheus}\n`,
-    'client.env':
-      `export QUORLITE_URL=${shellWord(urls.join())}\n` +
-      `export QUORLITE_CA=${shellWord(path.join(dir, 'ca.crt'))}\n` +
-      `export QUORLITE_USER=admin:${admin}\n`,
+    'client.env': `${clientVariables(record, dir)}export QUORLITE_USER=admin:${admin}\n`,
     ...inFolders(machines, (one) => setUpFiles(record, one, { signer, days, isFounder: true })),
   };
   writeFolder(dir, files, record);
   return [
     ...instructions(dir, machines),
-    `Then check the cluster: . ${shown(path.join(dir, 'client.env'))} && quorlite status`,
+    checkInstruction(dir),
     `Keep ${shown(dir)} safe, and off the machines: it has the CA's key and the passwords.`,
     ...(machines.length < 3 ? ['Warning: a cluster needs three machines to survive a loss.'] : []),
+  ];
+}
+
+function restore(request: InitRequest): readonly string[] {
+  const { dir, days } = request;
+  checkUpdate(request);
+  const { record: before, next } = readFolder(dir);
+  const machines = planMachines(request.hosts, [], before.idsUsed);
+  const idsUsed = before.idsUsed + machines.length;
+  // The new secret keeps out an old machine that returns.
+  const changed = { ...before, machines, idsUsed, secrets: [randomText(32)] };
+  const record = withCommonOptions(changed, request.options);
+  const { archive } = record.options;
+  if (archive === undefined)
+    throw initError('init knows no archive. Add --options with a file that sets archive');
+  const restoring = { ...record, options: { ...record.options, 'restore-from': archive } };
+  const how = { signer: readSigner(dir, before), days, isFounder: true };
+  const files = {
+    ...clientFiles(record, { dir, next }),
+    ...inFolders(machines, (one) => setUpFiles(restoring, one, how)),
+  };
+  writeFolder(next, files, record);
+  return [
+    ...instructions(next, machines),
+    checkInstruction(next),
+    ...droppedOptions(before, record),
+    `These machines take the archive over. If the old cluster still runs, delete ${shown(next)} instead.`,
   ];
 }
 
@@ -103,8 +133,10 @@ function update(request: InitRequest): readonly string[] {
   const signing = (): Signing => ({ signer: readSigner(dir, before), days });
   const caLeftMs = new X509Certificate(before.ca).validToDate.getTime() - Date.now();
   const extendsCa = renew && caLeftMs < days * DAY_MS + RENEW_MS.ca;
+  const changesOptions = request.options !== null;
+  const changesMachines = add || request.forget.length > 0;
   const record = {
-    ...before,
+    ...withCommonOptions(before, request.options),
     machines: [...kept, ...added],
     idsUsed: before.idsUsed + added.length,
     secrets: nextSecrets(before.secrets, request),
@@ -112,14 +144,16 @@ function update(request: InitRequest): readonly string[] {
   };
   const updateFiles = (machine: PlannedMachine): FileTexts => {
     const changed = {
+      ...(changesOptions && { [OPTIONS_FILE]: commonSectionOf(record.options) }),
       ...(renew && certificateFiles(record, machine, signing())),
       ...((newSecret || dropOldSecret) && secretFiles(record)),
     };
     return { ...changed, install: updateScript(record, machine, Object.keys(changed)) };
   };
-  const updated = renew || newSecret || dropOldSecret ? kept : [];
+  const updated = renew || newSecret || dropOldSecret || changesOptions ? kept : [];
   const files = {
     ...(extendsCa && { 'ca.crt': record.ca }),
+    ...(changesMachines && clientFiles(record, { dir, next })),
     ...inFolders(updated, updateFiles),
     ...inFolders(added, (one) => setUpFiles(record, one, { ...signing(), isFounder: false })),
   };
@@ -127,6 +161,8 @@ function update(request: InitRequest): readonly string[] {
   return [
     ...request.forget.map((id) => `Later updates leave ${id} out.`),
     ...instructions(next, [...updated, ...added]),
+    ...(changesMachines ? [checkInstruction(next)] : []),
+    ...droppedOptions(before, record),
     ...(newSecret ? ['When all machines have it, run init with --drop-old-secret.'] : []),
     ...(extendsCa ? [`The CA was extended. Give ${shown(next)}/ca.crt to all clients.`] : []),
   ];
@@ -138,7 +174,7 @@ function checkUpdate(request: InitRequest): void {
     const what = fixed === undefined ? 'a command' : `--${kebabCase(fixed)}`;
     throw initError(`${what} is only for a new cluster. Edit the files on the machines`);
   }
-  if (!request.add && request.hosts.length > 0)
+  if (!request.add && !request.restore && request.hosts.length > 0)
     throw initError('an update is for all machines. Give addresses only with --add');
   if (request.newSecret && request.dropOldSecret)
     throw initError('install the new secret on all machines before you use --drop-old-secret');
@@ -189,6 +225,25 @@ function setUpFiles(
   };
 }
 
+/** Returns the clients' files for the update `next`. The password stays in the first `client.env`. */
+function clientFiles(
+  record: ClusterRecord,
+  { dir, next }: { readonly dir: string; readonly next: string },
+): FileTexts {
+  const first = shellWord(path.join(dir, 'client.env'));
+  return { 'ca.crt': record.ca, 'client.env': `. ${first}\n${clientVariables(record, next)}` };
+}
+
+function clientVariables({ machines, layout }: ClusterRecord, directory: string): string {
+  const urls = machines.map(
+    ({ host }) => `https://${formatAddress({ host, port: layout.httpPort })}`,
+  );
+  return (
+    `export QUORLITE_URL=${shellWord(urls.join())}\n` +
+    `export QUORLITE_CA=${shellWord(path.join(directory, 'ca.crt'))}\n`
+  );
+}
+
 function secretFiles({ secrets }: ClusterRecord): FileTexts {
   return { 'cluster-secret': `${secrets.join('\n')}\n` };
 }
@@ -218,6 +273,15 @@ function instructions(directory: string, machines: readonly PlannedMachine[]): r
     'Copy each folder to its machine, and run its script `install` there as root:',
     ...machines.map(({ id, host }) => `  ${shown(path.join(directory, id))}  ${host}`),
   ];
+}
+
+function checkInstruction(directory: string): string {
+  return `Then check the cluster: . ${shown(path.join(directory, 'client.env'))} && quorlite status`;
+}
+
+function droppedOptions(before: ClusterRecord, after: ClusterRecord): readonly string[] {
+  const keys = Object.keys(before.options).filter((key) => !(key in after.options));
+  return keys.map((key) => `Warning: this removes ${key}, which the file of --options lacks.`);
 }
 
 function shown(file: string): string {

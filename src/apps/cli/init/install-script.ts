@@ -1,7 +1,24 @@
 /** The script `install` in a machine's folder. It can be repeated. */
 
+import { COMMON_MARKS } from './configuration.ts';
 import type { ClusterRecord } from './folder.ts';
 import { CONFIG_DIRECTORY, folderOf, type PlannedMachine, STATE_DIRECTORY } from './layout.ts';
+
+/** The file of an update that has the options of `--options`. */
+export const OPTIONS_FILE = 'options.toml';
+
+/** Makes a new `quorlite.toml`, and keeps the operator's edits. TOML allows each key only once. */
+const MERGE_OPTIONS = `[ "$(grep -cx -e '${COMMON_MARKS.begin}' -e '${COMMON_MARKS.end}' "$etc/quorlite.toml")" != 1 ] ||
+  fail "$etc/quorlite.toml has only one of the two comments of ${OPTIONS_FILE}. Put the other back"
+umask 077
+kept=$(sed '/^${COMMON_MARKS.begin}$/,/^${COMMON_MARKS.end}$/d' "$etc/quorlite.toml")
+printf '%s\\n\\n' "$kept" > quorlite.toml
+for key in $(sed -n 's/ = .*//p' ${OPTIONS_FILE}); do
+  ! grep -qE "^[[:space:]\\"']*$key[[:space:]\\"']*=" quorlite.toml ||
+    fail "$etc/quorlite.toml sets $key already. Delete that line, and repeat this"
+done
+cat ${OPTIONS_FILE} >> quorlite.toml
+put quorlite.toml`;
 
 /** Returns the script that sets a machine up. It keeps each file that exists. */
 export function setUpScript(record: ClusterRecord, machine: PlannedMachine): string {
@@ -38,7 +55,7 @@ systemctl is-active --quiet quorlite ||
   fail "correct the errors above, and repeat this. The files are in $etc"
 systemctl daemon-reload
 systemctl enable --now quorlite
-echo 'Started ${machine.id}. Delete this folder from the machine.'
+echo 'Started ${machine.id}. Delete this folder from the machine. For the log, run: journalctl -u quorlite'
 `;
 }
 
@@ -48,12 +65,15 @@ export function updateScript(
   machine: PlannedMachine,
   files: readonly string[],
 ): string {
+  const restart = files.includes(OPTIONS_FILE)
+    ? 'when all nodes are up, run `systemctl restart quorlite`'
+    : 'it needs no restart';
   return `${headOf(record, machine)}
 is_this_machine || fail 'this folder is for another machine or cluster'
 [ ! -e cluster-secret ] || grep -qFxf cluster-secret "$etc/cluster-secret" ||
   fail 'this machine has none of these secrets. Install the updates in their order'
-${files.map((file) => `put ${file}`).join('\n')}
-echo 'Updated ${machine.id}; it needs no restart. Delete this folder from the machine.'
+${files.map((file) => (file === OPTIONS_FILE ? MERGE_OPTIONS : `put ${file}`)).join('\n')}
+echo 'Updated ${machine.id}; ${restart}. Delete this folder from the machine.'
 `;
 }
 

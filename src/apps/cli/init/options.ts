@@ -14,12 +14,14 @@ export interface InitOptions {
   readonly peerPort: number | null;
   readonly name: readonly string[];
   readonly runAs: string | null;
+  readonly options: string | null;
   readonly volume: readonly string[];
   readonly proxy: readonly string[];
   readonly health: string | null;
   readonly workdir: string | null;
   readonly add: boolean;
   readonly forget: readonly string[];
+  readonly restore: boolean;
   readonly renew: boolean;
   readonly newSecret: boolean;
   readonly dropOldSecret: boolean;
@@ -43,6 +45,9 @@ export const initOptions: OptionTable<InitOptions> = {
   }),
   runAs: optional(text('user'), {
     about: 'system user of the node and the application, instead of quorlite',
+  }),
+  options: optional(filePath('file'), {
+    about: 'TOML file with further options for all nodes, such as archive; also as a later change',
   }),
   volume: option(textList('dir[=name]'), {
     group: APPLICATION,
@@ -68,6 +73,11 @@ export const initOptions: OptionTable<InitOptions> = {
     group: LATER,
     about: 'write nothing more for these machines, which you have removed from the cluster',
     default: '',
+  }),
+  restore: option(flag(), {
+    group: LATER,
+    about: 'after the loss of all machines, write folders for new ones that restore the archive',
+    default: 'false',
   }),
   renew: option(flag(), { group: LATER, about: 'write new certificates', default: 'false' }),
   newSecret: option(flag(), {

@@ -22,6 +22,8 @@ After=${needs}
 Type=exec
 User=${user}
 ${application === null ? SERVE : runLines(application)}
+# Variables for the node and its application, such as AWS_ACCESS_KEY_ID.
+EnvironmentFile=-/etc/default/quorlite
 StateDirectory=quorlite
 StateDirectoryMode=0700
 # The single executable unpacks itself here.
