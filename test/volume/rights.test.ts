@@ -54,7 +54,10 @@ test('without root, the package mounts for its command, or says at its start why
   const running = run('touch up; until test -e down; do sleep 0.1; done; cat more/job');
   const exec = '../node ../package/bin/quorlite.js exec -- mv more/f more/job';
   await sh(machines.path(0), 'until test -e up; do sleep 0.1; done');
-  await assert.rejects(sh(machines.path(0), exec), /Run it as the user 65534/);
+  await assert.rejects(sh(machines.path(0), exec), /Run it as the user 65534: runuser/);
+  const closed = `mkdir -m 700 closed; m=$PWD; cd closed; ${NOBODY} env -u NODE_COMPILE_CACHE \
+    $m/../node $m/../package/bin/quorlite.js exec --data $m/quorlite-data -- true`;
+  await assert.rejects(sh(machines.path(0), closed), /Change to another directory/);
   await sh(machines.path(0), `${NOBODY} env -u NODE_COMPILE_CACHE ${exec}; touch down`);
   assert.equal(await running, '1');
 });

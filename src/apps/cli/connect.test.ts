@@ -54,5 +54,5 @@ test('connectTo() reports connection errors immediately, without revealing secre
   await refuses({ ca: '/missing' }, /^Cannot read \/missing: ENOENT/);
   await refuses({ key: NODE }, /--key without --cert/);
   await server[Symbol.asyncDispose]();
-  await refuses({ url }, /connection refused; start a cluster with `quorlite dev`/);
+  await refuses({ url }, /connection refused; start the node or `quorlite dev`.*client\.env/);
 });

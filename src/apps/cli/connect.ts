@@ -104,7 +104,9 @@ async function reach(port: HttpPort, node: string): Promise<void> {
   const { reason } = outcome;
   const code = (reason as NodeJS.ErrnoException).code ?? '';
   if (code === 'ECONNREFUSED') {
-    const advice = 'start a cluster with `quorlite dev`, or give the URL of a running node';
+    const advice =
+      'start the node or `quorlite dev`, give the URL of a running node, ' +
+      'or load the client.env of `quorlite init`';
     throw new Error(`connection refused; ${advice}`);
   }
   if (/CERT|^UNABLE_TO_/.test(code)) {

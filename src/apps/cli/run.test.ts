@@ -78,7 +78,7 @@ test('run() suggests a correction for an unknown flag, and returns 2', async () 
 test('run() rejects extra arguments, and returns 2', async () => {
   const { code, stderr } = await runAndListen(['serve', 'extra']);
   assert.equal(code, 2);
-  assert.match(stderr, /too many arguments/);
+  assert.match(stderr, /too many arguments.*; see quorlite serve --help/);
 });
 
 test('run() reports an invalid value in one line, and returns 1', async () => {

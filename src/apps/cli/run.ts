@@ -39,7 +39,7 @@ function splitFlag(argument: string): readonly string[] {
 export function makeProgram(onExit: (code: number) => void): Command {
   const width = (stream: NodeJS.WriteStream): number =>
     stream.isTTY ? Math.min(stream.columns, HELP_WIDTH) : HELP_WIDTH;
-  const program = new Command('quorlite')
+  const program: Command = new Command('quorlite')
     .description('Replicates SQLite databases across several machines.')
     .version(VERSION, '--version', 'print the version')
     .helpOption('--help', 'show this help')
@@ -50,7 +50,7 @@ export function makeProgram(onExit: (code: number) => void): Command {
     .configureOutput({
       getOutHelpWidth: () => width(process.stdout),
       getErrHelpWidth: () => width(process.stderr),
-      outputError: (text, write) => write(usageError(text)),
+      outputError: (text, write) => write(usageError(text, program)),
     })
     .addHelpText('after', '\nTo get started, run `quorlite dev` for a local three-node cluster.');
   addCommands(program, onExit);
@@ -66,10 +66,12 @@ export function reportFailure(error: unknown): void {
 }
 
 /** Reformats a Commander error as one line that points to `--help`. */
-function usageError(text: string): string {
+function usageError(text: string, program: Command): string {
+  const command = program.commands.find((one) => one.name() === program.args[0]);
+  const help = command === undefined ? '--help' : `${command.name()} --help`;
   const line = text
     .trim()
     .replace(/^error: /, '')
     .replaceAll(/\s*\n\s*/g, ' ');
-  return `quorlite: Cannot understand the command line: ${line}; see quorlite --help\n`;
+  return `quorlite: Cannot understand the command line: ${line}; see quorlite ${help}\n`;
 }

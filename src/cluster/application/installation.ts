@@ -80,8 +80,10 @@ export function obstacleOf(
   if (problem !== null) return { kind: 'machine', message: problem };
   if (!isOlder(version, required)) return null;
   const own = version === null ? 'an application without a version' : `version ${version}`;
+  const remedy =
+    version === null ? 'Give this node --app-version-file or --app-version' : 'Deploy that version';
   const message =
-    `Cannot start ${own} after version ${required}. Deploy that version. To go back, run ` +
+    `Cannot start ${own} after version ${required}. ${remedy}. To go back, run ` +
     'quorlite app move, restart or start with --allow-older';
   return { kind: 'version', message };
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { obstacleOf } from './installation.ts';
 import { isOlder, isVersion } from './versions.ts';
 
 /** From old to new. The versions of one group are equal. */
@@ -29,6 +30,11 @@ test('isOlder() orders every pair of versions', () => {
   for (const a of ranked)
     for (const b of ranked)
       assert.equal(isOlder(a.version, b.version), a.rank < b.rank, `${a.version} ${b.version}`);
+});
+
+test('obstacleOf() names the option that a node without a version lacks', () => {
+  const obstacle = obstacleOf({ version: null, problem: null }, '2');
+  assert.match(String(obstacle?.message), /Give this node --app-version-file/);
 });
 
 test('isVersion() refuses what has no order', () => {

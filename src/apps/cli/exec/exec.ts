@@ -46,7 +46,12 @@ function start(access: JobAccess, words: readonly string[]): Job {
     if (!isMounted(path))
       throw refusal(`${path} is not mounted here. Run it in the node's container or namespace`);
   if (access.kind === 'private' && access.uid !== process.getuid?.())
-    throw refusal(`only the node's user sees its volumes. Run it as the user ${access.uid}`);
+    throw refusal(
+      `only the node's user sees its volumes. Run it as the user ${access.uid}: ` +
+        `runuser -u "$(id -nu ${access.uid})" -- quorlite exec …`,
+    );
+  if (!existsSync(`${process.cwd()}/.`))
+    throw refusal(`this user cannot enter ${process.cwd()}. Change to another directory first`);
   const enter = access.kind === 'private' ? enterNamespacesOf(access.pid) : [];
   const inside = ['/usr/bin/env', '-C', process.cwd(), '--', ...words];
   return new Job({ words: [...enter, ...inside], environment: process.env });

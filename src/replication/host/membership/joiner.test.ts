@@ -19,6 +19,7 @@ function setup(self: string, options: { join: string[]; expect: number }) {
   const clock = new ManualClock();
   const peers: Hello[] = [];
   const events: string[] = [];
+  const warnings: string[] = [];
   const asked: { to: string; done: AskDone }[] = [];
   const joiner = new Joiner({
     self: memberOf(self),
@@ -26,7 +27,10 @@ function setup(self: string, options: { join: string[]; expect: number }) {
     timeoutMs: null,
     plan: planJoin({ self: `${self}:1`, ...options }),
     clock,
-    logger: silentLogger,
+    logger: {
+      ...silentLogger,
+      warn: (_text, fields) => void warnings.push(JSON.stringify(fields)),
+    },
     port: {
       connected: () => peers,
       askToJoin: (to, _body, _timeoutMs, done) => {
@@ -44,7 +48,7 @@ function setup(self: string, options: { join: string[]; expect: number }) {
     },
   });
   joiner.start();
-  return { clock, peers, events, asked };
+  return { clock, peers, events, asked, warnings };
 }
 
 const ABC = 'a:1,b:1,c:1';
@@ -69,6 +73,13 @@ test('only the node with the lowest id bootstraps, once all initial members are 
   low.peers.push(founder('b'));
   low.clock.advance(500);
   assert.deepEqual(low.events, ['bootstrap a,b,c']);
+});
+
+test('Joiner names an initial member that only wants to join', () => {
+  const { clock, peers, warnings } = setup('a', { join: ['b:1', 'c:1'], expect: 3 });
+  peers.push(hello('b'), founder('c'), hello('d'));
+  clock.advance(11_000);
+  assert.match(warnings.join(), /Give b the same --join and --bootstrap-expect/);
 });
 
 test('Joiner never bootstraps when it sees a cluster that exists already', () => {

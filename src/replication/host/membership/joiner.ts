@@ -173,12 +173,18 @@ export class Joiner {
     this.#remindAt = clock.now() + REMIND_MS;
     const peers = port.connected();
     const others = peers.filter((peer) => peer.founders !== '' && peer.founders !== founders);
+    const differing = peers
+      .filter((peer) => peer.cluster === null && peer.founders !== founders)
+      .filter((peer) => founders.split(',').includes(peer.address))
+      .map(({ id }) => id);
+    const remedy = `Give ${differing.join(', ')} the same --join and --bootstrap-expect as this node`;
     logger.warn?.('Still waiting to become part of a cluster', {
       addresses: join,
       reached: peers.map(({ id }) => id),
       founders,
       ...(others.length === 0 ? {} : { otherFounders: others.map((one) => one.founders) }),
       lastAnswer: this.#lastError,
+      ...(differing.length > 0 && { remedy }),
     });
   }
 }
