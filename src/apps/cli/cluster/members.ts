@@ -19,7 +19,8 @@ import { hasPlacement } from './placement.ts';
 const RETRY_MS = 500;
 
 const NOT_READY =
-  'The node is starting, restoring, or waiting for its cluster. If that lasts, check its log and its --join';
+  'The node is starting, restoring, or waiting for its cluster. ' +
+  'If that lasts, check its log and its --join';
 const NO_LEADER = 'A majority of the voters must run. If they are lost, see quorlite recover';
 const MAY_GO_ON = 'The removal may go on. To wait for it, repeat the command';
 

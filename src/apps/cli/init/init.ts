@@ -120,7 +120,8 @@ function restore(request: InitRequest): readonly string[] {
     ...instructions(next, machines),
     checkInstruction(next),
     ...droppedOptions(before, record),
-    `These machines take the archive over. If the old cluster still runs, delete ${shown(next)} instead.`,
+    'These machines take the archive over. ' +
+      `If the old cluster still runs, delete ${shown(next)} instead.`,
   ];
 }
 
@@ -225,7 +226,7 @@ function setUpFiles(
   };
 }
 
-/** Returns the clients' files for the update `next`. The password stays in the first `client.env`. */
+/** Returns the clients' files of an update. The password stays in the first `client.env`. */
 function clientFiles(
   record: ClusterRecord,
   { dir, next }: { readonly dir: string; readonly next: string },
@@ -276,7 +277,8 @@ function instructions(directory: string, machines: readonly PlannedMachine[]): r
 }
 
 function checkInstruction(directory: string): string {
-  return `Then check the cluster: . ${shown(path.join(directory, 'client.env'))} && quorlite status`;
+  const file = shown(path.join(directory, 'client.env'));
+  return `Then check the cluster: . ${file} && quorlite status`;
 }
 
 function droppedOptions(before: ClusterRecord, after: ClusterRecord): readonly string[] {

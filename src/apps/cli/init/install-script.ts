@@ -8,10 +8,12 @@ import { CONFIG_DIRECTORY, folderOf, type PlannedMachine, STATE_DIRECTORY } from
 export const OPTIONS_FILE = 'options.toml';
 
 /** Makes a new `quorlite.toml`, and keeps the operator's edits. TOML allows each key only once. */
-const MERGE_OPTIONS = `[ "$(grep -cx -e '${COMMON_MARKS.begin}' -e '${COMMON_MARKS.end}' "$etc/quorlite.toml")" != 1 ] ||
+const MERGE_OPTIONS = `begin='^${COMMON_MARKS.begin}$'
+end='^${COMMON_MARKS.end}$'
+[ "$(grep -c -e "$begin" -e "$end" "$etc/quorlite.toml")" != 1 ] ||
   fail "$etc/quorlite.toml has only one of the two comments of ${OPTIONS_FILE}. Put the other back"
 umask 077
-kept=$(sed '/^${COMMON_MARKS.begin}$/,/^${COMMON_MARKS.end}$/d' "$etc/quorlite.toml")
+kept=$(sed "/$begin/,/$end/d" "$etc/quorlite.toml")
 printf '%s\\n\\n' "$kept" > quorlite.toml
 for key in $(sed -n 's/ = .*//p' ${OPTIONS_FILE}); do
   ! grep -qE "^[[:space:]\\"']*$key[[:space:]\\"']*=" quorlite.toml ||
@@ -55,7 +57,8 @@ systemctl is-active --quiet quorlite ||
   fail "correct the errors above, and repeat this. The files are in $etc"
 systemctl daemon-reload
 systemctl enable --now quorlite
-echo 'Started ${machine.id}. Delete this folder from the machine. For the log, run: journalctl -u quorlite'
+echo 'Started ${machine.id}. Delete this folder from the machine.'
+echo 'For the log, run: journalctl -u quorlite'
 `;
 }
 

@@ -175,9 +175,9 @@ export class Joiner {
     const others = peers.filter((peer) => peer.founders !== '' && peer.founders !== founders);
     const differing = peers
       .filter((peer) => peer.cluster === null && peer.founders !== founders)
-      .filter((peer) => founders.split(',').includes(peer.address))
+      .filter((peer) => founders.split(',').includes(peer.peerAddress))
       .map(({ id }) => id);
-    const remedy = `Give ${differing.join(', ')} the same --join and --bootstrap-expect as this node`;
+    const remedy = `Give ${differing.join(', ')} the same --join and --bootstrap-expect`;
     logger.warn?.('Still waiting to become part of a cluster', {
       addresses: join,
       reached: peers.map(({ id }) => id),
