@@ -1,11 +1,12 @@
 // Tier: long
 
 import assert from 'node:assert/strict';
+import { globSync } from 'node:fs';
 import { test } from 'node:test';
 
 import { checkForks } from '../0.3/checks.ts';
 import { activeMachine, ask, insert, SIDECAR, startMachine, VALUES } from './machines.ts';
-import type { Sidecars, Teams } from './make.ts';
+import type { FormerNodes, Sidecars, Teams } from './make.ts';
 import * as setup from './setup.ts';
 
 const { TEAM_NODES, VOTERS } = setup;
@@ -73,4 +74,21 @@ test('a cluster of release 0.4 with teams opens', async (t) => {
     await setup.commit(site, 'tenant-moved', 'upgraded');
     await setup.assertEqualNodes(site, 'tenant-moved', [1, 3, 4]);
   });
+});
+
+test('former nodes of release 0.4 hand over the past that only they have', async () => {
+  const [site, expected] = await setup.restore<FormerNodes>('former');
+  await using _ = site;
+  const checkChanges = async (): Promise<void> =>
+    assert.deepEqual(await setup.changesOf(site, 4, 'db=tenant-moved&since=0'), expected.changes);
+  assert.deepEqual(setup.nodesWithRetiredFile(site), VOTERS);
+  await setup.startSixNodes(site);
+  await checkChanges();
+  await site.eventually(() => {
+    assert.deepEqual(setup.nodesWithRetiredFile(site), []);
+    assert.deepEqual(globSync(site.path('n[123]/moved/*')), []);
+    for (const n of [4, 5, 6]) assert.ok(globSync(site.path(`n${n}/history/*.past`)).length > 0);
+  });
+  await checkChanges();
+  await checkForks(site, expected.inHistory, [4, 5, 6]);
 });

@@ -43,7 +43,10 @@ export interface Teams {
   readonly tokens: Readonly<Record<'writer' | 'reader' | 'dropped', string>>;
 }
 
-await makeData('0.4', { run, sidecar, teams });
+/** What the tests expect of a database that has left all of its first nodes. */
+export type FormerNodes = Pick<Teams, 'endMs' | 'inHistory' | 'changes'>;
+
+await makeData('0.4', { run, sidecar, teams, former });
 
 /** The application has run on two machines. The first has stopped, and the others were killed. */
 async function run(site: Site): Promise<Run> {
@@ -124,4 +127,27 @@ async function teams(site: Site): Promise<Teams> {
   };
   await site.kill();
   return { endMs: site.nowMs(), ...expected };
+}
+
+/** Six killed nodes. A database has moved from the first three to the others, by snapshots. */
+async function former(site: Site): Promise<FormerNodes> {
+  await setup.startSixNodes(site);
+  const move = async (to: string): Promise<void> => {
+    await site.json(1, `POST /databases/tenant-moved/move?to=${to}`);
+    assert.equal((await setup.placesOf(site))['tenant-moved']?.join(), to);
+  };
+  await site.json(1, 'PUT /databases/tenant-moved', { copies: 3, changes: true });
+  await move('n1,n2,n3');
+  const states = [await commit(site, 'tenant-moved', 'first', TABLE)];
+  for (const n of VOTERS) {
+    states.push(await commit(site, 'tenant-moved', `before the checkpoint of n${n}`));
+    await site.json(n, 'POST /snapshot?db=tenant-moved');
+  }
+  states.push(await commit(site, 'tenant-moved', 'before the move'));
+  await move('n4,n5,n6');
+  states.push(await commit(site, 'tenant-moved', 'last'));
+  await site.eventually(() => assert.deepEqual(setup.nodesWithRetiredFile(site), VOTERS));
+  const changes = await setup.changesOf(site, 4, 'db=tenant-moved&since=0');
+  await site.kill();
+  return { endMs: site.nowMs(), inHistory: momentsOf('tenant-moved', ...states), changes };
 }

@@ -1,6 +1,7 @@
 // What make.ts and the tests share.
 
 import assert from 'node:assert/strict';
+import { globSync } from 'node:fs';
 
 import type { Program } from '../../cluster/program.ts';
 import { restoreData } from '../data.ts';
@@ -10,6 +11,8 @@ export * from '../0.3/setup.ts';
 
 /** The nodes of the cluster with teams. Each can keep copies. */
 export const TEAM_NODES: readonly number[] = [1, 2, 3, 4];
+
+const SIX_NODES: readonly number[] = [1, 2, 3, 4, 5, 6];
 
 /** Unpacks kept data, and sets the clock to a minute after it was written. */
 export async function restore<Expected extends { readonly endMs: number }>(
@@ -28,6 +31,24 @@ export function startTeamNode(site: Site, n: number): Program {
     `--cluster-secret ${'s'.repeat(32)} --auth users.json --jwt-key jwt.pem --election-timeout 3s`,
   ];
   return site.start(line.join(' ').split(' '));
+}
+
+/** Starts nodes that keep no log behind a checkpoint, and waits until they are ready. */
+export async function startSixNodes(site: Site): Promise<void> {
+  for (const n of SIX_NODES) {
+    const line = [
+      `serve --id n${n} --data n${n} --http ${address(n)} --peer ${address(6 + n)}`,
+      `--join ${SIX_NODES.map((node) => address(6 + node)).join()} --bootstrap-expect 6`,
+      '--trailing-bytes 0 --election-timeout 3s',
+    ];
+    site.start(line.join(' ').split(' '));
+  }
+  await site.ready(...SIX_NODES);
+}
+
+/** Returns those of the six nodes that still have the file of a database which has left them. */
+export function nodesWithRetiredFile(site: Site): number[] {
+  return SIX_NODES.filter((n) => globSync(site.path(`n${n}/history/*.db`)).length > 0);
 }
 
 /** Waits until no database moves, and returns the nodes of those that have `copies`. */
