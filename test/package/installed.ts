@@ -28,7 +28,7 @@ export async function run(cwd: string, file: string, args: readonly string[]): P
 }
 
 /**
- * An application that has installed quorlite from a Git repository with the files of this checkout.
+ * An application that has installed quorlite with the files of this checkout.
  * npm takes the dependencies from its cache, which `npm ci` has filled.
  */
 export class Installed implements AsyncDisposable {
@@ -43,12 +43,13 @@ export class Installed implements AsyncDisposable {
     this.#repository = join(root, 'repository');
   }
 
-  /** Commits the files of this checkout to a new repository, and installs from there. */
-  static async fromGit(): Promise<Installed> {
+  /** Commits the files of this checkout to a new repository, and installs it or its tarball. */
+  static async from(source: 'git' | 'tarball'): Promise<Installed> {
     const installed = new Installed(await mkdtemp(join(tmpdir(), 'quorlite-package-')));
     try {
       await installed.#commit();
-      await installed.#install();
+      const url = `git+${pathToFileURL(installed.#repository).href}`;
+      await installed.#install(source === 'git' ? url : await installed.#tarball());
     } catch (error) {
       await installed[Symbol.asyncDispose]();
       throw error;
@@ -58,9 +59,7 @@ export class Installed implements AsyncDisposable {
 
   /** Runs `npm pack` in the repository, and returns the folder with the unpacked tarball. */
   async pack(): Promise<string> {
-    await symlink(join(ROOT, 'node_modules'), join(this.#repository, 'node_modules'));
-    const name = await run(this.#repository, 'npm', ['pack', '--silent']);
-    await run(this.root, 'tar', ['-xzf', join(this.#repository, name.trim())]);
+    await run(this.root, 'tar', ['-xzf', await this.#tarball()]);
     return join(this.root, 'package');
   }
 
@@ -76,11 +75,16 @@ export class Installed implements AsyncDisposable {
       await run(this.#repository, 'git', args);
   }
 
-  async #install(): Promise<void> {
+  async #tarball(): Promise<string> {
+    await symlink(join(ROOT, 'node_modules'), join(this.#repository, 'node_modules'));
+    const name = await run(this.#repository, 'npm', ['pack', '--silent']);
+    return join(this.#repository, name.trim());
+  }
+
+  async #install(source: string): Promise<void> {
     await mkdir(this.application);
     await writeFile(join(this.application, 'package.json'), '{ "type": "module" }');
-    const url = `git+${pathToFileURL(this.#repository).href}`;
     const flags = ['--prefer-offline', '--no-audit', '--no-fund'];
-    await run(this.application, 'npm', ['install', ...flags, url]);
+    await run(this.application, 'npm', ['install', ...flags, source]);
   }
 }

@@ -15,7 +15,7 @@ import { VERSION } from '../../src/base/pure/version.ts';
 import { LibraryCluster } from '../library/nodes.ts';
 import { Installed, run } from './installed.ts';
 
-const installed = await Installed.fromGit();
+const installed = await Installed.from('git');
 after(() => installed[Symbol.asyncDispose]());
 const { application, root } = installed;
 const modules = join(application, 'node_modules');
