@@ -116,12 +116,18 @@ export class DiskClients {
     const { world } = this.cluster;
     const startMs = world.now;
     await this.expectDone(machine, what, run);
+    const ms = Math.round(this.unblockedMs(machine, startMs));
+    if (ms > QUICK_MS) world.violate('disks', `${what} at ${machine.id} takes ${ms} ms`);
+  }
+
+  /** Returns the time since `startMs`, without the syncs that may block the machine's process. */
+  unblockedMs(machine: Machine, startMs: number): number {
+    const { now } = this.cluster.world;
     const blockedMs = this.#blocks
       .filter((block) => block.machine === machine)
-      .map(({ from, to }) => Math.min(to, world.now) - Math.max(from, startMs))
+      .map(({ from, to }) => Math.min(to, now) - Math.max(from, startMs))
       .reduce((sum, ms) => sum + Math.max(0, ms), 0);
-    const ms = Math.round(world.now - startMs - blockedMs);
-    if (ms > QUICK_MS) world.violate('disks', `${what} at ${machine.id} takes ${ms} ms`);
+    return now - startMs - blockedMs;
   }
 
   async expectDone(

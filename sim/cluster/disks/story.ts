@@ -12,7 +12,7 @@ import { DiskClients, isReady } from './clients.ts';
 import { expectDetours, prepareDetours } from './detours.ts';
 import { joinWithoutData } from './newcomer.ts';
 
-/** How soon a node must have handed over. The election timeout is one second. */
+/** For how long a node may run before it has handed over. The election timeout is one second. */
 const HAND_OVER_MS = { hang: 5000, crawl: 15_000 } as const;
 
 /** A trouble outlasts the hand-over by this much, which includes a round of balancing. */
@@ -62,11 +62,14 @@ async function expectHandOver(
   const { world, members } = clients.cluster;
   const others = members.filter((one) => one !== sick);
   await prepareDetours(clients, sick);
-  const endMs = world.now + HAND_OVER_MS[kind] + AFTERWARDS_MS;
+  const startMs = world.now;
+  const endMs = startMs + HAND_OVER_MS[kind] + AFTERWARDS_MS;
   world.note('fault', `the disk of ${sick.id}`);
   if (kind === 'hang') sick.disk.condition.hangUntil = endMs;
   else sick.disk.condition.slowFactor = CRAWL_FACTOR;
   await world.sleep(HAND_OVER_MS[kind]);
+  while (Math.round(clients.unblockedMs(sick, startMs)) < HAND_OVER_MS[kind])
+    await world.sleep(100);
   await clients.expectService(sick);
   await clients.expectWakes(sick);
   const noSuccessor = (): string | null =>
