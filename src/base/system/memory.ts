@@ -59,7 +59,7 @@ const SHARES: Readonly<Record<Share, readonly [divisor: number, max: number]>> =
   /** The databases in memory. `open-files.ts` may lower it. */
   awake: [2 * MIB, 1000],
   /** SQLite's heap on the main thread, on a worker thread, and for a file that is being loaded. */
-  mainHeap: [8, 64 * MIB],
+  mainHeap: [8, 128 * MIB],
   workerHeap: [8, 256 * MIB],
   loadHeap: [4, 512 * MIB],
   /** The recent pages of one database, and those that one long write changes. More go to disk. */
