@@ -25,7 +25,7 @@ export function withCommonOptions(record: ClusterRecord, path: string | null): C
   resolveOptions(table, { flags: {}, env: {}, envPrefix: '', file });
   const bare = { ...record, options: {} };
   const own = record.machines.flatMap((one) =>
-    Object.keys(parse(configurationOf(bare, one, true))),
+    Object.keys(parse(configurationOf(bare, one, { isFounder: true }))),
   );
   const entries = Object.keys(table).flatMap((name) => file.get(kebabCase(name)) ?? []);
   for (const { key, place } of entries) {

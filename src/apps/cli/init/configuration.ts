@@ -18,11 +18,19 @@ export function commonSectionOf(options: ClusterRecord['options']): string {
   return `${COMMON_MARKS.begin}\n${stringify(options).trim()}\n${COMMON_MARKS.end}\n`;
 }
 
-/** Returns a machine's `quorlite.toml`. Only a founder may take part in forming a cluster. */
+/** What a machine does when it starts without data. */
+export interface FirstStart {
+  /** Only a founder may take part in forming a cluster. */
+  readonly isFounder: boolean;
+  /** It is written outside the marks, so that a later `--options` does not cancel the restore. */
+  readonly restoreFrom?: string;
+}
+
+/** Returns a machine's `quorlite.toml`. */
 export function configurationOf(
   { layout, machines, options }: ClusterRecord,
   { id, host }: PlannedMachine,
-  isFounder: boolean,
+  { isFounder, restoreFrom }: FirstStart,
 ): string {
   const { httpPort, peerPort, names, application } = layout;
   // A machine often resolves its own name to a loopback address, so it cannot listen on a name.
@@ -44,6 +52,7 @@ export function configurationOf(
     ...(allowed.length > 0 && { 'http-allow-host': allowed }),
     join: joined.map((one) => formatAddress({ host: one.host, port: peerPort })),
     ...(isFounder && { 'bootstrap-expect': machines.length }),
+    ...(restoreFrom !== undefined && { 'restore-from': restoreFrom }),
   };
   const security = {
     auth: `${CONFIG_DIRECTORY}/users.json`,

@@ -167,6 +167,8 @@ test('init --restore makes founders with the old CA and users, and a new secret'
     archive: 's3://a/b',
     restoreFrom: 's3://a/b',
   });
+  // A correction with --options must not cancel the restore.
+  assert.match(read('update-1/n4/quorlite.toml'), /^restore-from = .*^# Begin of the lines/ms);
   verify('ca.crt', 'update-1/n6/node.pem');
   assert.equal(read('update-1/n4/users.json'), read('n1/users.json'));
   assert(!read('update-1/n4/cluster-secret').includes(read('n1/cluster-secret')));

@@ -9,7 +9,7 @@ import { hashPassword } from '../../../cluster/users/password.ts';
 import { kebabCase } from '../options/table.ts';
 import { certifyAuthority, certifyNode, DAY_MS, generateKey, type Signer } from './certificates.ts';
 import { withCommonOptions } from './common-options.ts';
-import { commonSectionOf, configurationOf } from './configuration.ts';
+import { commonSectionOf, configurationOf, type FirstStart } from './configuration.ts';
 import { type ClusterRecord, type FileTexts, readFolder, writeFolder } from './folder.ts';
 import { OPTIONS_FILE, setUpScript, shellWord, updateScript } from './install-script.ts';
 import {
@@ -109,8 +109,9 @@ function restore(request: InitRequest): readonly string[] {
   const { archive } = record.options;
   if (archive === undefined)
     throw initError('init knows no archive. Add --options with a file that sets archive');
-  const restoring = { ...record, options: { ...record.options, 'restore-from': archive } };
-  const how = { signer: readSigner(dir, before), days, isFounder: true };
+  const { 'restore-from': _earlier, ...options } = record.options;
+  const restoring = { ...record, options };
+  const how = { signer: readSigner(dir, before), days, isFounder: true, restoreFrom: archive };
   const files = {
     ...clientFiles(record, { dir, next }),
     ...inFolders(machines, (one) => setUpFiles(restoring, one, how)),
@@ -214,10 +215,10 @@ function readSigner(directory: string, { name, ca }: ClusterRecord): Signer {
 function setUpFiles(
   record: ClusterRecord,
   machine: PlannedMachine,
-  how: Signing & { readonly isFounder: boolean },
+  how: Signing & FirstStart,
 ): FileTexts {
   return {
-    'quorlite.toml': configurationOf(record, machine, how.isFounder),
+    'quorlite.toml': configurationOf(record, machine, how),
     'quorlite.service': unitOf(record.layout),
     'users.json': `${JSON.stringify(record.users, null, 2)}\n`,
     ...secretFiles(record),
