@@ -32,15 +32,15 @@ test('a connection that failed to open does not stop others from being closed', 
   const slow = runnerOf(sqlite, () => assert.fail('the disk is slow'));
   assert.throws(() => slow.open());
   slow.close();
-  const open = openAfter(sqlite, 400, '');
-  assert.ok(open.length < 300, `${open.length}`);
-  assert.equal(open.at(-1), 399);
+  const open = openAfter(sqlite, 800, '');
+  assert.ok(open.length < 600, `${open.length}`);
+  assert.equal(open.at(-1), 799);
 });
 
 test('many small connections stay open, and few with full caches', () => {
   const small = openAfter(new SharedSqlite(), 1000, 'CREATE TABLE t (a)');
-  assert.ok(small.length > 3 * 24 && small[0] > 0, `${small.length}`);
-  const large = openAfter(new SharedSqlite(), 60, 'CREATE TABLE t AS SELECT zeroblob(3000000)');
+  assert.ok(small.length > 1000 / 3 && small[0] > 0, `${small.length}`);
+  const large = openAfter(new SharedSqlite(), 60, 'CREATE TABLE t AS SELECT zeroblob(6000000)');
   assert.ok(large.length >= 16 && large.length <= 24, `${large.length}`);
   assert.equal(large[0], 60 - large.length);
 });
