@@ -1,9 +1,10 @@
 import { ByteReader, ByteWriter, NO_BYTES } from '../../base/pure/bytes.ts';
 import type { Clock } from '../../base/pure/clock.ts';
-import { decodeError } from '../../base/pure/error-table.ts';
+import { decodeError, encodeError } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
 import { VERSION } from '../../base/pure/version.ts';
+import type { HistoryPart } from '../../database/changes/history-files.ts';
 import { runErrand } from '../../database/relay/errands.ts';
 import { RelayLink } from '../../database/relay/link.ts';
 import { RemoteDatabase, type RemoteParts } from '../../database/relay/remote-database.ts';
@@ -173,10 +174,16 @@ export class Remotes {
     const reader = new ByteReader(body);
     const group = reader.u53();
     const index = reader.varint() - 1;
-    const part =
-      index === OLDEST
-        ? formerChanges.beginning(group, reader.varint())
-        : formerChanges.read(group, index);
+    let part: HistoryPart | null;
+    try {
+      part =
+        index === OLDEST
+          ? formerChanges.beginning(group, reader.varint())
+          : formerChanges.read(group, index);
+    } catch (error) {
+      answer(encodeError(QuorliteError.from(error, 'disk')), NO_BYTES);
+      return;
+    }
     if (part === null) answer('not-kept: This node does not have the requested changes', NO_BYTES);
     else answer(null, encodePart(part));
   }

@@ -32,7 +32,10 @@ interface FormerChangesPlace extends HistoryPlace {
   readonly directoryOf: (group: GroupId) => string;
 }
 
-/** The folders of all such databases. Files that cannot be read count as not kept. */
+/**
+ * The folders of all such databases. Reads throw `disk` on an I/O error: if the changes counted as
+ * missing, a hand-over would delete them.
+ */
 export class FormerChanges {
   readonly #place: FormerChangesPlace;
   /** The folders of each group. A sweep moves the groups that it visits to the end. */
@@ -134,12 +137,8 @@ export class FormerChanges {
 
   /** Returns the next changes after `index`, or null if this node lacks them. */
   read(group: GroupId, index: Index): HistoryPart | null {
-    try {
-      const [part = null] = this.partsAfter(group, index);
-      return part;
-    } catch {
-      return null;
-    }
+    const [part = null] = this.partsAfter(group, index);
+    return part;
   }
 
   /** Yields the changes after `index`, up to the first gap. @throws {QuorliteError} `disk` */
@@ -195,18 +194,8 @@ export class FormerChanges {
   *#runsOf(group: GroupId, index: Index): Generator<ChangeFiles> {
     const folders = [...(this.#folders.get(group) ?? [])].filter((one) => endOf(one) > index);
     folders.sort((a, b) => endOf(a) - endOf(b));
-    for (const folder of [...folders, this.#place.directoryOf(group)]) {
-      const files = this.#open(folder);
-      if (files !== null) yield files;
-    }
-  }
-
-  #open(path: string): ChangeFiles | null {
-    try {
-      return new ChangeFiles({ ...this.#place, path }, 'reader');
-    } catch {
-      return null;
-    }
+    for (const path of [...folders, this.#place.directoryOf(group)])
+      if (this.#place.disk.exists(path)) yield new ChangeFiles({ ...this.#place, path }, 'reader');
   }
 
   #add(group: GroupId, folder: string): void {

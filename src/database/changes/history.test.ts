@@ -211,3 +211,18 @@ test('changes that snapshots have overtaken are handed over, and share one limit
   }));
   assert.deepEqual(kept(), [undefined, 9, 101]);
 });
+
+test('changes that cannot be opened do not count as missing', (t) => {
+  const disk = testDisk(clock);
+  const place = { disk, clock, logger: silentLogger, path: '/data/moved' };
+  const former = new FormerChanges({ ...place, directoryOf: () => '/data' });
+  const history = open(disk, 0);
+  history.add([recordOf(1, 1000)], 1);
+  assert.equal(save(history), null);
+  const failing = t.mock.method(disk, 'open', () => assert.fail('too many open files'));
+  assert.throws(() => former.filesOf(1), /too many/);
+  assert.throws(() => former.beginning(1, 1), /too many/);
+  assert.throws(() => former.read(1, 0), /too many/);
+  failing.mock.restore();
+  assert.equal(former.filesOf(1).length, 1);
+});

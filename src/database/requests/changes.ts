@@ -197,8 +197,8 @@ export class Changes {
     const parts = await Promise.all(ids.map((to) => this.#ask(to, OLDEST, via)));
     const oldest = Math.min(reach, ...startsIn(parts));
     if (oldest < reach) return this.#oldestBefore(oldest, silent);
-    const missed =
-      former.nodes.kind === 'placed' ? ids.filter((_, at) => parts[at] === 'no-answer') : silent;
+    const missed = ids.filter((_, at) => parts[at] === 'no-answer');
+    if (former.nodes.kind === 'members') missed.push(...silent);
     if (missed.length > 0 && former.mayLackBefore(reach)) throw mayBeginEarlier(reach, missed);
     return reach;
   }
