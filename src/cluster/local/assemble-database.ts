@@ -66,10 +66,7 @@ export function assembleDatabase(
     }),
     verification: new Verification({ self, replica, machine, rpc, clock }),
     changes: new Changes({
-      self,
-      replica,
-      rpc,
-      clock,
+      ...common,
       kept: machine.changes,
       isClosed: () => machine.isSealed,
       isRenamed: (epoch) => !machine.accepts(epoch, true),
