@@ -34,7 +34,7 @@ test('a leader whose disk hangs hands over, and a new node waits for its data', 
 test('a crawling node fetches no history, which would stall its chains', async () => {
   assert.match(
     await simulate(['--from', '3400294', '--seeds', '1']),
-    /^1 seeds.*crawl of application/s,
+    /^(?!.*chain write repeated)1 seeds.*crawl of application/s,
   );
 });
 

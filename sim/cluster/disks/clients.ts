@@ -9,7 +9,7 @@ const QUICK_MS = 150;
 /** A sick node gives some answer within this time. */
 const REFUSAL_MS = 8000;
 
-/** The syncs that may block a process whose disk crawls: for a new database, a copy, or an undo. */
+/** The syncs that may block a process: for a new database, a copy, or an undo. */
 const MAY_BLOCK = /\/databases$|\/snapshots\b|\/history\b/;
 
 const SLEEPERS = ['sleeper1', 'sleeper2'] as const;
@@ -35,7 +35,9 @@ export class DiskClients {
     for (const machine of cluster.members)
       machine.disk.onBlock = (path, span): void => {
         const crawls = machine.disk.condition.slowFactor > 1;
-        if (crawls && MAY_BLOCK.test(path)) this.#blocks.push({ machine, ...span });
+        // A node that knows that its disk hangs must not touch it.
+        if ((crawls || isReady(machine)) && MAY_BLOCK.test(path))
+          this.#blocks.push({ machine, ...span });
       };
   }
 
@@ -79,9 +81,20 @@ export class DiskClients {
       await Promise.all(asked.map((one) => this.expectUse(one, name)));
       if (name === 'chain') await this.#expectAnswer(sick, name);
     }
-    await this.expectQuick(this.wellBeside(sick), 'change the catalog', ({ db }) =>
-      db.databases.configure('busy', { shardLeader: '' }),
-    );
+    await this.#expectCatalog(sick);
+  }
+
+  /** The databases and the catalog answer quickly through all nodes but one that is blocked. */
+  async expectServiceWithout(blocked: Machine): Promise<void> {
+    const others = this.cluster.members.filter((one) => one !== blocked);
+    for (const name of this.#busy)
+      await Promise.all(others.map((one) => this.expectUse(one, name)));
+    await this.#expectCatalog(blocked);
+  }
+
+  /** Whether a sync that may block a machine's process does so until `endMs`. */
+  isBlockedUntil(machine: Machine, endMs: number): boolean {
+    return this.#blocks.some((block) => block.machine === machine && block.to >= endMs);
   }
 
   /** A database wakes without the sick node, even if that node is asked first. */
@@ -152,6 +165,12 @@ export class DiskClients {
     const found = new Set(ids);
     if (found.size < ids.length || owed.some(({ id }) => !found.has(id)))
       this.cluster.world.violate('disks', `${name} at ${node.id} has the rows ${ids.join()}`);
+  }
+
+  #expectCatalog(sick: Machine): Promise<void> {
+    return this.expectQuick(this.wellBeside(sick), 'change the catalog', ({ db }) =>
+      db.databases.configure('busy', { shardLeader: '' }),
+    );
   }
 
   async #expectAnswer(sick: Machine, name: string): Promise<void> {

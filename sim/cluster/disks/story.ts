@@ -68,6 +68,7 @@ async function expectHandOver(
   if (kind === 'hang') sick.disk.condition.hangUntil = endMs;
   else sick.disk.condition.slowFactor = CRAWL_FACTOR;
   await world.sleep(HAND_OVER_MS[kind]);
+  if (clients.isBlockedUntil(sick, endMs)) return expectReplacement(clients, sick, endMs);
   while (Math.round(clients.unblockedMs(sick, startMs)) < HAND_OVER_MS[kind])
     await world.sleep(100);
   await clients.expectService(sick);
@@ -86,6 +87,25 @@ async function expectHandOver(
       ?.awake.find(({ role, name }) => role === 'leader' && !name.startsWith('chain'));
     if (led !== undefined) world.violate('disks', `${sick.id} leads ${led.name}`);
     await clients.expectService(sick);
+  }
+  await world.sleep(Math.max(0, endMs - world.now));
+}
+
+/** The hang has blocked the whole process, so the others replace it like a node that is down. */
+async function expectReplacement(
+  clients: DiskClients,
+  blocked: Machine,
+  endMs: number,
+): Promise<void> {
+  const { world, members } = clients.cluster;
+  const others = members.filter((one) => one !== blocked);
+  world.count('blocked process');
+  const noSuccessor = (): string | null =>
+    others.some(isActive) ? null : 'no other node has the application';
+  world.violate('disks', await world.eventually(RETURN_MS, noSuccessor));
+  for (; world.now < endMs - 2000; await world.sleep(2000)) {
+    world.violate('disks', unready(others));
+    await clients.expectServiceWithout(blocked);
   }
   await world.sleep(Math.max(0, endMs - world.now));
 }
