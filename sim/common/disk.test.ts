@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { Disk, DiskFile } from '../../src/base/disk/disk.ts';
+import { MemoryDisk } from '../../src/base/disk/memory-disk.ts';
 import { MachineDisk } from './disk.ts';
 import { Events } from './events.ts';
 import { SECTOR_BYTES } from './inode.ts';
@@ -186,3 +187,74 @@ test('a power loss removes a directory whose creation time is later than the pow
     assert.equal(machine.mount(new Lifetime(events, 0, 1)).exists('/data/inner'), isCreatedFirst);
   }
 });
+
+/** Each of these leaves `/data/kept/moved` with the byte 1, and the files `left` in `/data/new`. */
+const MOVES: Record<string, { steps: (disk: Disk) => void; left: string[] }> = {
+  'whose first name was never synced': {
+    steps: (disk) => {
+      createSynced(disk, '/data/new/file', 1);
+      disk.rename('/data/new/file', '/data/kept/moved');
+      disk.syncDirectory('/data/kept');
+    },
+    left: [],
+  },
+  'whose first name belonged to another file': {
+    steps: (disk) => {
+      createSynced(disk, '/data/new/file', 2);
+      disk.syncDirectory('/data/new');
+      disk.remove('/data/new/file');
+      createSynced(disk, '/data/new/file', 1);
+      disk.rename('/data/new/file', '/data/kept/moved');
+      disk.syncDirectory('/data/kept');
+    },
+    left: [],
+  },
+  'whose first name is used again': {
+    steps: (disk) => {
+      createSynced(disk, '/data/new/file', 1);
+      disk.rename('/data/new/file', '/data/kept/moved');
+      createSynced(disk, '/data/new/file', 2);
+      disk.syncDirectory('/data/new');
+      disk.syncDirectory('/data/kept');
+    },
+    left: ['file'],
+  },
+};
+
+for (const [which, { steps, left }] of Object.entries(MOVES))
+  for (const crash of ['onProcessEnd', 'onPowerLoss', 'MemoryDisk.crash'] as const)
+    test(`${crash}() keeps a synced move of a file ${which}`, () => {
+      const { machine, lifetime } = bench(1);
+      const memory = new MemoryDisk();
+      const disk = crash === 'MemoryDisk.crash' ? memory : machine.mount(lifetime);
+      disk.makeDirectory('/data/new');
+      disk.makeDirectory('/data/kept');
+      steps(disk);
+      if (crash === 'MemoryDisk.crash') memory.crash(() => false);
+      else machine[crash](lifetime.time);
+      assert.deepEqual([...disk.readAll('/data/kept/moved')], [1]);
+      assert.deepEqual(disk.list('/data/new'), left);
+    });
+
+test('onPowerLoss() may lose other files of the directory that a synced move has left', () => {
+  const outcomes = new Set<boolean>();
+  for (let seed = 0; seed < 20; seed++) {
+    const { machine, lifetime } = bench(seed);
+    const disk = machine.mount(lifetime);
+    disk.makeDirectory('/data/new');
+    createSynced(disk, '/data/new/other', 2);
+    createSynced(disk, '/data/new/file', 1);
+    disk.rename('/data/new/file', '/data/moved');
+    disk.syncDirectory('/data');
+    machine.onPowerLoss(lifetime.time);
+    outcomes.add(disk.exists('/data/new/other'));
+  }
+  assert.equal(outcomes.size, 2);
+});
+
+function createSynced(disk: Disk, path: string, byte: number): void {
+  const file = disk.open(path, 'create');
+  file.write(Uint8Array.of(byte), 0);
+  file.sync();
+  file.close();
+}

@@ -7,6 +7,7 @@
  * loses nothing and makes nothing durable.
  */
 import type { Disk } from '../../src/base/disk/disk.ts';
+import { syncedNames } from '../../src/base/disk/synced-names.ts';
 import type { Events } from './events.ts';
 import type { Inode } from './inode.ts';
 import { SECTOR_BYTES, type TearStyle } from './inode.ts';
@@ -195,14 +196,11 @@ export class MachineDisk {
     for (;;) {
       const sync = this.#nameSyncs.find(({ completesAt }) => completesAt <= at);
       if (sync === undefined) return;
-      const left: NameChange[] = [];
-      const kept = this.#changes.map((change, i) => {
-        const covered = i < sync.changes && directoryOf(change.path) === sync.directory;
-        if (covered) this.#keepName(change);
-        else left.push(change);
-        return covered;
-      });
-      this.#changes = left;
+      const earlier = this.#changes.slice(0, sync.changes);
+      const synced = syncedNames(earlier, ({ path }) => directoryOf(path) === sync.directory);
+      for (const change of synced) this.#keepName(change);
+      const kept = this.#changes.map((change) => synced.has(change));
+      this.#changes = this.#changes.filter((change) => !synced.has(change));
       this.#nameSyncs = this.#nameSyncs
         .filter((other) => other !== sync)
         .map((other) => {

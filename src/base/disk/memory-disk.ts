@@ -2,6 +2,7 @@ import { must } from '../pure/assert.ts';
 import { QuorliteError } from '../pure/errors.ts';
 import { type Disk, type DiskFile, SECTOR_BYTES, type SyncDone } from './disk.ts';
 import { MemoryFile } from './memory-file.ts';
+import { type ChangedName, syncedNames } from './synced-names.ts';
 
 /** A disk call into which a fault can be injected. */
 export interface DiskCall {
@@ -39,9 +40,8 @@ export type Volatile =
    */
   | { readonly kind: 'name'; readonly directory: string; readonly path: string };
 
-interface PendingName {
+interface PendingName extends ChangedName {
   readonly directory: string;
-  readonly path: string;
   readonly apply: (names: Map<string, MemoryFile>) => void;
 }
 
@@ -88,7 +88,7 @@ export class MemoryDisk implements Disk {
       this.#parent(path);
       if (this.#names.has(path)) throw this.#error(`create ${path}`, 'it exists');
       const file = new MemoryFile();
-      this.#name(path, (names) => names.set(path, file));
+      this.#name({ path }, (names) => names.set(path, file));
       return new MemoryHandle(this, path, file);
     }
     return new MemoryHandle(this, path, this.#file(path, 'open'));
@@ -129,7 +129,7 @@ export class MemoryDisk implements Disk {
     this.injectFault('rename', from);
     const file = this.#file(from, 'rename');
     this.#parent(to);
-    this.#name(to, (names) => {
+    this.#name({ path: to, from }, (names) => {
       names.delete(from);
       names.set(to, file);
     });
@@ -140,14 +140,14 @@ export class MemoryDisk implements Disk {
     const file = this.#file(from, 'link');
     this.#parent(to);
     if (this.#names.has(to)) throw this.#error(`create ${to}`, 'it exists');
-    this.#name(to, (names) => names.set(to, file));
+    this.#name({ path: to }, (names) => names.set(to, file));
   }
 
   remove(path: string): void {
     this.injectFault('remove', path);
     if (this.#directories.delete(path)) return;
     this.#file(path, 'remove');
-    this.#name(path, (names) => names.delete(path));
+    this.#name({ path }, (names) => names.delete(path));
   }
 
   syncDirectory(directory: string): void {
@@ -264,18 +264,15 @@ export class MemoryDisk implements Disk {
     return this.#epoch;
   }
 
-  #name(path: string, apply: (names: Map<string, MemoryFile>) => void): void {
+  #name(change: ChangedName, apply: (names: Map<string, MemoryFile>) => void): void {
     apply(this.#names);
-    this.#pendingNames.push({ directory: this.#parent(path), path, apply });
+    this.#pendingNames.push({ ...change, directory: this.#parent(change.path), apply });
   }
 
   #syncNames(directory: string): void {
-    const left: PendingName[] = [];
-    for (const pending of this.#pendingNames) {
-      if (pending.directory === directory) pending.apply(this.#durableNames);
-      else left.push(pending);
-    }
-    this.#pendingNames = left;
+    const synced = syncedNames(this.#pendingNames, (pending) => pending.directory === directory);
+    for (const { apply } of synced) apply(this.#durableNames);
+    this.#pendingNames = this.#pendingNames.filter((pending) => !synced.has(pending));
   }
 
   #parent(path: string): string {
