@@ -327,9 +327,9 @@ test('quorlite user: the examples in docs/security.md take effect on all nodes',
   await anonymous.database('shop').execute`CREATE TABLE article (name TEXT)`;
   await anonymous.batch(['CREATE TABLE city (name TEXT)', 'CREATE TABLE secret (word TEXT)']);
   const page = readFileSync('docs/security.md', 'utf8');
-  const [, commands = ''] = /```sh\n(echo .*?)```/s.exec(page) ?? [];
+  const [, changes = '', listing = ''] = /```sh\n(echo .*?)```.*?```sh\n(.*?)```/s.exec(page) ?? [];
   const program = `'${process.execPath}' '${MAIN}' "$@" --url ${first}`;
-  const script = `set -e; quorlite() { ${program}; }\n${commands}`;
+  const script = `set -e; quorlite() { ${program}; }\n${changes}${listing}`;
   const { stdout } = await promisify(execFile)('sh', ['-c', script]);
   const [, token = '', list = ''] = /^(\S{43})\n(.*)/ms.exec(stdout) ?? [];
   assert.equal(
