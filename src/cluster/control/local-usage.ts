@@ -3,6 +3,7 @@
 import { fileBytes } from '../../base/disk/free-space.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
+import { grownBytes } from '../../database/state/grown-bytes.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { movingIn } from '../catalog/placement/cohorts.ts';
 import type { Arrival } from '../catalog/placement/move-progress.ts';
@@ -27,9 +28,16 @@ export interface UsageReport {
   readonly arrivals: readonly (readonly [GroupId, Arrival])[];
 }
 
+interface SizeAt {
+  readonly index: Index;
+  readonly bytes: number;
+}
+
 interface Measured {
   /** The size of `main.db` when the group slept at this log index. */
-  readonly file: { readonly index: Index; readonly bytes: number } | null;
+  readonly file: SizeAt | null;
+  /** The size with the entries that a crash has left in the log. Null once they are applied. */
+  readonly logged: SizeAt | null;
   readonly size: number;
   readonly change: number;
 }
@@ -81,9 +89,21 @@ export class LocalUsage {
     const isAsleep = groups.replica(id) === null;
     const bytes =
       isAsleep && before.file?.index === index ? before.file.bytes : this.#dataBytes(id);
-    const size = roundedSize(bytes + node.history.bytesOf(id));
+    const logged = this.#loggedSize(id);
+    const size = roundedSize(Math.max(bytes, logged?.bytes ?? 0) + node.history.bytesOf(id));
     const change = size === before.size ? before.change : ++this.#change;
-    this.#measured.set(id, { file: isAsleep ? { index, bytes } : null, size, change });
+    this.#measured.set(id, { file: isAsleep ? { index, bytes } : null, logged, size, change });
+  }
+
+  /** Reads a group's log only at the first visit. Later entries count on the leader. */
+  #loggedSize(id: GroupId): SizeAt | null {
+    const known = this.#measured.get(id)?.logged;
+    if (known === null) return null;
+    const entries = this.#parts.node.host.groups.unapplied(id);
+    if (known !== undefined)
+      return entries.some(({ index }) => index <= known.index) ? known : null;
+    const last = entries.at(-1);
+    return last === undefined ? null : { index: last.index, bytes: grownBytes(entries) };
   }
 
   #dataBytes(id: GroupId): number {

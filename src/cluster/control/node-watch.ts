@@ -28,6 +28,8 @@ const ANSWER_MS = 2000;
 /** What this node knows of one member. */
 interface Contact {
   report: Omit<UsageReport, 'sizes'> | null;
+  /** The sizes that its present process has reported. */
+  readonly sizes: Map<GroupId, number>;
   askedAt: number;
   asking: Promise<void> | null;
   /** Whether the last question failed. Nobody waits for the next one then. */
@@ -93,7 +95,7 @@ export class NodeWatch {
       const { incarnation: node, role } = member;
       if (role === 'witness' || !presence.isPresent(node) || !this.#reports(node)) continue;
       const first = { report: null, askedAt: -Infinity, asking: null, isSilent: false };
-      const contact: Contact = this.#contacts.get(node) ?? first;
+      const contact: Contact = this.#contacts.get(node) ?? { ...first, sizes: new Map() };
       this.#contacts.set(node, contact);
       if (contact.asking === null && now - contact.askedAt >= ageMs) {
         contact.askedAt = now;
@@ -135,7 +137,7 @@ export class NodeWatch {
     const { databases, newestId } = agent.catalog;
     if (this.#sizes.size > 2 * databases.size)
       for (const id of this.#sizes.keys())
-        if (id <= newestId && !databases.has(id)) this.#sizes.delete(id);
+        if (id <= newestId && !databases.has(id)) this.#forgetSize(id);
     this.#judgeMoves(presence, elapsedMs);
     void this.refresh(node.isLeader ? AGE_MS.leader : AGE_MS.other);
   }
@@ -171,6 +173,20 @@ export class NodeWatch {
     return arrivals;
   }
 
+  /** Returns the sizes on the nodes that are present. The largest counts, as a copy may lag. */
+  #sizesOfCopies(group: GroupId): number[] {
+    const { node, agent } = this.#parts;
+    const holders = agent.catalog.databases.get(group)?.placement?.nodes ?? this.#contacts.keys();
+    return [...holders]
+      .filter((one) => one === node.incarnation || node.isConnected(one))
+      .flatMap((one) => this.#contacts.get(one)?.sizes.get(group) ?? []);
+  }
+
+  #forgetSize(group: GroupId): void {
+    this.#sizes.delete(group);
+    for (const { sizes } of this.#contacts.values()) sizes.delete(group);
+  }
+
   /** Whether a node has a release that answers the question. */
   #reports(node: Incarnation): boolean {
     return (this.#parts.node.host.formatOf(node) ?? 0) >= FORMAT_OF.usage;
@@ -184,7 +200,11 @@ export class NodeWatch {
         id === node.id ? null : await this.#peers.ask(id, cursor, { timeoutMs: ANSWER_MS });
       const { sizes, ...report } =
         body === null ? this.#local.report(cursor) : (JSON.parse(decodeText(body)) as UsageReport);
-      for (const [group, bytes] of sizes) this.#sizes.set(group, bytes);
+      if (report.cursor.process !== cursor?.process) contact.sizes.clear();
+      for (const [group, bytes] of sizes) {
+        contact.sizes.set(group, bytes);
+        this.#sizes.set(group, Math.max(bytes, ...this.#sizesOfCopies(group)));
+      }
       contact.report = report;
       contact.isSilent = false;
     } catch (error) {

@@ -8,7 +8,7 @@ import type { Packet } from '../../peer/transport.ts';
 import type { Member } from '../../raft/config.ts';
 import type { Write } from '../../raft/effects.ts';
 import { isUpToDate } from '../../raft/election.ts';
-import type { Index, Position } from '../../raft/entry.ts';
+import type { Entry, Index, Position } from '../../raft/entry.ts';
 import type { Machine } from '../../replica/machine.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { TOPIC } from '../../replica/topics.ts';
@@ -25,6 +25,7 @@ import {
   isJoining,
   logStartOf,
   settledMembersOf,
+  unappliedIn,
 } from './hosted-group.ts';
 import { IdleGroups } from './idle-groups.ts';
 import { LateMachine, type OpenMachine } from './late-machine.ts';
@@ -259,6 +260,12 @@ export class Groups {
   /** Returns the last log index of a group that is not open, or 0 if this node has no log. */
   closedLastIndex(group: GroupId): Index {
     return endOf(this.#groups.get(group)?.log ?? null).index;
+  }
+
+  /** See `unappliedIn`. It wakes no group. */
+  unapplied(group: GroupId): readonly Entry[] {
+    const hosted = this.#groups.get(group);
+    return hosted === undefined ? [] : unappliedIn(hosted);
   }
 
   /** Returns the group's replica, or null if the group is not in memory. */

@@ -4,7 +4,7 @@ import type { Packet } from '../../peer/transport.ts';
 import { decodeConfig, EMPTY_CONFIG } from '../../raft/config-codec.ts';
 import type { Config, Member } from '../../raft/config.ts';
 import { isUpToDate } from '../../raft/election.ts';
-import type { Index, Position } from '../../raft/entry.ts';
+import type { Entry, Index, Position } from '../../raft/entry.ts';
 import { isAtTeam, type TeamNodes } from '../membership/team-steps.ts';
 import type { RestoredGroup } from '../node-ports.ts';
 import type { Group } from './group.ts';
@@ -89,6 +89,14 @@ export interface HostedGroups {
 export function isBehind({ open, isUsed }: HostedGroup): boolean {
   const replica = open?.group.replica;
   return !isUsed && replica !== undefined && hasCommands(replica, replica.applied);
+}
+
+/** Returns the entries of a group's log that its state machine may lack. */
+export function unappliedIn({ open, log, durable }: HostedGroup): readonly Entry[] {
+  if (open === null) return log?.entries.filter(({ index }) => index > (durable ?? 0)) ?? [];
+  const { core, applied } = open.group.replica;
+  const after = Math.max(applied, core.first - 1);
+  return after < core.last ? core.entries(after, core.last) : [];
 }
 
 /** Returns where this node's log of a Raft group ends. Returns null for an open chain. */
