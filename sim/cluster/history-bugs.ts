@@ -16,9 +16,7 @@ const RESTORE = 'cluster/archive/restore-cluster.ts';
 
 /** The edits of each bug, by its name. */
 export const HISTORY_BUGS: Readonly<Record<string, readonly Edit[]>> = {
-  'history: the undo blocks are not synced': [
-    [RECORDER, 'yield* this.#store.sync(this.group);', ''],
-  ],
+  'history: the undo blocks are not synced': [[RECORDER, 'yield* this.#sync();', '']],
   'history: a replay goes one commit too far': [
     [REPLAY, 'this.isDone = index === this.#moment.index;', ''],
     [REPLAY, '{ index, clockMs }, this.#moment', '{ index: index - 1, clockMs }, this.#moment'],
@@ -37,10 +35,10 @@ export const HISTORY_BUGS: Readonly<Record<string, readonly Edit[]>> = {
     ['cluster/history/time-travel.ts', 'return isAll;', 'return true;'],
   ],
   'history: the last entries before a drop are not synced': [
-    [RECORDER, 'this.#store.syncNow(this.group)', '{}'],
+    [RECORDER, 'this.sealSynced = finished(this.#sync())', '{}'],
   ],
   'history: a replaced database leaves no file': [
-    ['cluster/local/database-node.ts', 'opened().history.retire(group, directory)', '{}'],
+    ['cluster/local/database-node.ts', 'opened().history.retire(group, directory)', '[]'],
   ],
   'archive: a writer ignores that another was first': [
     [SEALED, "bytes)) === 'created'", "bytes)) !== 'unsupported'"],

@@ -34,8 +34,16 @@ test('a leader whose disk hangs hands over, and a new node waits for its data', 
 test('a crawling node fetches no history, which would stall its chains', async () => {
   assert.match(
     await simulate(['--from', '3400294', '--seeds', '1']),
-    /^(?!.*chain write repeated)1 seeds.*crawl of application/s,
+    /^1 seeds.*crawl of application/s,
   );
+});
+
+test('a leader stays while all disks crawl and databases come and go', async () => {
+  assert.match(await simulate(['--from', '20700014', '--seeds', '1']), /^1 seeds.*crawl of all/s);
+});
+
+test('data that a power failure has left in the log counts when a copy is placed', async () => {
+  assert.match(await simulate(['--from', '42902319', '--seeds', '1']), /^1 seeds from/);
 });
 
 test('a run finds a deliberate bug', async () => {

@@ -102,6 +102,7 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
   'disks: the peers are not compared': ({ disks }) => disks?.of === 'all',
   'disks: a sick node works for its peers': ({ disks }) =>
     disks?.kind === 'hang' && disks.of !== 'all',
+  'disks: the sync of a directory blocks': ({ disks }) => disks?.kind === 'crawl',
   'disks: the application stays': ({ disks }) => disks?.of === 'application',
   'sleep: nobody compares logs': endsInBlackout,
   'sleep: a replica wakes no voters': ({ roles }) => roles.includes('replica'),

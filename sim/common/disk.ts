@@ -75,8 +75,6 @@ export class MachineDisk {
   readonly events: Events;
   /** Called once, when the next sync starts, with the time at which it will complete. */
   onSync: ((completesAt: number) => void) | null = null;
-  /** Called for each sync that blocks the process, with its file or directory. */
-  onBlock: (path: string, span: { readonly from: number; readonly to: number }) => void = () => {};
   readonly timing: Draw;
   readonly #faultRandom: Draw;
   #names = new Map<string, Inode>();

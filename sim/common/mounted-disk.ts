@@ -16,14 +16,13 @@ export class MountedDisk implements Disk {
 
   open(path: string, mode: 'create' | 'existing'): DiskFile {
     const machine = this.#machine;
-    if (mode === 'existing')
-      return new MountedFile(machine, this.#lifetime, { path, inode: this.#inode(path) });
+    if (mode === 'existing') return new MountedFile(machine, this.#lifetime, this.#inode(path));
     if (machine.find(path) !== undefined) throw broken(`open ${path}: it exists`);
     if (!machine.hasDirectory(directoryOf(path))) throw broken(`open ${path}: no such directory`);
     if (machine.condition.full) throw noSpace(`open ${path}`);
     const inode = new Inode();
     machine.link(path, inode, this.#lifetime.time);
-    return new MountedFile(machine, this.#lifetime, { path, inode });
+    return new MountedFile(machine, this.#lifetime, inode);
   }
 
   exists(path: string): boolean {
@@ -75,7 +74,6 @@ export class MountedDisk implements Disk {
   syncDirectory(directory: string): void {
     const from = this.#lifetime.time;
     this.#lifetime.block(this.#machine.syncTakes(from));
-    this.#machine.onBlock(directory, { from, to: this.#lifetime.time });
     if (this.#machine.fails('directory')) throw broken(`sync directory ${directory}`);
     this.#machine.keepNames(directory, this.#lifetime.time);
   }
@@ -104,17 +102,11 @@ class MountedFile implements DiskFile {
   readonly #machine: MachineDisk;
   readonly #lifetime: Lifetime;
   readonly #inode: Inode;
-  readonly #path: string;
 
-  constructor(
-    machine: MachineDisk,
-    lifetime: Lifetime,
-    { path, inode }: { readonly path: string; readonly inode: Inode },
-  ) {
+  constructor(machine: MachineDisk, lifetime: Lifetime, inode: Inode) {
     this.#machine = machine;
     this.#lifetime = lifetime;
     this.#inode = inode;
-    this.#path = path;
   }
 
   size(): number {
@@ -147,7 +139,6 @@ class MountedFile implements DiskFile {
     }
     const { time } = this.#lifetime;
     this.#machine.beginSync(this.#inode, time, time + takes);
-    this.#machine.onBlock(this.#path, { from: time, to: time + takes });
     this.#lifetime.block(takes);
   }
 

@@ -18,6 +18,13 @@ export const DISK_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'disks: a sick node works for its peers': [
     ['cluster/control/peers.ts', 'problem !== null', 'false'],
   ],
+  'disks: the sync of a directory blocks': [
+    [
+      'base/disk/task.ts',
+      '  return (resume) => disk.syncD',
+      '  disk.syncDirectory(path);\n  return (resume) => disk.syncD',
+    ],
+  ],
   'disks: a read waits for the sick disk': [
     [
       'replication/replica/replica.ts',

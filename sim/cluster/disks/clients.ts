@@ -9,9 +9,6 @@ const QUICK_MS = 150;
 /** A sick node gives some answer within this time. */
 const REFUSAL_MS = 8000;
 
-/** The syncs that may block a process: for a new database, a copy, or an undo. */
-const MAY_BLOCK = /\/databases$|\/snapshots\b|\/history\b/;
-
 const SLEEPERS = ['sleeper1', 'sleeper2'] as const;
 
 /** Whether the node's own state lets `/readyz` succeed. */
@@ -24,21 +21,11 @@ export class DiskClients {
   readonly cluster: Cluster;
   readonly #busy: readonly string[];
   readonly #acknowledged: { readonly name: string; readonly id: number }[] = [];
-  /** When each machine's process was blocked by one of `MAY_BLOCK`. */
-  readonly #blocks: { readonly machine: Machine; readonly from: number; readonly to: number }[] =
-    [];
   #lastId = 0;
 
   constructor(cluster: Cluster) {
     this.cluster = cluster;
     this.#busy = ['main', 'busy', ...(cluster.world.plan.hasChains ? ['chain'] : [])];
-    for (const machine of cluster.members)
-      machine.disk.onBlock = (path, span): void => {
-        const crawls = machine.disk.condition.slowFactor > 1;
-        // A node that knows that its disk hangs must not touch it.
-        if ((crawls || isReady(machine)) && MAY_BLOCK.test(path))
-          this.#blocks.push({ machine, ...span });
-      };
   }
 
   async setUp(): Promise<void> {
@@ -84,19 +71,6 @@ export class DiskClients {
     await this.#expectCatalog(sick);
   }
 
-  /** The databases and the catalog answer quickly through all nodes but one that is blocked. */
-  async expectServiceWithout(blocked: Machine): Promise<void> {
-    const others = this.cluster.members.filter((one) => one !== blocked);
-    for (const name of this.#busy)
-      await Promise.all(others.map((one) => this.expectUse(one, name)));
-    await this.#expectCatalog(blocked);
-  }
-
-  /** Whether a sync that may block a machine's process does so until `endMs`. */
-  isBlockedUntil(machine: Machine, endMs: number): boolean {
-    return this.#blocks.some((block) => block.machine === machine && block.to >= endMs);
-  }
-
   /** A database wakes without the sick node, even if that node is asked first. */
   async expectWakes(sick: Machine): Promise<void> {
     await this.#expectAnswer(sick, SLEEPERS[0]);
@@ -129,18 +103,8 @@ export class DiskClients {
     const { world } = this.cluster;
     const startMs = world.now;
     await this.expectDone(machine, what, run);
-    const ms = Math.round(this.unblockedMs(machine, startMs));
+    const ms = Math.round(world.now - startMs);
     if (ms > QUICK_MS) world.violate('disks', `${what} at ${machine.id} takes ${ms} ms`);
-  }
-
-  /** Returns the time since `startMs`, without the syncs that may block the machine's process. */
-  unblockedMs(machine: Machine, startMs: number): number {
-    const { now } = this.cluster.world;
-    const blockedMs = this.#blocks
-      .filter((block) => block.machine === machine)
-      .map(({ from, to }) => Math.min(to, now) - Math.max(from, startMs))
-      .reduce((sum, ms) => sum + Math.max(0, ms), 0);
-    return now - startMs - blockedMs;
   }
 
   async expectDone(

@@ -1,6 +1,6 @@
 /** Requests for which a node chooses another one. None may fail because that one is sick. */
 
-import type { Machine, Running } from '../machine.ts';
+import type { Machine } from '../machine.ts';
 import type { DiskClients } from './clients.ts';
 
 /** A node outside a chain asks a random member, so it takes several reads to meet each. */
@@ -41,23 +41,12 @@ async function expectChains(clients: DiskClients, sick: Machine): Promise<void> 
     for (const machine of clients.cluster.members)
       for (let count = 0; count < CHAIN_READS; count++)
         await clients.expectQuick(machine, `read ${name}`, (one) => clients.read(one, name));
-    if (sick.disk.condition.slowFactor > 1) await expectSlowWrite(clients, sick, name);
+    // A write waits for a member that crawls.
+    if (sick.disk.condition.slowFactor > 1)
+      await clients.expectDone(clients.wellBeside(sick), `write ${name}`, (one) =>
+        clients.append(one, name),
+      );
   }
-}
-
-/** A write waits for the crawling member. It may fail only if that one was blocked meanwhile. */
-async function expectSlowWrite(clients: DiskClients, sick: Machine, name: string): Promise<void> {
-  const { cluster } = clients;
-  const { world } = cluster;
-  const what = `write ${name}`;
-  const run = (running: Running): Promise<void> => clients.append(running, name);
-  const startMs = world.now;
-  const answer = await cluster.ask(clients.wellBeside(sick), { client: 'check', what, run });
-  if (answer.kind === 'done') return;
-  if (!clients.isBlockedUntil(sick, startMs))
-    world.violate('disks', `${what}: ${JSON.stringify(answer)}`);
-  world.count('chain write repeated');
-  await clients.expectDone(clients.wellBeside(sick), what, run);
 }
 
 /** The sick node has a copy, and is the last leader that the node without one has heard of. */

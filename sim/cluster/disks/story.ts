@@ -6,7 +6,7 @@
 import { must } from '../../../src/base/pure/assert.ts';
 import { Application } from '../application.ts';
 import type { Cluster } from '../cluster.ts';
-import type { Machine } from '../machine.ts';
+import type { Machine, Running } from '../machine.ts';
 import type { DiskTrouble } from '../plan.ts';
 import { DiskClients, isReady } from './clients.ts';
 import { expectDetours, prepareDetours } from './detours.ts';
@@ -34,7 +34,7 @@ export async function tellDisks(cluster: Cluster): Promise<void> {
   await world.sleep(5000 + world.drawFor('trouble').below(2000));
   world.note('fault', `${trouble.kind} of ${trouble.of}`);
   world.count(`${trouble.kind} of ${trouble.of}`);
-  if (trouble.kind === 'stall' || trouble.of === 'all') await expectCalm(cluster, trouble);
+  if (trouble.kind === 'stall' || trouble.of === 'all') await expectCalm(clients, trouble);
   else await expectHandOver(clients, await victimOf(cluster, trouble), trouble.kind);
   for (const { disk } of cluster.members) disk.condition.slowFactor = 1;
   world.violate('disks', await world.eventually(RETURN_MS, () => unready(cluster.members)));
@@ -62,15 +62,11 @@ async function expectHandOver(
   const { world, members } = clients.cluster;
   const others = members.filter((one) => one !== sick);
   await prepareDetours(clients, sick);
-  const startMs = world.now;
-  const endMs = startMs + HAND_OVER_MS[kind] + AFTERWARDS_MS;
+  const endMs = world.now + HAND_OVER_MS[kind] + AFTERWARDS_MS;
   world.note('fault', `the disk of ${sick.id}`);
   if (kind === 'hang') sick.disk.condition.hangUntil = endMs;
   else sick.disk.condition.slowFactor = CRAWL_FACTOR;
   await world.sleep(HAND_OVER_MS[kind]);
-  if (clients.isBlockedUntil(sick, endMs)) return expectReplacement(clients, sick, endMs);
-  while (Math.round(clients.unblockedMs(sick, startMs)) < HAND_OVER_MS[kind])
-    await world.sleep(100);
   await clients.expectService(sick);
   await clients.expectWakes(sick);
   const noSuccessor = (): string | null =>
@@ -91,28 +87,11 @@ async function expectHandOver(
   await world.sleep(Math.max(0, endMs - world.now));
 }
 
-/** The hang has blocked the whole process, so the others replace it like a node that is down. */
-async function expectReplacement(
-  clients: DiskClients,
-  blocked: Machine,
-  endMs: number,
-): Promise<void> {
-  const { world, members } = clients.cluster;
-  const others = members.filter((one) => one !== blocked);
-  world.count('blocked process');
-  const noSuccessor = (): string | null =>
-    others.some(isActive) ? null : 'no other node has the application';
-  world.violate('disks', await world.eventually(RETURN_MS, noSuccessor));
-  for (; world.now < endMs - 2000; await world.sleep(2000)) {
-    world.violate('disks', unready(others));
-    await clients.expectServiceWithout(blocked);
-  }
-  await world.sleep(Math.max(0, endMs - world.now));
-}
-
 /** No disk is worse than the others, so all nodes stay ready and `main` keeps its leader. */
-async function expectCalm(cluster: Cluster, trouble: DiskTrouble): Promise<void> {
+async function expectCalm(clients: DiskClients, trouble: DiskTrouble): Promise<void> {
+  const { cluster } = clients;
   const { world, members } = cluster;
+  await clients.create('doomed', {});
   const terms = (): string => members.map((one) => one.running?.node.database.status().term).join();
   const before = terms();
   const endMs = world.now + CALM_TROUBLE_MS;
@@ -121,8 +100,23 @@ async function expectCalm(cluster: Cluster, trouble: DiskTrouble): Promise<void>
     if (trouble.kind === 'crawl') disk.condition.slowFactor = CRAWL_FACTOR / 2;
   }
   if (trouble.kind === 'stall') stallInSyncs(await victimOf(cluster, trouble), endMs);
+  const changing = trouble.kind === 'crawl' ? changeDatabases(cluster) : null;
   for (; world.now < endMs; await world.sleep(250)) world.violate('disks', unready(members));
   if (terms() !== before) world.violate('disks', `the terms went from ${before} to ${terms()}`);
+  for (const { disk } of members) disk.condition.slowFactor = 1;
+  await changing;
+}
+
+/** Makes every node create, copy and delete files. On slow disks, these requests may time out. */
+async function changeDatabases(cluster: Cluster): Promise<void> {
+  const draw = cluster.world.drawFor('operator');
+  const ask = (what: string, run: (running: Running) => Promise<unknown>): Promise<unknown> =>
+    cluster.ask(cluster.any(draw), { client: 'operator', what, run });
+  await Promise.all([
+    ask('create', ({ db }) => db.databases.create('created')),
+    ask('fork', ({ db }) => db.databases.fork('busy', 'forked')),
+    ask('drop', ({ db }) => db.databases.drop('doomed')),
+  ]);
 }
 
 /** The process gets no CPU whenever it has begun a sync, so that each one seems to take long. */

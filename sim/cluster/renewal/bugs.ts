@@ -45,7 +45,11 @@ export const RENEWAL_BUGS: Readonly<Record<string, readonly Edit[]>> = {
     [EXCHANGE, "this.#presenceOf(one) === 'present'", 'false'],
   ],
   'past: return: a database that returns leaves its old file behind': [
-    ['cluster/local/database-node.ts', 'opened().history.reinstate(group, place.directory);', ''],
+    [
+      'cluster/local/database-node.ts',
+      'await finished(opened().history.reinstate(group, place.directory));',
+      '',
+    ],
   ],
   'past: leftovers: they are deleted unasked': [
     [EXCHANGE, '(await this.handOver.give(group)) &&', ''],

@@ -3,6 +3,7 @@
  * three nodes have it.
  */
 
+import type { Task } from '../../../src/base/disk/task.ts';
 import { OVERDUE_MS } from '../../../src/cluster/background/reports.ts';
 import { DatabaseNode } from '../../../src/cluster/local/database-node.ts';
 import { PastReceiver } from '../../../src/cluster/past/receiver.ts';
@@ -175,8 +176,8 @@ async function afterMoveOfOldRelease(
   const fetch = Reflect.get(PastReceiver.prototype, 'fetch');
   const discardPast = Reflect.get(DatabaseNode.prototype, 'discardPast');
   PastReceiver.prototype.fetch = () => Promise.resolve({ kind: 'complete' });
-  DatabaseNode.prototype.discardPast = function (this: DatabaseNode, group): void {
-    this.history.retire(group, `${DATA}/databases/${group}`);
+  DatabaseNode.prototype.discardPast = function (this: DatabaseNode, group): Task<void> {
+    return this.history.retire(group, `${DATA}/databases/${group}`);
   };
   try {
     const former = [first, await past.add(), await past.add()];

@@ -1,5 +1,6 @@
 /** The steps and the checks of `mishaps.ts`. */
 
+import { finished } from '../../../src/base/disk/task.ts';
 import { must } from '../../../src/base/pure/assert.ts';
 import { decodeText } from '../../../src/base/pure/bytes.ts';
 import type { GroupId, NodeId } from '../../../src/base/pure/ids.ts';
@@ -111,7 +112,7 @@ export class SolePast implements Disposable {
 
   /** Deletes a machine's history unnoticed, so that `checkStates` depends on the others. */
   forget(machine: Machine): Promise<void> {
-    return this.inside(machine, ({ history }) => history.discard(this.group));
+    return this.inside(machine, ({ history }) => finished(history.discard(this.group)));
   }
 
   partsOf({ id, running }: Machine): ClusterParts {

@@ -9,7 +9,7 @@ const UNDOS = 'cluster/history/undos.ts';
 /** The edits of each bug, by its name. */
 export const SPACE_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'space: an undo gives way to the limit': [
-    [STORE, '    this.#setUndo(kept, undo);\n', ''],
+    [STORE, 'kept.undo = undo;\n    kept.reservedAt', 'kept.reservedAt'],
     [STORE, "return kept.undo === null ? 'kept' : 'reserved';", "return 'reserved';"],
   ],
   'space: a restore promises an undo without room': [

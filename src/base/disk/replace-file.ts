@@ -1,4 +1,5 @@
 import type { Disk } from './disk.ts';
+import { directorySynced, synced, type Task } from './task.ts';
 
 /** Replaces the contents of `path` atomically and durably. Returns the new size. */
 export function replaceFile(
@@ -22,6 +23,21 @@ export function replaceFile(
   disk.rename(temporary, path);
   disk.syncDirectory(parentOf(path));
   return size;
+}
+
+/** Like `replaceFile`, but its syncs do not block. Calls for one path must not overlap. */
+export function* replaceFileSoon(disk: Disk, path: string, bytes: Uint8Array): Task<void> {
+  const temporary = `${path}.tmp`;
+  if (disk.exists(temporary)) disk.remove(temporary);
+  const file = disk.open(temporary, 'create');
+  try {
+    file.write(bytes, 0);
+    yield synced(file);
+  } finally {
+    file.close();
+  }
+  disk.rename(temporary, path);
+  yield directorySynced(disk, parentOf(path));
 }
 
 /** Returns the parent directory of a path. */

@@ -1,5 +1,5 @@
 import type { Clock } from '../pure/clock.ts';
-import type { DiskFile, SyncDone } from './disk.ts';
+import type { Disk, DiskFile, SyncDone } from './disk.ts';
 import type { Cancellation } from './hash-file.ts';
 
 /** Starts an asynchronous operation and calls `resume` later, with an error or null. */
@@ -57,6 +57,11 @@ export function pause(clock: Clock): Wait {
 /** Waits until what was written to `file` is durable. */
 export function synced(file: DiskFile): Wait {
   return (resume) => file.syncSoon(resume);
+}
+
+/** Waits until the names in a directory are durable. */
+export function directorySynced(disk: Disk, path: string): Wait {
+  return (resume) => disk.syncDirectorySoon(path, resume);
 }
 
 /** Runs tasks one at a time. */

@@ -3,6 +3,7 @@
  * keeps it is enough.
  */
 
+import { finished } from '../../base/disk/task.ts';
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { DroppedDatabase } from '../../base/pure/history.ts';
@@ -148,6 +149,7 @@ export class Undos {
       const bytes = database.status().databaseBytes;
       const reason = history.reserve(group, { kind, index, bytes });
       if (reason !== null) return { kind: 'refused', reason };
+      await finished(history.syncNames());
       // The entries since the checkpoint may have given way already.
       if (history.reachFrom(group, index) < recorder.last.index)
         await checkpoint(this.#parts, group);

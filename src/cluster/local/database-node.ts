@@ -1,3 +1,4 @@
+import { finished, type Task } from '../../base/disk/task.ts';
 import { must } from '../../base/pure/assert.ts';
 import { decodeText, encodeText, NO_BYTES } from '../../base/pure/bytes.ts';
 import { WaitingCaller } from '../../base/pure/caller.ts';
@@ -166,16 +167,14 @@ export class DatabaseNode {
           const given = stored ?? opened().#limits.get(group) ?? DEFAULT_SETTINGS;
           return records && !given.changes ? { ...given, changes: true } : given;
         };
-        opened().history.reinstate(group, place.directory);
+        await finished(opened().history.reinstate(group, place.directory));
         const past = opened().#pastOf(group, place.directory);
         const machine = await openDatabase({ ...place, ...common, ...past, limits });
         machines.set(group, machine);
         return machine;
       },
-      beforeRemoval: (group, directory, hasMoved) => {
-        if (hasMoved) opened().discardPast(group);
-        else opened().history.retire(group, directory);
-      },
+      beforeRemoval: (group, directory, hasMoved) =>
+        hasMoved ? opened().discardPast(group) : opened().history.retire(group, directory),
       events: {
         onEntered: (group) => {
           events.onEntered(opened().#assemble(group));
@@ -421,9 +420,9 @@ export class DatabaseNode {
   }
 
   /** Deletes the past of a group. Other nodes must have taken it over. */
-  discardPast(group: GroupId): void {
-    this.history.discard(group);
+  *discardPast(group: GroupId): Task<void> {
     this.formerChanges.discard(group);
+    yield* this.history.discard(group);
   }
 
   isVacating(group: GroupId): boolean {

@@ -42,7 +42,7 @@ export function databaseStatus(parts: StatusParts): DatabaseStatus {
     databasePath:
       replica === null || machine === null
         ? ''
-        : `${node.storage.directory.databasePath(replica.group)}/main.db`,
+        : `${node.storage.directory.databaseLocation(replica.group)}/main.db`,
     databaseBytes: machine?.bytes ?? 0,
     changedIndex: machine?.changedIndex ?? 0,
     // Always 0, because commits are written to the replicated log instead of SQLite's WAL file.

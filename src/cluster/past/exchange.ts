@@ -4,6 +4,7 @@
  * it has. All of that follows from the catalog and the files, so a restart needs no other record.
  */
 
+import { finished } from '../../base/disk/task.ts';
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
 import type { Timer } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
@@ -168,7 +169,7 @@ export class PastExchange {
     if (hasCopy() ? !isLeaving || !records : !hasFiles) return DONE;
     if (keepers.kind === 'all' && keepers.moving.includes(node.incarnation))
       return { kind: 'waiting', reason: 'the database is moving' };
-    if ((await this.handOver.give(group)) && !hasCopy()) node.discardPast(group);
+    if ((await this.handOver.give(group)) && !hasCopy()) await finished(node.discardPast(group));
     return DONE;
   }
 
@@ -209,8 +210,13 @@ export class PastExchange {
       case 'unkept':
         this.report.onUnkept(question);
         return json(null);
-      case 'standing':
-        return json(this.#parts.node.history.standingOf(question.group));
+      case 'standing': {
+        const { history } = this.#parts.node;
+        const standing = history.standingOf(question.group);
+        // The asking node may delete its undo if this one has it.
+        if (standing === 'reserved') await finished(history.syncNames());
+        return json(standing);
+      }
       case 'leaving':
         return json(await this.#remaining());
     }

@@ -3,6 +3,7 @@
  * it gets its name, so after a crash the next attempt continues with the rest.
  */
 
+import { finished } from '../../base/disk/task.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
 import { HistoryFile } from '../../database/history/history-file.ts';
@@ -67,6 +68,9 @@ export class PastFetch {
       await this.#fetchChanges();
       await this.#fetchSegments();
     } else await this.#fetchEnded();
+    // The giver deletes its part when it gets the outcome.
+    await finished(this.#parts.node.history.syncNames());
+    await this.#parts.node.formerChanges.syncNames();
     return this.#outcomeFor(giver);
   }
 
@@ -198,7 +202,8 @@ export class PastFetch {
   async #fetchLastEntries({ node, end }: NodeOffer, { seal }: LastState): Promise<void> {
     const from = Math.min(this.#own.end, (seal ?? end) - 1);
     using file = await this.#download(node, { kind: 'entries', from, to: end });
-    this.#parts.node.history.adoptEnd(this.#own.record.id, { entries: file.path, base: null });
+    const { history: store } = this.#parts.node;
+    await finished(store.adoptEnd(this.#own.record.id, { entries: file.path, base: null }));
     await this.#takeInventory();
     await this.#fetchSegments();
   }
@@ -224,7 +229,7 @@ export class PastFetch {
     // What this node has recorded depends on the `main.db` that goes. As segments, it does not.
     for (const range of cutIntoSegments(this.#own.recorded.intervals, store.fileLimitsOf(id)))
       await this.#unlessDamaged(self, () => this.#copy(self, range));
-    store.adoptEnd(id, { entries: entries.path, base });
+    await finished(store.adoptEnd(id, { entries: entries.path, base }));
     // At once, or the limit could take the new files.
     if (undo !== null) this.#refusal = store.reserve(id, { kind: undo, index, bytes });
     await this.#takeInventory();

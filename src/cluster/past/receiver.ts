@@ -70,7 +70,7 @@ export class PastReceiver {
   async #attempt(group: GroupId, giver: NodeId | null): Promise<FetchOutcome> {
     const record = this.#keptRecord(group);
     if (record === null) return NO_KEEPER;
-    // A fetch syncs on the main thread, so a sick disk would block the node.
+    // The giver should not wait for a sick disk, or rely on it.
     refuseIfSick(this.#parts.node);
     this.#overtaken.delete(group);
     const own = await PastInventory.take(this.#parts, record);

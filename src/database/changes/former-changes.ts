@@ -4,6 +4,9 @@
  * named after the entry at which it ends. Reads also see the saved changes beside the database.
  */
 
+import { DirtyDirectories } from '../../base/disk/dirty-directories.ts';
+import { parentOf } from '../../base/disk/replace-file.ts';
+import { finished } from '../../base/disk/task.ts';
 import { isExpired } from '../../base/pure/clock.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
@@ -40,12 +43,14 @@ export class FormerChanges {
   readonly #place: FormerChangesPlace;
   /** The folders of each group. A sweep moves the groups that it visits to the end. */
   readonly #folders = new Map<GroupId, Set<string>>();
+  readonly #dirty: DirtyDirectories;
   #sweepAt = 0;
 
   /** The folder `place.path` is created with the first file. @throws {QuorliteError} `disk` */
   constructor(place: FormerChangesPlace) {
     const { disk, path } = place;
     this.#place = place;
+    this.#dirty = new DirtyDirectories(disk, place.clock);
     for (const name of disk.exists(path) ? disk.list(path) : [])
       if (/^\d+-\d+$/.test(name)) this.#add(Number.parseInt(name, 10), `${path}/${name}`);
   }
@@ -67,7 +72,8 @@ export class FormerChanges {
       if (mayLack === this.mayLack(group)) return;
       if (mayLack) disk.open(path, 'create').close();
       else disk.remove(path);
-      disk.syncDirectory(directoryOf(group));
+      this.#dirty.add(directoryOf(group));
+      this.#syncSoon();
     } catch (error) {
       logger.warn?.('Cannot note which changes this node has', { group, reason: messageOf(error) });
     }
@@ -82,6 +88,18 @@ export class FormerChanges {
     this.#fill({ group, through: to }, (folder) =>
       this.#place.disk.rename(source, changeFilePath(folder, from)),
     );
+  }
+
+  /** Makes durable what was adopted or kept. @throws {QuorliteError} `disk` */
+  syncNames(): Promise<void> {
+    return finished(this.#dirty.sync());
+  }
+
+  /** Starts a sync. If it fails, the next one repeats it. */
+  #syncSoon(): void {
+    this.syncNames().catch((error: unknown) => {
+      this.#place.logger.warn?.('Cannot sync earlier changes', { reason: messageOf(error) });
+    });
   }
 
   /** Deletes the folders of a group that other nodes keep from now on. */
@@ -121,7 +139,8 @@ export class FormerChanges {
     disk.makeDirectory(folder);
     this.#add(group, folder);
     move(folder);
-    for (const one of [folder, path, path.slice(0, path.lastIndexOf('/'))]) disk.syncDirectory(one);
+    for (const one of [folder, path, parentOf(path)]) this.#dirty.add(one);
+    this.#syncSoon();
   }
 
   /**

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { MemoryDisk } from '../../base/disk/memory-disk.ts';
+import { finished } from '../../base/disk/task.ts';
 import { silentLogger } from '../../base/pure/logger.ts';
 import { ManualClock } from '../../base/pure/manual-clock.ts';
 import type { MainFile } from '../../sqlite/pages/main-file.ts';
@@ -65,7 +66,7 @@ test('openRetired() gives a whole state wherever a removal interrupts a checkpoi
     });
     const point = { index: 0, clockMs: 1, digest: '0'.repeat(32), settings: 0 };
     store.append(7, encodeEntries(point, { ...point, index: 1 }, []));
-    store.retire(7, DIRECTORY);
+    void finished(store.retire(7, DIRECTORY));
     const opened = Promise.all([openRetired(store, 7), openRetired(store, 7)]);
     for (let turn = 0; turn < 50; turn++) {
       diskClock.drain();

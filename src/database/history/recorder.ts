@@ -1,4 +1,4 @@
-import { pause, type Task } from '../../base/disk/task.ts';
+import { finished, pause, type Task, TaskMutex } from '../../base/disk/task.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { type BaseFile, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { BodyWriter } from '../../sqlite/pages/body.ts';
@@ -39,7 +39,11 @@ export class Recorder {
   readonly main: MainFile;
   /** The state after the last applied entry. */
   last: State;
+  /** Resolves when the entries up to the last seal are durable, or were given up. */
+  sealSynced: Promise<void> = Promise.resolve();
   readonly #store: HistoryStore;
+  /** Keeps one sync from skipping a file that another has only begun to sync. */
+  readonly #syncing: TaskMutex;
   /** The state before the entries in `#pending`. */
   #flushed: Point;
   /** These share their bytes with the log. */
@@ -48,6 +52,7 @@ export class Recorder {
 
   constructor(store: HistoryStore, group: GroupId, main: MainFile) {
     [this.#store, this.group, this.main] = [store, group, main];
+    this.#syncing = new TaskMutex(store.options.clock);
     this.last = stateOf(main.mark).start;
     this.#flushed = this.last;
     main.beforeChange = (change) => this.#save(change);
@@ -64,7 +69,7 @@ export class Recorder {
     this.last = state;
     if (this.#bytes >= BLOCK_BYTES || isUrgent || isFirst) this.flush();
     // The log is deleted next, and no checkpoint comes before that.
-    if (isUrgent && state.header?.isSealed === true) this.#store.syncNow(this.group);
+    if (isUrgent && state.header?.isSealed === true) this.sealSynced = finished(this.#sync());
   }
 
   /** Continues after a snapshot has replaced the database. */
@@ -91,7 +96,15 @@ export class Recorder {
     if (!this.#store.records(this.group)) return;
     try {
       yield* this.#saveUndo(change);
-      yield* this.#store.sync(this.group);
+      yield* this.#sync();
+    } catch (error) {
+      this.#store.giveUp(this.group, error);
+    }
+  }
+
+  *#sync(): Task<void> {
+    try {
+      yield* this.#syncing.pass(() => this.#store.sync(this.group));
     } catch (error) {
       this.#store.giveUp(this.group, error);
     }

@@ -5,14 +5,17 @@
  * fail: after any error, the node gives up the history of that database and begins anew.
  */
 
+import { DirtyDirectories } from '../../base/disk/dirty-directories.ts';
 import type { Disk } from '../../base/disk/disk.ts';
 import { FREE_BYTES } from '../../base/disk/free-space.ts';
-import { synced, type Task, TaskMutex } from '../../base/disk/task.ts';
+import { parentOf } from '../../base/disk/replace-file.ts';
+import { directorySynced, synced, type Task, TaskMutex } from '../../base/disk/task.ts';
 import { type Clock, isExpired, type Timer } from '../../base/pure/clock.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { Index } from '../../replication/raft/entry.ts';
+import { moved } from '../state/failure.ts';
 import type { Checkpoint } from './block.ts';
 import {
   bytesOf,
@@ -128,6 +131,7 @@ export class HistoryStore {
   readonly options: HistoryStoreOptions;
   /** Held while the files of a removed database are opened, which may complete a checkpoint. */
   readonly opening: TaskMutex;
+  readonly #dirty: DirtyDirectories;
   readonly #groups = new Map<GroupId, Kept>();
   /** The groups that the present round of sweeps has yet to visit. */
   #unswept: GroupId[] = [];
@@ -144,6 +148,9 @@ export class HistoryStore {
     const { disk, path } = options;
     this.options = options;
     this.opening = new TaskMutex(options.clock);
+    this.#dirty = new DirtyDirectories(disk, options.clock);
+    // A process that was killed may have left unsynced names.
+    if (disk.exists(path)) this.#dirty.add(path);
     for (const name of disk.exists(path) ? disk.list(path) : []) {
       const [, owner, index, kind] = MARKER.exec(name) ?? [];
       if (kind === 'undo' || kind === 'load')
@@ -194,7 +201,7 @@ export class HistoryStore {
     if (!disk.exists(path)) this.#makeFolder();
     if (this.segments(group).some(({ from, to }) => from === range.from && to === range.to)) return;
     disk.rename(source, this.#segmentPath(group, range));
-    disk.syncDirectory(path);
+    this.#dirty.add(path);
     const { bytes } = this.#addSegment(group, range).summary;
     // That visits all groups, so the next sweep accounts for a small file.
     if (bytes >= this.fileLimitsOf(group).bytes / 4) this.#makeRoom();
@@ -211,25 +218,35 @@ export class HistoryStore {
   }
 
   /** Takes the end of a group that was dropped or replaced. @throws {QuorliteError} `disk` */
-  adoptEnd(group: GroupId, { entries, base }: FetchedEnd): void {
+  *adoptEnd(group: GroupId, { entries, base }: FetchedEnd): Task<void> {
     const { disk, path } = this.options;
-    const kept = this.#keptOf(group);
-    if (base !== null) {
-      this.#setUndo(kept, null);
-      for (const file of kept.files.filter(({ segment }) => segment === null))
-        this.#drop(kept, file);
-      for (const kind of RETIRED_KINDS.toReversed()) this.#remove(`${path}/${group}.${kind}`);
-      // After a crash, no old file may stand beside a new one, and no state beside a missing `db`.
-      for (const kind of ['db', 'state'] as const) {
-        disk.syncDirectory(path);
-        disk.rename(base[kind], `${path}/${group}.${kind}`);
-      }
-      kept.retiredBytes = this.#sizeOf(`${path}/${group}.db`);
-    }
+    if (base !== null) yield* this.opening.pass(() => this.#replaceBase(group, base));
     const file = new HistoryFile(disk, this.#nextPath(group));
     disk.rename(entries, file.path);
-    disk.syncDirectory(path);
-    kept.files.push(file);
+    this.#dirty.add(path);
+    this.#keptOf(group).files.push(file);
+  }
+
+  *#replaceBase(group: GroupId, base: NonNullable<FetchedEnd['base']>): Task<void> {
+    const { disk, path } = this.options;
+    // The segments must be durable before the files go from which they were cut.
+    yield* this.syncNames();
+    const kept = this.#keptOf(group);
+    this.#setUndo(kept, null);
+    for (const file of kept.files.filter(({ segment }) => segment === null)) this.#drop(kept, file);
+    for (const kind of RETIRED_KINDS.toReversed()) this.#remove(`${path}/${group}.${kind}`);
+    // After a crash, no old file may stand beside a new one, and no state beside a missing `db`.
+    for (const kind of ['db', 'state'] as const) {
+      yield directorySynced(disk, path);
+      if (this.#isClosed || this.#groups.get(group) !== kept) throw moved();
+      disk.rename(base[kind], `${path}/${group}.${kind}`);
+    }
+    kept.retiredBytes = this.#sizeOf(`${path}/${group}.db`);
+  }
+
+  /** Makes durable what was adopted or reserved. @throws {QuorliteError} `disk` */
+  syncNames(): Task<void> {
+    return this.#dirty.sync();
   }
 
   /** Appends a block, but does not sync it. */
@@ -265,26 +282,10 @@ export class HistoryStore {
         file.close();
       }
     }
-    if (this.#groups.has(group)) yield (resume) => disk.syncDirectorySoon(path, resume);
-  }
-
-  /** The same, but it blocks, and gives the history up after an error. */
-  syncNow(group: GroupId): void {
-    const { disk, path } = this.options;
-    const unsynced = this.#groups.get(group)?.unsynced ?? new Set();
-    try {
-      for (const kept of unsynced) {
-        const file = disk.open(kept.path, 'existing');
-        try {
-          file.sync();
-        } finally {
-          file.close();
-        }
-      }
-      if (unsynced.size > 0) disk.syncDirectory(path);
-    } catch (error) {
-      this.giveUp(group, error);
-    }
+    if (!this.#groups.has(group)) return;
+    yield directorySynced(disk, path);
+    // The folder itself may be new.
+    yield* this.syncNames();
   }
 
   /** Reads the files that an earlier process has left, so that `blocks` can skip them at once. */
@@ -331,8 +332,8 @@ export class HistoryStore {
   }
 
   /**
-   * Makes sure that the last state of a group outlasts its end by its window, also across a
-   * restart. Returns why there is no room for that, or null. @throws {QuorliteError} `disk`
+   * Makes sure that the last state of a group outlasts its end by its window, and after `syncNames`
+   * also a crash. Returns why there is no room for that, or null. @throws {QuorliteError} `disk`
    */
   reserve(group: GroupId, asked: Undo): string | null {
     const { disk, clock, path } = this.options;
@@ -347,9 +348,13 @@ export class HistoryStore {
     const lack = undo.bytes === 0 ? null : lackOfRoom({ ...kept, undo }, others, this.#space());
     if (lack !== null) return lack;
     const marker = this.#markerOf(group, undo);
+    const earlier = kept.undo && this.#markerOf(group, kept.undo);
+    // With a rename, a crash leaves one of the two markers.
+    if (earlier !== null && earlier !== marker && disk.exists(earlier))
+      disk.rename(earlier, marker);
     if (!disk.exists(marker)) disk.open(marker, 'create').close();
-    disk.syncDirectory(path);
-    this.#setUndo(kept, undo);
+    this.#dirty.add(path);
+    kept.undo = undo;
     kept.reservedAt = clock.now();
     return null;
   }
@@ -365,17 +370,19 @@ export class HistoryStore {
   }
 
   /** Takes over the files of a database that is being removed from `directory`. */
-  retire(group: GroupId, directory: string): void {
+  *retire(group: GroupId, directory: string): Task<void> {
     const { disk, path } = this.options;
     const kept = this.#groups.get(group);
     const kinds = RETIRED_KINDS.filter((kind) => disk.exists(`${directory}/main.${kind}`));
-    if (kept === undefined || kinds.length === 0) return;
+    if (kept === undefined || !disk.exists(directory)) return;
     try {
       if (!this.records(group)) return this.#clear(group);
-      for (const kind of kinds)
+      for (const kind of kinds) {
         disk.rename(`${directory}/main.${kind}`, `${path}/${group}.${kind}`);
-      kept.retiredBytes = this.#sizeOf(`${path}/${group}.db`);
-      disk.syncDirectory(path);
+        this.#dirty.add(path);
+      }
+      if (kinds.length > 0) kept.retiredBytes = this.#sizeOf(`${path}/${group}.db`);
+      yield* this.syncNames();
     } catch (error) {
       this.giveUp(group, error);
     }
@@ -385,15 +392,15 @@ export class HistoryStore {
    * Gives a database that comes back to this node the files that release 0.4 has kept. The
    * copy that replaces them then adds its undo blocks, so the earlier history stays usable.
    */
-  reinstate(group: GroupId, directory: string): void {
+  *reinstate(group: GroupId, directory: string): Task<void> {
     const { disk, path } = this.options;
     const kept = this.#groups.get(group);
     if (kept === undefined || kept.retiredBytes === null) return;
     for (const kind of RETIRED_KINDS.filter((one) => disk.exists(`${path}/${group}.${one}`)))
       disk.rename(`${path}/${group}.${kind}`, `${directory}/main.${kind}`);
     kept.retiredBytes = null;
-    disk.syncDirectory(directory);
-    disk.syncDirectory(path);
+    yield directorySynced(disk, directory);
+    yield directorySynced(disk, path);
   }
 
   /** Deletes the history of a database after an error. */
@@ -406,14 +413,14 @@ export class HistoryStore {
   }
 
   /** Deletes the history of a group that other nodes keep from now on. */
-  discard(group: GroupId): void {
-    const { disk, path } = this.options;
+  *discard(group: GroupId): Task<void> {
     this.#evicted.delete(group);
     if (!this.#groups.has(group)) return;
     this.#clear(group);
+    this.#dirty.add(this.options.path);
     try {
       // The group may return, and its new `main.db` would not fit the old files.
-      disk.syncDirectory(path);
+      yield* this.syncNames();
     } catch (error) {
       this.options.logger.warn?.('Cannot delete old history', { reason: messageOf(error) });
     }
@@ -615,7 +622,7 @@ export class HistoryStore {
   #makeFolder(): void {
     const { disk, path } = this.options;
     disk.makeDirectory(path);
-    disk.syncDirectory(path.slice(0, path.lastIndexOf('/')));
+    this.#dirty.add(parentOf(path));
   }
 
   #sizeOf(path: string): number {

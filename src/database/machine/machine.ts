@@ -412,6 +412,7 @@ export class DatabaseMachine implements Machine {
   async close(): Promise<void> {
     this.#transaction?.abandon();
     await this.#longWork.close();
+    await this.recorder?.sealSynced;
     await this.#copies.finish();
     this.#pageSource?.close();
     this.#sqlite.close();

@@ -18,7 +18,7 @@ export interface HeadersOptions {
   readonly replica: Replica;
   readonly machine: Pick<
     DatabaseEngine,
-    'header' | 'setHeader' | 'closedBy' | 'reopen' | 'changedIndex'
+    'header' | 'setHeader' | 'closedBy' | 'reopen' | 'changedIndex' | 'recorder'
   >;
   readonly rpc: Rpc;
   readonly clock: Clock;
@@ -95,7 +95,7 @@ export class Headers {
   }
 
   #onHeader(body: Uint8Array, answer: Respond): void {
-    const { machine, replica } = this.#options;
+    const { machine } = this.#options;
     const reader = new ByteReader(body);
     const [timeoutMs, least, header] = [reader.u32(), reader.u53(), readHeader(reader)];
     const run = (): Uint8Array =>
@@ -105,8 +105,16 @@ export class Headers {
     this.#propose(reader.failed ? null : run, timeoutMs, (error, result) => {
       if (error !== null) answer(error, result);
       else if (result.length === 0) answer('not-kept: The data of the database is lost', result);
-      else answer(null, new ByteWriter(16).raw(result).u53(replica.applied).view());
+      else void this.#confirm(result, answer);
     });
+  }
+
+  /** Answers once a seal is in the history, because the catalog may then delete the log. */
+  async #confirm(revision: Uint8Array, answer: Respond): Promise<void> {
+    const { machine, replica } = this.#options;
+    const reply = new ByteWriter(16).raw(revision).u53(replica.applied).view();
+    await machine.recorder?.sealSynced;
+    answer(null, reply);
   }
 
   #propose(run: (() => Uint8Array) | null, timeoutMs: number, answer: Respond): void {

@@ -15,6 +15,7 @@ export type DatabaseEngine = Pick<
   | 'isSealed'
   | 'header'
   | 'setHeader'
+  | 'recorder'
   | 'pragmas'
   | 'changedIndex'
   | 'lastWrite'
@@ -38,6 +39,7 @@ export const NO_DATA: DatabaseEngine = {
   accepts: () => true,
   isSealed: false,
   header: null,
+  recorder: null,
   pragmas: 0,
   changedIndex: 0,
   lastWrite: 0,

@@ -2,6 +2,7 @@ import type { Disk } from '../../base/disk/disk.ts';
 import { checkFreeSpace } from '../../base/disk/free-space.ts';
 import { DirectoryLock } from '../../base/disk/lock.ts';
 import { NodeDisk } from '../../base/disk/node-disk.ts';
+import { finished, runTask, type Task } from '../../base/disk/task.ts';
 import type { ClusterSecrets } from '../../base/net/cluster-secrets.ts';
 import type { PeerTls } from '../../base/net/tls-peers.ts';
 import type { Clock } from '../../base/pure/clock.ts';
@@ -89,7 +90,7 @@ export interface OpenNodeOptions extends Participation {
   /** Opens the database of a replication group. The database's directory already exists. */
   readonly openMachine: (group: GroupId, place: MachinePlace) => Promise<Machine>;
   /** Called before the files of a group are deleted, and may move them elsewhere. */
-  readonly beforeRemoval?: (group: GroupId, directory: string, hasMoved: boolean) => void;
+  readonly beforeRemoval?: (group: GroupId, directory: string, hasMoved: boolean) => Task<void>;
   readonly events: NodeHostEvents;
   readonly journal?: StorageOptions['journal'] | undefined;
   readonly ports?: Partial<SystemPorts>;
@@ -170,6 +171,7 @@ async function open(options: OpenNodeOptions, undo: Undo): Promise<OpenedNode> {
   const machinesOf = (directory: DataDirectory): MachinePorts => {
     const machines = new Machines(
       async (group, isSettled) => {
+        await finished(directory.prepareDatabase(group));
         const place = { disk, clock, isSettled, directory: directory.claimDatabase(group) };
         return options.openMachine(group, place);
       },
@@ -228,7 +230,7 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
     calls,
     journal,
     restored: (group) => storage.restored(group),
-    ...removalOf(storage, snapshots, options),
+    ...removalOf(storage, { snapshots, undo, late }, options),
     snapshots,
     directory: storage.port,
     rememberCluster: (joined) => rememberCluster(storage, joined),
@@ -369,24 +371,28 @@ function rememberCluster({ directory, journal }: NodeStorage, cluster: ClusterId
 /** A directory goes last, because an interrupted removal is repeated while it exists. */
 function removalOf(
   { directory, journal }: NodeStorage,
-  snapshots: SnapshotStore,
+  { snapshots, undo, late }: { snapshots: SnapshotStore; undo: Undo; late: Late },
   { beforeRemoval }: HostOptions,
 ): Pick<NodePorts, 'removeGroup' | 'vacateGroup'> {
-  const removeFiles = (group: GroupId, hasMoved: boolean): void => {
+  const closing = { cancelled: false };
+  undo.defer(() => void (closing.cancelled = true));
+  function* removeFiles(group: GroupId, hasMoved: boolean): Task<void> {
     snapshots.forget(group);
-    beforeRemoval?.(group, `${directory.path}/databases/${group}`, hasMoved);
+    if (beforeRemoval !== undefined)
+      yield* beforeRemoval(group, directory.databaseLocation(group), hasMoved);
     directory.removeDatabase(group);
-  };
+  }
+  const run = (removal: Task<void>, done: () => void): void =>
+    runTask(removal, closing, ({ error }) =>
+      error === null ? done() : failLate(late, QuorliteError.from(error, 'disk')),
+    );
   return {
     removeGroup: (group) => {
-      journal.forget(group, () => removeFiles(group, false));
+      journal.forget(group, () => run(removeFiles(group, false), () => {}));
       journal.flush();
     },
     vacateGroup: (group, tombstone, done) =>
-      writeTombstone(journal, { group, tombstone }, () => {
-        removeFiles(group, true);
-        done();
-      }),
+      writeTombstone(journal, { group, tombstone }, () => run(removeFiles(group, true), done)),
   };
 }
 

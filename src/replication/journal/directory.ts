@@ -1,5 +1,6 @@
 import type { Disk } from '../../base/disk/disk.ts';
 import { parentOf, replaceFile } from '../../base/disk/replace-file.ts';
+import { directorySynced, type Task } from '../../base/disk/task.ts';
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Address, ClusterId, GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
@@ -175,6 +176,15 @@ export class DataDirectory {
       this.#disk.syncDirectory(`${this.path}/databases`);
     }
     return directory;
+  }
+
+  /** Creates the directory of a group's database, so that `claimDatabase` will not block. */
+  *prepareDatabase(group: GroupId): Task<void> {
+    const directory = this.databaseLocation(group);
+    // An empty directory may be left from an attempt whose sync failed.
+    if (this.#disk.exists(directory) && this.#disk.list(directory).length > 0) return;
+    this.#disk.makeDirectory(directory);
+    yield directorySynced(this.#disk, `${this.path}/databases`);
   }
 
   /**

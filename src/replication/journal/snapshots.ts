@@ -1,7 +1,8 @@
 import type { Disk, DiskFile } from '../../base/disk/disk.ts';
 import { checkFreeSpace } from '../../base/disk/free-space.ts';
 import { type Cancellation, type FileHash, hashFile } from '../../base/disk/hash-file.ts';
-import { replaceFile } from '../../base/disk/replace-file.ts';
+import { replaceFileSoon } from '../../base/disk/replace-file.ts';
+import { directorySynced, runTask, type Task, TaskMutex } from '../../base/disk/task.ts';
 /**
  * Snapshots are copies of a state machine, in files named by group, index, term and hash. A
  * snapshot is complete once its JSON metadata file exists, which is written last. After a crash,
@@ -59,6 +60,8 @@ export class SnapshotStore {
   readonly #unfinished = new Map<string, GroupId>();
   /** The snapshots that this process has hashed in `finish`, until `verifyUnlessNew`. */
   readonly #justHashed = new WeakSet<Snapshot>();
+  /** Held while a file gets its final name, which an identical snapshot would get too. */
+  readonly #completing: TaskMutex;
   #temporaries = 0;
 
   /** Internal. Call `SnapshotStore.open` instead. */
@@ -66,6 +69,7 @@ export class SnapshotStore {
     this.#disk = disk;
     this.#clock = clock;
     this.#directory = directory;
+    this.#completing = new TaskMutex(clock);
   }
 
   /** Opens the store and deletes any unfinished snapshot files left by a crash. */
@@ -308,7 +312,11 @@ export class SnapshotStore {
         try {
           if (hashError !== null || found === null)
             throw hashError ?? new Error('Cannot compute the hash of the snapshot file');
-          this.#complete(path, describe(found), done);
+          const offer = describe(found);
+          const completion = this.#completing.pass(() => this.#complete(path, offer));
+          runTask(completion, this.#cancellation, ({ error, result }) =>
+            error === null ? done(null, result) : fail(error),
+          );
         } catch (error) {
           fail(error);
         }
@@ -316,40 +324,33 @@ export class SnapshotStore {
     });
   }
 
-  #complete(path: string, offer: SnapshotOffer, done: SnapshotDone): void {
+  *#complete(path: string, offer: SnapshotOffer): Task<Snapshot> {
     const disk = this.#disk;
     const name = snapshotName(offer);
     const have = this.#snapshots.get(name);
     if (have !== undefined) {
       // An identical snapshot already exists. Keep it and delete the new file.
       disk.remove(path);
-      done(null, have);
-      return;
+      return have;
     }
     const base = `${this.#directory}/${name}`;
     const snapshot: Snapshot = { ...offer, path: `${base}.db` };
     if (disk.exists(`${base}.json`)) disk.remove(`${base}.json`);
     disk.rename(path, snapshot.path);
-    // The JSON file marks the snapshot as complete, so the rename must be durable first.
-    disk.syncDirectorySoon(this.#directory, (error) => {
-      if (this.#cancellation.cancelled) return;
-      if (error !== null) {
-        this.#removeIncomplete(snapshot.path);
-        done(QuorliteError.from(error, 'disk'), null);
-        return;
-      }
-      try {
-        if (!this.#unfinished.has(path))
-          throw new QuorliteError('stopping', 'Cannot store the snapshot: its group was removed');
-        replaceFile(disk, `${base}.json`, encodeSnapshot(offer));
-      } catch (failure) {
-        this.#removeIncomplete(snapshot.path);
-        done(QuorliteError.from(failure, 'disk'), null);
-        return;
-      }
-      this.#snapshots.set(name, snapshot);
-      done(null, snapshot);
-    });
+    try {
+      // The JSON file marks the snapshot as complete, so the rename must be durable first.
+      yield directorySynced(disk, this.#directory);
+      if (this.#unfinished.has(path))
+        yield* replaceFileSoon(disk, `${base}.json`, encodeSnapshot(offer));
+      if (!this.#unfinished.has(path))
+        throw new QuorliteError('stopping', 'Cannot store the snapshot: its group was removed');
+    } catch (error) {
+      this.#removeIncomplete(`${base}.json`);
+      this.#removeIncomplete(snapshot.path);
+      throw error;
+    }
+    this.#snapshots.set(name, snapshot);
+    return snapshot;
   }
 
   /** Deletes a snapshot file that could not be completed. Never throws. */
