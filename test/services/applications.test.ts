@@ -13,20 +13,21 @@ import { runTrial } from './applications/trial.ts';
 const FOLDER = process.env.APPLICATIONS ?? '';
 const GHOST = join(FOLDER, 'ghost');
 const ACTUAL = join(FOLDER, 'node_modules/@actual-app/sync-server');
-assert.ok(
-  existsSync(join(GHOST, 'node_modules')) && existsSync(ACTUAL),
+const INSTALL =
   'This test needs APPLICATIONS=FOLDER, and in that folder: npm install @actual-app/sync-server; ' +
-    'npm pack ghost; tar xf ghost-*.tgz; mv package ghost; npx pnpm --dir ghost install --prod',
-);
+  'npm pack ghost; tar xf ghost-*.tgz; mv package ghost; npx pnpm --dir ghost install --prod';
 
-for (const [name, application] of [
-  ['Ghost', ghost(GHOST)],
-  ['Actual', actual(ACTUAL)],
+for (const [name, application, installed] of [
+  ['Ghost', ghost(GHOST), join(GHOST, 'node_modules/knex')],
+  ['Actual', actual(ACTUAL), ACTUAL],
 ] as const)
   isolatedTest({
     file: import.meta.filename,
     name: `${name} keeps every acknowledged action through ten kills and three cut-offs`,
     own: 'network',
     needs: NETWORK_NEEDS,
-    scenario: () => runTrial(application),
+    scenario: () => {
+      assert.ok(existsSync(installed), INSTALL);
+      return runTrial(application);
+    },
   });
