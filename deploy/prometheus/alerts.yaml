@@ -30,6 +30,12 @@ groups:
         annotations:
           summary: 'The disk of {{ $labels.instance }} hangs, or is far slower than the others'
           runbook: docs/runbook/QuorliteDiskSick.md
+      - alert: QuorliteIdentityProblem
+        expr: quorlite_identity_problem == 1
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} has seen a second cluster or a restored disk ({{ $labels.kind }}: {{ $labels.subject }})'
+          runbook: docs/runbook/QuorliteIdentityProblem.md
       - alert: QuorliteRequestsFail
         expr: |
           sum by (instance) (rate(quorlite_http_request_duration_seconds_count{route!~"/active|/readyz|/healthz",outcome="failed"}[5m]))

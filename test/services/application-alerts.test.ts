@@ -41,7 +41,7 @@ test('each alert of the application fires in its case, and in no other', () => {
   checkRules(tests);
 });
 
-test('the alerts for the end of a certificate and for a sick disk fire at their limits', () => {
+test('the alerts for certificates, disks and identities fire at their limits', () => {
   const end = 'certificate_expiry_timestamp_seconds';
   const cases = [
     [`${end}{kind="certificate"}`, 15 * DAY_S, null],
@@ -52,6 +52,7 @@ test('the alerts for the end of a certificate and for a sick disk fire at their 
     ['disk_sick', 0, null],
     ['disk_sick', 1, 'DiskSick'],
     ['disk_wait_seconds', 11, 'DiskSick'],
+    ['identity_problem{kind="went_back",subject="n2"}', 1, 'IdentityProblem'],
   ] as const;
   checkRules(
     cases.map(([series, value, alert]) => ({
