@@ -90,9 +90,9 @@ test('what release 0.4 has left on former nodes stays readable, and is handed ov
   await using cluster = await TestCluster.start(4, OPTIONS);
   // That release fetches nothing, and a former node keeps its files.
   t.mock.method(PastReceiver.prototype, 'fetch', () => Promise.resolve({ kind: 'complete' }));
-  t.mock.method(DatabaseNode.prototype, 'discardPast', function (this: DatabaseNode, id: number) {
+  t.mock.method(DatabaseNode.prototype, 'discardPast', function* (this: DatabaseNode, id: number) {
     const directory = `${this.opened.storage.directory.path}/databases/${id}`;
-    this.history.retire(id, directory);
+    yield* this.history.retire(id, directory);
     this.formerChanges.keep(id, directory);
   });
   const first = await create(cluster.node(0), 'shop', 3);

@@ -82,8 +82,12 @@ export class TaskMutex {
       return yield* task();
     } finally {
       this.#busy = false;
-      const next = this.#waiting.shift();
-      if (next !== undefined) this.#clock.defer(() => next(null));
+      if (this.#waiting.length > 0) this.#clock.defer(() => this.#resumeNext());
     }
+  }
+
+  /** Resumes waiting tasks until one runs. A cancelled one does not take its turn. */
+  #resumeNext(): void {
+    while (!this.#busy && this.#waiting.length > 0) this.#waiting.shift()?.(null);
   }
 }

@@ -70,7 +70,7 @@ export class PastFetch {
     } else await this.#fetchEnded();
     // The giver deletes its part when it gets the outcome.
     await finished(this.#parts.node.history.syncNames());
-    await this.#parts.node.formerChanges.syncNames();
+    await this.#parts.node.formerChanges.syncNames(id);
     return this.#outcomeFor(giver);
   }
 

@@ -13,6 +13,7 @@ import {
   recordedIn,
   usableSegments,
 } from '../../database/history/segments.ts';
+import { moved } from '../../database/state/failure.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { peekState } from '../../sqlite/pages/state-record.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
@@ -60,6 +61,7 @@ export class PastInventory {
     if (endedMs !== null && disk.exists(`${path}/${group}.state.next`))
       (await openRetired(store, group))[Symbol.dispose]();
     await store.learn(group, source.pace);
+    if (store.isReplacing(group)) throw moved();
     const recorder = machines.get(group)?.recorder ?? null;
     recorder?.flush();
     const applied = recorder?.last.index ?? 0;

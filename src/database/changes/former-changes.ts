@@ -90,14 +90,16 @@ export class FormerChanges {
     );
   }
 
-  /** Makes durable what was adopted or kept. @throws {QuorliteError} `disk` */
-  syncNames(): Promise<void> {
+  /** Makes the files of a group durable, also an earlier process's. @throws {QuorliteError} */
+  syncNames(group: GroupId): Promise<void> {
+    for (const folder of this.#folders.get(group) ?? []) this.#dirty.add(folder);
+    if (this.has(group)) this.#dirty.add(this.#place.path);
     return finished(this.#dirty.sync());
   }
 
   /** Starts a sync. If it fails, the next one repeats it. */
   #syncSoon(): void {
-    this.syncNames().catch((error: unknown) => {
+    finished(this.#dirty.sync()).catch((error: unknown) => {
       this.#place.logger.warn?.('Cannot sync earlier changes', { reason: messageOf(error) });
     });
   }

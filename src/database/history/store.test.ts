@@ -4,6 +4,7 @@ import { test } from 'node:test';
 
 import { FREE_BYTES } from '../../base/disk/free-space.ts';
 import { MemoryDisk } from '../../base/disk/memory-disk.ts';
+import { finished } from '../../base/disk/task.ts';
 import { silentLogger } from '../../base/pure/logger.ts';
 import { ManualClock } from '../../base/pure/manual-clock.ts';
 import { PERSIST_DEFAULT } from '../../replication/replica/compaction.ts';
@@ -95,6 +96,20 @@ test('HistoryStore keeps a reserved undo beyond the default limit, until the dis
   space.free--;
   clock.advance(5000);
   assert.equal(next.standingOf(1), 'none');
+});
+
+test('HistoryStore does not evict a group while its last state is replaced', async () => {
+  const { disk, clock, space, store, append } = setUp(null);
+  disk.syncDirectorySoon = (_path, done) => void clock.after(3000, () => done(null));
+  const base = { db: '/data/db', state: '/data/state' };
+  for (const path of [base.db, base.state, '/data/entries']) disk.open(path, 'create').close();
+  append(1, 1);
+  store.reserve(1, { kind: 'undo', index: 0, bytes: 1000 });
+  space.free = FREE_BYTES.undos;
+  const adoption = finished(store.adoptEnd(1, { entries: '/data/entries', base }));
+  while (clock.now() < MINUTE_MS && disk.exists('/data/entries')) clock.advance(100);
+  await adoption;
+  assert.equal(disk.exists(base.state), false);
 });
 
 test('HistoryStore releases the undo of an operation that never began', () => {

@@ -138,6 +138,8 @@ export class HistoryStore {
   readonly #urgent: GroupId[] = [];
   /** Up to which log index each group has given way for space. That is not fetched again. */
   readonly #evicted = new Map<GroupId, Index>();
+  /** The group whose last state is half replaced. It has no reservation, but must not give way. */
+  #replacing: GroupId | null = null;
   #serial = 0;
   #timer: Timer | null = null;
   #warnAt = 0;
@@ -231,17 +233,28 @@ export class HistoryStore {
     const { disk, path } = this.options;
     // The segments must be durable before the files go from which they were cut.
     yield* this.syncNames();
+    if (this.#isClosed) throw moved();
     const kept = this.#keptOf(group);
     this.#setUndo(kept, null);
     for (const file of kept.files.filter(({ segment }) => segment === null)) this.#drop(kept, file);
     for (const kind of RETIRED_KINDS.toReversed()) this.#remove(`${path}/${group}.${kind}`);
-    // After a crash, no old file may stand beside a new one, and no state beside a missing `db`.
-    for (const kind of ['db', 'state'] as const) {
-      yield directorySynced(disk, path);
-      if (this.#isClosed || this.#groups.get(group) !== kept) throw moved();
-      disk.rename(base[kind], `${path}/${group}.${kind}`);
+    this.#replacing = group;
+    try {
+      // After a crash, no old file may stand beside a new one, and no state beside a missing `db`.
+      for (const kind of ['db', 'state'] as const) {
+        yield directorySynced(disk, path);
+        if (this.#isClosed || this.#groups.get(group) !== kept) throw moved();
+        disk.rename(base[kind], `${path}/${group}.${kind}`);
+      }
+    } finally {
+      this.#replacing = null;
     }
     kept.retiredBytes = this.#sizeOf(`${path}/${group}.db`);
+  }
+
+  /** Whether `adoptEnd` has deleted the old files of a group, and has yet to add the new ones. */
+  isReplacing(group: GroupId): boolean {
+    return this.#replacing === group;
   }
 
   /** Makes durable what was adopted or reserved. @throws {QuorliteError} `disk` */
@@ -520,7 +533,7 @@ export class HistoryStore {
     const space = this.#space();
     const excess = excessOf([...this.#groups.values()], space);
     for (let freed = 0; freed < excess.bytes;) {
-      const all = [...this.#groups.values()];
+      const all = [...this.#groups.values()].filter(({ group }) => !this.isReplacing(group));
       const loose = nextToGo(all, (group) => this.#lineageOf(group));
       const kept = loose ?? (freed < excess.urgentBytes ? largestOf(all) : null);
       if (kept === null) return;
