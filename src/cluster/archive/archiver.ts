@@ -75,7 +75,7 @@ export interface ArchiveStatus {
   readonly gaps: number;
   /** How often the store had lost objects. */
   readonly losses: number;
-  /** The nodes that cannot read what the writer puts into a directory. Absent if all can. */
+  /** The nodes that cannot read what the writer puts into the archive. Absent if all can. */
   readonly unshared?: readonly string[];
   /** A loss that is not repaired yet, or the last failure, while the archive is behind. */
   readonly error: string | null;

@@ -1,10 +1,9 @@
 /**
- * A `file://` URL can name another directory on each machine. Every upload then succeeds, but no
- * directory has the whole archive. So the writer has the other nodes read its newest object.
+ * A `file://` URL can name another directory on each machine, and a node can have wrong keys for a
+ * bucket. Neither shows while another node writes, so the writer has all read its newest object.
  */
 
 import { equalBytes, NO_BYTES } from '../../base/pure/bytes.ts';
-import { hasCode } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
@@ -27,7 +26,7 @@ interface Verdict {
   askAt: number;
 }
 
-/** Finds the nodes that do not share the directory of the archive. Every node answers here. */
+/** Finds the nodes that cannot read the archive. Every node answers here. */
 export class ArchiveSharing {
   readonly #parts: Parts;
   readonly #store: ArchiveStore;
@@ -38,7 +37,9 @@ export class ArchiveSharing {
     this.#parts = parts;
     this.#store = store;
     this.#peers = new Peers(parts.node, TOPIC.archiveSample, ({ object }) =>
-      /^(log|index)\/\d+$/.test(object) ? this.#sampleOf(object) : Promise.resolve(NO_BYTES),
+      /^(log|index)\/\d+$/.test(object)
+        ? this.#sampleOf(object).catch(() => NO_BYTES)
+        : Promise.resolve(NO_BYTES),
     );
   }
 
@@ -52,22 +53,22 @@ export class ArchiveSharing {
   get problem(): string | null {
     const { unshared } = this;
     if (unshared.length === 0) return null;
-    return (
-      `the nodes do not share this directory: ${unshared.join(', ')} cannot read what ` +
-      `${this.#parts.node.id} writes. Mount the same network drive on all nodes, or use a bucket`
-    );
+    const symptom = `${unshared.join(', ')} cannot read what ${this.#parts.node.id} writes`;
+    if (!this.#store.place.startsWith('file:'))
+      return `${symptom}. Give all nodes the same URL, and valid keys for the bucket`;
+    const remedy = 'Mount the same network drive on all nodes, or use a bucket';
+    return `the nodes do not share this directory: ${symptom}. ${remedy}`;
   }
 
   /** Asks the nodes that are due. `number` is that of the newest log object. */
   check(number: number): void {
     const { node, clock } = this.#parts;
-    if (!this.#store.place.startsWith('file:')) return;
     for (const { id, role, incarnation } of node.members) {
       // A replica or a witness never becomes the writer.
       if (id === node.id || role === 'witness' || role === 'replica') continue;
       const verdict = this.#verdicts.get(id) ?? { misses: 0, askAt: 0 };
       this.#verdicts.set(id, verdict);
-      // A node may come back with other mounts.
+      // A node may come back with other mounts or keys.
       if (!node.isConnected(incarnation)) verdict.askAt = 0;
       else if (clock.now() >= verdict.askAt) void this.#judge(id, verdict, number);
     }
@@ -95,12 +96,7 @@ export class ArchiveSharing {
     const log = numbered('log', number);
     // A summary replaces the last log object of an idle archive.
     const object = (await this.#store.has(log)) ? log : numbered('index', number);
-    const theirs = await this.#peers
-      .ask(id, { object }, { timeoutMs: STEP_MS })
-      .catch((error: unknown) => {
-        if (hasCode(error, 'disk')) return NO_BYTES;
-        throw error;
-      });
+    const theirs = await this.#peers.ask(id, { object }, { timeoutMs: STEP_MS });
     const own = await this.#sampleOf(object);
     return own.length === 0 ? null : equalBytes(own, theirs);
   }

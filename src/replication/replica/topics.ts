@@ -78,7 +78,7 @@ export const TOPIC = {
   formerChanges: 45,
   /** Asks a node for data that the archive lacks. It uses the channel for bulk data. */
   archive: 32_796,
-  /** Asks a node for the first bytes of an object, as its own directory of the archive has it. */
+  /** Asks a node for the first bytes of an object, as its own store of the archive has it. */
   archiveSample: 130,
   /** Offers, copies or hands over the past of a database. It uses the channel for bulk data. */
   past: 32_810,

@@ -47,7 +47,7 @@ export function writeHistoryMetrics(
   );
   out.gauge(
     'quorlite_archive_unshared_nodes',
-    'Nodes that cannot read what the writer puts into the directory of the archive.',
+    'Nodes that cannot read what the writer puts into the archive.',
     one(archive && (archive.unshared?.length ?? 0)),
   );
 }
