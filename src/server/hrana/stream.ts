@@ -1,4 +1,4 @@
-import { messageOf } from '../../base/pure/errors.ts';
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Access } from '../../cluster/users/access.ts';
 import type { Database } from '../../database/requests/database.ts';
 import { onlyReads } from '../../database/requests/open-transactions.ts';
@@ -11,7 +11,7 @@ import {
   wasRejected,
 } from '../../database/session/session.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
-import type { SessionState } from '../../sqlite/request/session-state.ts';
+import { type SessionState, SWITCHES } from '../../sqlite/request/session-state.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
 import { createRowsWriter } from '../../sqlite/result/create-writer.ts';
 import { formatToNumber, PLAIN_FORMAT, type ResultFormat } from '../../sqlite/result/format.ts';
@@ -195,11 +195,31 @@ export class Stream {
     checkPermissions(access, [isRead ? 'query' : 'execute'], name);
     const rights = access.rightsOn(name, isRead ? 'query' : 'execute');
     const authorized = { ...batch, statements, ...(rights === undefined ? undefined : { rights }) };
-    return inFlight.run(() =>
-      isRead
-        ? this.#query(authorized, options, carried)
-        : this.#execute(authorized, options, carried),
-    );
+    try {
+      return await inFlight.run(() =>
+        isRead
+          ? this.#query(authorized, options, carried)
+          : this.#execute(authorized, options, carried),
+      );
+    } catch (cause) {
+      const isSetUp =
+        carried.session !== undefined &&
+        carried.transaction === null &&
+        statements.every(setsSession);
+      if (!isSetUp || !(cause instanceof QuorliteError) || wasRejected(cause)) throw cause;
+      return inFlight
+        .run(() => this.#setUpHere(authorized, options, carried))
+        .catch(() => Promise.reject(cause));
+    }
+  }
+
+  /**
+   * Sets PRAGMAs of the session without the leader. ORMs send them on each new connection, and
+   * MikroORM never releases its connection if that fails.
+   */
+  #setUpHere(batch: AuthorizedBatch, options: RunOptions, { session }: Carried): Promise<Reply> {
+    const { database, read } = this.#options;
+    return database.query({ ...read, level: 'none', work: { ...workOf(batch, options), session } });
   }
 
   #succeed(verdicts: readonly Verdict[], options: RunOptions): Reply {
@@ -281,6 +301,15 @@ function workOf(
 function formatOf({ kind }: RunOptions): ResultFormat {
   const hrana = kind === 'cursor' ? 'hrana-cursor' : 'hrana';
   return { ...PLAIN_FORMAT, protocol: kind === 'typed' ? kind : hrana };
+}
+
+const SET_PRAGMA = /^\s*pragma\s+(\w+)\s*=\s*\w+\s*(?:;\s*)?$/i;
+const SESSION_PRAGMAS = new Set(['foreign_keys', 'recursive_triggers', ...SWITCHES]);
+
+/** Whether a statement only sets a PRAGMA that belongs to the session. */
+function setsSession({ sql }: Statement): boolean {
+  const name = SET_PRAGMA.exec(sql)?.[1];
+  return name !== undefined && SESSION_PRAGMAS.has(name.toLowerCase());
 }
 
 /** libSQL's variants of BEGIN, which SQLite does not have. */
