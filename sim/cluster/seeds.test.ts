@@ -42,6 +42,10 @@ test('a leader stays while all disks crawl and databases come and go', async () 
   assert.match(await simulate(['--from', '20700014', '--seeds', '1']), /^1 seeds.*crawl of all/s);
 });
 
+test('a sick node declines the lead that a leader offers before it knows', async () => {
+  assert.match(await simulate(['--from', '89001894', '--seeds', '1']), /^1 seeds from/);
+});
+
 test('data that a power failure has left in the log counts when a copy is placed', async () => {
   assert.match(await simulate(['--from', '42902319', '--seeds', '1']), /^1 seeds from/);
 });

@@ -116,6 +116,12 @@ export function countOwnVote(state: State): void {
 /** Handles a leadership transfer (thesis 3.10) by starting an election without a pre-vote. */
 export function onTimeoutNow(state: State, message: TimeoutNow): void {
   if (state.role.kind !== 'follower' || !state.promotable || state.fitness === 'unfit') return;
+  // A slow node declines once. Its replies wait for its disk, so the leader may not know of that
+  // yet. A leader that asks again has no better successor.
+  if (state.fitness === 'slow' && state.declinedTerm < state.term) {
+    state.declinedTerm = state.term;
+    return;
+  }
   if (state.leader !== message.from && state.leader !== null) return;
   if (state.log.last < message.lastIndex) return;
   startElection(state, true);

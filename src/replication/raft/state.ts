@@ -205,6 +205,8 @@ export class State {
 
   /** How suitable this node is as leader. Set by the code that uses this Raft module. */
   fitness: Fitness = 'fit';
+  /** The last term in which this node declined the lead, because it was `slow`. */
+  declinedTerm = 0;
 
   recovering: boolean;
   /**
