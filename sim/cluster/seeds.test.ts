@@ -50,6 +50,10 @@ test('data that a power failure has left in the log counts when a copy is placed
   assert.match(await simulate(['--from', '42902319', '--seeds', '1']), /^1 seeds from/);
 });
 
+test('a database that spreads to all nodes keeps three voters while nodes leave', async () => {
+  assert.match(await simulate(['--from', '81000107', '--seeds', '1']), /^1 seeds from/);
+});
+
 test('a run finds a deliberate bug', async () => {
   assert.match((await findBug('sleep: forgets the term', 3)) ?? '', /^seed \d+, /);
 });

@@ -6,7 +6,7 @@ import { changeConfig, leaveJoint } from '../../raft/config-change.ts';
 import { EMPTY_CONFIG } from '../../raft/config-codec.ts';
 import type { Config, Member } from '../../raft/config.ts';
 import { isJoint } from '../../raft/quorum.ts';
-import { hasPendingChanges, nextSteps } from './duties.ts';
+import { awaitsSuccessor, hasPendingChanges, nextSteps } from './duties.ts';
 
 /** The role and zone of each test node, by node id. */
 const ROLES: Readonly<Record<string, readonly [role: MemberRole, zone: string]>> = {
@@ -116,4 +116,23 @@ test('a standby that is not needed is not timed, and so never reported as slow',
   const isCurrent = () => assert.fail('the standby was timed');
   const view = { isCurrent, isLost: () => false, isFree: () => false };
   assert.deepEqual(nextSteps(configOf('abc', 's'), view), []);
+});
+
+test('a voter of a small group leaves only when its successor can vote', () => {
+  const waits = (config: Config, wanted: string, { lost = '', current = '' } = {}): boolean =>
+    awaitsSuccessor(config, 'c', configOf(wanted, '').members, {
+      isCurrent: (id) => current.includes(id),
+      isLost: (id) => lost.includes(id),
+    });
+  const three = configOf('abc', '');
+  assert.equal(waits(three, 'abd'), true, 'the successor has not joined');
+  assert.equal(waits(configOf('abc', 'd'), 'abd', { current: 'd' }), true, 'it has no vote');
+  assert.equal(waits(configOf('abcd', 'e'), 'abde'), false, 'three voters remain');
+  assert.equal(waits(configOf('abc', 's'), 'abs'), true, 'the standby lags');
+  assert.equal(waits(configOf('abc', 's'), 'abs', { current: 's' }), false, 'it takes the vote');
+  assert.equal(waits(three, 'abr'), false, 'no node could follow');
+  assert.equal(waits(three, 'abd', { lost: 'd' }), false, 'the successor is lost');
+  assert.equal(waits(three, 'abd', { lost: 'c' }), false, 'the voter is lost');
+  assert.equal(waits(three, 'abcd'), false, 'a new node needs its id');
+  assert.equal(waits(configOf('ab', 'c'), 'abd'), false, 'it is no voter');
 });

@@ -2,6 +2,9 @@ import type { NodeId } from '../../../base/pure/ids.ts';
 import type { MemberRole } from '../../../base/pure/role.ts';
 import type { Config, ConfigStep, Member } from '../../raft/config.ts';
 
+/** So many voters outlast the loss of one node. */
+const SAFE_VOTERS = 3;
+
 /** The leader's view of the members of its group. */
 export interface MemberView {
   /** Whether the member is reachable and caught up, so it would not delay commits. */
@@ -55,6 +58,26 @@ export function removal(
   return [{ kind: 'remove', id }, ...(isVoter ? replacement(config, id, view) : [])];
 }
 
+/**
+ * Whether the removal of member `id` must wait until one of the `wanted` members can take its vote.
+ * A lost node delays nothing, neither as the one that leaves nor as its successor.
+ */
+export function awaitsSuccessor(
+  config: Config,
+  id: NodeId,
+  wanted: readonly Member[],
+  view: Pick<MemberView, 'isCurrent' | 'isLost'>,
+): boolean {
+  const { voters } = config;
+  if (!voters.includes(id) || voters.length > SAFE_VOTERS) return false;
+  // A node with a new data directory can join only when its id is free.
+  if (wanted.some((one) => one.id === id)) return false;
+  const candidates = wanted.filter((one) => canVote(one) && !voters.includes(one.id));
+  const successors = candidates.filter((one) => !view.isLost(one.id));
+  if (successors.length === 0 || view.isLost(id)) return false;
+  return replacement(config, id, view).length === 0;
+}
+
 /** Whether the leader must keep polling for members to promote, demote or remove. */
 export function hasPendingChanges({ members, voters, learners }: Config): boolean {
   return members.some(({ id, role }) => {
@@ -73,6 +96,11 @@ export function isSettled(config: Config, absent: readonly NodeId[]): boolean {
 /** Whether nodes with this role normally vote. */
 export function hasVote(role: MemberRole): boolean {
   return role === 'voter' || role === 'witness';
+}
+
+/** Whether a member's role lets it both store data and vote, now or after a promotion. */
+export function canVote({ role }: Member): boolean {
+  return role === 'voter' || role === 'standby';
 }
 
 /**

@@ -9,7 +9,15 @@ import type { Replica } from '../../replica/replica.ts';
 import type { Absence } from './absence.ts';
 import { CatchUpRounds } from './catch-up-rounds.ts';
 import { explain, type MembershipOutcome } from './change-outcome.ts';
-import { hasVote, type MemberView, hasPendingChanges, nextSteps, removal } from './duties.ts';
+import {
+  awaitsSuccessor,
+  canVote,
+  hasVote,
+  type MemberView,
+  hasPendingChanges,
+  nextSteps,
+  removal,
+} from './duties.ts';
 import { type FewVotersView, fewVotersSteps, hasSpareVoters } from './few-voters.ts';
 import { isSame, isUnchanged, memberOf } from './member.ts';
 import { isAtTeam, nextTeamStep, type TeamNodes } from './team-steps.ts';
@@ -240,12 +248,17 @@ export class Membership {
     this.#isFollowing = true;
     this.#port.catchUp((isCurrent) => {
       if (isCurrent) this.#informedIn = term;
-      this.#clock.after(isCurrent ? 0 : CHECK_INTERVAL_MS, () => {
-        this.#isFollowing = false;
-        this.#follow();
-      });
+      this.#followAfter(isCurrent ? 0 : CHECK_INTERVAL_MS);
     });
     return false;
+  }
+
+  #followAfter(delayMs: number): void {
+    this.#isFollowing = true;
+    this.#clock.after(delayMs, () => {
+      this.#isFollowing = false;
+      this.#follow();
+    });
   }
 
   /**
@@ -259,11 +272,15 @@ export class Membership {
     if (wanted === null || this.#isFollowing || this.#closed || !this.#replica.isLeader) return;
     if (this.#team !== null) return;
     const { members } = this.config;
-    const old = members.find((known) => !wanted.some((member) => isSame(known, member)));
+    const unwanted = members.filter((known) => !wanted.some((member) => isSame(known, member)));
+    const old = unwanted.find(({ id }) => !awaitsSuccessor(this.config, id, wanted, this.#view));
     const next = wanted.find((member) => {
       return !members.some((known) => isSame(known, member) && isUnchanged(known, member));
     });
-    if (old === undefined && next === undefined) return;
+    if (old === undefined && next === undefined) {
+      if (unwanted.length > 0) this.#followAfter(CHECK_INTERVAL_MS);
+      return;
+    }
     const isNew = next !== undefined && !members.some((known) => isSame(known, next));
     if (isNew && !this.#isInformed()) return;
     this.#isFollowing = true;
@@ -453,9 +470,4 @@ export class Membership {
     const passing = outcome.reason === 'pending' || outcome.reason === 'not-ready';
     return passing && this.#clock.now() < deadline;
   }
-}
-
-/** Whether a member's role lets it both store data and vote, now or after a promotion. */
-function canVote({ role }: Member): boolean {
-  return role === 'voter' || role === 'standby';
 }
