@@ -25,6 +25,8 @@ export class PromisedPast {
   readonly #draw: Draw;
   /** The acknowledged states of each database, oldest first. */
   readonly #states = new Map<string, State[]>();
+  /** The first index at which a write under faults can have committed, by name and answered index. */
+  readonly #sentAt = new Map<string, number>();
   #erasedGroup = 0;
   #serial = 0;
 
@@ -65,9 +67,11 @@ export class PromisedPast {
         `DROP TABLE IF EXISTS t${id - 2}`,
       ]);
       const run = async ({ db }: Running): Promise<State> => {
-        await db.database(name).execute(resize);
-        if (resize.startsWith('DROP')) await db.database(name).execute('VACUUM');
-        return appendAndRead(db.database(name), id);
+        let before = await db.database(name).execute(resize);
+        if (resize.startsWith('DROP')) before = await db.database(name).execute('VACUUM');
+        const state = await appendAndRead(db.database(name), id);
+        this.#sentAt.set(`${name} ${state.index}`, before.index + 1);
+        return state;
       };
       const running = cluster.members.filter((machine) => machine.running !== null);
       if (running.length === 0) return;
@@ -114,7 +118,12 @@ export class PromisedPast {
     return this.#demand('past', `list the commits of ${name}`, async (db) => {
       const commits = await db.databases.history(name, { limit: 1000 });
       const owed = this.#statesOf(name).map(({ index }) => index);
-      const found = owed.filter((index) => commits.some((commit) => commit.index === index));
+      // The answer to a retry has a later index than its commit.
+      const isListed = (last: number): boolean => {
+        const first = this.#sentAt.get(`${name} ${last}`) ?? last;
+        return commits.some(({ index }) => first <= index && index <= last);
+      };
+      const found = owed.filter(isListed);
       this.#compare(`the history of ${name}`, found, owed);
     });
   }

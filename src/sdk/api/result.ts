@@ -15,7 +15,8 @@ export interface Result<Row = AnyRow> {
   readonly lastInsertRowid: number | bigint;
   /**
    * Index of the newest log entry whose changes this result includes, or 0 if unknown. Pass it as
-   * `atLeastIndex` to make a later read at least as up to date.
+   * `atLeastIndex` to make a later read at least as up to date. If a write was retried, this is the
+   * index of the retry, which may be later than that of its commit.
    */
   readonly index: number;
 }
