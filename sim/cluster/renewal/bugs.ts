@@ -51,6 +51,9 @@ export const RENEWAL_BUGS: Readonly<Record<string, readonly Edit[]>> = {
       '',
     ],
   ],
+  'past: drop: only the leader applies the seal': [
+    ['database/requests/headers.ts', 'isSeal ? await', 'false ? await'],
+  ],
   'past: leftovers: they are deleted unasked': [
     [EXCHANGE, '(await this.handOver.give(group)) &&', ''],
   ],

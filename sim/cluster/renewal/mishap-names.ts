@@ -9,12 +9,13 @@ const MISHAPS = [
   'short absence',
   'return',
   'leftovers',
+  'drop',
 ] as const;
 
 /** A story of `mishaps.ts`. */
 export type Mishap = (typeof MISHAPS)[number];
 
-/** Returns the mishap of a seed of `--past`. Ten seeds with one follow ten without. */
+/** Returns the mishap of a seed of `--past`. Half of the seeds have none. */
 export function mishapOf(seed: number): Mishap | null {
   return MISHAPS[(Math.floor(seed / 40) % (2 * MISHAPS.length)) - MISHAPS.length] ?? null;
 }

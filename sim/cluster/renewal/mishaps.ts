@@ -4,9 +4,11 @@
  */
 
 import type { Task } from '../../../src/base/disk/task.ts';
+import { must } from '../../../src/base/pure/assert.ts';
 import { OVERDUE_MS } from '../../../src/cluster/background/reports.ts';
 import { DatabaseNode } from '../../../src/cluster/local/database-node.ts';
 import { PastReceiver } from '../../../src/cluster/past/receiver.ts';
+import { NodeHost } from '../../../src/replication/host/node-host.ts';
 import type { Cluster } from '../cluster.ts';
 import { DATA, type Machine } from '../machine.ts';
 import type { States } from '../states.ts';
@@ -25,6 +27,7 @@ const STORIES: Readonly<Record<Mishap, (past: SolePast) => Promise<void>>> = {
   'short absence': interruptSource,
   return: returnToFormerNodes,
   leftovers: upgradeFormerNodes,
+  drop: loseLeaderOfDrop,
 };
 
 /** Runs the story of a mishap, on a cluster of one node. */
@@ -126,6 +129,31 @@ async function silenceSpareKeeper(past: SolePast): Promise<void> {
   await past.heal();
   if (past.partsOf(spare).node.history.standingOf(past.group) !== 'reserved')
     cluster.world.violate('undo', `${spare.id} has not replaced ${lost.id} as a keeper`);
+}
+
+/** During a drop, the followers miss the notices of commits. Then the leader is lost. */
+async function loseLeaderOfDrop(past: SolePast): Promise<void> {
+  const machines = [past.first, await past.add(), await past.add()];
+  await past.create(0);
+  const leads = (machine: Machine): boolean =>
+    past.partsOf(machine).node.host.groups.replica(past.group)?.isLeader === true;
+  const leader = must(machines.find(leads), () => 'No leader');
+  const onPacket = Reflect.get(NodeHost.prototype, 'onPacket');
+  NodeHost.prototype.onPacket = function (this: NodeHost, from, packet): void {
+    const message = packet.kind === 'raft' && packet.group === past.group ? packet.message : null;
+    const isEmpty = message?.kind === 'append' && message.entries.length === 0;
+    if (!isEmpty && message?.kind !== 'heartbeat') onPacket.call(this, from, packet);
+  };
+  past.drops = (_, to) => to === leader.id;
+  try {
+    await past.demand(leader, 'drop', ({ db }) => db.databases.drop(SHOP));
+    await past.pause(200);
+  } finally {
+    Object.assign(NodeHost.prototype, { onPacket });
+  }
+  leader.crash('kill');
+  await remove(past.cluster, leader);
+  await past.checkComesBack();
 }
 
 /** The source is disconnected only while it is asked, and another node stays down. */

@@ -130,6 +130,17 @@ export class SolePast implements Disposable {
       });
   }
 
+  /** Checks that the dropped database comes back with its last write. */
+  checkComesBack(): Promise<void> {
+    const { cluster } = this;
+    const { ids } = must(this.#written.at(-1), () => 'Nothing was written');
+    return this.demand(cluster.any(this.#draw), 'bring back', async ({ db }) => {
+      await db.databases.restore(SHOP);
+      const found = (await idsIn(db.database(SHOP))).join();
+      if (found !== ids.join()) cluster.world.violate('undo', `it comes back with [${found}]`);
+    });
+  }
+
   /** Checks that a machine reports the past as overdue for this reason. Null means no report. */
   checkReport(machine: Machine, reason: RegExp | null): void {
     const summary = this.partsOf(machine).scheduler.reports.summaries.past;

@@ -105,16 +105,29 @@ export class Headers {
     this.#propose(reader.failed ? null : run, timeoutMs, (error, result) => {
       if (error !== null) answer(error, result);
       else if (result.length === 0) answer('not-kept: The data of the database is lost', result);
-      else void this.#confirm(result, answer);
+      else void this.#confirm(result, { isSeal: header.isSealed, timeoutMs }, answer);
     });
   }
 
   /** Answers once a seal is in the history, because the catalog may then delete the log. */
-  async #confirm(revision: Uint8Array, answer: Respond): Promise<void> {
+  async #confirm(
+    revision: Uint8Array,
+    { isSeal, timeoutMs }: { readonly isSeal: boolean; readonly timeoutMs: number },
+    answer: Respond,
+  ): Promise<void> {
     const { machine, replica } = this.#options;
     const reply = new ByteWriter(16).raw(revision).u53(replica.applied).view();
+    const error = isSeal ? await this.#announceCommit(timeoutMs) : null;
     await machine.recorder?.sealSynced;
-    answer(null, reply);
+    answer(error, error === null ? reply : NO_BYTES);
+  }
+
+  /**
+   * Commits an empty entry, with which a majority learns that the seal is committed. Followers that
+   * closed their logs without knowing it would lack the end of the history. Resolves with the error.
+   */
+  #announceCommit(timeoutMs: number): Promise<string | null> {
+    return new Promise((resolve) => this.#propose(() => NO_BYTES, timeoutMs, resolve));
   }
 
   #propose(run: (() => Uint8Array) | null, timeoutMs: number, answer: Respond): void {
