@@ -25,7 +25,7 @@ export class PromisedPast {
   readonly #draw: Draw;
   /** The acknowledged states of each database, oldest first. */
   readonly #states = new Map<string, State[]>();
-  /** The first index at which a write under faults can have committed, by name and answered index. */
+  /** The first index at which a write can have committed, by name and answered index. */
   readonly #sentAt = new Map<string, number>();
   #erasedGroup = 0;
   #serial = 0;

@@ -17,7 +17,7 @@
 
 import { checksum } from '../../base/disk/crc.ts';
 import type { Disk, DiskFile } from '../../base/disk/disk.ts';
-import { pause, synced, type Task } from '../../base/disk/task.ts';
+import { directorySynced, pause, synced, type Task } from '../../base/disk/task.ts';
 import { ByteReader, ByteWriter } from '../../base/pure/bytes.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import type { Index } from '../../replication/raft/entry.ts';
@@ -171,7 +171,7 @@ export class ChangeFiles {
     } finally {
       file.close();
     }
-    if (isNew) yield (resume) => disk.syncDirectorySoon(directory, resume);
+    if (isNew) yield directorySynced(disk, directory);
   }
 
   /**

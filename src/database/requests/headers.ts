@@ -124,7 +124,7 @@ export class Headers {
 
   /**
    * Commits an empty entry, with which a majority learns that the seal is committed. Followers that
-   * closed their logs without knowing it would lack the end of the history. Resolves with the error.
+   * closed their logs before that would lack the end of the history. Resolves with any error.
    */
   #announceCommit(timeoutMs: number): Promise<string | null> {
     return new Promise((resolve) => this.#propose(() => NO_BYTES, timeoutMs, resolve));

@@ -6,7 +6,7 @@
 import type { DiskFile } from '../../base/disk/disk.ts';
 import { checkFreeSpace } from '../../base/disk/free-space.ts';
 import { parentOf } from '../../base/disk/replace-file.ts';
-import { pause, type Task } from '../../base/disk/task.ts';
+import { directorySynced, pause, type Task } from '../../base/disk/task.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import { type BaseFile, PAGE_BYTES } from './base-file.ts';
 import { writePages } from './checkpoint.ts';
@@ -75,7 +75,7 @@ export function* turnIntoCopy(
   yield* writeState(writer, { mark, sums });
   yield* writer.finish();
   disk.rename(source.path, path);
-  yield (resume) => disk.syncDirectorySoon(parentOf(path), resume);
+  yield directorySynced(disk, parentOf(path));
 }
 
 /** Returns the stamp of a snapshot. It is the same on all nodes. */
@@ -109,7 +109,7 @@ function* writeNew(
     const writer = new PieceWriter(file, clock);
     yield* write(writer);
     yield* writer.finish();
-    yield (resume) => disk.syncDirectorySoon(parentOf(path), resume);
+    yield directorySynced(disk, parentOf(path));
     isComplete = true;
     return { index, bytes: file.size() };
   } finally {

@@ -1,5 +1,5 @@
 import type { Disk, DiskFile } from '../../base/disk/disk.ts';
-import type { Wait } from '../../base/disk/task.ts';
+import { directorySynced, type Wait } from '../../base/disk/task.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 
 /** The files in a database's directory. docs/internals/state.md describes each one. */
@@ -94,6 +94,6 @@ export class StateDirectory implements StatePlace {
 
   /** Waits until creations, renames and removals are durable. */
   synced(): Wait {
-    return (resume) => this.disk.syncDirectorySoon(this.path, resume);
+    return directorySynced(this.disk, this.path);
   }
 }
