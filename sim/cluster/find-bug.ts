@@ -1,11 +1,13 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
+import { clientOptions } from './bug-clients.ts';
+
 const MAIN = fileURLToPath(new URL('main.ts', import.meta.url));
 /** Compiled code, which saves seconds in each run. Node compiles a file again if a bug edits it. */
 const CACHE = fileURLToPath(new URL('../../node_modules/.cache/quorlite-bugs', import.meta.url));
 
-/** The seeds that are known to pass without a bug, each with its simulator. */
+/** The seeds that are known to pass without a bug, each with its simulator and its clients. */
 const healthySeeds = new Set<string>();
 
 /** Runs a simulator in a process of its own, with a bug if one is named. Returns its output. */
@@ -29,8 +31,9 @@ export async function findBug(
   seeds: number,
   main: string = MAIN,
 ): Promise<string | null> {
+  const clients = clientOptions(bug);
   const output = await simulate(
-    ['--from', '1', '--seeds', `${seeds}`, '--until-failure'],
+    ['--from', '1', '--seeds', `${seeds}`, '--until-failure', ...clients],
     bug,
     main,
   );
@@ -39,9 +42,10 @@ export async function findBug(
     if (/\d+ seeds from /.test(output)) return null;
     throw new Error(`The simulator did not finish with "${bug}": ${output}`);
   }
-  if (healthySeeds.has(`${main} ${seed}`)) return line;
-  const healthy = await simulate(['--from', seed, '--seeds', '1'], '', main);
+  const key = [main, seed, ...clients].join(' ');
+  if (healthySeeds.has(key)) return line;
+  const healthy = await simulate(['--from', seed, '--seeds', '1', ...clients], '', main);
   if (/^seed \d+, /m.test(healthy)) throw new Error(`It fails without "${bug}" too: ${healthy}`);
-  healthySeeds.add(`${main} ${seed}`);
+  healthySeeds.add(key);
   return line;
 }

@@ -27,6 +27,7 @@ const USAGE = `npm run sim:cluster -- [options]
   --restores      run only the seeds in which a volume is restored
   --lifecycle     run only the seeds in which an operator deploys, moves and stops an application
   --disks         run only the seeds in which disks hang or crawl
+  --clients A,B   leave out all other kinds of clients; clients.ts has their names
   --until-failure stop at the first violation
   --bugs [TEXT]   search for each deliberate bug whose name has the text; takes --seeds
   --from N        the first seed (default: derived from the current time)
@@ -58,6 +59,7 @@ const { values, positionals } = parseArgs({
     lifecycle: { type: 'boolean', default: false },
     disks: { type: 'boolean', default: false },
     bugs: { type: 'boolean', default: false },
+    clients: { type: 'string' },
     seed: { type: 'string' },
     replay: { type: 'string' },
     verbose: { type: 'boolean', default: false },
@@ -75,9 +77,14 @@ if (values.help || ![seconds, from, seed, Number(values.seeds ?? 0)].every(Numbe
   process.exitCode = values.help ? 0 : 2;
 } else if (values.replay !== undefined)
   await runTwice(JSON.parse(readFileSync(values.replay, 'utf8')) as Plan);
-else if (values.seed !== undefined) await runTwice(drawPlan(seed));
+else if (values.seed !== undefined) await runTwice(planOf(seed));
 else if (values.bugs) await findBugs(positionals[0] ?? '');
 else await soak();
+
+function planOf(seed: number): Plan {
+  const plan = drawPlan(seed);
+  return values.clients === undefined ? plan : { ...plan, clients: values.clients.split(',') };
+}
 
 async function findBugs(text: string): Promise<void> {
   const names = Object.keys(BUGS).filter((name) => name.includes(text));
@@ -110,7 +117,7 @@ async function soak(): Promise<void> {
   const isOver = (): boolean =>
     values.seeds === undefined ? performance.now() >= end : seeds >= Number(values.seeds);
   for (let next = from; !isOver(); next++) {
-    const plan = drawPlan(next);
+    const plan = planOf(next);
     if (!mayShow(process.env['SIM_BUG'] ?? '', plan)) continue;
     if (values.background && plan.outage === undefined) continue;
     if (values.eras && plan.disasters.length === 0) continue;

@@ -136,6 +136,8 @@ export interface Plan {
   readonly faults: readonly Fault[];
   /** Faults that follow the start or the end of an operation on a database, by `atMs`. */
   readonly ambushes: readonly Fault[];
+  /** If set, only these kinds of `clients.ts` take part. */
+  readonly clients?: readonly string[];
   /** One of `PHASES`, in which nodes crash, or null. */
   readonly aim: string | null;
   /** With any, the run tells the story of `eras/`, in which one cluster follows another. */

@@ -2,48 +2,37 @@
 
 import { shortenBudgets } from '../common/budgets.ts';
 import { banNondeterminism } from '../common/globals.ts';
-import { Application } from './application.ts';
 import { checkArchive } from './archived.ts';
 import { checkAtRest } from './at-rest.ts';
 import { Audit } from './audit.ts';
 import { tellBackground } from './background/story.ts';
 import { watchCatalogViews } from './catalog-views.ts';
+import { clientsOf, RECORDED } from './clients.ts';
 import { tellClones } from './clones/story.ts';
 import { Cluster } from './cluster.ts';
-import { Connection, PAIR_TABLE } from './connection.ts';
+import { PAIR_TABLE } from './connection.ts';
 import { tellCrowded } from './crowded/story.ts';
 import { tellDisks } from './disks/story.ts';
 import { tellEras } from './eras/story.ts';
 import { Faults } from './faults.ts';
 import { checkHistories } from './histories.ts';
-import { Ledger, LEDGER_TABLE } from './ledger.ts';
-import { LIMITED, Limits } from './limits.ts';
+import { LEDGER_TABLE } from './ledger.ts';
+import { LIMITED } from './limits.ts';
 import type { Machine, Running } from './machine.ts';
-import { MIGRATED, Migrations } from './migrations.ts';
-import { Names } from './names.ts';
-import { Past } from './past.ts';
+import { MIGRATED } from './migrations.ts';
 import { watchPhases } from './phases.ts';
 import type { Plan } from './plan.ts';
-import { Recorded } from './recorded.ts';
 import { isMishap } from './renewal/mishap-names.ts';
 import { tellMishap } from './renewal/mishaps.ts';
 import { tellRenewal } from './renewal/story.ts';
-import { ClientReplicas } from './replicas.ts';
-import { Session, SESSION_TABLES, SHARED } from './sessions.ts';
+import { SESSION_TABLES, SHARED } from './sessions.ts';
 import { tellSpace } from './space/story.ts';
 import { delayCatalogs } from './stale-catalogs.ts';
 import { States } from './states.ts';
-import { Swaps } from './swaps.ts';
-import { Operator } from './teams/operator.ts';
 import { checkPlaced } from './teams/placed.ts';
-import { Wanderer, WANDERER, WANDERER_SETTINGS } from './teams/wanderer.ts';
+import { WANDERER, WANDERER_SETTINGS } from './teams/wanderer.ts';
 import { watchMoves } from './teams/watch.ts';
-import { UserChanges } from './users.ts';
-import { VolumeApplication } from './volume/application.ts';
-import type { Workload } from './workload.ts';
 import { type Violation, World } from './world.ts';
-
-const RECORDED = ['main', 'log1', 'log2'];
 
 /** The result of a run. */
 export interface Report {
@@ -115,8 +104,7 @@ async function story(cluster: Cluster, states: States): Promise<void> {
   await setUp(cluster);
   const faults = new Faults(cluster);
   const audit = new Audit(cluster, states);
-  const clients = world.plan.teams === undefined ? clientsOf : clientsOfTeams;
-  const workloads = [...clients(cluster, states), audit];
+  const workloads = [...clientsOf(cluster, states), audit];
   const working = Promise.all(workloads.map((workload) => workload.run()));
   await world.sleep(world.plan.workMs);
   world.isWorking = false;
@@ -129,45 +117,6 @@ async function story(cluster: Cluster, states: States): Promise<void> {
   for (const workload of workloads) await workload.check();
   await checkHistories(cluster, states);
   await checkArchive(cluster, states, audit);
-}
-
-function clientsOf(cluster: Cluster, states: States): Workload[] {
-  const { world } = cluster;
-  if (world.plan.volume !== undefined) return [new VolumeApplication(cluster, world.plan.volume)];
-  if (world.plan.hasOperator) return [new Application(cluster)];
-  return [
-    new Names(cluster, { names: ['a1', 'a2', 'a3'], pace: 0.5 }),
-    new Names(cluster, { names: ['b1', 'b2', 'b3'], pace: 3 }),
-    new Names(cluster, { names: ['c1'], pace: 6, isInPlace: true }),
-    new Names(cluster, { names: ['d1'], pace: 12, isInPlace: true, hasScripts: true }),
-    ...RECORDED.map((name) => new Recorded(cluster, name)),
-    new Swaps(cluster),
-    new Limits(cluster),
-    ...['session1', 'session2'].map((client) => new Session(cluster, client)),
-    new Ledger(cluster),
-    new Connection(cluster),
-    ...(world.plan.application === null ? [] : [new Application(cluster)]),
-    new Migrations(cluster),
-    new UserChanges(cluster),
-    new Past(cluster, states),
-    new ClientReplicas(cluster, states),
-  ];
-}
-
-/** Fewer clients, because these runs have more nodes. */
-function clientsOfTeams(cluster: Cluster, states: States): Workload[] {
-  return [
-    new Names(cluster, { names: ['b1', 'b2', 'b3'], pace: 3 }),
-    new Names(cluster, { names: ['d1'], pace: 12, isInPlace: true, hasScripts: true }),
-    ...RECORDED.slice(1).map((name) => new Recorded(cluster, name)),
-    new Session(cluster, 'session1'),
-    new Ledger(cluster),
-    new Connection(cluster),
-    new Past(cluster, states),
-    new ClientReplicas(cluster, states),
-    new Wanderer(cluster),
-    new Operator(cluster, [SHARED, ...RECORDED.slice(1)]),
-  ];
 }
 
 /** Waits for the cluster to form, and creates what the workloads need. */

@@ -1,0 +1,36 @@
+/** Most deliberate bugs need few kinds of clients. The search is faster without the others. */
+
+/** The value of `--clients` for the bugs whose names begin with a text. The first match counts. */
+const CLIENTS: Readonly<Record<string, string>> = {
+  'agent: ': 'names,past',
+  'application: ': 'application',
+  'archive: a restore leaves out the users': 'users',
+  'archive: overlooks a change of settings': 'limits',
+  'archive: ': 'names,past',
+  'catalog: ': 'names',
+  'cursor: ignores the generation': 'swaps',
+  'cursor: ': 'recorded',
+  'gate: ': 'fast-names',
+  'header: a change of settings': 'limits',
+  'header: its limits': 'limits',
+  'header: ': 'fast-names',
+  'history: ': 'past',
+  'keys: ': 'sessions,connection',
+  'migrate: ': 'migrations',
+  'reconciler: ': 'names,in-place,limits',
+  'recorder: ': 'recorded',
+  'replica: ': 'in-place,past,replicas',
+  'script: ': 'scripts',
+  'session: ': 'sessions,connection',
+  'teams: a relayed': 'sessions,recorded,wanderer,operator',
+  'teams: relayed pages': 'replicas,operator',
+  'teams: the oldest changes': 'recorded,wanderer,operator',
+  'teams: ': 'wanderer,operator',
+  'transaction: ': 'sessions,ledger',
+};
+
+/** Returns the options that limit a run to the clients that `bug` needs. */
+export function clientOptions(bug: string): readonly string[] {
+  const found = Object.entries(CLIENTS).find(([start]) => bug.startsWith(start));
+  return found === undefined ? [] : ['--clients', found[1]];
+}
