@@ -26,7 +26,7 @@ type ChangeDone = Parameters<Replica['changeConfig']>[2];
 const ECHO = { readSequence: 0, sentAtMs: 0, recovering: false, fit: true } as const;
 
 /** Sets up the leader `a`. Follower `b` responds when `agree()` is called, and `c` never does. */
-function leading() {
+function leading({ connected = 'b', cluster = undefined as Replica | undefined } = {}) {
   const voters = ['a', 'b', 'c'];
   const raft = new Raft(
     { id: 'a', group: 1 },
@@ -80,7 +80,7 @@ function leading() {
     },
   } as unknown as Replica;
   const clock = new ManualClock();
-  const absence = new Absence(clock, (id) => id === 'b');
+  const absence = new Absence(clock, (id) => connected.includes(id));
   const needed = new Set<string>();
   const membership = new Membership({
     replica,
@@ -91,7 +91,7 @@ function leading() {
     isNeeded: (id) => needed.has(id),
     catchUp: (done) => done(true),
     votersMax: () => Infinity,
-    clusterReplica: () => replica,
+    clusterReplica: () => cluster ?? replica,
   });
   return { clock, agree, hear, replica, needed, membership };
 }
@@ -212,4 +212,19 @@ test('a node can rejoin with a new data directory only after its removal has com
   const { learners, members } = membership.config;
   assert.deepEqual(learners, ['c']);
   assert.deepEqual(members.at(-1), anew);
+});
+
+test('a removal waits ten seconds for a successor that never catches up', () => {
+  const members = ['a', 'b', 'd'].map((id) => memberOf(id, id));
+  const read = (_: number, done: (outcome: unknown) => void): void => done({ kind: 'ready' });
+  const cluster = { read, raft: { settledConfig: { members } } } as unknown as Replica;
+  const { clock, agree, membership } = leading({ connected: 'bcd', cluster });
+  membership.follow(members, null);
+  clock.advance(100);
+  agree();
+  clock.advance(9800);
+  assert.deepEqual(membership.config.learners, ['d']);
+  assert.deepEqual(membership.config.voters, ['a', 'b', 'c']);
+  clock.advance(200);
+  assert.deepEqual(membership.config.voters, ['a', 'b']);
 });

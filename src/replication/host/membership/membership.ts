@@ -31,6 +31,12 @@ const WATCH_MS = 1000;
 /** How long a voter must be unreachable before a standby node is promoted in its place. */
 const LOST_MS = 10_000;
 
+/**
+ * How long removals wait for a successor. It is well below the time that a stopping node waits for
+ * its removal, because the group may need that node's vote for it.
+ */
+const SUCCESSOR_MS = 10_000;
+
 /** Timeout for automatic membership changes. */
 const CHANGE_MS = 5000;
 
@@ -74,6 +80,8 @@ export class Membership {
   #wanted: readonly Member[] | null = null;
   /** Whether a member is being added, updated or removed to make the group match `#wanted`. */
   #isFollowing = false;
+  /** Since when the group has members that are not `#wanted`. Followers know it too. */
+  #unwantedSince: number | null = null;
   /** The nodes among `#wanted` to which the group is limited, or null. */
   #team: TeamNodes | null = null;
   /** The latest term in which this leader has made sure that `#team` is no older than the term. */
@@ -269,11 +277,13 @@ export class Membership {
    */
   #follow(joinsFirst = false): void {
     const wanted = this.#wanted;
-    if (wanted === null || this.#isFollowing || this.#closed || !this.#replica.isLeader) return;
-    if (this.#team !== null) return;
+    if (wanted === null || this.#closed) return;
     const { members } = this.config;
     const unwanted = members.filter((known) => !wanted.some((member) => isSame(known, member)));
-    const old = unwanted.find(({ id }) => !awaitsSuccessor(this.config, id, wanted, this.#view));
+    if (unwanted.length === 0 || this.#team !== null) this.#unwantedSince = null;
+    else this.#unwantedSince ??= this.#clock.now();
+    if (this.#isFollowing || !this.#replica.isLeader || this.#team !== null) return;
+    const old = unwanted.find(({ id }) => this.#mayRemove(id, wanted));
     const next = wanted.find((member) => {
       return !members.some((known) => isSame(known, member) && isUnchanged(known, member));
     });
@@ -293,11 +303,18 @@ export class Membership {
       this.#confirmLeaving(old, (isConfirmed) => {
         // The leader or the members may have changed during the wait.
         const isPresent = this.config.members.some((known) => isSame(known, old));
-        if (isConfirmed && isPresent && !this.#closed && this.#replica.isLeader)
+        const isDue = isConfirmed && isPresent && !this.#closed && this.#replica.isLeader;
+        if (isDue && this.#mayRemove(old.id, wanted))
           this.#perform(removal(this.config, old.id, this.#view), done);
         else done(`membership: Cannot confirm that ${old.id} must be removed`);
       });
     } else if (next !== undefined) this.join(next, this.#clock.now() + CHANGE_MS, done);
+  }
+
+  #mayRemove(id: NodeId, wanted: readonly Member[]): boolean {
+    const since = this.#unwantedSince;
+    if (since !== null && this.#clock.now() - since >= SUCCESSOR_MS) return true;
+    return !awaitsSuccessor(this.config, id, wanted, this.#view);
   }
 
   /**
