@@ -20,7 +20,7 @@ import { DEFAULT_SETTINGS } from '../../sqlite/request/database-settings.ts';
 import { encodeEntry, packBody } from '../state/entry.ts';
 import { encodeEntries } from './block.ts';
 import { Pace } from './pace.ts';
-import { openRetired, sealOf } from './past.ts';
+import { openRetired, presentOf, sealOf } from './past.ts';
 import { HistoryStore } from './store.ts';
 
 test('sealOf() finds a seal behind which a restart has written earlier entries again', async () => {
@@ -44,6 +44,15 @@ test('sealOf() finds a seal behind which a restart has written earlier entries a
   }
   const source = { store, group: 7, pace: new Pace(place.clock, null) };
   assert.deepEqual([(await sealOf(source, 1))?.index, await sealOf(source, 2)], [2, null]);
+});
+
+test('presentOf() accepts a checkpoint that is at the seal or behind it', () => {
+  const store = { blocks: () => [] } as unknown as HistoryStore;
+  const mark = { index: 5, digest: new Uint8Array(16), metadata: new Uint8Array(9) };
+  const saved = { mark, pageCount: 0, sum: 0 } as unknown as MainFile;
+  const startFor = (index: number) =>
+    presentOf({ store, group: 7, saved, end: { index, digest: '' } })?.index;
+  assert.deepEqual([4, 5, 6].map(startFor), [5, 5, undefined]);
 });
 
 test('openRetired() gives a whole state wherever a removal interrupts a checkpoint', async () => {

@@ -104,7 +104,8 @@ export function presentOf({ store, group, saved, end }: Omit<Source, 'pace'>): C
   for (const { kind, from, to } of store.blocks(group, present.index))
     if (kind === 'entries' && from.index <= present.index)
       return { ...present, clockMs: present.clockMs || to.clockMs };
-  return end?.index === present.index ? present : null;
+  // Entries that change nothing follow a seal, and a checkpoint may include them.
+  return end !== null && end.index <= present.index ? present : null;
 }
 
 /** Returns the last checkpoint within `moment`. @throws {QuorliteError} `not-kept` */

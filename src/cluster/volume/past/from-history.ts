@@ -12,6 +12,7 @@ import {
   timeText,
 } from '../../../database/history/moment.ts';
 import { forward, type Source, startsOf } from '../../../database/history/past.ts';
+import { checkpointOf } from '../../../database/history/recorder.ts';
 import { noData } from '../../../database/requests/no-data.ts';
 import type { Index } from '../../../replication/raft/entry.ts';
 import { folderDatabaseOf } from '../../catalog/names.ts';
@@ -132,9 +133,10 @@ function checkWindow({ node }: Parts, { name, settings }: PastRecord, timeMs: nu
 }
 
 /** Nothing has followed the last states, and they are the only ones that an undo reserves. */
-function endOf({ end }: Source): Promise<Scanned> {
+function endOf({ end, saved }: Source): Promise<Scanned> {
   if (end === null) throw new QuorliteError('not-kept', 'the node may lack its last commits');
-  return Promise.resolve({ index: end.index, commits: [] });
+  const index = Math.max(end.index, checkpointOf(saved).index);
+  return Promise.resolve({ index, commits: [] });
 }
 
 async function scan(source: Source, position: Index, bounds: ScanBounds): Promise<Scanned> {
