@@ -41,7 +41,7 @@ export async function attempt(
     return await run();
   } catch (error) {
     const message = messageOf(error);
-    const advice = message.includes('with --ca')
+    const advice = /with --ca(?![\w-])/.test(message)
       ? "Give --ca the file of the authority that signed the nodes' certificates."
       : failure.advice;
     return [{ ...failure, advice, message }];
