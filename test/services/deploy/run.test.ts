@@ -151,12 +151,14 @@ isolatedTest({
     await using system = new System();
     install(system);
     await system.boot();
+    // This system has no udev, which would set that mode on its copy of the device.
+    await system.sh('chmod 666 /dev/fuse');
     try {
       await exercise(system);
     } finally {
       process.stderr.write(
         await system.sh(
-          'systemctl status n1 n2 | grep status= || true; tail /run/*.log /dev/console',
+          'systemctl status n1 n2 | grep status= || true; tail /run/*.log /dev/console || true',
         ),
       );
     }
