@@ -30,7 +30,7 @@ export const APPLICATION_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'application: copies side by side read old data': [
     [CONNECTION, 'writer === 0 && this.#lock === null', 'false'],
   ],
-  'application: a deposed copy goes on': [[SUPERVISOR, 'if (isOver(agent.catalog))', 'if (false)']],
+  'application: a deposed copy goes on': [[SUPERVISOR, '=> term.isOver(now);', '=> false;']],
   'application: nobody vacates a lost term': [
     ['cluster/application/watch.ts', 'await table.change(vacate(term), STEP_MS);', 'throw 0;'],
   ],
