@@ -5,7 +5,7 @@ import { constants } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
 
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
-import { hasOnlyZombies } from './zombies.ts';
+import { inspectProcesses } from './watcher/process-thread.ts';
 
 /**
  * Reads the id of a process group from this process. When the pipe closes without a second line,
@@ -108,7 +108,8 @@ export class Command {
     const killAt = this.#killAt < Infinity ? this.#killAt : performance.now() + STRAGGLERS_MS;
     const group = this.#child.pid as number;
     let hasOthers = this.#signalGroup('SIGTERM');
-    while (hasOthers && !hasOnlyZombies(group) && performance.now() < killAt) {
+    while (hasOthers && performance.now() < killAt) {
+      if (await hasEnded(group, killAt - performance.now())) break;
       await setTimeout(LOOK_MS);
       hasOthers = this.#signalGroup(0);
     }
@@ -135,6 +136,12 @@ export function exitCodeOf({ exitCode, signalCode }: ChildProcess): number {
 export function environmentWith(variables: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   const options = [variables['NODE_OPTIONS'], process.env['NODE_OPTIONS']];
   return { ...process.env, ...variables, NODE_OPTIONS: options.join(' ').trim() };
+}
+
+/** Whether a group has only zombies. It is false if that is not known within `timeoutMs`. */
+function hasEnded(group: number, timeoutMs: number): Promise<boolean> {
+  const answer = inspectProcesses('hasOnlyZombies', group).catch(() => false);
+  return Promise.race([answer, setTimeout(Math.max(1, timeoutMs), false, { ref: false })]);
 }
 
 async function started(child: ChildProcess): Promise<ChildProcess> {

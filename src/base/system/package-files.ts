@@ -21,6 +21,7 @@ export const PROGRAMS = {
   'workers/directory': 'cluster/objects/directory-worker',
   'workers/functions': 'sqlite/functions/declaring',
   'workers/node': 'apps/run/node-thread',
+  'workers/processes': 'apps/run/watcher/process-worker',
   'workers/sidecar': 'apps/sidecar/worker',
   'workers/sidecar-restore': 'apps/sidecar/restore-worker',
   'workers/sql': 'database/workers/worker',

@@ -28,7 +28,7 @@ export class Job {
 
   /** Sends SIGTERM to the command and its descendants, and kills them after `graceMs`. */
   async stop(graceMs: number): Promise<void> {
-    const known = await processesOf(this.#child.pid as number);
+    const known = processesOf(this.#child.pid as number);
     if (graceMs > 0) {
       signalAll(known, 'SIGTERM');
       await Promise.race([this.exited, setTimeout(graceMs)]);
@@ -37,7 +37,7 @@ export class Job {
     const all = new Set(known);
     for (const pid of all) {
       signalAll([pid], 'SIGSTOP');
-      for (const descendant of await processesOf(pid)) all.add(descendant);
+      for (const descendant of processesOf(pid)) all.add(descendant);
     }
     signalAll(all, 'SIGKILL');
   }

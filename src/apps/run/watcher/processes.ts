@@ -1,7 +1,9 @@
-/** What /proc says about the processes of a command. Without /proc, a command has none. */
+/**
+ * What /proc says about the processes of a command. Without /proc, a command has none. These calls
+ * can block, so a node makes them only through `process-thread.ts`.
+ */
 
 import fs from 'node:fs';
-import { setImmediate } from 'node:timers/promises';
 
 /** A file that a process can read and write. */
 export interface OpenFile {
@@ -9,36 +11,72 @@ export interface OpenFile {
   readonly isLocked: boolean;
 }
 
+/** The databases that the processes of a command name, and the files that they have open. */
+export interface CommandFiles {
+  readonly named: readonly string[];
+  readonly open: readonly OpenFile[];
+}
+
+interface ProcessStatus {
+  readonly pid: number;
+  readonly parent: number;
+  readonly group: number;
+  readonly session: number;
+  readonly isZombie: boolean;
+}
+
 /** Only the first descriptors of a process are read. A busy server has mostly sockets. */
 const DESCRIPTORS_MAX = 4096;
-
-/** The calls are synchronous, which costs far less. The event loop turns after this many. */
-const CALLS_PER_TURN = 64;
 
 /** An absolute path with one of SQLite's usual extensions, also in a flag or a URL. */
 const DATABASE_PATH = /(?<=[\0=:])\/[^\0=:?]{1,4096}\.(?:db3?|sqlite3?)(?=[\0?])/g;
 
 /** Returns the process `root`, the members of its session, and all their descendants. */
-export async function processesOf(root: number): Promise<ReadonlySet<number>> {
-  const all: { pid: number; parent: number }[] = [];
+export function processesOf(root: number): ReadonlySet<number> {
+  const all = allProcesses();
   const found = new Set([root]);
-  for (const pid of list('/proc').map(Number).filter(Number.isInteger)) {
-    const stat = read(`/proc/${pid}/stat`);
-    const [, parent, , session] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    if (Number(session) === root) found.add(pid);
-    all.push({ pid, parent: Number(parent) });
-    if (all.length % CALLS_PER_TURN === 0) await setImmediate();
-  }
+  for (const { pid, session } of all) if (session === root) found.add(pid);
   const children = Map.groupBy(all, ({ parent }) => parent);
   for (const parent of found) for (const { pid } of children.get(parent) ?? []) found.add(pid);
   return found;
 }
 
+/** Returns the files of the process `root`, and of those that belong to it. */
+export function filesOfCommand(root: number): CommandFiles {
+  const pids = [...processesOf(root)];
+  return { named: pids.flatMap(pathsNamedBy), open: pids.flatMap(openFilesOf) };
+}
+
+/**
+ * Whether all processes of `group` have ended, and only wait to be reaped. In a container without
+ * an init, nobody reaps them. Returns false where /proc does not tell.
+ */
+export function hasOnlyZombies(group: number): boolean {
+  const members = allProcesses().filter((one) => one.group === group);
+  return members.length > 0 && members.every(({ isZombie }) => isZombie);
+}
+
+function allProcesses(): readonly ProcessStatus[] {
+  return list('/proc').map(Number).filter(Number.isInteger).map(statusOf);
+}
+
+/** Reads `status`, because `stat` would wait for any process that hangs in starting a program. */
+function statusOf(pid: number): ProcessStatus {
+  const text = read(`/proc/${pid}/status`);
+  return {
+    pid,
+    parent: Number(/\nPPid:\s(\d+)/.exec(text)?.[1]),
+    group: Number(/\nNSpgid:\s(\d+)/.exec(text)?.[1]),
+    session: Number(/\nNSsid:\s(\d+)/.exec(text)?.[1]),
+    // The state is that of the first thread, which others may outlive.
+    isZombie: text.includes('\nState:\tZ') && text.includes('\nThreads:\t1\n'),
+  };
+}
+
 /** Returns the files that a process has open for reading and writing. It touches none of them. */
-export async function openFilesOf(pid: number): Promise<readonly OpenFile[]> {
+function openFilesOf(pid: number): readonly OpenFile[] {
   const files: OpenFile[] = [];
-  for (const [at, descriptor] of list(`/proc/${pid}/fd`).slice(0, DESCRIPTORS_MAX).entries()) {
-    if (at % CALLS_PER_TURN === 0) await setImmediate();
+  for (const descriptor of list(`/proc/${pid}/fd`).slice(0, DESCRIPTORS_MAX)) {
     const path = targetOf(`/proc/${pid}/fd/${descriptor}`);
     if (!path.startsWith('/')) continue;
     const info = read(`/proc/${pid}/fdinfo/${descriptor}`);
@@ -49,7 +87,7 @@ export async function openFilesOf(pid: number): Promise<readonly OpenFile[]> {
 }
 
 /** Returns the paths of databases in the arguments and the environment of a process. */
-export function pathsNamedBy(pid: number): readonly string[] {
+function pathsNamedBy(pid: number): readonly string[] {
   return (read(`/proc/${pid}/cmdline`) + read(`/proc/${pid}/environ`)).match(DATABASE_PATH) ?? [];
 }
 

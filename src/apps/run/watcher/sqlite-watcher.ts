@@ -14,7 +14,7 @@ import type { Logger } from '../../../base/pure/logger.ts';
 import type { UnprotectedFiles } from '../../../cluster/application/unprotected.ts';
 import { FILE_HEADER_BYTES, isDatabase } from '../../../sqlite/load/file-header.ts';
 import { FOLDERS_MAX, foldersUnder, type IsIgnored, withoutLinks } from './folders.ts';
-import { openFilesOf, pathsNamedBy, processesOf } from './processes.ts';
+import { inspectProcesses } from './process-thread.ts';
 
 /** What a `SqliteWatcher` watches, and where it reports. */
 export interface SqliteWatcherOptions {
@@ -121,16 +121,15 @@ export class SqliteWatcher implements AsyncDisposable {
 
   async #scanProcesses(root: number): Promise<void> {
     const open = new Map<string, number>();
-    for (const pid of await processesOf(root)) {
-      for (const file of pathsNamedBy(pid)) this.#watch(path.dirname(file));
-      for (const { path: file, isLocked } of await openFilesOf(pid)) {
-        const writtenMs = await this.#writtenMs(file);
-        if (writtenMs === null) continue;
-        open.set(file, writtenMs);
-        this.#watch(path.dirname(file));
-        // A file that keeps changing without a lock or a journal is a copy that is being made.
-        if (isLocked || this.#open.get(file) === writtenMs) this.#used.add(file);
-      }
+    const files = await inspectProcesses('filesOfCommand', root);
+    for (const file of files.named) this.#watch(path.dirname(file));
+    for (const { path: file, isLocked } of files.open) {
+      const writtenMs = await this.#writtenMs(file);
+      if (writtenMs === null) continue;
+      open.set(file, writtenMs);
+      this.#watch(path.dirname(file));
+      // A file that keeps changing without a lock or a journal is a copy that is being made.
+      if (isLocked || this.#open.get(file) === writtenMs) this.#used.add(file);
     }
     this.#open = open;
   }

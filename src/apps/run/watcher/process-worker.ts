@@ -1,0 +1,17 @@
+/** The thread of `process-thread.ts`. It answers its calls in order. */
+
+import { parentPort } from 'node:worker_threads';
+
+import { filesOfCommand, hasOnlyZombies } from './processes.ts';
+
+/** What the thread can find out about the command whose first process has a given id. */
+export interface ProcessCalls {
+  readonly filesOfCommand: typeof filesOfCommand;
+  readonly hasOnlyZombies: typeof hasOnlyZombies;
+}
+
+const CALLS: ProcessCalls = { filesOfCommand, hasOnlyZombies };
+
+parentPort?.on('message', ([call, pid]: readonly [keyof ProcessCalls, number]) => {
+  parentPort?.postMessage(CALLS[call](pid));
+});
