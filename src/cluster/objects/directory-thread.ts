@@ -3,17 +3,12 @@ import { Worker } from 'node:worker_threads';
 import { must } from '../../base/pure/assert.ts';
 import type { Clock, Timer } from '../../base/pure/clock.ts';
 import { abortable } from '../../base/system/abortable.ts';
+import { watchAtExit } from '../../base/system/blocked-threads.ts';
 import { programFile } from '../../base/system/package-files.ts';
 import type { DirectoryAnswer, DirectoryCalls, DirectoryData } from './directory-worker.ts';
 
 /** A call handles at most a few megabytes, so a directory that takes this long has hung. */
 const ANSWER_MS = 30_000;
-
-/** A process that exits waits this long for a call, and then kills itself. */
-const EXIT_MS = 5000;
-
-/** One listener of the process serves all threads. */
-const exitWatchers = new Set<() => void>();
 
 /** Options of `DirectoryThread`. */
 export interface DirectoryOptions {
@@ -62,14 +57,9 @@ export class DirectoryThread {
       this.#watch();
       worker.postMessage(null);
     };
-    // Node waits for every thread before it exits, and nothing can interrupt a system call.
-    const onExit = (): void => {
-      if (Atomics.wait(isBusy, 0, 1, EXIT_MS) === 'timed-out') process.kill(process.pid, 'SIGKILL');
-    };
     let failure = new Error('the thread of the directory has ended');
     signal.addEventListener('abort', stop);
-    exitWatchers.add(onExit);
-    process.off('exit', watchExit).on('exit', watchExit);
+    const unwatch = watchAtExit(isBusy);
     worker.on('message', (answer: DirectoryAnswer) => {
       const { resolve, reject } = must(this.#waiting.shift(), () => 'An answer without a call');
       if ('failure' in answer) reject(new Error(answer.failure));
@@ -79,7 +69,7 @@ export class DirectoryThread {
     worker.on('error', (error: Error) => (failure = error));
     worker.on('exit', () => {
       signal.removeEventListener('abort', stop);
-      exitWatchers.delete(onExit);
+      unwatch();
       this.#worker = null;
       for (const { reject } of this.#waiting.splice(0)) reject(failure);
       this.#watch();
@@ -98,8 +88,4 @@ export class DirectoryThread {
       for (const { reject } of this.#waiting) reject(this.#hang);
     });
   }
-}
-
-function watchExit(): void {
-  for (const onExit of exitWatchers) onExit();
 }

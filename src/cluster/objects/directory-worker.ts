@@ -9,6 +9,7 @@ import { parentPort, workerData } from 'node:worker_threads';
 
 import { syncDirectory } from '../../base/disk/sync-directory.ts';
 import { messageOf } from '../../base/pure/errors.ts';
+import { whileBusy } from '../../base/system/blocked-threads.ts';
 import { checkNoJournal } from '../../base/system/save-file.ts';
 import type { Creation, Range } from './object-store.ts';
 
@@ -84,13 +85,12 @@ const CALLS: DirectoryCalls = {
 
 // Null ends the thread.
 parentPort?.on('message', (message: [keyof DirectoryCalls, unknown[]] | null) => {
-  Atomics.store(isBusy, 0, 1);
-  if (message === null) {
-    for (const name of unfinished) answer('remove', [name]);
-    parentPort?.close();
-  } else parentPort?.postMessage(answer(...message));
-  Atomics.store(isBusy, 0, 0);
-  Atomics.notify(isBusy, 0);
+  whileBusy(isBusy, () => {
+    if (message === null) {
+      for (const name of unfinished) answer('remove', [name]);
+      parentPort?.close();
+    } else parentPort?.postMessage(answer(...message));
+  });
 });
 
 function answer(call: keyof DirectoryCalls, values: unknown[]): DirectoryAnswer {

@@ -7,6 +7,7 @@
 import { Worker } from 'node:worker_threads';
 
 import { must } from '../../../base/pure/assert.ts';
+import { watchAtExit } from '../../../base/system/blocked-threads.ts';
 import { programFile } from '../../../base/system/package-files.ts';
 import type { ProcessCalls } from './process-worker.ts';
 
@@ -28,8 +29,10 @@ export async function inspectProcesses<K extends keyof ProcessCalls>(
 }
 
 function startThread(): Worker {
-  const resourceLimits = { maxYoungGenerationSizeMb: 2 };
-  const worker = new Worker(programFile('workers/processes'), { resourceLimits });
+  const isBusy = new Int32Array(new SharedArrayBuffer(4));
+  const options = { workerData: isBusy, resourceLimits: { maxYoungGenerationSizeMb: 2 } };
+  const worker = new Worker(programFile('workers/processes'), options);
+  const unwatch = watchAtExit(isBusy);
   let failure = new Error('the thread that reads /proc has ended');
   worker.on('message', (result: unknown) => {
     must(waiting.shift(), () => 'An answer without a call').resolve(result);
@@ -37,6 +40,7 @@ function startThread(): Worker {
   });
   worker.on('error', (error: Error) => (failure = error));
   worker.on('exit', () => {
+    unwatch();
     thread = null;
     for (const { reject } of waiting.splice(0)) reject(failure);
   });

@@ -1,7 +1,8 @@
 /** The thread of `process-thread.ts`. It answers its calls in order. */
 
-import { parentPort } from 'node:worker_threads';
+import { parentPort, workerData } from 'node:worker_threads';
 
+import { whileBusy } from '../../../base/system/blocked-threads.ts';
 import { filesOfCommand, hasOnlyZombies } from './processes.ts';
 
 /** What the thread can find out about the command whose first process has a given id. */
@@ -13,5 +14,5 @@ export interface ProcessCalls {
 const CALLS: ProcessCalls = { filesOfCommand, hasOnlyZombies };
 
 parentPort?.on('message', ([call, pid]: readonly [keyof ProcessCalls, number]) => {
-  parentPort?.postMessage(CALLS[call](pid));
+  whileBusy(workerData as Int32Array, () => parentPort?.postMessage(CALLS[call](pid)));
 });
