@@ -223,3 +223,19 @@ test('a load leaves no journal of the replaced content', async () => {
     'a.db b.db b.db-journal\nkept',
   );
 });
+
+test('a sink whose certificate is in the volume fails with that reason', async () => {
+  await using machines = await oneMachine();
+  const post = async (route: string, body: unknown) => {
+    const headers = { 'content-type': 'application/json' };
+    const signal = AbortSignal.timeout(30_000);
+    const request = { method: 'POST', headers, signal, body: JSON.stringify(body) };
+    const response = await fetch(machines.url(0) + route, request);
+    assert.ok(response.ok, await response.text());
+  };
+  const url = machines.url(0).replace('http', 'https');
+  const out = { url, caFile: machines.path(0, 'data/ca.pem') };
+  await post('/databases/main/settings', { changes: true, sinks: { out } });
+  await post('/db/execute', ['CREATE TABLE t (a)', 'INSERT INTO t VALUES (1)']);
+  await logs(machines.programs[0], /ca.pem is in a volume/);
+});

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
+import { checkSettingsPaths } from '../../../base/system/settings-file.ts';
 import { checkSettings } from '../../../node/check.ts';
 import type { NodeSettings } from '../../../node/node-settings.ts';
 import { isLocal } from '../../../sdk/driver/store/link.ts';
@@ -13,6 +14,7 @@ import { findVisibility } from '../../run/volume/mounts.ts';
 import { VolumeLauncher } from '../../run/volume/volume-launcher.ts';
 import {
   type GivenVolume,
+  leadsThrough,
   patternIn,
   prepareVolumes,
   relativeIn,
@@ -36,6 +38,11 @@ export async function runOnVolumes(
 ): Promise<number> {
   const { logger } = settings;
   const given = await volumesOf(options, settings);
+  // A sink can name its certificates at any time, and the node would wait for itself to read them.
+  checkSettingsPaths((file) => {
+    if (leadsThrough(given, file))
+      throw new Error(`${file} is in a volume, which a node cannot read. Move it elsewhere`);
+  });
   const isPrivate = (await findVisibility()) === 'private';
   if (isPrivate)
     logger.info?.('Only the command will see its volumes. As root, the whole machine would');
@@ -101,6 +108,16 @@ async function volumesOf(options: RunOptions, settings: NodeSettings): Promise<G
     'the cluster secret (--cluster-secret-file)': options.clusterSecretFile,
     'the certificate for other nodes': settings.tls?.cert,
     'the certificate for clients': settings.http?.tls?.cert,
+    'the key for other nodes (--peer-key)': options.peerKey,
+    'the key for clients (--http-key)': options.httpKey,
+    'the authority of other nodes (--peer-ca)': options.peerCa,
+    'the authority of clients (--http-ca)': options.httpCa,
+    'the key of tokens (--jwt-key)': ifFile(options.jwtKey),
+    'the SQL functions (--functions)': options.functions,
+    'the settings of --auto-backup': ifFile(options.autoBackup),
+    'the settings of --auto-restore': ifFile(options.autoRestore),
+    'the settings of --cdc-config': ifFile(options.cdcConfig),
+    "Node's cache (NODE_COMPILE_CACHE)": process.env['NODE_COMPILE_CACHE'] || null,
     "the node's temporary folder (TMPDIR)": tmpdir(),
   };
   const volumes = await prepareVolumes({ ...options, data: directory, own });
@@ -110,6 +127,11 @@ async function volumesOf(options: RunOptions, settings: NodeSettings): Promise<G
         pattern,
       });
   return volumes;
+}
+
+/** Some options take either a file or a value, such as a URL. */
+function ifFile(value: string | null): string | null {
+  return value !== null && fs.existsSync(value) ? value : null;
 }
 
 /** Returns the test for the paths where no unprotected file is looked for. */

@@ -14,7 +14,8 @@ import { companionOf } from '../../../volume/core/sqlite-format.ts';
 import { pathUnder } from '../../../volume/fuse/disk-files.ts';
 import { Progress } from '../../cli/progress.ts';
 import { exclusionUnder, keepExcluded } from './exclusions.ts';
-import { beginNote, finishNote, isReserved, readNote } from './note.ts';
+import { isMounted } from './mounts.ts';
+import { beginNote, finishNote, isReserved, readNote, type VolumeNote } from './note.ts';
 import { entriesOf, filesUnder, type FoundFile, readPieces } from './source-files.ts';
 import { type GivenVolume, relativeIn } from './volume-options.ts';
 import { findWriter } from './writers.ts';
@@ -52,11 +53,11 @@ export class DiskFolder implements LocalFolder {
   }
 
   notedId(): string | null {
-    return readNote(this.path)?.id ?? null;
+    return this.#readNote()?.id ?? null;
   }
 
   async state(ignored: ReadonlySet<string>): Promise<FolderState> {
-    const note = readNote(this.path);
+    const note = this.#readNote();
     if (note !== null) return { kind: 'moved in', id: note.id };
     const { stamp, count } = await this.#measure(ignored);
     if (count === 0) return { kind: 'own', fingerprint: null };
@@ -91,6 +92,12 @@ export class DiskFolder implements LocalFolder {
     const aside = await finishNote(this.path);
     const text = 'The files of a folder are in its volume now. The originals are no longer used';
     if (aside !== null) this.#logger.warn?.(text, { path: this.path, originals: aside });
+  }
+
+  /** On its own mount, the node would wait for itself. */
+  #readNote(): VolumeNote | null {
+    if (isMounted(this.path)) throw new Error(`${this.path} is still mounted`);
+    return readNote(this.path);
   }
 
   /** Later writes of such a program would go to the files that are set aside. */

@@ -26,21 +26,24 @@ test('prepareVolumes() refuses folders that could not work', async () => {
   using root = fs.mkdtempDisposableSync(`${tmpdir()}/quorlite-volumes-`);
   const at = (path: string) => `${root.path}/${path}`;
   fs.symlinkSync('state', at('link'));
-  fs.writeFileSync(at('file'), '');
+  fs.writeFileSync(at('plain'), '');
+  fs.mkdirSync(at('links'));
+  fs.symlinkSync('../key', at('links/key'));
   for (const [folders, message] of [
     [['link'], /contains the data directory/],
     [['state/node/inner'], /is in the data directory/],
     [['a', 'a/b'], /part of the volume/],
     [['a/data', 'b/data'], /has the name data too/],
     [['a=..'], /its name needs/],
-    [['file'], /must be a folder/],
+    [['links'], /contains the key/],
+    [['plain'], /must be a folder/],
     [['cache'], /leaves nothing/],
   ] as const) {
     const options = {
       volume: folders.map(at),
       exclude: [at('cache/**')],
       data: at('state/node'),
-      own: {},
+      own: { 'the key': at('links/key') },
     };
     await assert.rejects(prepareVolumes(options), { code: 'configuration', message });
   }

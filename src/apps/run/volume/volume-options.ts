@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { packageFile } from '../../../base/system/package-files.ts';
 import type { MountedVolume } from '../../../volume/fuse/channel.ts';
+import { withoutLinks } from '../watcher/folders.ts';
 import { isMounted, removeDeadMounts } from './mounts.ts';
 
 /** A volume of the command line. */
@@ -75,6 +76,12 @@ export function relativeIn(
   return root === undefined ? null : path.relative(root, file);
 }
 
+/** Whether `file`, or a symbolic link on the way to it, is in a volume. It does not touch that. */
+export function leadsThrough(volumes: readonly GivenVolume[], file: string): boolean {
+  const isInside = (step: string): boolean => volumes.some((one) => relativeIn(one, step) !== null);
+  return withoutLinks(path.resolve(file), isInside) === null;
+}
+
 function volumeOf(text: string, { exclude, data }: VolumeOptions): GivenVolume {
   const [, folder = text, chosen] = /^(.+)=([^/]*)$/s.exec(text) ?? [];
   const given = path.resolve(folder);
@@ -127,7 +134,7 @@ function checkOutside(volume: GivenVolume, { data, own }: VolumeOptions): void {
     Node: process.execPath,
   };
   for (const [what, file] of Object.entries(files))
-    if (typeof file === 'string' && relativeIn(volume, resolved(path.resolve(file))) !== null)
+    if (typeof file === 'string' && leadsThrough([volume], file))
       throw refusal(
         volume.given,
         `it contains ${what}. Move that elsewhere, or name a smaller folder`,
