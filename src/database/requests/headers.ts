@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter, NO_BYTES } from '../../base/pure/bytes.ts';
 import type { Clock } from '../../base/pure/clock.ts';
-import { decodeError, encodeError } from '../../base/pure/error-table.ts';
+import { decodeError, encodeError, type ErrorText } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Respond, Rpc } from '../../replication/peer/rpc.ts';
@@ -126,7 +126,7 @@ export class Headers {
    * Commits an empty entry, with which a majority learns that the seal is committed. Followers that
    * closed their logs before that would lack the end of the history. Resolves with any error.
    */
-  #announceCommit(timeoutMs: number): Promise<string | null> {
+  #announceCommit(timeoutMs: number): Promise<ErrorText | null> {
     return new Promise((resolve) => this.#propose(() => NO_BYTES, timeoutMs, resolve));
   }
 
