@@ -54,8 +54,11 @@ function withEarlyRenames(groups: readonly Keyed[]): Keyed[] {
   );
   return groups.map((group) => ({
     ...group,
-    renames: group.renames.map(({ name, untilMs }) => {
-      const next = learnt.get(`${untilMs} ${name}`)?.find((one) => one !== group);
+    renames: group.renames.map(({ name, untilMs }, at) => {
+      // The writer may also have learnt of an earlier holder at that time.
+      const sinceMs = group.renames[at - 1]?.untilMs ?? group.namedMs ?? -Infinity;
+      const isLater = (one: Keyed): boolean => one !== group && (one.namedMs ?? untilMs) > sinceMs;
+      const next = learnt.get(`${untilMs} ${name}`)?.find(isLater);
       return { name, untilMs: Math.min(untilMs, next?.namedMs ?? untilMs) };
     }),
   }));
