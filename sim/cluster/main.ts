@@ -28,6 +28,7 @@ const USAGE = `npm run sim:cluster -- [options]
   --lifecycle     run only the seeds in which an operator deploys, moves and stops an application
   --disks         run only the seeds in which disks hang or crawl
   --clients A,B   leave out all other kinds of clients; clients.ts has their names
+  --skip-views    do not compare the nodes' views of the catalog with full reads, which is slow
   --until-failure stop at the first violation
   --bugs [TEXT]   search for each deliberate bug whose name has the text; takes --seeds
   --from N        the first seed (default: derived from the current time)
@@ -60,6 +61,7 @@ const { values, positionals } = parseArgs({
     disks: { type: 'boolean', default: false },
     bugs: { type: 'boolean', default: false },
     clients: { type: 'string' },
+    'skip-views': { type: 'boolean', default: false },
     seed: { type: 'string' },
     replay: { type: 'string' },
     verbose: { type: 'boolean', default: false },
@@ -82,8 +84,11 @@ else if (values.bugs) await findBugs(positionals[0] ?? '');
 else await soak();
 
 function planOf(seed: number): Plan {
-  const plan = drawPlan(seed);
-  return values.clients === undefined ? plan : { ...plan, clients: values.clients.split(',') };
+  return {
+    ...drawPlan(seed),
+    ...(values.clients !== undefined && { clients: values.clients.split(',') }),
+    ...(values['skip-views'] && { skipsViews: true }),
+  };
 }
 
 async function findBugs(text: string): Promise<void> {

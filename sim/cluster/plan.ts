@@ -138,6 +138,8 @@ export interface Plan {
   readonly ambushes: readonly Fault[];
   /** If set, only these kinds of `clients.ts` take part. */
   readonly clients?: readonly string[];
+  /** If set, the nodes' views of the catalog are not compared with full reads. */
+  readonly skipsViews?: true;
   /** One of `PHASES`, in which nodes crash, or null. */
   readonly aim: string | null;
   /** With any, the run tells the story of `eras/`, in which one cluster follows another. */

@@ -63,7 +63,7 @@ export async function run(
   const states = new States();
   const patches = [
     watchPhases(world),
-    watchCatalogViews(world),
+    ...(plan.skipsViews ? [] : [watchCatalogViews(world)]),
     delayCatalogs(cluster),
     // The clusters of that story use the same groups and indexes at the same time.
     ...(plan.clones === undefined ? [states.watch(world)] : []),

@@ -24,6 +24,7 @@ export function delayCatalogs({ world, machines }: Cluster): () => void {
     if (packet.kind !== 'raft' || !missing.has(this.self.id)) onPacket.call(this, from, packet);
   };
   ReplicatedDatabase.prototype.query = async function (this: ReplicatedDatabase, ...asked) {
+    if (world.slow.size === 0) return query.apply(this, asked);
     const { group, nodeId } = this.status();
     if (group === CLUSTER_GROUP && world.slow.has(nodeId))
       await new Promise<void>((resolve) => later(nodeId, resolve));

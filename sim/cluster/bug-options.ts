@@ -7,6 +7,7 @@ const CLIENTS: Readonly<Record<string, string>> = {
   'archive: a restore leaves out the users': 'users',
   'archive: overlooks a change of settings': 'limits',
   'archive: ': 'names,past',
+  'catalog: reads all rows': 'fast-names,names,in-place,swaps,past,replicas,application',
   'catalog: ': 'names',
   'cursor: ignores the generation': 'swaps',
   'cursor: ': 'recorded',
@@ -29,8 +30,9 @@ const CLIENTS: Readonly<Record<string, string>> = {
   'transaction: ': 'sessions,ledger',
 };
 
-/** Returns the options that limit a run to the clients that `bug` needs. */
-export function clientOptions(bug: string): readonly string[] {
+/** Returns the options that limit a run to the clients and the checks that `bug` needs. */
+export function searchOptions(bug: string): readonly string[] {
   const found = Object.entries(CLIENTS).find(([start]) => bug.startsWith(start));
-  return found === undefined ? [] : ['--clients', found[1]];
+  const clients = found === undefined ? [] : ['--clients', found[1]];
+  return bug.startsWith('catalog: ') ? clients : [...clients, '--skip-views'];
 }
