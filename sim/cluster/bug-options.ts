@@ -1,5 +1,7 @@
 /** Most deliberate bugs need few kinds of clients. The search is faster without the others. */
 
+import { SCENE_OF_BUG } from './scenes/bugs.ts';
+
 /** The value of `--clients` for the bugs whose names begin with a text. The first match counts. */
 const CLIENTS: Readonly<Record<string, string>> = {
   'agent: ': 'names,past',
@@ -7,7 +9,6 @@ const CLIENTS: Readonly<Record<string, string>> = {
   'archive: a restore leaves out the users': 'users',
   'archive: overlooks a change of settings': 'limits',
   'archive: ': 'names,past',
-  'catalog: reads all rows': 'fast-names,names,in-place,swaps,past,replicas,application',
   'catalog: ': 'names',
   'cursor: ignores the generation': 'swaps',
   'cursor: ': 'recorded',
@@ -21,7 +22,6 @@ const CLIENTS: Readonly<Record<string, string>> = {
   'reconciler: ': 'names,in-place,limits',
   'recorder: ': 'recorded',
   'replica: ': 'in-place,past,replicas',
-  'script: ': 'scripts',
   'session: ': 'sessions,connection',
   'teams: a relayed': 'sessions,recorded,wanderer,operator',
   'teams: relayed pages': 'replicas,operator',
@@ -33,6 +33,6 @@ const CLIENTS: Readonly<Record<string, string>> = {
 /** Returns the options that limit a run to the clients and the checks that `bug` needs. */
 export function searchOptions(bug: string): readonly string[] {
   const found = Object.entries(CLIENTS).find(([start]) => bug.startsWith(start));
-  const clients = found === undefined ? [] : ['--clients', found[1]];
+  const clients = found === undefined || bug in SCENE_OF_BUG ? [] : ['--clients', found[1]];
   return bug.startsWith('catalog: ') ? clients : [...clients, '--skip-views'];
 }

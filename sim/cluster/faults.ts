@@ -32,7 +32,7 @@ export class Faults {
   constructor(cluster: Cluster) {
     const { world } = cluster;
     this.#cluster = cluster;
-    for (const fault of world.plan.faults) this.#schedule(fault);
+    for (const fault of world.plan.faults) this.schedule(fault);
     const [ambushes, draw] = [[...world.plan.ambushes], world.drawFor('ambushes')];
     let aimed = world.plan.aim === null ? 0 : AIMED_MAX;
     world.onPhase = (phase, at) => {
@@ -41,22 +41,23 @@ export class Faults {
       const [drawn, other] = [draw.below(60), draw.below(60)];
       const own = cluster.members.findIndex(({ id }) => id === at);
       const node = own < 0 || other % 3 === 0 ? drawn : own;
-      this.#schedule({ atMs: 0, kind, forMs: draw.pick([100, 1000, 8000]), node, other });
+      this.schedule({ atMs: 0, kind, forMs: draw.pick([100, 1000, 8000]), node, other });
     };
     const aims = world.drawFor('locks');
     world.onLocked = (number) => {
       const node = cluster.members.findIndex((machine) => machine.number === number);
-      if (world.plan.isCalm || node < 0 || !aims.percent(LOCKED_PERCENT)) return;
+      if (world.plan.isCalm || world.plan.scene !== undefined) return;
+      if (node < 0 || !aims.percent(LOCKED_PERCENT)) return;
       const kind = aims.pick(['isolate', 'isolate', 'cut', 'pause', 'kill'] as const);
       const forMs = aims.pick([1000, 3000, 8000]);
-      this.#schedule({ atMs: aims.pick([0, 1, 2]), kind, forMs, node, other: aims.below(60) });
+      this.schedule({ atMs: aims.pick([0, 1, 2]), kind, forMs, node, other: aims.below(60) });
     };
     world.onRuined = () => {
       for (const machine of cluster.machines) if (machine.isCorrupt) this.#dismiss(machine);
     };
     world.onOperation = () => {
       const fault = draw.percent(5) ? ambushes.pop() : undefined;
-      if (fault !== undefined) this.#schedule(fault);
+      if (fault !== undefined) this.schedule(fault);
     };
   }
 
@@ -68,7 +69,8 @@ export class Faults {
     for (const machine of this.#cluster.machines) machine.start();
   }
 
-  #schedule(fault: Fault): void {
+  /** Adds a fault, whose time counts from now. */
+  schedule(fault: Fault): void {
     const { world } = this.#cluster;
     world.clock.after(fault.atMs, () => {
       if (!world.isWorking || this.#isOver) return;
@@ -151,6 +153,9 @@ export class Faults {
       case 'deaf-catalog':
         world.deaf.add(machine.id);
         return () => void world.deaf.delete(machine.id);
+      case 'starve':
+        world.starved.add(machine.id);
+        return () => void world.starved.delete(machine.id);
       case 'slow-catalog':
         for (const { id } of others) world.slow.add(id);
         return () => world.slow.clear();

@@ -9,7 +9,6 @@ const INVENTORY = 'cluster/archive/inventory.ts';
 const SEALED = 'cluster/archive/sealed-store.ts';
 const TAKE_OVER = 'cluster/archive/take-over.ts';
 const UPKEEP = 'cluster/archive/upkeep.ts';
-const PAST = 'database/history/past.ts';
 const RECORDER = 'database/history/recorder.ts';
 const REPLAY = 'database/history/replay.ts';
 const RESTORE = 'cluster/archive/restore-cluster.ts';
@@ -22,20 +21,8 @@ export const HISTORY_BUGS: Readonly<Record<string, readonly Edit[]>> = {
     [REPLAY, '{ index, clockMs }, this.#moment', '{ index: index - 1, clockMs }, this.#moment'],
   ],
   'history: a replay ends within a transaction': [[REPLAY, 'if (entry.ends)', 'if (true)']],
-  'history: a gap ends a replay without an error': [
-    [PAST, '  if (isAtEnd()) return;\n  throw', '  return;\n  throw'],
-  ],
-  'history: checkpoints are undone oldest first': [
-    [PAST, 'blocks.toReversed()) {\n    // A crash', 'blocks) {\n    // A crash'],
-  ],
   'history: an index before a load means the load': [
     ['cluster/history/timeline.ts', 'begins <= moment.index) ?? lineage[0]', 'true) ?? lineage[0]'],
-  ],
-  'history: a node lists only its own commits': [
-    ['cluster/history/time-travel.ts', 'return isAll;', 'return true;'],
-  ],
-  'history: the last entries before a drop are not synced': [
-    [RECORDER, 'this.sealSynced = finished(this.#sync())', '{}'],
   ],
   'history: a replaced database leaves no file': [
     ['cluster/local/database-node.ts', 'opened().history.retire(group, directory)', '[]'],

@@ -6,6 +6,7 @@ import { type Draw, Randomness, STREAM } from '../common/random.ts';
 import { drawHabits } from '../volume/programs.ts';
 import type { SqliteHabits } from '../volume/sqlite-program.ts';
 import { type Mishap, mishapOf } from './renewal/mishap-names.ts';
+import { planOfScene, type Scene } from './scenes/plans.ts';
 
 /** The kinds of fault. `faults.ts` says what each does. */
 export const FAULT_KINDS = [
@@ -32,10 +33,15 @@ export const FAULT_KINDS = [
 ] as const;
 
 /**
- * One of `FAULT_KINDS`, a cut link of a node that does not vote, a jump of all clocks, or the loss
- * of a machine for good.
+ * One of `FAULT_KINDS`, a cut link of a node that does not vote, a jump of all clocks, the loss of
+ * a machine for good, or a node that gets the Raft messages of the catalog only.
  */
-export type FaultKind = (typeof FAULT_KINDS)[number] | 'cut-replica' | 'all-clocks' | 'lose';
+export type FaultKind =
+  | (typeof FAULT_KINDS)[number]
+  | 'cut-replica'
+  | 'all-clocks'
+  | 'lose'
+  | 'starve';
 
 /** How a cluster ends, and where the next one comes from. */
 export type Disaster = 'recover' | 'restore' | 'restore-at';
@@ -140,6 +146,8 @@ export interface Plan {
   readonly clients?: readonly string[];
   /** If set, the nodes' views of the catalog are not compared with full reads. */
   readonly skipsViews?: true;
+  /** If set, this script of `scenes/` makes the faults. */
+  readonly scene?: Scene;
   /** One of `PHASES`, in which nodes crash, or null. */
   readonly aim: string | null;
   /** With any, the run tells the story of `eras/`, in which one cluster follows another. */
@@ -177,6 +185,9 @@ const GATE_SEEDS_FROM = 20_000;
 const BACKGROUND_SEEDS_FROM = 60_000;
 const RESTORE_SEEDS_FROM = 50_000;
 const DISK_SEEDS_FROM = 60_000;
+const SCENE_SEEDS_FROM = 60_000;
+
+const SYNC_MODES: readonly SyncMode[] = ['adaptive', 'inline', 'background'];
 
 const CLUSTERS: readonly (readonly Role[])[] = [
   ['voter'],
@@ -204,6 +215,11 @@ export function drawPlan(seed: number): Plan {
   if (seed % 10 === 3 && seed > VOLUME_SEEDS_FROM) return drawVolume(seed, draw);
   if (seed % 20 === 1 && seed > VOLUME_SEEDS_FROM) return drawLifecycle(seed, draw);
   if (seed % 40 === 14 && seed > DISK_SEEDS_FROM) return drawDisks(seed, draw);
+  if (seed % 40 === 31 && seed > SCENE_SEEDS_FROM) return planOfScene(seed, draw.pick(SYNC_MODES));
+  return drawUsual(seed, draw);
+}
+
+function drawUsual(seed: number, draw: Draw): Plan {
   const roles = draw.pick(CLUSTERS);
   const isCalm = roles.includes('replica') && draw.percent(30);
   const some = draw.shuffle(FAULT_KINDS).slice(0, draw.between(2, 8));
@@ -214,7 +230,7 @@ export function drawPlan(seed: number): Plan {
   const plan = {
     seed,
     roles,
-    sync: draw.pick(['adaptive', 'inline', 'background'] as const),
+    sync: draw.pick(SYNC_MODES),
     sleepAfterMs: draw.pick([2000, 10_000]),
     workMs,
     thinkMs: draw.pick([500, 1500, 4000]),
@@ -266,7 +282,7 @@ function drawEras(seed: number, draw: Draw): Plan {
   return {
     seed,
     roles,
-    sync: draw.pick(['adaptive', 'inline', 'background'] as const),
+    sync: draw.pick(SYNC_MODES),
     sleepAfterMs: draw.pick([2000, 10_000]),
     workMs,
     thinkMs: 200,

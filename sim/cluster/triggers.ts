@@ -5,6 +5,7 @@ import { jumpOf } from './faults.ts';
 import { type Fault, type FaultKind, type Plan, starvesVolume } from './plan.ts';
 import { isMishap } from './renewal/mishap-names.ts';
 import { hasReplicas, movesReplicas, replacesPositions } from './replicas.ts';
+import { SCENE_OF_BUG } from './scenes/bugs.ts';
 
 type Trigger = (plan: Plan) => boolean;
 
@@ -78,8 +79,6 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
     faults.some(
       ({ kind }) => kind === 'blackout' || (roles.length === 1 && /kill|power/.test(kind)),
     ),
-  'history: a node lists only its own commits': (plan) => hasOnly(plan, 'add'),
-  'history: the last entries before a drop are not synced': (plan) => hasOnly(plan, 'blackout'),
   'archive: a writer ignores that another was first': ({ bucket }) => bucket.conditions === 'obeys',
   'archive: trusts the order of a listing': ({ bucket }) => !bucket.isSorted,
   'archive: trusts a store that ignores conditions': ({ bucket }) =>
@@ -116,32 +115,33 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
   'replica: takes the marks of another checkpoint': (plan) =>
     !movesReplicas(plan) && plan.sleepAfterMs === 2000 && crashesAfterSleep(plan),
   'replica: trusts restored positions': replacesPositions,
-  'application: a replica asks for the leadership': ({ roles }) => roles.includes('replica'),
   'sleep: a standby prevents it': ({ roles }) => roles.includes('standby'),
 };
 
 /** Whether `plan` is worth a run in the search for `bug`. Every plan is if there is no bug. */
 export function mayShow(bug: string, plan: Plan): boolean {
-  if (bug !== '' && bug.startsWith('background: ') !== (plan.outage !== undefined)) return false;
-  if (bug !== '' && bug.startsWith('eras: ') !== plan.disasters.length > 0) return false;
-  if (bug !== '' && bug.startsWith('past: ') !== (plan.renewal !== undefined)) return false;
+  if (bug === '') return true;
+  if (SCENE_OF_BUG[bug] !== plan.scene) return false;
+  if (plan.scene !== undefined) return true;
+  if (bug.startsWith('background: ') !== (plan.outage !== undefined)) return false;
+  if (bug.startsWith('eras: ') !== plan.disasters.length > 0) return false;
+  if (bug.startsWith('past: ') !== (plan.renewal !== undefined)) return false;
   const mishap = isMishap(plan.renewal) ? plan.renewal : undefined;
-  if (bug !== '' && /^past: ([^:]+):/.exec(bug)?.[1] !== mishap) return false;
-  if (bug !== '' && bug.startsWith('space: ') !== (plan.tight !== null)) return false;
-  if (bug !== '' && bug.startsWith('clones: ') !== (plan.clones !== undefined)) return false;
+  if (/^past: ([^:]+):/.exec(bug)?.[1] !== mishap) return false;
+  if (bug.startsWith('space: ') !== (plan.tight !== null)) return false;
+  if (bug.startsWith('clones: ') !== (plan.clones !== undefined)) return false;
   if (bug === 'clones: a move never ends') return plan.clones?.includes('old directory') === true;
   if (bug.startsWith('clones: a second cluster')) return plan.clones?.includes('founder') === true;
   if (bug.startsWith('clones: separate') && !plan.hasArchive) return false;
-  if (bug !== '' && bug.startsWith('teams: ') !== (plan.teams !== undefined)) return false;
-  if (bug !== '' && /^teams: crowded, ([^:]+)/.exec(bug)?.[1] !== plan.crowding) return false;
-  if (bug !== '' && bug.startsWith('volume: ') !== (plan.volume !== undefined)) return false;
-  if (bug !== '' && bug.startsWith('volume: gate ') !== (plan.isGated === true)) return false;
-  if (bug !== '' && bug.startsWith('volume: restore ') !== (plan.restores !== undefined))
-    return false;
+  if (bug.startsWith('teams: ') !== (plan.teams !== undefined)) return false;
+  if (/^teams: crowded, ([^:]+)/.exec(bug)?.[1] !== plan.crowding) return false;
+  if (bug.startsWith('volume: ') !== (plan.volume !== undefined)) return false;
+  if (bug.startsWith('volume: gate ') !== (plan.isGated === true)) return false;
+  if (bug.startsWith('volume: restore ') !== (plan.restores !== undefined)) return false;
   if (/^volume: restore .*archive/.test(bug) && !plan.hasArchive) return false;
   if (/^volume: .*WAL/.test(bug) && plan.volume?.journalModes.join() !== 'WAL') return false;
-  if (bug !== '' && bug.startsWith('lifecycle: ') !== (plan.hasOperator === true)) return false;
-  if (bug !== '' && bug.startsWith('disks: ') !== (plan.disks !== undefined)) return false;
+  if (bug.startsWith('lifecycle: ') !== (plan.hasOperator === true)) return false;
+  if (bug.startsWith('disks: ') !== (plan.disks !== undefined)) return false;
   if (bug.startsWith('replica: ') && !hasReplicas(plan)) return false;
   const copies = bug.includes('side by side') ? 'all' : 'one';
   const hasCopies = plan.application === copies && plan.roles.length > 1 && !plan.isCalm;
@@ -149,13 +149,6 @@ export function mayShow(bug: string, plan: Plan): boolean {
   if (bug.startsWith('archive:') && !plan.hasArchive) return false;
   if (bug.startsWith('archive: after a loss') && !plan.bucket.losesObjects) return false;
   return TRIGGERS[bug]?.(plan) ?? true;
-}
-
-/** Whether a plan has this fault, and none after which all nodes may lack some history. */
-function hasOnly({ faults, ambushes, hasLittleHistory }: Plan, wanted: FaultKind): boolean {
-  const kinds = [...faults, ...ambushes].map(({ kind }) => kind);
-  const isLoss = (kind: FaultKind): boolean => /^(full-disk|disk-error|bad-|remove)/.test(kind);
-  return kinds.includes(wanted) && !kinds.some(isLoss) && !hasLittleHistory;
 }
 
 /** How many faults of these kinds last for seconds. */

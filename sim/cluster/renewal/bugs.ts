@@ -7,6 +7,7 @@ const EXCHANGE = 'cluster/past/exchange.ts';
 const FETCH = 'cluster/past/fetch.ts';
 const HAND_OVER = 'cluster/past/hand-over.ts';
 const MOVER = 'cluster/placement/mover.ts';
+const PAST = 'database/history/past.ts';
 
 /** The edits of each bug, by its name. A name with two colons has its mishap between them. */
 export const RENEWAL_BUGS: Readonly<Record<string, readonly Edit[]>> = {
@@ -56,5 +57,20 @@ export const RENEWAL_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   ],
   'past: leftovers: they are deleted unasked': [
     [EXCHANGE, '(await this.handOver.give(group)) &&', ''],
+  ],
+  'past: gap: a gap ends a replay without an error': [
+    [PAST, '  if (isAtEnd()) return;\n  throw', '  return;\n  throw'],
+  ],
+  'past: gap: checkpoints are undone oldest first': [
+    [PAST, 'blocks.toReversed()) {\n    // A crash', 'blocks) {\n    // A crash'],
+  ],
+  'past: gap: a node lists only its own commits': [
+    ['cluster/history/time-travel.ts', 'return isAll;', 'return true;'],
+  ],
+  'past: blackout: the last entries before a drop are not synced': [
+    ['database/history/recorder.ts', 'this.sealSynced = finished(this.#sync())', '{}'],
+  ],
+  'past: loads: each load pays for itself alone': [
+    ['database/history/budget.ts', '({ group }) => lineageOf(group)', '({ group }) => group'],
   ],
 };

@@ -10,6 +10,9 @@ const MISHAPS = [
   'return',
   'leftovers',
   'drop',
+  'gap',
+  'blackout',
+  'loads',
 ] as const;
 
 /** A story of `mishaps.ts`. */

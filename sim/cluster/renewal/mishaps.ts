@@ -11,6 +11,7 @@ import { PastReceiver } from '../../../src/cluster/past/receiver.ts';
 import { NodeHost } from '../../../src/replication/host/node-host.ts';
 import type { Cluster } from '../cluster.ts';
 import { DATA, type Machine } from '../machine.ts';
+import { fileWith, upload } from '../rows.ts';
 import type { States } from '../states.ts';
 import type { Mishap } from './mishap-names.ts';
 import { SHOP, SolePast } from './sole-past.ts';
@@ -28,6 +29,9 @@ const STORIES: Readonly<Record<Mishap, (past: SolePast) => Promise<void>>> = {
   return: returnToFormerNodes,
   leftovers: upgradeFormerNodes,
   drop: loseLeaderOfDrop,
+  gap: askNodeWithGap,
+  blackout: losePowerAfterDrop,
+  loads: loadAnotherOften,
 };
 
 /** Runs the story of a mishap, on a cluster of one node. */
@@ -154,6 +158,50 @@ async function loseLeaderOfDrop(past: SolePast): Promise<void> {
   leader.crash('kill');
   await remove(past.cluster, leader);
   await past.checkComesBack();
+}
+
+/** A node has missed commits and checkpoints, and cannot fetch them yet. */
+async function askNodeWithGap(past: SolePast): Promise<void> {
+  const present = [past.first, await past.add()];
+  const absent = await past.add();
+  await createAndWithhold(past);
+  await absent.stop();
+  for (let left = 3; left > 0; left--) {
+    await past.write(past.first);
+    await past.pause(500);
+    await past.compact(present);
+  }
+  absent.start();
+  await awaitMember(past.cluster, absent);
+  await past.write(absent);
+  await past.checkCommits(absent);
+  await past.checkStates(absent);
+}
+
+async function losePowerAfterDrop(past: SolePast): Promise<void> {
+  const { cluster, first } = past;
+  await past.create(0);
+  await past.demand(first, 'drop', ({ db }) => db.databases.drop(SHOP));
+  await past.pause(500);
+  first.crash('power');
+  first.start();
+  await awaitMember(cluster, first);
+  await past.checkComesBack();
+}
+
+/** The loads together exceed the limit of the history. Each is smaller than the past of `SHOP`. */
+async function loadAnotherOften(past: SolePast): Promise<void> {
+  await past.create(0);
+  await past.demand(past.first, 'grow', ({ db }) =>
+    db.database(SHOP).execute('CREATE TABLE bulk AS SELECT randomblob(80000)'),
+  );
+  for (let left = 30; left > 0; left--) {
+    await past.demand(past.first, 'load', ({ db }) =>
+      db.databases.load('loaded', upload(fileWith(-1))),
+    );
+    await past.pause(500);
+  }
+  await past.checkStates();
 }
 
 /** The source is disconnected only while it is asked, and another node stays down. */

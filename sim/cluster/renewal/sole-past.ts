@@ -119,15 +119,25 @@ export class SolePast implements Disposable {
     return this.#states.partsOf(must(running, () => `${id} is down`));
   }
 
-  /** Checks that a fork reaches each acknowledged state. */
-  async checkStates(): Promise<void> {
+  /** Checks that a fork reaches each acknowledged state, through `machine` or through any. */
+  async checkStates(machine?: Machine): Promise<void> {
     const { cluster } = this;
     for (const { index, ids } of this.#written)
-      await this.demand(cluster.any(this.#draw), `fork at ${index}`, async ({ db }) => {
+      await this.demand(machine ?? cluster.any(this.#draw), `fork at ${index}`, async ({ db }) => {
         await db.databases.fork(SHOP, `fork${index}`, { at: index });
         const found = (await idsIn(db.database(`fork${index}`))).join();
         if (found !== ids.join()) cluster.world.violate('past', `index ${index} has [${found}]`);
       });
+  }
+
+  /** Checks that a machine lists each acknowledged commit. */
+  checkCommits(machine: Machine): Promise<void> {
+    return this.demand(machine, 'list', async ({ db }) => {
+      const listed = (await db.databases.history(SHOP, { limit: 100 })).map(({ index }) => index);
+      const missing = this.#written.find(({ index }) => !listed.includes(index));
+      if (missing === undefined) return;
+      this.cluster.world.violate('past', `${machine.id} does not list commit ${missing.index}`);
+    });
   }
 
   /** Checks that the dropped database comes back with its last write. */

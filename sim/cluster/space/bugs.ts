@@ -27,9 +27,6 @@ export const SPACE_BUGS: Readonly<Record<string, readonly Edit[]>> = {
     [BUDGET, '!file.isKnown || file.summary.through >= index', 'false'],
   ],
   'space: a lost database is listed': [[UNDOS, "standings.get(id) !== 'none'", 'true']],
-  'space: each load pays for itself alone': [
-    [BUDGET, '({ group }) => lineageOf(group)', '({ group }) => group'],
-  ],
   'space: an upload pushes history out': [
     [BUDGET, ' - freeBytes - temporaryBytes;', ' - freeBytes;'],
   ],

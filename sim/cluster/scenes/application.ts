@@ -1,0 +1,105 @@
+/** Scripts whose faults meet the start, the commits and the succession of an application. */
+
+import { must } from '../../../src/base/pure/assert.ts';
+import { sleep } from '../../../src/base/system/waiting.ts';
+import { Headers } from '../../../src/database/requests/headers.ts';
+import { Calls } from '../../../src/replication/peer/calls.ts';
+import { TOPIC } from '../../../src/replication/replica/topics.ts';
+import { APPLICATION_DATABASES } from '../application-copy.ts';
+import type { Machine } from '../machine.ts';
+import { intercept, type Stage } from './stage.ts';
+
+/** A standby takes over within this time. A copy without a majority goes on for longer. */
+const TAKE_OVER_MS = 8000;
+
+/** Longer than a commit waits for its answer, and shorter than its next attempt waits. */
+const UNANSWERED_MS = 6000;
+
+/** The only machine with the application's file is down at the first start. */
+export async function startWithoutOwner(stage: Stage): Promise<void> {
+  await stage.inject('kill', stage.first, TAKE_OVER_MS);
+  await stage.pause(2000);
+}
+
+/** A standby must take over while the active node is away, and be the only one afterwards. */
+export async function loseHost(stage: Stage): Promise<void> {
+  const { world } = stage;
+  for (const kind of stage.draw.shuffle(['isolate', 'power'] as const)) {
+    const lost = await awaitHost(stage);
+    const repaired = stage.inject(kind, lost, TAKE_OVER_MS);
+    const complaint = await world.eventually(TAKE_OVER_MS - 500, () =>
+      hostsOf(stage).some((one) => one !== lost) ? null : `no node takes over from ${lost.id}`,
+    );
+    world.violate('application', complaint);
+    await repaired;
+    await world.sleep(2000);
+    if (hostsOf(stage).length > 1) world.violate('application', `${lost.id} is still active`);
+  }
+}
+
+/** The application moves to a node that lacks its last commits. */
+export async function moveToLaggard(stage: Stage): Promise<void> {
+  const next = stage.otherThan(await awaitHost(stage));
+  const repaired = stage.inject('starve', next, 7000);
+  await stage.pause(2000);
+  await Promise.all([moveTo(stage, next), repaired]);
+}
+
+/** A copy does not hear that it is deposed, and one of its databases hears it late. */
+export async function fenceLate(stage: Stage): Promise<void> {
+  const deposed = await awaitHost(stage);
+  using _late = delayHeaders(stage, stage.draw.pick(APPLICATION_DATABASES));
+  using _silent = intercept(Calls.prototype, 'call', (call) => {
+    return function (this: Calls, to, question, done): () => void {
+      const isDropped = question.topic === TOPIC.activeCopy && to === deposed.id;
+      return call.call(this, isDropped ? 'nobody' : to, question, done);
+    };
+  });
+  await stage.inject('deaf-catalog', deposed, 10_000);
+}
+
+/** The followers get a commit, but its node does not hear their answers. */
+export async function loseAnswers(stage: Stage): Promise<void> {
+  const { world } = stage;
+  for (let left = 3; left > 0; left--) {
+    const host = await awaitHost(stage);
+    const locked = new Promise((resolve) => (world.onLocked = resolve));
+    await Promise.race([locked, world.sleep(TAKE_OVER_MS)]);
+    await stage.inject('starve', host, UNANSWERED_MS);
+  }
+}
+
+/** The application runs on a node that cannot lead its databases. */
+export async function moveToReplica(stage: Stage): Promise<void> {
+  await awaitHost(stage);
+  await moveTo(stage, stage.otherThan(stage.first));
+  await stage.pause(1000);
+}
+
+function hostsOf({ cluster }: Stage): Machine[] {
+  return cluster.members.filter(({ running }) => running?.node.application.isActive === true);
+}
+
+/** Lets the application work for a while, and returns the machine of its copy. */
+async function awaitHost(stage: Stage): Promise<Machine> {
+  await stage.pause(3000);
+  await stage.world.eventually(TAKE_OVER_MS, () => (hostsOf(stage).length > 0 ? null : 'none'));
+  return must(hostsOf(stage)[0], () => 'No copy of the application is active');
+}
+
+function moveTo(stage: Stage, { id }: Machine): Promise<void> {
+  return stage.demand(stage.first, `app move ${id}`, ({ node }) =>
+    node.application.control.order({ kind: 'move', node: id, allowsOlder: false }, 10_000),
+  );
+}
+
+function delayHeaders(stage: Stage, name: string): Disposable {
+  const nodes = stage.cluster.members.map((machine) => stage.partsOf(machine));
+  return intercept(Headers.prototype, 'set', (set) => {
+    return async function (this: Headers, ...asked): ReturnType<Headers['set']> {
+      const own = nodes.find(({ agent }) => agent.named.get(name)?.held.inside?.headers === this);
+      if (own !== undefined) await sleep(own.clock, TAKE_OVER_MS);
+      return set.apply(this, asked);
+    };
+  });
+}
