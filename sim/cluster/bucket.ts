@@ -45,6 +45,8 @@ export class Bucket {
   gaps = 0;
   /** When each object was lost that ever was. */
   readonly lost: Map<string, number> = new Map();
+  /** How much longer the upload of an object takes while faults last. */
+  delayOf: (name: string) => number = () => 0;
   readonly #world: World;
   readonly #draw: Draw;
   readonly #objects = new Map<string, Uint8Array>();
@@ -58,7 +60,9 @@ export class Bucket {
     [this.#world, this.#draw] = [world, draw];
     this.#slowPercent = draw.pick([0, 2, 20]);
     const archiveKey = draw.percent(50) ? KEYS.join() : null;
-    const retention = draw.percent(40) ? { archiveRetentionMs: draw.pick([10_000, 30_000]) } : {};
+    const drawnMs = draw.percent(40) ? draw.pick([10_000, 30_000]) : null;
+    const archiveRetentionMs = world.plan.retentionMs ?? drawnMs;
+    const retention = archiveRetentionMs === null ? {} : { archiveRetentionMs };
     this.#workingPercent = draw.pick([97, 85]);
     this.settings = world.plan.hasArchive ? { archive: 'sim:', archiveKey, ...retention } : {};
   }
@@ -79,13 +83,16 @@ export class Bucket {
         names.slice(-count),
         draw.shuffle(names).slice(0, count),
       ];
-      for (const name of draw.pick([names, ...some])) {
-        world.note('bucket', `loses ${name}`);
-        world.count(`archive objects lost in ${name.slice(0, name.indexOf('/'))}`);
-        this.#objects.delete(name);
-        this.lost.set(name, world.now);
-      }
+      for (const name of draw.pick([names, ...some])) this.lose(name);
     }
+  }
+
+  lose(name: string): void {
+    const world = this.#world;
+    world.note('bucket', `loses ${name}`);
+    world.count(`archive objects lost in ${name.slice(0, name.indexOf('/'))}`);
+    this.#objects.delete(name);
+    this.lost.set(name, world.now);
   }
 
   /** Returns the archive service of a process. */
@@ -145,6 +152,12 @@ export class Bucket {
     const objects = this.#objects;
     const ask = <T>(effect: () => T, isLarge = false): Promise<T> =>
       lifetime === null ? Promise.resolve(effect()) : this.#ask(lifetime, effect, isLarge);
+    const upload = async <T>(name: string, effect: () => T): Promise<T> => {
+      const delayMs = this.#world.isWorking ? this.delayOf(name) : 0;
+      this.#countUpload(name);
+      if (lifetime !== null && delayMs > 0) await this.#wait(lifetime, delayMs);
+      return ask(effect, name.startsWith('base/'));
+    };
     const list = async (folder: string, after: string): Promise<string[]> => {
       if (lifetime !== null && folder === 'log/' && after !== '') await this.#depose(lifetime);
       const isListed = (name: string): boolean => name.startsWith(folder) && name > after;
@@ -157,13 +170,9 @@ export class Bucket {
         ask(() => objects.get(name)?.slice(offset, offset + bytes) ?? null),
       put: async (name, content) => {
         const bytes = await content.read({ offset: 0, bytes: content.bytes });
-        this.#countUpload(name);
-        await ask(() => this.#put(name, bytes), name.startsWith('base/'));
+        await upload(name, () => this.#put(name, bytes));
       },
-      create: (name, bytes) => {
-        this.#countUpload(name);
-        return ask(() => this.#create(name, bytes));
-      },
+      create: (name, bytes) => upload(name, () => this.#create(name, bytes)),
       async *list(folder, after = '') {
         const names = await list(folder, after);
         for (let at = 0; at < names.length; at += PAGE_NAMES)
@@ -207,30 +216,37 @@ export class Bucket {
   /** A new writer may lose its leadership, and reads the archive when another one has written. */
   async #depose(lifetime: Lifetime): Promise<void> {
     const [world, id] = [this.#world, `n${lifetime.node}`];
-    const mayFail = world.isWorking && world.now > 2000 && !world.plan.isCalm;
+    const mayFail = this.#failsAtRandom && world.now > 2000 && !world.plan.isCalm;
     if (!mayFail || !this.#draw.percent(15)) return;
     world.deaf.add(id);
     world.clock.after(DEPOSED_MS + 2000, () => world.deaf.delete(id));
     world.count('archive writers deposed');
-    await new Promise<void>((resolve) =>
-      world.events.at(lifetime.time + DEPOSED_MS, lifetime, resolve),
-    );
+    await this.#wait(lifetime, DEPOSED_MS);
+  }
+
+  #wait(lifetime: Lifetime, ms: number): Promise<void> {
+    return new Promise((resolve) => this.#world.events.at(lifetime.time + ms, lifetime, resolve));
+  }
+
+  /** In a scene, only the script makes faults. */
+  get #failsAtRandom(): boolean {
+    return this.#world.isWorking && this.#world.plan.scene === undefined;
   }
 
   #ask<T>(lifetime: Lifetime, effect: () => T, isLarge: boolean): Promise<T> {
     const [world, draw] = [this.#world, this.#draw];
     return new Promise((resolve, reject) => {
-      const isSlow = world.isWorking && draw.percent(isLarge ? 40 : this.#slowPercent);
+      const isSlow = this.#failsAtRandom && draw.percent(isLarge ? 40 : this.#slowPercent);
       const meanMs = isSlow ? 4000 : 20;
       world.events.at(lifetime.time + draw.exponential(meanMs), lifetime, () => {
-        if (world.isWorking && draw.below(300) === 0)
+        if (this.#failsAtRandom && draw.below(300) === 0)
           this.#downUntil = world.now + draw.pick([1000, 15_000]);
-        if (world.isWorking && draw.below(HANG_ODDS) === 0) {
+        if (this.#failsAtRandom && draw.below(HANG_ODDS) === 0) {
           world.clock.after(draw.pick([0, 40_000]), effect);
           return world.count('archive requests hung');
         }
         if (
-          !world.isWorking ||
+          !this.#failsAtRandom ||
           (world.now >= this.#downUntil && draw.percent(this.#workingPercent))
         )
           return resolve(effect());

@@ -30,6 +30,9 @@ const OPTIONS = {
   read: { ...NO_BOUNDS, level: 'linearizable', timeoutMs: 5000, forward: true },
 } satisfies Partial<StreamOptions>;
 
+/** A transaction that is idle for this long is rolled back. */
+const IDLE_MS = 1500;
+
 /** After the faults, a statement is repeated for a minute at least. */
 const TRIES_AT_REST_MAX = 600;
 
@@ -55,7 +58,7 @@ export class Connection implements Workload {
   async run(): Promise<void> {
     const { world } = this.#cluster;
     while (world.isWorking) {
-      await this.#transact(this.#draw.percent(10) ? 1500 : 5);
+      await this.#transact(this.#draw.percent(10) ? IDLE_MS : 5);
       await world.sleep(this.#draw.exponential(2 * world.plan.thinkMs) % 15_000);
     }
   }
@@ -91,11 +94,12 @@ export class Connection implements Workload {
     const { begin, commit, undo } = this.#draw.pick(FORMS);
     const isCareless = this.#draw.percent(50);
     const steps = [begin, ...[1, 2].map((half) => `INSERT INTO pair VALUES (${id}, ${half})`)];
+    const idlesFirst = pauseMs === IDLE_MS && id % 2 === 1;
     let hasFailed = false;
     for (const sql of steps) {
       if (hasFailed && !isCareless) break;
       if ((await this.#send(sql)) !== 'ok') hasFailed = true;
-      if (sql !== begin) await world.sleep(pauseMs);
+      if (sql !== begin || idlesFirst) await world.sleep(pauseMs);
     }
     const outcome = hasFailed && !isCareless ? 'error' : await this.#send(commit);
     for (const sql of outcome === 'ok' ? [] : undo)

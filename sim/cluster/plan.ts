@@ -133,6 +133,8 @@ export interface Plan {
   /** Whether the cluster writes an archive. */
   readonly hasArchive: boolean;
   readonly bucket: BucketTraits;
+  /** The retention of the archive. Default: the bucket draws one. */
+  readonly retentionMs?: number;
   /** Whether the nodes have so little space for history that they delete some. */
   readonly hasLittleHistory: boolean;
   /** How many of the requests on a main thread get a short budget. */
@@ -215,7 +217,7 @@ export function drawPlan(seed: number): Plan {
   if (seed % 10 === 3 && seed > VOLUME_SEEDS_FROM) return drawVolume(seed, draw);
   if (seed % 20 === 1 && seed > VOLUME_SEEDS_FROM) return drawLifecycle(seed, draw);
   if (seed % 40 === 14 && seed > DISK_SEEDS_FROM) return drawDisks(seed, draw);
-  if (seed % 40 === 31 && seed > SCENE_SEEDS_FROM) return planOfScene(seed, draw.pick(SYNC_MODES));
+  if (seed % 40 === 31 && seed > SCENE_SEEDS_FROM) return drawScene(seed, draw);
   return drawUsual(seed, draw);
 }
 
@@ -497,6 +499,11 @@ function drawDisks(seed: number, draw: Draw): Plan {
     disasters: [],
     disks: DISK_TROUBLES[turn % DISK_TROUBLES.length] as DiskTrouble,
   };
+}
+
+function drawScene(seed: number, draw: Draw): Plan {
+  const bucket = { ...bucketOf(draw.below(12)), losesObjects: false };
+  return planOfScene({ seed, bucket, sync: draw.pick(SYNC_MODES) });
 }
 
 function bucketOf(number: number): BucketTraits {

@@ -29,7 +29,7 @@ export function movesReplicas({ seed }: Plan): boolean {
 }
 
 /** Whether an operator replaces the positions of libSQL's replicas. */
-export function replacesPositions({ seed }: Plan): boolean {
+function replacesPositions({ seed }: Plan): boolean {
   return seed % 12 === 10;
 }
 

@@ -4,7 +4,7 @@ import { hasTenants } from './eras/tenants.ts';
 import { jumpOf } from './faults.ts';
 import { type Fault, type FaultKind, type Plan, starvesVolume } from './plan.ts';
 import { isMishap } from './renewal/mishap-names.ts';
-import { hasReplicas, movesReplicas, replacesPositions } from './replicas.ts';
+import { hasReplicas, movesReplicas } from './replicas.ts';
 import { SCENE_OF_BUG } from './scenes/bugs.ts';
 
 type Trigger = (plan: Plan) => boolean;
@@ -80,15 +80,11 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
       ({ kind }) => kind === 'blackout' || (roles.length === 1 && /kill|power/.test(kind)),
     ),
   'archive: a writer ignores that another was first': ({ bucket }) => bucket.conditions === 'obeys',
+  'archive: after a loss, goes on in a damaged log': ({ bucket }) => bucket.conditions === 'obeys',
   'archive: trusts the order of a listing': ({ bucket }) => !bucket.isSorted,
   'archive: trusts a store that ignores conditions': ({ bucket }) =>
     bucket.conditions === 'ignores',
-  'reconciler: every node judges the maker': ({ isCalm }) => isCalm,
-  'reconciler: an abort leaves the seal': (plan) =>
-    plan.hasChains && plan.aim === 'convert staging',
   'reconciler: converts before the seal': hasConversions,
-  'agent: lets others wake a copy that it still writes': (plan) =>
-    plan.aim !== null && plan.ambushes.filter(({ kind }) => kind === 'bad-journal').length >= 2,
   'header: ignores the seal': (plan) => hasStaleCatalogs(plan) && plan.hasChains,
   'header: ignores the epoch': hasStaleCatalogs,
   'header: a forwarded write has no epoch': (plan) => isBusy(plan) && plan.roles.length > 1,
@@ -110,11 +106,8 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
   'header: its log entry has no seal': (plan) =>
     plan.hasChains && plan.aim?.startsWith('convert') === true,
   'replica: may be older than the marks': (plan) => movesReplicas(plan) && plan.roles.length > 1,
-  'replica: keeps the marks across a snapshot': (plan) =>
-    plan.roles.length > 1 && lasting(plan, ['isolate', 'pause']) > 0,
   'replica: takes the marks of another checkpoint': (plan) =>
     !movesReplicas(plan) && plan.sleepAfterMs === 2000 && crashesAfterSleep(plan),
-  'replica: trusts restored positions': replacesPositions,
   'sleep: a standby prevents it': ({ roles }) => roles.includes('standby'),
 };
 
@@ -122,7 +115,12 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
 export function mayShow(bug: string, plan: Plan): boolean {
   if (bug === '') return true;
   if (SCENE_OF_BUG[bug] !== plan.scene) return false;
-  if (plan.scene !== undefined) return true;
+  if (plan.scene === undefined && !hasStoryOf(bug, plan)) return false;
+  return TRIGGERS[bug]?.(plan) ?? true;
+}
+
+/** Whether `plan` tells the story that the name of `bug` begins with. */
+function hasStoryOf(bug: string, plan: Plan): boolean {
   if (bug.startsWith('background: ') !== (plan.outage !== undefined)) return false;
   if (bug.startsWith('eras: ') !== plan.disasters.length > 0) return false;
   if (bug.startsWith('past: ') !== (plan.renewal !== undefined)) return false;
@@ -146,9 +144,7 @@ export function mayShow(bug: string, plan: Plan): boolean {
   const copies = bug.includes('side by side') ? 'all' : 'one';
   const hasCopies = plan.application === copies && plan.roles.length > 1 && !plan.isCalm;
   if (bug.startsWith('application: ') && !hasCopies) return false;
-  if (bug.startsWith('archive:') && !plan.hasArchive) return false;
-  if (bug.startsWith('archive: after a loss') && !plan.bucket.losesObjects) return false;
-  return TRIGGERS[bug]?.(plan) ?? true;
+  return !bug.startsWith('archive:') || plan.hasArchive;
 }
 
 /** How many faults of these kinds last for seconds. */

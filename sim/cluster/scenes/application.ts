@@ -3,7 +3,6 @@
 import { must } from '../../../src/base/pure/assert.ts';
 import { sleep } from '../../../src/base/system/waiting.ts';
 import { Headers } from '../../../src/database/requests/headers.ts';
-import { Calls } from '../../../src/replication/peer/calls.ts';
 import { TOPIC } from '../../../src/replication/replica/topics.ts';
 import { APPLICATION_DATABASES } from '../application-copy.ts';
 import type { Machine } from '../machine.ts';
@@ -49,12 +48,7 @@ export async function moveToLaggard(stage: Stage): Promise<void> {
 export async function fenceLate(stage: Stage): Promise<void> {
   const deposed = await awaitHost(stage);
   using _late = delayHeaders(stage, stage.draw.pick(APPLICATION_DATABASES));
-  using _silent = intercept(Calls.prototype, 'call', (call) => {
-    return function (this: Calls, to, question, done): () => void {
-      const isDropped = question.topic === TOPIC.activeCopy && to === deposed.id;
-      return call.call(this, isDropped ? 'nobody' : to, question, done);
-    };
-  });
+  using _silent = stage.dropCalls(TOPIC.activeCopy, deposed);
   await stage.inject('deaf-catalog', deposed, 10_000);
 }
 

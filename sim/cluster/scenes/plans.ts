@@ -2,6 +2,9 @@
 
 import type { Plan } from '../plan.ts';
 
+/** What differs between the seeds of one scene, besides the timing. */
+type Drawn = Pick<Plan, 'seed' | 'sync' | 'bucket'>;
+
 /** The name of a script of `scripts.ts`. */
 export type Scene =
   | 'absent owner'
@@ -11,9 +14,23 @@ export type Scene =
   | 'unanswered commit'
   | 'replica host'
   | 'busy scripts'
-  | 'many databases';
+  | 'many databases'
+  | 'slow copy'
+  | 'aborted conversion'
+  | 'deaf leader'
+  | 'silent node'
+  | 'expired keys'
+  | 'busy connection'
+  | 'replaced marks'
+  | 'restored positions'
+  | 'short retention'
+  | 'late upload'
+  | 'hung store'
+  | 'lost base'
+  | 'lost keys'
+  | 'lost log';
 
-const USUAL: Omit<Plan, 'seed' | 'sync'> = {
+const USUAL: Omit<Plan, keyof Drawn> = {
   roles: ['voter', 'voter', 'voter'],
   sleepAfterMs: 2000,
   workMs: 20_000,
@@ -21,7 +38,6 @@ const USUAL: Omit<Plan, 'seed' | 'sync'> = {
   hasChains: false,
   application: null,
   hasArchive: false,
-  bucket: { conditions: 'obeys', isSorted: true, losesObjects: false },
   hasLittleHistory: false,
   giveUpPercent: 0,
   isCalm: false,
@@ -34,6 +50,7 @@ const USUAL: Omit<Plan, 'seed' | 'sync'> = {
 };
 
 const APPLICATION: Partial<Plan> = { application: 'one', clients: ['application'] };
+const ARCHIVE: Partial<Plan> = { roles: ['voter'], hasArchive: true, clients: ['ledger'] };
 
 const PLANS: Readonly<Record<Scene, Partial<Plan>>> = {
   'absent owner': APPLICATION,
@@ -44,13 +61,27 @@ const PLANS: Readonly<Record<Scene, Partial<Plan>>> = {
   'replica host': { ...APPLICATION, roles: ['voter', 'replica'] },
   'busy scripts': { clients: ['scripts'], thinkMs: 20, workMs: 2000 },
   'many databases': { roles: ['voter'] },
+  'slow copy': { roles: ['voter', 'voter', 'voter', 'replica'] },
+  'aborted conversion': {},
+  'deaf leader': { clients: ['limits'], thinkMs: 50 },
+  'silent node': {},
+  'expired keys': {},
+  'busy connection': { roles: ['voter'], clients: ['connection'], thinkMs: 20 },
+  'replaced marks': {},
+  'restored positions': { roles: ['voter'] },
+  'short retention': { ...ARCHIVE, retentionMs: 10_000, thinkMs: 200, workMs: 40_000 },
+  'late upload': { ...ARCHIVE, roles: USUAL.roles },
+  'hung store': ARCHIVE,
+  'lost base': ARCHIVE,
+  'lost keys': ARCHIVE,
+  'lost log': ARCHIVE,
 };
 
 /** All scenes, in the order of their seeds. */
 export const SCENES = Object.keys(PLANS) as readonly Scene[];
 
 /** Returns the plan of a seed of `--scenes`. Each scene comes in turn. */
-export function planOfScene(seed: number, sync: Plan['sync']): Plan {
-  const scene = SCENES[Math.floor(seed / 40) % SCENES.length] as Scene;
-  return { seed, sync, scene, ...USUAL, ...PLANS[scene] };
+export function planOfScene(drawn: Drawn): Plan {
+  const scene = SCENES[Math.floor(drawn.seed / 40) % SCENES.length] as Scene;
+  return { ...drawn, scene, ...USUAL, ...PLANS[scene] };
 }

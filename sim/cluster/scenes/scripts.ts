@@ -8,7 +8,17 @@ import {
   moveToReplica,
   startWithoutOwner,
 } from './application.ts';
+import { hangUploads, loseObject, renewSlowly, uploadLate } from './archive.ts';
+import {
+  abortConversion,
+  copySlowly,
+  createMany,
+  deafenLeader,
+  sleepWithoutNode,
+  transactAfterLoad,
+} from './databases.ts';
 import type { Scene } from './plans.ts';
+import { syncAcrossSnapshot, syncAfterRestore } from './replicas.ts';
 import type { Stage } from './stage.ts';
 
 /** The script of each scene. */
@@ -21,13 +31,22 @@ export const SCRIPTS: Readonly<Record<Scene, (stage: Stage) => Promise<void>>> =
   'replica host': moveToReplica,
   'busy scripts': letClientsWork,
   'many databases': createMany,
+  'slow copy': copySlowly,
+  'aborted conversion': abortConversion,
+  'deaf leader': deafenLeader,
+  'silent node': sleepWithoutNode,
+  'expired keys': transactAfterLoad,
+  'busy connection': letClientsWork,
+  'replaced marks': syncAcrossSnapshot,
+  'restored positions': syncAfterRestore,
+  'short retention': renewSlowly,
+  'late upload': uploadLate,
+  'hung store': hangUploads,
+  'lost base': (stage) => loseObject(stage, 'base/'),
+  'lost keys': (stage) => loseObject(stage, 'keys/'),
+  'lost log': (stage) => loseObject(stage, 'log/'),
 };
 
 function letClientsWork({ world }: Stage): Promise<void> {
   return world.sleep(world.plan.workMs);
-}
-
-async function createMany(stage: Stage): Promise<void> {
-  for (let number = 0; number < 15; number++)
-    await stage.demand(stage.first, 'create', ({ db }) => db.databases.create(`many${number}`));
 }

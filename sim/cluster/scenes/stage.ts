@@ -1,10 +1,12 @@
 import { must } from '../../../src/base/pure/assert.ts';
 import type { ClusterParts } from '../../../src/cluster/databases/cluster-parts.ts';
+import { Calls } from '../../../src/replication/peer/calls.ts';
 import type { Draw } from '../../common/random.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Faults } from '../faults.ts';
 import type { Machine, Running } from '../machine.ts';
 import type { FaultKind } from '../plan.ts';
+import { idsIn } from '../rows.ts';
 import type { States } from '../states.ts';
 import type { World } from '../world.ts';
 
@@ -14,7 +16,7 @@ export class Stage {
   readonly world: World;
   readonly draw: Draw;
   readonly first: Machine;
-  readonly #states: States;
+  readonly states: States;
   readonly #faults: Faults;
 
   constructor(cluster: Cluster, states: States, faults: Faults) {
@@ -22,7 +24,7 @@ export class Stage {
     this.world = cluster.world;
     this.draw = cluster.world.drawFor('scene');
     this.first = must(cluster.machines[0], () => 'No machine');
-    this.#states = states;
+    this.states = states;
     this.#faults = faults;
   }
 
@@ -44,7 +46,40 @@ export class Stage {
   }
 
   partsOf({ id, running }: Machine): ClusterParts {
-    return this.#states.partsOf(must(running, () => `${id} is down`));
+    return this.states.partsOf(must(running, () => `${id} is down`));
+  }
+
+  /** Wakes a database, and returns the machine that leads it. */
+  async leaderOf(name: string): Promise<Machine> {
+    let leader: Machine | undefined;
+    await this.demand(this.first, `find the leader of ${name}`, async ({ db, node }) => {
+      await idsIn(db.database(name));
+      const database = await node.databases.find(name);
+      leader = this.cluster.members.find(({ id }) => id === database.leader()?.id);
+    });
+    return must(leader, () => `${name} has no leader`);
+  }
+
+  /** Drops the calls of a topic to and from a machine, until the result is disposed. */
+  dropCalls(topic: number, machine: Machine): Disposable {
+    const { calls } = this.partsOf(machine).node.opened;
+    return intercept(Calls.prototype, 'call', (call) => {
+      return function (this: Calls, to, question, done): () => void {
+        const isDropped = question.topic === topic && (to === machine.id || this === calls);
+        return call.call(this, isDropped ? 'nobody' : to, question, done);
+      };
+    });
+  }
+
+  /** Sends a request that must succeed at once. */
+  async expect(
+    machine: Machine,
+    what: string,
+    run: (running: Running) => Promise<unknown>,
+  ): Promise<void> {
+    const answer = await this.cluster.ask(machine, { client: 'scene', what, run });
+    if (answer.kind === 'done') return;
+    this.world.violate('calm', `cannot ${what}: ${JSON.stringify(answer)}`);
   }
 
   /** Repeats a request until it succeeds. */
