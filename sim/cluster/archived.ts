@@ -14,6 +14,7 @@ import type { Audit } from './audit.ts';
 import type { Cluster } from './cluster.ts';
 import { illnessOf, NOTICE_MS } from './health.ts';
 import { Machine, type Running } from './machine.ts';
+import { awaitRestoring } from './phases.ts';
 import { recover } from './recover.ts';
 import { append } from './rows.ts';
 import type { States } from './states.ts';
@@ -67,7 +68,7 @@ export async function checkArchive(cluster: Cluster, states: States, audit: Audi
   if (draw.percent(50)) return;
   const before = contentOf(machine, states, -1);
   await end(false);
-  machine = await restoreAll(cluster, states);
+  machine = await restoreAll(cluster);
   const after = contentOf(machine, states, 0);
   if (after !== before)
     world.violate('archive', `a restored cluster has ${after} instead of ${before}`);
@@ -123,7 +124,7 @@ function contentOf(machine: Machine, states: States, at: 0 | -1): string {
 }
 
 /** Loses all machines. A new one restores the cluster, and loses power while it does. */
-async function restoreAll(cluster: Cluster, states: States): Promise<Machine> {
+async function restoreAll(cluster: Cluster): Promise<Machine> {
   const { world, machines, bucket } = cluster;
   for (const one of machines) one.retire();
   const alone = {
@@ -135,9 +136,7 @@ async function restoreAll(cluster: Cluster, states: States): Promise<Machine> {
   } as const;
   const machine = new Machine(world, { ...alone, bucket, restores: { at: null } });
   machine.start();
-  const [group, deadline] = [world.drawFor('restore').between(2, 12), world.now + CATCH_UP_MS];
-  do await world.sleep(5);
-  while (states.of(group).length === 0 && world.now < deadline);
+  await awaitRestoring(world, world.drawFor('restore'));
   machine.crash('power');
   machine.start();
   const list = { client: 'archive', what: 'list', run: ({ db }: Running) => db.databases.list() };

@@ -6,7 +6,6 @@ import { SCENE_OF_BUG } from './scenes/bugs.ts';
 const CLIENTS: Readonly<Record<string, string>> = {
   'agent: ': 'names,past',
   'application: ': 'application',
-  'archive: a restore leaves out the users': 'users',
   'archive: overlooks a change of settings': 'limits',
   'archive: ': 'names,past',
   'catalog: ': 'names',

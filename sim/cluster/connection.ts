@@ -105,6 +105,8 @@ export class Connection implements Workload {
     for (const sql of outcome === 'ok' ? [] : undo)
       if ((await this.#send(sql)) !== 'ok' && sql === 'ROLLBACK')
         world.violate('connection', `the ROLLBACK of transaction ${id} failed`);
+    if (this.#transaction !== null)
+      world.violate('connection', `transaction ${id} outlasts its ${undo.join('; ')}`);
     world.count(`connection ${outcome}`);
     this.#outcomes.push(outcome);
     return outcome;

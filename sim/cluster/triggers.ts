@@ -19,10 +19,17 @@ const hasRestore: Trigger = ({ disasters, roles }) =>
 const hasRecovery: Trigger = ({ disasters, roles }) =>
   roles.length > 1 && disasters.includes('recover');
 const hasJump: Trigger = ({ faults }) => faults.some(({ kind }) => kind === 'all-clocks');
-const jumpsBack: Trigger = ({ faults }) =>
-  faults.some((one) => one.kind === 'all-clocks' && jumpOf(one) < 0);
+/** Whether all clocks are behind for seconds, so early that the last and shortest era has that too. */
+const jumpsBack: Trigger = ({ faults, workMs }) =>
+  faults.some(
+    (one) =>
+      one.kind === 'all-clocks' && jumpOf(one) < 0 && one.forMs >= 3000 && one.atMs < workMs / 6,
+  );
+const handlesFiles: Trigger = ({ volume }) => volume?.handlesFiles === true;
 
 const TRIGGERS: Readonly<Record<string, Trigger>> = {
+  'volume: close does not wait': handlesFiles,
+  'volume: rename does not wait': handlesFiles,
   'volume: a write without a journal is a checkpoint': ({ volume }) =>
     volume?.journalModes.includes('OFF') === true,
   'volume: a super-journal decides nothing': ({ volume }) =>
@@ -41,8 +48,6 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
   'teams: a lost node is not replaced': ({ faults, roles }) =>
     roles.length > 4 && faults.some(({ kind }) => kind === 'lose'),
   'teams: relayed pages are out of order': hasReplicas,
-  'teams: no database sleeps while a standby votes': ({ faults, roles }) =>
-    roles.includes('standby') && faults.some(({ kind }) => kind === 'lose'),
   'background: all teams share one queue': ({ outage }) => outage === 'cut',
   'background: a sink without a leader is not reported': ({ outage }) => outage === 'kill',
   'teams: zones are ignored': ({ teams }) => (teams?.zones ?? 1) > 1,
@@ -63,8 +68,6 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
   'eras: a restored log begins at 1': hasRestore,
   'eras: a base has no replies': hasRestore,
   'eras: a takeover ends the earlier cluster late': ({ hasArchive }) => hasArchive,
-  'eras: the lag begins when the writer gets to a database': ({ hasArchive }) => hasArchive,
-  'eras: an abandoned operation throws': hasRecovery,
   'eras: a recovered log reuses its indexes': hasRecovery,
   'eras: a lost position is accepted': hasRecovery,
   'eras: a replaced group forgets its lost indexes': hasRecovery,

@@ -101,6 +101,8 @@ export class World {
   readonly slow: Set<string> = new Set();
   /** The kind and phase of each operation on a database that is under way. */
   phases: readonly string[] = [];
+  /** The index of the catalog that has these phases. A restored cluster counts anew. */
+  phasesIndex = 0;
   /** The phases of moves that were entered a moment ago, each with that time. */
   readonly movePhases: Map<string, number> = new Map();
   /** Called for each broken promise. */

@@ -2,6 +2,7 @@
 
 import type { Running } from '../machine.ts';
 import type { Machine, Restoring } from '../machine.ts';
+import { awaitRestoring } from '../phases.ts';
 import { recover } from '../recover.ts';
 import { append, idsIn } from '../rows.ts';
 import { type Contents, textOf } from './model.ts';
@@ -68,11 +69,7 @@ export async function restoreFrom(
     }
   };
   const intruding = intrude();
-  const begun = Promise.withResolvers<void>();
-  let left = draw.between(1, 4);
-  world.onPhase = () => void (--left === 0 && begun.resolve());
-  await Promise.race([begun.promise, world.sleep(20_000)]);
-  world.onPhase = () => {};
+  await awaitRestoring(world, draw);
   if (draw.percent(70)) await restartAll(setting, draw.percent(50) ? undefined : restores);
   await world.sleep(3000);
   if (cluster.machines.some((one) => one.restores === undefined))

@@ -182,7 +182,6 @@ async function losePowerAfterDrop(past: SolePast): Promise<void> {
   const { cluster, first } = past;
   await past.create(0);
   await past.demand(first, 'drop', ({ db }) => db.databases.drop(SHOP));
-  await past.pause(500);
   first.crash('power');
   first.start();
   await awaitMember(cluster, first);

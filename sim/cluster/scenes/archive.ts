@@ -1,6 +1,9 @@
 /** Scripts in which the store of the archive is slow, or loses objects. `Audit` judges them. */
 
 import { must } from '../../../src/base/pure/assert.ts';
+import { checkLag } from '../lacks.ts';
+import { append, fileWith, upload } from '../rows.ts';
+import { SHARED } from '../sessions.ts';
 import type { Stage } from './stage.ts';
 
 /** Entries arrive while a base is uploaded, and all of them outlast their retention. */
@@ -11,7 +14,7 @@ export function renewSlowly({ cluster, world }: Stage): Promise<void> {
 
 /** The upload of a deposed writer arrives after its successor has read the archive. */
 export async function uploadLate(stage: Stage): Promise<void> {
-  const { bucket, members } = stage.cluster;
+  const { bucket } = stage.cluster;
   await stage.pause(3000);
   await new Promise<void>((resolve) => {
     bucket.delayOf = (name) => {
@@ -20,12 +23,24 @@ export async function uploadLate(stage: Stage): Promise<void> {
       return 6000;
     };
   });
-  const writer = members.find((machine) => stage.partsOf(machine).node.isLeader);
-  await stage.inject(
-    'deaf-catalog',
-    must(writer, () => 'No writer'),
-    10_000,
-  );
+  await stage.inject('deaf-catalog', stage.catalogLeader, 10_000);
+}
+
+/** A write comes while the writer waits for an upload. The lag must count from that write. */
+export async function writeDuringUpload(stage: Stage): Promise<void> {
+  const { bucket, world } = stage.cluster;
+  await stage.pause(6000);
+  bucket.delayOf = (name) => (name.startsWith('log/') ? 8000 : 0);
+  for (const name of ['main', SHARED]) {
+    await stage.expect(stage.first, 'write', ({ db }) => append(db.database(name), 1, false));
+    await stage.pause(1500);
+  }
+  for (let left = 30; left > 0; left--) {
+    const { lagMs } = must(bucket.writers[0], () => 'No writer');
+    const { manifest } = await bucket.read();
+    checkLag(world, stage.states, manifest, { lagMs, isCalmSince: () => true });
+    await world.sleep(500);
+  }
 }
 
 /** The uploads of a few seconds get no answer before the run ends. */
@@ -38,6 +53,10 @@ export async function hangUploads(stage: Stage): Promise<void> {
 /** The store loses one object of a folder. */
 export async function loseObject(stage: Stage, folder: string): Promise<void> {
   const { bucket } = stage.cluster;
+  // A database that began empty has no object in `base/`.
+  await stage.expect(stage.first, 'load', ({ db }) =>
+    db.databases.load('loaded', upload(fileWith(-1))),
+  );
   await stage.pause(5000);
   const lost = stage.draw.pick(bucket.names.filter((name) => name.startsWith(folder)));
   bucket.lose(lost);

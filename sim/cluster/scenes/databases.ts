@@ -1,12 +1,11 @@
 /** Scripts whose faults meet the creation, the settings and the sleep of databases. */
 
-import { must } from '../../../src/base/pure/assert.ts';
 import { sleep } from '../../../src/base/system/waiting.ts';
 import { LOST_MS } from '../../../src/cluster/catalog/next-actions.ts';
 import { SURVEY_MS } from '../../../src/replication/host/groups/repairs.ts';
 import { TOPIC } from '../../../src/replication/replica/topics.ts';
 import { LIMITED } from '../limits.ts';
-import type { Running } from '../machine.ts';
+import type { Machine, Running } from '../machine.ts';
 import { append, fileWith, upload } from '../rows.ts';
 import { SHARED } from '../sessions.ts';
 import { intercept, type Stage } from './stage.ts';
@@ -22,14 +21,15 @@ export async function createMany(stage: Stage): Promise<void> {
 
 /** A replica cannot reach the node that makes a copy, and a voter wakes the unfinished database. */
 export async function copySlowly(stage: Stage): Promise<void> {
-  const { first, cluster } = stage;
-  const leader = must(cluster.members[1], () => 'No second voter');
+  const leader = stage.catalogLeader;
   const { node, agent } = stage.partsOf(leader);
-  await stage.demand(first, 'transfer', ({ db }) => db.cluster.transferLeadership(leader.id));
-  using _slow = delayCopies(stage);
-  const repaired = stage.inject('cut-replica', first, 3 * COPY_MS);
+  const maker = stage.draw.pick(
+    stage.cluster.members.filter((one) => one !== leader && one.role === 'voter'),
+  );
+  using _slow = delayCopies(stage, maker);
+  const repaired = stage.inject('cut-replica', maker, 3 * COPY_MS);
   await stage.world.sleep(COPY_MS);
-  const loaded = stage.expect(first, 'load', ({ db }) =>
+  const loaded = stage.expect(maker, 'load', ({ db }) =>
     db.databases.load('loaded', upload(fileWith(-1))),
   );
   await stage.pause(1000);
@@ -42,7 +42,7 @@ export async function copySlowly(stage: Stage): Promise<void> {
 /** The node that converts a database is lost. The old database must take writes again. */
 export async function abortConversion(stage: Stage): Promise<void> {
   const { first, cluster } = stage;
-  using _slow = delayCopies(stage);
+  using _slow = delayCopies(stage, first);
   const run = ({ db }: Running): Promise<void> =>
     db.databases.configure(SHARED, { protocol: 'chain' });
   void cluster.ask(first, { client: 'scene', what: 'convert', run });
@@ -81,9 +81,9 @@ export async function transactAfterLoad(stage: Stage): Promise<void> {
     );
 }
 
-/** Makes each copy on the first machine take `COPY_MS`, as if it were large. */
-function delayCopies(stage: Stage): Disposable {
-  const { node, clock } = stage.partsOf(stage.first);
+/** Makes each copy on a machine take `COPY_MS`, as if it were large. */
+function delayCopies(stage: Stage, machine: Machine): Disposable {
+  const { node, clock } = stage.partsOf(machine);
   return intercept(node.host, 'found', (found) => (id, write, team) => {
     const writeLate: typeof write = (path) => sleep(clock, COPY_MS).then(() => write(path));
     return found.call(node.host, id, writeLate, team);

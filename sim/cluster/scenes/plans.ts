@@ -28,7 +28,15 @@ export type Scene =
   | 'hung store'
   | 'lost base'
   | 'lost keys'
-  | 'lost log';
+  | 'lost log'
+  | 'slow log'
+  | 'archived names'
+  | 'retry after a restore'
+  | 'abandoned load'
+  | 'drained leader'
+  | 'lost voter'
+  | 'old leader'
+  | 'arriving copy';
 
 const USUAL: Omit<Plan, keyof Drawn> = {
   roles: ['voter', 'voter', 'voter'],
@@ -51,6 +59,10 @@ const USUAL: Omit<Plan, keyof Drawn> = {
 
 const APPLICATION: Partial<Plan> = { application: 'one', clients: ['application'] };
 const ARCHIVE: Partial<Plan> = { roles: ['voter'], hasArchive: true, clients: ['ledger'] };
+const TEAMS: Partial<Plan> = {
+  roles: [...USUAL.roles, 'voter'],
+  teams: { zones: 1, replaceAfterMs: 6000 },
+};
 
 const PLANS: Readonly<Record<Scene, Partial<Plan>>> = {
   'absent owner': APPLICATION,
@@ -75,6 +87,14 @@ const PLANS: Readonly<Record<Scene, Partial<Plan>>> = {
   'lost base': ARCHIVE,
   'lost keys': ARCHIVE,
   'lost log': ARCHIVE,
+  'slow log': { ...ARCHIVE, clients: [] },
+  'archived names': { ...ARCHIVE, clients: ['names', 'users'], thinkMs: 200, workMs: 8000 },
+  'retry after a restore': {},
+  'abandoned load': {},
+  'drained leader': TEAMS,
+  'lost voter': { roles: [...USUAL.roles, 'standby'] },
+  'old leader': TEAMS,
+  'arriving copy': TEAMS,
 };
 
 /** All scenes, in the order of their seeds. */

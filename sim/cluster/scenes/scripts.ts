@@ -8,7 +8,7 @@ import {
   moveToReplica,
   startWithoutOwner,
 } from './application.ts';
-import { hangUploads, loseObject, renewSlowly, uploadLate } from './archive.ts';
+import { hangUploads, loseObject, renewSlowly, uploadLate, writeDuringUpload } from './archive.ts';
 import {
   abortConversion,
   copySlowly,
@@ -17,9 +17,11 @@ import {
   sleepWithoutNode,
   transactAfterLoad,
 } from './databases.ts';
+import { recoverDuringLoad, retryAfterRestore } from './past.ts';
 import type { Scene } from './plans.ts';
 import { syncAcrossSnapshot, syncAfterRestore } from './replicas.ts';
 import type { Stage } from './stage.ts';
+import { drainLeader, loseVoter, readArrivingCopy, readThroughOldLeader } from './teams.ts';
 
 /** The script of each scene. */
 export const SCRIPTS: Readonly<Record<Scene, (stage: Stage) => Promise<void>>> = {
@@ -45,6 +47,14 @@ export const SCRIPTS: Readonly<Record<Scene, (stage: Stage) => Promise<void>>> =
   'lost base': (stage) => loseObject(stage, 'base/'),
   'lost keys': (stage) => loseObject(stage, 'keys/'),
   'lost log': (stage) => loseObject(stage, 'log/'),
+  'slow log': writeDuringUpload,
+  'archived names': letClientsWork,
+  'retry after a restore': retryAfterRestore,
+  'abandoned load': recoverDuringLoad,
+  'drained leader': drainLeader,
+  'lost voter': loseVoter,
+  'old leader': readThroughOldLeader,
+  'arriving copy': readArrivingCopy,
 };
 
 function letClientsWork({ world }: Stage): Promise<void> {

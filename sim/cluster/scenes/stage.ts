@@ -28,6 +28,11 @@ export class Stage {
     this.#faults = faults;
   }
 
+  get catalogLeader(): Machine {
+    const leader = this.cluster.members.find((one) => this.partsOf(one).node.isLeader);
+    return must(leader, () => 'The catalog has no leader');
+  }
+
   /** Waits for this time, and up to half as long again. */
   pause(leastMs: number): Promise<void> {
     return this.world.sleep(leastMs + this.draw.below(leastMs / 2));

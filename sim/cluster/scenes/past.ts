@@ -1,0 +1,48 @@
+/** Scripts in which a database goes back to an earlier state. */
+
+import type { Running } from '../machine.ts';
+import { recover } from '../recover.ts';
+import { appendAndRead, appendWithKey, fileWith, idsIn, upload } from '../rows.ts';
+import { SHARED } from '../sessions.ts';
+import type { Stage } from './stage.ts';
+
+/** A dropped database comes back with its history, and a restore with the keys of its writes. */
+export async function retryAfterRestore(stage: Stage): Promise<void> {
+  const keyed = { id: 1, key: 'first' };
+  await stage.expect(stage.first, 'bring back and restore', async ({ db, node }) => {
+    const at = await appendWithKey(node, SHARED, keyed);
+    await db.databases.fork(SHARED, 'forked', { at });
+    await appendWithKey(node, 'forked', keyed);
+    await appendAndRead(db.database(SHARED), 2);
+    await db.databases.drop(SHARED);
+    await db.databases.restore(SHARED);
+    await db.databases.restore(SHARED, { at });
+    await appendWithKey(node, SHARED, keyed);
+  });
+  for (const name of [SHARED, 'forked']) await expectFirstRow(stage, name);
+}
+
+/** The only survivor knows that a load is decided, but lacks its copy. The old rows must stay. */
+export async function recoverDuringLoad(stage: Stage): Promise<void> {
+  const { cluster, world } = stage;
+  const survivor = stage.otherThan(stage.catalogLeader);
+  await stage.expect(survivor, 'write', ({ db }) => appendAndRead(db.database(SHARED), 1));
+  await stage.pause(1000);
+  world.hasLostEntries = true;
+  world.starved.add(survivor.id);
+  const run = ({ db }: Running): Promise<void> => db.databases.load(SHARED, upload(fileWith(-1)));
+  world.onPhase = (phase) => void (phase === 'load decided' && world.deaf.add(survivor.id));
+  await stage.demand(stage.otherThan(survivor), 'load', run);
+  await recover(cluster, survivor);
+  world.starved.clear();
+  world.deaf.clear();
+  stage.states.end('', false);
+  await expectFirstRow(stage, SHARED);
+}
+
+function expectFirstRow(stage: Stage, name: string): Promise<void> {
+  return stage.demand(stage.cluster.any(stage.draw), `read ${name}`, async ({ db }) => {
+    const rows = (await idsIn(db.database(name))).join();
+    if (rows !== '1') stage.world.violate('past', `${name} has [${rows}] instead of [1]`);
+  });
+}
