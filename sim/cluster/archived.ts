@@ -139,6 +139,9 @@ async function restoreAll(cluster: Cluster): Promise<Machine> {
   await awaitRestoring(world, world.drawFor('restore'));
   machine.crash('power');
   machine.start();
+  // The first answer must not come before the last database.
+  for (const end = world.now + CATCH_UP_MS; machine.running === null && world.now < end;)
+    await world.sleep(1);
   const list = { client: 'archive', what: 'list', run: ({ db }: Running) => db.databases.list() };
   world.violate('available', await cluster.insist(machine, list));
   world.count('clusters restored');

@@ -1,6 +1,6 @@
 /** Most deliberate bugs need few kinds of clients. The search is faster without the others. */
 
-import { SCENE_OF_BUG } from './scenes/bugs.ts';
+import { DRILL_OF_BUG } from './drills/bugs.ts';
 
 /** The value of `--clients` for the bugs whose names begin with a text. The first match counts. */
 const CLIENTS: Readonly<Record<string, string>> = {
@@ -30,6 +30,6 @@ const CLIENTS: Readonly<Record<string, string>> = {
 /** Returns the options that limit a run to the clients and the checks that `bug` needs. */
 export function searchOptions(bug: string): readonly string[] {
   const found = Object.entries(CLIENTS).find(([start]) => bug.startsWith(start));
-  const clients = found === undefined || bug in SCENE_OF_BUG ? [] : ['--clients', found[1]];
+  const clients = found === undefined || bug in DRILL_OF_BUG ? [] : ['--clients', found[1]];
   return bug.startsWith('catalog: ') ? clients : [...clients, '--skip-views'];
 }

@@ -46,7 +46,7 @@ export class Faults {
     const aims = world.drawFor('locks');
     world.onLocked = (number) => {
       const node = cluster.members.findIndex((machine) => machine.number === number);
-      if (world.plan.isCalm || world.plan.scene !== undefined) return;
+      if (world.plan.isCalm || world.plan.drill !== undefined) return;
       if (node < 0 || !aims.percent(LOCKED_PERCENT)) return;
       const kind = aims.pick(['isolate', 'isolate', 'cut', 'pause', 'kill'] as const);
       const forMs = aims.pick([1000, 3000, 8000]);

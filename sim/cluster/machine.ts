@@ -273,7 +273,7 @@ export class Machine {
       journal: { segmentBytes: 65_536, sync },
       // A node that was away must often take a snapshot of the database that replicas follow.
       ...(hasReplicas(this.#world.plan) ? { trailingBytes: 512 } : {}),
-      ...(this.#world.plan.scene && { trailingBytes: 0 }),
+      ...(this.#world.plan.drill && { trailingBytes: 0 }),
       applicationFiles: this.applicationFiles,
       ...(this.#world.plan.volume && { volumeFolders: new Map([[VOLUME, this.#folder]]) }),
       ...(this.#world.plan.isGated && { proxy: proxyOf(this.#world, this.id) }),

@@ -4,9 +4,10 @@ import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 
 import { BUGS } from './bugs.ts';
+import { drawPlan } from './draw-plan.ts';
 import { hasTenants } from './eras/tenants.ts';
 import { findBug } from './find-bug.ts';
-import { drawPlan, MOVE_PHASES, PHASES, type Plan } from './plan.ts';
+import { MOVE_PHASES, PHASES, type Plan } from './plan.ts';
 import { run } from './run.ts';
 import { mayShow } from './triggers.ts';
 import type { Violation } from './world.ts';
@@ -27,7 +28,7 @@ const USAGE = `npm run sim:cluster -- [options]
   --restores      run only the seeds in which a volume is restored
   --lifecycle     run only the seeds in which an operator deploys, moves and stops an application
   --disks         run only the seeds in which disks hang or crawl
-  --scenes        run only the short seeds in which a script aims the faults
+  --drills        run only the short seeds in which a script aims the faults
   --clients A,B   leave out all other kinds of clients; clients.ts has their names
   --skip-views    do not compare the nodes' views of the catalog with full reads, which is slow
   --until-failure stop at the first violation
@@ -60,7 +61,7 @@ const { values, positionals } = parseArgs({
     restores: { type: 'boolean', default: false },
     lifecycle: { type: 'boolean', default: false },
     disks: { type: 'boolean', default: false },
-    scenes: { type: 'boolean', default: false },
+    drills: { type: 'boolean', default: false },
     bugs: { type: 'boolean', default: false },
     clients: { type: 'string' },
     'skip-views': { type: 'boolean', default: false },
@@ -139,7 +140,7 @@ async function soak(): Promise<void> {
     if (values.restores && plan.restores === undefined) continue;
     if (values.lifecycle && !plan.hasOperator) continue;
     if (values.disks && plan.disks === undefined) continue;
-    if (values.scenes && plan.scene === undefined) continue;
+    if (values.drills && plan.drill === undefined) continue;
     seeds++;
     const report = await run(plan, null, (violation) => {
       if (!values['until-failure']) return;

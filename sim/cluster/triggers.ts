@@ -1,11 +1,11 @@
 /** Some deliberate bugs show only under certain faults. The search for them skips other seeds. */
 
+import { DRILL_OF_BUG } from './drills/bugs.ts';
 import { hasTenants } from './eras/tenants.ts';
 import { jumpOf } from './faults.ts';
 import { type Fault, type FaultKind, type Plan, starvesVolume } from './plan.ts';
 import { isMishap } from './renewal/mishap-names.ts';
 import { hasReplicas, movesReplicas } from './replicas.ts';
-import { SCENE_OF_BUG } from './scenes/bugs.ts';
 
 type Trigger = (plan: Plan) => boolean;
 
@@ -19,7 +19,7 @@ const hasRestore: Trigger = ({ disasters, roles }) =>
 const hasRecovery: Trigger = ({ disasters, roles }) =>
   roles.length > 1 && disasters.includes('recover');
 const hasJump: Trigger = ({ faults }) => faults.some(({ kind }) => kind === 'all-clocks');
-/** Whether all clocks are behind for seconds, so early that the last and shortest era has that too. */
+/** Whether all clocks are behind for seconds, so early that the short last era has that too. */
 const jumpsBack: Trigger = ({ faults, workMs }) =>
   faults.some(
     (one) =>
@@ -117,8 +117,8 @@ const TRIGGERS: Readonly<Record<string, Trigger>> = {
 /** Whether `plan` is worth a run in the search for `bug`. Every plan is if there is no bug. */
 export function mayShow(bug: string, plan: Plan): boolean {
   if (bug === '') return true;
-  if (SCENE_OF_BUG[bug] !== plan.scene) return false;
-  if (plan.scene === undefined && !hasStoryOf(bug, plan)) return false;
+  if (DRILL_OF_BUG[bug] !== plan.drill) return false;
+  if (plan.drill === undefined && !hasStoryOf(bug, plan)) return false;
   return TRIGGERS[bug]?.(plan) ?? true;
 }
 

@@ -37,24 +37,24 @@ export async function readThroughOldLeader(stage: Stage): Promise<void> {
   await repaired;
 }
 
-/** A node reads at level `none` while its new copy gets no entries. */
+/** A database has spread to all nodes. A new one reads at level `none` while it gets no entries. */
 export async function readArrivingCopy(stage: Stage): Promise<void> {
   const { cluster, world } = stage;
-  const outsider = outsiderOf(stage);
   const run = ({ db }: Running): Promise<unknown[]> =>
     db.database(SHARED).query('SELECT name FROM sqlite_schema', [], { level: 'none' });
-  await stage.pause(1000);
-  const repaired = stage.inject('starve', outsider, 4000);
-  const configured = stage.demand(stage.otherThan(outsider), 'copies 0', ({ db }) =>
+  await stage.expect(stage.first, 'copies 0', ({ db }) =>
     db.databases.configure(SHARED, { copies: 0 }),
   );
+  await stage.pause(3000);
+  const added = cluster.add('voter');
+  const repaired = stage.inject('starve', added, 4000);
   for (let left = 10; left > 0; left--) {
     await stage.pause(300);
-    const answer = await cluster.ask(outsider, { client: 'scene', what: 'glance', run });
+    const answer = await cluster.ask(added, { client: 'drill', what: 'glance', run });
     if (answer.kind === 'done' && answer.value.length === 0)
-      world.violate('placement', `${outsider.id} reads an empty ${SHARED}`);
+      world.violate('placement', `${added.id} reads an empty ${SHARED}`);
   }
-  await Promise.all([repaired, configured]);
+  await repaired;
 }
 
 function outsiderOf({ first, cluster }: Stage): Machine {

@@ -10,7 +10,7 @@ import { idsIn } from '../rows.ts';
 import type { States } from '../states.ts';
 import type { World } from '../world.ts';
 
-/** The steps of which the script of a scene is made. */
+/** The steps of which the script of a drill is made. */
 export class Stage {
   readonly cluster: Cluster;
   readonly world: World;
@@ -22,7 +22,7 @@ export class Stage {
   constructor(cluster: Cluster, states: States, faults: Faults) {
     this.cluster = cluster;
     this.world = cluster.world;
-    this.draw = cluster.world.drawFor('scene');
+    this.draw = cluster.world.drawFor('drill');
     this.first = must(cluster.machines[0], () => 'No machine');
     this.states = states;
     this.#faults = faults;
@@ -82,7 +82,7 @@ export class Stage {
     what: string,
     run: (running: Running) => Promise<unknown>,
   ): Promise<void> {
-    const answer = await this.cluster.ask(machine, { client: 'scene', what, run });
+    const answer = await this.cluster.ask(machine, { client: 'drill', what, run });
     if (answer.kind === 'done') return;
     this.world.violate('calm', `cannot ${what}: ${JSON.stringify(answer)}`);
   }
@@ -93,7 +93,7 @@ export class Stage {
     what: string,
     run: (running: Running) => Promise<unknown>,
   ): Promise<void> {
-    const complaint = await this.cluster.insist(machine, { client: 'scene', what, run });
+    const complaint = await this.cluster.insist(machine, { client: 'drill', what, run });
     this.world.violate('available', complaint);
   }
 }

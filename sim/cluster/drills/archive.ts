@@ -1,6 +1,8 @@
 /** Scripts in which the store of the archive is slow, or loses objects. `Audit` judges them. */
 
 import { must } from '../../../src/base/pure/assert.ts';
+import { chooseAll } from '../../../src/cluster/archive/choose.ts';
+import { LATEST } from '../../../src/database/history/moment.ts';
 import { checkLag } from '../lacks.ts';
 import { append, fileWith, upload } from '../rows.ts';
 import { SHARED } from '../sessions.ts';
@@ -41,6 +43,22 @@ export async function writeDuringUpload(stage: Stage): Promise<void> {
     checkLag(world, stage.states, manifest, { lagMs, isCalmSince: () => true });
     await world.sleep(500);
   }
+}
+
+/** The writer learns of a fork late. A cluster that is restored to a time between must have it. */
+export async function forkDuringUpload(stage: Stage): Promise<void> {
+  const { bucket, world } = stage.cluster;
+  await stage.pause(2000);
+  bucket.delayOf = () => 2000;
+  await stage.expect(stage.first, 'write', ({ db }) => append(db, 1, false));
+  await stage.pause(800);
+  await stage.expect(stage.first, 'fork', ({ db }) => db.databases.fork(SHARED, 'forked'));
+  await stage.pause(10);
+  const moment = { ...LATEST, clockMs: world.clock.calendar() };
+  bucket.delayOf = () => 0;
+  await stage.pause(5000);
+  const { databases } = chooseAll(await bucket.read(), moment);
+  if (!databases.has('forked')) world.violate('moments', 'a restored cluster lacks a new fork');
 }
 
 /** The uploads of a few seconds get no answer before the run ends. */

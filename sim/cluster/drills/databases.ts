@@ -45,7 +45,7 @@ export async function abortConversion(stage: Stage): Promise<void> {
   using _slow = delayCopies(stage, first);
   const run = ({ db }: Running): Promise<void> =>
     db.databases.configure(SHARED, { protocol: 'chain' });
-  void cluster.ask(first, { client: 'scene', what: 'convert', run });
+  void cluster.ask(first, { client: 'drill', what: 'convert', run });
   await stage.pause(1000);
   await stage.inject('kill', first, COPY_MS);
   await stage.demand(first, 'write', ({ db }) => append(db.database(SHARED), 1, false));

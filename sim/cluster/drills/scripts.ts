@@ -8,7 +8,14 @@ import {
   moveToReplica,
   startWithoutOwner,
 } from './application.ts';
-import { hangUploads, loseObject, renewSlowly, uploadLate, writeDuringUpload } from './archive.ts';
+import {
+  forkDuringUpload,
+  hangUploads,
+  loseObject,
+  renewSlowly,
+  uploadLate,
+  writeDuringUpload,
+} from './archive.ts';
 import {
   abortConversion,
   copySlowly,
@@ -18,13 +25,13 @@ import {
   transactAfterLoad,
 } from './databases.ts';
 import { recoverDuringLoad, retryAfterRestore } from './past.ts';
-import type { Scene } from './plans.ts';
+import type { Drill } from './plans.ts';
 import { syncAcrossSnapshot, syncAfterRestore } from './replicas.ts';
 import type { Stage } from './stage.ts';
 import { drainLeader, loseVoter, readArrivingCopy, readThroughOldLeader } from './teams.ts';
 
-/** The script of each scene. */
-export const SCRIPTS: Readonly<Record<Scene, (stage: Stage) => Promise<void>>> = {
+/** The script of each drill. */
+export const SCRIPTS: Readonly<Record<Drill, (stage: Stage) => Promise<void>>> = {
   'absent owner': startWithoutOwner,
   'lost host': loseHost,
   'lagging successor': moveToLaggard,
@@ -55,6 +62,7 @@ export const SCRIPTS: Readonly<Record<Scene, (stage: Stage) => Promise<void>>> =
   'lost voter': loseVoter,
   'old leader': readThroughOldLeader,
   'arriving copy': readArrivingCopy,
+  'late fork': forkDuringUpload,
 };
 
 function letClientsWork({ world }: Stage): Promise<void> {

@@ -1,7 +1,7 @@
-import type { Scene } from './plans.ts';
+import type { Drill } from './plans.ts';
 
-/** The deliberate bugs that random faults seldom show, each with the scene that shows it. */
-export const SCENE_OF_BUG: Readonly<Record<string, Scene>> = {
+/** The deliberate bugs that random faults seldom show, each with the drill that shows it. */
+export const DRILL_OF_BUG: Readonly<Record<string, Drill>> = {
   'application: starts empty while a node is away': 'absent owner',
   'application: a deposed copy goes on': 'lost host',
   'application: nobody vacates a lost term': 'lost host',
@@ -36,7 +36,6 @@ export const SCENE_OF_BUG: Readonly<Record<string, Scene>> = {
   'eras: the lag begins when the writer gets to a database': 'slow log',
   'archive: a restore leaves out the users': 'archived names',
   'archive: an interrupted restore counts as done': 'archived names',
-  'archive: a restore to a time misses a new fork': 'archived names',
   'eras: a database that comes back begins a new history': 'retry after a restore',
   'eras: a restore forgets the replies of its entries': 'retry after a restore',
   'eras: an abandoned operation throws': 'abandoned load',
@@ -44,4 +43,5 @@ export const SCENE_OF_BUG: Readonly<Record<string, Scene>> = {
   'teams: no database sleeps while a standby votes': 'lost voter',
   'teams: a relayed read is never linearizable': 'old leader',
   'teams: a copy is read before it arrives': 'arriving copy',
+  'archive: a restore to a time misses a new fork': 'late fork',
 };

@@ -1,12 +1,12 @@
-/** The plans of scenes: short runs in which a script aims the faults, in place of chance. */
+/** The plans of drills: short runs in which a script aims the faults, in place of chance. */
 
 import type { Plan } from '../plan.ts';
 
-/** What differs between the seeds of one scene, besides the timing. */
+/** What differs between the seeds of one drill, besides the timing. */
 type Drawn = Pick<Plan, 'seed' | 'sync' | 'bucket'>;
 
 /** The name of a script of `scripts.ts`. */
-export type Scene =
+export type Drill =
   | 'absent owner'
   | 'lost host'
   | 'lagging successor'
@@ -36,7 +36,8 @@ export type Scene =
   | 'drained leader'
   | 'lost voter'
   | 'old leader'
-  | 'arriving copy';
+  | 'arriving copy'
+  | 'late fork';
 
 const USUAL: Omit<Plan, keyof Drawn> = {
   roles: ['voter', 'voter', 'voter'],
@@ -64,7 +65,7 @@ const TEAMS: Partial<Plan> = {
   teams: { zones: 1, replaceAfterMs: 6000 },
 };
 
-const PLANS: Readonly<Record<Scene, Partial<Plan>>> = {
+const PLANS: Readonly<Record<Drill, Partial<Plan>>> = {
   'absent owner': APPLICATION,
   'lost host': APPLICATION,
   'lagging successor': APPLICATION,
@@ -95,13 +96,14 @@ const PLANS: Readonly<Record<Scene, Partial<Plan>>> = {
   'lost voter': { roles: [...USUAL.roles, 'standby'] },
   'old leader': TEAMS,
   'arriving copy': TEAMS,
+  'late fork': { ...ARCHIVE, clients: [] },
 };
 
-/** All scenes, in the order of their seeds. */
-export const SCENES = Object.keys(PLANS) as readonly Scene[];
+/** All drills, in the order of their seeds. */
+export const DRILLS = Object.keys(PLANS) as readonly Drill[];
 
-/** Returns the plan of a seed of `--scenes`. Each scene comes in turn. */
-export function planOfScene(drawn: Drawn): Plan {
-  const scene = SCENES[Math.floor(drawn.seed / 40) % SCENES.length] as Scene;
-  return { ...drawn, scene, ...USUAL, ...PLANS[scene] };
+/** Returns the plan of a seed of `--drills`. Each drill comes in turn. */
+export function planOfDrill(drawn: Drawn): Plan {
+  const drill = DRILLS[Math.floor(drawn.seed / 40) % DRILLS.length] as Drill;
+  return { ...drawn, drill, ...USUAL, ...PLANS[drill] };
 }
