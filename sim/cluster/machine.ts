@@ -21,6 +21,7 @@ import { STREAM } from '../common/random.ts';
 import { filesOf, type SimulatedFiles } from './application-image.ts';
 import type { Bucket } from './bucket.ts';
 import { portsOf, type Receiver } from './ports.ts';
+import { RateLimit } from './rate-limit.ts';
 import { hasReplicas } from './replicas.ts';
 import { localFolder, VOLUME } from './volume/folders.ts';
 import { proxyOf } from './volume/proxy-settings.ts';
@@ -31,6 +32,9 @@ export const DATA = '/data';
 
 /** How long a service manager waits before it starts a process again that has exited. */
 const RESTART_MS = 500;
+
+/** More than any burst, and less than a retry without a pause gives. */
+const WARNINGS_PER_SECOND = 300;
 
 /** A busy run has several times as much history. */
 const LITTLE_HISTORY_BYTES = 150_000;
@@ -293,10 +297,13 @@ export class Machine {
   }
 
   #logger(): Logger {
+    const warnings = new RateLimit(WARNINGS_PER_SECOND);
     const line: Logger['warn'] = (message, fields) => {
       const text = `${message} ${JSON.stringify(fields ?? {})}`;
       this.#world.note(this.id, text);
       this.lines.push(text);
+      if (warnings.isExceededAt(this.#world.now))
+        this.#world.violate('running', `${this.id} floods its log: ${text}`);
       if (/went back in time/.test(message) && !this.#world.wentBack.has(String(fields?.['node'])))
         this.#world.violate('identity', `${this.id}: ${text}`);
       if (message.startsWith('The archive has a gap')) this.#options.bucket.gaps++;

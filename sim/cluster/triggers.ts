@@ -25,11 +25,8 @@ const jumpsBack: Trigger = ({ faults, workMs }) =>
     (one) =>
       one.kind === 'all-clocks' && jumpOf(one) < 0 && one.forMs >= 3000 && one.atMs < workMs / 6,
   );
-const handlesFiles: Trigger = ({ volume }) => volume?.handlesFiles === true;
 
 const TRIGGERS: Readonly<Record<string, Trigger>> = {
-  'volume: close does not wait': handlesFiles,
-  'volume: rename does not wait': handlesFiles,
   'volume: a write without a journal is a checkpoint': ({ volume }) =>
     volume?.journalModes.includes('OFF') === true,
   'volume: a super-journal decides nothing': ({ volume }) =>

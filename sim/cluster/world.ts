@@ -11,8 +11,10 @@ import { Lifetime } from '../common/lifetime.ts';
 import { NetworkConditions } from '../common/network-conditions.ts';
 import { Network } from '../common/network.ts';
 import { type Draw, fold, hashText, Randomness, STREAM } from '../common/random.ts';
+import type { FileCall } from '../volume/folder.ts';
 import { Clocks } from './clocks.ts';
 import type { Plan } from './plan.ts';
+import { RateLimit } from './rate-limit.ts';
 
 /** The promises that a run checks. docs/internals/TESTING.md describes them. */
 export type Invariant =
@@ -61,6 +63,9 @@ export interface Violation {
   readonly atMs: number;
   readonly message: string;
 }
+
+/** Only a loop without a pause makes so many events. Its run would not end in any useful time. */
+const EVENTS_PER_SECOND = 1_000_000;
 
 const UNWATCHED = { onSent: () => {}, onDelivered: () => {}, onLink: () => {} };
 
@@ -113,6 +118,8 @@ export class World {
   onPhase: (phase: string, at?: string) => void = () => {};
   /** Called when a copy of the application has the write lock, with the number of its machine. */
   onLocked: (machine: number) => void = () => {};
+  /** Called before a call on a volume on which its program will rely. */
+  onPromise: (kind: FileCall['kind'], machine: number) => void = () => {};
   /** Called when a node with a damaged file cannot start, and asks to be removed. */
   onRuined: () => void = () => {};
   readonly #print: ((line: string) => void) | null;
@@ -180,8 +187,11 @@ export class World {
     const end = { isReached: false };
     const ended = story.finally(() => (end.isReached = true));
     ended.catch(() => {});
-    for (await nextTurn(); !end.isReached; await nextTurn())
+    const steps = new RateLimit(EVENTS_PER_SECOND);
+    for (await nextTurn(); !end.isReached; await nextTurn()) {
       if (!this.events.step()) throw new Error('The run waits, but no event is left');
+      if (steps.isExceededAt(this.now)) throw new Error('Something repeats without a pause');
+    }
     await ended;
   }
 }

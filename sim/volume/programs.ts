@@ -18,7 +18,7 @@ export interface ProgramParts {
   readonly draw: Draw;
   readonly nowNs: () => bigint;
   /** Called before each call, so that a fault can aim at it. */
-  readonly beforeCall?: (call: FileCall) => void;
+  readonly beforeCall?: (call: FileCall, isPromise: boolean) => void;
   /** Under the gate, this hears of each call that returns, and the call promises nothing. */
   readonly gated?: { onReturned(): void };
 }
@@ -91,7 +91,7 @@ export class Programs {
 
   async #call({ call, folder, isPromise }: RecordedCall): Promise<void> {
     const { model, term, gated } = this.#parts;
-    this.#parts.beforeCall?.(call);
+    this.#parts.beforeCall?.(call, isPromise);
     model.onCall(term, folder);
     const result = await this.#kernel.call(call);
     if (gated !== undefined) gated.onReturned();

@@ -44,4 +44,8 @@ export const DRILL_OF_BUG: Readonly<Record<string, Drill>> = {
   'teams: a relayed read is never linearizable': 'old leader',
   'teams: a copy is read before it arrives': 'arriving copy',
   'archive: a restore to a time misses a new fork': 'late fork',
+  'volume: begins empty although a node has files': 'late owner',
+  'volume: close does not wait': 'cut-off close',
+  'volume: rename does not wait': 'cut-off rename',
+  'past: a fetch that makes a gap repeats at once': 'full disk',
 };

@@ -81,6 +81,16 @@ export async function transactAfterLoad(stage: Stage): Promise<void> {
     );
 }
 
+/** The logs take entries, but no node has room for their history. None may try without a pause. */
+export async function fillDisks(stage: Stage): Promise<void> {
+  const repairs = stage.cluster.members.map((one) => stage.inject('full-disk', one, 10_000));
+  await stage.demand(stage.first, 'configure and write', async ({ db }) => {
+    await db.databases.configure(SHARED, { maxBytes: 1_000_000 });
+    await append(db.database(SHARED), 1, false);
+  });
+  await Promise.all(repairs);
+}
+
 /** Makes each copy on a machine take `COPY_MS`, as if it were large. */
 function delayCopies(stage: Stage, machine: Machine): Disposable {
   const { node, clock } = stage.partsOf(machine);

@@ -37,7 +37,11 @@ export type Drill =
   | 'lost voter'
   | 'old leader'
   | 'arriving copy'
-  | 'late fork';
+  | 'late fork'
+  | 'late owner'
+  | 'cut-off close'
+  | 'cut-off rename'
+  | 'full disk';
 
 const USUAL: Omit<Plan, keyof Drawn> = {
   roles: ['voter', 'voter', 'voter'],
@@ -63,6 +67,10 @@ const ARCHIVE: Partial<Plan> = { roles: ['voter'], hasArchive: true, clients: ['
 const TEAMS: Partial<Plan> = {
   roles: [...USUAL.roles, 'voter'],
   teams: { zones: 1, replaceAfterMs: 6000 },
+};
+const VOLUME: Partial<Plan> = {
+  volume: { journalModes: ['WAL'], handlesFiles: false },
+  thinkMs: 100,
 };
 
 const PLANS: Readonly<Record<Drill, Partial<Plan>>> = {
@@ -97,6 +105,10 @@ const PLANS: Readonly<Record<Drill, Partial<Plan>>> = {
   'old leader': TEAMS,
   'arriving copy': TEAMS,
   'late fork': { ...ARCHIVE, clients: [] },
+  'late owner': VOLUME,
+  'cut-off close': VOLUME,
+  'cut-off rename': VOLUME,
+  'full disk': { sleepAfterMs: 10_000 },
 };
 
 /** All drills, in the order of their seeds. */

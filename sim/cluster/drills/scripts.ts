@@ -21,6 +21,7 @@ import {
   copySlowly,
   createMany,
   deafenLeader,
+  fillDisks,
   sleepWithoutNode,
   transactAfterLoad,
 } from './databases.ts';
@@ -29,6 +30,7 @@ import type { Drill } from './plans.ts';
 import { syncAcrossSnapshot, syncAfterRestore } from './replicas.ts';
 import type { Stage } from './stage.ts';
 import { drainLeader, loseVoter, readArrivingCopy, readThroughOldLeader } from './teams.ts';
+import { cutOffBefore, delayOwner } from './volumes.ts';
 
 /** The script of each drill. */
 export const SCRIPTS: Readonly<Record<Drill, (stage: Stage) => Promise<void>>> = {
@@ -63,6 +65,10 @@ export const SCRIPTS: Readonly<Record<Drill, (stage: Stage) => Promise<void>>> =
   'old leader': readThroughOldLeader,
   'arriving copy': readArrivingCopy,
   'late fork': forkDuringUpload,
+  'late owner': delayOwner,
+  'cut-off close': (stage) => cutOffBefore(stage, 'close'),
+  'cut-off rename': (stage) => cutOffBefore(stage, 'rename'),
+  'full disk': fillDisks,
 };
 
 function letClientsWork({ world }: Stage): Promise<void> {

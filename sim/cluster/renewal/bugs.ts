@@ -73,4 +73,7 @@ export const RENEWAL_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'past: loads: each load pays for itself alone': [
     ['database/history/budget.ts', '({ group }) => lineageOf(group)', '({ group }) => group'],
   ],
+  'past: a fetch that makes a gap repeats at once': [
+    ['cluster/past/receiver.ts', 'return OVERTAKEN;', 'return this.#attempt(group, giver);'],
+  ],
 };

@@ -78,7 +78,10 @@ export class VolumeCopy implements Copy {
       ? { ...given, limits: { ...given.limits, commitPages: 12 } }
       : given;
     const nowNs = (): bigint => BigInt(Math.floor(node.clock.calendar())) * 1_000_000n;
-    const beforeCall = (call: FileCall): void => this.#aimAt(call);
+    const beforeCall = (call: FileCall, isPromise: boolean): void => {
+      if (isPromise) world.onPromise(call.kind, machine.number);
+      this.#aimAt(call);
+    };
     const gated = this.mount && { store: this.mount, gated: this.mount };
     const programs = await Programs.start({ ...this.parts, ...gated, start, nowNs, beforeCall });
     this.#programs = programs;

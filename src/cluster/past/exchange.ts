@@ -129,9 +129,9 @@ export class PastExchange {
       ]),
     );
     this.look();
-    this.#queue.retry();
-    this.#queue.add(this.#givenUp);
+    this.#queue.add(this.#givenUp.values().filter((group) => !this.#queue.isPaused(group)));
     this.#givenUp.clear();
+    this.#queue.retry();
     node.formerChanges.sweep((group) => {
       const settings = agent.catalog.databases.get(group)?.settings ?? null;
       return settings !== null && node.keepsChanges ? { ...settings, changes: true } : settings;

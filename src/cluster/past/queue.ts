@@ -54,11 +54,16 @@ export class PastQueue {
     }
   }
 
+  /** Whether a group has failed, and `retry` will work on it again. */
+  isPaused(group: GroupId): boolean {
+    return this.#failed.has(group) && !this.#running.has(group);
+  }
+
   /** Repeats the failed work whose pause is over. */
   retry(): void {
     const now = this.#options.clock.now();
     const over = [...this.#failed].filter(
-      ([group, { retryAt }]) => retryAt <= now && !this.#running.has(group),
+      ([group, { retryAt }]) => retryAt <= now && this.isPaused(group),
     );
     this.add(over.map(([group]) => group));
   }

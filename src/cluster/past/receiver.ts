@@ -17,6 +17,11 @@ const TICKET_MS = 60_000;
 
 const NO_KEEPER: FetchOutcome = { kind: 'failed', reason: 'the database is moving' };
 
+const OVERTAKEN: FetchOutcome = {
+  kind: 'failed',
+  reason: 'the history got a new gap during the fetch. The disk may be full',
+};
+
 /** Runs the fetches of this node, one at a time for each group. */
 export class PastReceiver {
   /** A replaceable callback for each group of which another node may now delete its part. */
@@ -41,6 +46,8 @@ export class PastReceiver {
   async fetch(group: GroupId, giver: NodeId | null): Promise<FetchOutcome> {
     const fetching = Promise.resolve(this.#lines.get(group))
       .then(() => this.#attempt(group, giver))
+      // Only one repeat is immediate: on a full disk, each attempt makes a gap itself.
+      .then((first) => (first === OVERTAKEN ? this.#attempt(group, giver) : first))
       .catch(failureOf);
     this.#lines.set(group, fetching);
     const outcome = await fetching;
@@ -76,7 +83,7 @@ export class PastReceiver {
     const own = await PastInventory.take(this.#parts, record);
     const fetch = giver === null && own.isWhole ? null : new PastFetch(this.#parts, own);
     const outcome = (await fetch?.run(giver)) ?? { kind: 'complete' };
-    if (this.#overtaken.has(group)) return this.#attempt(group, giver);
+    if (this.#overtaken.has(group)) return OVERTAKEN;
     if (this.#keptRecord(group)?.endedMs !== record.endedMs) return NO_KEEPER;
     if (fetch?.hasOldestChanges !== false) this.#parts.node.formerChanges.setMayLack(group, false);
     return outcome;
