@@ -19,21 +19,25 @@ export class MachineClock {
   calendarAheadMs = 0;
   #readingAt = 0;
   #reading: number;
+  /** The latest time of a reading. A blocking call moves a process ahead of the global time. */
+  #readUntil = 0;
 
   /** `reading` is the value of the monotonic clock at the start of the simulation. */
   constructor(reading: number) {
     this.#reading = reading;
   }
 
-  /** Sets the clock's speed, starting at global time `at`. */
+  /** Sets the clock's speed, starting at global time `at` or after its latest reading. */
   setRate(at: number, rate: number): void {
-    this.#reading = this.read(at);
-    this.#readingAt = at;
+    const from = Math.max(at, this.#readUntil);
+    this.#reading = this.read(from);
+    this.#readingAt = from;
     this.rate = rate;
   }
 
   /** Returns the monotonic clock's reading at global time `at`. */
   read(at: number): number {
+    this.#readUntil = Math.max(this.#readUntil, at);
     return this.#reading + (at - this.#readingAt) * this.rate;
   }
 }

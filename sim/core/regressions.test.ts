@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
-import type { Plan } from './plan.ts';
+import { drawPlan, type Plan } from './plan.ts';
 import { run } from './run.ts';
 
 /** A simulation scenario that once violated an invariant, with a description of the bug. */
@@ -21,3 +21,13 @@ for (const name of readdirSync(directory).sort()) {
     assert.equal(failure, null, failure?.message);
   });
 }
+
+for (const [seed, protocol, story] of [
+  [160_000_834, 'raft', 'a clock that slows down while its process is blocked does not go back'],
+  [162_000_043, 'chain', 'a node that is still joining after the faults may extend its chain'],
+  [162_000_128, 'chain', 'periodic reads do not count as one that is stuck'],
+] as const)
+  test(story, () => {
+    const { failure } = run(drawPlan(seed, { protocol }));
+    assert.equal(failure, null, failure?.message);
+  });

@@ -124,7 +124,8 @@ export class Watch {
    * Cheaply tests whether the node's consensus status may have changed. Only some fields are
    * compared. To catch changes in the other fields, it also returns true at regular intervals.
    */
-  #mayHaveChanged({ core, number }: WatchedNode, { core: raft, leadership }: Replica): boolean {
+  #mayHaveChanged({ core, number, pendingRequests }: WatchedNode, replica: Replica): boolean {
+    const { core: raft, leadership } = replica;
     this.#drainCounts[number] = ((this.#drainCounts[number] ?? 0) + 1) % FULL_STATUS_EVERY;
     return (
       core === null ||
@@ -132,6 +133,8 @@ export class Watch {
       // method, so no later call would catch a change that this call missed.
       raft.protocol === 'chain' ||
       this.#drainCounts[number] === 0 ||
+      // Every sample could meet a periodic request.
+      (pendingRequests > 0 && replica.outstanding === 0) ||
       raft.commit !== core.commit ||
       raft.currentTerm !== core.term ||
       raft.config !== core.config ||

@@ -18,6 +18,8 @@ export interface Leadership {
   readonly participant: Participant;
   readonly term: number;
   readonly config: Config;
+  /** How many nodes are joining its chain. Each may begin one more term. */
+  readonly joining: number;
 }
 
 /**
@@ -47,7 +49,12 @@ export function leadershipOf(group: SimulatedGroup): Leadership | null {
   const core = participant?.watched.core ?? null;
   return participant === null || core === null
     ? null
-    : { participant, term: core.term, config: core.config };
+    : {
+        participant,
+        term: core.term,
+        config: core.config,
+        joining: group.chain?.newest?.joining.length ?? 0,
+      };
 }
 
 /**
@@ -58,6 +65,8 @@ export function leadershipOf(group: SimulatedGroup): Leadership | null {
 export function requireStability(group: SimulatedGroup, before: Leadership | null): void {
   const after = leadershipOf(group);
   if (before === null || before.term === after?.term || isUnavailable(group)) return;
+  if (after?.participant === before.participant && after.term <= before.term + before.joining)
+    return;
   if (group.chain === null && before.participant.watched.core?.config !== before.config) return;
   throw new Violation(
     'I12',
