@@ -32,7 +32,7 @@ export class Faults {
   constructor(cluster: Cluster) {
     const { world } = cluster;
     this.#cluster = cluster;
-    for (const fault of world.plan.faults) this.schedule(fault);
+    for (const fault of world.plan.faults) this.#schedule(fault);
     const [ambushes, draw] = [[...world.plan.ambushes], world.drawFor('ambushes')];
     let aimed = world.plan.aim === null ? 0 : AIMED_MAX;
     world.onPhase = (phase, at) => {
@@ -41,7 +41,7 @@ export class Faults {
       const [drawn, other] = [draw.below(60), draw.below(60)];
       const own = cluster.members.findIndex(({ id }) => id === at);
       const node = own < 0 || other % 3 === 0 ? drawn : own;
-      this.schedule({ atMs: 0, kind, forMs: draw.pick([100, 1000, 8000]), node, other });
+      this.#schedule({ atMs: 0, kind, forMs: draw.pick([100, 1000, 8000]), node, other });
     };
     const aims = world.drawFor('locks');
     world.onLocked = (number) => {
@@ -50,14 +50,14 @@ export class Faults {
       if (node < 0 || !aims.percent(LOCKED_PERCENT)) return;
       const kind = aims.pick(['isolate', 'isolate', 'cut', 'pause', 'kill'] as const);
       const forMs = aims.pick([1000, 3000, 8000]);
-      this.schedule({ atMs: aims.pick([0, 1, 2]), kind, forMs, node, other: aims.below(60) });
+      this.#schedule({ atMs: aims.pick([0, 1, 2]), kind, forMs, node, other: aims.below(60) });
     };
     world.onRuined = () => {
       for (const machine of cluster.machines) if (machine.isCorrupt) this.#dismiss(machine);
     };
     world.onOperation = () => {
       const fault = draw.percent(5) ? ambushes.pop() : undefined;
-      if (fault !== undefined) this.schedule(fault);
+      if (fault !== undefined) this.#schedule(fault);
     };
   }
 
@@ -69,26 +69,28 @@ export class Faults {
     for (const machine of this.#cluster.machines) machine.start();
   }
 
-  /** Adds a fault, whose time counts from now. */
-  schedule(fault: Fault): void {
+  /** Begins a fault now, whatever its `atMs`. */
+  inject(fault: Fault): void {
     const { world } = this.#cluster;
-    world.clock.after(fault.atMs, () => {
-      if (!world.isWorking || this.#isOver) return;
-      const { members } = this.#cluster;
-      const machine = members[fault.node % members.length] as Machine;
-      world.note('fault', `${fault.kind} ${machine.id} for ${fault.forMs} ms`);
-      world.count(`fault ${fault.kind}`);
-      const end = this.#begin(fault, machine);
-      const repair = (): void => {
-        if (!this.#repairs.delete(repair)) return;
-        end();
-        world.faults.count--;
-        world.faults.endedMs = Math.max(world.faults.endedMs, world.now);
-      };
-      world.faults.count++;
-      this.#repairs.add(repair);
-      world.clock.after(fault.forMs, repair);
-    });
+    if (!world.isWorking || this.#isOver) return;
+    const { members } = this.#cluster;
+    const machine = members[fault.node % members.length] as Machine;
+    world.note('fault', `${fault.kind} ${machine.id} for ${fault.forMs} ms`);
+    world.count(`fault ${fault.kind}`);
+    const end = this.#begin(fault, machine);
+    const repair = (): void => {
+      if (!this.#repairs.delete(repair)) return;
+      end();
+      world.faults.count--;
+      world.faults.endedMs = Math.max(world.faults.endedMs, world.now);
+    };
+    world.faults.count++;
+    this.#repairs.add(repair);
+    world.clock.after(fault.forMs, repair);
+  }
+
+  #schedule(fault: Fault): void {
+    this.#cluster.world.clock.after(fault.atMs, () => this.inject(fault));
   }
 
   // oxlint-disable-next-line max-lines-per-function -- one case for each fault

@@ -70,6 +70,22 @@ export async function moveToReplica(stage: Stage): Promise<void> {
   await stage.pause(1000);
 }
 
+/** Each start fails after its term has begun, as with a broken mount. Attempts must get rare. */
+export async function failEachStart(stage: Stage): Promise<void> {
+  const { first, world } = stage;
+  const stopping = new AbortController();
+  let attempts = 0;
+  const fail = (): Promise<never> => Promise.reject(new Error(`attempt ${++attempts} has failed`));
+  const supervision = { runsEverywhere: false, cutOffMs: 10_000, stopMs: 500, restarts: null };
+  const supervised = stage.expect(first, 'supervise', ({ node }) =>
+    node.application.supervise({ ...supervision, begin: fail, start: fail }, stopping.signal),
+  );
+  await world.sleep(10_000);
+  stage.expectRare('starts', attempts);
+  await first.ask(async () => stopping.abort());
+  await supervised;
+}
+
 function hostsOf({ cluster }: Stage): Machine[] {
   return cluster.members.filter(({ running }) => running?.node.application.isActive === true);
 }

@@ -91,6 +91,19 @@ export async function fillDisks(stage: Stage): Promise<void> {
   await Promise.all(repairs);
 }
 
+/** A follower needs a snapshot, and has no room for it. */
+export async function refuseSnapshots(stage: Stage): Promise<void> {
+  const leader = await stage.leaderOf('main');
+  const full = stage.otherThan(leader);
+  const starved = stage.inject('starve', full, 6000);
+  await stage.expect(leader, 'write', ({ db }) => append(db, 1, false));
+  await stage.pause(3000);
+  await stage.expect(leader, 'compact', ({ node }) => node.database.compact());
+  await Promise.all([starved, stage.inject('full-disk', full, 12_000)]);
+  const failures = leader.lines.filter((line) => line.startsWith('Cannot send a snapshot'));
+  stage.expectRare('snapshots', failures.length);
+}
+
 /** Makes each copy on a machine take `COPY_MS`, as if it were large. */
 function delayCopies(stage: Stage, machine: Machine): Disposable {
   const { node, clock } = stage.partsOf(machine);

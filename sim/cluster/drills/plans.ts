@@ -41,7 +41,9 @@ export type Drill =
   | 'late owner'
   | 'cut-off close'
   | 'cut-off rename'
-  | 'full disk';
+  | 'full disk'
+  | 'failing starts'
+  | 'refused snapshots';
 
 const USUAL: Omit<Plan, keyof Drawn> = {
   roles: ['voter', 'voter', 'voter'],
@@ -109,6 +111,8 @@ const PLANS: Readonly<Record<Drill, Partial<Plan>>> = {
   'cut-off close': VOLUME,
   'cut-off rename': VOLUME,
   'full disk': { sleepAfterMs: 10_000 },
+  'failing starts': { roles: ['voter'] },
+  'refused snapshots': {},
 };
 
 /** All drills, in the order of their seeds. */

@@ -1,6 +1,7 @@
 /** A script runs beside the clients of its plan. The checks of every run follow it. */
 
 import {
+  failEachStart,
   fenceLate,
   loseAnswers,
   loseHost,
@@ -22,6 +23,7 @@ import {
   createMany,
   deafenLeader,
   fillDisks,
+  refuseSnapshots,
   sleepWithoutNode,
   transactAfterLoad,
 } from './databases.ts';
@@ -69,6 +71,8 @@ export const SCRIPTS: Readonly<Record<Drill, (stage: Stage) => Promise<void>>> =
   'cut-off close': (stage) => cutOffBefore(stage, 'close'),
   'cut-off rename': (stage) => cutOffBefore(stage, 'rename'),
   'full disk': fillDisks,
+  'failing starts': failEachStart,
+  'refused snapshots': refuseSnapshots,
 };
 
 function letClientsWork({ world }: Stage): Promise<void> {

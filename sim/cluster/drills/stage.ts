@@ -10,6 +10,8 @@ import { idsIn } from '../rows.ts';
 import type { States } from '../states.ts';
 import type { World } from '../world.ts';
 
+const ATTEMPTS_MAX = 20;
+
 /** The steps of which the script of a drill is made. */
 export class Stage {
   readonly cluster: Cluster;
@@ -41,7 +43,7 @@ export class Stage {
   /** Begins a fault of a machine. Resolves when it is repaired. */
   inject(kind: FaultKind, machine: Machine, forMs: number): Promise<void> {
     const node = this.cluster.members.indexOf(machine);
-    this.#faults.schedule({ atMs: 0, kind, forMs, node, other: this.draw.below(60) });
+    this.#faults.inject({ atMs: 0, kind, forMs, node, other: this.draw.below(60) });
     return this.world.sleep(forMs + 1);
   }
 
@@ -74,6 +76,12 @@ export class Stage {
         return call.call(this, isDropped ? 'nobody' : to, question, done);
       };
     });
+  }
+
+  /** Judges how often something was tried in about ten seconds of a fault. */
+  expectRare(what: string, attempts: number): void {
+    if (attempts >= 2 && attempts <= ATTEMPTS_MAX) return;
+    this.world.violate('running', `${attempts} ${what} were tried during one fault`);
   }
 
   /** Sends a request that must succeed at once. */

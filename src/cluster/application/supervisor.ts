@@ -87,6 +87,9 @@ const DEPOSED_MS = 1000;
 const PAUSES = { pauseMs: 100, pauseMsMax: 30_000 };
 const STABLE_MS = 30_000;
 
+/** The pauses after starts in a row that have failed before the command ran. Each costs a term. */
+const START_PAUSES = { pauseMs: 25, pauseMsMax: 2000 };
+
 /** After crashes in a row, the other nodes have at least this long to begin the next term. */
 const TURN_MS = 3000;
 
@@ -216,15 +219,19 @@ export class Supervisor {
   /** Waits until this node may start a copy. Returns null if it stops first. */
   async #nextTerm(signal: AbortSignal): Promise<ClaimedTerm | null> {
     const { agent, clock, logger } = this.#parts;
+    let failedStarts = 0;
     for (let told = ''; !signal.aborted && !agent.isStopped;) {
       this.#activity = { kind: 'standby' };
+      let claimed: ClaimedTerm | null = null;
       try {
-        const claimed = await abortable(() => this.#candidacy.tryToBegin(signal), signal);
+        claimed = await abortable(() => this.#candidacy.tryToBegin(signal), signal);
         if (claimed !== null && (await this.#prepare(claimed, signal))) return claimed;
       } catch (error) {
         const reason = messageOf(error);
         if (reason !== told && !signal.aborted) logger.info?.('The application waits', { reason });
-        await sleep(clock, reason === told ? LOOK_MS / 2 : LOOK_MS / 10, signal);
+        const lookMs = reason === told ? LOOK_MS / 2 : LOOK_MS / 10;
+        const backoffMs = claimed === null ? 0 : pauseAfter(failedStarts++, START_PAUSES);
+        await sleep(clock, Math.max(lookMs, backoffMs), signal);
         told = reason;
       }
     }

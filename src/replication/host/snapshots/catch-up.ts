@@ -2,6 +2,7 @@ import type { Clock } from '../../../base/pure/clock.ts';
 import { messageOf } from '../../../base/pure/errors.ts';
 import type { NodeId } from '../../../base/pure/ids.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
+import { pauseAfter } from '../../../base/pure/polling.ts';
 import { noteBufferGarbage } from '../../../base/system/memory-watch.ts';
 import type { SnapshotRequest } from '../../raft/effects.ts';
 import type { Index } from '../../raft/entry.ts';
@@ -19,6 +20,9 @@ const RETRY_MS = 200;
 
 /** The transfer is aborted after this many consecutive chunks got no response. */
 const LOST_MAX = 3;
+
+/** The pauses after failed transfers in a row. A follower without room refuses each at once. */
+const PAUSES = { pauseMs: 25, pauseMsMax: 2000 };
 
 /** The operations that `CatchUp` needs to send a snapshot. */
 export interface CatchUpPort {
@@ -61,6 +65,8 @@ export class CatchUp {
   readonly #logger: Logger;
   readonly #pieceBytes: number;
   readonly #sending = new Set<NodeId>();
+  /** How many transfers to each follower have failed in a row. */
+  readonly #failures = new Map<NodeId, number>();
   #closed = false;
 
   constructor(options: {
@@ -162,11 +168,23 @@ export class CatchUp {
   }
 
   #report(to: NodeId, failure: string | null): void {
-    this.#sending.delete(to);
     this.#port.unpin(to);
-    if (failure !== null) {
-      this.#logger.warn?.('Cannot send a snapshot', { node: to, reason: failure });
+    if (failure === null) {
+      this.#failures.delete(to);
+      this.#finish(to, true);
+      return;
     }
-    this.#port.finished(to, failure === null);
+    const earlier = this.#failures.get(to) ?? 0;
+    this.#failures.set(to, earlier + 1);
+    this.#logger.warn?.('Cannot send a snapshot', { node: to, reason: failure });
+    const pause = this.#clock.after(pauseAfter(earlier, PAUSES), () => {
+      if (!this.#closed) this.#finish(to, false);
+    });
+    pause.unref?.();
+  }
+
+  #finish(to: NodeId, ok: boolean): void {
+    this.#sending.delete(to);
+    this.#port.finished(to, ok);
   }
 }
