@@ -1,4 +1,4 @@
-/** Most deliberate bugs need few kinds of clients. The search is faster without the others. */
+/** Most deliberate bugs need few clients and checks. The search is faster without the others. */
 
 import { DRILL_OF_BUG } from './drills/bugs.ts';
 
