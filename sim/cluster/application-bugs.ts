@@ -43,4 +43,7 @@ export const APPLICATION_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'application: a replica asks for the leadership': [
     [TERM, 'held.inside?.isVoter === true', 'held.inside !== null'],
   ],
+  'application: a failed start is repeated at once': [
+    [SUPERVISOR, 'Math.max(lookMs, backoffMs)', 'lookMs'],
+  ],
 };

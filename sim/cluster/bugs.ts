@@ -214,4 +214,7 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
       'this.after = part.through + Number(part.records.length > 1);',
     ],
   ],
+  'snapshot: a refused one is offered again at once': [
+    ['replication/host/snapshots/catch-up.ts', 'pauseAfter(earlier, PAUSES)', '0'],
+  ],
 };

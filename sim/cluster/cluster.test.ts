@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { ALL_BUGS, editedSources } from './bug-sources.ts';
+import { DRILL_OF_BUG } from './drills/bugs.ts';
 import { findBug, simulate } from './find-bug.ts';
 
 test('a seed breaks no promise, and has the same trace twice', async () => {
@@ -15,6 +16,10 @@ test('a seed breaks no promise, and has the same trace twice', async () => {
 test('every deliberate bug still fits the source', () => {
   for (const [name, edits] of Object.entries(ALL_BUGS))
     assert.ok(editedSources(edits).size > 0, name);
+});
+
+test('every bug that has a drill exists', () => {
+  for (const name of Object.keys(DRILL_OF_BUG)) assert.ok(name in ALL_BUGS, name);
 });
 
 test('editedSources() refuses a text that is missing or ambiguous', () => {

@@ -106,7 +106,7 @@ export class Connection implements Workload {
       if ((await this.#send(sql)) !== 'ok' && sql === 'ROLLBACK')
         world.violate('connection', `the ROLLBACK of transaction ${id} failed`);
     if (this.#transaction !== null)
-      world.violate('connection', `transaction ${id} outlasts its ${undo.join('; ')}`);
+      world.violate('connection', `transaction ${id} (${begin}, ${outcome}) outlasts its end`);
     world.count(`connection ${outcome}`);
     this.#outcomes.push(outcome);
     return outcome;

@@ -351,7 +351,7 @@ function drawDisks(seed: number, draw: Draw): Plan {
 
 function drawDrill(seed: number, draw: Draw): Plan {
   const bucket = { ...bucketOf(draw.below(12)), losesObjects: false };
-  return planOfDrill({ seed, bucket, sync: draw.pick(SYNC_MODES) });
+  return planOfDrill(Math.floor(seed / 40), { seed, bucket, sync: draw.pick(SYNC_MODES) });
 }
 
 function bucketOf(number: number): BucketTraits {

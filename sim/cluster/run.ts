@@ -14,7 +14,7 @@ import { PAIR_TABLE } from './connection.ts';
 import { tellCrowded } from './crowded/story.ts';
 import { tellDisks } from './disks/story.ts';
 import { SCRIPTS } from './drills/scripts.ts';
-import { Stage } from './drills/stage.ts';
+import { DrillSteps } from './drills/steps.ts';
 import { tellEras } from './eras/story.ts';
 import { Faults } from './faults.ts';
 import { checkHistories } from './histories.ts';
@@ -110,7 +110,7 @@ async function story(cluster: Cluster, states: States): Promise<void> {
   const working = Promise.all(workloads.map((workload) => workload.run()));
   const { drill, workMs } = world.plan;
   if (drill === undefined) await world.sleep(workMs);
-  else await SCRIPTS[drill](new Stage(cluster, states, faults));
+  else await SCRIPTS[drill](new DrillSteps(cluster, states, faults));
   world.isWorking = false;
   world.note('run', 'the faults end');
   await Promise.all([faults.repairAll(), working]);

@@ -6,7 +6,7 @@ import { Headers } from '../../../src/database/requests/headers.ts';
 import { TOPIC } from '../../../src/replication/replica/topics.ts';
 import { APPLICATION_DATABASES } from '../application-copy.ts';
 import type { Machine } from '../machine.ts';
-import { intercept, type Stage } from './stage.ts';
+import { intercept, type DrillSteps } from './steps.ts';
 
 /** A standby takes over within this time. A copy without a majority goes on for longer. */
 const TAKE_OVER_MS = 8000;
@@ -15,96 +15,98 @@ const TAKE_OVER_MS = 8000;
 const UNANSWERED_MS = 6000;
 
 /** The only machine with the application's file is down at the first start. */
-export async function startWithoutOwner(stage: Stage): Promise<void> {
-  await stage.inject('kill', stage.first, TAKE_OVER_MS);
-  await stage.pause(2000);
+export async function startWithoutOwner(steps: DrillSteps): Promise<void> {
+  await steps.inject('kill', steps.first, TAKE_OVER_MS);
+  await steps.pause(2000);
 }
 
 /** A standby must take over while the active node is away, and be the only one afterwards. */
-export async function loseHost(stage: Stage): Promise<void> {
-  const { world } = stage;
-  for (const kind of stage.draw.shuffle(['isolate', 'power'] as const)) {
-    const lost = await awaitHost(stage);
-    const repaired = stage.inject(kind, lost, TAKE_OVER_MS);
+export async function loseHost(steps: DrillSteps): Promise<void> {
+  const { world } = steps;
+  for (const kind of steps.draw.shuffle(['isolate', 'power'] as const)) {
+    const lost = await awaitHost(steps);
+    const repaired = steps.inject(kind, lost, TAKE_OVER_MS);
     const complaint = await world.eventually(TAKE_OVER_MS - 500, () =>
-      hostsOf(stage).some((one) => one !== lost) ? null : `no node takes over from ${lost.id}`,
+      hostsOf(steps).some((one) => one !== lost) ? null : `no node takes over from ${lost.id}`,
     );
     world.violate('application', complaint);
     await repaired;
     await world.sleep(2000);
-    if (hostsOf(stage).length > 1) world.violate('application', `${lost.id} is still active`);
+    if (hostsOf(steps).length > 1) world.violate('application', `${lost.id} is still active`);
   }
 }
 
 /** The application moves to a node that lacks its last commits. */
-export async function moveToLaggard(stage: Stage): Promise<void> {
-  const next = stage.otherThan(await awaitHost(stage));
-  const repaired = stage.inject('starve', next, 7000);
-  await stage.pause(2000);
-  await Promise.all([moveTo(stage, next), repaired]);
+export async function moveToLaggard(steps: DrillSteps): Promise<void> {
+  const next = steps.otherThan(await awaitHost(steps));
+  const repaired = steps.inject('starve', next, 7000);
+  await steps.pause(2000);
+  await Promise.all([moveTo(steps, next), repaired]);
 }
 
 /** A copy does not hear that it is deposed, and one of its databases hears it late. */
-export async function fenceLate(stage: Stage): Promise<void> {
-  const deposed = await awaitHost(stage);
-  using _late = delayHeaders(stage, stage.draw.pick(APPLICATION_DATABASES));
-  using _silent = stage.dropCalls(TOPIC.activeCopy, deposed);
-  await stage.inject('deaf-catalog', deposed, 10_000);
+export async function fenceLate(steps: DrillSteps): Promise<void> {
+  const deposed = await awaitHost(steps);
+  using _late = delayHeaders(steps, steps.draw.pick(APPLICATION_DATABASES));
+  using _silent = steps.dropCalls(TOPIC.activeCopy, deposed);
+  await steps.inject('deaf-catalog', deposed, 10_000);
 }
 
 /** The followers get a commit, but its node does not hear their answers. */
-export async function loseAnswers(stage: Stage): Promise<void> {
-  const { world } = stage;
+export async function loseAnswers(steps: DrillSteps): Promise<void> {
+  const { world } = steps;
   for (let left = 3; left > 0; left--) {
-    const host = await awaitHost(stage);
-    const locked = new Promise((resolve) => (world.onLocked = resolve));
-    await Promise.race([locked, world.sleep(TAKE_OVER_MS)]);
-    await stage.inject('starve', host, UNANSWERED_MS);
+    const host = await awaitHost(steps);
+    await steps.awaitMoment<number>('lock', (resolve) => (world.onLocked = resolve));
+    await steps.inject('starve', host, UNANSWERED_MS);
   }
 }
 
 /** The application runs on a node that cannot lead its databases. */
-export async function moveToReplica(stage: Stage): Promise<void> {
-  await awaitHost(stage);
-  await moveTo(stage, stage.otherThan(stage.first));
-  await stage.pause(1000);
+export async function moveToReplica(steps: DrillSteps): Promise<void> {
+  await awaitHost(steps);
+  await moveTo(steps, steps.otherThan(steps.first));
+  await steps.pause(1000);
 }
 
 /** Each start fails after its term has begun, as with a broken mount. Attempts must get rare. */
-export async function failEachStart(stage: Stage): Promise<void> {
-  const { first, world } = stage;
+export async function failEachStart(steps: DrillSteps): Promise<void> {
+  const { first, world } = steps;
   const stopping = new AbortController();
   let attempts = 0;
-  const fail = (): Promise<never> => Promise.reject(new Error(`attempt ${++attempts} has failed`));
+  const fail = (): Promise<never> => {
+    attempts++;
+    return Promise.reject(new Error(`attempt ${attempts} has failed`));
+  };
   const supervision = { runsEverywhere: false, cutOffMs: 10_000, stopMs: 500, restarts: null };
-  const supervised = stage.expect(first, 'supervise', ({ node }) =>
+  const supervised = steps.expect(first, 'supervise', ({ node }) =>
     node.application.supervise({ ...supervision, begin: fail, start: fail }, stopping.signal),
   );
   await world.sleep(10_000);
-  stage.expectRare('starts', attempts);
+  steps.expectRare('starts', attempts);
   await first.ask(async () => stopping.abort());
   await supervised;
 }
 
-function hostsOf({ cluster }: Stage): Machine[] {
+function hostsOf({ cluster }: DrillSteps): Machine[] {
   return cluster.members.filter(({ running }) => running?.node.application.isActive === true);
 }
 
 /** Lets the application work for a while, and returns the machine of its copy. */
-async function awaitHost(stage: Stage): Promise<Machine> {
-  await stage.pause(3000);
-  await stage.world.eventually(TAKE_OVER_MS, () => (hostsOf(stage).length > 0 ? null : 'none'));
-  return must(hostsOf(stage)[0], () => 'No copy of the application is active');
+async function awaitHost(steps: DrillSteps): Promise<Machine> {
+  await steps.pause(3000);
+  await steps.world.eventually(TAKE_OVER_MS, () => (hostsOf(steps).length > 0 ? null : 'none'));
+  return must(hostsOf(steps)[0], () => 'No copy of the application is active');
 }
 
-function moveTo(stage: Stage, { id }: Machine): Promise<void> {
-  return stage.demand(stage.first, `app move ${id}`, ({ node }) =>
+function moveTo(steps: DrillSteps, { id }: Machine): Promise<void> {
+  return steps.demand(steps.first, `app move ${id}`, ({ node }) =>
     node.application.control.order({ kind: 'move', node: id, allowsOlder: false }, 10_000),
   );
 }
 
-function delayHeaders(stage: Stage, name: string): Disposable {
-  const nodes = stage.cluster.members.map((machine) => stage.partsOf(machine));
+function delayHeaders(steps: DrillSteps, name: string): Disposable {
+  const nodes = steps.cluster.members.map((machine) => steps.partsOf(machine));
   return intercept(Headers.prototype, 'set', (set) => {
     return async function (this: Headers, ...asked): ReturnType<Headers['set']> {
       const own = nodes.find(({ agent }) => agent.named.get(name)?.held.inside?.headers === this);

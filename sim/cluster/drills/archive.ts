@@ -6,77 +6,77 @@ import { LATEST } from '../../../src/database/history/moment.ts';
 import { checkLag } from '../lacks.ts';
 import { append, fileWith, upload } from '../rows.ts';
 import { SHARED } from '../sessions.ts';
-import type { Stage } from './stage.ts';
+import type { DrillSteps } from './steps.ts';
 
 /** Entries arrive while a base is uploaded, and all of them outlast their retention. */
-export function renewSlowly({ cluster, world }: Stage): Promise<void> {
+export function renewSlowly({ cluster, world }: DrillSteps): Promise<void> {
   cluster.bucket.delayOf = (name) => (name.startsWith('base/') ? 3000 : 0);
   return world.sleep(world.plan.workMs);
 }
 
 /** The upload of a deposed writer arrives after its successor has read the archive. */
-export async function uploadLate(stage: Stage): Promise<void> {
-  const { bucket } = stage.cluster;
-  await stage.pause(3000);
-  await new Promise<void>((resolve) => {
+export async function uploadLate(steps: DrillSteps): Promise<void> {
+  const { bucket } = steps.cluster;
+  await steps.pause(3000);
+  await steps.awaitMoment<string>('upload', (resolve) => {
     bucket.delayOf = (name) => {
       if (!name.startsWith('log/')) return 0;
-      resolve();
+      resolve(name);
       return 6000;
     };
   });
-  await stage.inject('deaf-catalog', stage.catalogLeader, 10_000);
+  await steps.inject('deaf-catalog', steps.catalogLeader, 10_000);
 }
 
 /** A write comes while the writer waits for an upload. The lag must count from that write. */
-export async function writeDuringUpload(stage: Stage): Promise<void> {
-  const { bucket, world } = stage.cluster;
-  await stage.pause(6000);
+export async function writeDuringUpload(steps: DrillSteps): Promise<void> {
+  const { bucket, world } = steps.cluster;
+  await steps.pause(6000);
   bucket.delayOf = (name) => (name.startsWith('log/') ? 8000 : 0);
   for (const name of ['main', SHARED]) {
-    await stage.expect(stage.first, 'write', ({ db }) => append(db.database(name), 1, false));
-    await stage.pause(1500);
+    await steps.expect(steps.first, 'write', ({ db }) => append(db.database(name), 1, false));
+    await steps.pause(1500);
   }
   for (let left = 30; left > 0; left--) {
     const { lagMs } = must(bucket.writers[0], () => 'No writer');
     const { manifest } = await bucket.read();
-    checkLag(world, stage.states, manifest, { lagMs, isCalmSince: () => true });
+    checkLag(world, steps.states, manifest, { lagMs, isCalmSince: () => true });
     await world.sleep(500);
   }
 }
 
 /** The writer learns of a fork late. A cluster that is restored to a time between must have it. */
-export async function forkDuringUpload(stage: Stage): Promise<void> {
-  const { bucket, world } = stage.cluster;
-  await stage.pause(2000);
+export async function forkDuringUpload(steps: DrillSteps): Promise<void> {
+  const { bucket, world } = steps.cluster;
+  await steps.pause(2000);
   bucket.delayOf = () => 2000;
-  await stage.expect(stage.first, 'write', ({ db }) => append(db, 1, false));
-  await stage.pause(800);
-  await stage.expect(stage.first, 'fork', ({ db }) => db.databases.fork(SHARED, 'forked'));
-  await stage.pause(10);
+  await steps.expect(steps.first, 'write', ({ db }) => append(db, 1, false));
+  await steps.pause(800);
+  await steps.expect(steps.first, 'fork', ({ db }) => db.databases.fork(SHARED, 'forked'));
+  await steps.pause(10);
   const moment = { ...LATEST, clockMs: world.clock.calendar() };
   bucket.delayOf = () => 0;
-  await stage.pause(5000);
+  await steps.pause(5000);
   const { databases } = chooseAll(await bucket.read(), moment);
   if (!databases.has('forked')) world.violate('moments', 'a restored cluster lacks a new fork');
 }
 
 /** The uploads of a few seconds get no answer before the run ends. */
-export async function hangUploads(stage: Stage): Promise<void> {
-  await stage.pause(2000);
-  stage.cluster.bucket.delayOf = () => 3_600_000;
-  await stage.pause(3000);
+export async function hangUploads(steps: DrillSteps): Promise<void> {
+  await steps.pause(2000);
+  steps.cluster.bucket.delayOf = () => 3_600_000;
+  await steps.pause(3000);
 }
 
 /** The store loses one object of a folder. */
-export async function loseObject(stage: Stage, folder: string): Promise<void> {
-  const { bucket } = stage.cluster;
+export async function loseObject(steps: DrillSteps, folder: string): Promise<void> {
+  const { bucket } = steps.cluster;
   // A database that began empty has no object in `base/`.
-  await stage.expect(stage.first, 'load', ({ db }) =>
+  await steps.expect(steps.first, 'load', ({ db }) =>
     db.databases.load('loaded', upload(fileWith(-1))),
   );
-  await stage.pause(5000);
-  const lost = stage.draw.pick(bucket.names.filter((name) => name.startsWith(folder)));
+  await steps.pause(5000);
+  const lost = steps.draw.pick(bucket.names.filter((name) => name.startsWith(folder)));
   bucket.lose(lost);
-  await stage.pause(2000);
+  await steps.pause(2000);
 }

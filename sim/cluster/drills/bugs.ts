@@ -48,4 +48,6 @@ export const DRILL_OF_BUG: Readonly<Record<string, Drill>> = {
   'volume: close does not wait': 'cut-off close',
   'volume: rename does not wait': 'cut-off rename',
   'past: a fetch that makes a gap repeats at once': 'full disk',
+  'application: a failed start is repeated at once': 'failing starts',
+  'snapshot: a refused one is offered again at once': 'refused snapshots',
 };

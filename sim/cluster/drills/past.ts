@@ -4,12 +4,12 @@ import type { Running } from '../machine.ts';
 import { recover } from '../recover.ts';
 import { appendAndRead, appendWithKey, fileWith, idsIn, upload } from '../rows.ts';
 import { SHARED } from '../sessions.ts';
-import type { Stage } from './stage.ts';
+import type { DrillSteps } from './steps.ts';
 
 /** A dropped database comes back with its history, and a restore with the keys of its writes. */
-export async function retryAfterRestore(stage: Stage): Promise<void> {
+export async function retryAfterRestore(steps: DrillSteps): Promise<void> {
   const keyed = { id: 1, key: 'first' };
-  await stage.expect(stage.first, 'bring back and restore', async ({ db, node }) => {
+  await steps.expect(steps.first, 'bring back and restore', async ({ db, node }) => {
     const at = await appendWithKey(node, SHARED, keyed);
     await db.databases.fork(SHARED, 'forked', { at });
     await appendWithKey(node, 'forked', keyed);
@@ -19,30 +19,30 @@ export async function retryAfterRestore(stage: Stage): Promise<void> {
     await db.databases.restore(SHARED, { at });
     await appendWithKey(node, SHARED, keyed);
   });
-  for (const name of [SHARED, 'forked']) await expectFirstRow(stage, name);
+  for (const name of [SHARED, 'forked']) await expectFirstRow(steps, name);
 }
 
 /** The only survivor knows that a load is decided, but lacks its copy. The old rows must stay. */
-export async function recoverDuringLoad(stage: Stage): Promise<void> {
-  const { cluster, world } = stage;
-  const survivor = stage.otherThan(stage.catalogLeader);
-  await stage.expect(survivor, 'write', ({ db }) => appendAndRead(db.database(SHARED), 1));
-  await stage.pause(1000);
+export async function recoverDuringLoad(steps: DrillSteps): Promise<void> {
+  const { cluster, world } = steps;
+  const survivor = steps.otherThan(steps.catalogLeader);
+  await steps.expect(survivor, 'write', ({ db }) => appendAndRead(db.database(SHARED), 1));
+  await steps.pause(1000);
   world.hasLostEntries = true;
   world.starved.add(survivor.id);
   const run = ({ db }: Running): Promise<void> => db.databases.load(SHARED, upload(fileWith(-1)));
   world.onPhase = (phase) => void (phase === 'load decided' && world.deaf.add(survivor.id));
-  await stage.demand(stage.otherThan(survivor), 'load', run);
+  await steps.demand(steps.otherThan(survivor), 'load', run);
   await recover(cluster, survivor);
   world.starved.clear();
   world.deaf.clear();
-  stage.states.end('', false);
-  await expectFirstRow(stage, SHARED);
+  steps.states.end('', false);
+  await expectFirstRow(steps, SHARED);
 }
 
-function expectFirstRow(stage: Stage, name: string): Promise<void> {
-  return stage.demand(stage.cluster.any(stage.draw), `read ${name}`, async ({ db }) => {
+function expectFirstRow(steps: DrillSteps, name: string): Promise<void> {
+  return steps.demand(steps.cluster.any(steps.draw), `read ${name}`, async ({ db }) => {
     const rows = (await idsIn(db.database(name))).join();
-    if (rows !== '1') stage.world.violate('past', `${name} has [${rows}] instead of [1]`);
+    if (rows !== '1') steps.world.violate('past', `${name} has [${rows}] instead of [1]`);
   });
 }

@@ -119,7 +119,7 @@ const PLANS: Readonly<Record<Drill, Partial<Plan>>> = {
 export const DRILLS = Object.keys(PLANS) as readonly Drill[];
 
 /** Returns the plan of a seed of `--drills`. Each drill comes in turn. */
-export function planOfDrill(drawn: Drawn): Plan {
-  const drill = DRILLS[Math.floor(drawn.seed / 40) % DRILLS.length] as Drill;
+export function planOfDrill(turn: number, drawn: Drawn): Plan {
+  const drill = DRILLS[turn % DRILLS.length] as Drill;
   return { ...drawn, drill, ...USUAL, ...PLANS[drill] };
 }

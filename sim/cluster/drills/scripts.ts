@@ -30,12 +30,12 @@ import {
 import { recoverDuringLoad, retryAfterRestore } from './past.ts';
 import type { Drill } from './plans.ts';
 import { syncAcrossSnapshot, syncAfterRestore } from './replicas.ts';
-import type { Stage } from './stage.ts';
+import type { DrillSteps } from './steps.ts';
 import { drainLeader, loseVoter, readArrivingCopy, readThroughOldLeader } from './teams.ts';
 import { cutOffBefore, delayOwner } from './volumes.ts';
 
 /** The script of each drill. */
-export const SCRIPTS: Readonly<Record<Drill, (stage: Stage) => Promise<void>>> = {
+export const SCRIPTS: Readonly<Record<Drill, (steps: DrillSteps) => Promise<void>>> = {
   'absent owner': startWithoutOwner,
   'lost host': loseHost,
   'lagging successor': moveToLaggard,
@@ -55,9 +55,9 @@ export const SCRIPTS: Readonly<Record<Drill, (stage: Stage) => Promise<void>>> =
   'short retention': renewSlowly,
   'late upload': uploadLate,
   'hung store': hangUploads,
-  'lost base': (stage) => loseObject(stage, 'base/'),
-  'lost keys': (stage) => loseObject(stage, 'keys/'),
-  'lost log': (stage) => loseObject(stage, 'log/'),
+  'lost base': (steps) => loseObject(steps, 'base/'),
+  'lost keys': (steps) => loseObject(steps, 'keys/'),
+  'lost log': (steps) => loseObject(steps, 'log/'),
   'slow log': writeDuringUpload,
   'archived names': letClientsWork,
   'retry after a restore': retryAfterRestore,
@@ -68,13 +68,13 @@ export const SCRIPTS: Readonly<Record<Drill, (stage: Stage) => Promise<void>>> =
   'arriving copy': readArrivingCopy,
   'late fork': forkDuringUpload,
   'late owner': delayOwner,
-  'cut-off close': (stage) => cutOffBefore(stage, 'close'),
-  'cut-off rename': (stage) => cutOffBefore(stage, 'rename'),
+  'cut-off close': (steps) => cutOffBefore(steps, 'close'),
+  'cut-off rename': (steps) => cutOffBefore(steps, 'rename'),
   'full disk': fillDisks,
   'failing starts': failEachStart,
   'refused snapshots': refuseSnapshots,
 };
 
-function letClientsWork({ world }: Stage): Promise<void> {
+function letClientsWork({ world }: DrillSteps): Promise<void> {
   return world.sleep(world.plan.workMs);
 }

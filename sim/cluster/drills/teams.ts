@@ -4,65 +4,67 @@ import { must } from '../../../src/base/pure/assert.ts';
 import type { Machine, Running } from '../machine.ts';
 import { append, idsIn } from '../rows.ts';
 import { SHARED } from '../sessions.ts';
-import type { Stage } from './stage.ts';
+import type { DrillSteps } from './steps.ts';
 
 /** `checkPlaced` then sees whether the node has given away all its copies. */
-export async function drainLeader(stage: Stage): Promise<void> {
-  const { id } = await stage.leaderOf(SHARED);
-  await stage.expect(stage.first, `drain ${id}`, ({ db }) => db.cluster.drain(id));
+export async function drainLeader(steps: DrillSteps): Promise<void> {
+  const { id } = await steps.leaderOf(SHARED);
+  await steps.expect(steps.first, `drain ${id}`, ({ db }) => db.cluster.drain(id));
 }
 
 /** A voter is switched off for good, so that the standby votes in its place. */
-export async function loseVoter(stage: Stage): Promise<void> {
-  const lost = must(stage.cluster.members[1], () => 'No second voter');
-  await stage.pause(1000);
+export async function loseVoter(steps: DrillSteps): Promise<void> {
+  const lost = must(steps.cluster.members[1], () => 'No second voter');
+  await steps.pause(1000);
   lost.isLost = true;
   lost.retire();
-  await stage.pause(30_000);
+  await steps.pause(30_000);
 }
 
 /** A node without a copy reads, while the leader that it knows misses a write. */
-export async function readThroughOldLeader(stage: Stage): Promise<void> {
-  const outsider = outsiderOf(stage);
-  await write(stage, outsider, 1);
-  const leader = await stage.leaderOf(SHARED);
-  const followers = stage.cluster.members.filter((one) => one !== leader && one !== outsider);
-  const repaired = stage.inject('starve', leader, 8000);
-  await stage.pause(3000);
-  await write(stage, stage.draw.pick(followers), 2);
-  await stage.demand(outsider, 'read', async ({ db }) => {
+export async function readThroughOldLeader(steps: DrillSteps): Promise<void> {
+  const outsider = outsiderOf(steps);
+  await write(steps, outsider, 1);
+  const leader = await steps.leaderOf(SHARED);
+  const followers = steps.cluster.members.filter((one) => one !== leader && one !== outsider);
+  const repaired = steps.inject('starve', leader, 8000);
+  await steps.pause(3000);
+  await write(steps, steps.draw.pick(followers), 2);
+  await steps.demand(outsider, 'read', async ({ db }) => {
     const ids = await idsIn(db.database(SHARED));
-    if (!ids.includes(2)) stage.world.violate('names', `${outsider.id} reads [${ids.join()}]`);
+    if (!ids.includes(2)) steps.world.violate('names', `${outsider.id} reads [${ids.join()}]`);
   });
   await repaired;
 }
 
 /** A database has spread to all nodes. A new one reads at level `none` while it gets no entries. */
-export async function readArrivingCopy(stage: Stage): Promise<void> {
-  const { cluster, world } = stage;
+export async function readArrivingCopy(steps: DrillSteps): Promise<void> {
+  const { cluster, world } = steps;
   const run = ({ db }: Running): Promise<unknown[]> =>
     db.database(SHARED).query('SELECT name FROM sqlite_schema', [], { level: 'none' });
-  await stage.expect(stage.first, 'copies 0', ({ db }) =>
+  await steps.expect(steps.first, 'copies 0', ({ db }) =>
     db.databases.configure(SHARED, { copies: 0 }),
   );
-  await stage.pause(3000);
+  await steps.pause(3000);
   const added = cluster.add('voter');
-  const repaired = stage.inject('starve', added, 4000);
-  for (let left = 10; left > 0; left--) {
-    await stage.pause(300);
+  const repaired = steps.inject('starve', added, 4000);
+  for (let left = 25; left > 0; left--) {
+    await steps.pause(300);
     const answer = await cluster.ask(added, { client: 'drill', what: 'glance', run });
+    if (left === 1 && answer.kind !== 'done')
+      world.violate('available', `${added.id} never gets its copy: ${JSON.stringify(answer)}`);
     if (answer.kind === 'done' && answer.value.length === 0)
       world.violate('placement', `${added.id} reads an empty ${SHARED}`);
   }
   await repaired;
 }
 
-function outsiderOf({ first, cluster }: Stage): Machine {
+function outsiderOf({ first, cluster }: DrillSteps): Machine {
   const { nodes } = must(first.running?.node.databases.knownAs(SHARED), () => 'Not listed');
   const outsider = cluster.members.find(({ id }) => !nodes.includes(id));
   return must(outsider, () => 'All nodes have a copy');
 }
 
-function write(stage: Stage, machine: Machine, id: number): Promise<void> {
-  return stage.demand(machine, `write ${id}`, ({ db }) => append(db.database(SHARED), id, false));
+function write(steps: DrillSteps, machine: Machine, id: number): Promise<void> {
+  return steps.demand(machine, `write ${id}`, ({ db }) => append(db.database(SHARED), id, false));
 }

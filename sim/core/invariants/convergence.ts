@@ -60,7 +60,7 @@ export function leadershipOf(group: SimulatedGroup): Leadership | null {
 /**
  * Checks that the leader has not changed since `before` was recorded (invariant I12 in
  * docs/internals/TESTING.md). The check is skipped if the Raft membership has changed since then,
- * because a membership change may demote the leader.
+ * because a membership change may demote the leader. A chain may get a term for each joining node.
  */
 export function requireStability(group: SimulatedGroup, before: Leadership | null): void {
   const after = leadershipOf(group);

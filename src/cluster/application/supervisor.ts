@@ -230,7 +230,8 @@ export class Supervisor {
         const reason = messageOf(error);
         if (reason !== told && !signal.aborted) logger.info?.('The application waits', { reason });
         const lookMs = reason === told ? LOOK_MS / 2 : LOOK_MS / 10;
-        const backoffMs = claimed === null ? 0 : pauseAfter(failedStarts++, START_PAUSES);
+        const backoffMs = claimed === null ? 0 : pauseAfter(failedStarts, START_PAUSES);
+        if (claimed !== null) failedStarts++;
         await sleep(clock, Math.max(lookMs, backoffMs), signal);
         told = reason;
       }

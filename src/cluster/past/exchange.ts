@@ -204,7 +204,8 @@ export class PastExchange {
       case 'fetch': {
         const outcome = await this.#receiver.answer(question);
         // The asking node may be content with another keeper.
-        if (outcome?.kind === 'failed') this.#queue.add([question.group]);
+        if (outcome?.kind === 'failed' && !this.#queue.isPaused(question.group))
+          this.#queue.add([question.group]);
         return json(outcome);
       }
       case 'unkept':

@@ -81,7 +81,7 @@ export class CatchUp {
     this.#logger = options.logger;
   }
 
-  /** Starts a transfer, unless one to this follower is under way. */
+  /** Starts a transfer, unless one to this follower is under way, or has just failed. */
   start(request: SnapshotRequest): void {
     const { to, minimum } = request;
     if (this.#closed || this.#sending.has(to)) return;

@@ -142,10 +142,11 @@ class Fixture {
     return { index: this.replica.applied, read, close: () => void this.openViews-- };
   }
 
-  /** Sends a snapshot to some nodes at the same time. */
+  /** Sends a snapshot to some nodes at the same time, and waits out the pause after a failure. */
   send(...nodes: string[]): void {
     for (const to of nodes) this.traffic.send({ to, minimum: MARK });
     this.clock.settle();
+    this.clock.advance(2000);
   }
 
   /** Simulates a request from another node. Returns the error and body of the response. */
@@ -242,7 +243,9 @@ test('send() reports a failed snapshot, and tries again on the next call', () =>
   fixture.failure = 'the disk is full';
   traffic.send({ to: 'c', minimum: MARK });
   clock.settle();
-  assert.deepEqual(events, ['pin snapshot 0', 'unpin c', 'c false', 'unpin snapshot']);
+  assert.deepEqual(events, ['pin snapshot 0', 'unpin c', 'unpin snapshot']);
+  clock.advance(25);
+  assert.equal(events.at(-1), 'c false');
   assert.deepEqual(fixture.disk.list(DIRECTORY), []);
   fixture.failure = null;
   traffic.send({ to: 'c', minimum: MARK });

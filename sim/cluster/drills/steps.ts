@@ -10,10 +10,14 @@ import { idsIn } from '../rows.ts';
 import type { States } from '../states.ts';
 import type { World } from '../world.ts';
 
-const ATTEMPTS_MAX = 20;
+/** A node must try again, and pauses that double allow about a dozen attempts. */
+const ATTEMPTS = { min: 2, max: 20 } as const;
+
+/** The clients reach any moment that a script aims at within this time. */
+const REACHED_MS = 120_000;
 
 /** The steps of which the script of a drill is made. */
-export class Stage {
+export class DrillSteps {
   readonly cluster: Cluster;
   readonly world: World;
   readonly draw: Draw;
@@ -38,6 +42,14 @@ export class Stage {
   /** Waits for this time, and up to half as long again. */
   pause(leastMs: number): Promise<void> {
     return this.world.sleep(leastMs + this.draw.below(leastMs / 2));
+  }
+
+  /** Waits until `listen` reports the moment for a fault. @throws if that does not come */
+  awaitMoment<T>(what: string, listen: (onReached: (value: T) => void) => void): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.world.clock.after(REACHED_MS, () => reject(new Error(`The drill has seen no ${what}`)));
+      listen(resolve);
+    });
   }
 
   /** Begins a fault of a machine. Resolves when it is repaired. */
@@ -80,7 +92,7 @@ export class Stage {
 
   /** Judges how often something was tried in about ten seconds of a fault. */
   expectRare(what: string, attempts: number): void {
-    if (attempts >= 2 && attempts <= ATTEMPTS_MAX) return;
+    if (attempts >= ATTEMPTS.min && attempts <= ATTEMPTS.max) return;
     this.world.violate('running', `${attempts} ${what} were tried during one fault`);
   }
 
