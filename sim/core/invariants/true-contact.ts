@@ -5,7 +5,7 @@
  */
 
 import type { NodeId } from '../../../src/base/pure/ids.ts';
-import { decodeBeat } from '../../../src/replication/host/beats/wire.ts';
+import { type Beat, decodeBeat } from '../../../src/replication/host/beats/wire.ts';
 import type { Packet } from '../../../src/replication/peer/transport.ts';
 import type { Replica } from '../../../src/replication/replica/replica.ts';
 import { TOPIC } from '../../../src/replication/replica/topics.ts';
@@ -33,7 +33,11 @@ export class TrueContact {
 
   onSent({ id, replica }: Participant, packet: Packet): void {
     const key = beatKey(id, packet);
-    if (key !== null && replica?.isLeader === false) this.#empty.add(key);
+    if (key === null || replica?.isLeader !== false) return;
+    // A leader may make a heartbeat and step down in one turn, with or without beats.
+    const { items = [] } = beatOf(packet) ?? {};
+    if (!items.some(({ group, kind }) => group === replica.group && kind === 'once'))
+      this.#empty.add(key);
   }
 
   /** Call it after the node has handled the packet. */
@@ -68,6 +72,10 @@ export class TrueContact {
 }
 
 function beatKey(from: NodeId, packet: Packet): string | null {
-  if (packet.kind !== 'note' || packet.topic !== TOPIC.beat) return null;
-  return `${from} ${decodeBeat(packet.body)?.sentAtMs}`;
+  const beat = beatOf(packet);
+  return beat === null ? null : `${from} ${beat.sentAtMs}`;
+}
+
+function beatOf(packet: Packet): Beat | null {
+  return packet.kind === 'note' && packet.topic === TOPIC.beat ? decodeBeat(packet.body) : null;
 }
