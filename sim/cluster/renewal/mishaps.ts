@@ -64,6 +64,8 @@ async function silenceWhileLeaving(past: SolePast): Promise<void> {
   const removal = remove(cluster, first);
   await cluster.world.sleep(OVERDUE_MS + 5000);
   for (const machine of cluster.machines) past.checkReport(machine, /no answer from n1/);
+  // A removal that waits must not keep a new node out.
+  await past.add();
   await Promise.all([past.heal(), removal]);
   await past.heal();
   for (const machine of others) past.checkReport(machine, null);

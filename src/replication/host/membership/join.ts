@@ -28,7 +28,7 @@ export function encodeJoin(member: Member, joinAs: string | null): Uint8Array {
 
 /** Parses a join request. Returns null if it is malformed. */
 export function joiningIn({ version, member, joinAs }: Fields): Joining | null {
-  if (version !== 1 || !isMember(member)) return null;
+  if (version !== 1 || !isMember(member) || member.role === 'leaving') return null;
   return { member: complete(member), joinAs: typeof joinAs === 'string' ? joinAs : null };
 }
 
@@ -70,7 +70,7 @@ function isMember(value: unknown): value is Member {
   const { role = 'voter', zone = '' } = value;
   return (
     typeof value['clientAddress'] === 'string' &&
-    ROLES.some((known) => known === role) &&
+    [...ROLES, 'leaving'].some((known) => known === role) &&
     typeof zone === 'string' &&
     ['id', 'incarnation', 'peerAddress'].every(
       (field) => typeof value[field] === 'string' && value[field] !== '',

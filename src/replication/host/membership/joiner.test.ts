@@ -93,6 +93,24 @@ test('Joiner never bootstraps when it sees a cluster that exists already', () =>
   assert.deepEqual(late.events, ['adopt c1 a,b']);
 });
 
+test('Joiner enters a cluster that a member is leaving', () => {
+  const { clock, peers, events, asked } = setup('z', { join: ['b:1'], expect: 0 });
+  peers.push(hello('b', 'c1'));
+  clock.advance(200);
+  const members = [{ ...memberOf('a'), role: 'leaving' as const }, memberOf('b'), memberOf('z')];
+  asked[0]?.done({ body: encodeJoinAnswer({ cluster: 'c1', members }) });
+  assert.deepEqual(events, ['adopt c1 a,b,z']);
+});
+
+test('Joiner reports an answer that it cannot read', () => {
+  const { clock, peers, warnings, asked } = setup('z', { join: ['b:1'], expect: 0 });
+  peers.push(hello('b', 'c1'));
+  clock.advance(200);
+  asked[0]?.done({ body: Uint8Array.of(1) });
+  clock.advance(11_000);
+  assert.match(warnings.join(), /malformed/);
+});
+
 test('Joiner retries after a temporary error and stops after a permanent one', () => {
   const { clock, peers, events, asked } = setup('z', { join: ['b:1'], expect: 0 });
   peers.push(hello('b', 'c1'));

@@ -161,7 +161,10 @@ export class Joiner {
 
   #onAnswer(body: Uint8Array): void {
     const answer = decodeJoinAnswer(body);
-    if (answer === null) return;
+    if (answer === null) {
+      this.#lastError = 'the answer is malformed, or of a newer release';
+      return;
+    }
     this.stop();
     this.#options.port.adopt(answer.cluster, answer.members);
   }
