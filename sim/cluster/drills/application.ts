@@ -79,7 +79,7 @@ export async function failEachStart(steps: DrillSteps): Promise<void> {
     return Promise.reject(new Error(`attempt ${attempts} has failed`));
   };
   const supervision = { runsEverywhere: false, cutOffMs: 10_000, stopMs: 500, restarts: null };
-  const supervised = steps.expect(first, 'supervise', ({ node }) =>
+  const supervised = steps.demand(first, 'supervise', ({ node }) =>
     node.application.supervise({ ...supervision, begin: fail, start: fail }, stopping.signal),
   );
   await world.sleep(10_000);
@@ -100,7 +100,7 @@ async function awaitHost(steps: DrillSteps): Promise<Machine> {
 }
 
 function moveTo(steps: DrillSteps, { id }: Machine): Promise<void> {
-  return steps.demand(steps.first, `app move ${id}`, ({ node }) =>
+  return steps.insist(steps.first, `app move ${id}`, ({ node }) =>
     node.application.control.order({ kind: 'move', node: id, allowsOlder: false }, 10_000),
   );
 }

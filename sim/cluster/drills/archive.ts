@@ -34,7 +34,7 @@ export async function writeDuringUpload(steps: DrillSteps): Promise<void> {
   await steps.pause(6000);
   bucket.delayOf = (name) => (name.startsWith('log/') ? 8000 : 0);
   for (const name of ['main', SHARED]) {
-    await steps.expect(steps.first, 'write', ({ db }) => append(db.database(name), 1, false));
+    await steps.demand(steps.first, 'write', ({ db }) => append(db.database(name), 1, false));
     await steps.pause(1500);
   }
   for (let left = 30; left > 0; left--) {
@@ -50,9 +50,9 @@ export async function forkDuringUpload(steps: DrillSteps): Promise<void> {
   const { bucket, world } = steps.cluster;
   await steps.pause(2000);
   bucket.delayOf = () => 2000;
-  await steps.expect(steps.first, 'write', ({ db }) => append(db, 1, false));
+  await steps.demand(steps.first, 'write', ({ db }) => append(db, 1, false));
   await steps.pause(800);
-  await steps.expect(steps.first, 'fork', ({ db }) => db.databases.fork(SHARED, 'forked'));
+  await steps.demand(steps.first, 'fork', ({ db }) => db.databases.fork(SHARED, 'forked'));
   await steps.pause(10);
   const moment = { ...LATEST, clockMs: world.clock.calendar() };
   bucket.delayOf = () => 0;
@@ -72,7 +72,7 @@ export async function hangUploads(steps: DrillSteps): Promise<void> {
 export async function loseObject(steps: DrillSteps, folder: string): Promise<void> {
   const { bucket } = steps.cluster;
   // A database that began empty has no object in `base/`.
-  await steps.expect(steps.first, 'load', ({ db }) =>
+  await steps.demand(steps.first, 'load', ({ db }) =>
     db.databases.load('loaded', upload(fileWith(-1))),
   );
   await steps.pause(5000);

@@ -16,7 +16,7 @@ const COPY_MS = LOST_MS + 3000;
 /** Makes more databases than a node may read again after one change. */
 export async function createMany(steps: DrillSteps): Promise<void> {
   for (let number = 0; number < 15; number++)
-    await steps.expect(steps.first, 'create', ({ db }) => db.databases.create(`many${number}`));
+    await steps.demand(steps.first, 'create', ({ db }) => db.databases.create(`many${number}`));
 }
 
 /** A replica cannot reach the node that makes a copy, and a voter wakes the unfinished database. */
@@ -29,7 +29,7 @@ export async function copySlowly(steps: DrillSteps): Promise<void> {
   using _slow = delayCopies(steps, maker);
   const repaired = steps.inject('cut-replica', maker, 3 * COPY_MS);
   await steps.world.sleep(COPY_MS);
-  const loaded = steps.expect(maker, 'load', ({ db }) =>
+  const loaded = steps.demand(maker, 'load', ({ db }) =>
     db.databases.load('loaded', upload(fileWith(-1))),
   );
   await steps.pause(1000);
@@ -48,7 +48,7 @@ export async function abortConversion(steps: DrillSteps): Promise<void> {
   void cluster.ask(first, { client: 'drill', what: 'convert', run });
   await steps.pause(1000);
   await steps.inject('kill', first, COPY_MS);
-  await steps.demand(first, 'write', ({ db }) => append(db.database(SHARED), 1, false));
+  await steps.insist(first, 'write', ({ db }) => append(db.database(SHARED), 1, false));
 }
 
 /** The leader of a database misses the changes of its settings in the catalog. */
@@ -66,17 +66,17 @@ export async function sleepWithoutNode(steps: DrillSteps): Promise<void> {
   using _dropped = steps.dropCalls(TOPIC.logEnds, silent);
   const repaired = steps.inject('starve', silent, 3 * SURVEY_MS);
   await steps.world.sleep(2 * SURVEY_MS);
-  await steps.demand(steps.first, 'write', ({ db }) => append(db.database(SHARED), 1, false));
+  await steps.insist(steps.first, 'write', ({ db }) => append(db.database(SHARED), 1, false));
   await repaired;
 }
 
 /** The keys of a client that has not used a database since its load count as expired. */
 export async function transactAfterLoad(steps: DrillSteps): Promise<void> {
-  await steps.expect(steps.first, 'load', ({ db }) =>
+  await steps.demand(steps.first, 'load', ({ db }) =>
     db.databases.load('loaded', upload(fileWith(-1))),
   );
   for (const machine of steps.cluster.members)
-    await steps.expect(machine, 'transaction', ({ db }) =>
+    await steps.demand(machine, 'transaction', ({ db }) =>
       append(db.database('loaded'), machine.number, true),
     );
 }
@@ -84,7 +84,7 @@ export async function transactAfterLoad(steps: DrillSteps): Promise<void> {
 /** The logs take entries, but no node has room for their history. None may try without a pause. */
 export async function fillDisks(steps: DrillSteps): Promise<void> {
   const repairs = steps.cluster.members.map((one) => steps.inject('full-disk', one, 10_000));
-  await steps.demand(steps.first, 'configure and write', async ({ db }) => {
+  await steps.insist(steps.first, 'configure and write', async ({ db }) => {
     await db.databases.configure(SHARED, { maxBytes: 1_000_000 });
     await append(db.database(SHARED), 1, false);
   });
@@ -96,9 +96,9 @@ export async function refuseSnapshots(steps: DrillSteps): Promise<void> {
   const leader = await steps.leaderOf('main');
   const full = steps.otherThan(leader);
   const starved = steps.inject('starve', full, 6000);
-  await steps.expect(leader, 'write', ({ db }) => append(db, 1, false));
+  await steps.demand(leader, 'write', ({ db }) => append(db, 1, false));
   await steps.pause(3000);
-  await steps.expect(leader, 'compact', ({ node }) => node.database.compact());
+  await steps.demand(leader, 'compact', ({ node }) => node.database.compact());
   await Promise.all([starved, steps.inject('full-disk', full, 12_000)]);
   const failures = leader.lines.filter((line) => line.startsWith('Cannot send a snapshot'));
   steps.expectRare('snapshots', failures.length);

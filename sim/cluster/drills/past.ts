@@ -9,7 +9,7 @@ import type { DrillSteps } from './steps.ts';
 /** A dropped database comes back with its history, and a restore with the keys of its writes. */
 export async function retryAfterRestore(steps: DrillSteps): Promise<void> {
   const keyed = { id: 1, key: 'first' };
-  await steps.expect(steps.first, 'bring back and restore', async ({ db, node }) => {
+  await steps.demand(steps.first, 'bring back and restore', async ({ db, node }) => {
     const at = await appendWithKey(node, SHARED, keyed);
     await db.databases.fork(SHARED, 'forked', { at });
     await appendWithKey(node, 'forked', keyed);
@@ -26,22 +26,23 @@ export async function retryAfterRestore(steps: DrillSteps): Promise<void> {
 export async function recoverDuringLoad(steps: DrillSteps): Promise<void> {
   const { cluster, world } = steps;
   const survivor = steps.otherThan(steps.catalogLeader);
-  await steps.expect(survivor, 'write', ({ db }) => appendAndRead(db.database(SHARED), 1));
+  await steps.demand(survivor, 'write', ({ db }) => appendAndRead(db.database(SHARED), 1));
   await steps.pause(1000);
   world.hasLostEntries = true;
   world.starved.add(survivor.id);
   const run = ({ db }: Running): Promise<void> => db.databases.load(SHARED, upload(fileWith(-1)));
   world.onPhase = (phase) => void (phase === 'load decided' && world.deaf.add(survivor.id));
-  await steps.demand(steps.otherThan(survivor), 'load', run);
+  await steps.insist(steps.otherThan(survivor), 'load', run);
   await recover(cluster, survivor);
   world.starved.clear();
   world.deaf.clear();
+  // The recorded states include lost ones, so the check of histories begins anew.
   steps.states.end('', false);
   await expectFirstRow(steps, SHARED);
 }
 
 function expectFirstRow(steps: DrillSteps, name: string): Promise<void> {
-  return steps.demand(steps.cluster.any(steps.draw), `read ${name}`, async ({ db }) => {
+  return steps.insist(steps.cluster.any(steps.draw), `read ${name}`, async ({ db }) => {
     const rows = (await idsIn(db.database(name))).join();
     if (rows !== '1') steps.world.violate('past', `${name} has [${rows}] instead of [1]`);
   });

@@ -18,7 +18,7 @@ export async function syncAcrossSnapshot(steps: DrillSteps): Promise<void> {
   const repaired = steps.inject('starve', follower, 6000);
   await write(steps, leader, 2);
   await steps.pause(3000);
-  await steps.expect(leader, 'compact', ({ node }) => node.database.compact());
+  await steps.demand(leader, 'compact', ({ node }) => node.database.compact());
   await repaired;
   await client.syncAsTurso(follower);
 }
@@ -33,13 +33,13 @@ export async function syncAfterRestore(steps: DrillSteps): Promise<void> {
   await replica.syncAsLibsql(() => first);
   copy.files = replica.files;
   let at = 0;
-  await steps.expect(first, 'note the positions', async ({ db }) => {
+  await steps.demand(first, 'note the positions', async ({ db }) => {
     const [newest] = await db.databases.history(POSITIONS, { limit: 1 });
     at = must(newest, () => 'No position').index;
   });
   await write(steps, first, 2);
   await replica.syncAsLibsql(() => first);
-  await steps.expect(first, 'restore', ({ db }) => db.databases.restore(POSITIONS, { at }));
+  await steps.demand(first, 'restore', ({ db }) => db.databases.restore(POSITIONS, { at }));
   await write(steps, first, 3);
   await copy.syncAsLibsql(() => first);
 }
@@ -49,5 +49,5 @@ function settingOf({ cluster, states }: DrillSteps): Setting {
 }
 
 function write(steps: DrillSteps, machine: Machine, id: number): Promise<void> {
-  return steps.expect(machine, 'write', ({ db }) => append(db, id, false));
+  return steps.demand(machine, 'write', ({ db }) => append(db, id, false));
 }

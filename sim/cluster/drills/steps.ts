@@ -71,7 +71,7 @@ export class DrillSteps {
   /** Wakes a database, and returns the machine that leads it. */
   async leaderOf(name: string): Promise<Machine> {
     let leader: Machine | undefined;
-    await this.demand(this.first, `find the leader of ${name}`, async ({ db, node }) => {
+    await this.insist(this.first, `find the leader of ${name}`, async ({ db, node }) => {
       await idsIn(db.database(name));
       const database = await node.databases.find(name);
       leader = this.cluster.members.find(({ id }) => id === database.leader()?.id);
@@ -97,7 +97,7 @@ export class DrillSteps {
   }
 
   /** Sends a request that must succeed at once. */
-  async expect(
+  async demand(
     machine: Machine,
     what: string,
     run: (running: Running) => Promise<unknown>,
@@ -108,7 +108,7 @@ export class DrillSteps {
   }
 
   /** Repeats a request until it succeeds. */
-  async demand(
+  async insist(
     machine: Machine,
     what: string,
     run: (running: Running) => Promise<unknown>,

@@ -9,7 +9,7 @@ import type { DrillSteps } from './steps.ts';
 /** `checkPlaced` then sees whether the node has given away all its copies. */
 export async function drainLeader(steps: DrillSteps): Promise<void> {
   const { id } = await steps.leaderOf(SHARED);
-  await steps.expect(steps.first, `drain ${id}`, ({ db }) => db.cluster.drain(id));
+  await steps.demand(steps.first, `drain ${id}`, ({ db }) => db.cluster.drain(id));
 }
 
 /** A voter is switched off for good, so that the standby votes in its place. */
@@ -30,7 +30,7 @@ export async function readThroughOldLeader(steps: DrillSteps): Promise<void> {
   const repaired = steps.inject('starve', leader, 8000);
   await steps.pause(3000);
   await write(steps, steps.draw.pick(followers), 2);
-  await steps.demand(outsider, 'read', async ({ db }) => {
+  await steps.insist(outsider, 'read', async ({ db }) => {
     const ids = await idsIn(db.database(SHARED));
     if (!ids.includes(2)) steps.world.violate('names', `${outsider.id} reads [${ids.join()}]`);
   });
@@ -42,7 +42,7 @@ export async function readArrivingCopy(steps: DrillSteps): Promise<void> {
   const { cluster, world } = steps;
   const run = ({ db }: Running): Promise<unknown[]> =>
     db.database(SHARED).query('SELECT name FROM sqlite_schema', [], { level: 'none' });
-  await steps.expect(steps.first, 'copies 0', ({ db }) =>
+  await steps.demand(steps.first, 'copies 0', ({ db }) =>
     db.databases.configure(SHARED, { copies: 0 }),
   );
   await steps.pause(3000);
@@ -66,5 +66,5 @@ function outsiderOf({ first, cluster }: DrillSteps): Machine {
 }
 
 function write(steps: DrillSteps, machine: Machine, id: number): Promise<void> {
-  return steps.demand(machine, `write ${id}`, ({ db }) => append(db.database(SHARED), id, false));
+  return steps.insist(machine, `write ${id}`, ({ db }) => append(db.database(SHARED), id, false));
 }
