@@ -1,7 +1,8 @@
 /**
  * The promise of docs/volumes.md: after a failover, the volume is as it was after some call, no
  * earlier than the last commit, `fsync`, `close` of a written file or change of a name that
- * returned. Under the gate, it is no earlier than the last answer that a client has got.
+ * returned. It is also no earlier than the last answer that a client of the proxy has got. Under
+ * the gate, only that holds.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -18,7 +19,7 @@ interface TermHistory {
   survivor: Folder | null;
 }
 
-/** What an application says under the gate: it has come to `positionOf(term)`. */
+/** What an application says through the proxy: it has come to `positionOf(term)`. */
 export interface GatedAnswer {
   readonly term: number;
   readonly position: number;
@@ -26,7 +27,7 @@ export interface GatedAnswer {
 
 /** The folders that a volume may have. Methods return a violation, or null. */
 export class VolumeModel {
-  /** How many folders of each term are older than an answer, and so were removed. */
+  /** How many folders of each term are older than a promise or an answer, and so were removed. */
   readonly #answered = new Map<number, number>();
   readonly #terms = new Map<number, TermHistory>();
 
@@ -60,12 +61,13 @@ export class VolumeModel {
   /** That call has returned, and the program relies on it. */
   onPromise(term: number, folder: Folder): string | null {
     const history = this.#historyOf(term);
+    this.#answered.set(term, this.positionOf(term));
     history.folders = [folder];
     if (history.survivor === null || isSame(folder, history.survivor)) return null;
     return `term ${term} was promised more than survived: ${difference(folder, history.survivor)}`;
   }
 
-  /** Counts the calls of a term under the gate that have changed its folder. */
+  /** Counts the calls of a term that have changed its folder. */
   positionOf(term: number): number {
     return (this.#answered.get(term) ?? 0) + this.#historyOf(term).folders.length - 1;
   }

@@ -19,8 +19,8 @@ export interface ProgramParts {
   readonly nowNs: () => bigint;
   /** Called before each call, so that a fault can aim at it. */
   readonly beforeCall?: (call: FileCall, isPromise: boolean) => void;
-  /** Under the gate, this hears of each call that returns, and the call promises nothing. */
-  readonly gated?: { onReturned(): void };
+  /** Behind the proxy, this hears of each call that returns. A gated call promises nothing. */
+  readonly proxied?: { readonly isGated: boolean; onReturned(): void };
 }
 
 const JOURNAL_MODES = [
@@ -90,12 +90,12 @@ export class Programs {
   }
 
   async #call({ call, folder, isPromise }: RecordedCall): Promise<void> {
-    const { model, term, gated } = this.#parts;
+    const { model, term, proxied } = this.#parts;
     this.#parts.beforeCall?.(call, isPromise);
     model.onCall(term, folder);
     const result = await this.#kernel.call(call);
-    if (gated !== undefined) gated.onReturned();
-    else if (isPromise) check(model.onPromise(term, folder));
+    if (isPromise && proxied?.isGated !== true) check(model.onPromise(term, folder));
+    proxied?.onReturned();
     if (call.kind !== 'read') return;
     const expected = inodeAt(folder, call.handle).content.read(call.position, call.length);
     assert(

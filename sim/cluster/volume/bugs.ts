@@ -43,10 +43,10 @@ export const VOLUME_BUGS: Readonly<Record<string, readonly Edit[]>> = {
       "this.#queue.splice('token' in shipment && this.open?.add ? -1 : Infinity, 0, {",
     ],
   ],
-  'volume: gate does not wait for a majority': [[GATE, 'await this.#shipped();', '']],
+  'volume: gate does not wait for a majority': [[GATE, 'await this.#ship(shipment);', ';']],
   'volume: gate misses messages on their way': [[GATE, 'if (count > this.#taken)', 'if (false)']],
   'volume: gate takes later messages as durable': [
-    [GATE, 'this.#durable, count)', 'this.#durable, this.#taken)'],
+    [GATE, 'this.#pending.delete(shipment)', 'this.#pending.clear()'],
   ],
   'volume: gate lets an end pass': [
     [SPLICE, "item === 'reset' ? null", "typeof item === 'string' ? null"],

@@ -82,8 +82,8 @@ export class VolumeCopy implements Copy {
       if (isPromise) world.onPromise(call.kind, machine.number);
       this.#aimAt(call);
     };
-    const gated = this.mount && { store: this.mount, gated: this.mount };
-    const programs = await Programs.start({ ...this.parts, ...gated, start, nowNs, beforeCall });
+    const proxied = this.mount && { store: this.mount, proxied: this.mount };
+    const programs = await Programs.start({ ...this.parts, ...proxied, start, nowNs, beforeCall });
     this.#programs = programs;
     this.mount?.onReturned();
     world.count('volume compared');

@@ -16,6 +16,7 @@ const SOCKET_MESSAGES_MAX = 12;
 
 /** The mount and the server of one copy. */
 export class GatedMount implements StorePort {
+  readonly isGated = true;
   readonly #parts: VolumeCopyParts;
   readonly #connections = new Set<ServerEnd>();
   /** The requests that the store has not handled yet. */

@@ -1,6 +1,7 @@
 import { must } from '../../base/pure/assert.ts';
 import type { Clock, Timer } from '../../base/pure/clock.ts';
 import { PIECE_BYTES } from '../../volume/core/protocol.ts';
+import type { PendingShipment } from './gate.ts';
 
 /** A change that no call waits for is sent after this long, with those that follow it. */
 const LINGER_MS = 50;
@@ -49,6 +50,11 @@ export class Shipper<S extends { readonly bytes: number }> {
   /** The last shipment, if it can still be added to. */
   get open(): S | null {
     return this.#queue.length > Number(this.#isSending) ? this.#last.shipment : null;
+  }
+
+  /** The end of the queue, or null if a majority has all shipments. */
+  get newest(): PendingShipment<S> | null {
+    return this.#queue.at(-1) ?? null;
   }
 
   add(shipment: S): void {

@@ -56,7 +56,7 @@ export class VolumeStore {
   readonly name: string;
   readonly folder: VolumeGroup;
   readonly databases: VolumeDatabases;
-  readonly gate: VolumeGate;
+  readonly gate: VolumeGate<Shipment>;
   /**
    * Aborted, with the reason, when the store fails or is closed. No waiting call may return then.
    */
@@ -93,7 +93,9 @@ export class VolumeStore {
     this.#positions = new Positions(this.folder, this.databases);
     const send = (shipment: Shipment): Promise<void> => this.#send(shipment);
     this.#shipper = new Shipper({ clock: parts.clock, send, ending: this.#ending });
-    this.gate = new VolumeGate(() => this.durable(), this.ended);
+    const ship = (awaited: Shipment): Promise<void> =>
+      this.#shipper.durable((one) => one === awaited);
+    this.gate = new VolumeGate(ship, this.ended);
     void this.#watch();
   }
 
@@ -126,7 +128,7 @@ export class VolumeStore {
     this.ended.throwIfAborted();
     if (request.kind === 'question') return await this.#answer(request.question);
     this.#take(request);
-    if (this.#hasCore) this.gate.onTaken();
+    if (this.#hasCore) this.gate.onTaken(this.#shipper.newest);
     return await this.#shipper.room();
   }
 
