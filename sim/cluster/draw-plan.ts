@@ -272,8 +272,13 @@ function drawCrowded(seed: number, draw: Draw): Plan {
 
 function drawVolume(seed: number, draw: Draw): Plan {
   const isGated = seed > GATE_SEEDS_FROM && seed % 20 === 3;
-  // Calls that do not wait do more in less time.
-  const plan = { ...drawEras(seed, draw), ...(isGated && { isGated, workMs: 10_000 }) };
+  const isHeld = seed > GATE_SEEDS_FROM && seed % 80 === 33;
+  const plan: Plan = {
+    ...drawEras(seed, draw),
+    // Calls that do not wait do more in less time.
+    ...(isGated && { proxy: 'gate', workMs: 10_000 }),
+    ...(isHeld && { proxy: 'hold' }),
+  };
   const kinds = [...draw.shuffle(FAULT_KINDS).slice(0, draw.between(2, 8)), 'blackout'] as const;
   const faults = Array.from({ length: draw.between(1, 6) }, () =>
     drawFault(draw, kinds, plan.workMs),

@@ -280,7 +280,7 @@ export class Machine {
       ...(this.#world.plan.drill && { trailingBytes: 0 }),
       applicationFiles: this.applicationFiles,
       ...(this.#world.plan.volume && { volumeFolders: new Map([[VOLUME, this.#folder]]) }),
-      ...(this.#world.plan.isGated && { proxy: proxyOf(this.#world, this.id) }),
+      ...(this.#world.plan.proxy && { proxy: proxyOf(this.#world, this.id) }),
       logger: this.#logger(),
       http: null,
       auth: null,

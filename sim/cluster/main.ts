@@ -24,6 +24,7 @@ const USAGE = `npm run sim:cluster -- [options]
   --crowded       run only the seeds in which nodes of teams are drained, full or unreliable
   --clones        run only the seeds in which nodes are cloned, or change their addresses
   --volume        run only the seeds in which an application uses a volume
+  --hold          run only the seeds in which it does so behind a proxy that holds its answers
   --gate          run only the seeds in which it does so under the gate
   --restores      run only the seeds in which a volume is restored
   --lifecycle     run only the seeds in which an operator deploys, moves and stops an application
@@ -57,6 +58,7 @@ const { values, positionals } = parseArgs({
     crowded: { type: 'boolean', default: false },
     clones: { type: 'boolean', default: false },
     volume: { type: 'boolean', default: false },
+    hold: { type: 'boolean', default: false },
     gate: { type: 'boolean', default: false },
     restores: { type: 'boolean', default: false },
     lifecycle: { type: 'boolean', default: false },
@@ -136,7 +138,8 @@ async function soak(): Promise<void> {
     if (values.crowded && plan.crowding === undefined) continue;
     if (values.clones && plan.clones === undefined) continue;
     if (values.volume && plan.volume === undefined) continue;
-    if (values.gate && plan.isGated === undefined) continue;
+    if (values.gate && plan.proxy !== 'gate') continue;
+    if (values.hold && plan.proxy !== 'hold') continue;
     if (values.restores && plan.restores === undefined) continue;
     if (values.lifecycle && !plan.hasOperator) continue;
     if (values.disks && plan.disks === undefined) continue;

@@ -160,8 +160,8 @@ export interface Plan {
   readonly outage?: Outage;
   /** If set, the run tells the story of `disks/`. */
   readonly disks?: DiskTrouble;
-  /** Whether that application runs under the gate, with clients of the proxy. */
-  readonly isGated?: true;
+  /** Gives that application clients of the proxy, which holds answers with or without `--gate`. */
+  readonly proxy?: 'hold' | 'gate';
   /** If set, an operator restores the volume, and the clocks are off by up to `skewMs`. */
   readonly restores?: { readonly skewMs: number };
 }

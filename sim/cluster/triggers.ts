@@ -134,7 +134,8 @@ function hasStoryOf(bug: string, plan: Plan): boolean {
   if (bug.startsWith('teams: ') !== (plan.teams !== undefined)) return false;
   if (/^teams: crowded, ([^:]+)/.exec(bug)?.[1] !== plan.crowding) return false;
   if (bug.startsWith('volume: ') !== (plan.volume !== undefined)) return false;
-  if (bug.startsWith('volume: gate ') !== (plan.isGated === true)) return false;
+  if (bug.startsWith('volume: gate ') !== (plan.proxy === 'gate')) return false;
+  if (bug.startsWith('volume: hold ') !== (plan.proxy === 'hold')) return false;
   if (bug.startsWith('volume: restore ') !== (plan.restores !== undefined)) return false;
   if (/^volume: restore .*archive/.test(bug) && !plan.hasArchive) return false;
   if (/^volume: .*WAL/.test(bug) && plan.volume?.journalModes.join() !== 'WAL') return false;

@@ -37,12 +37,12 @@ while True:
             client.sendall(str(result).encode())
         except ConnectionError: pass`;
 
-/** Three machines with two volumes under the gate. The first has files to move in. */
-async function gatedMachines() {
+/** Three machines with two volumes behind the proxy. The first has files to move in. */
+async function proxiedMachines(...options: string[]) {
   const machines = await Machines.make(ALL.length);
   const [target, ...ports] = await findFreePorts(1 + ALL.length);
   const start = async (at: number): Promise<void> => {
-    const proxy = [`--proxy=127.0.0.1:${ports[at]}=127.0.0.1:${target}`, '--gate'];
+    const proxy = [`--proxy=127.0.0.1:${ports[at]}=127.0.0.1:${target}`, ...options];
     const flags = ['--volume=a', '--volume=b', '--cut-off=10m', '--stop-timeout=1m', ...proxy];
     await logs(machines.start(at, flags, ['python3', '-c', SERVER, `${target}`]), /proxy listens/);
   };
@@ -64,7 +64,7 @@ async function gatedMachines() {
 }
 
 test('a stop or move sends the backlog, and a kill keeps the order of volumes', async () => {
-  await using machines = await gatedMachines();
+  await using machines = await proxiedMachines('--gate');
   const first = await machines.open(0);
   assert.equal(await text(first.socket.end()), 'done');
   machines.programs[first.active]?.signal('SIGTERM');
@@ -88,7 +88,7 @@ test('a stop or move sends the backlog, and a kill keeps the order of volumes', 
 });
 
 test('without a majority, calls return until the backlog is full, but no answer does', async () => {
-  await using machines = await gatedMachines();
+  await using machines = await proxiedMachines('--gate');
   const { active, socket: first } = await machines.open(0);
   await text(first.end(`append('a/file')`));
   const { socket } = await machines.open(active);
@@ -102,4 +102,37 @@ for _ in range(40): append('a/file', 2 ** 20); append('progress')`);
   const metrics = await (await fetch(`${machines.url(active)}/metrics`)).text();
   assert.match(metrics, /^quorlite_proxy_bytes_total\{from="application"\} [1-9]/m);
   assert.equal(socket.bytesRead, 1);
+});
+
+/** Code that writes to a file without a sync, and leaves it open. */
+const WRITE = `os.write(log, b'x')`;
+
+/** Opens that file and writes once. Returns the active machine, after it has lost its majority. */
+async function loseMajority(machines: Awaited<ReturnType<typeof proxiedMachines>>) {
+  const { active, socket } = await machines.open(0);
+  await text(socket.end(`log = os.open('b/log', os.O_CREAT | os.O_WRONLY); ${WRITE}`));
+  const { socket: client } = await machines.open(active);
+  for (const at of ALL) if (at !== active) await machines.kill(at);
+  return { active, client };
+}
+
+test('an answer waits for an unsynced write before it, but not for a waiting call', async () => {
+  await using machines = await proxiedMachines();
+  const { active, client } = await loseMajority(machines);
+  client.end(`import threading, time
+threading.Thread(target=os.mkdir, args=['a/waits']).start()
+time.sleep(0.2); os.statvfs('a'); client.sendall(b'read')
+while not os.path.exists('go'): time.sleep(0.01)
+${WRITE}; client.sendall(b'stored'); append('progress')`);
+  await until('the answer to the read', () => client.bytesRead === 5 || null);
+  writeFileSync(machines.path(active, 'go'), '');
+  await until('the write', () => machines.progress(active) > 0 || null);
+  await delay(500);
+  assert.equal(client.bytesRead, 5);
+});
+
+test('with --proxy-no-hold, an answer does not wait for an unsynced write', async () => {
+  await using machines = await proxiedMachines('--proxy-no-hold');
+  const { client } = await loseMajority(machines);
+  assert.equal(await text(client.end(WRITE)), 'done');
 });

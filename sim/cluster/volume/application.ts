@@ -55,7 +55,7 @@ export class VolumeApplication implements Workload {
     this.#draw = cluster.world.drawFor(CLIENT);
     this.#habits = habits;
     this.#operator = cluster.world.plan.restores ? new VolumeOperator(cluster) : null;
-    this.#visitors = cluster.world.plan.isGated
+    this.#visitors = cluster.world.plan.proxy
       ? new ProxyClients(cluster, this.#model, this.#copies)
       : null;
   }

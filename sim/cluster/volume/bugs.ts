@@ -5,6 +5,7 @@ import type { Edit } from '../bugs.ts';
 const FINDER = 'volume/core/commit-finder.ts';
 const GATE = 'cluster/volume/gate.ts';
 const BATCH = 'cluster/volume/commit-batch.ts';
+const RETURNED = 'volume/fuse/returned-messages.ts';
 const SPLICE = 'cluster/proxy/splice.ts';
 const STORE = 'cluster/volume/store.ts';
 const WAL = 'volume/core/wal-index.ts';
@@ -42,6 +43,10 @@ export const VOLUME_BUGS: Readonly<Record<string, readonly Edit[]>> = {
       'this.#queue.push({',
       "this.#queue.splice('token' in shipment && this.open?.add ? -1 : Infinity, 0, {",
     ],
+  ],
+  'volume: hold counts only the calls that wait': [[RETURNED, '!waits &&', 'waits &&']],
+  'volume: hold misses the last call': [
+    [RETURNED, 'this.#count = sent', 'this.#count = this.#sentBefore'],
   ],
   'volume: gate does not wait for a majority': [[GATE, 'await this.#ship(shipment);', ';']],
   'volume: gate misses messages on their way': [[GATE, 'if (count > this.#taken)', 'if (false)']],

@@ -28,7 +28,7 @@ const ENDINGS = /the volume is closed|its node has stopped|no longer active|anot
 export class VolumeCopy implements Copy {
   readonly exited: Promise<number | null>;
   readonly parts: VolumeCopyParts;
-  /** Null without the gate. */
+  /** Null without the proxy. */
   readonly mount: GatedMount | null;
   /** Its programs, once they have stopped working by themselves. */
   idle: Programs | null = null;
@@ -38,7 +38,7 @@ export class VolumeCopy implements Copy {
   constructor(parts: VolumeCopyParts) {
     const { store } = parts;
     this.parts = parts;
-    this.mount = parts.world.plan.isGated ? new GatedMount(parts) : null;
+    this.mount = parts.world.plan.proxy ? new GatedMount(parts) : null;
     this.exited = new Promise((resolve) => {
       if (store.ended.aborted) resolve(null);
       store.ended.addEventListener('abort', () => resolve(null));

@@ -1,9 +1,10 @@
-/** A copy's side of `--gate`: calls that do not wait, and a server that tells what they did. */
+/** A copy's side of the proxy: a mount that counts messages, and a server that tells of its calls. */
 
 import { encodeText } from '../../../src/base/pure/bytes.ts';
 import { sleep } from '../../../src/base/system/waiting.ts';
 import type { Endpoint, EndpointEvents } from '../../../src/cluster/proxy/endpoint.ts';
 import type { StoreRequest } from '../../../src/volume/core/protocol.ts';
+import { ReturnedMessages } from '../../../src/volume/fuse/returned-messages.ts';
 import type { StorePort } from '../../volume/kernel.ts';
 import type { GatedAnswer } from '../../volume/model.ts';
 import type { VolumeCopyParts } from './copy.ts';
@@ -16,18 +17,19 @@ const SOCKET_MESSAGES_MAX = 12;
 
 /** The mount and the server of one copy. */
 export class GatedMount implements StorePort {
-  readonly isGated = true;
+  readonly isGated: boolean;
   readonly #parts: VolumeCopyParts;
   readonly #connections = new Set<ServerEnd>();
   /** The requests that the store has not handled yet. */
   readonly #socket: Promise<unknown>[] = [];
+  readonly #returned = new ReturnedMessages();
   #sent = 0;
-  #published = 0;
   /** Null until the application listens. */
   #state: GatedAnswer | null = null;
 
   constructor(parts: VolumeCopyParts) {
     this.#parts = parts;
+    this.isGated = parts.world.plan.proxy === 'gate';
     // The kernel closes the sockets of a killed process in the ordinary way.
     parts.store.ended.addEventListener('abort', () => {
       for (const connection of this.#connections) this.#hangUp(connection);
@@ -51,16 +53,19 @@ export class GatedMount implements StorePort {
     return this.#socket.length > SOCKET_MESSAGES_MAX ? await this.#socket[0] : undefined;
   }
 
-  durable(): Promise<void> {
-    return Promise.resolve();
+  async durable(): Promise<void> {
+    if (this.isGated) return;
+    this.#returned.onCall(this.#sent, true);
+    await this.#socket.at(-1);
+    await this.#parts.store.durable();
   }
 
-  readonly gate = (): Promise<void> | null => this.#parts.store.gate.reach(this.#published);
+  readonly gate = (): Promise<void> | null => this.#parts.store.gate.reach(this.#returned.count);
 
   /** The programs have started, or one of their calls has returned. */
   onReturned(): void {
     const { model, term, draw } = this.#parts;
-    this.#published = this.#sent;
+    this.#returned.onCall(this.#sent, false);
     this.#state = { term, position: model.positionOf(term) };
     for (const connection of this.#connections)
       if (draw.percent(10)) connection.say(this.#state, false);

@@ -22,12 +22,14 @@ function channelOf(t: TestContext) {
   const joined = new JoinedWrites(null);
   const beginTimer = t.mock.fn();
   const channel = new BlockingChannel(descriptor, new JoinedWrites(joined.memory), beginTimer);
-  const expire = () => joined.send((frame) => fs.promises.appendFile(path, frame));
+  const append = (frame: Buffer) => fs.promises.appendFile(path, frame);
+  const expire = () => joined.onTimer(append);
+  const hurry = () => joined.send(append);
   const received = () => {
     channel.flush();
     return new FrameSplitter().add(fs.readFileSync(path)).map(decodeFrame);
   };
-  return { channel, timers: beginTimer.mock, expire, received };
+  return { channel, timers: beginTimer.mock, expire, hurry, received };
 }
 
 function write(position: number, text: string, ino = 2 ** 38): MountRequest {
@@ -90,6 +92,18 @@ test('the timer sends joined writes once, after all earlier requests', async (t)
   await expire();
   assert.equal(timers.callCount(), 2);
   assert.deepEqual(received(), [HOLD, write(0, 'ab'), write(2, 'cd'), HOLD]);
+});
+
+test('the count of messages is that of the store, whenever joined writes are sent', async (t) => {
+  const { channel, expire, hurry, received } = channelOf(t);
+  for (const request of [write(0, 'a'), write(1, 'b')]) channel.sendOrJoin(request);
+  assert.equal(channel.messages, 1);
+  await Promise.all([hurry(), expire(), hurry()]);
+  assert.deepEqual(received(), [write(0, 'ab')]);
+  const later = [write(2, 'c'), write(9, 'z'.repeat(40_000)), HOLD];
+  for (const request of later) channel.sendOrJoin(request);
+  assert.deepEqual(received(), [write(0, 'ab'), ...later]);
+  assert.equal(channel.messages, 3);
 });
 
 test('an upload of 1 MiB in pieces of 4 KiB takes eight frames', (t) => {

@@ -3,7 +3,7 @@
  *
  * - On the first, the mount gets a `VolumeStart`, sends requests, and gets the answers to its
  *   questions. It blocks, so a node that reads nothing makes file calls wait.
- * - On the second, it gets back each reply that it has asked the node to hold.
+ * - On the second, it gets back each reply that it has asked the node to hold, and `SEND_JOINED`.
  *
  * Both carry the frames of frames.ts. A reply to the kernel begins with its length too, and so is a
  * frame as it is.
@@ -37,9 +37,17 @@ export interface MountPlan {
   readonly volumes: readonly MountedVolume[];
   /** Whether the process runs in a user namespace of its own. */
   readonly isPrivate: boolean;
-  /** Whether calls return at once, because the proxy holds the application's answers instead. */
+  /** Whether the proxy holds the application's answers until earlier changes are durable. */
+  readonly holdsAnswers: boolean;
+  /** Whether calls return at once. That needs `holdsAnswers`. */
   readonly isGated: boolean;
 }
+
+/** An empty frame, with which the node asks for the joined writes, because an answer waits. */
+export const SEND_JOINED: Uint8Array = Uint8Array.of(LENGTH_BYTES, 0, 0, 0);
+
+/** The requests that are no messages for the store. */
+const UNCOUNTED: ReadonlySet<MountRequest['kind']> = new Set(['question', 'hold', 'after']);
 
 /** Returns the descriptors of the two sockets of the volume at `index` in the plan. */
 export function descriptorsOf(index: number): {
@@ -53,6 +61,8 @@ export function descriptorsOf(index: number): {
 export class BlockingChannel {
   /** How much it has sent and received, each time in new buffers. */
   bytes = 0;
+  /** How many messages the store gets for the requests so far. Joined writes are one. */
+  messages = 0;
   readonly #descriptor: number;
   readonly #joined: JoinedWrites;
   readonly #beginTimer: () => void;
@@ -71,6 +81,7 @@ export class BlockingChannel {
   send(request: MountRequest): void {
     const frame = encodeMountRequest(request);
     this.bytes += frame.length;
+    if (!UNCOUNTED.has(request.kind)) this.messages++;
     this.#queue(this.#joined.take());
     this.#queue(frame);
     if (this.#unsentBytes > 65_536) this.flush();
@@ -83,7 +94,9 @@ export class BlockingChannel {
     if (write !== null && !joined.accepts(write)) this.#queue(joined.take());
     if (write === null || !joined.accepts(write)) return this.send(request);
     this.flush();
-    if (joined.add(write)) this.#beginTimer();
+    const { beginsFrame, needsTimer } = joined.add(write);
+    if (beginsFrame) this.messages++;
+    if (needsTimer) this.#beginTimer();
   }
 
   flush(): void {

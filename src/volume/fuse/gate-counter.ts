@@ -2,9 +2,10 @@ import fs from 'node:fs';
 
 import type { MountedVolume } from './channel.ts';
 import type { MountRequest } from './frames.ts';
+import { ReturnedMessages } from './returned-messages.ts';
 
 /**
- * How many messages the calls on a volume have sent, as of the last call that has returned. The
+ * For how many messages of a volume an answer must wait, as `ReturnedMessages` counts them. The
  * number is the size of an empty file, which another process reads atomically and without waiting.
  */
 export class GateCounter {
@@ -32,23 +33,22 @@ export class GateCounter {
   }
 }
 
-/** Counts the messages of one volume, and orders them behind earlier calls on the others. */
+/** Tells the node which messages of one volume its answers must wait for. */
 export class MountGate {
   readonly #own: GateCounter;
   readonly #others: { readonly volume: string; readonly counter: GateCounter; count: number }[];
-  #count = 0;
-  #published = 0;
+  readonly #returned = new ReturnedMessages();
 
-  constructor(own: MountedVolume, all: readonly MountedVolume[]) {
+  /** The messages of `own` also wait for the earlier calls on the `ordered` volumes. */
+  constructor(own: MountedVolume, ordered: readonly MountedVolume[]) {
     this.#own = new GateCounter(own);
-    this.#others = all
+    this.#others = ordered
       .filter(({ name }) => name !== own.name)
       .map((other) => ({ volume: other.name, counter: new GateCounter(other), count: 0 }));
   }
 
   /** Call it before each message that is no question. */
   beforeMessage(channel: { send(request: MountRequest): void }): void {
-    this.#count++;
     for (const other of this.#others) {
       const count = other.counter.read();
       if (count > other.count) channel.send({ kind: 'after', volume: other.volume, count });
@@ -56,9 +56,11 @@ export class MountGate {
     }
   }
 
-  /** Call it before each reply to the kernel. */
-  publish(): void {
-    if (this.#count > this.#published) this.#own.write(this.#count);
-    this.#published = this.#count;
+  /** Call it before each reply to the kernel, with the arguments of `ReturnedMessages.onCall`. */
+  publish(sent: number, waits: boolean): void {
+    const returned = this.#returned;
+    const before = returned.count;
+    returned.onCall(sent, waits);
+    if (returned.count > before) this.#own.write(returned.count);
   }
 }

@@ -21,6 +21,8 @@ const WRITE_BYTES_MAX = DATA_BYTES_MAX / 4;
 const WORD = { lock: 0, dataBytes: 1, isTimed: 2 } as const;
 const FRAME_AT = 16;
 
+type FrameWriter = (frame: Buffer) => Promise<void>;
+
 /** One thread's view of the joined frame of a volume. */
 export class JoinedWrites {
   readonly memory: SharedArrayBuffer;
@@ -28,6 +30,7 @@ export class JoinedWrites {
   readonly #frame: Buffer;
   /** The range that this thread has added since `take`. The main thread may have sent a part. */
   #added: { readonly ino: number; readonly start: number; end: number } | null = null;
+  #sending: Promise<void> = Promise.resolve();
 
   /** Without `memory`, it makes a new frame. */
   constructor(memory: SharedArrayBuffer | null) {
@@ -45,8 +48,8 @@ export class JoinedWrites {
     return isNext && position + data.length - added.start <= DATA_BYTES_MAX;
   }
 
-  /** Adds a write that it accepts. Returns whether the main thread must begin its timer. */
-  add({ inode, position, data }: PlainWrite): boolean {
+  /** Adds a write that it accepts. With `needsTimer`, the main thread must begin its timer. */
+  add({ inode, position, data }: PlainWrite): { beginsFrame: boolean; needsTimer: boolean } {
     this.#added ??= { ino: inode.ino, start: position, end: position };
     this.#added.end += data.length;
     this.#lock();
@@ -56,7 +59,7 @@ export class JoinedWrites {
     describeWrite(frame, { inode, position: position - before });
     const wasTimed = Atomics.exchange(this.#words, WORD.isTimed, 1) === 1;
     this.#unlock();
-    return !wasTimed;
+    return { beginsFrame: before === 0, needsTimer: !wasTimed };
   }
 
   /** Removes the frame, if there is one. It is valid until the next `add`. */
@@ -69,10 +72,21 @@ export class JoinedWrites {
     return frame;
   }
 
-  /** For the main thread's timer. If `write` fails, the kernel thread sends nothing more. */
-  async send(write: (frame: Buffer) => Promise<void>): Promise<void> {
-    this.#lock();
+  /** Like `send`, for the main thread's timer. The next write then needs another timer. */
+  onTimer(write: FrameWriter): Promise<void> {
     Atomics.store(this.#words, WORD.isTimed, 0);
+    return this.send(write);
+  }
+
+  /** For the main thread. If `write` fails, the kernel thread sends nothing more. */
+  send(write: FrameWriter): Promise<void> {
+    // The calls take turns, or this thread would block on its own lock.
+    this.#sending = this.#sending.then(() => this.#sendLocked(write));
+    return this.#sending;
+  }
+
+  async #sendLocked(write: FrameWriter): Promise<void> {
+    this.#lock();
     const frame = this.#remove();
     if (frame !== null) await write(frame);
     this.#unlock();

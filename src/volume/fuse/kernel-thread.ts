@@ -42,7 +42,7 @@ let collectedAt = 0;
 const { plan, volume, device, requests, soleOwner, held, joined } = workerData as KernelThreadData;
 const beginTimer = (): void => parentPort?.postMessage(null, []);
 const channel = new BlockingChannel(requests, new JoinedWrites(joined), beginTimer);
-const gate = plan.isGated ? new MountGate(volume, plan.volumes) : null;
+const gate = plan.holdsAnswers ? new MountGate(volume, plan.isGated ? plan.volumes : []) : null;
 const scratch = new ScratchFiles(volume.scratch);
 const excluded = volume.excluded.length === 0 ? null : new ExcludedDirectory(volume, scratch);
 const core = new Volume(channel.receive() as VolumeStart, { scratch, excluded, nowNs });
@@ -54,8 +54,8 @@ let hasNewChanges = false;
 
 for (;;) {
   const request = new FuseRequest(readRequest(device, buffer));
-  // The gate counts each message, and may need it at any time.
-  const mayJoin = gate === null && isWriteCall(request);
+  // Under the gate, the messages of another volume may wait for this write.
+  const mayJoin = !plan.isGated && isWriteCall(request);
   const answered = drive(calls.answer(request), mayJoin);
   if (answered !== null) deliver(answered);
   channel.flush();
@@ -78,9 +78,10 @@ function drive<T>(steps: Steps<T>, mayJoin: boolean): T {
 }
 
 function deliver({ reply, mustWait }: Answered): void {
-  gate?.publish();
+  const waits = mustWait && !plan.isGated;
+  gate?.publish(channel.messages, waits);
   const isDurable = !hasNewChanges && Atomics.load(held, 0) === 0;
-  if (!mustWait || isDurable || gate !== null) return writeReply(device, reply);
+  if (!waits || isDurable) return writeReply(device, reply);
   hasNewChanges = false;
   Atomics.add(held, 0, 1);
   channel.send({ kind: 'hold', reply });

@@ -8,7 +8,7 @@ import { inspect, promisify } from 'node:util';
 import { Worker } from 'node:worker_threads';
 
 import { programFile } from '../../base/system/package-files.ts';
-import { descriptorsOf, type MountedVolume, type MountPlan } from './channel.ts';
+import { descriptorsOf, type MountedVolume, type MountPlan, SEND_JOINED } from './channel.ts';
 import { mountArguments, SYSTEM_ENVIRONMENT, writeReply } from './device.ts';
 import { FrameSplitter } from './frames.ts';
 import { JOIN_MS, JoinedWrites } from './joined-writes.ts';
@@ -63,9 +63,10 @@ function serve(volume: MountedVolume, index: number): number {
   const worker = new Worker(programFile('workers/volume'), { workerData, resourceLimits });
   // The socket blocks while the node's queue is full, and replies must go on meanwhile.
   const write = (frame: Buffer): Promise<void> => promisify(fs.writeFile)(requests, frame);
-  worker.on('message', () => setTimeout(() => void joined.send(write).catch(end), JOIN_MS));
+  worker.on('message', () => setTimeout(() => void joined.onTimer(write).catch(end), JOIN_MS));
   worker.on('error', end);
   readFrames(replies, (reply) => {
+    if (reply.equals(SEND_JOINED)) return void joined.send(write).catch(end);
     Atomics.sub(held, 0, 1);
     writeReply(device, reply);
   });

@@ -13,6 +13,7 @@ export interface ProxyOptions {
   readonly proxy: readonly ProxyRoute[];
   readonly proxyWait: number;
   readonly proxyProtocol: boolean;
+  readonly proxyNoHold: boolean;
   readonly gate: boolean;
 }
 
@@ -33,11 +34,15 @@ export const proxyOptions: OptionTable<ProxyOptions> = {
     about: "tell the application each client's address, in version 1 of the PROXY protocol",
     default: 'false',
   }),
+  proxyNoHold: option(flag(), {
+    group,
+    about: 'pass answers at once, although a failover can lose the unsynced writes before them',
+    default: 'false',
+  }),
   gate: option(flag(), {
     group,
     about:
-      "let calls on volumes return at once, and hold the proxy's answers until a majority has " +
-      'all earlier changes',
+      "let calls on volumes return at once, so that only the proxy's answers wait for a majority",
     default: 'false',
   }),
 };

@@ -29,6 +29,8 @@ test('run refuses a proxy or a gate that cannot work, and says why', async () =>
     [{ proxy: `${listen}=127.0.0.1:3` }, /another process uses this port/],
     [{ proxy: `${listen}=127.0.0.1:3`, gate: 'true' }, /only with --volume/],
     [{ volume: 'data', gate: 'true' }, /--gate needs --proxy/],
+    [{ volume: 'data', gate: 'true', proxyNoHold: 'true' }, /nothing waits for a majority/],
+    [{ proxyNoHold: 'true' }, /--proxy-no-hold needs --proxy/],
     [{ proxyProtocol: 'true' }, /--proxy-protocol needs --proxy/],
   ];
   for (const [flags, message] of cases) await assert.rejects(start(flags), { message });

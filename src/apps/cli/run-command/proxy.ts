@@ -53,11 +53,15 @@ export async function openProxy(
   };
 }
 
-function check({ proxy, proxyProtocol, gate, volume }: RunOptions, node: NodeSettings): void {
+function check(options: RunOptions, node: NodeSettings): void {
+  const { proxy, proxyProtocol, proxyNoHold, gate, volume } = options;
   if (gate && volume.length === 0)
     throw refusal('--gate works only with --volume. With the drivers, each commit waits');
-  if (proxy.length === 0 && (gate || proxyProtocol))
-    throw refusal(`${gate ? '--gate' : '--proxy-protocol'} needs --proxy LISTEN=TARGET`);
+  if (gate && proxyNoHold)
+    throw refusal('with --gate and --proxy-no-hold, nothing waits for a majority. Remove one');
+  const flags = { gate, 'proxy-protocol': proxyProtocol, 'proxy-no-hold': proxyNoHold };
+  for (const [name, isGiven] of Object.entries(flags))
+    if (isGiven && proxy.length === 0) throw refusal(`--${name} needs --proxy LISTEN=TARGET`);
   const own = [node.http?.listen, node.grpc?.listen, node.peerAddress];
   for (const { target } of proxy) {
     // On a loopback address, these ports need no login.

@@ -66,7 +66,8 @@ export async function runOnVolumes(
       report,
       logger,
     });
-    const plan = { volumes: given, isPrivate, isGated: options.gate };
+    const holdsAnswers = options.proxy.length > 0 && !options.proxyNoHold;
+    const plan = { volumes: given, isPrivate, holdsAnswers, isGated: options.gate };
     await using launcher = new VolumeLauncher({
       plan,
       volumes,

@@ -27,8 +27,8 @@ export class Mount {
   readonly #mounted: Promise<unknown>;
   readonly #exited: Promise<unknown>;
   readonly #stores: VolumeStore[] = [];
-  /** Has each store under the gate, and is empty without it. */
-  readonly #counters = new Map<VolumeStore, GateCounter>();
+  /** Has each volume if the proxy holds answers, and is empty otherwise. */
+  readonly #counters = new Map<MountRelay, GateCounter>();
   #closing: Promise<void> | null = null;
 
   /** Starts the process. Calls on its volumes wait until `serve`. */
@@ -56,18 +56,17 @@ export class Mount {
   /** Connects each volume of the plan to its store, and resolves when all can be used. */
   async serve(stores: readonly VolumeStore[]): Promise<void> {
     this.#stores.push(...stores);
-    if (this.#plan.isGated)
-      for (const volume of this.#plan.volumes)
-        this.#counters.set(storeNamed(stores, volume.name), new GateCounter(volume));
-    for (const [index, store] of stores.entries()) {
+    for (const [index, volume] of this.#plan.volumes.entries()) {
+      const store = storeNamed(stores, volume.name);
       const { requests, replies } = descriptorsOf(index);
       store.ended.addEventListener('abort', () => this.#failing.abort(store.ended.reason));
       const relay = new MountRelay({
         store,
-        storeOf: (volume) => storeNamed(stores, volume),
+        storeOf: (name) => storeNamed(stores, name),
         requests: this.#socket(requests),
         replies: this.#socket(replies),
       });
+      if (this.#plan.holdsAnswers) this.#counters.set(relay, new GateCounter(volume));
       await relay.start();
     }
     await Promise.race([this.#mounted, this.#exited]);
@@ -102,12 +101,12 @@ export class Mount {
   }
 
   /**
-   * Under the gate, resolves when a majority has the changes of all calls that have returned, and
-   * rejects if they may be lost. Returns null if there is nothing to wait for.
+   * With `holdsAnswers`, resolves when a majority has the changes of all calls that have returned,
+   * and rejects if they may be lost. Returns null if there is nothing to wait for.
    */
   durable(): Promise<unknown> | null {
     const waits = [...this.#counters]
-      .map(([store, counter]) => store.gate.reach(counter.read()))
+      .map(([relay, counter]) => relay.reach(counter.read()))
       .filter((wait) => wait !== null);
     return waits.length === 0 ? null : Promise.all(waits);
   }

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 
 import type { VolumeStore } from '../../../cluster/volume/store.ts';
+import { SEND_JOINED } from '../../../volume/fuse/channel.ts';
 import {
   decodeFrame,
   encodeMountAnswer,
@@ -23,6 +24,8 @@ export class MountRelay {
   readonly #splitter = new FrameSplitter();
   /** The frames that are being passed on. It is empty whenever the relay is idle. */
   #frames: Buffer[] = [];
+  /** The last message for which the mount was asked. */
+  #asked = 0;
 
   constructor(parts: MountRelayParts) {
     this.#parts = parts;
@@ -33,6 +36,16 @@ export class MountRelay {
     const { store, requests } = this.#parts;
     this.#answer(await store.start());
     requests.on('data', (chunk: Buffer) => this.#onData(chunk));
+  }
+
+  /** Like `VolumeGate.reach`, but also asks the mount for writes that it is still joining. */
+  reach(count: number): Promise<void> | null {
+    const { store, replies } = this.#parts;
+    if (count > store.gate.taken && count > this.#asked) {
+      this.#asked = count;
+      replies.write(SEND_JOINED);
+    }
+    return store.gate.reach(count);
   }
 
   #onData(chunk: Buffer): void {
