@@ -2,6 +2,7 @@ import { MODE } from '../../src/volume/core/inode.ts';
 import type { Draw } from '../common/random.ts';
 import { type FileCall, inodeAt, isUnder } from './folder.ts';
 import type { Recording } from './recording.ts';
+import { drawXattr } from './xattrs.ts';
 
 /** One is no UTF-8, and some look like the companions of a SQLite file. */
 const NAMES = ['x', 'y', 'z', 'x-wal', 'y-journal', 'z-shm', '\u00ff \n'];
@@ -87,6 +88,12 @@ export class FileProgram {
     const calls: FileCall[] = [
       { kind: 'own', path, permissions: draw.below(0o1000), uid: draw.below(9) },
     ];
+    if (type !== MODE.symlink)
+      calls.push({
+        kind: 'xattr',
+        path,
+        ...drawXattr(draw, inodeAt(this.#recording.folder, path)),
+      });
     if (this.#isEmpty(path)) calls.push({ kind: 'remove', path });
     if (isUnder(path, to) || isUnder(to, path) || names.get(path) === names.get(to)) return calls;
     const isDirectory = type === MODE.directory;

@@ -4,6 +4,7 @@
 
 import { must, unreachable } from '../../src/base/pure/assert.ts';
 import { MODE } from '../../src/volume/core/inode.ts';
+import { afterChmod, afterCreation, afterSetting, type ModelXattrs } from './xattrs.ts';
 
 const CHUNK_BYTES = 4096;
 
@@ -60,6 +61,7 @@ export interface ModelInode {
   readonly uid: number;
   readonly target: string | null;
   readonly content: Content;
+  readonly xattrs: ModelXattrs;
 }
 
 /** A call of a program. It is valid: it would succeed on a disk. */
@@ -88,6 +90,13 @@ export type FileCall =
       readonly permissions: number;
       readonly uid: number;
     }
+  /** Sets an extended attribute, or with null removes it. */
+  | {
+      readonly kind: 'xattr';
+      readonly path: string;
+      readonly name: string;
+      readonly value: string | null;
+    }
   | { readonly kind: 'link' | 'rename' | 'exchange'; readonly path: string; readonly to: string };
 
 /** The names of a folder, and its open files, each with the index of its inode. */
@@ -104,7 +113,7 @@ export const EMPTY_FOLDER: Folder = { names: new Map(), handles: new Map(), inod
 export function madeBy(call: Extract<FileCall, { kind: 'open' | 'make' }>): ModelInode {
   const target = call.kind === 'make' ? call.target : null;
   const type = call.kind === 'open' ? MODE.file : target === null ? MODE.directory : MODE.symlink;
-  return { mode: type | 0o755, uid: 0, target, content: new Content() };
+  return { mode: type | 0o755, uid: 0, target, content: new Content(), xattrs: {} };
 }
 
 /** Returns the inode of a path or of an open file. */
@@ -137,10 +146,12 @@ export function after(folder: Folder, call: FileCall): Folder {
     case 'remove':
       return { ...folder, names: without(folder.names, call.path) };
     case 'own':
-      return changed(folder, call.path, ({ mode }) => ({
-        mode: (mode & MODE.type) | call.permissions,
+      return changed(folder, call.path, (inode) => ({
+        ...afterChmod(inode, call.permissions),
         uid: call.uid,
       }));
+    case 'xattr':
+      return changed(folder, call.path, (inode) => afterSetting(inode, call));
     case 'link':
       return { ...folder, names: new Map(folder.names).set(call.to, indexOf(folder, call.path)) };
     case 'rename':
@@ -175,7 +186,14 @@ function indexOf({ names, handles }: Folder, key: string | number): number {
 
 function withNew(folder: Folder, path: string, inode: ModelInode): Folder {
   const names = new Map(folder.names).set(path, folder.inodes.length);
-  return { ...folder, names, inodes: [...folder.inodes, inode] };
+  const directory = path.includes('/')
+    ? inodeAt(folder, path.slice(0, path.lastIndexOf('/'))).xattrs
+    : {};
+  return {
+    ...folder,
+    names,
+    inodes: [...folder.inodes, { ...inode, ...afterCreation(inode, directory) }],
+  };
 }
 
 function changed(

@@ -14,6 +14,7 @@ import {
 } from '../../src/volume/core/protocol.ts';
 import { type EntryName, Volume } from '../../src/volume/core/volume.ts';
 import { Content, type FileCall, type Folder, madeBy, type ModelInode } from './folder.ts';
+import { modelXattrsOf, xattrChangeOf } from './xattrs.ts';
 
 /** The store of a volume, as a mount uses it. */
 export type StorePort = Pick<VolumeStore, 'handle' | 'durable'>;
@@ -48,7 +49,8 @@ export class SimulatedKernel {
       const { mode, uid, target, links } = inode;
       const names = [...found.values()].filter((other) => other === inode).length;
       assert(isDirectory(inode) || links === names, () => `${names} names have ${links} links`);
-      inodes.push({ mode, uid, target, content: await this.#run(this.#contentOf(inode)) });
+      const xattrs = modelXattrsOf(this.#volume.xattrs(inode.ino));
+      inodes.push({ mode, uid, target, xattrs, content: await this.#run(this.#contentOf(inode)) });
     }
     const { usedInodes } = this.#volume.space();
     assert(usedInodes === distinct.length + 1, () => `The store has ${usedInodes} inodes`);
@@ -88,6 +90,7 @@ export class SimulatedKernel {
             ...madeBy(call),
             gid: 0,
             device: 0,
+            umask: 0,
           }),
         );
       case 'remove':
@@ -98,6 +101,8 @@ export class SimulatedKernel {
           mode: call.permissions,
           uid: call.uid,
         });
+      case 'xattr':
+        return yield* volume.setXattr(yield* this.#find(call.path), xattrChangeOf(call));
       case 'link':
         return this.#know(
           yield* volume.link(yield* this.#find(call.path), yield* this.#nameOf(call.to)),
@@ -128,7 +133,7 @@ export class SimulatedKernel {
     const found = yield* this.#volume.lookup(name);
     if (found !== null) yield* this.#volume.open(found.ino);
     const inode =
-      found ?? (yield* this.#volume.create(name, { ...madeBy(call), gid: 0, device: 0 }));
+      found ?? (yield* this.#volume.create(name, { ...madeBy(call), gid: 0, device: 0, umask: 0 }));
     this.#handles.set(call.handle, this.#know(inode));
   }
 

@@ -15,6 +15,7 @@ import {
   type VolumeStart,
 } from '../../src/volume/core/protocol.ts';
 import { statedBytes } from '../../src/volume/core/sqlite-format.ts';
+import { NO_XATTRS, xattrBytesOf, type Xattrs } from '../../src/volume/core/xattrs.ts';
 import { Content } from './folder.ts';
 
 const ROOT_INODE: StoredInode = {
@@ -43,6 +44,9 @@ export class MemoryStore {
   readonly seen: Message['kind'][] = [];
   readonly notices: string[] = [];
   readonly #inodes = new Map([[ROOT, ROOT_INODE]]);
+  /** False while a member runs release 0.5. */
+  takesXattrs = true;
+  readonly #xattrs = new Map<number, Xattrs>();
   readonly #entries = new Map<string, number>();
   readonly #contents = new Map<number | string, Content>();
   #queue: Message[] = [];
@@ -56,14 +60,23 @@ export class MemoryStore {
     this.#commit = [];
     for (const { ino, links, database } of this.#inodes.values()) {
       if (links === 0) this.#inodes.delete(ino);
+      if (links === 0) this.#xattrs.delete(ino);
       if (links === 0 || database !== null) this.#contents.delete(ino);
     }
     const plain = [...this.#inodes.values()].filter(({ database }) => database === null);
     const bytes = plain.reduce((sum, { size }) => sum + size, 0);
+    const xattrBytes = this.#xattrs.values().reduce((sum, one) => sum + xattrBytesOf(one), 0);
     return {
+      rootXattrs: this.#xattrs.get(ROOT) ?? NO_XATTRS,
+      hostNames: null,
       root: this.#inodes.get(ROOT) as StoredInode,
       nextIno: Math.max(...this.#inodes.keys()) + 1,
-      usage: { bytes, inodes: this.#inodes.size, databases: this.#inodes.size - plain.length },
+      usage: {
+        bytes,
+        xattrBytes,
+        inodes: this.#inodes.size,
+        databases: this.#inodes.size - plain.length,
+      },
       limits: volumeLimits(),
       tokenPrefix: `${this.#starts++}.`,
     };
@@ -83,6 +96,7 @@ export class MemoryStore {
   }
 
   #answer(question: Question): unknown {
+    if (question.kind === 'takes xattrs') return this.takesXattrs;
     if (question.kind === 'list') {
       const prefix = `${question.ino}/`;
       const own = [...this.#entries].filter(([key]) => key.startsWith(prefix));
@@ -90,6 +104,7 @@ export class MemoryStore {
         entries: own.map(([key, ino]) => ({
           name: key.slice(prefix.length),
           inode: this.#inodes.get(ino),
+          xattrs: this.#xattrs.get(ino) ?? NO_XATTRS,
         })),
         hasMore: false,
       };
@@ -132,6 +147,7 @@ export class MemoryStore {
 
   #change(change: FolderChange): void {
     if (change.kind === 'inode') this.#inodes.set(change.inode.ino, change.inode);
+    if (change.kind === 'xattrs') this.#xattrs.set(change.ino, change.xattrs);
     if (change.kind === 'remove') this.#inodes.delete(change.ino);
     if (change.kind === 'link') this.#entries.set(`${change.parent}/${change.name}`, change.ino);
     if (change.kind === 'unlink')

@@ -47,10 +47,11 @@ export function rowsIn(folder: Folder, path: string): string {
 }
 
 function lineOf(folder: Folder, path: string, paths: readonly string[]): string {
-  const { mode, uid, target, content } = inodeAt(folder, path);
+  const { mode, uid, target, content, xattrs } = inodeAt(folder, path);
   const first = paths.find((other) => folder.names.get(other) === folder.names.get(path));
   if (first !== path) return `${path}: a link of ${first}`;
-  const attributes = `${path}: ${mode.toString(8)} of ${uid}`;
+  const extended = Object.entries(xattrs).map(([name, value]) => ` ${name}=${value}`);
+  const attributes = `${path}: ${mode.toString(8)} of ${uid}${extended.sort().join('')}`;
   if (path.endsWith('.db')) return `${attributes}, ${rowsIn(folder, path)}`;
   const sum = checksums.get(content) ?? checksum(content.read());
   checksums.set(content, sum);

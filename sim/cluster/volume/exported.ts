@@ -8,7 +8,9 @@ import { withFolderSql } from '../../../src/cluster/volume/past/folder-sql.ts';
 import type { SnapshotManifest } from '../../../src/cluster/volume/snapshot-bytes.ts';
 import { PageFile } from '../../../src/database/history/page-file.ts';
 import { PAGE_BYTES, ROOT } from '../../../src/volume/core/protocol.ts';
+import { decodeXattrs } from '../../../src/volume/core/xattrs.ts';
 import { Content, type Folder, type ModelInode } from '../../volume/folder.ts';
+import { modelXattrsOf } from '../../volume/xattrs.ts';
 
 type InodeRow = [
   ino: number,
@@ -37,8 +39,13 @@ export function exportedFolder(pieces: readonly Uint8Array[]): Folder {
   pages.pageCount = folder.length / PAGE_BYTES;
   return withFolderSql(pages, (run) => {
     const rows = JSON.parse(String(run(INODES))) as InodeRow[];
+    const hasXattrs = run('SELECT CAST(format AS TEXT) FROM volume') === '2';
     const inodes = rows.map(([ino, mode, uid, size, hexTarget, token]): ModelInode => {
       const target = hexTarget && nameOf(hexTarget);
+      const stored = hasXattrs
+        ? run('SELECT hex(data) FROM xattr WHERE ino = ?', BigInt(ino))
+        : null;
+      const xattrs = stored === null ? {} : modelXattrsOf(decodeXattrs(Buffer.from(stored, 'hex')));
       let content = new Content();
       // A database that is missing shows as an empty file.
       if (token !== null)
@@ -46,13 +53,14 @@ export function exportedFolder(pieces: readonly Uint8Array[]): Folder {
           mode,
           uid,
           target,
+          xattrs,
           content: content.written(0, databases.get(token) ?? new Uint8Array()),
         };
       for (let at = 0; at * BLOCK_BYTES < size; at++) {
         const hex = run(BLOCK, BigInt(ino), BigInt(at));
         if (hex !== null) content = content.written(at * BLOCK_BYTES, Buffer.from(hex, 'hex'));
       }
-      return { mode, uid, target, content: content.resized(size) };
+      return { mode, uid, target, xattrs, content: content.resized(size) };
     });
     const paths = JSON.parse(String(run(PATHS))) as [string, number][];
     const names = new Map(

@@ -7,8 +7,16 @@ import {
   PIECE_BYTES,
   type StoredInode,
 } from '../../volume/core/protocol.ts';
+import { xattrBytesOf } from '../../volume/core/xattrs.ts';
 import type { Change } from '../catalog/ask.ts';
-import { BLOCK_BYTES, blockAt, bytesOfName, storeInode } from './folder-schema.ts';
+import {
+  ADD_XATTRS,
+  BLOCK_BYTES,
+  blockAt,
+  bytesOfName,
+  storeInode,
+  storeXattrs,
+} from './folder-schema.ts';
 
 /** The cluster stores the reply to a batch, for a retry, only if it is short. */
 const STATEMENTS_MAX = 500;
@@ -40,6 +48,7 @@ export class FolderBatch {
   readonly #writes = new Map<InodeNumber, BlockWrite | null>();
   readonly #inodes = new Map<InodeNumber, StoredInode>();
   #deletedBlocks = 0;
+  #hasXattrs = false;
 
   /** Whether the changes of another call belong into the next batch. */
   get isFull(): boolean {
@@ -56,6 +65,12 @@ export class FolderBatch {
     switch (change.kind) {
       case 'inode':
         this.#inodes.set(change.inode.ino, change.inode);
+        return;
+      case 'xattrs':
+        if (!this.#hasXattrs) steps.push(...ADD_XATTRS);
+        this.#hasXattrs = true;
+        this.bytes += xattrBytesOf(change.xattrs);
+        steps.push(storeXattrs(change.ino, change.xattrs));
         return;
       case 'remove':
         this.#inodes.delete(change.ino);

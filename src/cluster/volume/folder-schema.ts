@@ -5,11 +5,15 @@
 
 import type { Value } from '../../base/pure/value.ts';
 import type { InodeNumber, StoredInode } from '../../volume/core/protocol.ts';
+import { decodeXattrs, encodeXattrs, NO_XATTRS, type Xattrs } from '../../volume/core/xattrs.ts';
 import type { Change } from '../catalog/ask.ts';
 import type { Row } from '../catalog/records.ts';
 
-/** The version of these tables. */
-export const FOLDER_FORMAT = 1;
+/** The version of `FOLDER_TABLES`. A volume has it until its first extended attribute. */
+export const PLAIN_FOLDER_FORMAT = 1;
+
+/** The newest version, which adds the table `xattr`. Release 0.5 would ignore the ACLs in that. */
+export const FOLDER_FORMAT = 2;
 
 /** A block fills four pages, and is small enough for SQL on the main thread. */
 export const BLOCK_BYTES = 16_320;
@@ -39,6 +43,12 @@ export const FOLDER_TABLES: readonly Change[] = [
   'TABLE IF NOT EXISTS naming (path BLOB PRIMARY KEY, name TEXT UNIQUE) STRICT, WITHOUT ROWID',
 ].map((definition) => [`CREATE ${definition}`]);
 
+/** Raises a volume to the format with extended attributes, unless it has that. */
+export const ADD_XATTRS: readonly Change[] = [
+  ['CREATE TABLE IF NOT EXISTS xattr (ino INTEGER PRIMARY KEY, data BLOB NOT NULL) STRICT'],
+  [`UPDATE volume SET format = ${FOLDER_FORMAT} WHERE format = ${PLAIN_FOLDER_FORMAT}`],
+];
+
 /** The row of `volume`. The id is null until the folder is moved in, whole. */
 export interface VolumeRow {
   readonly format: number;
@@ -60,6 +70,23 @@ export function storeInode(inode: StoredInode): Change {
   values.push(target === null ? null : bytesOfName(target));
   values.push(database && database.token, database && database.header);
   return ['REPLACE INTO inode VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)', ...values];
+}
+
+/** Returns the statement that stores all extended attributes of an inode. */
+export function storeXattrs(ino: InodeNumber, xattrs: Xattrs): Change {
+  if (xattrs.size === 0) return ['DELETE FROM xattr WHERE ino = ?', BigInt(ino)];
+  return ['REPLACE INTO xattr VALUES (?, ?)', BigInt(ino), encodeXattrs(xattrs)];
+}
+
+/** Returns SQL for the column `xattrs` in a query of `inode`. */
+export function xattrsColumn(format: number): string {
+  if (format === PLAIN_FOLDER_FORMAT) return 'NULL AS xattrs';
+  return '(SELECT data FROM xattr WHERE xattr.ino = inode.ino) AS xattrs';
+}
+
+/** Interprets that column. */
+export function xattrsOf(row: Row): Xattrs {
+  return row['xattrs'] === null ? NO_XATTRS : decodeXattrs(row['xattrs'] as Uint8Array);
 }
 
 /** Interprets a row of `inode`. */

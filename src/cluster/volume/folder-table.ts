@@ -1,5 +1,11 @@
 import { must } from '../../base/pure/assert.ts';
-import { type Answers, type Question, ROOT, type VolumeStart } from '../../volume/core/protocol.ts';
+import {
+  type Answers,
+  PIECE_BYTES,
+  type Question,
+  ROOT,
+  type VolumeStart,
+} from '../../volume/core/protocol.ts';
 import type { Change } from '../catalog/ask.ts';
 import { DELETED_BLOCKS_MAX, type FolderBatch } from './folder-batch.ts';
 import {
@@ -9,6 +15,9 @@ import {
   bytesOfName,
   inodeOf,
   nameOfBytes,
+  PLAIN_FOLDER_FORMAT,
+  xattrsColumn,
+  xattrsOf,
 } from './folder-schema.ts';
 import type { VolumeGroup } from './group.ts';
 
@@ -28,6 +37,17 @@ const LEFTOVERS: readonly Change[] = [
   ],
 ];
 
+const LEFTOVER_XATTRS: Change = [
+  'DELETE FROM xattr WHERE ino IN (SELECT ino FROM inode WHERE links = 0)',
+];
+
+/** Returns a row if only `count` of the next entries fit into one answer with their attributes. */
+const FITTING_ENTRIES = `SELECT count FROM (
+  SELECT count(*) OVER (ORDER BY name) AS count, total(bytes) OVER (ORDER BY name) AS sum FROM (
+    SELECT name, length(data) AS bytes FROM entry LEFT JOIN xattr USING (ino)
+    WHERE parent = ? AND name > ? ORDER BY name LIMIT ${ENTRIES_MAX}))
+  WHERE sum > ${PIECE_BYTES} ORDER BY count LIMIT 1`;
+
 /** Deletes some of the blocks that are cut off. It returns a row if more may be left. */
 const DELETE_CUT: readonly Change[] = [
   [
@@ -41,6 +61,8 @@ const DELETE_CUT: readonly Change[] = [
 /** Reads and changes the names, attributes and bytes of a volume. */
 export class FolderTable {
   readonly #group: VolumeGroup;
+  /** The format at the start of the term. The core has all later attributes in memory. */
+  #format = PLAIN_FOLDER_FORMAT;
 
   constructor(group: VolumeGroup) {
     this.#group = group;
@@ -48,16 +70,24 @@ export class FolderTable {
 
   /** Deletes what no name leads to. Call it before any change of a term. */
   async clean(): Promise<void> {
-    const left = await this.#group.change([...LEFTOVERS, ...DELETE_CUT]);
+    const [volume] = await this.#group.select('SELECT format FROM volume');
+    this.#format = Number(must(volume, () => 'The volume has no format')['format']);
+    const xattrs = this.#hasXattrs ? [LEFTOVER_XATTRS] : [];
+    const left = await this.#group.change([...xattrs, ...LEFTOVERS, ...DELETE_CUT]);
     if (left.length > 0) await this.#deleteCut();
   }
 
-  async summary(): Promise<Pick<VolumeStart, 'root' | 'nextIno' | 'usage'>> {
-    const [root] = await this.#group.select(`SELECT * FROM inode WHERE ino = ${ROOT}`);
+  async summary(): Promise<Pick<VolumeStart, 'root' | 'rootXattrs' | 'nextIno' | 'usage'>> {
+    const [row] = await this.#group.select(
+      `SELECT *, ${xattrsColumn(this.#format)} FROM inode WHERE ino = ${ROOT}`,
+    );
+    const root = must(row, () => 'The volume has no root');
+    const xattrBytes = this.#hasXattrs ? '(SELECT total(length(data)) FROM xattr)' : '0';
     const [totals] = await this.#group.select(`SELECT max(ino) + 1 AS nextIno, count(*) AS inodes,
-      count(token) AS databases, sum(iif(token IS NULL, size, 0)) AS bytes FROM inode`);
+      count(token) AS databases, sum(iif(token IS NULL, size, 0)) AS bytes,
+      ${xattrBytes} AS xattrBytes FROM inode`);
     const { nextIno, ...usage } = totals as unknown as VolumeStart['usage'] & { nextIno: number };
-    return { root: inodeOf(must(root, () => 'The volume has no root')), nextIno, usage };
+    return { root: inodeOf(root), rootXattrs: xattrsOf(root), nextIno, usage };
   }
 
   /** Commits a batch in one transaction with `positions`. */
@@ -67,11 +97,18 @@ export class FolderTable {
   }
 
   async list({ ino, after }: Extract<Question, { kind: 'list' }>): Promise<Answers['list']> {
-    const sql = `SELECT name, inode.* FROM entry CROSS JOIN inode USING (ino)
-      WHERE parent = ? AND name > ? ORDER BY name LIMIT ${ENTRIES_MAX}`;
-    const rows = await this.#group.select(sql, BigInt(ino), bytesOfName(after));
-    const entries = rows.map((row) => ({ name: nameOfBytes(row['name']), inode: inodeOf(row) }));
-    return { entries, hasMore: rows.length === ENTRIES_MAX };
+    const from = [BigInt(ino), bytesOfName(after)];
+    const [fitting] = this.#hasXattrs ? await this.#group.select(FITTING_ENTRIES, ...from) : [];
+    const limit = fitting === undefined ? ENTRIES_MAX : Number(fitting['count']);
+    const sql = `SELECT name, inode.*, ${xattrsColumn(this.#format)}
+      FROM entry CROSS JOIN inode USING (ino) WHERE parent = ? AND name > ? ORDER BY name LIMIT ?`;
+    const rows = await this.#group.select(sql, ...from, BigInt(limit));
+    const entries = rows.map((row) => ({
+      name: nameOfBytes(row['name']),
+      inode: inodeOf(row),
+      xattrs: xattrsOf(row),
+    }));
+    return { entries, hasMore: rows.length === limit };
   }
 
   async read({ ino, position, length }: Extract<Question, { kind: 'bytes' }>): Promise<Uint8Array> {
@@ -86,6 +123,10 @@ export class FolderTable {
       );
     }
     return bytes;
+  }
+
+  get #hasXattrs(): boolean {
+    return this.#format > PLAIN_FOLDER_FORMAT;
   }
 
   async #deleteCut(): Promise<void> {

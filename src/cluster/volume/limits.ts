@@ -10,6 +10,8 @@ export function volumeLimits(): VolumeLimits {
     fileBytes: DATABASE_BYTES_MAX,
     // The mount keeps each inode in memory whose directory it has used.
     inodes: 1_000_000,
+    // The mount keeps extended attributes in memory with their inodes.
+    xattrBytes: 268_435_456,
     // Each start of the application writes a header to all of them.
     databases: 1000,
     // The node holds the pages of a commit beside its log entries.

@@ -7,7 +7,7 @@ import { Inode, MODE } from '../../volume/core/inode.ts';
 import { type Attributes, type FolderChange, ROOT } from '../../volume/core/protocol.ts';
 import { isZero, statedBytes, unstoredHeaderOf } from '../../volume/core/sqlite-format.ts';
 import type { Change } from '../catalog/ask.ts';
-import { bytesOfName, FOLDER_FORMAT, FOLDER_TABLES } from './folder-schema.ts';
+import { bytesOfName, FOLDER_TABLES, PLAIN_FOLDER_FORMAT } from './folder-schema.ts';
 import { volumeLimits } from './limits.ts';
 import type { LocalFolder, SourceEntry } from './local-folder.ts';
 import type { VolumeStore } from './store.ts';
@@ -63,7 +63,7 @@ export class MoveIn {
     await this.#store.folder.change([
       ...FOLDER_TABLES,
       ['DELETE FROM volume'],
-      ['INSERT INTO volume VALUES (?, NULL, ?)', BigInt(FOLDER_FORMAT), fingerprint],
+      ['INSERT INTO volume VALUES (?, NULL, ?)', BigInt(PLAIN_FOLDER_FORMAT), fingerprint],
       ['DELETE FROM entry'],
       ['UPDATE inode SET links = 0'],
     ]);

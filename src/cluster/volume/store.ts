@@ -1,6 +1,7 @@
 import { unreachable } from '../../base/pure/assert.ts';
 import type { Timer } from '../../base/pure/clock.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
+import { FORMAT_OF } from '../../database/state/entry.ts';
 import { deposed } from '../../database/state/failure.ts';
 import { pageAt } from '../../volume/core/page-set.ts';
 import type {
@@ -30,6 +31,7 @@ import { Shipper } from './shipper.ts';
 export interface StoreOptions {
   readonly name: string;
   readonly term: Term;
+  readonly hostNames: VolumeStart['hostNames'];
   readonly onNotice: (notice: Notice) => void;
 }
 
@@ -66,6 +68,7 @@ export class VolumeStore {
   readonly #table: FolderTable;
   readonly #positions: Positions;
   readonly #shipper: Shipper<Shipment>;
+  readonly #hostNames: StoreOptions['hostNames'];
   readonly #onNotice: StoreOptions['onNotice'];
   /** The parts of the commit whose last part has not arrived. */
   readonly #commit: Uint8Array[] = [];
@@ -79,10 +82,11 @@ export class VolumeStore {
   #hasCore = false;
 
   /** The folder's database must exist. */
-  constructor(parts: VolumeParts, { name, term, onNotice }: StoreOptions) {
+  constructor(parts: VolumeParts, { name, term, hostNames, onNotice }: StoreOptions) {
     this.name = name;
     this.ended = this.#ending.signal;
     this.#parts = { ...parts, term, signal: this.ended };
+    this.#hostNames = hostNames;
     this.#onNotice = onNotice;
     this.folder = new VolumeGroup(
       this.#parts,
@@ -113,6 +117,7 @@ export class VolumeStore {
     this.#hasCore = true;
     return {
       ...(await this.#table.summary()),
+      hostNames: this.#hostNames,
       limits: volumeLimits(),
       tokenPrefix: this.newToken(),
     };
@@ -231,6 +236,8 @@ export class VolumeStore {
     switch (question.kind) {
       case 'list':
         return await this.#table.list(question);
+      case 'takes xattrs':
+        return this.#parts.agent.catalog.format >= FORMAT_OF.xattrs;
       case 'page count':
         return await this.databases.pageCountOf(question.token);
       case 'bytes':

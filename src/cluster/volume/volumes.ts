@@ -119,6 +119,7 @@ export class Volumes {
         const store = new VolumeStore(this.#parts, {
           name,
           term,
+          hostNames: null,
           onNotice: (notice) => onNotice(folder, notice),
         });
         stores.push(store);

@@ -42,7 +42,7 @@ export const ENTRY_FORMAT = 3;
  * What this release announces as `Hello.entryFormat`. It is raised by every release that stores
  * something which the one before would misread: 3 is release 0.3, 4 is release 0.4, and so on.
  */
-export const RELEASE_FORMAT = 5;
+export const RELEASE_FORMAT = 6;
 
 /** The `RELEASE_FORMAT` that all members need before a feature is used. */
 export const FORMAT_OF = {
@@ -53,6 +53,7 @@ export const FORMAT_OF = {
   orders: 5,
   past: 5,
   usage: 5,
+  xattrs: 6,
 } as const;
 
 /** The newest format of release 0.2. It has optional fields, but no header. */

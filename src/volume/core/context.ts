@@ -1,3 +1,4 @@
+import type { HostNameCheck } from './host-names.ts';
 import type { Outbox } from './outbox.ts';
 import type { VolumePorts } from './ports.ts';
 import type { DatabaseToken, Usage, VolumeLimits } from './protocol.ts';
@@ -5,6 +6,7 @@ import type { DatabaseToken, Usage, VolumeLimits } from './protocol.ts';
 /** What the parts of one volume share. */
 export interface VolumeContext extends VolumePorts {
   readonly outbox: Outbox;
+  readonly hostNames: HostNameCheck;
   readonly limits: VolumeLimits;
   /** What the store holds. */
   readonly usage: { -readonly [K in keyof Usage]: number };

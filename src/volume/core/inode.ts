@@ -1,5 +1,6 @@
 import { must } from '../../base/pure/assert.ts';
 import { type DatabaseLink, type InodeNumber, ROOT, type StoredInode } from './protocol.ts';
+import { NO_XATTRS, type Xattrs } from './xattrs.ts';
 
 /** The bits of a mode, as in inode(7). */
 export const MODE = {
@@ -8,6 +9,7 @@ export const MODE = {
   file: 0o100_000,
   symlink: 0o120_000,
   permissions: 0o7777,
+  setUser: 0o4000,
   setGroup: 0o2000,
 } as const;
 
@@ -30,11 +32,14 @@ export type Errno =
   | 'EINVAL'
   | 'EIO'
   | 'ENAMETOOLONG'
+  | 'ENODATA'
   | 'ENOENT'
   | 'ENOSPC'
   | 'ENOSYS'
   | 'ENOTEMPTY'
-  | 'EOPNOTSUPP';
+  | 'EOPNOTSUPP'
+  | 'ERANGE'
+  | 'EXDEV';
 
 /** Refuses a file call, which has changed nothing that a program can see. */
 export class FileError extends Error {
@@ -61,6 +66,8 @@ export class Inode implements StoredInode {
   ctimeNs: bigint;
   database: DatabaseLink | null;
   home: Home;
+  /** They are no part of `snapshot`, so that a write does not send them. */
+  xattrs: Xattrs = NO_XATTRS;
   /** The name under which it was last found. Only a stored file can have others. */
   slot: Slot | null = null;
   /** The entries of a directory, once they are loaded. */

@@ -28,7 +28,9 @@ export class Names {
       slot.parent.home !== 'store' || this.#isExcluded(pathOf(slot), type === MODE.directory);
     const usual = isLocal ? 'excluded' : 'store';
     const make = (home: Home | null): Inode => this.#tree.create(slot, given, home ?? usual);
-    return type === MODE.file ? yield* this.#sqlite.create(slot, make) : make(null);
+    const inode = type === MODE.file ? yield* this.#sqlite.create(slot, make) : make(null);
+    yield* this.#checkHostName(inode);
+    return inode;
   }
 
   *link(inode: Inode, to: Slot): Steps {
@@ -38,6 +40,7 @@ export class Names {
     yield* this.#tree.publish(inode);
     yield* this.#tree.publish(to.parent);
     this.#tree.link(to, inode);
+    yield* this.#checkHostName(inode);
     this.#context.outbox.mustWait = true;
   }
 
@@ -75,6 +78,7 @@ export class Names {
     this.#context.excluded?.move(pathOf(from), pathOf(to));
     this.#tree.unlink(from, inode);
     this.#arrive(to, inode);
+    yield* this.#checkHostName(inode);
     if (replacesDatabase) yield* this.#sqlite.onReplaced(to);
   }
 
@@ -130,6 +134,12 @@ export class Names {
   *#checkFree(slot: Slot): Steps {
     if (slot.parent.links === 0) throw new FileError('ENOENT');
     if ((yield* this.#tree.find(slot)) !== null) throw new FileError('EEXIST');
+  }
+
+  *#checkHostName(inode: Inode): Steps {
+    const { hostNames, outbox } = this.#context;
+    if (inode.home === 'store' && hostNames.shouldReport(inode.ownSlot.name, inode.target))
+      yield* outbox.notice(inode, 'host name');
   }
 
   *#checkEmpty(inode: Inode): Steps {

@@ -1,5 +1,6 @@
 /** What a volume's core needs of its machine. All calls are synchronous. */
 
+import type { FileAccess } from './acl.ts';
 import type { Attributes, InodeNumber } from './protocol.ts';
 
 /** One local file for each inode that needs it. None is synced, or read in a later term. */
@@ -25,12 +26,14 @@ export interface ByteRange {
 export interface ExcludedFiles {
   /** Whether a pattern matches the path, or one of its directories. */
   matches(path: string): boolean;
-  list(directory: string): ReadonlyMap<string, Omit<Attributes, 'ino'>>;
+  list(directory: string): ReadonlyMap<string, Omit<Attributes, 'ino'> & FileAccess>;
   /** Makes the regular file at `path` the scratch file of an inode. */
   adopt(path: string, ino: InodeNumber): void;
   /** Puts a new inode at `path`. A regular file shares its content with its scratch file. */
-  create(path: string, attributes: Attributes): void;
-  update(path: string, attributes: Attributes): void;
+  create(path: string, attributes: Attributes & FileAccess): void;
+  /** Makes a directory unless it exists, and gives it these attributes. */
+  mirror(path: string, attributes: Attributes & FileAccess): void;
+  update(path: string, attributes: Attributes & FileAccess): void;
   move(from: string, to: string): void;
   /** Removes whatever is at `path`, if anything. */
   remove(path: string): void;

@@ -3,6 +3,9 @@
  * survives a failure is a beginning of them. An answer includes the effect of all earlier messages.
  */
 
+import type { HostNames } from './host-names.ts';
+import type { Xattrs } from './xattrs.ts';
+
 /** The number of an inode. */
 export type InodeNumber = number;
 
@@ -50,11 +53,14 @@ export interface StoredInode extends Attributes {
 export interface StoredEntry {
   readonly name: string;
   readonly inode: StoredInode;
+  readonly xattrs: Xattrs;
 }
 
 /** A change of names, attributes or bytes. */
 export type FolderChange =
   | { readonly kind: 'inode'; readonly inode: StoredInode }
+  /** Replaces all extended attributes of an inode. */
+  | { readonly kind: 'xattrs'; readonly ino: InodeNumber; readonly xattrs: Xattrs }
   | { readonly kind: 'remove'; readonly ino: InodeNumber }
   | {
       readonly kind: 'link';
@@ -113,7 +119,7 @@ export type Message =
 /** Something about a file that its operator should know. */
 export interface Notice {
   readonly path: string;
-  readonly subject: 'kept as bytes' | 'mapped' | 'missing database' | 'repaired';
+  readonly subject: 'host name' | 'kept as bytes' | 'mapped' | 'missing database' | 'repaired';
 }
 
 /** Something that the core asks its store. */
@@ -126,6 +132,8 @@ export type Question =
       readonly position: number;
       readonly length: number;
     }
+  /** Whether all members run a release that knows extended attributes. A yes is final. */
+  | { readonly kind: 'takes xattrs' }
   | { readonly kind: 'page count'; readonly token: DatabaseToken }
   | { readonly kind: 'pages'; readonly token: DatabaseToken; readonly numbers: readonly number[] };
 
@@ -133,6 +141,7 @@ export type Question =
 export interface Answers {
   readonly list: { readonly entries: readonly StoredEntry[]; readonly hasMore: boolean };
   readonly bytes: Uint8Array;
+  readonly 'takes xattrs': boolean;
   /** Null if the cluster lacks the database. */
   readonly 'page count': number | null;
   readonly pages: Uint8Array;
@@ -152,6 +161,8 @@ export interface Usage {
   readonly bytes: number;
   readonly inodes: number;
   readonly databases: number;
+  /** The encoded extended attributes of all inodes. */
+  readonly xattrBytes: number;
 }
 
 /** The limits of a volume. */
@@ -165,6 +176,9 @@ export interface VolumeLimits extends Usage {
 /** What the core must know at the start of a term. */
 export interface VolumeStart {
   readonly root: StoredInode;
+  readonly rootXattrs: Xattrs;
+  /** Null if no name is to be reported. */
+  readonly hostNames: HostNames | null;
   readonly nextIno: InodeNumber;
   readonly usage: Usage;
   readonly limits: VolumeLimits;

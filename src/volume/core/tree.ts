@@ -1,4 +1,5 @@
 import { must } from '../../base/pure/assert.ts';
+import { type FileAccess, inheritedAccess } from './acl.ts';
 import type { Contents } from './contents.ts';
 import type { VolumeContext } from './context.ts';
 import { FileError, type Home, Inode, MODE, pathOf, type Slot } from './inode.ts';
@@ -12,12 +13,15 @@ import {
   type VolumeStart,
 } from './protocol.ts';
 import { companionOf } from './sqlite-format.ts';
+import { NO_XATTRS, xattrBytesOf } from './xattrs.ts';
 
 /** The longest name, as on Linux's own file systems. */
 export const NAME_BYTES_MAX = 255;
 
 /** What the creator of an inode chooses. */
-export type NewInode = Pick<Attributes, 'mode' | 'uid' | 'gid' | 'device' | 'target'>;
+export interface NewInode extends Pick<Attributes, 'mode' | 'uid' | 'gid' | 'device' | 'target'> {
+  readonly umask: number;
+}
 
 /**
  * The inodes and their names. A directory is loaded at its first use, and then stays in memory. The
@@ -29,10 +33,15 @@ export class Tree {
   readonly #inodes = new Map<InodeNumber, Inode>();
   #nextIno: InodeNumber;
 
-  constructor(context: VolumeContext, contents: Contents, { root, nextIno }: VolumeStart) {
+  constructor(
+    context: VolumeContext,
+    contents: Contents,
+    { root, rootXattrs, nextIno }: VolumeStart,
+  ) {
     this.#context = context;
     this.#contents = contents;
     this.#inodes.set(ROOT, new Inode(root, 'store'));
+    this.get(ROOT).xattrs = rootXattrs;
     this.#nextIno = nextIno;
   }
 
@@ -61,18 +70,21 @@ export class Tree {
   /** Makes an inode at a free name. @throws {FileError} `ENOSPC` */
   create(slot: Slot, given: NewInode, home: Home): Inode {
     const { usage, limits, nowNs, excluded, scratch } = this.#context;
-    const isFull = usage.inodes >= limits.inodes || scratch.freeBytes() <= 0;
+    const access = inheritedAccess(slot.parent.xattrs, given);
+    const lacksAclRoom =
+      xattrBytesOf(access.xattrs) > Math.max(0, limits.xattrBytes - usage.xattrBytes);
+    const isFull = usage.inodes >= limits.inodes || lacksAclRoom || scratch.freeBytes() <= 0;
     if (home === 'store' && isFull) throw new FileError('ENOSPC');
     const now = nowNs();
     const times = { atimeNs: now, mtimeNs: now, ctimeNs: now };
     const size = given.target?.length ?? 0;
-    const inode = this.#add({ ...given, ...times, size, links: 0 }, home);
+    const inode = this.#add({ ...given, ...access, ...times, size, links: 0 }, home);
     if ((slot.parent.mode & MODE.setGroup) !== 0) {
       inode.gid = slot.parent.gid;
       if (inode.isDirectory) inode.mode |= MODE.setGroup;
     }
     if (inode.isDirectory) inode.entries = new Map();
-    if (home === 'store') this.#count(inode);
+    if (home === 'store') this.#admit(inode);
     if (home === 'excluded') excluded?.create(pathOf(slot), inode);
     else excluded?.remove(pathOf(slot));
     this.link(slot, inode);
@@ -113,6 +125,9 @@ export class Tree {
   *publish(inode: Inode): Steps {
     if (inode.home === 'store') return;
     yield* this.publish(inode.ownSlot.parent);
+    // `mv` answers this error with a copy, and names the attributes that the copy lacks.
+    if (inode.xattrs.size > 0 && !(yield* ask({ kind: 'takes xattrs' })))
+      throw new FileError('EXDEV');
     if (inode.isDirectory) yield* this.entries(inode);
     if (inode.isFile) {
       // The next term deletes an inode without links, so a failure leaves nothing behind.
@@ -123,7 +138,7 @@ export class Tree {
     }
     if (inode.home === 'excluded' && !inode.isDirectory) this.#context.excluded?.remove(inode.path);
     inode.home = 'store';
-    this.#count(inode);
+    this.#admit(inode);
     this.#storeName(inode);
   }
 
@@ -135,9 +150,13 @@ export class Tree {
     this.#unstore(inode);
   }
 
-  #count({ size }: Inode): void {
-    this.#context.usage.inodes++;
-    this.#context.usage.bytes += size;
+  /** Counts an inode that is new in the store, and sends its extended attributes. */
+  #admit({ ino, size, xattrs }: Inode): void {
+    const { usage, outbox } = this.#context;
+    usage.inodes++;
+    usage.bytes += size;
+    usage.xattrBytes += xattrBytesOf(xattrs);
+    if (xattrs.size > 0) outbox.add({ kind: 'xattrs', ino, xattrs });
   }
 
   #storeName(inode: Inode): void {
@@ -151,7 +170,10 @@ export class Tree {
 
   #unstore(inode: Inode): void {
     this.#contents.discard(inode);
+    if (inode.xattrs.size > 0)
+      this.#context.outbox.add({ kind: 'xattrs', ino: inode.ino, xattrs: NO_XATTRS });
     this.#context.outbox.add({ kind: 'remove', ino: inode.ino });
+    this.#context.usage.xattrBytes -= xattrBytesOf(inode.xattrs);
     this.#context.usage.inodes--;
     inode.home = 'scratch';
   }
@@ -161,8 +183,9 @@ export class Tree {
     parent.touch(inode.ctimeNs);
   }
 
-  #add(attributes: Omit<Attributes, 'ino'>, home: Home): Inode {
+  #add(attributes: Omit<Attributes, 'ino'> & FileAccess, home: Home): Inode {
     const inode = new Inode({ ...attributes, ino: this.#nextIno++, database: null }, home);
+    inode.xattrs = attributes.xattrs;
     this.#inodes.set(inode.ino, inode);
     return inode;
   }
@@ -170,9 +193,10 @@ export class Tree {
   *#loadStored(parent: Inode): Steps {
     for (let after = ''; ;) {
       const { entries, hasMore } = yield* ask({ kind: 'list', ino: parent.ino, after });
-      for (const { name, inode: stored } of entries) {
+      for (const { name, inode: stored, xattrs } of entries) {
         // An inode that is in memory under another name may have changed.
         const inode = this.#inodes.get(stored.ino) ?? new Inode(stored, 'store');
+        if (!this.#inodes.has(inode.ino)) inode.xattrs = xattrs;
         inode.slot ??= { parent, name };
         this.#inodes.set(inode.ino, inode);
         entriesOf(parent).set(name, inode);
@@ -184,6 +208,9 @@ export class Tree {
 
   /** Adds what earlier terms have left on this machine. A stored inode prevails. */
   #loadExcluded(parent: Inode, excluded: ExcludedFiles): void {
+    // Another machine may remove a stored directory that has local files here, and so stays here.
+    if (parent.home === 'store' && isExcluded(excluded, parent.path, true))
+      excluded.mirror(parent.path, parent);
     for (const [name, attributes] of excluded.list(parent.path)) {
       const slot = { parent, name };
       const isDirectory = (attributes.mode & MODE.type) === MODE.directory;

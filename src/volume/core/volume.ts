@@ -10,8 +10,11 @@
  * call at a time, each through `run`.
  */
 
+import { accessAfter, modeWithoutSetIds, setAccess, type XattrChange } from './access-changes.ts';
+import { withMode } from './acl.ts';
 import { Contents, hasBlocks } from './contents.ts';
 import type { VolumeContext } from './context.ts';
+import { HostNameCheck } from './host-names.ts';
 import { type Errno, FileError, type Inode, MODE, type Slot } from './inode.ts';
 import { Names, type RenameMode } from './names.ts';
 import { Outbox } from './outbox.ts';
@@ -20,6 +23,7 @@ import type { Attributes, InodeNumber, Steps, VolumeStart } from './protocol.ts'
 import { FileReadAhead } from './read-ahead.ts';
 import { SqliteFiles } from './sqlite-files.ts';
 import { NAME_BYTES_MAX, type NewInode, Tree } from './tree.ts';
+import type { Xattrs } from './xattrs.ts';
 
 /** A name in a directory that the caller knows. */
 export interface EntryName {
@@ -66,6 +70,7 @@ export class Volume {
     this.#context = {
       ...ports,
       outbox: new Outbox(),
+      hostNames: new HostNameCheck(start.hostNames),
       limits: start.limits,
       usage: { ...start.usage },
       newToken: () => `${start.tokenPrefix}${tokens++}`,
@@ -115,7 +120,6 @@ export class Volume {
   }
 
   *setAttributes(ino: InodeNumber, { size, mode, ...others }: AttributeChange): Steps<Attributes> {
-    const { outbox, excluded, nowNs } = this.#context;
     const inode = this.#tree.get(ino);
     if (size !== undefined) {
       this.#contents.checkRoom(inode, size);
@@ -123,13 +127,35 @@ export class Volume {
       yield* this.#sqlite.resize(inode, size);
       if (mode === undefined && Object.keys(others).length === 0) return inode;
     }
-    if (mode !== undefined) inode.mode = (inode.mode & MODE.type) | (mode & MODE.permissions);
+    if (mode !== undefined)
+      setAccess(
+        this.#context,
+        inode,
+        withMode(inode, (inode.mode & MODE.type) | (mode & MODE.permissions)),
+      );
     Object.assign(inode, others);
-    inode.ctimeNs = nowNs();
-    if (inode.home === 'excluded' && inode.links > 0) excluded?.update(inode.path, inode);
-    outbox.save(inode);
-    outbox.mustWait ||= inode.home === 'store';
+    this.#onAttributesSet(inode);
     return inode;
+  }
+
+  xattrs(ino: InodeNumber): Xattrs {
+    return this.#tree.get(ino).xattrs;
+  }
+
+  /** Sets or removes an extended attribute. It waits as a change of the mode does. */
+  *setXattr(ino: InodeNumber, change: XattrChange): Steps {
+    const inode = this.#tree.get(ino);
+    setAccess(this.#context, inode, yield* accessAfter(this.#context, inode, change));
+    this.#onAttributesSet(inode);
+  }
+
+  /** Clears set-ID bits, as a part of a write, a truncation or a change of the owner. */
+  clearSetIds(ino: InodeNumber): void {
+    const inode = this.#tree.get(ino);
+    const mode = modeWithoutSetIds(inode.mode);
+    if (mode === inode.mode) return;
+    inode.mode = mode;
+    this.#saveAttributes(inode);
   }
 
   /** Makes an inode of any type. */
@@ -211,6 +237,18 @@ export class Volume {
       usedInodes: usage.inodes,
       freeInodes: Math.max(0, limits.inodes - usage.inodes),
     };
+  }
+
+  #onAttributesSet(inode: Inode): void {
+    this.#saveAttributes(inode);
+    this.#context.outbox.mustWait ||= inode.home === 'store';
+  }
+
+  #saveAttributes(inode: Inode): void {
+    const { outbox, excluded, nowNs } = this.#context;
+    inode.ctimeNs = nowNs();
+    if (inode.home === 'excluded' && inode.links > 0) excluded?.update(inode.path, inode);
+    outbox.save(inode);
   }
 
   #slot({ parent, name }: EntryName): Slot {

@@ -11,6 +11,7 @@ import { type Attributes, PAGE_BYTES, PIECE_BYTES, type Steps } from '../core/pr
 import { NAME_BYTES_MAX, type NewInode } from '../core/tree.ts';
 import type { AttributeChange, EntryName, Volume } from '../core/volume.ts';
 import { FuseReply, type FuseRequest, type Owner } from './messages.ts';
+import { XATTR_FEATURES, XattrCalls } from './xattr-calls.ts';
 
 /** A reply to the kernel. With `mustWait`, it is sent when a majority has all changes so far. */
 export interface Answered {
@@ -37,6 +38,10 @@ const OPCODE = {
   statfs: 17,
   release: 18,
   fsync: 20,
+  setxattr: 21,
+  getxattr: 22,
+  listxattr: 23,
+  removexattr: 24,
   flush: 25,
   init: 26,
   opendir: 27,
@@ -66,6 +71,17 @@ const SET = { mode: 1, uid: 2, gid: 4, size: 8, atime: 16, mtime: 32 } as const;
 /** By the flags of renameat2. */
 const RENAME_MODES: readonly RenameMode[] = ['replace', 'keep', 'exchange'];
 
+/** Where requests have the flag that asks to clear the set-ID bits of their file. */
+const KILL_SUIDGID: ReadonlyMap<number, { readonly at: number; readonly bit: number }> = new Map([
+  [OPCODE.setattr, { at: 0, bit: 1 << 11 }],
+  [OPCODE.open, { at: 4, bit: 1 }],
+  [OPCODE.write, { at: 20, bit: 4 }],
+]);
+
+const CREATE_IN = { mode: 4, umask: 8 } as const;
+const MKDIR_IN = { mode: 0, umask: 4 } as const;
+const MKNOD_IN = { mode: 0, umask: 8 } as const;
+
 const ACCESS_MODE = 3;
 const WRITE_FROM_CACHE = 1;
 const KEEP_SIZE = 1;
@@ -76,6 +92,7 @@ type Listing = readonly (readonly [string, Pick<Attributes, 'ino' | 'mode'>])[];
 export class FuseCalls {
   readonly #volume: Volume;
   readonly #reply: FuseReply;
+  readonly #xattrs: XattrCalls;
   /** The entries of each open directory, as they were when its reader began. */
   readonly #listings = new Map<number, Listing>();
   #lastHandle = 0;
@@ -83,6 +100,7 @@ export class FuseCalls {
   constructor(volume: Volume, soleOwner: Owner | null) {
     this.#volume = volume;
     this.#reply = new FuseReply(soleOwner);
+    this.#xattrs = new XattrCalls(volume, this.#reply, soleOwner);
   }
 
   /** Returns null if the request has no reply. */
@@ -98,6 +116,7 @@ export class FuseCalls {
     const volume = this.#volume;
     const reply = this.#reply;
     const { ino } = request;
+    if (clearsSetIds(request)) volume.clearSetIds(ino);
     switch (request.opcode) {
       case OPCODE.write:
         return yield* this.#write(request);
@@ -145,7 +164,7 @@ export class FuseCalls {
           volume.forget(request.u64(at), request.u64(at + 8));
         return null;
       case OPCODE.create:
-        reply.entry(yield* volume.create(nameIn(request, 16), newInode(request, request.u32(4))));
+        reply.entry(yield* volume.create(nameIn(request, 16), newInode(request, CREATE_IN)));
         return this.#opened(0);
       case OPCODE.mkdir:
       case OPCODE.mknod:
@@ -166,14 +185,30 @@ export class FuseCalls {
       case OPCODE.releasedir:
         return this.#listings.delete(request.u64(0));
       default:
+        return yield* this.#callOnXattrs(request);
+    }
+  }
+
+  *#callOnXattrs(request: FuseRequest): Steps {
+    switch (request.opcode) {
+      case OPCODE.getxattr:
+        return this.#xattrs.get(request);
+      case OPCODE.listxattr:
+        return this.#xattrs.list(request);
+      case OPCODE.setxattr:
+        return yield* this.#xattrs.set(request);
+      case OPCODE.removexattr:
+        return yield* this.#xattrs.remove(request);
+      default:
         throw new FileError('ENOSYS');
     }
   }
 
   #init(request: FuseRequest): void {
     const reply = this.#reply;
-    reply.u32(7).u32(31).u32(request.u32(8));
-    reply.u32(request.u32(12) & FEATURES).u32(0);
+    this.#xattrs.onInit(request.u32(12));
+    reply.u32(7).u32(33).u32(request.u32(8));
+    reply.u32(request.u32(12) & (FEATURES | XATTR_FEATURES)).u32(0);
     // The largest write, the step of times in nanoseconds, and the most pages in a request.
     reply
       .u32(PIECE_BYTES)
@@ -245,23 +280,32 @@ export function isWriteCall(request: FuseRequest): boolean {
   return request.opcode === OPCODE.write && (request.u32(20) & WRITE_FROM_CACHE) === 0;
 }
 
+/** `fallocate` has no such flag. The kernel first sends a `setattr` that sets nothing. */
+function clearsSetIds(request: FuseRequest): boolean {
+  const flag = KILL_SUIDGID.get(request.opcode);
+  if (flag === undefined) return false;
+  const flags = request.u32(flag.at);
+  if (request.opcode === OPCODE.setattr && flags === 0) return request.caller.uid !== 0;
+  return (flags & flag.bit) !== 0;
+}
+
 function nameIn(request: FuseRequest, at: number): EntryName {
   return { parent: request.ino, name: request.text(at) };
 }
 
-function newInode({ caller }: FuseRequest, mode: number): NewInode {
-  return { ...caller, mode, device: 0, target: null };
+function newInode(request: FuseRequest, at: Pick<NewInode, 'mode' | 'umask'>): NewInode {
+  const mode = request.u32(at.mode) | (request.opcode === OPCODE.mkdir ? MODE.directory : 0);
+  return { ...request.caller, mode, umask: request.u32(at.umask), device: 0, target: null };
 }
 
 /** Reads the arguments of `mkdir`, `mknod` or `symlink`. */
 function madeBy(request: FuseRequest): [EntryName, NewInode] {
-  if (request.opcode === OPCODE.mkdir)
-    return [nameIn(request, 8), newInode(request, MODE.directory | request.u32(0))];
+  if (request.opcode === OPCODE.mkdir) return [nameIn(request, 8), newInode(request, MKDIR_IN)];
   if (request.opcode === OPCODE.mknod)
-    return [nameIn(request, 16), { ...newInode(request, request.u32(0)), device: request.u32(4) }];
+    return [nameIn(request, 16), { ...newInode(request, MKNOD_IN), device: request.u32(4) }];
   const name = nameIn(request, 0);
   const target = request.text(name.name.length + 1);
-  return [name, { ...newInode(request, MODE.symlink | 0o777), target }];
+  return [name, { ...request.caller, mode: MODE.symlink | 0o777, umask: 0, device: 0, target }];
 }
 
 function changeIn(request: FuseRequest): AttributeChange {

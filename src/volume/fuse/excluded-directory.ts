@@ -1,11 +1,13 @@
 import fs from 'node:fs';
 import { posix } from 'node:path';
 
+import { type FileAccess, modeWithoutAcls } from '../core/acl.ts';
 import { MODE } from '../core/inode.ts';
 import type { ExcludedFiles } from '../core/ports.ts';
 import type { Attributes, InodeNumber } from '../core/protocol.ts';
 import type { MountedVolume } from './channel.ts';
 import { applyAttributes, attributesAt, pathUnder } from './disk-files.ts';
+import { ExcludedXattrs } from './excluded-xattrs.ts';
 import type { ScratchFiles } from './scratch-files.ts';
 
 /** PATH_MAX of Linux. */
@@ -38,26 +40,28 @@ export class ExcludedDirectory implements ExcludedFiles {
   readonly matches: ExcludedFiles['matches'];
   readonly #root: string;
   readonly #scratch: ScratchFiles;
+  readonly #xattrs: ExcludedXattrs;
 
   constructor({ local, excluded }: MountedVolume, scratch: ScratchFiles) {
     this.matches = matcherOf(excluded);
     this.#root = local;
     this.#scratch = scratch;
+    this.#xattrs = new ExcludedXattrs(local);
   }
 
-  list(directory: string): ReadonlyMap<string, Attributes> {
+  list(directory: string): ReadonlyMap<string, Attributes & FileAccess> {
     if (this.#find(directory)?.isDirectory() !== true) return new Map();
     const names = fs
       .readdirSync(this.#at(directory), 'latin1')
       .filter((name) => this.#fits(`${directory}/${name}`));
-    return new Map(names.map((name) => [name, attributesAt(this.#at(`${directory}/${name}`))]));
+    return new Map(names.map((name) => [name, this.#read(posix.join(directory, name))]));
   }
 
   adopt(path: string, ino: InodeNumber): void {
     fs.linkSync(this.#at(path), this.#scratch.keepOnDisk(ino));
   }
 
-  create(path: string, attributes: Attributes): void {
+  create(path: string, attributes: Attributes & FileAccess): void {
     const { ino, mode, target } = attributes;
     if (!this.#fits(path)) return;
     this.remove(path);
@@ -72,8 +76,15 @@ export class ExcludedDirectory implements ExcludedFiles {
     this.update(path, attributes);
   }
 
-  update(path: string, attributes: Attributes): void {
-    if (this.#find(path) !== undefined) applyAttributes(this.#at(path), attributes);
+  mirror(path: string, attributes: Attributes & FileAccess): void {
+    if (this.#find(path) === undefined) this.create(path, attributes);
+    else this.update(path, attributes);
+  }
+
+  update(path: string, attributes: Attributes & FileAccess): void {
+    if (this.#find(path) === undefined) return;
+    applyAttributes(this.#at(path), { ...attributes, mode: modeWithoutAcls(attributes) });
+    this.#xattrs.set(path, attributes);
   }
 
   move(from: string, to: string): void {
@@ -82,12 +93,20 @@ export class ExcludedDirectory implements ExcludedFiles {
     if (this.#find(from) === undefined) return;
     fs.mkdirSync(this.#at(posix.dirname(to)), { recursive: true });
     fs.renameSync(this.#at(from), this.#at(to));
+    this.#xattrs.move(from, to);
   }
 
   remove(path: string): void {
     const found = this.#find(path);
-    if (found?.isDirectory() === true) fs.rmSync(this.#at(path), { recursive: true });
-    else if (found !== undefined) fs.unlinkSync(this.#at(path));
+    if (found === undefined) return;
+    this.#xattrs.remove(path);
+    if (found.isDirectory()) fs.rmSync(this.#at(path), { recursive: true });
+    else fs.unlinkSync(this.#at(path));
+  }
+
+  #read(path: string): Attributes & FileAccess {
+    const attributes = attributesAt(this.#at(path));
+    return { ...attributes, ...this.#xattrs.get(path, attributes.mode) };
   }
 
   #find(path: string): fs.Stats | undefined {

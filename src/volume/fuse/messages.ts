@@ -1,4 +1,4 @@
-/** The layout of FUSE's requests and replies, version 7.31; see fuse(4) and linux/fuse.h. */
+/** The layout of FUSE's requests and replies, version 7.33; see fuse(4) and linux/fuse.h. */
 
 import { constants } from 'node:os';
 

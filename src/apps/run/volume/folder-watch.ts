@@ -57,6 +57,9 @@ const MISSING = {
 };
 
 const WARNINGS = {
+  'host name':
+    "A name in a volume contains this machine's host name, so the application may not find or " +
+    'accept it on another machine. Give all nodes the same --hostname',
   'kept as bytes':
     'A SQLite file is replicated as bytes, which is slower, and SQL from outside cannot read it. ' +
     'A database needs a journal or a WAL, plain pages of 4096 bytes, and UTF-8',
