@@ -135,6 +135,10 @@ class ServerEnd implements Endpoint {
     this.#close('reset');
   }
 
+  resetAfterWrites(): void {
+    this.reset();
+  }
+
   #deliver(): void {
     while (this.#events !== null && !this.#isPaused && this.#read < this.#sent.length) {
       const { text } = this.#sent[this.#read++] as SentAnswers[number];

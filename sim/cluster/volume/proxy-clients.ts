@@ -110,5 +110,6 @@ function clientEnd(receive: (text: string | null) => void): Endpoint {
     pause: () => {},
     resume: () => {},
     reset: () => close('reset'),
+    resetAfterWrites: () => close('reset'),
   };
 }

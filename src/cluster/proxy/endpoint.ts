@@ -1,4 +1,4 @@
-/** The events of an endpoint. Only `start`, `resume`, `end` and `reset` can cause one at once. */
+/** The events of an endpoint. Only `start`, `resume`, `end` and resets can cause one at once. */
 export interface EndpointEvents {
   /** The bytes never change afterwards. */
   onData(bytes: Uint8Array): void;
@@ -24,6 +24,8 @@ export interface Endpoint {
   resume(): void;
   /** Closes at once, and so that the other side sees an error. */
   reset(): void;
+  /** Like `reset`, but first lets the other side read all that was written. */
+  resetAfterWrites(): void;
 }
 
 /** How much of one direction of a connection may wait at the gate, or be between two nodes. */

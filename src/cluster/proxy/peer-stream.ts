@@ -22,7 +22,7 @@ export class PeerStream implements Endpoint {
   #events: EndpointEvents | null = null;
   #closed: 'finished' | 'reset' | null = null;
   readonly #outgoing = {
-    items: [] as (Uint8Array | 'end')[],
+    items: [] as (Uint8Array | 'end' | 'reset')[],
     sequence: 0,
     credit: WINDOW_BYTES,
     /** The cost of the data in the link's queue. */
@@ -37,6 +37,8 @@ export class PeerStream implements Endpoint {
     /** The cost of the data that was passed on since the last renewal of the window. */
     consumed: 0,
     isPaused: true,
+    /** Whether a reset follows the items. They are then delivered without a pause. */
+    isReset: false,
     hasEnded: false,
   };
 
@@ -84,6 +86,11 @@ export class PeerStream implements Endpoint {
     this.onLost(reason);
   }
 
+  resetAfterWrites(): void {
+    this.#outgoing.items.push('reset');
+    this.#flush();
+  }
+
   /** Sends a step at once, whatever the window is. */
   send(step: StreamStep, onSent: (() => void) | null = null): void {
     if (this.#closed !== null) return;
@@ -93,7 +100,7 @@ export class PeerStream implements Endpoint {
 
   onNote({ sequence, step }: StreamNote): void {
     const incoming = this.#incoming;
-    if (step.kind === 'reset') this.onLost(step.reason);
+    if (step.kind === 'reset') this.#onReset(step.reason);
     else if (sequence !== incoming.sequence++) this.reset('a packet between the nodes was lost');
     else if (step.kind === 'opened') this.#opened.resolve(null);
     else if (step.kind === 'data') this.#onData(step.bytes);
@@ -118,10 +125,14 @@ export class PeerStream implements Endpoint {
 
   #flush(): void {
     const outgoing = this.#outgoing;
-    while (this.#hasRoom || outgoing.items[0] === 'end') {
+    while (this.#hasRoom || typeof outgoing.items[0] === 'string') {
       const item = outgoing.items.shift();
       if (item === undefined) return;
-      if (item === 'end') return this.send({ kind: 'end' }, () => this.#onEnded(outgoing));
+      if (item === 'reset') return this.reset();
+      if (item === 'end') {
+        this.send({ kind: 'end' }, () => this.#onEnded(outgoing));
+        continue;
+      }
       const cost = costOf(item);
       outgoing.credit -= cost;
       outgoing.queued += cost;
@@ -139,6 +150,12 @@ export class PeerStream implements Endpoint {
     this.#events?.onDrain();
   }
 
+  #onReset(reason: string): void {
+    if (this.#incoming.items.length === 0) return this.onLost(reason);
+    this.#incoming.isReset = true;
+    if (this.#events !== null) this.#deliver();
+  }
+
   #onData(bytes: Uint8Array): void {
     const incoming = this.#incoming;
     if (incoming.credit <= 0) return this.reset('the other node has exceeded its window');
@@ -150,16 +167,18 @@ export class PeerStream implements Endpoint {
 
   #deliver(): void {
     const incoming = this.#incoming;
-    while (!incoming.isPaused && this.#closed === null) {
+    while ((!incoming.isPaused || incoming.isReset) && this.#closed === null) {
       const item = incoming.items.shift();
       if (item === undefined) break;
       if (item === 'end') {
         this.#events?.onEnd();
+        if (incoming.isReset) break;
         return this.#onEnded(incoming);
       }
       incoming.consumed += costOf(item);
       this.#events?.onData(item);
     }
+    if (incoming.isReset) return this.#close('reset');
     if (incoming.consumed < WINDOW_BYTES / 4) return;
     this.send({ kind: 'credit', cost: incoming.consumed });
     incoming.credit += incoming.consumed;

@@ -3,6 +3,7 @@
  *
  * - Each direction keeps its order, ends by itself, and reads no faster than its receiver does.
  * - A failure arrives as a reset, and never as an orderly end.
+ * - The reset of the application follows all that it has sent, such as the refusal of an upload.
  * - Nothing of the application passes before its gate allows it, not even its end.
  */
 
@@ -43,7 +44,10 @@ export async function splice(options: SpliceOptions): Promise<void> {
         onEnd: () => from.take('end'),
         onDrain: () => to.onDrain(),
         onClose: (how) => {
-          if (how === 'reset') from.take('reset');
+          if (how === 'reset' && side === 'client') application.reset();
+          else if (how === 'reset') from.take('reset');
+          // A closed endpoint takes any number of bytes.
+          to.onDrain();
           resolve();
         },
       });
@@ -112,7 +116,7 @@ class Direction {
   #pass(item: Item): void {
     const { sink } = this.#parts;
     if (item === 'end') sink.end();
-    else if (item === 'reset') sink.reset();
+    else if (item === 'reset') sink.resetAfterWrites();
     else if (!sink.write(item)) this.#isSinkFull = true;
   }
 

@@ -65,9 +65,21 @@ function routeList(): ValueType<readonly ProxyRoute[]> {
         throw new ValueError(`${target} is the proxy itself. Give the application another port`);
     if (new Set(routes.map(({ listen }) => listen)).size < routes.length)
       throw new ValueError('each address to listen on can have only one target');
+    for (const { listen } of routes) {
+      const wider = routes.find((other) => includes(other.listen, listen));
+      if (wider !== undefined)
+        throw new ValueError(`${wider.listen} includes ${listen}. Give one of them another port`);
+    }
     return routes;
   };
   return { ...list, parse };
+}
+
+/** Whether `wide` is a wildcard, and `listen` another address of its IP version and port. */
+function includes(wide: Address, listen: Address): boolean {
+  if (wide === listen || !isWildcard(wide)) return false;
+  const isSameVersion = wide.startsWith('[') === listen.startsWith('[');
+  return isSameVersion && parseAddress(wide)?.port === parseAddress(listen)?.port;
 }
 
 function routeOf(text: string): ProxyRoute {

@@ -30,6 +30,7 @@ test('run refuses a proxy or a gate that cannot work, and says why', async () =>
     [{ proxy: `${listen}=127.0.0.1:3`, gate: 'true' }, /only with --volume/],
     [{ volume: 'data', gate: 'true' }, /--gate needs --proxy/],
     [{ volume: 'data', gate: 'true', proxyNoHold: 'true' }, /nothing waits for a majority/],
+    [{ proxy: '[::1]:9=127.0.0.1:3,[::]:9=127.0.0.1:4' }, /:9 includes \[::1\]:9/],
     [{ proxyNoHold: 'true' }, /--proxy-no-hold needs --proxy/],
     [{ proxyProtocol: 'true' }, /--proxy-protocol needs --proxy/],
   ];

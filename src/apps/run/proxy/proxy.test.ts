@@ -1,11 +1,19 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import {
+  type AddressInfo,
+  connect,
+  createServer,
+  type ListenOptions,
+  Server,
+  type Socket,
+} from 'node:net';
 import { test, type TestContext } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 
 import { SYSTEM_CLOCK as clock, SystemRandom } from '../../../base/system/system.ts';
+import { WINDOW_BYTES } from '../../../cluster/proxy/endpoint.ts';
 import { ApplicationProxy, type ProxySettings } from '../../../cluster/proxy/proxy.ts';
 import { Calls } from '../../../replication/peer/calls.ts';
 import { channelOf } from '../../../replication/peer/codec.ts';
@@ -154,6 +162,29 @@ for (const at of NODES) {
     await allClosed();
   });
 
+  test(`the answer to a refused upload arrives, through the ${at} node`, async (t) => {
+    const { pair, state, active, allClosed } = await setUp(t);
+    // After a full window, the rest of the answer is still unread when the reset arrives.
+    for (const bytes of [1, WINDOW_BYTES]) {
+      const gate = Promise.withResolvers<void>();
+      state.gate = gate.promise;
+      const { client, application } = await pair(at);
+      const before = active.counts.bytesFrom.client;
+      client.resume().write(Buffer.alloc(32 * MIB));
+      await settled(() => active.counts.bytesFrom.client - before);
+      const answered = active.counts.bytesFrom.application;
+      application.write(Buffer.alloc(bytes));
+      await settled(() => active.counts.bytesFrom.application - answered);
+      application.setNoDelay().write('refused', () => application.resetAndDestroy());
+      await once(application, 'close');
+      await delay(20);
+      gate.resolve();
+      await until(() => client.destroyed);
+      assert.equal(client.bytesRead, bytes + 'refused'.length);
+    }
+    await allClosed();
+  });
+
   test(`the gate holds answers and their end, but no requests, at the ${at} node`, async (t) => {
     const { pair, state, active, allClosed } = await setUp(t);
     const gate = Promise.withResolvers<void>();
@@ -207,6 +238,24 @@ for (const at of NODES) {
 test('proxyHeaderOf() writes IPv6 addresses without brackets', () => {
   const ends = { client: { host: '2001:db8::1', port: 5 }, listener: { host: '::1', port: 80 } };
   assert.equal(proxyHeaderOf(ends), 'PROXY TCP6 2001:db8::1 ::1 5 80\r\n');
+});
+
+test('the proxy listens on one port for IPv4 and IPv6, with a long queue', async (t) => {
+  // The wildcards are only recorded, so that the test opens no port to the network.
+  const asked: ListenOptions[] = [];
+  t.mock.method(Server.prototype, 'listen', function (this: Server, options: ListenOptions) {
+    asked.push(options);
+    setImmediate(() => this.emit('listening'));
+    return this;
+  });
+  const listens = ['[::]:80', '0.0.0.0:80', '[::]:81'];
+  const routes = listens.map((listen) => ({ listen, target: `${HOST}:1` }));
+  await listenOnRoutes(routes, () => {}, {});
+  assert.deepEqual(
+    asked.map(({ ipv6Only }) => ipv6Only),
+    [true, false, false],
+  );
+  assert.ok(asked.every(({ backlog }) => Number(backlog) >= 4096));
 });
 
 test('a node serves only members, and only with its own targets', async (t) => {

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 
 import { shareReads } from '../../../base/net/shared-reads.ts';
+import { must } from '../../../base/pure/assert.ts';
 import type { Endpoint, EndpointEvents } from '../../../cluster/proxy/endpoint.ts';
 
 /** The options of all sockets of the proxy. Keepalive finds clients that have vanished. */
@@ -11,12 +12,22 @@ export const SOCKET_OPTIONS = {
   keepAliveInitialDelay: 60_000,
 } as const;
 
+/** How long the last bytes of a failed connection may wait for a receiver that takes none. */
+const LAST_BYTES_MS = 5000;
+
+/** A reset waits this long after the last bytes, or a client that is sending would not read them. */
+const RESET_DELAY_MS = 500;
+
 /** A TCP socket as an endpoint. The socket must be paused, and have read nothing. */
 export class SocketEndpoint implements Endpoint {
   readonly #socket: Socket;
   readonly #stallMs: number;
   #events: EndpointEvents | null = null;
   #closed: 'finished' | 'reset' | null = null;
+  /** The first error of a write. The socket is then still read to its end. */
+  #writeError: NodeJS.ErrnoException | null = null;
+  #hasReportedEnd = false;
+  #isResetting = false;
 
   /**
    * The socket is reset if it is idle for `stallMs` while it takes no bytes, or after `end`. The
@@ -25,6 +36,7 @@ export class SocketEndpoint implements Endpoint {
   constructor(socket: Socket, stallMs: number) {
     this.#socket = socket;
     this.#stallMs = stallMs;
+    divertWriteErrors(socket, (error) => this.#onWriteError(error));
     // The event `close` follows each error.
     socket.on('error', () => {});
     socket.on('close', () => {
@@ -39,7 +51,7 @@ export class SocketEndpoint implements Endpoint {
     this.#events = events;
     shareReads(socket);
     socket.on('data', (bytes: Buffer) => events.onData(bytes));
-    socket.on('end', () => this.#onEnd(events));
+    socket.on('end', () => this.#onEnd());
     socket.on('timeout', () => this.reset());
     socket.on('drain', () => {
       socket.setTimeout(0);
@@ -64,7 +76,7 @@ export class SocketEndpoint implements Endpoint {
   }
 
   resume(): void {
-    this.#socket.resume();
+    if (!this.#isResetting) this.#socket.resume();
   }
 
   reset(): void {
@@ -75,11 +87,59 @@ export class SocketEndpoint implements Endpoint {
     else socket.resetAndDestroy();
   }
 
-  /** libuv reports a reset that arrives with the last bytes as an end. An empty write shows it. */
-  #onEnd(events: EndpointEvents): void {
-    if (!this.#socket.writable || this.#socket.writableLength > 0) return events.onEnd();
-    this.#socket.write('', (error) => {
-      if (!error) events.onEnd();
-    });
+  resetAfterWrites(): void {
+    const socket = this.#socket;
+    if (socket.destroyed || socket.bytesWritten === 0) return this.reset();
+    // The client must not take its further bytes for delivered.
+    this.#isResetting = true;
+    socket.pause();
+    const onWritten = (): void => this.#resetAfter(RESET_DELAY_MS);
+    if (socket.writableLength === 0) return onWritten();
+    this.#resetAfter(LAST_BYTES_MS);
+    if (socket.writableEnded) socket.once('finish', onWritten);
+    else socket.write('', onWritten);
   }
+
+  #resetAfter(ms: number): void {
+    setTimeout(() => this.reset(), ms).unref();
+  }
+
+  #onWriteError(error: NodeJS.ErrnoException): void {
+    if (this.#socket.destroyed) return;
+    this.#writeError = error;
+    if (this.#socket.readableEnded) this.#reportEnd();
+    else this.#resetAfter(LAST_BYTES_MS);
+  }
+
+  /** libuv reports a reset that arrives with the last bytes as an end. Only a write shows it. */
+  #onEnd(): void {
+    const socket = this.#socket;
+    if (socket.writableLength > 0) setImmediate(() => this.#reportEnd());
+    else if (socket.writable) socket.write('', () => this.#reportEnd());
+    else this.#reportEnd();
+  }
+
+  /** All bytes are read. Linux gives `EPIPE` only if an orderly end came before the reset. */
+  #reportEnd(): void {
+    const error = this.#writeError;
+    const isOrderly = error === null || (error.code === 'EPIPE' && process.platform === 'linux');
+    if (isOrderly && !this.#hasReportedEnd && this.#closed === null) {
+      this.#hasReportedEnd = true;
+      this.#events?.onEnd();
+    }
+    if (error !== null) this.#socket.destroy();
+  }
+}
+
+/**
+ * Node destroys a socket when a write fails, with the bytes that the kernel has received for it.
+ * After this call, such a write calls `onError` instead, and never completes.
+ */
+function divertWriteErrors(socket: Socket, onError: (error: Error) => void): void {
+  const write = socket._write.bind(socket);
+  const writev = must(socket._writev?.bind(socket), () => 'A socket has no _writev');
+  const diverted = (done: () => void) => (error?: Error | null) =>
+    error ? onError(error) : done();
+  socket._write = (chunk, encoding, done) => write(chunk, encoding, diverted(done));
+  socket._writev = (chunks, done) => writev(chunks, diverted(done));
 }

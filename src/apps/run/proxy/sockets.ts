@@ -1,7 +1,7 @@
 /** The listeners of the proxy, and its connections to the application. */
 
 import { once } from 'node:events';
-import { connect, createServer, type Server, type Socket } from 'node:net';
+import { connect, createServer, isIPv6, type Server, type Socket } from 'node:net';
 
 import { type HostPort, parseAddress } from '../../../base/pure/address.ts';
 import { must } from '../../../base/pure/assert.ts';
@@ -20,6 +20,9 @@ export interface ProxyRoute {
 
 /** A target on this machine answers at once, unless its queue of new connections is full. */
 const CONNECT_MS = 2000;
+
+/** How many new connections may wait for the node. The kernel lowers it to `somaxconn`. */
+const BACKLOG = 65_535;
 
 /** How long a client may take no bytes, or stay silent after the application has closed. */
 const STALL_MS = 300_000;
@@ -43,7 +46,12 @@ export async function listenOnRoutes(
       else accept(new SocketEndpoint(socket, STALL_MS), request);
     });
     servers.push(server);
-    await once(server.listen(hostPortOf(listen)), 'listening').catch((error: unknown) => {
+    const options = {
+      ...hostPortOf(listen),
+      backlog: BACKLOG,
+      ipv6Only: leavesIpv4(listen, routes),
+    };
+    await once(server.listen(options), 'listening').catch((error: unknown) => {
       stop();
       throw listenError('clients', listen, error);
     });
@@ -77,6 +85,13 @@ export async function connectToTarget(
 export function proxyHeaderOf({ client, listener }: Omit<ProxyRequest, 'target'>): string {
   const family = client.host.includes(':') ? 'TCP6' : 'TCP4';
   return `PROXY ${family} ${client.host} ${listener.host} ${client.port} ${listener.port}\r\n`;
+}
+
+/** `[::]` takes IPv4 clients too, unless another route has an IPv4 address on its port. */
+function leavesIpv4(listen: Address, routes: readonly ProxyRoute[]): boolean {
+  const own = hostPortOf(listen);
+  const all = routes.map((route) => hostPortOf(route.listen));
+  return isIPv6(own.host) && all.some(({ host, port }) => port === own.port && !isIPv6(host));
 }
 
 /** Returns null if the client has already gone. */
