@@ -47,11 +47,28 @@ test('checkPackages() rejects imports in src/ that are not dependencies', () => 
 
 test('checkPackages() refuses a lockfile that names a registry', () => {
   const lock = (value: string): Record<string, string> => ({
-    'package-lock.json': `{\n"resolved": "${value}" }`,
+    'package-lock.json': `{ "packages": { "a": {\n"resolved": "${value}" } } }`,
   });
   assert.match(
     findings({}, lock('https://packages.example/a.tgz')).join(),
     /^package-lock.json:2:/,
   );
   assert.deepEqual(findings({}, lock('packages/a')), []);
+});
+
+test('checkPackages() requires a pin for each package that shares a pinned one', () => {
+  const needsCore = { version: '2.0.0', dependencies: { core: '^1.0.0' } };
+  const packages = {
+    '': needsCore,
+    'node_modules/core': { version: '1.0.0' },
+    'node_modules/plugin': needsCore,
+    'node_modules/tool': { ...needsCore, dev: true },
+    'node_modules/apart': needsCore,
+    'node_modules/apart/node_modules/core': { version: '1.1.0' },
+  };
+  const files = { 'package-lock.json': JSON.stringify({ packages }) };
+  assert.deepEqual(findings({ optionalDependencies: { core: '1.0.0' } }, files), [
+    'package.json:3: core: pin plugin 2.0.0 too, which depends on it',
+  ]);
+  assert.deepEqual(findings({ dependencies: { core: '1.0.0', plugin: '2.0.0' } }, files), []);
 });

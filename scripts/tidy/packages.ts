@@ -1,11 +1,19 @@
 import { exportedSources, readManifest } from './manifest.ts';
 import { type Finding, type Repository, fileAt, isTest } from './repository.ts';
 
+/** A package in the lockfile, which lists it under its path. */
+interface LockedPackage {
+  readonly version: string;
+  readonly dev?: boolean;
+  readonly dependencies?: Readonly<Record<string, string>>;
+}
+
 /** Checks that the exports of package.json exist, and that it declares all imports of src/. */
 export function checkPackages(repository: Repository): Finding[] {
   return [
     ...checkEntries(repository),
     ...checkVersions(repository),
+    ...checkDependents(repository),
     ...checkDeclared(repository),
     ...checkLockfile(repository),
   ];
@@ -30,6 +38,27 @@ function checkVersions(repository: Repository): Finding[] {
     .map(([name, version]) =>
       inManifest(repository, name, `pin one exact version instead of ${version}`),
     );
+}
+
+/**
+ * Reports a package that shares a pinned dependency with quorlite, but is not pinned itself. Users
+ * install without the lockfile, so they get that package's newest release. If the release needs a
+ * newer version of the dependency, npm installs another copy for each such package.
+ */
+function checkDependents(repository: Repository): Finding[] {
+  const lockfile = fileAt(repository, 'package-lock.json');
+  if (lockfile === undefined) return [];
+  const { packages } = JSON.parse(lockfile.text) as { packages: Record<string, LockedPackage> };
+  const { dependencies, optionalDependencies } = readManifest(repository);
+  const pinned = { ...dependencies, ...optionalDependencies };
+  return Object.entries(packages).flatMap(([path, locked]) => {
+    const name = path.replace(/^node_modules\//, '');
+    if (path === '' || locked.dev === true || name in pinned) return [];
+    const instruction = `pin ${name} ${locked.version} too, which depends on it`;
+    return Object.keys(locked.dependencies ?? {})
+      .filter((needed) => needed in pinned && !(`${path}/node_modules/${needed}` in packages))
+      .map((needed) => inManifest(repository, needed, instruction));
+  });
 }
 
 function checkDeclared(repository: Repository): Finding[] {

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { cp, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -29,7 +29,8 @@ export async function run(cwd: string, file: string, args: readonly string[]): P
 
 /**
  * An application that has installed quorlite with the files of this checkout.
- * npm takes the dependencies from its cache, which `npm ci` has filled.
+ * The dependencies have the versions of the lockfile, so no release of another project changes a
+ * test's result. npm takes them from its cache, which `npm ci` has filled.
  */
 export class Installed implements AsyncDisposable {
   /** A temporary folder. Nothing is installed in it or above it. */
@@ -84,7 +85,19 @@ export class Installed implements AsyncDisposable {
   async #install(source: string): Promise<void> {
     await mkdir(this.application);
     await writeFile(join(this.application, 'package.json'), '{ "type": "module" }');
+    await writeFile(join(this.application, 'package-lock.json'), await lockedDependencies());
     const flags = ['--prefer-offline', '--no-audit', '--no-fund'];
     await run(this.application, 'npm', ['install', ...flags, source]);
   }
+}
+
+/** Returns a lockfile for an empty project. npm uses the packages in it that it comes to need. */
+async function lockedDependencies(): Promise<string> {
+  const text = await readFile(join(ROOT, 'package-lock.json'), 'utf8');
+  const { packages } = JSON.parse(text) as { packages: Record<string, { dev?: boolean }> };
+  const needed = Object.entries(packages).filter(([, entry]) => 'integrity' in entry && !entry.dev);
+  return JSON.stringify({
+    lockfileVersion: 3,
+    packages: { '': {}, ...Object.fromEntries(needed) },
+  });
 }

@@ -60,6 +60,11 @@ test('An installation is smaller than 60 MB, and has no Node binary', () => {
   assert.equal(existsSync(join(modules, '.bin/node')), false);
 });
 
+test('The tested installation has only package versions of the lockfile', () => {
+  const others = versionsIn(application).difference(versionsIn(ROOT));
+  assert.deepEqual([...others], [`node_modules/quorlite ${VERSION}`]);
+});
+
 test('The installed command and library run', async () => {
   const version = await run(application, process.execPath, [
     'node_modules/.bin/quorlite',
@@ -157,6 +162,14 @@ async function bundle(
     output: { file, format, codeSplitting: false },
   });
   return file;
+}
+
+/** Returns the path and the version of each package in the lockfile of a project. */
+function versionsIn(project: string): Set<string> {
+  const text = readFileSync(join(project, 'package-lock.json'), 'utf8');
+  const { packages } = JSON.parse(text) as { packages: Record<string, { version: string }> };
+  const dependencies = Object.entries(packages).filter(([path]) => path !== '');
+  return new Set(dependencies.map(([path, { version }]) => `${path} ${version}`));
 }
 
 function filesIn(folder: string): string[] {
