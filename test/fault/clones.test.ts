@@ -69,7 +69,7 @@ test('clones of all nodes exit, and production keeps exactly its own writes', as
   for (const at of staging.nodes.keys()) await logs(staging, at, IS_CLONE);
   assert.deepEqual(
     staging.exits.map(({ code }) => code),
-    [70, 70, 70],
+    [78, 78, 78],
   );
   for (const url of production.urls) assert.equal(await rowsAt(url), rows.join());
   assert.deepEqual(production.exits, []);
@@ -177,7 +177,7 @@ test('a first node that starts anew without --join exits', async () => {
   await loseFirst(cluster);
   cluster.node(0).start();
   await logs(cluster, 0, /created a second cluster.*start it with --join/);
-  assert.equal((await until('its exit', () => cluster.exits[1] ?? null)).code, 70);
+  assert.equal((await until('its exit', () => cluster.exits[1] ?? null)).code, 78);
   await prints(['doctor', 'node', '--data', cluster.node(0).spec.directory], /a second cluster/);
   await cluster.ready(1, 2);
 });

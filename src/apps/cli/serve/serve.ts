@@ -13,6 +13,7 @@ import { checkSettings, type OptionNames } from '../../../node/check.ts';
 import { NODE_DEFAULTS } from '../../../node/defaults.ts';
 import type { NodeSettings } from '../../../node/node-settings.ts';
 import { isFromFirstRelease } from '../../../node/upgrade/index.ts';
+import { IdentityError } from '../../../replication/host/identity/refusals.ts';
 import { RemovedError } from '../../../replication/host/membership/admission.ts';
 import { DEFAULT_WRITE_QUEUE } from '../../../sqlite/request/write-queue-options.ts';
 import { describeFailure, withRemedy } from '../failure.ts';
@@ -28,8 +29,8 @@ import { httpTlsOf, peerTlsOf } from './tls.ts';
 /** The exit code when the node stops without being asked to (EX_SOFTWARE in sysexits.h). */
 const STOPPED_ITSELF = 70;
 
-/** The exit code of a node that was removed. A restart does not help (EX_CONFIG). */
-const REMOVED = 78;
+/** The exit code of a node that cannot be a member. A restart does not help (EX_CONFIG). */
+const NO_MEMBER = 78;
 
 /** The flag names to use in error messages. */
 export const FLAGS: OptionNames = {
@@ -96,9 +97,10 @@ export async function runNode(
     onStarted(node);
     const reason = await accompany(node, companion ?? waitForSignal, asked);
     if (typeof reason === 'number') return reason;
+    if (reason instanceof IdentityError) return giveUp(describeFailure(reason), NO_MEMBER);
     if (!(reason instanceof RemovedError))
       return giveUp(reason === null ? 'the node stopped' : describeFailure(reason));
-    if (!settings.leavesOnStop) return giveUp(describeFailure(reason), REMOVED);
+    if (!settings.leavesOnStop) return giveUp(describeFailure(reason), NO_MEMBER);
     const removed = `Node ${node.id} was removed from the cluster`;
     if (!reason.wasAbsent) return giveUp(`${removed}. It joins as a new node at its next start`);
     settings.logger.warn?.(`${removed}. Deleting its data and joining as a new node`);

@@ -28,9 +28,12 @@ export function checking(id: NodeId): string {
   return `${PENDING}node ${id} is checking that it is not a clone`;
 }
 
+/** Stops a node whose data directory cannot be a member until an operator acts. */
+export class IdentityError extends QuorliteError {}
+
 /** Returns the error with which a clone stops. */
 export function cloneError(id: NodeId, evidence: string): QuorliteError {
-  return new QuorliteError(
+  return new IdentityError(
     'wrong-incarnation',
     `Cannot run as ${id}: this data directory is a clone, because ${evidence}. ` +
       'To make a separate cluster of it, run quorlite recover --separate. ' +
@@ -41,7 +44,7 @@ export function cloneError(id: NodeId, evidence: string): QuorliteError {
 
 /** Returns the error with which the only member of a cluster stops that is told to join another. */
 export function lonerError(id: NodeId, cluster: ClusterId | null, address: Address): QuorliteError {
-  return new QuorliteError(
+  return new IdentityError(
     'wrong-cluster',
     `Cannot join: node ${id} has run alone and belongs to cluster ${cluster}, but the node at ` +
       `${address} belongs to another. Clusters cannot be merged, so only one node can keep its ` +
@@ -51,7 +54,7 @@ export function lonerError(id: NodeId, cluster: ClusterId | null, address: Addre
 
 /** Returns the error with which a node stops that has created a cluster instead of joining one. */
 export function secondClusterError(id: NodeId, member: Address): QuorliteError {
-  return new QuorliteError(
+  return new IdentityError(
     'wrong-cluster',
     `Cannot run as ${id}: this node started without data and created a second cluster, while its ` +
       `former cluster was running at ${member}. If its disk is only not mounted, mount it. ` +
