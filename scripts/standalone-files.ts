@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 
 import { ROOT } from './root.ts';
@@ -32,7 +32,10 @@ export function standaloneFiles(): string[] {
     .flatMap((directory) => readdirSync(directory, { recursive: true, withFileTypes: true }))
     .filter((entry) => entry.isFile() && !UNUSED.test(entry.name))
     .map(({ parentPath, name }) => relative(ROOT, join(parentPath, name)).replaceAll(sep, '/'));
-  return [...new Set(['package.json', 'LICENSE', ...files])].toSorted();
+  const manual = globSync(['docs/*.md', 'docs/runbook/*.md'], { cwd: ROOT }).map((page) =>
+    page.replaceAll(sep, '/'),
+  );
+  return [...new Set(['package.json', 'LICENSE', ...manual, ...files])].toSorted();
 }
 
 /** Finds the package `name` as Node does for code in `directory`. */

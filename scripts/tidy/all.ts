@@ -4,6 +4,7 @@ import { checkComments } from './comments.ts';
 import { checkDead } from './dead.ts';
 import { checkImports } from './imports.ts';
 import { checkPackages } from './packages.ts';
+import { checkPages } from './pages.ts';
 import { checkPlaces } from './places.ts';
 import {
   type Check,
@@ -23,6 +24,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
   dead: checkDead,
   imports: checkImports,
   packages: checkPackages,
+  pages: checkPages,
   places: checkPlaces,
   sizes: checkSizes,
   words: checkWords,

@@ -9,7 +9,7 @@ import { listFiles } from '../../scripts/files.ts';
 import { ROOT } from '../../scripts/root.ts';
 
 /** In a Git worktree, `.git` is a file. A copy would make Git change the real repository. */
-const NOT_COPIED = /^(?:\.git$|test\/|sim\/|docs\/)/;
+const NOT_COPIED = /^(?:\.git$|test\/|sim\/)/;
 
 /** Variables of the test run, and of a Git hook that may have started it. */
 const NOT_INHERITED = /^(?:QUORLITE_TEST_BUILT$|NODE_TEST_CONTEXT$|GIT_)/;

@@ -75,6 +75,13 @@ test('The installed command and library run', async () => {
   assert.equal(await run(application, process.execPath, ['opens.js', 'data']), '500000\n');
 });
 
+test('The installed command prints the pages that its messages name', async () => {
+  for (const page of ['clones.md', 'runbook/QuorliteDiskFull.md']) {
+    const args = ['node_modules/.bin/quorlite', 'help', page];
+    assert.match(await run(application, process.execPath, args), /^# /);
+  }
+});
+
 test('Both drivers work under the installed command, and as imports', async () => {
   const counts = (better: string, node: string): string => `import Database from '${better}';
     import { DatabaseSync } from '${node}';

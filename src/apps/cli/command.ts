@@ -24,6 +24,10 @@ export const URL_ARGUMENT: Argument = { name: '[url]', about: 'the same as --url
 export interface CommandSpec<V> {
   readonly name: string;
   readonly summary: string;
+  /** Command lines without the word `quorlite`, printed before the options. */
+  readonly examples?: readonly string[];
+  /** The options that the help lists first, in this order. */
+  readonly common?: readonly (keyof NoInfer<V> & string)[];
   /** Additional help text, printed after the options. */
   readonly notes: string;
   /** The first positional argument; null if the command takes none. */
@@ -48,7 +52,8 @@ type Declared = Pick<CommandSpec<Record<string, unknown>>, 'options' | 'envPrefi
 
 /** Adds a command that only groups subcommands. */
 export function addGroup(program: Command, name: string, summary: string): Command {
-  return program.command(name).summary(summary).description(summary).helpCommand(false);
+  const group = program.command(name).summary(summary).description(summary);
+  return group.helpCommand('help [command]', 'Show the help of a command.');
 }
 
 /** Adds a command to the program; `onExit` receives its exit code. */
@@ -57,16 +62,16 @@ export function addCommand<V>(
   spec: CommandSpec<V>,
   onExit: (code: number) => void,
 ): void {
-  const command = program.command(spec.name).summary(spec.summary).description(spec.summary);
+  const command = program.command(spec.name).summary(spec.summary).description(describe(spec));
   SPECS.set(command, spec);
-  const hasShort = optionEntries(spec.options).some(([, { short }]) => short !== '');
-  if (hasShort) command.helpOption('-h, --help', 'show this help');
   const expected = [spec.argument, spec.second ?? null].filter((argument) => argument !== null);
   for (const { name, about } of expected) command.argument(name, about);
   if (spec.rest) command.argument(spec.rest.name, spec.rest.about).passThroughOptions();
-  for (const [name, option] of optionEntries(spec.options)) {
-    command.addOption(toFlag(name, option));
-  }
+  const { common = [] } = spec;
+  for (const name of common)
+    command.addOption(toFlag(name, { ...spec.options[name], group: 'Common options:' }));
+  for (const [name, option] of optionEntries(spec.options))
+    if (!common.some((listed) => listed === name)) command.addOption(toFlag(name, option));
   command.addHelpText(
     'after',
     () => `${spec.notes === '' ? '' : '\n'}${spec.notes}${sourcesNote(spec)}`,
@@ -83,6 +88,15 @@ export function addCommand<V>(
     const options = optionsOf(spec, command.opts());
     onExit(await spec.run(options, argument ?? null, second ?? null, command.args));
   });
+}
+
+/** Returns the text with which a help begins. */
+export function describe({
+  summary,
+  examples = [],
+}: Pick<CommandSpec<never>, 'summary' | 'examples'>): string {
+  if (examples.length === 0) return summary;
+  return [summary, '', 'Examples:', ...examples.map((line) => `  quorlite ${line}`)].join('\n');
 }
 
 /** A command that takes Go-style flags (`-name value`) and parses them itself. */
@@ -106,9 +120,12 @@ export function addGoCommand(
     .usage(spec.usage)
     .argument('[all...]', spec.about)
     .addHelpText('after', `\n${spec.notes}`)
+    // After the first word, -h may be a value.
+    .helpOption('--help', 'show this help')
     .allowUnknownOption()
     .passThroughOptions()
     .action(async (all: readonly string[]) => {
+      if (all[0] === '-h') command.help();
       onExit(await spec.run(all));
     });
   SPECS.set(command, spec);

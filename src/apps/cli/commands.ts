@@ -12,6 +12,7 @@ import { addCommand, URL_ARGUMENT } from './command.ts';
 import { addDatabaseCommands } from './database/commands.ts';
 import { addDoctorCommands } from './doctor/commands.ts';
 import { addExecCommand } from './exec/command.ts';
+import { addHelpCommands } from './help/commands.ts';
 import { addImportCommand } from './import/command.ts';
 import { addInitCommand } from './init/command.ts';
 import {
@@ -30,6 +31,22 @@ import { addMarmotCommand, addSidecarCommands } from './sidecar/commands.ts';
 import { addUserCommands } from './user/commands.ts';
 import { addVolumeCommands } from './volume/commands.ts';
 
+const COMMON_NODE_OPTIONS = [
+  'data',
+  'peer',
+  'join',
+  'bootstrapExpect',
+  'clusterSecretFile',
+  'archive',
+  'config',
+] as const;
+
+/** The options of the first of three machines. */
+const CLUSTER_EXAMPLE =
+  '--data /var/lib/quorlite \\\n' +
+  '    --peer 10.0.0.1:4002 --join 10.0.0.1:4002,10.0.0.2:4002,10.0.0.3:4002 \\\n' +
+  '    --bootstrap-expect 3 --cluster-secret-file /etc/quorlite/cluster-secret';
+
 /**
  * Adds all commands, in the order of `--help`. Each implementation is imported only when it runs,
  * to keep startup fast.
@@ -40,7 +57,9 @@ export function addCommands(program: Command, onExit: (code: number) => void): v
   addData(program.commandsGroup('Work with data:'), onExit);
   addOperations(program.commandsGroup('Operate a cluster:'), onExit);
   addBackups(program.commandsGroup('Back up and restore:'), onExit);
+  addSidecarCommands(program.commandsGroup('Where no volume can be mounted:'), onExit);
   addOtherProducts(program.commandsGroup('Command lines of other products:'), onExit);
+  addHelpCommands(program.commandsGroup('Help:'), onExit);
 }
 
 function addNodes(program: Command, onExit: (code: number) => void): void {
@@ -48,12 +67,18 @@ function addNodes(program: Command, onExit: (code: number) => void): void {
     program,
     {
       name: 'run',
-      summary: 'Run one node, and an unchanged Node application on it.',
+      summary: 'Protect an unchanged application, in any language.',
+      examples: [
+        'run --volume data --data /var/lib/quorlite -- ./server  # on one machine',
+        `run --volume data --proxy 0.0.0.0:8080=127.0.0.1:3000 ${CLUSTER_EXAMPLE} -- ./server`,
+      ],
+      common: ['volume', 'proxy', 'health', 'exclude', ...COMMON_NODE_OPTIONS],
       notes:
-        'Example: quorlite run -- node app.js\n' +
-        "The application's imports of better-sqlite3 and node:sqlite then use replicated\n" +
-        'databases. In a cluster, one node runs the command, and another starts it if that\n' +
-        'node fails. GET /active answers 200 on the node that runs it.\n',
+        'One node runs the command, and another starts it on the same files if that node fails.\n' +
+        'To try that on one computer, use quorlite dev --volume. For production, quorlite init\n' +
+        'writes the configuration. See quorlite help volumes.md.\n' +
+        "Without --volume, only the databases of Node's better-sqlite3 and node:sqlite\n" +
+        'are replicated. See quorlite help run.md.\n',
       argument: null,
       rest: { name: '<command...>', about: 'the program and its arguments' },
       options: runOptions,
@@ -67,7 +92,9 @@ function addNodes(program: Command, onExit: (code: number) => void): void {
     program,
     {
       name: 'serve',
-      summary: 'Run one node.',
+      summary: 'Run one node, as a SQL server.',
+      examples: ['serve  # on one machine', `serve ${CLUSTER_EXAMPLE}`],
+      common: ['http', 'auth', ...COMMON_NODE_OPTIONS],
       notes:
         'To create a three-node cluster, give each node its own --id and addresses. Start each\n' +
         'with --bootstrap-expect 3, and list the peer addresses of all three in --join.\n' +
@@ -79,7 +106,6 @@ function addNodes(program: Command, onExit: (code: number) => void): void {
     },
     onExit,
   );
-  addSidecarCommands(program, onExit);
   addInitCommand(program, onExit);
 }
 
@@ -121,6 +147,7 @@ function addData(program: Command, onExit: (code: number) => void): void {
     {
       name: 'shell',
       summary: 'Run SQL interactively or from a file.',
+      examples: ['shell http://10.0.0.1:4001', "shell --db shop --command 'SELECT * FROM item'"],
       notes:
         'The shell also reads scripts from stdin. At the first error in a script, it prints the\n' +
         'line number and exits with status 1. Type .help in the shell to list its commands.\n',
@@ -181,6 +208,7 @@ function addBackups(program: Command, onExit: (code: number) => void): void {
     {
       name: 'backup',
       summary: 'Save a consistent copy of a database to a file.',
+      examples: ['backup --db shop shop.db'],
       notes:
         'The file appears only when it is complete, and replaces any file of the same name.\n' +
         'Clients can keep using the database during the backup.\n',
@@ -199,6 +227,7 @@ function addBackups(program: Command, onExit: (code: number) => void): void {
     {
       name: 'load',
       summary: 'Load a SQLite file, or a file of SQL, into a database.',
+      examples: ['load --db shop --create shop.db'],
       notes:
         'A SQLite file is first uploaded in full and checked. It then replaces the database.\n' +
         'SQL, such as a dump, runs as one transaction: any error rolls all of it back.\n' +

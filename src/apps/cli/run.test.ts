@@ -101,3 +101,28 @@ test('run() prints the version', async () => {
   assert.equal(code, 0);
   assert.match(stdout, /^\d+\.\d+\.\d+\n$/);
 });
+
+test('run() takes help, -h and version in place of the long flags', async () => {
+  for (const [line, same] of [
+    ['version', '--version'],
+    ['help', '--help'],
+    ['-h', '--help'],
+    ['help run', 'run --help'],
+    ['run -h', 'run --help'],
+    ['help volume restore', 'volume restore --help'],
+    ['volume help restore', 'volume restore --help'],
+    ['marmot -h', 'marmot --help'],
+  ] as const)
+    assert.deepEqual(await runAndListen(line.split(' ')), await runAndListen(same.split(' ')));
+});
+
+test('run() prints a page of the manual, and no other file', async () => {
+  for (const topic of ['volumes', 'volumes.md.', 'docs/volumes.md', '../volumes.md#limits'])
+    assert.match((await runAndListen(['help', topic])).stdout, /^# .*volume(?![^]*<!--)/);
+  assert.match((await runAndListen(['help', 'QuorliteDiskFull'])).stdout, /^# QuorliteDiskFull/);
+  for (const topic of ['nothing', 'runbook/../../README.md', 'console.png', '']) {
+    const { code, stderr } = await runAndListen(['help', topic]);
+    assert.equal(code, 2);
+    assert.match(stderr, /no command or page .*see quorlite help --help/);
+  }
+});

@@ -4,12 +4,22 @@ import { Command, CommanderError } from 'commander';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { VERSION } from '../../base/pure/version.ts';
+import { describe } from './command.ts';
 import { addCommands } from './commands.ts';
 import { describeFailure } from './failure.ts';
 
 /** The conventional exit code for an invalid command line. */
 const USAGE = 2;
 const HELP_WIDTH = 100;
+
+const DESCRIPTION = describe({
+  summary: "Keeps SQLite databases and an application's files alive on several machines.",
+  examples: [
+    'dev --volume data -- ./server  # try a failover of your application, on a copy',
+    'run --volume data -- ./server  # protect the application, on each of your machines',
+    'dev                            # try three SQL servers',
+  ],
+});
 
 /**
  * Runs one command line. Resolves with the command's exit code, with 1 if the command throws, or
@@ -40,9 +50,9 @@ export function makeProgram(onExit: (code: number) => void): Command {
   const width = (stream: NodeJS.WriteStream): number =>
     stream.isTTY ? Math.min(stream.columns, HELP_WIDTH) : HELP_WIDTH;
   const program: Command = new Command('quorlite')
-    .description('Replicates SQLite databases across several machines.')
+    .description(DESCRIPTION)
     .version(VERSION, '--version', 'print the version')
-    .helpOption('--help', 'show this help')
+    .helpOption('-h, --help', 'show this help')
     .helpCommand(false)
     .enablePositionalOptions()
     .exitOverride()
@@ -52,7 +62,7 @@ export function makeProgram(onExit: (code: number) => void): Command {
       getErrHelpWidth: () => width(process.stderr),
       outputError: (text, write) => write(usageError(text, program)),
     })
-    .addHelpText('after', '\nTo get started, run `quorlite dev` for a local three-node cluster.');
+    .addHelpText('after', '\nFor a tutorial, run: quorlite help getting-started.md');
   addCommands(program, onExit);
   return program;
 }

@@ -22,7 +22,9 @@ test('readVersion() takes a line or a package.json, and never quotes another fil
   await assert.rejects(read('1\n'.repeat(2 ** 20)), /at most 1 MiB/);
 });
 
-test('checkInstalled() finds a missing program, script or working directory', async () => {
+test('checkInstalled() finds a missing program, script or working directory', async (t) => {
+  const original = process.cwd();
+  t.after(() => process.chdir(original));
   using folder = mkdtempDisposableSync(join(tmpdir(), 'quorlite-installed-'));
   const check = (...words: string[]): Promise<void> => checkInstalled({ words, volumes: [] });
   const work = join(folder.path, 'work');
@@ -38,5 +40,4 @@ test('checkInstalled() finds a missing program, script or working directory', as
   mkdirSync(work);
   await assert.rejects(check('sh'), /removed or replaced/);
   await check('/bin/sh');
-  process.chdir(tmpdir());
 });

@@ -98,7 +98,7 @@ async function commandsOf(project: Project, words: readonly string[]): Promise<S
   const [, commands = ''] =
     /^Usage: .*\[command\]$[^]*?^Options:\n[^]*?\n\n([^]*)/m.exec(help) ?? [];
   for (const [, name = ''] of all(/^ {2}(\w[\w-]*)/gm, commands))
-    Object.assign(surface, await commandsOf(project, [...words, name]));
+    if (name !== 'help') Object.assign(surface, await commandsOf(project, [...words, name]));
   return surface;
 }
 

@@ -5,7 +5,7 @@ import { must } from '../../../base/pure/assert.ts';
 import { type Finding, judge } from './finding.ts';
 import { samplesOf } from './observe.ts';
 
-const ADVICE = `${RENEW_ADVICE}. See docs/runbook/QuorliteCertificateExpires.md.`;
+const ADVICE = `${RENEW_ADVICE}. See quorlite help runbook/QuorliteCertificateExpires.md.`;
 
 /** Checks the credentials that a running node reports in its metrics. */
 export function judgeCredentials(metrics: string): readonly Finding[] {
@@ -27,7 +27,7 @@ export function judgeCredentials(metrics: string): readonly Finding[] {
       judge('secret', `The node accepts ${value} cluster secrets`, [
         true,
         'warning',
-        'Remove the old secret once all nodes have the new one. See docs/rotation.md.',
+        'Remove the old secret once all nodes have the new one. See quorlite help rotation.md.',
       ]),
     );
   return [...ends, ...changes];

@@ -14,8 +14,7 @@ const SYNC_MS_SLOW = 25;
 
 /** Checks that the data directory has enough free space. */
 export function judgeSpace(freeBytes: number): Finding {
-  const advice =
-    'Enlarge the volume or remove other files. A node with a full disk rejects writes.';
+  const advice = 'Enlarge the disk or remove other files. A node with a full disk rejects writes.';
   return judge(
     'space',
     `${Math.floor(freeBytes / MIB).toLocaleString('en-US')} MiB are free`,

@@ -8,7 +8,7 @@ type Describe = (subject: string) => Omit<Finding, 'check'>;
 
 const REPLACE = 'stop it, set its data directory aside, and start it with --join';
 
-const MANUAL = 'See docs/clones.md.';
+const MANUAL = 'See quorlite help clones.md.';
 
 const FINDINGS: Readonly<Record<string, Describe>> = {
   other_cluster: (address) => ({

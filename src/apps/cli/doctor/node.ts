@@ -86,7 +86,9 @@ async function checkMount({ volume }: RunOptions): Promise<readonly Finding[]> {
 function checkSecrets(options: ServeOptions): readonly Finding[] {
   const warnings: string[] = [];
   secretsOf(options, { ...silentLogger, warn: (text) => void warnings.push(text) });
-  return warnings.map((text) => judge('secret', text, [true, 'warning', 'See docs/rotation.md.']));
+  return warnings.map((text) =>
+    judge('secret', text, [true, 'warning', 'See quorlite help rotation.md.']),
+  );
 }
 
 function checkCertificates(ports: readonly CertificateFiles[]): readonly Finding[] {
@@ -125,11 +127,15 @@ function checkData({ data, id }: ServeOptions): readonly Finding[] {
         'error',
         `Use --id ${nodeId}, or set --data to another directory.`,
       ],
-      [formerCluster !== null, 'error', 'It has created a second cluster. See docs/clones.md.'],
+      [
+        formerCluster !== null,
+        'error',
+        'It has created a second cluster. See quorlite help clones.md.',
+      ],
       [
         clone !== null,
         'warning',
-        `It is a clone, and starts only at ${clone?.original}. See docs/clones.md.`,
+        `It is a clone, and starts only at ${clone?.original}. See quorlite help clones.md.`,
       ],
       [isOpen, 'warning', `All local users can read the data: run chmod 700 ${data}`],
     ),

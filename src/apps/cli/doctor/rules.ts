@@ -211,5 +211,5 @@ export function judgeEqual(
 
 /** Refers to the page of an alert. */
 export function runbook(alert: string): string {
-  return `See docs/runbook/Quorlite${alert}.md.`;
+  return `See quorlite help runbook/Quorlite${alert}.md.`;
 }

@@ -33,8 +33,8 @@ export function addExecCommand(program: Command, onExit: (code: number) => void)
     {
       name: 'exec',
       summary: "Run a migration, a shell or a job on the application's live data.",
+      examples: ['exec -- python manage.py migrate'],
       notes:
-        'Example: quorlite exec -- python manage.py migrate\n' +
         "It works on the active machine, for root and for the node's user. The exit status is\n" +
         "the command's, or 75 if the application has moved or restarted meanwhile.\n",
       argument: null,

@@ -10,12 +10,12 @@ export function addInitCommand(program: Command, onExit: (code: number) => void)
     {
       name: 'init',
       summary: 'Write the files of a secure cluster, in a folder for each machine.',
-      notes:
-        'Examples:\n' +
-        '  quorlite init 10.0.0.1 10.0.0.2 10.0.0.3\n' +
-        '  quorlite init db1 db2 db3 --volume /srv/app/data -- /srv/app/start\n' +
-        '  quorlite init --add 10.0.0.4\n' +
-        'It contacts no machine, and overwrites no file. See docs/production.md.\n',
+      examples: [
+        'init db1 db2 db3 --volume /srv/app/data -- /srv/app/start',
+        'init 10.0.0.1 10.0.0.2 10.0.0.3',
+        'init --add 10.0.0.4',
+      ],
+      notes: 'It contacts no machine, and overwrites no file. See quorlite help production.md.\n',
       argument: null,
       rest: {
         name: '[machine...]',

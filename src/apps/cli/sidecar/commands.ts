@@ -4,11 +4,12 @@ import { addCommand, addGoCommand } from '../command.ts';
 import { conflictOptions, resumeOptions, sidecarOptions } from './options.ts';
 
 const SIDECAR_NOTES =
+  'Prefer quorlite run --volume, which loses no commit and also protects other files.\n' +
   'Run a sidecar beside the application on each machine. Give it the command of the\n' +
   'application after --. Then one node runs that command, and another starts it if that\n' +
   'node fails. GET /active answers 200 on the node that runs it.\n' +
   'Without a command, every machine may write, and concurrent writes are merged.\n' +
-  'This command also accepts all options of `quorlite serve`. See docs/sidecar.md.\n';
+  'This command also accepts all options of `quorlite serve`. See quorlite help sidecar.md.\n';
 
 /** Adds `sidecar`, `sidecar-resume` and `sidecar-conflicts`. */
 export function addSidecarCommands(program: Command, onExit: (code: number) => void): void {
@@ -16,7 +17,8 @@ export function addSidecarCommands(program: Command, onExit: (code: number) => v
     program,
     {
       name: 'sidecar',
-      summary: 'Replicate the SQLite file of an unmodified application.',
+      summary: 'Replicate one SQLite file; a failover can lose the last writes.',
+      examples: ['sidecar --db app.db -- ./server'],
       notes: SIDECAR_NOTES,
       argument: null,
       rest: { name: '[command...]', about: 'the application and its arguments' },
@@ -52,7 +54,7 @@ export function addSidecarCommands(program: Command, onExit: (code: number) => v
       notes:
         'A sidecar sets aside each row or value that loses against a write of another node.\n' +
         'Each file has a list of its own. The sidecar may keep running.\n' +
-        'See docs/sidecar-all-write.md.\n',
+        'See quorlite help sidecar-all-write.md.\n',
       argument: null,
       options: conflictOptions,
       envPrefix: 'QUORLITE_',
@@ -77,7 +79,7 @@ export function addMarmotCommand(program: Command, onExit: (code: number) => voi
         'Admin API requests (-bind-pane) must send $AUTH_KEY as their Authorization header.\n' +
         'This command also reads the options of `quorlite sidecar` from environment variables.\n' +
         'For example, QUORLITE_CLUSTER_SECRET sets --cluster-secret.\n' +
-        'See docs/marmot.md.\n',
+        'See quorlite help marmot.md.\n',
       run: async (all) => (await import('../../compat/marmot/marmot.ts')).marmot(all),
     },
     onExit,

@@ -3,7 +3,8 @@ import type { Command } from 'commander';
 import { addGoCommand, addGroup, type GoCommandSpec } from '../../cli/command.ts';
 
 const COMMON = `
-":1234" means 127.0.0.1:1234. There is no login and no encryption. See docs/key-value.md.
+":1234" means 127.0.0.1:1234. There is no login and no encryption.
+See quorlite help key-value.md.
 `;
 
 const COMMANDS: readonly Omit<GoCommandSpec, 'about'>[] = [

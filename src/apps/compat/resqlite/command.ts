@@ -13,7 +13,7 @@ Flags for the client, which runs if -nodes is not given:
   -batch=FILE          execute the file and exit; stop at the first error
   -interactive         show the prompt after -batch
 
-There is no login and no encryption. See docs/resqlite.md.
+There is no login and no encryption. See quorlite help resqlite.md.
 `;
 
 /** Adds the `resqlite` subcommand. Its flags start with a single dash, as in Go programs. */

@@ -15,7 +15,7 @@ export function addRqlitedCommand(program: Command, onExit: (code: number) => vo
         'Some rqlited flags are unnecessary in quorlite: they are accepted but have no effect.\n' +
         'A flag for a feature that quorlite lacks causes an error that suggests an\n' +
         'alternative. To use an option of "quorlite serve", set its environment\n' +
-        'variable, for example QUORLITE_CLUSTER_SECRET. See docs/rqlite.md.\n',
+        'variable, for example QUORLITE_CLUSTER_SECRET. See quorlite help rqlite.md.\n',
       run: async (all) => (await import('./rqlited.ts')).rqlited(all),
     },
     onExit,

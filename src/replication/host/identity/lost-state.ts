@@ -15,6 +15,6 @@ export function adviceOnLostWrites(holder: NodeId): string {
   return (
     'A data directory probably went back in time, as after a restored snapshot. ' +
     `Node ${holder} has acknowledged writes that the leader lacks. Stop that ` +
-    'node and save its data directory before you replace it; see docs/clones.md'
+    'node and save its data directory before you replace it; see quorlite help clones.md'
   );
 }
