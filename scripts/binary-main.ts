@@ -18,8 +18,8 @@ const directory = findPackage();
 // `quorlite dev` starts its nodes as `node SCRIPT …`, and this executable is that `node`.
 if (/[/\\]dist[/\\]cli[/\\]main\.js$/.test(process.argv[2] ?? '')) process.argv.splice(2, 1);
 // Code in the executable cannot import a file, but a module that it requires can.
-const isMount = process.argv[2]?.endsWith('/dist/run/mount.js') === true;
-createRequire(path.join(directory, 'start.cjs'))(isMount ? './dist/run/mount.js' : './start.cjs');
+const helper = /\/dist\/run\/(?:mount|sweeper)\.js$/.exec(process.argv[2] ?? '')?.[0];
+createRequire(path.join(directory, 'start.cjs'))(`.${helper ?? '/start.cjs'}`);
 
 /** Returns the unpacked package: in a cache, or else in a directory that lasts until the exit. */
 function findPackage(): string {

@@ -95,8 +95,11 @@ test('files of all kinds survive their machine, and are exported as they are', a
   const again = machines.start(first, flags, IDLE);
   await logs(again, /serves/);
   assert.deepEqual(readdirSync(machines.path(first, 'data')), ['QUORLITE-VOLUME.txt']);
+  await assert.rejects(sh(machines.path(first), 'echo lost > data/stray'), /Read-only/);
+  again.signal('SIGTERM');
+  await again.ended();
   await sh(machines.path(first), 'echo lost > data/stray');
-  await logs(again, /data\/stray.*not mounted/);
+  await logs(machines.start(first, flags, IDLE), /data\/stray.*not mounted/);
 });
 
 test('SQLite files are databases, with all commits of several processes', async () => {

@@ -44,7 +44,7 @@ test('a folder is loaded from its machine, and differing ones are refused by nam
   for (const name of ['wal', 'hot'])
     assert.deepEqual(await db.database(name).query('SELECT n FROM t'), [{ n: 1 }]);
 
-  await sh(machines.path(2), 'umount -l data; rm data/*; echo other > data/file');
+  await sh(machines.path(2), 'umount -l data data; rm data/*; echo other > data/file');
   await logs(machines.start(2, VOLUME, IDLE), /on node m2 has files that are not those/);
   assert.deepEqual(readdirSync(machines.path(2, 'data')), ['file']);
 });
@@ -66,7 +66,7 @@ test('an interrupted move begins again, and loses nothing', async () => {
   // As if the node had died while it set the files aside.
   await sh(
     machines.path(0),
-    'umount -l data; mv data/QUORLITE-VOLUME.txt{,.moving}; mv data.before-quorlite/3 data',
+    'umount -l data data; mv data/QUORLITE-VOLUME.txt{,.moving}; mv data.before-quorlite/3 data',
   );
   machines.start(0, VOLUME, IDLE);
   await nextStart(machines);

@@ -3,7 +3,7 @@ import { request } from 'node:http';
 import net from 'node:net';
 import tls from 'node:tls';
 
-import { parseAddress } from '../../base/pure/address.ts';
+import { type HostPort, parseAddress } from '../../base/pure/address.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { Address } from '../../base/pure/ids.ts';
 import { proxyHeaderOf } from './proxy/sockets.ts';
@@ -18,9 +18,8 @@ export async function probeHealth(
   signal: AbortSignal,
   proxied: readonly Address[],
 ): Promise<void> {
-  const host = url.hostname.replace(/^\[|\]$/g, '');
+  const { host, port } = healthAddressOf(url);
   const isSecure = url.protocol === 'https:';
-  const port = Number(url.port || (isSecure ? 443 : 80));
   // An error also reaches the step that waits.
   const socket = net.connect({ host, port }).on('error', () => {});
   try {
@@ -35,6 +34,12 @@ export async function probeHealth(
   } finally {
     socket.destroy();
   }
+}
+
+/** Returns where a health check connects. */
+export function healthAddressOf(url: URL): HostPort {
+  const host = url.hostname.replace(/^\[|\]$/g, '');
+  return { host, port: Number(url.port || (url.protocol === 'https:' ? 443 : 80)) };
 }
 
 function sendHeader(socket: net.Socket): Promise<void> {

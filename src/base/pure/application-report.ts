@@ -37,6 +37,9 @@ export interface StartObstacle {
   readonly message: string;
 }
 
+/** The values of the options that all nodes of an application should have, by their flags. */
+export type SharedOptions = Readonly<Record<string, string>>;
+
 /** A node's share in the application. */
 export interface CopyReport {
   readonly state: CopyState;
@@ -59,6 +62,9 @@ export interface CopyReport {
   readonly excluded: readonly string[];
   /** The file of `quorlite sidecar`, or null under `quorlite run`. */
   readonly sidecar: string | null;
+  /** What may be wrong but stops nothing, as sentences. A node of release 0.5 reports none. */
+  readonly warnings?: readonly string[];
+  readonly options?: SharedOptions;
 }
 
 /** The report of a node that has a command. */
@@ -114,9 +120,10 @@ export function applicationText(report: ApplicationReport): string {
 }
 
 /** Returns what is or was wrong on a node, as sentences without their full stops. */
-export function copyNotes({ obstacle, health, failure }: CopyReport): string[] {
+export function copyNotes({ obstacle, health, failure, warnings = [] }: CopyReport): string[] {
   return [
     ...(obstacle === null ? [] : [obstacle.message]),
+    ...warnings,
     ...(health === null ? [] : [`The health check fails: ${health}`]),
     ...(failure === null ? [] : [`At its last failure, the application ${failure.reason}`]),
   ];

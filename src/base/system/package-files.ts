@@ -16,6 +16,7 @@ export const PROGRAMS = {
   'cli/main': 'apps/cli/main',
   'run/hook': 'apps/run/hook',
   'run/mount': 'volume/fuse/mount-process',
+  'run/sweeper': 'apps/run/instance/sweeper',
   'sdk/better-sqlite3/index': 'sdk/better-sqlite3/index',
   'sdk/node-sqlite/index': 'sdk/node-sqlite/index',
   'workers/directory': 'cluster/objects/directory-worker',

@@ -10,7 +10,7 @@ import type { DatabaseRegistry } from '../local/registry.ts';
 import { ApplicationProxy, type ProxyCounts, type ProxySettings } from '../proxy/proxy.ts';
 import type { LocalFolder } from '../volume/local-folder.ts';
 import { Volumes } from '../volume/volumes.ts';
-import { ApplicationControl } from './control.ts';
+import { ApplicationControl, type ReportQuestion } from './control.ts';
 import { FileRecords } from './file-records.ts';
 import { ApplicationFiles } from './files.ts';
 import type { LocalFiles } from './local-files.ts';
@@ -116,7 +116,9 @@ export class Application {
       { ...parts, databases, unprotected: this.unprotected },
       this.#local,
     );
-    this.#control = new ApplicationControl(parts, () => this.#reportAs(parts.node.id));
+    this.#control = new ApplicationControl(parts, (question) =>
+      this.#reportAs(parts.node.id, question),
+    );
     const successors = new Successors(parts, this.#control);
     const proxy = new ApplicationProxy(proxyPartsOf(parts, this, successors), this.#proxy);
     this.proxyCounts = this.#proxy && proxy.counts;
@@ -143,7 +145,7 @@ export class Application {
     // Only the signal rejects this, and the supervisor then returns at once.
     if (hold !== null) await abortable(() => hold, signal).catch(() => {});
     this.#supervisor = new Supervisor(
-      { ...parts, successors },
+      { ...parts, successors, reportOf: (id) => this.control.reportOf(id) },
       watch,
       withProxiedCopies(supervision, proxy),
     );
@@ -158,9 +160,10 @@ export class Application {
     this.#stopping.abort();
   }
 
-  async #reportAs(id: NodeId): Promise<HostReport | null> {
+  async #reportAs(id: NodeId, question: ReportQuestion): Promise<HostReport | null> {
     const supervisor = this.#supervisor;
     if (supervisor === null) return null;
+    if (question === 'rehearse') await supervisor.installation.rehearse();
     await supervisor.installation.inspect();
     const volumes = (await this.#entered.promise).volumes.movedIn;
     return { id, ...supervisor.report, volumes, unprotected: this.unprotected.all };

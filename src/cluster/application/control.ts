@@ -24,26 +24,29 @@ const TRIES_MAX = 5;
 /** A report names so many databases. An application can have thousands. */
 const NAMES_MAX = 20;
 
+/** A node rehearses a start before it answers `rehearse`. Release 0.5 ignores the question. */
+export type ReportQuestion = 'rehearse' | null;
+
 /** Reports on the application of the whole cluster, and takes the operator's orders. */
 export class ApplicationControl {
   readonly #parts: Parts;
-  readonly #own: () => Promise<HostReport | null>;
-  readonly #peers: Peers<null>;
+  readonly #own: (question: ReportQuestion) => Promise<HostReport | null>;
+  readonly #peers: Peers<ReportQuestion>;
 
   /** `own` gives this node's report, or null if it has no command. */
-  constructor(parts: Parts, own: () => Promise<HostReport | null>) {
+  constructor(parts: Parts, own: (question: ReportQuestion) => Promise<HostReport | null>) {
     this.#parts = parts;
     this.#own = own;
-    this.#peers = new Peers(parts.node, TOPIC.applicationReport, async () =>
-      encodeText(JSON.stringify(await own())),
+    this.#peers = new Peers(parts.node, TOPIC.applicationReport, async (question) =>
+      encodeText(JSON.stringify(await own(question))),
     );
   }
 
   /** Asks all nodes. It needs no majority. */
-  async report(): Promise<ApplicationReport> {
+  async report(question: ReportQuestion = null): Promise<ApplicationReport> {
     const { agent, node } = this.#parts;
     const ids = [node.id, ...this.#peers.others].sort();
-    const answers = await Promise.allSettled(ids.map((id) => this.reportOf(id)));
+    const answers = await Promise.allSettled(ids.map((id) => this.reportOf(id, question)));
     const nodes = answers.flatMap((one) => (one.status === 'fulfilled' ? (one.value ?? []) : []));
     const unreachable = ids.filter((_, at) => answers[at]?.status === 'rejected');
     const names = await this.#databasesOf(nodes);
@@ -70,7 +73,7 @@ export class ApplicationControl {
     for (let tries = 0; tries < TRIES_MAX; tries++) {
       await agent.catchUp(STEP_MS);
       const { orders } = agent.catalog;
-      const before = await this.report();
+      const before = await this.report('rehearse');
       const next = nextOrders(orders, before, request);
       if (!(await agent.until(({ format }) => format >= FORMAT_OF.orders, STEP_MS)))
         throw new QuorliteError(
@@ -141,9 +144,9 @@ export class ApplicationControl {
   }
 
   /** Returns a node's report, or null if it has no command. Rejects if it does not answer. */
-  async reportOf(id: NodeId): Promise<HostReport | null> {
-    if (id === this.#parts.node.id) return await this.#own();
-    const answer = await this.#peers.ask(id, null, { timeoutMs: ASK_MS });
+  async reportOf(id: NodeId, question: ReportQuestion = null): Promise<HostReport | null> {
+    if (id === this.#parts.node.id) return await this.#own(question);
+    const answer = await this.#peers.ask(id, question, { timeoutMs: ASK_MS });
     return JSON.parse(decodeText(answer)) as HostReport | null;
   }
 }

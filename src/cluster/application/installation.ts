@@ -1,7 +1,12 @@
-import type { StartObstacle } from '../../base/pure/application-report.ts';
+import type {
+  CopyReport,
+  SharedOptions,
+  StartObstacle,
+} from '../../base/pure/application-report.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import { sleep, withTimeout } from '../../base/system/waiting.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
+import { type ComparingParts, OptionComparison } from './option-comparison.ts';
 import { isOlder } from './versions.ts';
 
 /** How a node looks at the application that is installed on its machine. */
@@ -10,6 +15,11 @@ export interface Inspection {
   readonly inspect?: () => Promise<string | null>;
   /** Returns why `check` or `begin` will fail until an operator acts, if that is known. */
   readonly trouble?: () => string | null;
+  /** Tries what is too costly for each inspection, such as a mount. Rejects with the reason. */
+  readonly rehearse?: () => Promise<void>;
+  /** Returns what the latest inspection has found suspicious, as sentences. */
+  readonly warnings?: () => readonly string[];
+  readonly shared?: SharedOptions;
 }
 
 /** The result of one inspection. */
@@ -20,6 +30,9 @@ export interface Installed {
 
 const INSPECT_MS = 2000;
 
+/** How long a good rehearsal counts, and how long a failed start blocks its node. */
+const REHEARSE_MS = 30_000;
+
 /** Knows what would keep this node from starting a copy, before it has to. */
 export class Installation {
   readonly #parts: Parts;
@@ -27,19 +40,56 @@ export class Installation {
   #latest: Installed = { version: null, problem: null };
   /** An inspection that has not ended. On a disk that hangs, each would occupy a thread. */
   #pending: Promise<string | null> | null = null;
+  readonly #comparison: OptionComparison | null;
+  #rehearsal: { readonly problem: string | null; readonly at: number };
+  #rehearsing: Promise<void> | null = null;
+  #failedStart: string | null = null;
 
-  constructor(parts: Parts, inspection: Inspection) {
+  constructor(parts: ComparingParts, inspection: Inspection) {
+    const { shared } = inspection;
+    this.#comparison = shared === undefined ? null : new OptionComparison(parts, shared);
+    this.#rehearsal = { problem: null, at: parts.clock.now() };
     this.#parts = parts;
     this.#inspection = inspection;
   }
 
   /** As of the latest inspection. */
-  get report(): { readonly version: string | null; readonly obstacle: StartObstacle | null } {
+  get report(): Required<Pick<CopyReport, 'version' | 'obstacle' | 'warnings' | 'options'>> {
     const { version } = this.#latest;
     const problem =
-      this.#latest.problem ?? this.#inspection.trouble?.() ?? this.#parts.node.problem;
+      this.#latest.problem ??
+      this.#inspection.trouble?.() ??
+      this.#failedStart ??
+      this.#parts.node.problem;
     const required = this.#parts.agent.catalog.orders.version;
-    return { version, obstacle: obstacleOf({ version, problem }, required) };
+    return {
+      version,
+      obstacle: obstacleOf({ version, problem }, required),
+      warnings: [
+        ...(this.#inspection.warnings?.() ?? []),
+        ...(this.#comparison?.differences ?? []),
+      ],
+      options: this.#inspection.shared ?? {},
+    };
+  }
+
+  /** Reports this node as blocked until the next rehearsal, or until a start succeeds. */
+  async onFailedStart(reason: string): Promise<void> {
+    await this.rehearse();
+    this.#failedStart = `The last start has failed: ${reason}`;
+  }
+
+  onStart(): void {
+    this.#failedStart = null;
+  }
+
+  /** The next inspection has the result. Never rejects, and does not wait long for a slow one. */
+  async rehearse(): Promise<void> {
+    const done = new AbortController();
+    this.#failedStart = null;
+    this.#rehearsing ??= this.#rehearseOnce().finally(() => (this.#rehearsing = null));
+    await Promise.race([this.#rehearsing, sleep(this.#parts.clock, INSPECT_MS, done.signal)]);
+    done.abort();
   }
 
   /** Never rejects. */
@@ -50,7 +100,7 @@ export class Installation {
     const pending = this.#pending;
     const limit = { clock: this.#parts.clock, timeoutMs: STEP_MS };
     this.#latest = await withTimeout(limit, () => pending).then(
-      (version) => ({ version, problem: null }),
+      (version) => ({ version, problem: this.#rehearsal.problem }),
       (error: unknown) => ({ version: null, problem: messageOf(error) }),
     );
     return this.#latest;
@@ -60,15 +110,27 @@ export class Installation {
   async watch(signal: AbortSignal): Promise<void> {
     const { agent, clock, logger } = this.#parts;
     let told: string | null = null;
+    let warned: readonly string[] = [];
     while (!signal.aborted) {
+      const { problem, at } = this.#rehearsal;
+      if (problem !== null || clock.now() - at >= REHEARSE_MS) await this.rehearse();
       const installed = await this.inspect();
       const reason = obstacleOf(installed, agent.catalog.orders.version)?.message ?? null;
       if (reason !== told && reason !== null)
         logger.warn?.('This node could not start the application', { reason });
       else if (reason !== told) logger.info?.('This node can start the application again');
       told = reason;
+      if (this.#comparison !== null) await this.#comparison.update();
+      const { warnings } = this.report;
+      for (const warning of warnings) if (!warned.includes(warning)) logger.warn?.(warning);
+      warned = warnings;
       await sleep(clock, INSPECT_MS, signal);
     }
+  }
+
+  async #rehearseOnce(): Promise<void> {
+    const problem = (await this.#inspection.rehearse?.().then(() => null, messageOf)) ?? null;
+    this.#rehearsal = { problem, at: this.#parts.clock.now() };
   }
 }
 

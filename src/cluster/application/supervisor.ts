@@ -10,6 +10,7 @@ import type { AnswerGate } from '../proxy/splice.ts';
 import { Candidacy, type CandidacyOptions, type ClaimedTerm } from './candidacy.ts';
 import { CopyHealth, type HealthCheck } from './health.ts';
 import { type Inspection, Installation } from './installation.ts';
+import type { ComparingParts } from './option-comparison.ts';
 import type { Successors } from './successors.ts';
 import type { Watch } from './watch.ts';
 
@@ -65,7 +66,7 @@ type EndCause =
   | { readonly kind: 'exited' | 'signalled' | 'ordered' }
   | { readonly kind: 'deposed' | 'unhealthy' | 'slow disk'; readonly reason: string };
 
-type SupervisorParts = ClusterParts & { readonly successors: Successors };
+type SupervisorParts = ClusterParts & ComparingParts & { readonly successors: Successors };
 
 interface RunningCopy {
   readonly term: Term;
@@ -89,6 +90,9 @@ const STABLE_MS = 30_000;
 
 /** The pauses after starts in a row that have failed before the command ran. Each costs a term. */
 const START_PAUSES = { pauseMs: 25, pauseMsMax: 2000 };
+
+/** So many failed starts in a row may be the cluster's fault, as in an election. */
+const STARTS_EXCUSED = 2;
 
 /** After crashes in a row, the other nodes have at least this long to begin the next term. */
 const TURN_MS = 3000;
@@ -206,14 +210,26 @@ export class Supervisor {
     const mayMove = isRepeated && !this.#options.runsEverywhere && this.#candidacy.hosts.length > 1;
     const pauseMs = Math.max(pauseAfter(this.#failuresInRow, PAUSES), mayMove ? TURN_MS : 0);
     this.#failuresInRow++;
-    this.#failures++;
-    this.#failedAt = this.#parts.clock.now();
-    this.#failure = { reason, revision: this.#revision };
+    this.#countFailure(reason);
     this.#activity = { kind: 'failed' };
     this.#parts.logger.warn?.('The application has crashed', { code, pauseMs });
     // A second crash may have its cause on this machine, so another gets its turn.
     if (isRepeated) await this.#candidacy.giveUp();
     await this.#awaitOrder(pauseMs, signal);
+  }
+
+  #countFailure(reason: string): void {
+    this.#failures++;
+    this.#failedAt = this.#parts.clock.now();
+    this.#failure = { reason, revision: this.#revision };
+  }
+
+  async #onFailedStart(cause: string): Promise<void> {
+    const reason = `could not start: ${cause}`;
+    if (reason !== this.#failure?.reason)
+      this.#parts.logger.warn?.('Cannot start the application', { reason: cause });
+    this.#countFailure(reason);
+    await this.installation.onFailedStart(cause);
   }
 
   /** Waits until this node may start a copy. Returns null if it stops first. */
@@ -232,6 +248,10 @@ export class Supervisor {
         const lookMs = reason === told ? LOOK_MS / 2 : LOOK_MS / 10;
         const backoffMs = claimed === null ? 0 : pauseAfter(failedStarts, START_PAUSES);
         if (claimed !== null) failedStarts++;
+        const isOwnFault = error instanceof QuorliteError && error.code === 'configuration';
+        if (claimed !== null && !signal.aborted && (isOwnFault || failedStarts > STARTS_EXCUSED))
+          await this.#onFailedStart(reason);
+        this.#activity = { kind: 'standby' };
         await sleep(clock, Math.max(lookMs, backoffMs), signal);
         told = reason;
       }
@@ -249,8 +269,9 @@ export class Supervisor {
       begin === undefined ? null : await this.#during(term, (over) => begin(term, over), signal);
     if (failure !== null) {
       await this.#candidacy.giveUp();
-      throw new Error(failure);
+      throw failure;
     }
+    this.installation.onStart();
     const installed = await this.installation.inspect();
     if (installed.problem !== null || installed.version !== version) return false;
     return !this.#hasNewOrder(this.#parts.agent.catalog);
@@ -261,14 +282,17 @@ export class Supervisor {
     term: Term,
     work: (over: AbortSignal) => Promise<void>,
     signal: AbortSignal | null,
-  ): Promise<string | null> {
+  ): Promise<Error | null> {
     const ended = new AbortController();
     const over = signal === null ? ended.signal : AbortSignal.any([signal, ended.signal]);
-    const outcome = abortable(() => work(over), over).then(() => null, messageOf);
+    const outcome = abortable(() => work(over), over).then(
+      () => null,
+      (error: unknown) => (error instanceof Error ? error : new Error(messageOf(error))),
+    );
     void outcome.then(() => ended.abort());
     const reason = await this.#accompany(term, over);
     ended.abort();
-    return reason ?? (await outcome);
+    return reason === null ? await outcome : new Error(reason);
   }
 
   async #runCopy({ term, orders, version }: ClaimedTerm, signal: AbortSignal): Promise<Ending> {
@@ -328,8 +352,9 @@ export class Supervisor {
 
   async #finishWork(term: Term): Promise<void> {
     const { end } = this.#options;
-    const reason = end === undefined ? null : await this.#during(term, end, null);
-    if (reason !== null) this.#parts.logger.warn?.('Cannot send the last writes', { reason });
+    const failure = end === undefined ? null : await this.#during(term, end, null);
+    if (failure !== null)
+      this.#parts.logger.warn?.('Cannot send the last writes', { reason: failure.message });
   }
 
   /** Resolves with the reason why the copy must stop, or with null when `signal` is aborted. */

@@ -28,13 +28,18 @@ export function writeApplicationMetrics(out: Exposition, application: Applicatio
     sample(({ obstacle }) => obstacle !== null),
   );
   out.gauge(
+    'quorlite_application_warnings',
+    "Other programs at the application's ports, and options that differ from the active node's.",
+    sample(({ warnings = [] }) => warnings.length),
+  );
+  out.gauge(
     'quorlite_application_stopped',
     '1 if an operator has stopped the application.',
     sample(() => isStopped),
   );
   out.counter(
     'quorlite_application_failures_total',
-    'Restarts of the application after a crash or a failed health check on this node.',
+    'Crashes, failed starts and failed health checks of the application on this node.',
     sample(({ failures }) => failures),
   );
 }

@@ -32,7 +32,7 @@ export interface MountedVolume {
   readonly excluded: readonly string[];
 }
 
-/** The argument of a mount process, as JSON. */
+/** How the volumes of an application are mounted. */
 export interface MountPlan {
   readonly volumes: readonly MountedVolume[];
   /** Whether the process runs in a user namespace of its own. */
@@ -48,6 +48,12 @@ export const SEND_JOINED: Uint8Array = Uint8Array.of(LENGTH_BYTES, 0, 0, 0);
 
 /** The requests that are no messages for the store. */
 const UNCOUNTED: ReadonlySet<MountRequest['kind']> = new Set(['question', 'hold', 'after']);
+
+/** The argument of a mount process, as JSON. */
+export interface MountTask extends MountPlan {
+  /** The mark of the instance. It ends the source of each mount, and so of each bind of that. */
+  readonly mark: string;
+}
 
 /** Returns the descriptors of the two sockets of the volume at `index` in the plan. */
 export function descriptorsOf(index: number): {

@@ -2,8 +2,13 @@
 
 import fs from 'node:fs';
 
+import type { MountEntry } from './mount-table.ts';
+
 /** The type of a volume in the table of mounts. */
 export const MOUNT_TYPE = 'fuse.quorlite';
+
+/** The source of the read-only mount that covers the bare folder of a volume. */
+export const SEAL_SOURCE = 'quorlite-seal';
 
 /** The environment of the system's own programs. */
 export const SYSTEM_ENVIRONMENT: NodeJS.ProcessEnv = {
@@ -16,6 +21,11 @@ export function mountArguments(name: string, path: string): string[] {
   const flags = 'allow_other,default_permissions,noatime,nosuid,nodev';
   const options = `fd=3,rootmode=40000,${owner},${flags}`;
   return ['-n', '-i', '-t', MOUNT_TYPE, '-o', options, `quorlite:${name}`, path];
+}
+
+/** Whether a mount is a volume of an instance whose mark begins with `mark`. */
+export function isSourceOf({ type, source }: MountEntry, mark: string): boolean {
+  return type === MOUNT_TYPE && source.split(':')[2]?.startsWith(mark) === true;
 }
 
 /** Waits for the next request, and returns it. @throws `ENODEV` when the mount is gone */

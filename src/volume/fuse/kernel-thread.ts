@@ -15,6 +15,7 @@ import { MountGate } from './gate-counter.ts';
 import { JoinedWrites } from './joined-writes.ts';
 import { BUFFER_BYTES, FuseRequest, type Owner } from './messages.ts';
 import { ScratchFiles } from './scratch-files.ts';
+import { WritingContainers } from './writing-containers.ts';
 
 /** What the thread is started with. */
 export interface KernelThreadData {
@@ -47,6 +48,7 @@ const scratch = new ScratchFiles(volume.scratch);
 const excluded = volume.excluded.length === 0 ? null : new ExcludedDirectory(volume, scratch);
 const core = new Volume(channel.receive() as VolumeStart, { scratch, excluded, nowNs });
 const calls = new FuseCalls(core, soleOwner);
+const writers = new WritingContainers(volume.scratch);
 const buffer = Buffer.alloc(BUFFER_BYTES);
 
 /** Whether a change was sent after the last held reply. */
@@ -56,7 +58,10 @@ for (;;) {
   const request = new FuseRequest(readRequest(device, buffer));
   // Under the gate, the messages of another volume may wait for this write.
   const mayJoin = !plan.isGated && isWriteCall(request);
+  const messagesBefore = channel.messages;
   const answered = drive(calls.answer(request), mayJoin);
+  const isUpdate = isWriteCall(request) || answered?.mustWait === true;
+  if (isUpdate && channel.messages > messagesBefore) writers.add(request.thread);
   if (answered !== null) deliver(answered);
   channel.flush();
 }

@@ -8,18 +8,18 @@ import { inspect, promisify } from 'node:util';
 import { Worker } from 'node:worker_threads';
 
 import { programFile } from '../../base/system/package-files.ts';
-import { descriptorsOf, type MountedVolume, type MountPlan, SEND_JOINED } from './channel.ts';
+import { descriptorsOf, type MountedVolume, type MountTask, SEND_JOINED } from './channel.ts';
 import { mountArguments, SYSTEM_ENVIRONMENT, writeReply } from './device.ts';
 import { FrameSplitter } from './frames.ts';
 import { JOIN_MS, JoinedWrites } from './joined-writes.ts';
 import type { KernelThreadData } from './kernel-thread.ts';
 
 /**
- * Keeps the mounts alive until the command is killed. Otherwise the death of this process or of the
+ * Keeps the mounts alive until the instance is killed. Otherwise the death of this process or of the
  * node would fail the waiting calls, and a command that ignores the result of `close` would go on
- * to acknowledge. The node writes the command's process group, and a second line when it has ended.
+ * to acknowledge. It reads the socket of this process's output, which the node and the keeper hold.
  */
-const KEEPER = `trap '' TERM HUP INT; read -r group && { read -r _ || kill -9 "-$group"; }`;
+const HOLDER = `trap '' TERM HUP INT; read -r _`;
 
 /** Most objects die with their request, so a larger young heap only takes memory. */
 const YOUNG_HEAP_MB = 8;
@@ -27,13 +27,13 @@ const YOUNG_HEAP_MB = 8;
 /** After these errors the node has gone, or closes the mounts. */
 const ENDINGS: ReadonlySet<unknown> = new Set(['EPIPE', 'ECONNRESET', 'ENODEV']);
 
-const plan = JSON.parse(process.argv.at(-1) as string) as MountPlan;
+const plan = JSON.parse(process.argv.at(-1) as string) as MountTask;
 process.on('uncaughtException', end);
 // A service manager may signal all processes at once, and the command still needs its files.
 for (const signal of ['SIGTERM', 'SIGHUP', 'SIGINT', 'SIGUSR1']) process.on(signal, () => {});
 const devices = plan.volumes.map(serve);
-spawn('/bin/sh', ['-c', KEEPER], {
-  stdio: [0, 'ignore', 'ignore', ...devices],
+spawn('/bin/sh', ['-c', HOLDER], {
+  stdio: [1, 'ignore', 'ignore', ...devices],
   env: SYSTEM_ENVIRONMENT,
 });
 fs.writeSync(1, '\n');
@@ -42,7 +42,7 @@ fs.writeSync(1, '\n');
 function serve(volume: MountedVolume, index: number): number {
   const { requests, replies } = descriptorsOf(index);
   const device = fs.openSync('/dev/fuse', 'r+');
-  execFileSync('mount', mountArguments(volume.name, volume.path), {
+  execFileSync('mount', mountArguments(`${volume.name}:${plan.mark}`, volume.path), {
     stdio: ['ignore', 'ignore', 'inherit', device],
     env: SYSTEM_ENVIRONMENT,
   });

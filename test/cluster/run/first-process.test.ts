@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 
-import { Command } from '../../../src/apps/run/command.ts';
+import { Command, plainSite } from '../../../src/apps/run/instance/command.ts';
+import { newMark } from '../../../src/apps/run/instance/mark.ts';
 import { isolatedTest } from '../../fault/isolated.ts';
 import { until } from '../nodes.ts';
 
@@ -18,11 +19,17 @@ isolatedTest({
     assert.equal(process.pid, 1);
     const started = once(process, 'SIGUSR2');
     const words = ['sh', '-c', 'sleep 600 & kill -USR2 1; wait'];
-    const command = await Command.start({ words, environment: process.env, scratch: '' });
+    const command = await Command.start({
+      words,
+      environment: process.env,
+      stopSignal: null,
+      site: plainSite(newMark('7000000000'), null),
+      endJobs: async () => {},
+    });
     await started;
     let code: number | null = null;
     void command.exited.then((exited) => (code = exited));
-    command.stop('SIGTERM', HOUR_MS);
+    command.stop(AbortSignal.abort(), HOUR_MS);
     try {
       assert.equal(await until('the command to end', () => code), 143);
     } catch (error) {

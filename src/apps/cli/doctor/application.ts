@@ -90,9 +90,12 @@ function* judgeHost({
   failures,
   failing,
   health,
+  warnings = [],
 }: HostReport): Generator<Finding> {
   if (obstacle !== null)
     yield judge('takeover', obstacle.message, [true, 'warning', runbook('ApplicationBlocked')]);
+  for (const warning of warnings)
+    yield judge('setup', warning, [true, 'warning', runbook('ApplicationBlocked')]);
   if (health !== null)
     yield judge('health', `The health check fails: ${health}`, [
       true,

@@ -18,7 +18,7 @@ import { readTokenKeys } from '../../../cluster/users/token-keys.ts';
 import { checkSettings } from '../../../node/check.ts';
 import { discoveryOf } from '../../../node/discovery.ts';
 import { readIdentification } from '../../../replication/journal/directory.ts';
-import { findVisibility } from '../../run/volume/mounts.ts';
+import { findMountSetup } from '../../run/volume/mount-setup.ts';
 import { measureSyncs } from '../bench/syncs.ts';
 import { addressSpaceLimit, foreignFile } from '../obstacles.ts';
 import type { RunOptions } from '../run-command/options.ts';
@@ -77,9 +77,10 @@ function checkOptions(options: ServeOptions): readonly Finding[] {
   ];
 }
 
-async function checkMount({ volume }: RunOptions): Promise<readonly Finding[]> {
+async function checkMount({ volume, hostname }: RunOptions): Promise<readonly Finding[]> {
   if (volume.length === 0) return [];
-  const viewers = (await findVisibility()) === 'machine' ? 'the whole machine' : 'only the command';
+  const { isPrivate } = await findMountSetup(hostname);
+  const viewers = isPrivate ? 'only the command' : 'the whole machine';
   return [judge('volume', `A volume can be mounted, and ${viewers} will see it`)];
 }
 

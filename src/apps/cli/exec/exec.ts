@@ -1,10 +1,12 @@
 import { existsSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 
-import { environmentWith } from '../../run/command.ts';
+import { environmentWith } from '../../run/instance/command.ts';
+import { entering } from '../../run/instance/entrance.ts';
 import { Job } from '../../run/jobs/job.ts';
-import type { JobAccess } from '../../run/jobs/protocol.ts';
-import { enterNamespacesOf, isMounted } from '../../run/volume/mounts.ts';
+import type { JobAccess, JobEntrance } from '../../run/jobs/protocol.ts';
+import { enterNamespacesOf } from '../../run/volume/mount-setup.ts';
+import { isMounted } from '../../run/volume/mounts.ts';
 import { refusal } from '../run-command/supervised.ts';
 import type { ExecOptions } from './command.ts';
 import { NodeLink } from './node-link.ts';
@@ -27,20 +29,31 @@ export async function exec(options: ExecOptions, words: readonly string[]): Prom
     if (greeting.kind === 'active') {
       if (options.ifActive && greeting.runsEverywhere)
         throw refusal('with --active all, every node would run it. Leave out --if-active');
-      return await follow(start(greeting.access, words), node);
+      const { access, entrance = entranceOfOldNode(access) } = greeting;
+      return await follow(start(access, entrance, words), node);
     }
     await setTimeout(RETRY_MS);
   } while (performance.now() < deadline);
   throw refusal('no node runs the application. See quorlite app status, or give a longer --wait');
 }
 
-/** `env` looks for the program, and enters the working directory anew, which a mount may cover. */
-function start(access: JobAccess, words: readonly string[]): Job {
+function entranceOfOldNode(access: JobAccess): JobEntrance {
+  const namespaces =
+    access.kind === 'private'
+      ? enterNamespacesOf(access.pid, { isPrivate: true, hasOwnUts: false })
+      : [];
+  return { mark: null, namespaces };
+}
+
+/** A job on volumes enters its working directory anew, because a mount may cover that. */
+function start(access: JobAccess, entrance: JobEntrance, given: readonly string[]): Job {
+  const directory = access.kind === 'drivers' ? null : process.cwd();
+  const words = entering({ ...entrance, directory }, given, { awaitsKeeper: false });
   if (access.kind === 'drivers') {
     if (!existsSync(access.socket))
       throw refusal(`${access.socket} is not visible here. Give the node a TMPDIR that is`);
     const environment = environmentWith(access.variables);
-    return new Job({ words: ['/usr/bin/env', '--', ...words], environment });
+    return new Job({ words, environment });
   }
   for (const path of access.kind === 'machine' ? access.paths : [])
     if (!isMounted(path))
@@ -52,9 +65,7 @@ function start(access: JobAccess, words: readonly string[]): Job {
     );
   if (!existsSync(`${process.cwd()}/.`))
     throw refusal(`this user cannot enter ${process.cwd()}. Change to another directory first`);
-  const enter = access.kind === 'private' ? enterNamespacesOf(access.pid) : [];
-  const inside = ['/usr/bin/env', '-C', process.cwd(), '--', ...words];
-  return new Job({ words: [...enter, ...inside], environment: process.env });
+  return new Job({ words, environment: process.env });
 }
 
 async function follow(job: Job, node: NodeLink): Promise<number> {

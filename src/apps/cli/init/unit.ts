@@ -55,7 +55,7 @@ Restart=always
 # The node mounts the volume in a user namespace. PrivateDevices would hide /dev/fuse.
 DevicePolicy=closed
 DeviceAllow=/dev/fuse rw
-RestrictNamespaces=user mnt
+RestrictNamespaces=user mnt uts
 ProtectControlGroups=yes
 ProtectKernelModules=yes
 ProtectSystem=full`;

@@ -7,25 +7,29 @@ import type { NodeSettings } from '../../../node/node-settings.ts';
 import { listenForBalancers } from '../../../server/admin/active-listener.ts';
 import { probeHealth } from '../../run/health-probe.ts';
 import { checkInstalled, type InstalledCommand, readVersion } from '../../run/inspection.ts';
+import type { Invocation } from '../../run/instance/command.ts';
+import { Instances } from '../../run/instance/instances.ts';
+import { PortWatch } from '../../run/instance/port-watch.ts';
 import { type JobHost, serveJobs } from '../../run/jobs/job-server.ts';
 import type { FolderWatch } from '../../run/volume/folder-watch.ts';
+import type { GivenVolume } from '../../run/volume/volume-options.ts';
 import { runNode } from '../serve/serve.ts';
 import type { RunOptions } from './options.ts';
 import { openProxy, withProxy } from './proxy.ts';
+import { sharedOptionsOf, targetsOf } from './shared-options.ts';
 import { limitsOf, passSignals, refusal } from './supervised.ts';
 
 /** How the copies are started: with the drivers, or on volumes. */
-export interface CopySteps extends Pick<Supervision, 'begin'> {
-  readonly start: (term: Term, words: readonly string[]) => Promise<Copy>;
+export interface CopySteps extends Pick<Supervision, 'begin' | 'rehearse'> {
+  readonly start: (term: Term, invocation: Invocation) => Promise<Copy>;
   readonly folders: FolderWatch;
   readonly jobs: JobHost['jobs'];
-  /** Passes a signal on to the copy, if one runs. */
-  readonly signal: (name: NodeJS.Signals) => void;
 }
 
 /** A node that has become a member, and can run the application. */
 export interface ApplicationNode extends Awaited<ReturnType<Application['share']>> {
   readonly application: Application;
+  readonly instances: Instances;
   /** Aborted when the node is to stop. */
   readonly signal: AbortSignal;
   /** Runs a copy whenever it is this node's turn. Resolves with the exit code. */
@@ -34,8 +38,15 @@ export interface ApplicationNode extends Awaited<ReturnType<Application['share']
 
 /** What `quorlite run` was asked to run. */
 export interface ApplicationPlan extends InstalledCommand {
+  readonly volumes: readonly GivenVolume[];
   readonly options: RunOptions;
   readonly settings: NodeSettings;
+}
+
+/** What a node knows of the processes on its machine. */
+interface LocalProcesses {
+  readonly instances: Instances;
+  readonly ports: PortWatch;
 }
 
 /** Runs in place of a stopped application, so that its data is open as for any other command. */
@@ -58,7 +69,14 @@ export async function runApplication(
   using _balancers =
     options.activeListen === null ? null : await listenForBalancers(options.activeListen, isActive);
   let current: CopySteps | null = null;
-  passSignals((name) => current?.signal(name));
+  let local: LocalProcesses | null = null;
+  passSignals((name) => local?.instances.running?.signal(name));
+  const checkTarget = async (): Promise<void> => {
+    // A program that uses the bare folder may have begun to listen since the last inspection.
+    if (current?.folders.hasStrays === true) await local?.ports.lookUnlessOwn();
+    const obstacle = local?.ports.obstacle ?? null;
+    if (obstacle !== null) throw refusal(obstacle);
+  };
   const accompany = async (node: AssembledNode, signal: AbortSignal): Promise<number> => {
     const { application } = node;
     using _jobs = await serveJobs({
@@ -69,6 +87,10 @@ export async function runApplication(
       activeNode: () => application.activeNode,
       jobs: () => current?.jobs() ?? null,
     });
+    const instances = await Instances.open(settings.directory, plan.volumes);
+    const folders = plan.volumes.map(({ path }) => path);
+    const ports = new PortWatch({ targets: targetsOf(options), folders, instances });
+    local = { instances, ports };
     const entered = await abortable(() => application.share(), signal).catch(() => null);
     if (entered === null) return 0;
     await using _proxy = await openProxy(entered.proxy, options, { ...settings, signal });
@@ -76,9 +98,12 @@ export async function runApplication(
       current = steps;
       const supervision: Supervision = {
         ...steps,
-        ...checksOf(plan),
-        start: (term) => steps.start(term, words),
-        idle: (term) => steps.start(term, IDLE_COMMAND),
+        inspect: () => inspect(plan, { instances, ports }),
+        ...healthOf(options, checkTarget),
+        warnings: () => ports.warnings,
+        shared: sharedOptionsOf(options, plan.volumes),
+        start: (term) => steps.start(term, { words, stopSignal: options.stopSignal }),
+        idle: (term) => steps.start(term, { words: IDLE_COMMAND, stopSignal: null }),
         trouble: () => steps.folders.trouble,
         excluded: options.exclude,
         // Also with the drivers: the application must not start if its files are in a volume.
@@ -88,20 +113,37 @@ export async function runApplication(
       };
       return application.supervise(supervision, signal);
     };
-    return await use({ ...entered, application, signal, supervise });
+    return await use({ ...entered, application, instances, signal, supervise });
   };
-  return await runNode(await withProxy(options, settings), (node) => (started = node), accompany);
+  return await runNode(
+    await withProxy(options, settings, checkTarget),
+    (node) => (started = node),
+    accompany,
+  );
 }
 
-function checksOf(plan: ApplicationPlan): Pick<Supervision, 'inspect' | 'health'> {
-  const { appVersion, appVersionFile, health, healthTimeout, startTimeout } = plan.options;
-  const inspect = async (): Promise<string | null> => {
-    await checkInstalled(plan);
-    return appVersionFile === null ? appVersion : await readVersion(appVersionFile);
+async function inspect(
+  plan: ApplicationPlan,
+  { instances, ports }: LocalProcesses,
+): Promise<string | null> {
+  const { appVersion, appVersionFile } = plan.options;
+  await checkInstalled(plan);
+  await ports.look();
+  const obstacle = instances.obstacle ?? ports.obstacle;
+  if (obstacle !== null) throw refusal(obstacle);
+  return appVersionFile === null ? appVersion : await readVersion(appVersionFile);
+}
+
+function healthOf(
+  options: RunOptions,
+  checkTarget: () => Promise<void>,
+): Pick<Supervision, 'health'> {
+  const { health, healthTimeout, startTimeout } = options;
+  if (health === null) return {};
+  const proxied = options.proxyProtocol ? options.proxy.map(({ target }) => target) : [];
+  const probe = async (signal: AbortSignal): Promise<void> => {
+    await probeHealth(new URL(health), signal, proxied);
+    await checkTarget();
   };
-  if (health === null) return { inspect };
-  const proxied = plan.options.proxyProtocol ? plan.options.proxy.map(({ target }) => target) : [];
-  const probe = (signal: AbortSignal): Promise<void> =>
-    probeHealth(new URL(health), signal, proxied);
-  return { inspect, health: { probe, startMs: startTimeout, timeoutMs: healthTimeout } };
+  return { health: { probe, startMs: startTimeout, timeoutMs: healthTimeout } };
 }

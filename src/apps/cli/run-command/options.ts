@@ -1,15 +1,52 @@
+import { constants } from 'node:os';
+
 import { option, optional, type OptionTable } from '../options/table.ts';
-import { count, duration, oneOf, textList } from '../options/value.ts';
+import { count, duration, oneOf, textList, ValueError, type ValueType } from '../options/value.ts';
 import { type ServeOptions, serveOptions } from '../serve/options.ts';
 import { type LifecycleOptions, lifecycleOptions } from './lifecycle-options.ts';
 import { type ProxyOptions, proxyOptions } from './proxy-options.ts';
 
 const group = 'Application:';
 
+const STOP_SIGNALS = [
+  'SIGTERM',
+  'SIGINT',
+  'SIGQUIT',
+  'SIGHUP',
+  'SIGUSR1',
+  'SIGUSR2',
+  'SIGWINCH',
+  'SIGKILL',
+] as const;
+
+const STOP_SIGNAL: ValueType<NodeJS.Signals> = {
+  placeholder: 'signal',
+  limit: '',
+  parse(text) {
+    const given = text.toUpperCase();
+    const signal = STOP_SIGNALS.find((name) =>
+      [name, name.slice(3), String(constants.signals[name])].includes(given),
+    );
+    if (signal !== undefined) return signal;
+    throw new ValueError(`expected one of ${STOP_SIGNALS.join(', ')}`);
+  },
+};
+
+const HOSTNAME: ValueType<string> = {
+  placeholder: 'name',
+  limit: '',
+  parse(text) {
+    const isLabel = (label: string): boolean => /^[a-z\d](?:[a-z\d-]*[a-z\d])?$/i.test(label);
+    if (text.length <= 64 && text.split('.').every(isLabel)) return text;
+    throw new ValueError('expected a host name of at most 64 letters, digits, "-" and "."');
+  },
+};
+
 /** Options of a node that runs a command. Times are in milliseconds. */
 export interface SupervisionOptions {
   readonly cutOff: number;
   readonly stopTimeout: number;
+  readonly stopSignal: NodeJS.Signals | null;
   readonly restarts: number | null;
 }
 
@@ -22,8 +59,12 @@ export const supervisionOptions: OptionTable<SupervisionOptions> = {
   }),
   stopTimeout: option(duration({ min: '0', max: '1h' }), {
     group,
-    about: 'kill the command if it has not ended this long after SIGTERM or SIGINT',
+    about: 'kill the command if it has not ended this long after its stop signal',
     default: '10s',
+  }),
+  stopSignal: optional(STOP_SIGNAL, {
+    group,
+    about: 'the signal that asks the command to end, such as SIGINT (default: SIGTERM)',
   }),
   restarts: optional(count({ min: 0, max: 1_000_000 }), {
     group,
@@ -40,6 +81,7 @@ export interface RunOptions
   readonly active: 'one' | 'all';
   readonly file: readonly string[];
   readonly exclude: readonly string[];
+  readonly hostname: string | null;
 }
 
 /** Option definitions for `run`, which include all options of `serve`. */
@@ -63,6 +105,10 @@ export const runOptions: OptionTable<RunOptions> = {
     group,
     about: 'keep these paths on each machine, not replicated; * and ** are wildcards',
     default: '',
+  }),
+  hostname: optional(HOSTNAME, {
+    group,
+    about: 'the host name that the application sees on every machine; needs --volume',
   }),
   ...lifecycleOptions,
   ...supervisionOptions,

@@ -14,8 +14,17 @@ import { refusal } from './supervised.ts';
 /** More would overwhelm an application that has only just started. */
 const WAITING_MAX = 1024;
 
-/** Adds the proxy to a node's settings. @throws {QuorliteError} `configuration`; `address` */
-export async function withProxy(options: RunOptions, node: NodeSettings): Promise<NodeSettings> {
+/**
+ * Adds the proxy to a node's settings. `checkTarget` rejects if the program that has accepted a
+ * connection may get no client.
+ *
+ * @throws {QuorliteError} `configuration`; `address`
+ */
+export async function withProxy(
+  options: RunOptions,
+  node: NodeSettings,
+  checkTarget: () => Promise<void>,
+): Promise<NodeSettings> {
   check(options, node);
   if (options.proxy.length === 0) return node;
   // Report a port that is taken now, and not when the node has joined its cluster.
@@ -23,7 +32,14 @@ export async function withProxy(options: RunOptions, node: NodeSettings): Promis
   stop();
   const proxy: ProxySettings = {
     targets: options.proxy.map(({ target }) => target),
-    connect: (request) => connectToTarget(request, options.proxyProtocol),
+    async connect(request) {
+      const endpoint = await connectToTarget(request, options.proxyProtocol);
+      await checkTarget().catch((error: unknown) => {
+        endpoint.reset();
+        throw error;
+      });
+      return endpoint;
+    },
     waitMs: options.proxyWait,
     waitingMax: WAITING_MAX,
     // The proxy has half of the descriptors, and a connection takes two.

@@ -9,8 +9,9 @@ import type { NodeSettings } from '../../../node/node-settings.ts';
 import { isLocal } from '../../../sdk/driver/store/link.ts';
 import { DiskFolder } from '../../run/volume/disk-folder.ts';
 import { setAsideUnexcluded } from '../../run/volume/exclusions.ts';
+import { FolderSeal } from '../../run/volume/folder-seal.ts';
 import { FolderWatch } from '../../run/volume/folder-watch.ts';
-import { findVisibility } from '../../run/volume/mounts.ts';
+import { findMountSetup, tryMount } from '../../run/volume/mount-setup.ts';
 import { VolumeLauncher } from '../../run/volume/volume-launcher.ts';
 import {
   type GivenVolume,
@@ -43,11 +44,19 @@ export async function runOnVolumes(
     if (leadsThrough(given, file))
       throw new Error(`${file} is in a volume, which a node cannot read. Move it elsewhere`);
   });
-  const isPrivate = (await findVisibility()) === 'private';
-  if (isPrivate)
+  const setup = await findMountSetup(options.hostname);
+  const sealing = { mayCover: !setup.isPrivate, logger };
+  const seals = new Map(given.map((one) => [one.path, new FolderSeal(one.path, sealing)]));
+  await using _covers = {
+    async [Symbol.asyncDispose](): Promise<void> {
+      for (const seal of seals.values()) await seal.close();
+    },
+  };
+  for (const seal of seals.values()) await seal.apply();
+  if (setup.isPrivate)
     logger.info?.('Only the command will see its volumes. As root, the whole machine would');
   const use = async (node: ApplicationNode): Promise<number> => {
-    const { application, volumes, signal } = node;
+    const { application, instances, volumes, signal } = node;
     const report = application.unprotected;
     for (const { scratch } of given)
       await fs.promises.rm(scratch, { recursive: true, force: true });
@@ -63,13 +72,15 @@ export async function runOnVolumes(
     using folders = FolderWatch.start({
       volumes,
       folders: given,
+      seals,
       report,
       logger,
     });
     const holdsAnswers = options.proxy.length > 0 && !options.proxyNoHold;
-    const plan = { volumes: given, isPrivate, holdsAnswers, isGated: options.gate };
+    const plan = { volumes: given, ...setup, holdsAnswers, isGated: options.gate };
     await using launcher = new VolumeLauncher({
       plan,
+      instances,
       volumes,
       folders,
       watcher,
@@ -81,7 +92,7 @@ export async function runOnVolumes(
       begin: (term, over) => folders.reporting(() => launcher.begin(term, over)),
       start: (_term, command) => launcher.start(command),
       jobs: () => launcher.jobs,
-      signal: (name) => launcher.signal(name),
+      rehearse: () => tryMount(setup),
     });
   };
   const volumeFolders = new Map(given.map((one) => [one.name, new DiskFolder(one, logger)]));

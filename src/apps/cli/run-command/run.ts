@@ -33,6 +33,7 @@ export async function runCommand(options: RunOptions, words: readonly string[]):
   warnIfInside(options.data, logger);
   if (options.volume.length > 0)
     return await runOnVolumes(options, settingsOf(options, logger), words);
+  if (options.hostname !== null) throw refusal('--hostname needs --volume');
   const names = options.file.map(mappingOf);
   const excluded = options.exclude.map((pattern) => path.resolve(pattern));
   const local = new DiskFiles(process.cwd(), logger, { names, excluded });
@@ -40,7 +41,7 @@ export async function runCommand(options: RunOptions, words: readonly string[]):
   checkSettings(settings, FLAGS);
   checkTemporaryFolder();
   const use = async (node: ApplicationNode): Promise<number> => {
-    const { application, files, volumes, signal } = node;
+    const { application, files, instances, volumes, signal } = node;
     // A file that does not belong here is reported now, and not when this node must take over.
     await files.prepare();
     const data = realpathSync(settings.directory);
@@ -51,10 +52,11 @@ export async function runCommand(options: RunOptions, words: readonly string[]):
       report: application.unprotected,
       logger,
     });
-    const launcher = new Launcher({ files, excluded, watcher, signal });
+    const launcher = new Launcher({ files, excluded, instances, watcher, signal });
     using folders = FolderWatch.start({
       volumes,
       folders: [],
+      seals: new Map(),
       report: application.unprotected,
       logger,
     });
@@ -62,7 +64,6 @@ export async function runCommand(options: RunOptions, words: readonly string[]):
       folders,
       start: (term, command) => launcher.start(term, command),
       jobs: () => launcher.jobs,
-      signal: (name) => launcher.signal(name),
     });
   };
   return await runApplication({ options, settings, words, volumes: [] }, use);

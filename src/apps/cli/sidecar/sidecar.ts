@@ -2,7 +2,9 @@ import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
 import { abortable } from '../../../base/system/abortable.ts';
 import { checkSettings } from '../../../node/check.ts';
-import { Command } from '../../run/command.ts';
+import { checkInstalled } from '../../run/inspection.ts';
+import { type Command, plainSite } from '../../run/instance/command.ts';
+import { Instances } from '../../run/instance/instances.ts';
 import { stepsOf } from '../../sidecar/active/supervision.ts';
 import { cleanUp, openExisting } from '../../sidecar/file/install.ts';
 import { effectOf, resume } from '../../sidecar/resume.ts';
@@ -105,18 +107,30 @@ function companionOf(own: Sidecar, words: readonly string[], options: SidecarOpt
   passSignals((name) => running?.signal(name));
   return async ({ application }, signal) => {
     if ((await abortable(() => application.share(), signal).catch(() => null)) === null) return 0;
+    const instances = await Instances.open(options.data, []);
     const steps = stepsOf({
       ask: (request) => own.ask(request),
       left: () => own.left(),
       async start() {
-        const command = await Command.start({ words, environment: process.env, scratch: '' });
+        await checkInstalled({ words, volumes: [] });
+        const command = await instances.start({
+          words,
+          stopSignal: options.stopSignal,
+          environment: process.env,
+          site: plainSite(instances.nextMark(), null),
+          endJobs: async () => {},
+        });
         running = command;
-        return { exited: command.exited, stop: (graceMs) => command.stopLike(signal, graceMs) };
+        return { exited: command.exited, stop: (graceMs) => command.stop(signal, graceMs) };
       },
     });
     const supervision = {
       ...steps,
       ...limitsOf(options),
+      inspect: (): Promise<null> =>
+        instances.obstacle === null
+          ? Promise.resolve(null)
+          : Promise.reject(refusal(instances.obstacle)),
       runsEverywhere: false,
       sidecarFile: options.db,
     };

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 
-import { encodeJobMessage, type JobAccess } from './protocol.ts';
+import { encodeJobMessage, type JobAccess, type JobEntrance } from './protocol.ts';
 
 /** How long a job may go on after SIGTERM. The next copy waits that long. */
 export const JOB_GRACE_MS = 2000;
@@ -11,13 +11,19 @@ const KILL_MS = 2000;
 /** The commands of `quorlite exec` that share the data of one copy, and end with it. */
 export class CopyJobs {
   readonly access: JobAccess;
+  readonly entrance: JobEntrance;
   readonly #durable: () => Promise<unknown>;
   readonly #clients = new Set<Socket>();
   #ended: Promise<unknown> | null = null;
 
   /** `durable` resolves when a majority has all changes so far, and rejects if they are lost. */
-  constructor(access: JobAccess, durable: () => Promise<unknown>) {
+  constructor(
+    access: JobAccess,
+    { mark, namespaces }: JobEntrance,
+    durable: () => Promise<unknown>,
+  ) {
     this.access = access;
+    this.entrance = { mark, namespaces };
     this.#durable = durable;
   }
 

@@ -48,7 +48,8 @@ function greet(host: JobHost, client: Socket): void {
   // A failed connection also closes, which ends its job.
   client.on('error', () => {});
   if (active === id && jobs?.isOpen === true) {
-    client.write(encodeJobMessage({ kind: 'active', access: jobs.access, runsEverywhere }));
+    const { access, entrance } = jobs;
+    client.write(encodeJobMessage({ kind: 'active', access, entrance, runsEverywhere }));
     jobs.add(client);
     return;
   }

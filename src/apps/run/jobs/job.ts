@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 
-import { type CommandLine, exitCodeOf } from '../command.ts';
+import { type CommandLine, exitCodeOf } from '../instance/command.ts';
 import { processesOf } from '../watcher/processes.ts';
 
 const PASSED_ON = ['SIGTERM', 'SIGHUP', 'SIGUSR1', 'SIGUSR2'] as const;

@@ -8,6 +8,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 
 import type { NodeId } from '../../../base/pure/ids.ts';
+import type { Entrance } from '../instance/entrance.ts';
 
 /** Changes when a message gets another meaning. */
 export const JOB_PROTOCOL = 1;
@@ -20,9 +21,18 @@ export type JobAccess =
   | { readonly kind: 'private'; readonly pid: number; readonly uid: number }
   | { readonly kind: 'drivers'; readonly socket: string; readonly variables: NodeJS.ProcessEnv };
 
+/** The mark and the namespaces of an instance. */
+export type JobEntrance = Omit<Entrance, 'directory'>;
+
 /** The first message. Only after `active` does the connection stay open. */
 export type JobGreeting =
-  | { readonly kind: 'active'; readonly access: JobAccess; readonly runsEverywhere: boolean }
+  | {
+      readonly kind: 'active';
+      readonly access: JobAccess;
+      readonly runsEverywhere: boolean;
+      /** How a job becomes part of the instance. A node of release 0.5 sends none. */
+      readonly entrance?: JobEntrance;
+    }
   | { readonly kind: 'standby'; readonly active: NodeId }
   /** No node is active, or this one is between two copies. */
   | { readonly kind: 'later' };

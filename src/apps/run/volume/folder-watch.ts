@@ -12,13 +12,14 @@ import type { Volumes } from '../../../cluster/volume/volumes.ts';
 import type { Notice } from '../../../volume/core/protocol.ts';
 import type { MountedVolume } from '../../../volume/fuse/channel.ts';
 import { formerlyExcluded } from './exclusions.ts';
-import { isMounted } from './mounts.ts';
-import { strayNames } from './note.ts';
+import type { FolderSeal } from './folder-seal.ts';
 
 /** What a `FolderWatch` looks at, and where it reports. */
 export interface FolderWatchOptions {
   readonly volumes: Volumes;
   readonly folders: readonly MountedVolume[];
+  /** By the paths of the folders. */
+  readonly seals: ReadonlyMap<string, FolderSeal>;
   readonly report: UnprotectedFiles;
   readonly logger: Logger;
 }
@@ -40,7 +41,8 @@ const STRAY = {
   reason:
     'it was put into the folder of a volume while that was not mounted, so the application ' +
     'does not see it',
-  remedy: 'Move it away. Programs that use the folder must run where the volume is mounted',
+  remedy:
+    'Stop the node, and move it away. Programs that use the folder must run where the volume is mounted',
 };
 
 const UNEXCLUDED = {
@@ -96,6 +98,11 @@ export class FolderWatch implements Disposable {
     return this.#told || null;
   }
 
+  /** Whether a bare folder has files, which another program may serve. */
+  get hasStrays(): boolean {
+    return this.#strays.values().some((files) => files.length > 0);
+  }
+
   [Symbol.dispose](): void {
     this.#stopping.abort();
   }
@@ -110,6 +117,7 @@ export class FolderWatch implements Disposable {
       const isOfDisk = error instanceof Error && 'syscall' in error;
       const isLasting = error instanceof QuorliteError && LASTING.has(error.code);
       if (!isOfDisk && !isLasting) throw error;
+      await this.#unsealUnsettled();
       const remedy = messageOf(error);
       if (remedy !== this.#told) logger.error?.(remedy);
       this.#told = remedy;
@@ -123,6 +131,12 @@ export class FolderWatch implements Disposable {
     }
   }
 
+  /** Seals the folders whose files are in their volumes. */
+  async seal(): Promise<void> {
+    for (const [folder, seal] of this.#options.seals)
+      if (this.#isMovedIn(folder)) await seal.apply();
+  }
+
   /** Reports the files that lie where no volume is mounted. */
   async findStrays(): Promise<void> {
     const { report, folders } = this.#options;
@@ -130,9 +144,8 @@ export class FolderWatch implements Disposable {
       if (fs.existsSync(aside)) report.add({ path: aside, ...UNEXCLUDED });
       else report.remove(aside);
     }
-    for (const { path: folder } of folders) {
-      if (isMounted(folder)) continue;
-      const names = await strayNames(folder);
+    for (const [folder, seal] of this.#options.seals) {
+      const names = await seal.strays();
       if (names === null) continue;
       const strays = names.map((name) => path.join(folder, bytesOfName(name).toString()));
       for (const gone of new Set(this.#strays.get(folder)).difference(new Set(strays)))
@@ -160,6 +173,7 @@ export class FolderWatch implements Disposable {
   async #run(): Promise<void> {
     const look = async (): Promise<void> => {
       if ((await this.#options.volumes.settle()).length === 0) this.#clear();
+      await this.seal();
       await this.findStrays();
     };
     while (!this.#stopping.signal.aborted) {
@@ -170,6 +184,16 @@ export class FolderWatch implements Disposable {
         () => this.#rest(performance.now()),
       );
     }
+  }
+
+  /** The operator may have to change a folder that does not fit its volume. */
+  async #unsealUnsettled(): Promise<void> {
+    for (const [folder, seal] of this.#options.seals)
+      if (!this.#isMovedIn(folder)) await seal.lift();
+  }
+
+  #isMovedIn(folder: string): boolean {
+    return this.#options.volumes.movedIn.some((one) => one.path === folder);
   }
 
   #rest(startedAt: number): Promise<void> {

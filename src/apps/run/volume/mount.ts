@@ -5,13 +5,16 @@ import type { Socket } from 'node:net';
 import { fileURLToPath } from 'node:url';
 
 import { must } from '../../../base/pure/assert.ts';
+import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { programFile } from '../../../base/system/package-files.ts';
 import type { VolumeStore } from '../../../cluster/volume/store.ts';
-import { descriptorsOf, type MountPlan } from '../../../volume/fuse/channel.ts';
+import { descriptorsOf, type MountTask } from '../../../volume/fuse/channel.ts';
 import { SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
 import { GateCounter } from '../../../volume/fuse/gate-counter.ts';
+import type { InstanceSite } from '../instance/command.ts';
 import type { JobAccess } from '../jobs/protocol.ts';
-import { enterNamespacesOf, isMounted, unmount, UNSHARE } from './mounts.ts';
+import { enterNamespacesOf, makeNamespaces, type MountSetup } from './mount-setup.ts';
+import { isMounted, unmount } from './mounts.ts';
 import { MountRelay } from './relay.ts';
 
 /** How often the node looks whether its volumes are still mounted. */
@@ -22,19 +25,21 @@ export class Mount {
   /** Aborted, with the reason, as soon as a volume cannot go on. */
   readonly failed: AbortSignal;
   readonly #failing = new AbortController();
-  readonly #plan: MountPlan;
+  readonly #plan: MountTask & MountSetup;
   readonly #child: ChildProcess;
   readonly #mounted: Promise<unknown>;
   readonly #exited: Promise<unknown>;
   readonly #stores: VolumeStore[] = [];
   /** Has each volume if the proxy holds answers, and is empty otherwise. */
   readonly #counters = new Map<MountRelay, GateCounter>();
+  /** The descriptor of the UTS namespace. While that is open, no other gets its name. */
+  #namespace: number | null = null;
   #closing: Promise<void> | null = null;
 
   /** Starts the process. Calls on its volumes wait until `serve`. */
-  constructor(plan: MountPlan) {
+  constructor(plan: MountTask & MountSetup) {
     const own = [process.execPath, fileURLToPath(programFile('run/mount')), JSON.stringify(plan)];
-    const [program = '', ...rest] = plan.isPrivate ? [...UNSHARE, ...own] : own;
+    const [program = '', ...rest] = [...makeNamespaces(plan), ...own];
     const { NODE_OPTIONS: _ofApplication, ...inherited } = process.env;
     this.failed = this.#failing.signal;
     this.#plan = plan;
@@ -42,14 +47,13 @@ export class Mount {
       cwd: '/',
       detached: true,
       env: { ...inherited, ...SYSTEM_ENVIRONMENT },
-      stdio: ['pipe', 'pipe', 'inherit', ...plan.volumes.flatMap(() => ['pipe', 'pipe'] as const)],
+      stdio: ['ignore', 'pipe', 'pipe', ...plan.volumes.flatMap(() => ['pipe', 'pipe'] as const)],
     });
     // The exit reports a broken socket.
     for (const socket of this.#child.stdio) socket?.on('error', () => {});
     this.#mounted = new Promise((resolve) => this.#socket(1).once('data', resolve));
-    this.#exited = once(this.#child, 'exit').then(
-      () => this.#failing.abort(new Error('the process of its mount has ended')),
-      (error: unknown) => this.#failing.abort(error),
+    this.#exited = this.#awaitExit().then((reason) =>
+      this.#failing.abort(new QuorliteError('configuration', reason)),
     );
   }
 
@@ -71,20 +75,26 @@ export class Mount {
     }
     await Promise.race([this.#mounted, this.#exited]);
     this.failed.throwIfAborted();
+    if (this.#plan.hasOwnUts) this.#namespace = fs.openSync(`/proc/${this.#child.pid}/ns/uts`, 'r');
     if (!this.#plan.isPrivate) this.#watchMounts();
   }
 
-  /**
-   * Returns a command line that runs `words` where the volumes are visible. `env` looks for the
-   * program, because `spawn` would block the node while that has to read it from a volume.
-   */
-  enter(words: readonly string[]): string[] {
-    // The working directory must be entered anew if a mount covers it, or in another namespace.
-    const isCovered = this.#plan.volumes.some(({ path }) => path === process.cwd());
-    const directory = isCovered || this.#plan.isPrivate ? ['-C', process.cwd()] : [];
-    const inside = ['/usr/bin/env', ...directory, '--', ...words];
-    if (!this.#plan.isPrivate) return inside;
-    return [...enterNamespacesOf(this.#child.pid as number), ...inside];
+  /** Where the instance runs, so that it sees the volumes. */
+  get site(): InstanceSite {
+    const { isPrivate, mark, volumes } = this.#plan;
+    const owner = this.#child.pid as number;
+    const isCovered = volumes.some(({ path }) => path === process.cwd());
+    const reserved = this.#namespace === null ? [] : [this.#namespace];
+    const [name] = reserved.map((descriptor) => fs.readlinkSync(`/proc/self/fd/${descriptor}`));
+    return {
+      mark,
+      volumes,
+      scratch: null,
+      namespaces: enterNamespacesOf(owner, this.#plan),
+      namespace: name === undefined ? null : { name, owner },
+      directory: isCovered || isPrivate ? process.cwd() : null,
+      holds: () => (this.#socket(1).destroyed ? [] : [this.#socket(1), ...reserved]),
+    };
   }
 
   /** How a process that the node has not started reaches the volumes. */
@@ -94,10 +104,9 @@ export class Mount {
     return { kind: 'private', pid: this.#child.pid as number, uid: process.getuid?.() as number };
   }
 
-  /** Makes sure that a process group is killed before any of its calls fails. */
-  guard(group: number, exited: Promise<unknown>): void {
-    this.#socket(0).write(`${group}\n`);
-    void exited.then(() => this.#socket(0).write('\n'));
+  /** Lets calls fail after `abort`, as soon as the instance's keeper does so too. */
+  release(): void {
+    this.#socket(1).destroy();
   }
 
   /**
@@ -116,9 +125,7 @@ export class Mount {
     await Promise.allSettled(this.#stores.map((store) => store.settled()));
   }
 
-  /**
-   * Kills the guarded group, and fails all calls. The mounts stay, so nothing writes below them.
-   */
+  /** Answers no further call. The mounts stay, and their calls wait until `release`. */
   abort(): void {
     for (const store of this.#stores) store.close();
     this.#child.kill('SIGKILL');
@@ -129,6 +136,7 @@ export class Mount {
     this.abort();
     this.#closing ??= this.#exited.then(async () => {
       for (const socket of this.#child.stdio) socket?.destroy();
+      if (this.#namespace !== null) fs.closeSync(this.#namespace);
       for (const counter of this.#counters.values()) counter.close();
       for (const { path, scratch } of this.#plan.volumes) {
         await unmount(path);
@@ -138,7 +146,23 @@ export class Mount {
     return this.#closing;
   }
 
-  /** After `umount -l`, the command would write to the bare folder, while the mount lives on. */
+  /** Resolves with the reason, for which it takes the first line that the process has printed. */
+  async #awaitExit(): Promise<string> {
+    let complaint = '';
+    const errors = this.#socket(2).setEncoding('utf8');
+    errors.on('data', (text: string) => {
+      complaint ||= `: ${text.split('\n', 1)[0]}`;
+      process.stderr.write(text);
+    });
+    try {
+      await Promise.all([once(this.#child, 'exit'), once(errors, 'close')]);
+      return `the process of its mount has ended${complaint}`;
+    } catch (error) {
+      return `the process of its mount has not started: ${messageOf(error)}`;
+    }
+  }
+
+  /** After `umount -l`, the command would see the bare folder, while the mount lives on. */
   #watchMounts(): void {
     const timer = setInterval(() => {
       const gone = this.#plan.volumes.find(({ path }) => !isMounted(path));

@@ -1,64 +1,15 @@
-/** What this machine allows to be mounted, and the mounts that earlier processes have left. */
+/** The mounts at the folder of a volume, and their removal. */
 
 import { execFile } from 'node:child_process';
 import fs from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
 import { promisify } from 'node:util';
 
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
-import { MOUNT_TYPE, mountArguments, SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
-
-/** Who sees a mount: the whole machine, or only the command, in a user namespace. */
-export type Visibility = 'machine' | 'private';
-
-/** Starts a program in a user namespace, with the right to mount there. */
-export const UNSHARE: readonly string[] = [
-  'unshare',
-  '--map-current-user',
-  '--mount',
-  '--keep-caps',
-];
-
-/** Returns the words that start a program in the namespaces that `UNSHARE` gave a process. */
-export function enterNamespacesOf(pid: number): readonly string[] {
-  return ['nsenter', '--target', String(pid), '--user', '--mount', '--preserve-credentials'];
-}
-
-/** Mounts the directory $0 with the arguments that follow, and unmounts it. */
-const TRIAL = 'exec 3<>/dev/fuse && mount "$@" && exec 3>&- && umount -l "$0"';
-
-const ALTERNATIVES =
-  'Without --volume, quorlite run protects the databases of a Node application, and ' +
-  'quorlite sidecar those of any other, but no other files';
+import { MOUNT_TYPE, SEAL_SOURCE, SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
+import { type MountEntry, readMountTable } from '../../../volume/fuse/mount-table.ts';
 
 /**
- * Mounts a temporary directory for a moment, to find out how that is allowed.
- *
- * @throws {QuorliteError} `configuration` if it is not
- */
-export async function findVisibility(): Promise<Visibility> {
-  if (process.platform !== 'linux') throw unmountable('volumes need Linux');
-  if (!fs.existsSync('/dev/fuse'))
-    throw unmountable(
-      'there is no /dev/fuse. Run "modprobe fuse", or start the container with --device ' +
-        '/dev/fuse --cap-add SYS_ADMIN',
-    );
-  const directory = fs.mkdtempSync(path.join(tmpdir(), 'quorlite-'));
-  using _removal = { [Symbol.dispose]: (): void => fs.rmdirSync(directory) };
-  const trial = ['/bin/sh', '-c', TRIAL, directory, ...mountArguments('trial', directory)];
-  if ((await failureOf(trial)) === null) return 'machine';
-  const failure =
-    (await failureOf([...UNSHARE, ...trial])) ?? (await failureOf(['nsenter', '--version']));
-  if (failure === null) return 'private';
-  throw unmountable(
-    `${failure}. Start the node as root (in a container, with --cap-add SYS_ADMIN). Another user ` +
-      'needs access to /dev/fuse, util-linux 2.35, and the right to make user namespaces',
-  );
-}
-
-/**
- * Removes the mounts at `directory` whose process has died.
+ * Removes the mounts at `directory` whose process has died, and the seal beneath them.
  *
  * @throws {QuorliteError} `configuration` if another node serves one
  */
@@ -77,13 +28,23 @@ export async function removeDeadMounts(directory: string): Promise<void> {
       );
     await unmount(directory);
   }
+  await removeSeal(directory);
 }
 
 /** Removes the volume's mount at `directory`, if there is one. Its open files stay unusable. */
-export async function unmount(directory: string): Promise<void> {
-  if (!isMounted(directory)) return;
+export function unmount(directory: string): Promise<void> {
+  return detach(directory, isMounted);
+}
+
+/** Removes the read-only mount that covers a bare folder, if there is one. */
+export function removeSeal(directory: string): Promise<void> {
+  return detach(directory, isSealed);
+}
+
+async function detach(directory: string, isThere: (directory: string) => boolean): Promise<void> {
+  if (!isThere(directory)) return;
   const failure = await failureOf(['umount', '-l', directory]);
-  if (failure !== null && isMounted(directory))
+  if (failure !== null && isThere(directory))
     throw new QuorliteError(
       'configuration',
       `Cannot remove a dead mount: ${failure}. As root, run: umount -l ${directory}`,
@@ -92,16 +53,22 @@ export async function unmount(directory: string): Promise<void> {
 
 /** Whether a volume is mounted at the absolute path `directory`. It does not touch that. */
 export function isMounted(directory: string): boolean {
-  if (process.platform !== 'linux') return false;
-  const escaped = directory.replaceAll(
-    /[ \t\n\\]/g,
-    (one) => `\\${one.charCodeAt(0).toString(8).padStart(3, '0')}`,
-  );
-  return fs.readFileSync('/proc/self/mounts', 'utf8').includes(` ${escaped} ${MOUNT_TYPE} `);
+  return mountsAt(directory).some(({ type }) => type === MOUNT_TYPE);
+}
+
+/** Whether a read-only mount covers the bare folder at the absolute path `directory`. */
+export function isSealed(directory: string): boolean {
+  return mountsAt(directory).some(({ source }) => source === SEAL_SOURCE);
+}
+
+function mountsAt(directory: string): MountEntry[] {
+  return readMountTable('self').filter(({ point }) => point === directory);
 }
 
 /** Runs a program of the system. Returns the first line of its complaint, or null. */
-async function failureOf([program = '', ...rest]: readonly string[]): Promise<string | null> {
+export async function failureOf([program = '', ...rest]: readonly string[]): Promise<
+  string | null
+> {
   try {
     await promisify(execFile)(program, rest, { env: SYSTEM_ENVIRONMENT, cwd: '/' });
     return null;
@@ -109,8 +76,4 @@ async function failureOf([program = '', ...rest]: readonly string[]): Promise<st
     const text = (error as { stderr?: string }).stderr || messageOf(error);
     return text.replace(/\.?\n.*/s, '');
   }
-}
-
-function unmountable(reason: string): QuorliteError {
-  return new QuorliteError('configuration', `Cannot mount a volume: ${reason}. ${ALTERNATIVES}`);
 }

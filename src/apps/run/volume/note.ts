@@ -14,7 +14,8 @@ export interface VolumeNote {
   readonly aside: string | null;
 }
 
-const NOTE = 'QUORLITE-VOLUME.txt';
+/** The name of the note. */
+export const NOTE = 'QUORLITE-VOLUME.txt';
 
 /** The name of the note until all files are moved, and its name while it is written. */
 const MOVING = `${NOTE}.moving`;

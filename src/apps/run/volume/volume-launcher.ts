@@ -8,15 +8,18 @@ import type { Term } from '../../../cluster/control/term.ts';
 import { DatabaseReplaced } from '../../../cluster/volume/group.ts';
 import type { Volumes } from '../../../cluster/volume/volumes.ts';
 import type { MountPlan } from '../../../volume/fuse/channel.ts';
-import { Command } from '../command.ts';
+import type { Command, Invocation } from '../instance/command.ts';
+import type { Instances } from '../instance/instances.ts';
 import { CopyJobs, JOB_GRACE_MS } from '../jobs/copy-jobs.ts';
 import type { SqliteWatcher } from '../watcher/sqlite-watcher.ts';
 import type { FolderWatch } from './folder-watch.ts';
+import type { MountSetup } from './mount-setup.ts';
 import { Mount } from './mount.ts';
 
 /** On which volumes a command is started. */
 export interface VolumeLaunch {
-  readonly plan: MountPlan;
+  readonly plan: MountPlan & MountSetup;
+  readonly instances: Instances;
   readonly volumes: Volumes;
   readonly folders: FolderWatch;
   readonly watcher: SqliteWatcher;
@@ -31,6 +34,8 @@ const DRAIN_MS = 5000;
 /** The same under the gate, where they include commits. */
 const BACKLOG_MS = 30_000;
 
+const OVERDUE = 'it has not ended in time. See --stop-timeout and --stop-signal';
+
 /** Starts copies of any application on its volumes. For each term, `begin` comes before `start`. */
 export class VolumeLauncher implements AsyncDisposable {
   /** The jobs of the latest copy. */
@@ -39,25 +44,26 @@ export class VolumeLauncher implements AsyncDisposable {
   #mount: Mount | null = null;
   /** The mount on which a command was started last. The end of that command closes it. */
   #used: Mount | null = null;
-  #running: Command | null = null;
 
   constructor(launch: VolumeLaunch) {
     this.#launch = launch;
   }
 
-  /** Passes a signal on to the copy, if one runs. */
-  signal(name: NodeJS.Signals): void {
-    this.#running?.signal(name);
-  }
-
   /** Opens and mounts the volumes. */
   async begin(term: Term, signal: AbortSignal): Promise<void> {
-    const { plan, volumes, folders } = this.#launch;
+    const { plan, volumes, folders, instances } = this.#launch;
     await this.#mount?.close();
     await folders.findStrays();
     for (const { scratch } of plan.volumes) fs.mkdirSync(scratch, { recursive: true, mode: 0o700 });
     const stores = await volumes.open({ term, signal, onNotice: folders.onNotice.bind(folders) });
-    const mount = new Mount(plan);
+    try {
+      await folders.seal();
+      signal.throwIfAborted();
+    } catch (error) {
+      for (const store of stores) store.close();
+      throw error;
+    }
+    const mount = new Mount({ ...plan, mark: instances.nextMark() });
     const abort = (): void => mount.abort();
     this.#mount = mount;
     signal.addEventListener('abort', abort);
@@ -68,31 +74,35 @@ export class VolumeLauncher implements AsyncDisposable {
     try {
       await mount.serve(stores);
     } catch (error) {
+      // A mount that fails closes its stores, whose errors would hide the cause.
+      const cause: unknown = mount.failed.reason ?? error;
       await mount.close();
-      throw error;
+      throw cause;
     } finally {
       signal.removeEventListener('abort', abort);
     }
   }
 
-  async start(words: readonly string[]): Promise<Copy> {
-    const { watcher, signal } = this.#launch;
+  async start(invocation: Invocation): Promise<Copy> {
+    const { instances, watcher, signal } = this.#launch;
     const mount = must(this.#mount, () => 'The volumes are not mounted');
     if (mount.failed.aborted) return { exited: Promise.resolve(null), stop: () => {} };
     this.#used = mount;
     const startedMs = Date.now();
-    const command = await Command.start({
-      words: mount.enter(words),
+    const { site } = mount;
+    const jobs = new CopyJobs(mount.access, site, async () => mount.durable());
+    const endJobs = (): Promise<void> => jobs.end(JOB_GRACE_MS);
+    const command = await instances.start({
+      ...invocation,
       environment: process.env,
-      scratch: '',
+      site,
+      endJobs,
     });
-    this.#running = command;
-    mount.guard(command.pid, command.exited);
-    const jobs = new CopyJobs(mount.access, async () => mount.durable());
+    void command.killed.then(() => mount.release());
     this.jobs = jobs;
     const kill = (): void => {
       void jobs.end(0);
-      if (this.#running === command) command.stop('SIGKILL', 0);
+      command.kill();
       // A process in a call that waits survives SIGKILL for as long as its mount does.
       mount.abort();
     };
@@ -101,7 +111,7 @@ export class VolumeLauncher implements AsyncDisposable {
     const ends = [this.#finish(command, mount), watcher.follow(command, startedMs)] as const;
     const exited = Promise.all(ends).then(([code]) => code);
     const stop = (graceMs: number): void => {
-      command.stopLike(signal, graceMs);
+      command.stop(signal, graceMs);
       // The command is killed after `graceMs` in any case. Its backlog needs the mount for longer.
       setTimeout(kill, graceMs + (this.#launch.plan.isGated ? BACKLOG_MS : 0)).unref();
     };
@@ -117,10 +127,9 @@ export class VolumeLauncher implements AsyncDisposable {
     const { folders, logger, plan } = this.#launch;
     const code = await command.exited;
     const failure: unknown = mount.failed.reason;
-    this.#running = null;
-    await this.jobs?.end(JOB_GRACE_MS);
-    if (failure !== undefined)
-      logger.warn?.('The application was killed', { reason: messageOf(failure) });
+    const reason = command.isOverdue ? OVERDUE : failure;
+    if (reason !== undefined)
+      logger.warn?.('The application was killed', { reason: messageOf(reason) });
     const timer = setTimeout(() => mount.abort(), plan.isGated ? BACKLOG_MS : DRAIN_MS);
     await mount.durable()?.catch((error: unknown) => {
       const text = 'The last changes may be lost. No answer that followed them has passed the gate';

@@ -9,6 +9,7 @@ import { packageFile } from '../../../base/system/package-files.ts';
 import type { MountedVolume } from '../../../volume/fuse/channel.ts';
 import { withoutLinks } from '../watcher/folders.ts';
 import { isMounted, removeDeadMounts } from './mounts.ts';
+import { readNote } from './note.ts';
 
 /** A volume of the command line. */
 export interface GivenVolume extends MountedVolume {
@@ -57,7 +58,8 @@ export async function prepareVolumes(options: VolumeOptions): Promise<GivenVolum
   for (const { path: folder, given } of volumes) {
     try {
       fs.mkdirSync(folder, { recursive: true });
-      fs.accessSync(folder, fs.constants.R_OK | fs.constants.W_OK);
+      // A folder whose files have moved in is sealed.
+      if (readNote(folder) === null) fs.accessSync(folder, fs.constants.R_OK | fs.constants.W_OK);
     } catch (error) {
       throw refusal(given, `it must be a folder that this user can write (${messageOf(error)})`);
     }

@@ -3,15 +3,14 @@
 import { parentPort, workerData } from 'node:worker_threads';
 
 import { whileBusy } from '../../../base/system/blocked-threads.ts';
-import { filesOfCommand, hasOnlyZombies } from './processes.ts';
+import { filesOfCommand } from './processes.ts';
 
 /** What the thread can find out about the command whose first process has a given id. */
 export interface ProcessCalls {
   readonly filesOfCommand: typeof filesOfCommand;
-  readonly hasOnlyZombies: typeof hasOnlyZombies;
 }
 
-const CALLS: ProcessCalls = { filesOfCommand, hasOnlyZombies };
+const CALLS: ProcessCalls = { filesOfCommand };
 
 parentPort?.on('message', ([call, pid]: readonly [keyof ProcessCalls, number]) => {
   whileBusy(workerData as Int32Array, () => parentPort?.postMessage(CALLS[call](pid)));

@@ -17,12 +17,17 @@ export interface CommandFiles {
   readonly open: readonly OpenFile[];
 }
 
-interface ProcessStatus {
+/** What /proc/PID/status says. */
+export interface ProcessStatus {
   readonly pid: number;
+  readonly name: string;
   readonly parent: number;
-  readonly group: number;
   readonly session: number;
   readonly isZombie: boolean;
+  /** Whether it has got SIGKILL, and so runs no further instruction of its own. */
+  readonly isKilled: boolean;
+  /** Whether it is in a PID namespace below that of /proc. */
+  readonly hasOwnPids: boolean;
 }
 
 /** Only the first descriptors of a process are read. A busy server has mostly sockets. */
@@ -33,11 +38,20 @@ const DATABASE_PATH = /(?<=[\0=:])\/[^\0=:?]{1,4096}\.(?:db3?|sqlite3?)(?=[\0?])
 
 /** Returns the process `root`, the members of its session, and all their descendants. */
 export function processesOf(root: number): ReadonlySet<number> {
-  const all = allProcesses();
-  const found = new Set([root]);
-  for (const { pid, session } of all) if (session === root) found.add(pid);
+  return withDescendants(allProcesses(), [root]);
+}
+
+/** Returns `roots`, their children, the members of the sessions that they lead, and so on. */
+export function withDescendants(
+  all: readonly ProcessStatus[],
+  roots: readonly number[],
+): ReadonlySet<number> {
+  const found = new Set(roots);
   const children = Map.groupBy(all, ({ parent }) => parent);
-  for (const parent of found) for (const { pid } of children.get(parent) ?? []) found.add(pid);
+  const sessions = Map.groupBy(all, ({ session }) => session);
+  for (const one of found)
+    for (const { pid } of [...(children.get(one) ?? []), ...(sessions.get(one) ?? [])])
+      found.add(pid);
   return found;
 }
 
@@ -47,26 +61,31 @@ export function filesOfCommand(root: number): CommandFiles {
   return { named: pids.flatMap(pathsNamedBy), open: pids.flatMap(openFilesOf) };
 }
 
-/**
- * Whether all processes of `group` have ended, and only wait to be reaped. In a container without
- * an init, nobody reaps them. Returns false where /proc does not tell.
- */
-export function hasOnlyZombies(group: number): boolean {
-  const members = allProcesses().filter((one) => one.group === group);
-  return members.length > 0 && members.every(({ isZombie }) => isZombie);
+/** Whether /proc exists, and has the process ids that this process can signal. */
+export function hasProcessTable(): boolean {
+  return targetOf('/proc/self') === String(process.pid);
 }
 
-function allProcesses(): readonly ProcessStatus[] {
+/** Returns a file of a process, or '' if the process has ended. */
+export function readProcess(pid: number, file: 'status' | 'limits'): string {
+  return read(`/proc/${pid}/${file}`);
+}
+
+/** Returns all processes that this user can see. */
+export function allProcesses(): readonly ProcessStatus[] {
   return list('/proc').map(Number).filter(Number.isInteger).map(statusOf);
 }
 
 /** Reads `status`, because `stat` would wait for any process that hangs in starting a program. */
 function statusOf(pid: number): ProcessStatus {
-  const text = read(`/proc/${pid}/status`);
+  const text = readProcess(pid, 'status');
   return {
     pid,
     parent: Number(/\nPPid:\s(\d+)/.exec(text)?.[1]),
-    group: Number(/\nNSpgid:\s(\d+)/.exec(text)?.[1]),
+    name: (/^Name:\s(.*)/.exec(text)?.[1] ?? '').replaceAll(/\p{C}/gu, '?'),
+    // SIGKILL is the ninth bit of the mask.
+    isKilled: /\nShdPnd:\s\w*[13579bdf]\w\w\n/.test(text),
+    hasOwnPids: /\nNSpid:\t\d+\t/.test(text),
     session: Number(/\nNSsid:\s(\d+)/.exec(text)?.[1]),
     // The state is that of the first thread, which others may outlive.
     isZombie: text.includes('\nState:\tZ') && text.includes('\nThreads:\t1\n'),

@@ -1,0 +1,39 @@
+// What the options of `quorlite run` say about the application, whichever machine runs it.
+
+import { type HostPort, parseAddress } from '../../../base/pure/address.ts';
+import type { SharedOptions } from '../../../base/pure/application-report.ts';
+import { healthAddressOf } from '../../run/health-probe.ts';
+import type { GivenVolume } from '../../run/volume/volume-options.ts';
+import type { RunOptions } from './options.ts';
+
+/** Returns the options that all nodes should have. Paths and listening addresses may differ. */
+export function sharedOptionsOf(
+  options: RunOptions,
+  volumes: readonly GivenVolume[],
+): SharedOptions {
+  const excluded = volumes.flatMap((one) =>
+    one.excluded.map((pattern) => `${one.name}/${pattern}`),
+  );
+  return {
+    '--volume': listOf(volumes.map(({ name }) => name)),
+    '--exclude': listOf(volumes.length > 0 ? excluded : options.exclude),
+    '--active': options.active,
+    '--hostname': options.hostname ?? 'none',
+    '--stop-signal': options.stopSignal ?? 'SIGTERM',
+    '--health': options.health === null ? 'none' : 'a check',
+    '--proxy': listOf(options.proxy.map(({ target }) => `the target ${target}`)),
+    '--proxy-protocol': String(options.proxyProtocol),
+    '--proxy-no-hold': String(options.proxyNoHold),
+    '--gate': String(options.gate),
+  };
+}
+
+/** Returns the addresses at which the node expects the application. */
+export function targetsOf({ health, proxy }: RunOptions): HostPort[] {
+  const targets = proxy.flatMap(({ target }) => parseAddress(target) ?? []);
+  return health === null ? targets : [...targets, healthAddressOf(new URL(health))];
+}
+
+function listOf(values: readonly string[]): string {
+  return [...new Set(values)].sort().join(', ') || 'none';
+}

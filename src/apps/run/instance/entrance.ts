@@ -1,0 +1,50 @@
+/** The command line that starts a program as a process of an instance. */
+
+import fs from 'node:fs';
+
+/** What a new process does before it becomes the program. */
+export interface Entrance {
+  /** The instance's mark. A node of release 0.5 gives its jobs none. */
+  readonly mark: string | null;
+  /** The words that enter the instance's namespaces. */
+  readonly namespaces: readonly string[];
+  /** The working directory, if a mount covers it or it lies in another namespace. */
+  readonly directory: string | null;
+}
+
+/** dash calls the limit `-w`, and the other shells `-x`. */
+const SET_MARK = 'ulimit -S -x "$1" 2>/dev/null || ulimit -S -w "$1"';
+
+const AWAIT_KEEPER = 'read -r _ <&3 || exit; exec 3<&-';
+
+/**
+ * Returns the words that run `words` inside an instance. With `awaitsKeeper`, the process first reads a
+ * line from its descriptor 3. The shell looks for the program, because `spawn` would block the node
+ * while the program is read from a volume.
+ */
+export function entering(
+  { mark, namespaces, directory }: Entrance,
+  words: readonly string[],
+  { awaitsKeeper }: { readonly awaitsKeeper: boolean },
+): string[] {
+  const steps = [];
+  if (mark !== null && process.platform === 'linux') steps.push(SET_MARK);
+  if (awaitsKeeper) steps.push(AWAIT_KEEPER);
+  if (directory !== null) steps.push('cd -P "$2" || exit');
+  steps.push('shift 2', 'exec "$@"');
+  return [
+    ...namespaces,
+    ...shell(),
+    '-c',
+    steps.join('; '),
+    'quorlite',
+    mark ?? '',
+    directory ?? '',
+    ...words,
+  ];
+}
+
+/** dash drops variables such as `server.port`, which bash and BusyBox pass on. */
+function shell(): readonly string[] {
+  return fs.existsSync('/bin/bash') ? ['/bin/bash', '--norc', '-p'] : ['/bin/sh'];
+}

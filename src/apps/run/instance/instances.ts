@@ -1,0 +1,71 @@
+import { Command, type CommandLine } from './command.ts';
+import { Keeper } from './keeper.ts';
+import { markPrefixOf, newMark } from './mark.ts';
+import type { InstanceScope } from './members.ts';
+
+/** How long a node waits at its start for the processes of its earlier instances to end. */
+const LEFTOVERS_MS = 30_000;
+
+/** A report names so many processes. */
+const NAMES_MAX = 5;
+
+/** The instances that one node starts, one after another. */
+export class Instances {
+  /** How the marks of all of them begin. */
+  readonly prefix: string;
+  /** The command of the instance that runs. */
+  running: Command | null = null;
+  /** The keepers of earlier instances that still have processes. */
+  readonly #unfinished = new Set<Keeper>();
+
+  /**
+   * Kills what is left of the node's earlier instances, as when their keeper was killed with the
+   * node. The caller must have locked the data directory.
+   */
+  static async open(directory: string, volumes: InstanceScope['volumes']): Promise<Instances> {
+    const instances = new Instances(markPrefixOf(directory));
+    const scope = { mark: instances.prefix, first: null, namespace: null, volumes };
+    const keeper = new Keeper({ scope, scratch: null, holds: () => [] });
+    const late = Promise.withResolvers<void>();
+    const timer = setTimeout(late.resolve, LEFTOVERS_MS);
+    keeper.kill();
+    instances.#follow(keeper);
+    await Promise.race([keeper.ended, late.promise]);
+    clearTimeout(timer);
+    return instances;
+  }
+
+  constructor(prefix: string) {
+    this.prefix = prefix;
+  }
+
+  /** Why no further instance may start, or null. */
+  get obstacle(): string | null {
+    if (this.#unfinished.size === 0) return null;
+    const names = [...this.#unfinished].flatMap(({ survivors }) => survivors).slice(0, NAMES_MAX);
+    if (names.length === 0)
+      return 'the search for processes of its earlier instance has not finished. If quorlite or Node was moved, restart the node';
+    return `these processes of its earlier instance have not ended: ${names.join(', ')}. Kill them as root`;
+  }
+
+  /** Returns the mark for the next instance. */
+  nextMark(): string {
+    return newMark(this.prefix);
+  }
+
+  /** @throws {QuorliteError} `configuration` if no process can be started */
+  async start(line: CommandLine): Promise<Command> {
+    const command = await Command.start(line);
+    this.running = command;
+    void command.exited.then(() => {
+      this.running = null;
+      this.#follow(command.keeper);
+    });
+    return command;
+  }
+
+  #follow(keeper: Keeper): void {
+    this.#unfinished.add(keeper);
+    void keeper.ended.then(() => this.#unfinished.delete(keeper));
+  }
+}

@@ -1,0 +1,138 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import type { Socket } from 'node:net';
+import { createInterface } from 'node:readline';
+
+import type { InstanceScope } from './members.ts';
+import { sweeperEnvironment, type SweepOrder } from './sweeper-call.ts';
+
+/**
+ * Waits for a line or the end of its input, and then passes the input to the sweeper. So the death
+ * of the node ends the instance in the same way as an order does. The first process's group is
+ * stopped at once, and is killed even if the sweeper cannot start.
+ *
+ * Meanwhile the script looks every second whether the node is stopped, as by Ctrl-Z, and pauses the
+ * instance for that long. Otherwise the instance would go on beside the one that replaces it.
+ */
+const SCRIPT = `
+group() { [ -z "$FIRST" ] || kill "-$1" "-$FIRST"; }
+[ -n "$HOLDS" ] || exec 3</dev/null
+exec 5<&0
+done=resume
+while sleep 1 && kill -0 "$$"; do
+  read -r state < "/proc/$PPID/stat" || state=$(ps -o state= -p "$PPID")
+  case \${state##*") "} in T*) due=pause ;; *) due=resume ;; esac
+  [ "$due" = "$done" ] || "$RUNTIME" "$SWEEPER" "$due"
+  done=$due
+done >/dev/null 3<&- 5<&- &
+trap '' TERM HUP INT
+read -r _ || group STOP
+"$RUNTIME" "$SWEEPER" end <&5 &
+exec 3<&-
+wait "$!" || group KILL
+[ -z "$SCRATCH" ] || rm -rf "$SCRATCH"
+kill -TERM "-$$"
+wait`;
+
+/** The pause before a keeper that was killed, or could not start its sweeper, is replaced. */
+const RESTART_MS = 500;
+
+/** What a keeper is responsible for. */
+export interface KeeperCharge {
+  readonly scope: InstanceScope;
+  /** A directory that must not outlive the instance. */
+  readonly scratch: string | null;
+  /** Returns the socket that keeps the mounts alive, and the descriptors that reserve a namespace. */
+  readonly holds: () => readonly (Socket | number)[];
+}
+
+/** A small process that ends all processes of an instance when the node says so, or has died. */
+export class Keeper {
+  /** The processes that have not ended since they were killed. It is empty before that is known. */
+  survivors: readonly string[] = [];
+  readonly #charge: KeeperCharge;
+  readonly #killed = Promise.withResolvers<void>();
+  readonly #ended = Promise.withResolvers<void>();
+  readonly #orders: SweepOrder[] = [];
+  #state: 'keeping' | 'killing' | 'ended' = 'keeping';
+  #input: Socket | null = null;
+
+  constructor(charge: KeeperCharge) {
+    this.#charge = charge;
+    this.#start();
+  }
+
+  /** Resolves when the sweeper has tried to kill every process. It holds the mounts until it has. */
+  get killed(): Promise<void> {
+    return this.#killed.promise;
+  }
+
+  /** Resolves when the instance has no process left. That follows `kill`, or an order to all. */
+  get ended(): Promise<void> {
+    return this.#ended.promise;
+  }
+
+  order(order: SweepOrder): void {
+    if (this.#state !== 'keeping') return;
+    if (this.#orders.length === 0) this.#input?.write('\n');
+    this.#orders.push(order);
+    this.#input?.write(`${JSON.stringify(order)}\n`);
+  }
+
+  kill(): void {
+    if (this.#state !== 'keeping') return;
+    this.#state = 'killing';
+    this.#input?.end();
+  }
+
+  #start(): void {
+    const child = this.#spawn();
+    // Each failure also closes the process.
+    child.on('error', () => {});
+    child.once('close', () => this.#onClose());
+    if (child.pid === undefined) return;
+    const output = child.stdout as Socket;
+    createInterface(output).on('line', (line) => this.#onSurvivors(JSON.parse(line) as string[]));
+    this.#input = (child.stdin as Socket).on('error', () => {});
+    // A process that cannot be killed must not keep the node from exiting.
+    for (const handle of [child, output, this.#input]) handle.unref();
+    if (this.#state === 'killing') this.#input.end();
+    else for (const order of this.#orders.splice(0)) this.order(order);
+  }
+
+  #spawn(): ChildProcess {
+    const { scope, scratch } = this.#charge;
+    const holds = this.#charge.holds();
+    // The id of a first process that has ended may be given to another.
+    const isOver = this.#state === 'killing' || this.#orders.some(({ to }) => to === 'all');
+    const first = isOver ? null : scope.first;
+    return spawn('/bin/sh', ['-c', SCRIPT, 'keeper'], {
+      cwd: '/',
+      detached: true,
+      stdio: ['pipe', 'pipe', 'ignore', ...holds],
+      env: {
+        // So may the name of a namespace that is no longer reserved.
+        ...sweeperEnvironment({
+          ...scope,
+          first,
+          namespace: holds.length > 0 ? scope.namespace : null,
+        }),
+        FIRST: String(first ?? ''),
+        HOLDS: holds.length > 0 ? 'yes' : '',
+        SCRATCH: scratch ?? '',
+      },
+    });
+  }
+
+  #onSurvivors(survivors: readonly string[]): void {
+    this.survivors = survivors;
+    this.#killed.resolve();
+    if (survivors.length > 0) return;
+    this.#state = 'ended';
+    this.#ended.resolve();
+  }
+
+  #onClose(): void {
+    this.#input = null;
+    if (this.#state !== 'ended') setTimeout(() => this.#start(), RESTART_MS).unref();
+  }
+}

@@ -1,0 +1,153 @@
+/**
+ * Notices another program at the application's ports. That can be right, as with nginx before the
+ * application, so it is a warning. A program that would serve outdated data blocks the node.
+ */
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { createInterface } from 'node:readline';
+
+import type { HostPort } from '../../../base/pure/address.ts';
+import { must } from '../../../base/pure/assert.ts';
+import { type ListeningSocket, listeningSockets, mayAccept } from '../watcher/listening-sockets.ts';
+import type { Instances } from './instances.ts';
+import type { SocketOwner, SocketQuestion } from './socket-owners.ts';
+import { sweeperEnvironment } from './sweeper-call.ts';
+
+/** What a `PortWatch` looks at. */
+export interface PortWatchOptions {
+  /** The targets of the proxy, and the address of the health check. */
+  readonly targets: readonly HostPort[];
+  readonly folders: readonly string[];
+  readonly instances: Instances;
+}
+
+type ListenerVerdict =
+  | { readonly kind: 'own'; readonly port: number }
+  | { readonly kind: 'warning' | 'obstacle'; readonly text: string; readonly at: number };
+
+/** A stranger may open other files later, so it is examined again after this time. */
+const AGAIN_MS = 30_000;
+
+const SEARCH_MS = 60_000;
+
+/** Knows who listens at the application's ports. Only a new socket costs a search of /proc. */
+export class PortWatch {
+  readonly #options: PortWatchOptions;
+  /** By the inodes of the sockets. */
+  readonly #verdicts = new Map<number, ListenerVerdict>();
+  #looking: Promise<void> | null = null;
+
+  constructor(options: PortWatchOptions) {
+    this.#options = options;
+  }
+
+  /** Why no client may be passed to the targets, as of the latest look, or null. */
+  get obstacle(): string | null {
+    return this.#texts('obstacle')[0] ?? null;
+  }
+
+  get warnings(): readonly string[] {
+    return this.#texts('warning');
+  }
+
+  /** Looks at the ports, or joins a look that has begun. */
+  look(): Promise<void> {
+    this.#looking ??= this.#look().finally(() => (this.#looking = null));
+    return this.#looking;
+  }
+
+  /** Sees every socket that listens now, unless the running instance is known to have all ports. */
+  async lookUnlessOwn(): Promise<void> {
+    const own = [...this.#verdicts.values()].flatMap((one) =>
+      one.kind === 'own' ? [one.port] : [],
+    );
+    if (this.#options.targets.every(({ port }) => own.includes(port))) return;
+    await this.#looking;
+    await this.look();
+  }
+
+  #texts(kind: 'warning' | 'obstacle'): string[] {
+    return [
+      ...new Set(this.#verdicts.values().flatMap((one) => (one.kind === kind ? [one.text] : []))),
+    ];
+  }
+
+  async #look(): Promise<void> {
+    const { folders, instances } = this.#options;
+    const due = (await this.#sockets()).filter(({ inode }) => this.#isDue(inode));
+    if (due.length === 0) return;
+    const { running } = instances;
+    const inodes = due.map(({ inode }) => inode);
+    const owners = await askOwners({ inodes, folders, running: running?.scope ?? null });
+    if (running !== instances.running) return await this.#look();
+    for (const [at, socket] of due.entries()) {
+      const owner = must(owners[at], () => `No answer for socket ${socket.inode}`);
+      this.#verdicts.set(socket.inode, this.#judge(socket, owner));
+    }
+    // A socket that has closed during the search has no owner, and is no stranger.
+    await this.#sockets();
+  }
+
+  /** Returns the sockets at the targets, and forgets all others. */
+  async #sockets(): Promise<ListeningSocket[]> {
+    const { targets } = this.#options;
+    if (targets.length === 0) return [];
+    const sockets = (await listeningSockets()).filter((one) =>
+      targets.some((target) => mayAccept(one, target)),
+    );
+    for (const known of this.#verdicts.keys())
+      if (!sockets.some(({ inode }) => inode === known)) this.#verdicts.delete(known);
+    return sockets;
+  }
+
+  #isDue(inode: number): boolean {
+    const verdict = this.#verdicts.get(inode);
+    if (verdict === undefined) return true;
+    if (verdict.kind === 'own') return this.#options.instances.running === null;
+    return performance.now() - verdict.at >= AGAIN_MS;
+  }
+
+  #judge({ inode, port, uid }: ListeningSocket, owner: SocketOwner): ListenerVerdict {
+    const { prefix, running } = this.#options.instances;
+    const at = performance.now();
+    const listens = `listens on the application's port ${port}`;
+    const remedy =
+      'Unless it passes clients on to the application, stop it and disable its service';
+    if (owner.kind !== 'stranger') {
+      // A node that may not inspect its own command takes a new socket for that command's.
+      const isOwn = owner.kind === 'instance' || (running !== null && !this.#verdicts.has(inode));
+      return isOwn
+        ? { kind: 'own', port }
+        : { kind: 'warning', at, text: `A process of user ${uid} ${listens}. ${remedy}` };
+    }
+    const who = `${owner.pid} (${owner.name})`;
+    if (owner.bareFile !== null) {
+      const text = `process ${who} ${listens}, and uses ${owner.bareFile}, which is not in the volume. Stop it, and disable its service`;
+      return { kind: 'obstacle', at, text };
+    }
+    if (owner.mark?.startsWith(prefix) === true)
+      return {
+        kind: 'obstacle',
+        at,
+        text: `process ${who} of an earlier instance ${listens}. Kill it`,
+      };
+    const advice = owner.mark === null ? remedy : 'Another node on this machine has started it';
+    return { kind: 'warning', at, text: `Process ${who} ${listens}. ${advice}` };
+  }
+}
+
+/** Takes the first line as the answer, because a read that is stuck delays the sweeper's exit. */
+async function askOwners(question: SocketQuestion): Promise<SocketOwner[]> {
+  const env = sweeperEnvironment(question);
+  const child = spawn(process.execPath, [env.SWEEPER, 'sockets'], {
+    cwd: '/',
+    env,
+    stdio: ['ignore', 'pipe', 'inherit'],
+    timeout: SEARCH_MS,
+    killSignal: 'SIGKILL',
+  });
+  await once(child, 'spawn');
+  for await (const line of createInterface(child.stdout)) return JSON.parse(line) as SocketOwner[];
+  throw new Error("Cannot find out who listens on the application's ports: the search has failed");
+}

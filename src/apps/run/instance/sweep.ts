@@ -1,0 +1,80 @@
+import { setTimeout } from 'node:timers/promises';
+
+import { hasProcessTable, type ProcessStatus } from '../watcher/processes.ts';
+import { InstanceMembers, type InstanceScope } from './members.ts';
+
+/** A process, or a group if its id is negative. */
+type SignalTarget = Pick<ProcessStatus, 'pid' | 'name' | 'isKilled'>;
+
+const LOOK_MS = 20;
+
+/** Signals the processes of an instance. Without /proc, those are the group of its first process. */
+export class Sweep {
+  readonly #first: number | null;
+  readonly #members: Record<'search' | 'remaining', () => Promise<readonly SignalTarget[]>>;
+
+  constructor(scope: InstanceScope) {
+    const group = (): Promise<SignalTarget[]> => Promise.resolve(groupOf(scope.first));
+    this.#first = scope.first;
+    this.#members = hasProcessTable()
+      ? new InstanceMembers(scope)
+      : { search: group, remaining: group };
+  }
+
+  /**
+   * Signals the first process. SIGINT goes to its whole group, as from a terminal: a shell neither
+   * passes it on nor ends before its child does.
+   */
+  async signalFirst(name: NodeJS.Signals): Promise<void> {
+    // The search remembers the children that the first process may leave behind.
+    await this.#members.search();
+    if (this.#first !== null) send(name === 'SIGINT' ? -this.#first : this.#first, name);
+  }
+
+  async signalAll(name: NodeJS.Signals): Promise<void> {
+    for (const { pid } of await this.#members.search()) send(pid, name);
+  }
+
+  /** Stops all processes, also those that are started meanwhile, and returns them. */
+  async pause(): Promise<readonly SignalTarget[]> {
+    const stopped = new Set<number>();
+    for (;;) {
+      const all = await this.#members.search();
+      const fresh = all.filter(({ pid }) => !stopped.has(pid) && send(pid, 'SIGSTOP'));
+      if (fresh.length === 0) return all;
+      for (const { pid } of fresh) stopped.add(pid);
+    }
+  }
+
+  /**
+   * Kills all processes. They are stopped first, so that none reacts to the end of another. Returns
+   * those that were found, and whether any of them may run again.
+   */
+  async kill(): Promise<{ readonly found: readonly SignalTarget[]; readonly mayRun: boolean }> {
+    const found = await this.pause();
+    const spared = found.filter(({ pid, isKilled }) => !send(pid, 'SIGKILL') && !isKilled);
+    return { found, mayRun: spared.length > 0 };
+  }
+
+  /** Resolves when no process is left, or `signal` is aborted. */
+  async awaitEnd(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted && (await this.#members.remaining()).length > 0)
+      await setTimeout(LOOK_MS);
+  }
+}
+
+function groupOf(first: number | null): SignalTarget[] {
+  if (first === null || !send(-first, 0)) return [];
+  return [{ pid: -first, name: 'process group', isKilled: false }];
+}
+
+/** Returns false if the process has ended, or this user may not signal it. */
+function send(pid: number, name: NodeJS.Signals | 0): boolean {
+  try {
+    return process.kill(pid, name);
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === 'ESRCH' || code === 'EPERM') return false;
+    throw error;
+  }
+}

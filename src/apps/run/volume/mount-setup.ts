@@ -1,0 +1,108 @@
+/** In which namespaces this machine allows a volume to be mounted. */
+
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+
+import { QuorliteError } from '../../../base/pure/errors.ts';
+import { mountArguments, SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
+import { failureOf } from './mounts.ts';
+
+/** The namespaces that a mount's process makes, and that its instance enters. */
+export interface MountSetup {
+  /** Whether only the instance sees the mount, in a user namespace, and not the whole machine. */
+  readonly isPrivate: boolean;
+  /** A UTS namespace identifies the instance's processes, and has its host name. */
+  readonly hasOwnUts: boolean;
+  /** Null keeps the machine's name. */
+  readonly hostname: string | null;
+}
+
+/** The machine's later mounts reach a `slave`. */
+const PRIVATE = ['--map-current-user', '--mount', '--propagation', 'slave', '--keep-caps'];
+
+/** Mounts the directory $0 with the arguments that follow, and unmounts it. */
+const TRIAL = 'exec 3<>/dev/fuse && mount "$@" && exec 3>&- && umount -l "$0"';
+
+const ALTERNATIVES =
+  'Without --volume, quorlite run protects the databases of a Node application, and ' +
+  'quorlite sidecar those of any other, but no other files';
+
+/**
+ * Tries mounts, to find out how they are allowed.
+ *
+ * @throws {QuorliteError} `configuration` if they are not
+ */
+export async function findMountSetup(hostname: string | null): Promise<MountSetup> {
+  if (process.platform !== 'linux') throw unmountable('volumes need Linux');
+  if (!fs.existsSync('/dev/fuse'))
+    throw unmountable(
+      'there is no /dev/fuse. Run "modprobe fuse", or start the container with --device ' +
+        '/dev/fuse --cap-add SYS_ADMIN',
+    );
+  const best = { isPrivate: false, hasOwnUts: true, hostname };
+  if ((await failureOfTrial(best)) === null) return best;
+  const plain = { isPrivate: false, hasOwnUts: false, hostname: null };
+  const allowed = { ...plain, isPrivate: (await failureOfTrial(plain)) !== null };
+  await tryMount(allowed);
+  if (hostname === null) return allowed;
+  const named = { ...best, isPrivate: allowed.isPrivate };
+  const failure = await failureOfTrial(named);
+  if (failure === null) return named;
+  throw new QuorliteError(
+    'configuration',
+    `Cannot use --hostname: ${failure}. It needs the program hostname, and the right to make a ` +
+      'UTS namespace. Under systemd, add uts to RestrictNamespaces',
+  );
+}
+
+/**
+ * Mounts a temporary directory for a moment.
+ *
+ * @throws {QuorliteError} `configuration` if that fails
+ */
+export async function tryMount(setup: MountSetup): Promise<void> {
+  const failure = await failureOfTrial(setup);
+  if (failure === null) return;
+  throw unmountable(
+    `${failure}. Start the node as root (in a container, with --cap-add SYS_ADMIN). Another user ` +
+      'needs access to /dev/fuse, util-linux 2.35, and the right to make user namespaces',
+  );
+}
+
+/** Returns the words that start a program in new namespaces, with the right to mount there. */
+export function makeNamespaces({ isPrivate, hasOwnUts, hostname }: MountSetup): string[] {
+  const flags = [...(isPrivate ? PRIVATE : []), ...(hasOwnUts ? ['-u'] : [])];
+  const naming = hostname === null ? [] : ['/bin/sh', '-c', 'hostname "$0" && exec "$@"', hostname];
+  return flags.length === 0 ? [] : ['unshare', ...flags, ...naming];
+}
+
+/** Returns the words that start a program in the namespaces that `makeNamespaces` gave a process. */
+export function enterNamespacesOf(
+  pid: number,
+  { isPrivate, hasOwnUts }: Omit<MountSetup, 'hostname'>,
+): string[] {
+  const user = isPrivate ? ['--user', '--mount', '--preserve-credentials'] : [];
+  const flags = [...user, ...(hasOwnUts ? ['-u'] : [])];
+  return flags.length === 0 ? [] : [nsenter(), '-t', String(pid), ...flags, '--'];
+}
+
+/** The application's PATH need not have the system's programs. */
+function nsenter(): string {
+  const folders = String(SYSTEM_ENVIRONMENT['PATH']).split(':');
+  return folders.map((folder) => `${folder}/nsenter`).find(fs.existsSync) ?? 'nsenter';
+}
+
+async function failureOfTrial(setup: MountSetup): Promise<string | null> {
+  const directory = await fs.promises.mkdtemp(path.join(tmpdir(), 'quorlite-'));
+  const entry = setup.hasOwnUts ? 'nsenter -t $$ -u -- true' : 'nsenter --version';
+  const script = setup.hasOwnUts || setup.isPrivate ? `${TRIAL} && ${entry}` : TRIAL;
+  const trial = ['/bin/sh', '-c', script, directory, ...mountArguments('trial', directory)];
+  const failure = await failureOf([...makeNamespaces(setup), ...trial]);
+  await fs.promises.rmdir(directory);
+  return failure;
+}
+
+function unmountable(reason: string): QuorliteError {
+  return new QuorliteError('configuration', `Cannot mount a volume: ${reason}. ${ALTERNATIVES}`);
+}

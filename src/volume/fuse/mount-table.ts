@@ -1,0 +1,64 @@
+/** The mounts that a process sees, from /proc/PID/mountinfo. See proc_pid_mountinfo(5). */
+
+import { hash } from 'node:crypto';
+import fs from 'node:fs';
+
+/** One line of the table. */
+export interface MountEntry {
+  readonly id: number;
+  readonly parent: number;
+  /** The file system, as `major:minor`. */
+  readonly device: string;
+  /** The directory of that file system which is mounted. */
+  readonly root: string;
+  readonly point: string;
+  readonly isWritable: boolean;
+  readonly type: string;
+  readonly source: string;
+  /** The options of the file system. Those of an overlay name its container. */
+  readonly options: string;
+}
+
+const LINE = /^(\d+) (\d+) (\S+) (\S+) (\S+) (r[ow]).*? - (\S+) (\S*) (.*)/gm;
+
+/** Returns no mounts for a process that has ended or is hidden. The call never waits for a mount. */
+export function readMountTable(pid: number | 'self'): MountEntry[] {
+  try {
+    return parseMountTable(fs.readFileSync(`/proc/${pid}/mountinfo`, 'utf8'));
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (['ENOENT', 'ESRCH', 'EINVAL', 'EACCES', 'EPERM'].includes(String(code))) return [];
+    throw error;
+  }
+}
+
+/** Returns the mounts in the text of a table. */
+export function parseMountTable(text: string): MountEntry[] {
+  return [...text.matchAll(LINE)].map(
+    ([, id, parent, device, root, point, access, type, source, options]) => ({
+      id: Number(id),
+      parent: Number(parent),
+      device: String(device),
+      root: unescaped(String(root)),
+      point: unescaped(String(point)),
+      isWritable: access === 'rw',
+      type: String(type),
+      source: unescaped(String(source)),
+      options: String(options),
+    }),
+  );
+}
+
+/** Returns a text that is equal for the processes of one container, and differs for all others. */
+export function containerKeyOf(table: readonly MountEntry[]): string | null {
+  const top = table.find(({ point }) => point === '/');
+  return top === undefined
+    ? null
+    : hash('sha1', JSON.stringify([top.id, top.device, top.root, top.options]));
+}
+
+function unescaped(field: string): string {
+  return field.replaceAll(/\\([0-7]{3})/g, (_, octal: string) =>
+    String.fromCodePoint(Number.parseInt(octal, 8)),
+  );
+}
