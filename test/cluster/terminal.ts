@@ -2,12 +2,16 @@ import { execFile } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 
 import { until } from './nodes.ts';
 import { MAIN } from './program.ts';
 
 const run = promisify(execFile);
+
+/** Each look at the screen starts a process. */
+const LOOK_MS = 100;
 
 /** Returns a reason to skip terminal tests, or null if tmux is installed. */
 export async function missingTmux(): Promise<string | null> {
@@ -27,14 +31,18 @@ export class Terminal implements AsyncDisposable {
     this.#directory = directory;
   }
 
-  static async start(args: readonly string[]): Promise<Terminal> {
+  /** `quorlite` has the words that come before the arguments. */
+  static async start(
+    args: readonly string[],
+    quorlite: readonly string[] = [process.execPath, MAIN],
+  ): Promise<Terminal> {
     const directory = await mkdtemp(path.join(tmpdir(), 'quorlite-terminal-'));
     const terminal = new Terminal(directory);
     const size = ['-x', '100', '-y', '40'];
     const state = [`XDG_STATE_HOME=${directory}`, 'NO_COLOR=1'];
     // Keep the tmux pane open after the program exits, so that the exit code can be read.
     const stays = ['set-option', '-g', 'remain-on-exit', 'on'];
-    const program = ['env', ...state, process.execPath, MAIN, ...args];
+    const program = ['env', ...state, ...quorlite, ...args];
     await terminal.#tmux(
       '-f',
       '/dev/null',
@@ -72,6 +80,17 @@ export class Terminal implements AsyncDisposable {
     } catch (cause) {
       throw new Error(`The terminal never showed ${end}. The screen was:\n${screen}`, { cause });
     }
+  }
+
+  /** Waits until the output matches, with wrapped lines joined and those above the screen. */
+  async matches(pattern: RegExp): Promise<RegExpExecArray> {
+    const look = async (): Promise<RegExpExecArray | null> => {
+      await setTimeout(LOOK_MS);
+      return pattern.exec(await this.#tmux('capture-pane', '-p', '-J', '-S', '-'));
+    };
+    return await until(String(pattern), look, 120_000).catch(async (cause: unknown) => {
+      throw new Error(`The screen was:\n${await this.screen()}`, { cause });
+    });
   }
 
   /** Waits for the program to exit and returns its exit code. */

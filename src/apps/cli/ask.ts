@@ -67,9 +67,18 @@ export async function chainOf(target: NodeTarget): Promise<ChainView | null> {
 }
 
 /** Whether the target node can serve requests and has applied all committed entries. */
-export async function isReady(target: NodeTarget): Promise<boolean> {
+export function isReady(target: NodeTarget): Promise<boolean> {
+  return succeeds(target, `/readyz?sync&timeout=${target.timeoutMs}ms`);
+}
+
+/** Whether the application serves on the target node. */
+export function isActive(target: NodeTarget): Promise<boolean> {
+  return succeeds(target, '/active');
+}
+
+async function succeeds(target: NodeTarget, path: string): Promise<boolean> {
   try {
-    await textAt(target, `/readyz?sync&timeout=${target.timeoutMs}ms`, null);
+    await textAt(target, path, null);
     return true;
   } catch {
     // The node is not listening yet, is not ready, or did not answer in time.

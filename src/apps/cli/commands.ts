@@ -10,6 +10,7 @@ import { addBenchCommand } from './bench/command.ts';
 import { addClusterCommands } from './cluster/commands.ts';
 import { addCommand, URL_ARGUMENT } from './command.ts';
 import { addDatabaseCommands } from './database/commands.ts';
+import { devOptions } from './dev/options.ts';
 import { addDoctorCommands } from './doctor/commands.ts';
 import { addExecCommand } from './exec/command.ts';
 import { addHelpCommands } from './help/commands.ts';
@@ -18,7 +19,6 @@ import { addInitCommand } from './init/command.ts';
 import {
   backupOptions,
   demoOptions,
-  devOptions,
   loadOptions,
   recoverOptions,
   shellOptions,
@@ -114,12 +114,20 @@ function addTrials(program: Command, onExit: (code: number) => void): void {
     program,
     {
       name: 'dev',
-      summary: 'Run a cluster on this machine, in one terminal.',
-      notes: 'Ctrl-C stops all nodes. Data is kept until you delete the data directory.\n',
+      summary: 'Run a cluster in one terminal, with or without your application.',
+      examples: [
+        'dev --volume data --proxy 127.0.0.1:8080=127.0.0.1:3000 -- ./server',
+        'dev  # three SQL servers',
+      ],
+      notes:
+        'With an application, the key k kills the active node, and r restarts killed nodes.\n' +
+        'Ctrl-C stops all nodes. See quorlite help dev.md.\n',
       argument: null,
+      rest: { name: '[command...]', about: 'the application and its arguments' },
       options: devOptions,
       envPrefix: 'QUORLITE_DEV_',
-      run: async (options) => (await import('./dev/dev.ts')).dev(options),
+      run: async (options, _first, _second, words) =>
+        (await import('./dev/dev.ts')).dev(options, words),
     },
     onExit,
   );

@@ -44,15 +44,6 @@ export type Formulas = (typeof FORMULAS)[number];
 /** Valid values of `--formulas`. */
 export const FORMULAS = ['warn', 'inert', 'keep'] as const;
 
-/** Options of `quorlite dev`. */
-export interface DevOptions {
-  readonly nodes: number;
-  readonly data: string;
-  readonly protocol: Protocol | null;
-  readonly httpBase: number;
-  readonly logLevel: LogLevel;
-}
-
 /** Options of `quorlite shell`. */
 export interface ShellOptions extends AccessOptions {
   readonly db: string;
@@ -141,23 +132,6 @@ export interface DemoOptions {
   readonly data: string | null;
   readonly seed: number | null;
 }
-
-/** Option definitions for `dev`. */
-export const devOptions: OptionTable<DevOptions> = {
-  nodes: option(count({ min: 1, max: NODES_MAX }), { about: 'number of nodes', default: '3' }),
-  data: option(filePath('directory'), {
-    about: 'data directory, kept between runs',
-    default: './quorlite-dev',
-  }),
-  protocol: optional(oneOf(['raft', 'chain']), {
-    about: 'replication protocol of database "main" (default: same as the last run, else raft)',
-  }),
-  httpBase: option(count({ min: 1, max: 65_000 }), {
-    about: 'HTTP port of the first node; each node uses two consecutive ports',
-    default: '4001',
-  }),
-  logLevel: option(oneOf(LOG_LEVELS), { about: 'log level of the nodes', default: 'warn' }),
-};
 
 /** The option `--json` of a command that prints a list. */
 export const jsonOption: OptionSpec<boolean> = option(flag(), {

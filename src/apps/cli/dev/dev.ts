@@ -2,44 +2,50 @@ import { access } from 'node:fs/promises';
 import path from 'node:path';
 import { styleText } from 'node:util';
 
-import { QuorliteError } from '../../../base/pure/errors.ts';
 import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
 import { sleep } from '../../../base/system/waiting.ts';
 import { chainOf, isReady, leaderOf } from '../ask.ts';
 import { setMainProtocol } from '../main-protocol.ts';
-import type { DevOptions } from '../options.ts';
-import { isPortFree } from '../ports.ts';
 import {
   describeExit,
   localCluster,
   nodeCommand,
   NodeProcess,
   type NodeExit,
-  type NodeLine,
 } from '../processes.ts';
+import { catchSignals, freePortsOf, startError, stopNodes } from './nodes.ts';
+import { DEFAULT_DATA, type DevOptions } from './options.ts';
+import { friendly, printLine, say } from './screen.ts';
 
-/**
- * How long a node may take to stop before it is killed. A node limits its own shutdown to 10
- * seconds, and this value adds a margin.
- */
-const STOP_MS = 12_000;
 const POLL_MS = 50;
 const REQUEST_MS = 1000;
-const COLORS = ['cyan', 'magenta', 'yellow', 'green', 'blue'] as const;
 
 /** `quorlite dev`: resolves with the exit code once the cluster has stopped. */
-export async function dev(options: DevOptions): Promise<number> {
-  const ports = Array.from({ length: 2 * options.nodes }, (_, at) => options.httpBase + at);
-  await requireFreePorts(ports);
-  const kept = await exists(options.data);
+export async function dev(options: DevOptions, words: readonly string[]): Promise<number> {
+  const { volume, proxy, exclude, health, protocol } = options;
+  const isSqlOnly =
+    [words, volume, proxy, exclude].every(({ length }) => length === 0) &&
+    health === null &&
+    options.options === null;
+  if (isSqlOnly) return await devServers(options);
+  if (volume.length === 0 || words.length === 0)
+    throw startError('an application needs its folder and its command: --volume DIR -- COMMAND');
+  if (protocol !== null) throw startError('--protocol does not apply to a volume. Leave it out');
+  return await (await import('./application.ts')).devApplication(options, words);
+}
+
+async function devServers(options: DevOptions): Promise<number> {
+  const ports = await freePortsOf(options);
+  const directory = path.resolve(options.data ?? DEFAULT_DATA);
+  const kept = await exists(directory);
   const stop = new AbortController();
   const args = ['--log-level', options.logLevel, '--log-format', 'pretty'];
-  const specs = localCluster({ directory: options.data, ports, args });
+  const specs = localCluster({ directory, ports, args });
   const nodes: NodeProcess[] = specs.map(
     (spec) =>
       new NodeProcess(spec, { onLine: printLine, onExit: (exit) => onExit(exit, nodes, stop) }),
   );
-  console.log(`${count(nodes.length)}, data in ${friendly(options.data)} ${history(kept)}`);
+  console.log(`${count(nodes.length)}, data in ${friendly(directory)} ${history(kept)}`);
   const signals = catchSignals(nodes, stop);
   try {
     for (const node of nodes) node.start();
@@ -47,34 +53,9 @@ export async function dev(options: DevOptions): Promise<number> {
     await aborted(stop.signal);
     return nodes.some((node) => node.running) ? 0 : 1;
   } finally {
-    stop.abort();
-    await Promise.all(nodes.map(async (node) => node.stop(STOP_MS)));
+    await stopNodes(nodes, stop);
     signals[Symbol.dispose]();
   }
-}
-
-async function requireFreePorts(ports: readonly number[]): Promise<void> {
-  for (const port of ports) {
-    if (port <= 65_535 && (await isPortFree(port))) continue;
-    const reason = port > 65_535 ? 'is out of range' : 'is in use';
-    throw new QuorliteError(
-      'address',
-      `Cannot start the cluster: port ${port} of 127.0.0.1 ${reason}; ` +
-        'free the port, or choose other ports with --http-base',
-    );
-  }
-}
-
-/** Handles Ctrl-C and similar signals. The first stops the nodes cleanly; the second kills them. */
-function catchSignals(nodes: readonly NodeProcess[], stop: AbortController): Disposable {
-  const onSignal = (): void => {
-    if (stop.signal.aborted) for (const node of nodes) void node.kill();
-    else console.log('\nStopping; press Ctrl-C again to kill the nodes.');
-    stop.abort();
-  };
-  const names = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-  for (const name of names) process.on(name, onSignal);
-  return { [Symbol.dispose]: () => names.forEach((name) => process.off(name, onSignal)) };
 }
 
 function onExit(exit: NodeExit, nodes: readonly NodeProcess[], stop: AbortController): void {
@@ -157,27 +138,12 @@ function banner(nodes: readonly NodeProcess[], roles: string): string {
   ].join('\n');
 }
 
-function printLine({ id, text }: NodeLine): void {
-  say(id, text);
-}
-
-function say(id: string, text: string): void {
-  const color = COLORS[(Number(id.slice(1)) - 1) % COLORS.length] ?? 'cyan';
-  console.log(`${styleText(color, `${id} |`, { stream: process.stdout })} ${text}`);
-}
-
 function count(nodes: number): string {
   return nodes === 1 ? 'One node' : `${nodes} nodes`;
 }
 
 function history(kept: boolean): string {
   return kept ? '(reusing the data of the last run)' : '(the data will be kept for the next run)';
-}
-
-/** Returns a relative path if `directory` is inside the working directory. */
-function friendly(directory: string): string {
-  const relative = path.relative(process.cwd(), directory);
-  return relative === '' || relative.startsWith('..') ? directory : `./${relative}`;
 }
 
 async function exists(file: string): Promise<boolean> {

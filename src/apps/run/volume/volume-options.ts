@@ -44,17 +44,8 @@ const LINKS_MAX = 40;
  */
 export async function prepareVolumes(options: VolumeOptions): Promise<GivenVolume[]> {
   const workingDirectory = process.cwd();
-  const volumes = options.volume.map((text) => volumeOf(text, options));
-  for (const [index, volume] of volumes.entries()) {
-    if (index === VOLUMES_MAX)
-      throw refusal(
-        volume.given,
-        `an application has at most ${VOLUMES_MAX}. Name a folder that contains several`,
-      );
-    for (const other of volumes) if (other !== volume) checkApart(volume, other);
-    await removeDeadMounts(volume.path);
-    checkOutside(volume, options);
-  }
+  const volumes = checkedVolumes(options);
+  for (const volume of volumes) await removeDeadMounts(volume.path);
   for (const { path: folder, given } of volumes) {
     try {
       fs.mkdirSync(folder, { recursive: true });
@@ -66,6 +57,25 @@ export async function prepareVolumes(options: VolumeOptions): Promise<GivenVolum
   }
   // This process may have started in a dead mount, which is gone now.
   process.chdir(workingDirectory);
+  return volumes;
+}
+
+/**
+ * Returns the volumes, without touching their folders.
+ *
+ * @throws {QuorliteError} `configuration`
+ */
+export function checkedVolumes(options: VolumeOptions): GivenVolume[] {
+  const volumes = options.volume.map((text) => volumeOf(text, options));
+  for (const [index, volume] of volumes.entries()) {
+    if (index === VOLUMES_MAX)
+      throw refusal(
+        volume.given,
+        `an application has at most ${VOLUMES_MAX}. Name a folder that contains several`,
+      );
+    for (const other of volumes) if (other !== volume) checkApart(volume, other);
+    checkOutside(volume, options);
+  }
   return volumes;
 }
 

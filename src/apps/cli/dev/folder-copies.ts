@@ -1,0 +1,97 @@
+/**
+ * Gives each node of `dev` its own copy of the application's folders. A node runs in a mount
+ * namespace in which its copy covers the folder. So the application keeps its paths, also absolute
+ * ones, and cannot change the original. The namespace's mounts end with its last process.
+ */
+
+import { execFile } from 'node:child_process';
+import fs from 'node:fs';
+import path from 'node:path';
+import { promisify } from 'node:util';
+
+import { must } from '../../../base/pure/assert.ts';
+import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
+import { SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
+import { isMounted, UNSHARE, type Visibility } from '../../run/volume/mounts.ts';
+import { readNote } from '../../run/volume/note.ts';
+import type { GivenVolume } from '../../run/volume/volume-options.ts';
+import type { NodeSpec } from '../processes.ts';
+
+/** Binds the pairs of paths before `--`, and runs the words after it. */
+const BIND = 'while [ "$1" != -- ]; do mount --bind "$1" "$2"; shift 2; done; shift; exec "$@"';
+
+/** Takes back the rights of `UNSHARE`, so that the node has those of its user. */
+const DROP_RIGHTS = ['setpriv', '--inh-caps=-all', '--ambient-caps=-all'];
+
+/** A shell drops variables with other names. */
+const SHELL_NAME = /^[a-z_]\w*$/i;
+
+/**
+ * Gives the first node a copy of a volume's folder, and the others an empty one. Returns false if
+ * the nodes have the volume from an earlier run instead.
+ *
+ * @throws {QuorliteError} `configuration`
+ */
+export async function copyFolder(
+  volume: GivenVolume,
+  [first, ...others]: readonly NodeSpec[],
+  signal: AbortSignal,
+): Promise<boolean> {
+  const copy = copyOf(
+    must(first, () => 'A cluster has no node'),
+    volume,
+  );
+  const unfinished = `${copy} unfinished`;
+  try {
+    if (isMounted(volume.path) || readNote(volume.path) !== null)
+      throw new Error('its files are in a cluster. Use the result of quorlite volume export');
+    // A mount needs a folder to cover.
+    fs.mkdirSync(volume.path, { recursive: true });
+    for (const node of others) fs.mkdirSync(copyOf(node, volume), { recursive: true });
+    if (fs.existsSync(copy)) return false;
+    await removeTree(unfinished);
+    fs.mkdirSync(path.dirname(copy), { recursive: true });
+    const words = ['-a', volume.path, unfinished];
+    await promisify(execFile)('cp', words, { env: SYSTEM_ENVIRONMENT, signal });
+    fs.renameSync(unfinished, copy);
+    return true;
+  } catch (cause) {
+    const reason = (cause as { stderr?: string }).stderr?.split('\n')[0] || messageOf(cause);
+    throw new QuorliteError('configuration', `Cannot copy ${volume.given}: ${reason}`, { cause });
+  }
+}
+
+/** Returns the words that start a node with its copies in place of the folders. */
+export function coveringPrefix(
+  node: NodeSpec,
+  volumes: readonly GivenVolume[],
+  visibility: Visibility,
+): string[] {
+  const isPrivate = visibility === 'private';
+  const system = ['/usr/bin/env', `PATH=${SYSTEM_ENVIRONMENT['PATH']}`];
+  const unshare = isPrivate ? UNSHARE : ['unshare', '--mount'];
+  const pairs = volumes.flatMap((volume) => [copyOf(node, volume), volume.path]);
+  const bind = ['sh', '-ec', BIND, 'sh', ...pairs, '--', ...(isPrivate ? DROP_RIGHTS : [])];
+  const restored = Object.entries(process.env)
+    .filter(([name]) => name === 'PATH' || !SHELL_NAME.test(name))
+    .map(([name, value]) => `${name}=${value}`);
+  // The working directory is entered anew, because a copy may cover it.
+  return [...system, ...unshare, ...bind, 'env', '-C', process.cwd(), '--', ...restored];
+}
+
+/** Deletes a directory if it exists, also one with folders that are not writable. */
+export async function removeTree(directory: string): Promise<void> {
+  if (!fs.existsSync(directory)) return;
+  await promisify(execFile)('chmod', ['-R', 'u+rwX', directory], { env: SYSTEM_ENVIRONMENT });
+  await fs.promises.rm(directory, { recursive: true, force: true });
+}
+
+/** Makes the folders writable that the nodes have sealed, so that `rm -r` can delete kept data. */
+export function unsealCopies(volume: GivenVolume, nodes: readonly NodeSpec[]): void {
+  for (const copy of nodes.map((node) => copyOf(node, volume)))
+    fs.chmodSync(copy, fs.statSync(copy).mode | fs.constants.S_IWUSR);
+}
+
+function copyOf({ directory }: NodeSpec, { name }: GivenVolume): string {
+  return path.join(`${directory}-folders`, name);
+}
