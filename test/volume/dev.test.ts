@@ -8,12 +8,12 @@ import { test } from 'node:test';
 
 import { ROOT } from '../../scripts/root.ts';
 import { findFreePorts } from '../../src/apps/cli/ports.ts';
-import { findVisibility } from '../../src/apps/run/volume/mounts.ts';
+import { findMountSetup } from '../../src/apps/run/volume/mount-setup.ts';
 import { messageOf } from '../../src/base/pure/errors.ts';
 import { until } from '../cluster/nodes.ts';
 import { Program, runProgram } from '../cluster/program.ts';
 
-const skip = await findVisibility().then(
+const skip = await findMountSetup(null).then(
   () => false,
   (error: unknown) => `the kernel lacks FUSE, or denies it to this user: ${messageOf(error)}`,
 );

@@ -6,9 +6,10 @@ import { isLoopback, isWildcard, parseAddress } from '../../../base/pure/address
 import { must } from '../../../base/pure/assert.ts';
 import type { Address } from '../../../base/pure/ids.ts';
 import { checkInstalled } from '../../run/inspection.ts';
-import { findVisibility } from '../../run/volume/mounts.ts';
+import { findMountSetup } from '../../run/volume/mount-setup.ts';
 import { checkedVolumes } from '../../run/volume/volume-options.ts';
 import { optionsOf } from '../command.ts';
+import { withRemedy } from '../failure.ts';
 import { findFreePorts, isPortFree } from '../ports.ts';
 import { localCluster, type NodeSpec } from '../processes.ts';
 import { runOptions } from '../run-command/options.ts';
@@ -30,7 +31,13 @@ interface BalancedRoute {
 /** `quorlite dev --volume`: resolves with the exit code once the cluster has stopped. */
 export async function devApplication(given: DevOptions, words: readonly string[]): Promise<number> {
   const options = { ...given, health: healthOf(given) };
-  const visibility = await findVisibility();
+  const setup = await findMountSetup(null).catch((error: unknown) => {
+    throw withRemedy(
+      error,
+      true,
+      'To see SQL servers fail over without a mount, run quorlite demo',
+    );
+  });
   const ports = await freePortsOf(options);
   const routes = await routesOf(options, ports);
   await using cleanup = new AsyncDisposableStack();
@@ -43,7 +50,7 @@ export async function devApplication(given: DevOptions, words: readonly string[]
       ...spec,
       command: 'run',
       args: [...spec.args, ...routes.map((route) => proxyFlagOf(route, at)), '--', ...words],
-      prefix: coveringPrefix(spec, volumes, visibility),
+      prefix: coveringPrefix(spec, volumes, setup),
     }),
   );
   const stop = new AbortController();
@@ -129,7 +136,7 @@ function textsOf({ proxy, health, httpBase }: DevOptions): Omit<TrialTexts, 'has
   const url = `http://127.0.0.1:${httpBase}`;
   const awaited = health === null ? 'start' : `answer at ${health}`;
   return {
-    introduction: [...links, `  Web console: ${url}/console/ (on n1)`].join('\n'),
+    links,
     delay: `Waiting for the application to ${awaited}. See quorlite app status --url ${url}`,
   };
 }

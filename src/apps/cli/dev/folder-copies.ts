@@ -12,7 +12,8 @@ import { promisify } from 'node:util';
 import { must } from '../../../base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
-import { isMounted, UNSHARE, type Visibility } from '../../run/volume/mounts.ts';
+import { makeNamespaces, type MountSetup } from '../../run/volume/mount-setup.ts';
+import { isMounted } from '../../run/volume/mounts.ts';
 import { readNote } from '../../run/volume/note.ts';
 import type { GivenVolume } from '../../run/volume/volume-options.ts';
 import type { NodeSpec } from '../processes.ts';
@@ -20,7 +21,7 @@ import type { NodeSpec } from '../processes.ts';
 /** Binds the pairs of paths before `--`, and runs the words after it. */
 const BIND = 'while [ "$1" != -- ]; do mount --bind "$1" "$2"; shift 2; done; shift; exec "$@"';
 
-/** Takes back the rights of `UNSHARE`, so that the node has those of its user. */
+/** Takes back the right to mount, so that the node has only the rights of its user. */
 const DROP_RIGHTS = ['setpriv', '--inh-caps=-all', '--ambient-caps=-all'];
 
 /** A shell drops variables with other names. */
@@ -65,11 +66,11 @@ export async function copyFolder(
 export function coveringPrefix(
   node: NodeSpec,
   volumes: readonly GivenVolume[],
-  visibility: Visibility,
+  setup: MountSetup,
 ): string[] {
-  const isPrivate = visibility === 'private';
+  const { isPrivate } = setup;
   const system = ['/usr/bin/env', `PATH=${SYSTEM_ENVIRONMENT['PATH']}`];
-  const unshare = isPrivate ? UNSHARE : ['unshare', '--mount'];
+  const unshare = isPrivate ? makeNamespaces(setup) : ['unshare', '--mount'];
   const pairs = volumes.flatMap((volume) => [copyOf(node, volume), volume.path]);
   const bind = ['sh', '-ec', BIND, 'sh', ...pairs, '--', ...(isPrivate ? DROP_RIGHTS : [])];
   const restored = Object.entries(process.env)

@@ -20,7 +20,7 @@ type Service =
 /** What a trial tells its user. */
 export interface TrialTexts {
   /** Printed when the application serves for the first time. */
-  readonly introduction: string;
+  readonly links: readonly string[];
   /** Printed when the application takes long to serve. */
   readonly delay: string;
   readonly hasKeys: boolean;
@@ -97,7 +97,7 @@ export class Trial {
     return this.#service;
   }
 
-  #onServing(node: NodeProcess, { introduction, hasKeys }: TrialTexts): void {
+  #onServing(node: NodeProcess, { links, hasKeys }: TrialTexts): void {
     const before = this.#service;
     const { id } = node.spec;
     this.#service = { kind: 'serving', node };
@@ -107,7 +107,9 @@ export class Trial {
       headline(`${id} ${event} after ${seconds} s.`);
     } else {
       headline(`The application runs on ${id}.`);
-      console.log(introduction);
+      // The console of a standby outlives the first kill.
+      const { url } = this.nodes.findLast((other) => other !== node) ?? node;
+      console.log([...links, `  Web console: ${url}/console/`].join('\n'));
     }
     const down = this.nodes.filter(({ running }) => !running).map(({ spec }) => spec.id);
     const restart = down.length === 0 ? '' : `r to restart ${down.join(' and ')}, `;
