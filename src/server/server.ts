@@ -149,6 +149,7 @@ export class HttpServer {
         logger,
         server: () => this.#status(),
         documents: this.documents,
+        application: options.applicationControl,
       }),
       ...backupRoutes({ answers, logger }),
       ...changeRoutes({ answers, gate, subscribers: this.#subscribers }),

@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 import { until } from '../cluster/nodes.ts';
 import type { Program } from '../cluster/program.ts';
 import type { Machines } from '../cluster/run/machines.ts';
-import { isolatedTest } from '../fault/isolated.ts';
+import { isolatedTest, run } from '../fault/isolated.ts';
 
 /** Shell commands that succeed where FUSE can be mounted. */
 export const MOUNTS =
@@ -23,6 +23,20 @@ export function volumeTests(
 ): (name: string, scenario: () => Promise<void>) => void {
   return (name, scenario) =>
     isolatedTest({ file, name, own: 'mounts', needs: `${MOUNTS}; ${needs}`, scenario });
+}
+
+/** Like `volumeTests`, for tests that also need their own network and process ids. */
+export function processTests(
+  file: string,
+  needs = '',
+): (name: string, scenario: () => Promise<void>) => void {
+  return (name, given) => {
+    const scenario = (): Promise<void> => {
+      run('ip', 'link', 'set', 'lo', 'up');
+      return given();
+    };
+    isolatedTest({ file, name, own: 'processes', needs: `${MOUNTS}; ${needs}`, scenario });
+  };
 }
 
 /** Runs a shell script in a directory, and returns its output without the last line break. */

@@ -1,6 +1,6 @@
 import type { ApplicationReport, HostReport } from '../../base/pure/application-report.ts';
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
-import { QuorliteError } from '../../base/pure/errors.ts';
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import { FORMAT_OF } from '../../database/state/entry.ts';
@@ -86,6 +86,24 @@ export class ApplicationControl {
       throw new QuorliteError('not-followed', `${attempt}: ${outcome}`);
     }
     throw new QuorliteError('overloaded', `${attempt}: other orders came first`);
+  }
+
+  /**
+   * Moves the application off a node that is about to be removed, while its instance can still end
+   * gently. If that fails, the removal ends the instance.
+   */
+  async evacuate(id: NodeId, timeoutMs: number): Promise<void> {
+    const { agent, logger } = this.#parts;
+    if (agent.catalog.active.node !== id) return;
+    try {
+      await this.order({ kind: 'move', node: null, allowsOlder: false }, timeoutMs);
+    } catch (error) {
+      if (!(error instanceof QuorliteError)) throw error;
+      logger.warn?.('The application has not moved before the removal of its node', {
+        node: id,
+        reason: messageOf(error),
+      });
+    }
   }
 
   /** Returns false if the catalog no longer has the orders `seen`. */

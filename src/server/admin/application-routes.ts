@@ -5,7 +5,7 @@ import type { Handler, Route } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
 
 /** Returns the control of the application, or throws while the node has none. */
-export type ApplicationSource = () => Pick<ApplicationControl, 'report' | 'order'>;
+export type ApplicationSource = () => Pick<ApplicationControl, 'report' | 'order' | 'evacuate'>;
 
 /** `/application` (quorlite extension). An order responds with the report once it is done. */
 export function applicationRoutes(

@@ -9,6 +9,7 @@ import type { Answers } from '../http/response.ts';
 import { isReachable, locationOn } from '../rqlite/data-routes.ts';
 import { nodeDocument, nodesJson } from '../rqlite/nodes.ts';
 import { statusDocument, subDocument, type StatusSources } from '../rqlite/status.ts';
+import type { ApplicationSource } from './application-routes.ts';
 import type { NodeDocuments } from './node-documents.ts';
 
 /** The server state that `/status` reports. */
@@ -31,6 +32,7 @@ export interface ClusterRoutesOptions {
   readonly logger: Logger;
   readonly server: () => ServerStatus;
   readonly documents: NodeDocuments;
+  readonly application: ApplicationSource | undefined;
 }
 
 /**
@@ -106,13 +108,14 @@ async function checkSuccessor(database: Database, id: string): Promise<void> {
 }
 
 /** `DELETE /remove` */
-function removeHandler({ answers }: ClusterRoutesOptions): Handler {
+function removeHandler({ answers, application }: ClusterRoutesOptions): Handler {
   return async (exchange) => {
     const { response, parameters, database } = exchange;
     const id = parseRemove(await bodyOf(exchange));
     if (id === null) {
       answers.empty(response, 400);
     } else if (!(await redirects(answers, exchange))) {
+      await application?.().evacuate(id, parameters.timeoutMs);
       await database.remove(id, parameters.timeoutMs);
       answers.empty(response, 200, database.leader()?.clientAddress);
     }
