@@ -1,4 +1,4 @@
-// npm test: runs unit tests in two processes, and each integration test in a process of its own.
+// npm test: runs unit tests in one process per core, and each integration test in its own.
 //
 //   npm test                          the quick tests
 //   npm run test:long                 the files that begin with "// Tier: long"
@@ -17,7 +17,7 @@ import { ROOT } from './root.ts';
 import { NO_COUNTS, addCounts, closingLines } from './testing/counts.ts';
 import { type Job, jobsOf, planTests } from './testing/plan.ts';
 import type { Report } from './testing/reporter.ts';
-import { runJobs } from './testing/schedule.ts';
+import { measureCapacity, runJobs } from './testing/schedule.ts';
 import { type Skip, describeSkip, isExcused } from './testing/skips.ts';
 import { listTests } from './testing/tiers.ts';
 import { describeTime } from './testing/times.ts';
@@ -47,7 +47,8 @@ const JITTER = {
 };
 
 const given = process.argv.slice(2).filter((arg) => arg !== '--jitter' && arg !== '--ci');
-const plan = planTests(given, listTests);
+const capacity = measureCapacity();
+const plan = planTests(given, listTests, capacity.cores);
 const startedMs = performance.now();
 let counts = NO_COUNTS;
 const skips: Skip[] = [];
@@ -55,7 +56,7 @@ const failures: string[] = [];
 const { background = [], scheduled = [] } = Object.groupBy(jobsOf(plan), ({ kind }) =>
   kind === 'simulated' ? 'background' : 'scheduled',
 );
-await Promise.all([runJobs(scheduled, runJob), ...background.map(runJob)]);
+await Promise.all([scheduled, background].map((jobs) => runJobs(jobs, runJob, capacity)));
 
 for (const skip of skips) {
   if (process.argv.includes('--ci') && !isExcused(skip)) failures.push(describeSkip(skip));

@@ -18,9 +18,6 @@ export interface Job {
   readonly files: readonly string[];
 }
 
-/** The number of processes that run unit tests: one per core of our smallest test machine. */
-export const PROCESSES = 2;
-
 /** This flag selects the tier `long` instead of `quick`. */
 const LONG = '--long';
 
@@ -32,11 +29,13 @@ const SIMULATED = /^(sim\/|src\/replication\/journal\/journal-)/;
  * others name test files or folders.
  *
  * @param list returns the test files at or under a path. The empty path is the repository.
+ * @param processes how many processes share the unit tests
  * @throws {Error} if a path has no tests
  */
 export function planTests(
   args: readonly string[],
   list: (path: string) => readonly TestFile[],
+  processes: number,
 ): Plan {
   const flags = args.filter((arg) => arg.startsWith('-') && arg !== LONG);
   const paths = args.filter((arg) => !arg.startsWith('-')).map(tidyPath);
@@ -48,9 +47,14 @@ export function planTests(
   const ordered = files.toSorted((a, b) => Number(b.tier === 'long') - Number(a.tier === 'long'));
   const tests = [...new Set(ordered.map(({ path }) => path))];
   const units = tests.filter((file) => !file.startsWith('test/') && !SIMULATED.test(file));
+  // Long simulations differ by minutes, so each is a job that the next free core takes.
+  const { long = [], quick = [] } = Object.groupBy(
+    tests.filter((file) => SIMULATED.test(file)),
+    (file) => (files.some(({ path, tier }) => path === file && tier === 'long') ? 'long' : 'quick'),
+  );
   return {
-    simulated: dealOut(tests.filter((file) => SIMULATED.test(file))),
-    units: dealOut(units),
+    simulated: [...long.map((file) => [file]), ...dealOut(quick, processes)],
+    units: dealOut(units, processes),
     integration: tests.filter((file) => file.startsWith('test/')),
     flags,
   };
@@ -73,9 +77,9 @@ function selectedBy(path: string, files: readonly TestFile[]): readonly TestFile
 }
 
 /** Returns one list of files for each process. */
-function dealOut(files: readonly string[]): string[][] {
-  return Array.from({ length: PROCESSES }, (_, process) =>
-    files.filter((_, at) => at % PROCESSES === process),
+function dealOut(files: readonly string[], processes: number): string[][] {
+  return Array.from({ length: processes }, (_, process) =>
+    files.filter((_, at) => at % processes === process),
   );
 }
 

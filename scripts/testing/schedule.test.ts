@@ -5,11 +5,12 @@ import { setImmediate } from 'node:timers/promises';
 import type { Job } from './plan.ts';
 import { runJobs } from './schedule.ts';
 
-for (const [idleCores, expected] of [
-  [0.1, 2],
-  [1.5, 4],
+for (const [cores, idleCores, expected] of [
+  [2, 0.1, 2],
+  [2, 1.5, 4],
+  [6, 0.1, 6],
 ] as const) {
-  test(`runJobs() runs ${expected} jobs at once while ${idleCores} cores are idle`, async () => {
+  test(`runJobs() runs ${expected} jobs while ${idleCores} of ${cores} cores are idle`, async () => {
     const jobs = Array.from('abcdefg', (file): Job => ({ kind: 'units', files: [file] }));
     const ended: Job[] = [];
     let running = 0;
@@ -21,7 +22,7 @@ for (const [idleCores, expected] of [
       running--;
       ended.push(job);
     };
-    await runJobs(jobs, run, () => setImmediate(idleCores));
+    await runJobs(jobs, run, { cores, idleCores: () => setImmediate(idleCores) });
     assert.equal(runningMax, expected);
     assert.deepEqual(ended, jobs);
   });

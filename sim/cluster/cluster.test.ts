@@ -1,3 +1,5 @@
+// Tier: long
+
 // A run bans real timers, so each has a process of its own.
 
 import assert from 'node:assert/strict';

@@ -1,3 +1,5 @@
+// Tier: long
+
 // A script that is loaded into a database in use: on its leader, and on a copy.
 
 import assert from 'node:assert/strict';

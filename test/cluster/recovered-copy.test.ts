@@ -1,3 +1,5 @@
+// Tier: long
+
 /** Tests `recover` on a node whose catalog has a load, while the copy is on lost nodes. */
 
 import assert from 'node:assert/strict';

@@ -1,5 +1,3 @@
-// Tier: long
-
 /** Tests `quorlite resqlite` with real processes. The tests share a cluster and run in order. */
 
 import assert from 'node:assert/strict';

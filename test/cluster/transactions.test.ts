@@ -1,3 +1,5 @@
+// Tier: long
+
 /** Tests interactive transactions, which any node accepts and the leader executes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

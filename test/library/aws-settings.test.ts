@@ -1,3 +1,5 @@
+// Tier: long
+
 // Requests are caught before they connect, so these tests compare AWS's hosts as text.
 
 import assert from 'node:assert/strict';

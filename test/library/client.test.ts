@@ -1,3 +1,5 @@
+// Tier: long
+
 /** Tests that the remote client returns the same results as the embedded library. */
 
 import assert from 'node:assert/strict';

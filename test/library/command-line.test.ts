@@ -1,3 +1,5 @@
+// Tier: long
+
 // The client commands run in this process, against one cluster. Later tests take nodes away.
 
 import assert from 'node:assert/strict';

@@ -1,3 +1,5 @@
+// Tier: long
+
 /** Tests multiple databases in one cluster, in-process and over HTTP. */
 import assert from 'node:assert/strict';
 import { createReadStream } from 'node:fs';

@@ -1,3 +1,5 @@
+// Tier: long
+
 // Random tables leave through each export of the shell and the console, and come back equal.
 // PROPERTY_RUNS sets how many, and PROPERTY_SEED selects others.
 

@@ -1,3 +1,5 @@
+// Tier: long
+
 /** Tests user-defined SQL functions on all nodes of a cluster. */
 
 import assert from 'node:assert/strict';

@@ -1,3 +1,5 @@
+// Tier: long
+
 // What libSQL's clients in other languages expect of the server.
 
 import assert from 'node:assert/strict';

@@ -1,3 +1,5 @@
+// Tier: long
+
 // Sound files whose schema needs something that quorlite lacks or does differently.
 
 import assert from 'node:assert/strict';

@@ -1,3 +1,5 @@
+// Tier: long
+
 // No failure ends a session, and no transaction commits in half.
 
 import assert from 'node:assert/strict';

@@ -1,3 +1,5 @@
+// Tier: long
+
 import assert from 'node:assert/strict';
 import { mkdtempDisposableSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';

@@ -1,3 +1,5 @@
+// Tier: long
+
 /** The pages of the list of databases, in the library, HTTP and the command line. */
 
 import assert from 'node:assert/strict';

@@ -1,3 +1,5 @@
+// Tier: long
+
 /** The routes, calls and commands on placement, with four nodes. The tests build on each other. */
 
 import assert from 'node:assert/strict';

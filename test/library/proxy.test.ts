@@ -1,3 +1,5 @@
+// Tier: long
+
 // Every name resolves to loopback here, so no request leaves the servers of this file.
 
 import assert from 'node:assert/strict';

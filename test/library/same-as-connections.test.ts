@@ -1,3 +1,5 @@
+// Tier: long
+
 // Several sessions at once, each against a connection of its own to a real SQLite file.
 
 import assert from 'node:assert/strict';

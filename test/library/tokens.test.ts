@@ -1,3 +1,5 @@
+// Tier: long
+
 /** Signed tokens on a node: which database they open, and what their expiry ends. */
 
 import assert from 'node:assert/strict';

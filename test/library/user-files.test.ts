@@ -1,3 +1,5 @@
+// Tier: long
+
 // SQLite files that belong to other programs: those that are loaded, and those that are replaced.
 
 import assert from 'node:assert/strict';

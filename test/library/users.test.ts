@@ -1,3 +1,5 @@
+// Tier: long
+
 /** Tests user management, in-process and over HTTP. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,3 +1,5 @@
+// Tier: long
+
 /** Tests a vector index together with the other features of a cluster. */
 
 import assert from 'node:assert/strict';

@@ -1,5 +1,3 @@
-// Tier: long
-
 import assert from 'node:assert/strict';
 import { mkdtempDisposableSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

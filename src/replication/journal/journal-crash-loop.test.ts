@@ -1,3 +1,5 @@
+// Tier: long
+
 /**
  * Repeatedly writes to the journal, injects a failure at a random disk call, and restarts. A
  * failure is a killed process (the page cache survives), a power loss (unsynced sectors may be

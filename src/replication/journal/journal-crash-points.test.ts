@@ -1,3 +1,5 @@
+// Tier: long
+
 /**
  * Runs a short workload and interrupts it at each disk call in turn, both by killing the process
  * and by a power loss. Afterwards the journal must open, contain every acknowledged write, and

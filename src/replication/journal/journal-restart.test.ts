@@ -1,3 +1,5 @@
+// Tier: long
+
 /**
  * Tests reopening the journal after a crash. The journal must sync the files that it relies on, and
  * must not mistake an interrupted write for corruption.

@@ -1,3 +1,5 @@
+// Tier: long
+
 // What ALTER COLUMN does to the rows and indexes of its table.
 
 import assert from 'node:assert/strict';

@@ -1,3 +1,5 @@
+// Tier: long
+
 /**
  * Runs random statements as a restricted client on two databases that differ only in data that the
  * client may not read. Any difference between the responses is a leak. This finds table accesses

@@ -1,3 +1,5 @@
+// Tier: long
+
 /**
  * A stress test which checks that readers see a consistent database while a writer changes its
  * pages. It runs for a few seconds. To set the duration and seed:

@@ -1,3 +1,5 @@
+// Tier: long
+
 /**
  * Simulates crashes during checkpoints and snapshot installs. A crash may lose any data that was
  * not synced. Recovery must still find either the old or the new database, even if recovery itself

@@ -1,3 +1,5 @@
+// Tier: long
+
 // Starts today's nodes on the data directories that make.ts made with release 0.1.
 
 import assert from 'node:assert/strict';

@@ -1,3 +1,5 @@
+// Tier: long
+
 /**
  * Both drivers run random transactions over two databases, while their node refuses calls. Real
  * SQLite runs the same statements, and keeps those that must have been committed:
