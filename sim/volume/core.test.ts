@@ -176,7 +176,7 @@ for (const isFailover of [false, true])
     });
     if (isFailover) programs = await failOver();
     const modes =
-      'PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = OFF; PRAGMA synchronous = 0';
+      'PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = OFF; PRAGMA synchronous = 1';
     await programs.perform((recording) => {
       recording.withSqlite((open) => open('a.db').exec(`${modes}; ${insert}; ${insert}`));
       recording.promise();

@@ -17,8 +17,8 @@ const FAR_BYTES = 17_000_000;
 export class FileProgram {
   readonly #recording: Recording;
   readonly #draw: Draw;
-  /** The open files, and whether each was written. */
-  readonly #open = new Map<number, boolean>();
+  /** The open files, and what each has done since it was opened. */
+  readonly #open = new Map<number, 'nothing' | 'emptied' | 'changed' | 'synced'>();
 
   constructor(recording: Recording, draw: Draw) {
     this.#recording = recording;
@@ -36,8 +36,10 @@ export class FileProgram {
   #openFile(): void {
     const path = this.#anyPath();
     const type = this.#typeOf(path);
-    if (type === null || type === MODE.file)
-      this.#open.set(this.#recording.open(path), type === null);
+    if (type !== null && type !== MODE.file) return;
+    const truncates = this.#draw.percent(25);
+    const state = truncates ? 'emptied' : 'nothing';
+    this.#open.set(this.#recording.open(path, truncates), type === null ? 'changed' : state);
   }
 
   #useFile(handle: number): void {
@@ -54,6 +56,7 @@ export class FileProgram {
       'read',
       'resize',
       'sync',
+      'close copy',
       'close',
       'close',
     ] as const);
@@ -62,7 +65,11 @@ export class FileProgram {
     if (kind === 'write') return this.#write(handle, position);
     if (kind === 'resize' && draw.percent(10)) this.#write(handle, FAR_BYTES);
     recording.add(kind === 'resize' ? { kind, handle, size: position } : { kind, handle });
-    if (hasName && (kind !== 'close' || this.#open.get(handle) === true)) recording.promise();
+    const state = this.#open.get(handle);
+    if (kind === 'resize') return void this.#open.set(handle, 'changed');
+    if (hasName && (kind === 'sync' || state === 'changed' || state === 'synced'))
+      recording.promise();
+    if (kind === 'sync' && state !== 'nothing') this.#open.set(handle, 'synced');
     if (kind === 'close') this.#open.delete(handle);
   }
 
@@ -70,13 +77,20 @@ export class FileProgram {
     const start = this.#draw.below(251);
     const data = new Uint8Array(this.#draw.pick(LENGTHS)).map((_, at) => (start + at) % 251);
     this.#recording.write(handle, position, data);
-    this.#open.set(handle, true);
+    this.#open.set(handle, 'changed');
   }
 
   #changeName(): void {
     const call = this.#draw.pick(this.#validCalls(this.#anyPath(), this.#anyPath()));
     this.#recording.add(call);
-    this.#recording.promise();
+    const isOfAttributes = call.kind === 'own' || call.kind === 'xattr';
+    if (!isOfAttributes || !this.#isBeingWritten(call.path)) this.#recording.promise();
+  }
+
+  #isBeingWritten(path: string): boolean {
+    const { names, handles } = this.#recording.folder;
+    const own = [...this.#open].filter(([handle]) => handles.get(handle) === names.get(path));
+    return own.some(([, state]) => state === 'emptied' || state === 'changed');
   }
 
   #validCalls(path: string, to: string): FileCall[] {

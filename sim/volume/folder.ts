@@ -67,8 +67,14 @@ export interface ModelInode {
 /** A call of a program. It is valid: it would succeed on a disk. */
 export type FileCall =
   /** Creates the file if it is missing. */
-  | { readonly kind: 'open'; readonly path: string; readonly handle: number }
-  | { readonly kind: 'close' | 'sync'; readonly handle: number }
+  | {
+      readonly kind: 'open';
+      readonly path: string;
+      readonly handle: number;
+      readonly truncates: boolean;
+    }
+  /** `close copy` closes one of several descriptors, as after `dup2` or `fork`. */
+  | { readonly kind: 'close' | 'close copy' | 'sync'; readonly handle: number }
   | {
       readonly kind: 'read';
       readonly handle: number;
@@ -126,10 +132,13 @@ export function after(folder: Folder, call: FileCall): Folder {
   switch (call.kind) {
     case 'open': {
       const next = folder.names.has(call.path) ? folder : withNew(folder, call.path, madeBy(call));
-      return { ...next, handles: new Map(next.handles).set(call.handle, indexOf(next, call.path)) };
+      const handles = new Map(next.handles).set(call.handle, indexOf(next, call.path));
+      if (!call.truncates) return { ...next, handles };
+      return changed({ ...next, handles }, call.handle, () => ({ content: new Content() }));
     }
     case 'close':
       return { ...folder, handles: without(folder.handles, call.handle) };
+    case 'close copy':
     case 'sync':
     case 'read':
       return folder;

@@ -3,6 +3,7 @@ import { posix } from 'node:path';
 import { assert, must, unreachable } from '../../src/base/pure/assert.ts';
 import type { VolumeStore } from '../../src/cluster/volume/store.ts';
 import { MODE } from '../../src/volume/core/inode.ts';
+import type { FileHandle } from '../../src/volume/core/open-files.ts';
 import type { Scratch } from '../../src/volume/core/ports.ts';
 import {
   type Attributes,
@@ -23,7 +24,7 @@ export type StorePort = Pick<VolumeStore, 'handle' | 'durable'>;
 export class SimulatedKernel {
   readonly #volume: Volume;
   readonly #store: StorePort;
-  readonly #handles = new Map<number, InodeNumber>();
+  readonly #handles = new Map<number, { ino: InodeNumber; handle: FileHandle }>();
   /** The inodes that the current call has looked up. */
   #known: InodeNumber[] = [];
 
@@ -75,15 +76,20 @@ export class SimulatedKernel {
       case 'open':
         return yield* this.#open(call);
       case 'close':
-        return volume.flush(this.#inoOf(call));
+      case 'close copy':
+        return yield* volume.flush(this.#fileOf(call).handle);
       case 'sync':
-        return volume.sync(this.#inoOf(call));
+        return yield* volume.sync(this.#fileOf(call).handle);
       case 'read':
-        return yield* volume.read(this.#inoOf(call), call);
+        return yield* volume.read(this.#fileOf(call).ino, call);
       case 'write':
-        return yield* volume.write(this.#inoOf(call), { ...call, isMapped: false });
+        return yield* volume.write(this.#fileOf(call).handle, { ...call, isMapped: false });
       case 'resize':
-        return yield* volume.setAttributes(this.#inoOf(call), { size: call.size });
+        return yield* volume.setAttributes(
+          this.#fileOf(call).ino,
+          { size: call.size },
+          this.#fileOf(call).handle,
+        );
       case 'make':
         return this.#know(
           yield* volume.make(yield* this.#nameOf(call.path), {
@@ -97,10 +103,14 @@ export class SimulatedKernel {
         yield* this.#find(call.path);
         return yield* volume.remove(yield* this.#nameOf(call.path));
       case 'own':
-        return yield* volume.setAttributes(yield* this.#find(call.path), {
-          mode: call.permissions,
-          uid: call.uid,
-        });
+        return yield* volume.setAttributes(
+          yield* this.#find(call.path),
+          {
+            mode: call.permissions,
+            uid: call.uid,
+          },
+          null,
+        );
       case 'xattr':
         return yield* volume.setXattr(yield* this.#find(call.path), xattrChangeOf(call));
       case 'link':
@@ -123,7 +133,7 @@ export class SimulatedKernel {
 
   /** What the kernel does after a call has returned. */
   *#cleanUp(call: FileCall): Steps {
-    if (call.kind === 'close') yield* this.#volume.release(this.#inoOf(call));
+    if (call.kind === 'close') yield* this.#volume.release(this.#fileOf(call).handle);
     for (const ino of this.#known) this.#volume.forget(ino, 1);
     this.#known = [];
   }
@@ -131,10 +141,11 @@ export class SimulatedKernel {
   *#open(call: Extract<FileCall, { kind: 'open' }>): Steps {
     const name = yield* this.#nameOf(call.path);
     const found = yield* this.#volume.lookup(name);
-    if (found !== null) yield* this.#volume.open(found.ino);
-    const inode =
-      found ?? (yield* this.#volume.create(name, { ...madeBy(call), gid: 0, device: 0, umask: 0 }));
-    this.#handles.set(call.handle, this.#know(inode));
+    const { inode, handle } =
+      found === null
+        ? yield* this.#volume.create(name, { ...madeBy(call), gid: 0, device: 0, umask: 0 })
+        : { inode: found, handle: yield* this.#volume.open(found.ino, call) };
+    this.#handles.set(call.handle, { ino: this.#know(inode), handle });
   }
 
   *#walk(parent: InodeNumber, prefix: string, found: Map<string, Attributes>): Steps {
@@ -155,7 +166,7 @@ export class SimulatedKernel {
   *#contentOf({ ino, mode, size }: Attributes): Steps<Content> {
     let content = new Content();
     if ((mode & MODE.type) !== MODE.file) return content;
-    yield* this.#volume.open(ino);
+    yield* this.#volume.open(ino, { truncates: false });
     for (let position = 0; position < size; position += PIECE_BYTES)
       content = content.written(
         position,
@@ -180,7 +191,7 @@ export class SimulatedKernel {
     return ino;
   }
 
-  #inoOf({ handle }: { readonly handle: number }): InodeNumber {
+  #fileOf({ handle }: { readonly handle: number }) {
     return must(this.#handles.get(handle), () => `Handle ${handle} is not open`);
   }
 }

@@ -18,7 +18,8 @@ import { statedBytes } from '../../src/volume/core/sqlite-format.ts';
 import { NO_XATTRS, xattrBytesOf, type Xattrs } from '../../src/volume/core/xattrs.ts';
 import { Content } from './folder.ts';
 
-const ROOT_INODE: StoredInode = {
+/** The directory of a new volume. */
+export const ROOT_INODE: StoredInode = {
   ino: ROOT,
   mode: MODE.directory,
   uid: 0,

@@ -1,5 +1,6 @@
 import { assert } from '../../src/base/pure/assert.ts';
 import type { VolumeStart } from '../../src/volume/core/protocol.ts';
+import { HEADER_BYTES, statedBytes } from '../../src/volume/core/sqlite-format.ts';
 import type { Draw } from '../common/random.ts';
 import { FileProgram } from './file-program.ts';
 import { type FileCall, type Folder, inodeAt } from './folder.ts';
@@ -95,7 +96,7 @@ export class Programs {
     model.onCall(term, folder);
     const result = await this.#kernel.call(call);
     if (isPromise && proxied?.isGated !== true) check(model.onPromise(term, folder));
-    proxied?.onReturned();
+    if (proxied !== undefined && !isInsideCommit(folder)) proxied.onReturned();
     if (call.kind !== 'read') return;
     const expected = inodeAt(folder, call.handle).content.read(call.position, call.length);
     assert(
@@ -103,6 +104,19 @@ export class Programs {
       () => `Wrong bytes for ${JSON.stringify(call)}`,
     );
   }
+}
+
+/**
+ * Whether an open SQLite file is shorter than its header states. No answer can rely on that half of
+ * a commit, so a volume keeps the whole database that was there before.
+ */
+function isInsideCommit(folder: Folder): boolean {
+  const open = new Set(folder.handles.values());
+  return [...folder.names].some(([path, index]) => {
+    if (!path.endsWith('.db') || !open.has(index)) return false;
+    const { content } = inodeAt(folder, path);
+    return statedBytes(content.readPadded(0, HEADER_BYTES)) > content.size;
+  });
 }
 
 function check(violation: string | null): void {

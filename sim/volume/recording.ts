@@ -43,9 +43,9 @@ export class Recording {
     must(this.calls.at(-1), () => 'No call was made').isPromise = true;
   }
 
-  open(path: string): number {
+  open(path: string, truncates = false): number {
     const handle = ++this.#lastHandle;
-    this.add({ kind: 'open', path, handle });
+    this.add({ kind: 'open', path, handle, truncates });
     return handle;
   }
 

@@ -4,6 +4,7 @@
  * whose writes to the WAL are then made behind the back of the first.
  */
 
+import { must } from '../../src/base/pure/assert.ts';
 import { textFrom } from '../../src/sqlite/execute/schema.ts';
 import type { Connection } from '../../src/sqlite/wasm/connection.ts';
 import { JOURNAL_END_BYTES, superJournalIn } from '../../src/volume/core/sqlite-format.ts';
@@ -214,9 +215,18 @@ export class SqliteProgram {
 
   #commit(sql: string): string {
     this.#exec(sql);
-    this.#recording.promise();
+    if (this.#showsCommits()) this.#recording.promise();
     this.#knowsWal = true;
     return 'commit';
+  }
+
+  /** With neither a journal nor a sync, a commit is only writes to an open file. */
+  #showsCommits(): boolean {
+    const { connection } = must(this.#process, () => 'No process runs');
+    const settings = this.#recording.withSqlite(() =>
+      ['journal_mode', 'synchronous'].map((name) => textFrom(connection, `PRAGMA ${name}`)),
+    );
+    return !/^(?:off|memory),0$/.test(settings.join());
   }
 
   #exec(sql: string): void {

@@ -78,7 +78,6 @@ test('files of all kinds survive their machine, and are exported as they are', a
   );
   await checkOpenLog(machines, first);
   const before = await describe(machines.path(first, 'data'));
-  await logs(machines.programs[first], /shared mapping/);
   await machines.kill(first);
   await assert.rejects(sh(machines.path(first), 'echo late > data/key'), /not connected/);
   const second = await nextStart(machines);

@@ -112,7 +112,10 @@ export class VolumeApplication implements Workload {
     const { volumes } = await node.application.share();
     let stores: readonly VolumeStore[] = [];
     const onNotice = (_folder: unknown, { path, subject }: Notice): void =>
-      world.violate('volume', subject === 'kept as bytes' ? null : `${path}: ${subject}`);
+      world.violate(
+        'volume',
+        subject === 'kept as bytes' || subject === 'unsynced' ? null : `${path}: ${subject}`,
+      );
     return {
       runsEverywhere: false,
       cutOffMs: 10_000,

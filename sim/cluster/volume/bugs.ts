@@ -7,7 +7,8 @@ const GATE = 'cluster/volume/gate.ts';
 const BATCH = 'cluster/volume/commit-batch.ts';
 const RETURNED = 'volume/fuse/returned-messages.ts';
 const SPLICE = 'cluster/proxy/splice.ts';
-const STORE = 'cluster/volume/store.ts';
+const QUEUE = 'cluster/volume/queue.ts';
+const WAITS = 'volume/core/waits.ts';
 const WAL = 'volume/core/wal-index.ts';
 
 /** The edits of each bug, by its name. */
@@ -24,18 +25,16 @@ export const VOLUME_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   'volume: a WAL commit changes the main file': [
     [FINDER, 'yield* this.main.preserve(changed);', ''],
   ],
-  'volume: close does not wait': [
-    ['volume/core/volume.ts', 'inode.isWritten && hasBlocks(inode)', 'false'],
-  ],
+  'volume: close does not wait': [[WAITS, 'closeWaits(call)', 'false']],
   'volume: rename does not wait': [
-    ['volume/core/names.ts', "inode.home === 'store' || replaced?.home === 'store'", 'false'],
+    ['volume/core/volume.ts', 'mode);\n    this.#call = NAME_CALL;', 'mode);'],
   ],
-  'volume: a commit does not wait': [[FINDER, 'outbox.mustWait = true;', '']],
+  'volume: a commit does not wait': [[FINDER, "return 'commit';", "return 'nothing';"]],
   'volume: a write without a journal is a checkpoint': [
-    [FINDER, 'if (this.#wal?.has(page) !== true) return false;', ''],
+    [FINDER, 'if (this.#wal?.has(page) !== true) return false;', ';'],
   ],
   'volume: a super-journal decides nothing': [
-    ['volume/core/sqlite-files.ts', 'isSuperJournal(slot.name)', 'false'],
+    ['volume/core/sqlite-names.ts', 'mainOfSuperJournal(slot.name) !== null', 'false'],
   ],
   'volume: a commit overtakes earlier writes': [
     [
@@ -74,9 +73,9 @@ export const VOLUME_BUGS: Readonly<Record<string, readonly Edit[]>> = {
   ],
   'volume: gate keeps pages that were cut off': [[BATCH, 'page <= pageCount', 'true']],
   'volume: gate reads pages before their commit': [
-    [STORE, 'shipment.changesAnyOf(asked.numbers)', 'false'],
+    [QUEUE, 'one.changesAnyOf(asked.numbers)', 'false'],
   ],
-  'volume: a read overtakes a write': [[STORE, 'one.changesBytesOf(question.ino)', 'false']],
+  'volume: a read overtakes a write': [[QUEUE, 'one.changesBytesOf(question.ino)', 'false']],
   'volume: a truncation leaves a block whole': [
     ['cluster/volume/folder-batch.ts', 'if (kept > 0)', 'if (false)'],
   ],

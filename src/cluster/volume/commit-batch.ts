@@ -2,13 +2,15 @@ import { pageCountIn } from '../../sqlite/pages/first-page.ts';
 import { type DatabaseToken, PAGE_BYTES, PIECE_BYTES } from '../../volume/core/protocol.ts';
 import { type NumberedPage, partOf } from './page-parts.ts';
 
-/** Joins small commits of one database that follow each other into one transaction. */
+/** One transaction of a file's database: a commit, or small ones that follow each other. */
 export class CommitBatch {
+  readonly kind = 'pages';
   readonly token: DatabaseToken;
   /** The size of all its commits. A page counts each time, so that every backlog fills up. */
   bytes = 0;
   /** The newest content of each page. */
   readonly #pages = new Map<number, Uint8Array>();
+  #isTaken = false;
 
   constructor(token: DatabaseToken) {
     this.token = token;
@@ -20,7 +22,7 @@ export class CommitBatch {
   }
 
   changesAnyOf(numbers: readonly number[]): boolean {
-    return numbers.some((page) => this.#pages.has(page));
+    return this.#isTaken || numbers.some((page) => this.#pages.has(page));
   }
 
   add(pages: readonly NumberedPage[]): void {
@@ -28,11 +30,19 @@ export class CommitBatch {
     for (const [page, content] of pages) this.#pages.set(page, content);
   }
 
-  /** Returns the pages in the form of `PagePart.pages`, without those that a commit has cut off. */
-  part(): Uint8Array {
+  /**
+   * Returns the pages in the form of `PagePart.pages`, without those that a commit has cut off.
+   * Call it once: a large commit frees its pages as it copies them.
+   */
+  takeParts(): Uint8Array[] {
     const first = this.#pages.get(1);
     const pageCount = first === undefined ? Infinity : pageCountIn(first);
     const kept = [...this.#pages].filter(([page]) => page <= pageCount);
-    return partOf(kept.sort(([left], [right]) => left - right));
+    kept.sort(([left], [right]) => left - right);
+    this.#isTaken = this.bytes > PIECE_BYTES;
+    if (this.#isTaken) this.#pages.clear();
+    const parts: Uint8Array[] = [];
+    while (kept.length > 0) parts.push(partOf(kept.splice(0, PIECE_BYTES / PAGE_BYTES)));
+    return parts;
   }
 }

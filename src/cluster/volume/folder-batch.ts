@@ -28,16 +28,21 @@ const WRITE_PART = `INSERT INTO block VALUES (?1, CAST(zeroblob(?2) || ?3 AS BLO
   ON CONFLICT DO UPDATE SET data = CAST(substr(data, 1, ?2) || zeroblob(?2 - length(data)) || ?3 ||
   substr(data, ?2 + length(?3) + 1) AS BLOB)`;
 
+const REPLACE_PART = 'REPLACE INTO block VALUES (?1, CAST(zeroblob(?2) || ?3 AS BLOB))';
+
 /** Writes to one block that follow each other. */
 interface BlockWrite {
   readonly id: bigint;
   readonly start: number;
   end: number;
+  /** Whether the block was cut off, but may still be in the table. */
+  readonly isStale: boolean;
   readonly pieces: Uint8Array[];
 }
 
 /** Joins the changes of several file calls into one transaction of the folder's database. */
 export class FolderBatch {
+  readonly kind = 'folder';
   bytes = 0;
   /** Whether it leaves rows in `cut`, whose blocks must be deleted before any other change. */
   hasCuts = false;
@@ -47,6 +52,8 @@ export class FolderBatch {
   /** The last write to each file whose bytes it changes, or null after a cut. */
   readonly #writes = new Map<InodeNumber, BlockWrite | null>();
   readonly #inodes = new Map<InodeNumber, StoredInode>();
+  /** The ranges of blocks that are cut off, and too many to delete in this transaction. */
+  #cuts: (readonly [low: bigint, high: bigint])[] = [];
   #deletedBlocks = 0;
   #hasXattrs = false;
 
@@ -110,7 +117,8 @@ export class FolderBatch {
 
   statements(): Change[] {
     const steps = this.#steps.map((step) => ('pieces' in step ? statementOf(step) : step));
-    return [...steps, ...this.#inodes.values().map(storeInode)];
+    const cuts = this.#cuts.map((range): Change => ['INSERT INTO cut VALUES (?, ?)', ...range]);
+    return [...steps, ...cuts, ...this.#inodes.values().map(storeInode)];
   }
 
   #write({ ino, position, data }: Extract<FolderChange, { kind: 'write' }>): void {
@@ -121,7 +129,7 @@ export class FolderBatch {
       const piece = data.subarray(at, at + BLOCK_BYTES - start);
       let write = this.#writes.get(ino);
       if (write?.id !== id || write.end !== start) {
-        write = { id, start, end: start, pieces: [] };
+        write = { id, start, end: start, isStale: this.#reuse(id), pieces: [] };
         this.#steps.push(write);
         this.#writes.set(ino, write);
       }
@@ -140,10 +148,19 @@ export class FolderBatch {
       this.#steps.push(['UPDATE block SET data = substr(data, 1, ?) WHERE id = ?', kept, low - 1n]);
     this.#deletedBlocks += Number(high - low) + 1;
     this.hasCuts ||= this.#deletedBlocks > DELETED_BLOCKS_MAX;
-    const sql = this.hasCuts
-      ? 'INSERT INTO cut VALUES (?, ?)'
-      : 'DELETE FROM block WHERE id BETWEEN ? AND ?';
-    this.#steps.push([sql, low, high]);
+    if (this.hasCuts) this.#cuts.push([low, high]);
+    else this.#steps.push(['DELETE FROM block WHERE id BETWEEN ? AND ?', low, high]);
+  }
+
+  /** Takes a block out of the ranges that will be deleted, and returns whether it was in one. */
+  #reuse(id: bigint): boolean {
+    const has = ([low, high]: readonly [bigint, bigint]): boolean => low <= id && id <= high;
+    if (!this.#cuts.some(has)) return false;
+    const divided = this.#cuts.flatMap((range) =>
+      has(range) ? [[range[0], id - 1n] as const, [id + 1n, range[1]] as const] : [range],
+    );
+    this.#cuts = divided.filter(([low, high]) => low <= high);
+    return true;
   }
 }
 
@@ -151,8 +168,8 @@ function keyOf({ parent, name }: { parent: InodeNumber; name: string }): [bigint
   return [BigInt(parent), bytesOfName(name)];
 }
 
-function statementOf({ id, start, pieces }: BlockWrite): Change {
+function statementOf({ id, start, isStale, pieces }: BlockWrite): Change {
   const data = pieces.length === 1 ? (pieces[0] as Uint8Array) : Buffer.concat(pieces);
   if (data.length === BLOCK_BYTES) return ['REPLACE INTO block VALUES (?, ?)', id, data];
-  return [WRITE_PART, id, BigInt(start), data];
+  return [isStale ? REPLACE_PART : WRITE_PART, id, BigInt(start), data];
 }

@@ -60,11 +60,11 @@ const DELETE_CUT: readonly Change[] = [
 
 /** Reads and changes the names, attributes and bytes of a volume. */
 export class FolderTable {
-  readonly #group: VolumeGroup;
+  readonly #group: Pick<VolumeGroup, 'change' | 'select'>;
   /** The format at the start of the term. The core has all later attributes in memory. */
   #format = PLAIN_FOLDER_FORMAT;
 
-  constructor(group: VolumeGroup) {
+  constructor(group: Pick<VolumeGroup, 'change' | 'select'>) {
     this.#group = group;
   }
 

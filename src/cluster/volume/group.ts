@@ -86,6 +86,11 @@ export class VolumeGroup {
     else await this.#use((bound) => this.#commitParts(bound, parts));
   }
 
+  /** Resolves when a majority has answered the group's leader, after this call. */
+  probe(): Promise<void> {
+    return this.#use(({ database }) => database.caughtUp(STEP_MS));
+  }
+
   select(...query: Change): Promise<readonly Row[]> {
     const work = workOf([query], false);
     const request = {

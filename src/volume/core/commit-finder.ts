@@ -2,12 +2,12 @@
  * Turns the changes of a SQLite file, its WAL and its journal into commits of a database.
  *
  * After each call, the database is what SQLite would find if it recovered these files. A method
- * that cannot keep that true returns false, and the files must then be kept as bytes.
+ * that cannot keep that true returns `foreign`, and the files must then be kept as bytes.
  */
 
 import { equalBytes } from '../../base/pure/bytes.ts';
 import type { VolumeContext } from './context.ts';
-import type { Inode } from './inode.ts';
+import { FileError, type Inode } from './inode.ts';
 import { MainFile } from './main-file.ts';
 import { pageAt, pagesAfter, PageSet, pagesIn, piecesOf } from './page-set.ts';
 import type { ByteRange } from './ports.ts';
@@ -15,6 +15,7 @@ import { PAGE_BYTES, type Steps } from './protocol.ts';
 import {
   isHot,
   isJournalHeader,
+  isZero,
   JOURNAL_END_BYTES,
   superJournalIn,
   restoreHeader,
@@ -23,6 +24,9 @@ import {
   WAL,
 } from './sqlite-format.ts';
 import { WalIndex } from './wal-index.ts';
+
+/** What a change has meant. */
+export type Finding = 'nothing' | 'commit' | 'foreign';
 
 /** The commits of one SQLite file. Each `on…` method is called after its change. */
 export class CommitFinder {
@@ -36,10 +40,14 @@ export class CommitFinder {
   /** The size of the database. */
   #pageCount: number;
   #wal: WalIndex | null = null;
+  /** Where the last write of the journal's header has ended. */
+  #journalHeaderBytes = 0;
   /** The pages of the main file that were written or cut off under the journal, or the WAL. */
   #touched = new PageSet();
   /** The pages that a checkpoint has written since their last commit. */
   #checkpointed = new PageSet();
+  /** The pages that were written without a journal, and are not sent yet. */
+  #unjournaled = new PageSet();
 
   constructor(context: VolumeContext, inode: Inode, pageCount: number) {
     this.inode = inode;
@@ -58,17 +66,36 @@ export class CommitFinder {
     return position >= WAL.headerBytes && position < (this.#wal?.committedBytes ?? 0);
   }
 
-  /** Without a journal, only a checkpoint may write, and its pages have been sent. */
-  onMainWritten(range: ByteRange): boolean {
+  /** Whether the file has neither a WAL nor a journal in use. */
+  get isIdle(): boolean {
+    return this.journal === 'idle' && this.#wal === null;
+  }
+
+  /** Whether the journal can undo a write to the main file, or a checkpoint repeats sent pages. */
+  isJournaled(range: ByteRange): boolean {
     // SQLite can leave the journal of a decided commit behind, and go on without one.
-    const hasJournal = this.journal === 'hot' && this.companions.get('journal')?.opens !== 0;
-    for (const page of pagesIn(range)) {
-      this.#touched.add(page);
-      if (hasJournal) continue;
-      if (this.#wal?.has(page) !== true) return false;
-      this.#checkpointed.add(page);
-    }
+    if (this.journal === 'hot' && this.companions.get('journal')?.opens !== 0) return true;
+    for (const page of pagesIn(range)) if (this.#wal?.has(page) !== true) return false;
     return true;
+  }
+
+  /** Call it for a write that `isJournaled`. */
+  onMainWritten(range: ByteRange): void {
+    this.#touched.addAll(pagesIn(range));
+    if (this.journal !== 'hot') this.#checkpointed.addAll(pagesIn(range));
+  }
+
+  /** Any such page may be the last of a commit, unless page 1 states more than the file has. */
+  *onUnjournaledPage(range: ByteRange): Steps<Finding> {
+    this.#unjournaled.addAll(pagesIn(range));
+    const pageCount = this.#unjournaled.has(1) ? usablePageCount(yield* this.#read([1])) : null;
+    return pageCount !== null && !this.#fits(pageCount) ? 'nothing' : yield* this.sendUnjournaled();
+  }
+
+  *sendUnjournaled(): Steps<Finding> {
+    const changed = this.#unjournaled;
+    this.#unjournaled = new PageSet();
+    return yield* this.#send(changed);
   }
 
   /** SQLite shortens a file after its commit, in a rollback, and in a checkpoint. */
@@ -79,18 +106,25 @@ export class CommitFinder {
     return this.journal !== 'idle' || this.#hasWalCommits;
   }
 
-  *onJournalWritten(position: number, data: Uint8Array): Steps<boolean> {
-    if (this.#hasWalCommits) return false;
-    if (position > 0) return true;
-    if (!isJournalHeader(data)) return false;
+  *onJournalWritten(position: number, data: Uint8Array): Steps<Finding> {
+    if (this.#hasWalCommits) return 'foreign';
+    if (position > 0) return this.#isCopiedRecord(position, data) ? 'foreign' : 'nothing';
+    if (!isJournalHeader(data)) return 'foreign';
+    this.#journalHeaderBytes = data.length;
     if (!isHot(data)) return yield* this.onJournalEnded();
     this.journal = 'hot';
-    return true;
+    return 'nothing';
+  }
+
+  *onJournalCut(size: number): Steps<Finding> {
+    if (size === 0) return yield* this.onJournalEnded();
+    // SQLite cuts a journal after the name of a super-journal, and to `journal_size_limit`.
+    return this.journal === 'idle' || this.superJournal !== null ? 'nothing' : 'foreign';
   }
 
   /** The journal was deleted, emptied or zeroed. After a rollback, the pages are the old ones. */
-  *onJournalEnded(): Steps<boolean> {
-    if (this.journal === 'idle') return true;
+  *onJournalEnded(): Steps<Finding> {
+    if (this.journal === 'idle') return 'nothing';
     this.journal = 'idle';
     const changed = this.#touched;
     this.#touched = new PageSet();
@@ -108,41 +142,44 @@ export class CommitFinder {
   }
 
   /** Sends the pages of a transaction that is not decided. The store must have its journal. */
-  *prepare(): Steps<boolean> {
+  *prepare(): Steps<Finding> {
     const pageCount = usablePageCount(yield* this.#read([1]));
     // The journal lacks the pages that the commit cuts off, so a rollback needs them in the file.
-    if (pageCount === null || pageCount < this.#pageCount) return false;
-    const isSent = yield* this.onJournalEnded();
+    if (pageCount === null || pageCount < this.#pageCount) return 'foreign';
+    const finding = yield* this.onJournalEnded();
     this.journal = 'joint';
-    return isSent;
+    return finding;
   }
 
-  *onWalWritten(wal: Inode, { position, length }: ByteRange): Steps<boolean> {
-    if (this.journal !== 'idle') return false;
-    if (position >= WAL.headerBytes) return yield* this.#followWal(position);
+  *onWalWritten(wal: Inode, { position, length }: ByteRange): Steps<Finding> {
+    if (this.journal !== 'idle') return 'foreign';
+    if (position >= WAL.headerBytes) return yield* this.#onFramesWritten({ position, length });
     // SQLite writes the header alone. More bytes are a copy of another WAL.
-    if (position !== 0 || length !== WAL.headerBytes || !(yield* this.onWalEnded())) return false;
+    if (position !== 0 || length !== WAL.headerBytes) return 'foreign';
+    const ended = yield* this.onWalEnded();
+    if (ended === 'foreign') return ended;
     const { scratch } = this.#context;
     this.#wal = WalIndex.of({
       size: () => wal.size,
       read: (range) => scratch.read(wal.ino, range),
     });
-    return yield* this.#followWal(WAL.headerBytes);
+    const begun = yield* this.#followWal(WAL.headerBytes);
+    return begun === 'nothing' ? ended : begun;
   }
 
-  *onWalCut(size: number): Steps<boolean> {
+  *onWalCut(size: number): Steps<Finding> {
     if (size < WAL.headerBytes) return yield* this.onWalEnded();
-    return !this.isCommittedInWal(size) && (yield* this.#followWal(size));
+    return this.isCommittedInWal(size) ? 'foreign' : yield* this.#followWal(size);
   }
 
   /**
    * The WAL was restarted, emptied or deleted, so the main file is the whole truth. Compares all
    * pages that the WAL has touched with the database, and sends those that differ.
    */
-  *onWalEnded(): Steps<boolean> {
+  *onWalEnded(): Steps<Finding> {
     const wal = this.#wal;
     this.#wal = null;
-    if (wal === null || this.journal !== 'idle') return true;
+    if (wal === null || this.journal !== 'idle') return 'nothing';
     this.#touched.addAll(wal.pages);
     const differing = yield* this.#differing(this.#touched);
     // Only an unannounced or unwritten commit may differ. Anything else is a mistake of this class.
@@ -158,10 +195,33 @@ export class CommitFinder {
     return this.#wal !== null && this.#wal.pageCount !== null;
   }
 
-  *#followWal(position: number): Steps<boolean> {
-    if (this.#wal === null) return false;
+  /** SQLite writes the page number of a record by itself. A program that copies does not. */
+  #isCopiedRecord(position: number, data: Uint8Array): boolean {
+    const isFirst = position === this.#journalHeaderBytes;
+    return isFirst && data.length !== 4 && !isJournalHeader(data) && !isZero(data);
+  }
+
+  /** @throws {FileError} for a commit that no recovery would find, so that bytes would lose it too */
+  *#onFramesWritten(range: ByteRange): Steps<Finding> {
+    const { outbox } = this.#context;
+    if (this.#wal === null) return 'foreign';
+    const changed = new PageSet();
+    const isUnderstood = this.#wal.onWritten(range, changed);
+    if (this.#wal.hasBlankFrames) yield* outbox.notice(this.inode, 'no checksums');
+    const finding = yield* this.#sendFromWal(changed);
+    if (isUnderstood || finding === 'foreign') return finding;
+    yield* outbox.notice(this.inode, 'refused commit');
+    throw new FileError('EIO');
+  }
+
+  *#followWal(position: number): Steps<Finding> {
+    if (this.#wal === null) return 'foreign';
     const changed = new PageSet();
     this.#wal.onChanged(position, changed);
+    return yield* this.#sendFromWal(changed);
+  }
+
+  *#sendFromWal(changed: PageSet): Steps<Finding> {
     if (this.#checkpointed.size > 0) for (const page of changed) this.#checkpointed.delete(page);
     return yield* this.#send(changed);
   }
@@ -179,12 +239,12 @@ export class CommitFinder {
   }
 
   /** Commits the pages `changed`. The size is that in page 1, as the file shrinks only later. */
-  *#send(changed: PageSet): Steps<boolean> {
-    if (changed.size === 0) return true;
-    const { outbox, limits } = this.#context;
+  *#send(changed: PageSet): Steps<Finding> {
+    if (changed.size === 0) return 'nothing';
+    const { limits } = this.#context;
     const first = changed.has(1) ? yield* this.#read([1]) : null;
     const pageCount = first === null ? this.#pageCount : usablePageCount(first);
-    if (pageCount === null || !this.#fits(pageCount)) return false;
+    if (pageCount === null || !this.#fits(pageCount)) return 'foreign';
     // SQLite never writes some new pages, and a commit that is taken back may have cut off others.
     changed.addAll(pagesAfter({ after: this.#pageCount, last: pageCount }));
     // A reader of an older snapshot still needs the main file as it is.
@@ -195,8 +255,7 @@ export class CommitFinder {
     this.inode.touch(this.#context.nowNs());
     if (changed.size > limits.commitPages) yield* this.#rewrite();
     else yield* this.#commit(changed);
-    outbox.mustWait = true;
-    return true;
+    return 'commit';
   }
 
   /** Whether the files agree with the size in page 1. */

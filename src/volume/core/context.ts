@@ -1,4 +1,5 @@
 import type { HostNameCheck } from './host-names.ts';
+import type { OpenFiles } from './open-files.ts';
 import type { Outbox } from './outbox.ts';
 import type { VolumePorts } from './ports.ts';
 import type { DatabaseToken, Usage, VolumeLimits } from './protocol.ts';
@@ -6,6 +7,7 @@ import type { DatabaseToken, Usage, VolumeLimits } from './protocol.ts';
 /** What the parts of one volume share. */
 export interface VolumeContext extends VolumePorts {
   readonly outbox: Outbox;
+  readonly files: OpenFiles;
   readonly hostNames: HostNameCheck;
   readonly limits: VolumeLimits;
   /** What the store holds. */

@@ -10,7 +10,15 @@ import { type Contents, hasBlocks } from './contents.ts';
 import type { VolumeContext } from './context.ts';
 import type { Inode, Slot } from './inode.ts';
 import { PAGE_BYTES, PIECE_BYTES, type Steps } from './protocol.ts';
-import { isHot, isSqlite, unstoredHeaderOf, usablePageCount, WAL } from './sqlite-format.ts';
+import {
+  companionOf,
+  statedBytes,
+  isHot,
+  isSqlite,
+  unstoredHeaderOf,
+  usablePageCount,
+  WAL,
+} from './sqlite-format.ts';
 import type { Tree } from './tree.ts';
 
 /** The database to which a journal or a WAL belongs. */
@@ -75,8 +83,40 @@ export class Conversions {
     }
     yield* outbox.flush();
     const range = { position: 0, length: WAL.headerBytes };
-    if (newWal !== null && !(yield* finder.onWalWritten(newWal, range)))
+    if (newWal !== null && (yield* finder.onWalWritten(newWal, range)) === 'foreign')
       yield* this.toBytes(finder);
+  }
+
+  /** Like `toDatabase`, for a file whose bytes after its last page may mean something. */
+  *toDatabaseIfWhole(slot: Slot): Steps {
+    yield* this.#context.outbox.flush();
+    const inode = yield* this.#tree.find(slot);
+    if (inode === null || !inode.isFile || !hasBlocks(inode)) return;
+    if (statedBytes(yield* this.#contents.head(inode)) === inode.size)
+      yield* this.toDatabase(slot, null);
+  }
+
+  /** Whether no WAL or journal adds anything to a database, or could undo a write to it. */
+  *isAlone(finder: CommitFinder): Steps<boolean> {
+    const companions = yield* this.companionsAt(finder.inode.ownSlot);
+    return finder.isIdle && companions.values().every((one) => this.bindings.has(one));
+  }
+
+  /** Turns the database into bytes whose journal or WAL has the name `slot`, if there is one. */
+  *toBytesBeside({ parent, name }: Slot): Steps {
+    const companion = companionOf(name);
+    if (companion === null || companion.role === 'shm') return;
+    const main = yield* this.#tree.find({ parent, name: companion.main });
+    const finder = main === null ? undefined : this.#contents.finders.get(main);
+    if (finder !== undefined) yield* this.toBytes(finder);
+  }
+
+  /** Makes the journal of a joint commit local again, once that has ended. */
+  *takeBackJournal(finder: CommitFinder): Steps {
+    const journal = finder.companions.get('journal');
+    if (journal?.home !== 'store' || finder.journal !== 'idle') return;
+    yield* this.#context.outbox.flush();
+    yield* this.#tree.localize(journal);
   }
 
   /** Stores a database and its companions as the bytes that they have now. */
@@ -88,7 +128,6 @@ export class Conversions {
     this.#contents.discard(inode);
     usage.bytes += inode.size;
     outbox.save(inode);
-    outbox.mustWait = true;
     yield* outbox.flush();
   }
 

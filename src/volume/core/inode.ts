@@ -75,8 +75,6 @@ export class Inode implements StoredInode {
   /** How often the kernel has been told of it, and has not forgotten that. */
   lookups = 0;
   opens = 0;
-  /** Whether it was created or written since it was opened, so that `close` must wait. */
-  isWritten = false;
 
   constructor(stored: StoredInode, home: Home) {
     this.ino = stored.ino;

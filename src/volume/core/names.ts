@@ -2,25 +2,24 @@ import { hasBlocks } from './contents.ts';
 import type { VolumeContext } from './context.ts';
 import { FileError, type Home, type Inode, MODE, pathOf, type Slot } from './inode.ts';
 import type { Steps } from './protocol.ts';
-import type { SqliteFiles } from './sqlite-files.ts';
+import type { SqliteNames } from './sqlite-names.ts';
 import { isExcluded, type NewInode, type Tree } from './tree.ts';
 
 /** What a rename does with an inode that has the new name; see renameat2(2). */
 export type RenameMode = 'replace' | 'keep' | 'exchange';
 
-/** The calls that change names. Each waits for the cluster if it changes a stored one. */
+/** The calls that change names. */
 export class Names {
   readonly #context: VolumeContext;
   readonly #tree: Tree;
-  readonly #sqlite: SqliteFiles;
+  readonly #sqlite: SqliteNames;
 
-  constructor(context: VolumeContext, tree: Tree, sqlite: SqliteFiles) {
+  constructor(context: VolumeContext, tree: Tree, sqlite: SqliteNames) {
     this.#context = context;
     this.#tree = tree;
     this.#sqlite = sqlite;
   }
 
-  /** Makes an inode. The caller decides whether that waits. */
   *create(slot: Slot, given: NewInode): Steps<Inode> {
     yield* this.#checkFree(slot);
     const type = given.mode & MODE.type;
@@ -29,6 +28,7 @@ export class Names {
     const usual = isLocal ? 'excluded' : 'store';
     const make = (home: Home | null): Inode => this.#tree.create(slot, given, home ?? usual);
     const inode = type === MODE.file ? yield* this.#sqlite.create(slot, make) : make(null);
+    if (inode.home === 'store') yield* this.#sqlite.onArrived(slot);
     yield* this.#checkHostName(inode);
     return inode;
   }
@@ -37,19 +37,18 @@ export class Names {
     if (inode.links === 0) throw new FileError('ENOENT');
     yield* this.#checkFree(to);
     yield* this.#sqlite.beforeNaming(inode, to);
-    yield* this.#tree.publish(inode);
+    yield* this.#publish(inode);
     yield* this.#tree.publish(to.parent);
     this.#tree.link(to, inode);
+    yield* this.#sqlite.onArrived(to);
     yield* this.#checkHostName(inode);
-    this.#context.outbox.mustWait = true;
   }
 
   /** Removes a file's name, or an empty directory. */
   *remove(slot: Slot): Steps {
-    const { outbox, excluded } = this.#context;
+    const { excluded } = this.#context;
     const inode = yield* this.#existing(slot);
     yield* this.#checkEmpty(inode);
-    outbox.mustWait ||= inode.home === 'store';
     if (inode.home === 'excluded' || inode.isDirectory) excluded?.remove(pathOf(slot));
     yield* this.#sqlite.unlink(slot, inode);
     // A temporary file is deleted before it is written. No other machine needs its content.
@@ -69,7 +68,6 @@ export class Names {
     yield* this.#sqlite.beforeNaming(inode, to);
     yield* this.#publishUnlessExcluded(inode, pathOf(to));
     if (inode.home === 'store') yield* this.#tree.publish(to.parent);
-    this.#context.outbox.mustWait ||= inode.home === 'store' || replaced?.home === 'store';
     if (replaced !== null) {
       yield* this.#sqlite.beforeRemoval(replaced);
       this.#tree.unlink(to, replaced);
@@ -78,6 +76,7 @@ export class Names {
     this.#context.excluded?.move(pathOf(from), pathOf(to));
     this.#tree.unlink(from, inode);
     this.#arrive(to, inode);
+    yield* this.#sqlite.onArrived(to);
     yield* this.#checkHostName(inode);
     if (replacesDatabase) yield* this.#sqlite.onReplaced(to);
   }
@@ -95,7 +94,7 @@ export class Names {
     this.#tree.unlink(to, second);
     this.#arrive(to, first);
     this.#arrive(from, second);
-    this.#context.outbox.mustWait = true;
+    for (const slot of [from, to]) yield* this.#sqlite.onArrived(slot);
   }
 
   #arrive(slot: Slot, inode: Inode): void {
@@ -111,13 +110,20 @@ export class Names {
     const { excluded, outbox } = this.#context;
     if (inode.home === 'excluded' && path !== null && this.#isExcluded(path, inode.isDirectory))
       return;
-    yield* this.#tree.publish(inode);
+    yield* this.#publish(inode);
     if (!inode.isDirectory || excluded === null || excluded.list(inode.path).size === 0) return;
     for (const [name, child] of yield* this.#tree.entries(inode)) {
       if (child.home === 'scratch') continue;
       yield* this.#publishUnlessExcluded(child, path === null ? null : `${path}/${name}`);
       yield* outbox.flush();
     }
+  }
+
+  /** Stores a local inode, together with its WAL and journal. */
+  *#publish(inode: Inode): Steps {
+    if (inode.home === 'store') return;
+    yield* this.#tree.publish(inode);
+    yield* this.#sqlite.onArrived(inode.ownSlot);
   }
 
   #isExcluded(path: string, isDirectory: boolean): boolean {

@@ -4,15 +4,33 @@ import type { FolderChange, Notice, Steps } from './protocol.ts';
 /** More notices in one term would only fill the log. */
 const NOTICES_MAX = 1000;
 
+/** These are told beyond that limit. */
+const ERRORS: ReadonlySet<Notice['subject']> = new Set([
+  'missing database',
+  'refused commit',
+  'repaired',
+]);
+
 /** Collects the changes of one file call, so that they take effect together. */
 export class Outbox {
-  /** Whether the call may return only when a majority has all changes so far. */
-  mustWait = false;
+  /** What the current call has done; see `CallEffects`. */
+  hasChanges = false;
+  hasCommit = false;
   #changes: FolderChange[] = [];
   readonly #inodes = new Set<Inode>();
   readonly #noticed = new Set<string>();
 
+  beginCall(): void {
+    this.hasChanges = false;
+    this.hasCommit = false;
+  }
+
+  onCommit(): void {
+    this.hasCommit = true;
+  }
+
   add(change: FolderChange): void {
+    this.hasChanges = true;
     this.#changes.push(change);
   }
 
@@ -35,7 +53,7 @@ export class Outbox {
   /** Tells the operator about a file, once. */
   *notice({ path }: Inode, subject: Notice['subject']): Steps {
     const key = `${subject} ${path}`;
-    const isMinor = subject === 'kept as bytes' || subject === 'mapped';
+    const isMinor = !ERRORS.has(subject);
     if (this.#noticed.has(key) || (isMinor && this.#noticed.size >= NOTICES_MAX)) return;
     this.#noticed.add(key);
     yield { kind: 'notice', path, subject };

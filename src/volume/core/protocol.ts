@@ -92,6 +92,21 @@ export interface CommitStamp extends Pick<DatabaseLink, 'header'> {
   readonly timeNs: bigint;
 }
 
+/**
+ * An update is a series of calls between which a file is of no use. It makes a new file, overwrites
+ * parts of a file, or replaces the whole content.
+ */
+export type UpdateKind = 'creation' | 'patch' | 'rewrite';
+
+/** An update begins or goes on with the next change, or has ended with the previous one. */
+export interface UpdateMessage {
+  readonly kind: 'update';
+  readonly ino: InodeNumber;
+  readonly state: UpdateKind | 'ended' | 'synced';
+  /** Set if the update is a transaction without a journal, whose pages come as separate commits. */
+  readonly token: DatabaseToken | null;
+}
+
 /** Something that the core tells its store. */
 export type Message =
   /** All of these take effect together. */
@@ -114,12 +129,22 @@ export type Message =
       readonly data: Uint8Array;
       readonly isLast: boolean;
     }
+  | UpdateMessage
   | ({ readonly kind: 'notice' } & Notice);
 
 /** Something about a file that its operator should know. */
 export interface Notice {
   readonly path: string;
-  readonly subject: 'host name' | 'kept as bytes' | 'mapped' | 'missing database' | 'repaired';
+  readonly subject:
+    | 'host name'
+    | 'kept as bytes'
+    | 'mapped'
+    | 'missing database'
+    | 'repaired'
+    | 'unsynced'
+    | 'mapping saved'
+    | 'no checksums'
+    | 'refused commit';
 }
 
 /** Something that the core asks its store. */

@@ -29,9 +29,12 @@ export function companionOf(name: string): { role: CompanionRole; main: string }
   return isCompanion ? { role, main: name.slice(0, at) } : null;
 }
 
-/** Whether deleting this file commits a transaction over several databases. */
-export function isSuperJournal(name: string): boolean {
-  return /-mj[\dA-F]{9}$/.test(name);
+/**
+ * If deleting the file `name` commits a transaction over several databases, returns the name of the
+ * connection's main database.
+ */
+export function mainOfSuperJournal(name: string): string | null {
+  return /^(.*)-mj[\dA-F]{9}$/s.exec(name)?.[1] ?? null;
 }
 
 /** Whether a file that begins with `head` is a SQLite database. */
@@ -41,9 +44,18 @@ export function isSqlite(head: Uint8Array): boolean {
 
 /** Returns the size in bytes that a database's header states. */
 export function statedBytes(header: Uint8Array): number {
-  const view = viewOf(header);
-  const pageBytes = view.getUint16(16) === 1 ? 65_536 : view.getUint16(16);
-  return pageBytes * view.getUint32(28);
+  return pageBytesOf(header) * viewOf(header).getUint32(28);
+}
+
+/** Returns the page size that a database's header states. */
+export function pageBytesOf(header: Uint8Array): number {
+  const stated = viewOf(header).getUint16(16);
+  return stated === 1 ? 65_536 : stated;
+}
+
+/** Returns the number in a database's header that each commit of page 1 raises, without a WAL. */
+export function changeCounterOf(header: Uint8Array): number {
+  return viewOf(header).getUint32(24);
 }
 
 /**

@@ -1,5 +1,6 @@
 import { must } from '../../base/pure/assert.ts';
 import { type FileAccess, inheritedAccess } from './acl.ts';
+import { companionHome } from './companion-home.ts';
 import type { Contents } from './contents.ts';
 import type { VolumeContext } from './context.ts';
 import { FileError, type Home, Inode, MODE, pathOf, type Slot } from './inode.ts';
@@ -220,8 +221,7 @@ export class Tree {
       if (stored !== undefined || (isDirectory && !isExcluded(excluded, pathOf(slot), true)))
         continue;
       // The journal of an earlier, local file must not be applied to a stored one.
-      const main = entriesOf(parent).get(companionOf(name)?.main ?? name);
-      if (main?.home === 'store' && main.isFile) continue;
+      if (belongsInStore(slot)) continue;
       const inode = this.#add({ ...attributes, links: isDirectory ? 2 : 1 }, 'excluded');
       inode.slot = slot;
       if (inode.isFile) excluded.adopt(inode.path, inode.ino);
@@ -241,6 +241,13 @@ export function isExcluded(
 ): boolean {
   if (!isDirectory) return patterns.matches(path);
   return path.includes('/') && patterns.matches(path.slice(0, path.lastIndexOf('/') + 1));
+}
+
+function belongsInStore({ parent, name }: Slot): boolean {
+  const companion = companionOf(name);
+  if (companion === null) return false;
+  const main = entriesOf(parent).get(companion.main) ?? null;
+  return companionHome({ role: companion.role, main, isSqlitesOwn: false }) === 'store';
 }
 
 function entriesOf(directory: Inode): Map<string, Inode> {

@@ -3,8 +3,8 @@
  *
  * - Any beginning of the messages gives the volume as it was after some call. A SQLite file then
  *   has what SQLite would recover from it.
- * - These calls wait until a majority has all messages so far: the one that completes a SQLite
- *   commit, `sync`, `flush` of a written file, and changes of names, sizes and attributes.
+ * - `waits.ts` says which calls wait until a majority has all messages so far.
+ * - `open-files.ts` tells the store where updates begin and end.
  *
  * The caller is the kernel, which has checked permissions and the types of the inodes. It runs one
  * call at a time, each through `run`.
@@ -14,15 +14,20 @@ import { accessAfter, modeWithoutSetIds, setAccess, type XattrChange } from './a
 import { withMode } from './acl.ts';
 import { Contents, hasBlocks } from './contents.ts';
 import type { VolumeContext } from './context.ts';
+import { Conversions } from './conversions.ts';
 import { HostNameCheck } from './host-names.ts';
 import { type Errno, FileError, type Inode, MODE, type Slot } from './inode.ts';
+import { Mappings } from './mappings.ts';
 import { Names, type RenameMode } from './names.ts';
+import { type FileHandle, type OpenFile, OpenFiles } from './open-files.ts';
 import { Outbox } from './outbox.ts';
 import type { ByteRange, VolumePorts } from './ports.ts';
 import type { Attributes, InodeNumber, Steps, VolumeStart } from './protocol.ts';
 import { FileReadAhead } from './read-ahead.ts';
-import { SqliteFiles } from './sqlite-files.ts';
+import { SqliteNames } from './sqlite-names.ts';
+import { SqliteWrites } from './sqlite-writes.ts';
 import { NAME_BYTES_MAX, type NewInode, Tree } from './tree.ts';
+import { mustWait, type WaitingCall } from './waits.ts';
 import type { Xattrs } from './xattrs.ts';
 
 /** A name in a directory that the caller knows. */
@@ -56,20 +61,29 @@ export interface VolumeSpace {
   readonly freeInodes: number;
 }
 
+const OTHER_CALL: WaitingCall = { kind: 'other' };
+const NAME_CALL: WaitingCall = { kind: 'name' };
+
 /** One volume, for one term. The caller must `forget` each inode that it is given by a name. */
 export class Volume {
   readonly #context: VolumeContext;
   readonly #contents: Contents;
   readonly #ahead: FileReadAhead;
   readonly #tree: Tree;
-  readonly #sqlite: SqliteFiles;
+  readonly #conversions: Conversions;
+  readonly #writes: SqliteWrites;
   readonly #names: Names;
+  readonly #mappings = new Mappings();
+  /** What the current call is. */
+  #call: WaitingCall = OTHER_CALL;
 
   constructor(start: VolumeStart, ports: VolumePorts) {
+    const outbox = new Outbox();
     let tokens = 0;
     this.#context = {
       ...ports,
-      outbox: new Outbox(),
+      outbox,
+      files: new OpenFiles(outbox),
       hostNames: new HostNameCheck(start.hostNames),
       limits: start.limits,
       usage: { ...start.usage },
@@ -78,17 +92,27 @@ export class Volume {
     this.#contents = new Contents(this.#context);
     this.#ahead = new FileReadAhead(this.#contents);
     this.#tree = new Tree(this.#context, this.#contents, start);
-    this.#sqlite = new SqliteFiles(this.#context, this.#contents, this.#tree);
-    this.#names = new Names(this.#context, this.#tree, this.#sqlite);
+    this.#conversions = new Conversions(this.#context, this.#contents, this.#tree);
+    this.#writes = new SqliteWrites(this.#context, this.#contents, this.#conversions);
+    const sqlite = new SqliteNames({
+      context: this.#context,
+      contents: this.#contents,
+      tree: this.#tree,
+      conversions: this.#conversions,
+      writes: this.#writes,
+    });
+    this.#names = new Names(this.#context, this.#tree, sqlite);
   }
 
   /** Runs one call, and sends its changes. After any other error, the term must end. */
   *run<T>(call: Steps<T>): Steps<CallOutcome<T>> {
     const { outbox } = this.#context;
-    outbox.mustWait = false;
+    outbox.beginCall();
+    this.#call = OTHER_CALL;
     let outcome: CallOutcome<T>;
     try {
-      outcome = { kind: 'done', value: yield* call, mustWait: outbox.mustWait };
+      const value = yield* call;
+      outcome = { kind: 'done', value, mustWait: mustWait(this.#call, outbox) };
     } catch (error) {
       if (!(error instanceof FileError)) throw error;
       outcome = { kind: 'refused', errno: error.errno };
@@ -119,12 +143,18 @@ export class Volume {
     return [['.', directory], ['..', parent], ...(yield* this.#tree.entries(directory))];
   }
 
-  *setAttributes(ino: InodeNumber, { size, mode, ...others }: AttributeChange): Steps<Attributes> {
+  /** `handle` is that of `ftruncate` or `fallocate`. The kernel gives none for other calls. */
+  *setAttributes(
+    ino: InodeNumber,
+    { size, mode, ...others }: AttributeChange,
+    handle: FileHandle | null,
+  ): Steps<Attributes> {
     const inode = this.#tree.get(ino);
     if (size !== undefined) {
-      this.#contents.checkRoom(inode, size);
-      this.#ahead.forget(inode);
-      yield* this.#sqlite.resize(inode, size);
+      const file = handle === null ? null : this.#context.files.get(handle);
+      yield* this.#resize(inode, size, file);
+      if (file === null) this.#call = { kind: 'truncate by name', inode };
+      else if (hasBlocks(inode)) file.state = 'written';
       if (mode === undefined && Object.keys(others).length === 0) return inode;
     }
     if (mode !== undefined)
@@ -161,71 +191,100 @@ export class Volume {
   /** Makes an inode of any type. */
   *make(name: EntryName, given: NewInode): Steps<Attributes> {
     const inode = yield* this.#names.create(this.#slot(name), given);
-    this.#context.outbox.mustWait ||= inode.home === 'store';
+    this.#call = NAME_CALL;
     return remember(inode);
   }
 
-  /** Makes and opens a regular file. Only its `flush` waits. */
-  *create(name: EntryName, given: NewInode): Steps<Attributes> {
+  /** Makes and opens a regular file. */
+  *create(name: EntryName, given: NewInode): Steps<{ inode: Attributes; handle: FileHandle }> {
     const inode = yield* this.#names.create(this.#slot(name), given);
-    inode.opens++;
-    inode.isWritten = true;
-    return remember(inode);
+    const { handle } = yield* this.#context.files.open(inode, 'created');
+    return { inode: remember(inode), handle };
   }
 
   *link(ino: InodeNumber, to: EntryName): Steps<Attributes> {
     const inode = this.#tree.get(ino);
     yield* this.#names.link(inode, this.#slot(to));
+    this.#call = NAME_CALL;
     return remember(inode);
   }
 
   /** Removes a file's name, or an empty directory. */
   *remove(name: EntryName): Steps {
     yield* this.#names.remove(this.#slot(name));
+    this.#call = NAME_CALL;
   }
 
   *rename(from: EntryName, to: EntryName, mode: RenameMode): Steps {
     yield* this.#names.rename(this.#slot(from), this.#slot(to), mode);
+    this.#call = NAME_CALL;
   }
 
-  *open(ino: InodeNumber): Steps {
+  *open(ino: InodeNumber, { truncates }: { readonly truncates: boolean }): Steps<FileHandle> {
     const inode = this.#tree.get(ino);
     yield* this.#contents.attach(inode);
     this.#contents.finderOf(inode);
-    inode.opens++;
+    const file = yield* this.#context.files.open(inode, truncates ? 'emptied' : 'opened');
+    if (truncates) yield* this.#resize(inode, 0, file);
+    return file.handle;
   }
 
   read(ino: InodeNumber, range: ByteRange): Steps<Uint8Array> {
     return this.#ahead.read(this.#tree.get(ino), range);
   }
 
-  *write(ino: InodeNumber, { position, data, isMapped }: FileWrite): Steps {
-    const inode = this.#tree.get(ino);
-    this.#contents.checkRoom(inode, position + data.length);
-    inode.isWritten = true;
-    if (isMapped && inode.home === 'store') yield* this.#context.outbox.notice(inode, 'mapped');
+  *write(handle: FileHandle, write: FileWrite): Steps {
+    const { files, outbox } = this.#context;
+    const file = files.get(handle);
+    const { inode } = file;
+    this.#contents.checkRoom(inode, write.position + write.data.length);
+    if (write.isMapped && inode.home === 'store') {
+      files.onMappedWrite(inode);
+      yield* this.#mappings.onPagesWritten(inode);
+    }
     this.#ahead.forget(inode);
-    yield* this.#sqlite.write(inode, position, data);
+    yield* this.#writes.write(file, write);
+    if (outbox.hasCommit) yield* files.end(file, 'ended');
   }
 
-  /** `fsync` of a file or a directory. */
-  sync(ino: InodeNumber): void {
-    this.#context.outbox.mustWait ||= this.#tree.get(ino).home === 'store';
+  /** `fsync` of a file. */
+  *sync(handle: FileHandle): Steps {
+    const { files } = this.#context;
+    const file = files.get(handle);
+    const { inode } = file;
+    const isCommit = files.isCommitting(file);
+    yield* this.#writes.beforeEnd(file);
+    yield* files.end(file, 'synced');
+    if (isCommit) yield* this.#conversions.toDatabaseIfWhole(inode.ownSlot);
+    yield* this.#mappings.onSynced(inode);
+    if (file.state !== 'opened') file.state = 'synced';
+    this.#call = { kind: 'sync', inode };
+  }
+
+  syncDirectory(ino: InodeNumber): void {
+    this.#call = { kind: 'sync', inode: this.#tree.get(ino) };
   }
 
   /** Each `close` of a file. */
-  flush(ino: InodeNumber): void {
-    const inode = this.#tree.get(ino);
-    this.#context.outbox.mustWait ||= inode.isWritten && hasBlocks(inode);
+  *flush(handle: FileHandle): Steps {
+    const { files } = this.#context;
+    const file = files.get(handle);
+    yield* this.#writes.beforeEnd(file);
+    yield* files.onClose(file);
+    this.#call = { kind: 'close', inode: file.inode, state: file.state };
   }
 
   /** The end of an `open` or a `create`. */
-  *release(ino: InodeNumber): Steps {
-    const inode = this.#tree.get(ino);
-    if (--inode.opens > 0) return;
-    inode.isWritten = false;
+  *release(handle: FileHandle): Steps {
+    const { files } = this.#context;
+    const file = files.get(handle);
+    const { inode } = file;
+    yield* this.#writes.beforeEnd(file);
+    yield* files.release(file);
+    if (inode.opens > 0) return;
     this.#ahead.forget(inode);
-    yield* this.#sqlite.onClosed(inode);
+    yield* this.#mappings.onClosed(inode);
+    yield* this.#writes.onClosed(inode);
     this.#tree.collect(inode);
   }
 
@@ -241,7 +300,16 @@ export class Volume {
 
   #onAttributesSet(inode: Inode): void {
     this.#saveAttributes(inode);
-    this.#context.outbox.mustWait ||= inode.home === 'store';
+    const isBeingWritten = this.#context.files.isBeingWritten(inode);
+    if (this.#call === OTHER_CALL) this.#call = { kind: 'attributes', inode, isBeingWritten };
+  }
+
+  *#resize(inode: Inode, size: number, file: OpenFile | null): Steps {
+    const { files, outbox } = this.#context;
+    this.#contents.checkRoom(inode, size);
+    this.#ahead.forget(inode);
+    yield* this.#writes.resize(inode, size, file);
+    if (file !== null && outbox.hasCommit) yield* files.end(file, 'ended');
   }
 
   #saveAttributes(inode: Inode): void {

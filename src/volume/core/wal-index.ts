@@ -3,13 +3,18 @@
  * checksums of all frames up to it are right. A commit mark alone says nothing, because a large
  * transaction overwrites frames and corrects their checksums last, and the kernel splits writes.
  * Locks and syncs say nothing either, because some modes have none.
+ *
+ * There is one exception. Once a transaction has overwritten a frame, SQLite appends frames with
+ * neither salt nor checksum, and its commit fills those in from the overwritten frame on. Before
+ * 3.50.2, `ROLLBACK TO` can go back behind that frame, and the frames before it then stay blank.
+ * Every connection reads such a commit, although a recovery would drop it. So it counts here too.
  */
 
 import { equalBytes } from '../../base/pure/bytes.ts';
 import type { PageSet } from './page-set.ts';
 import type { ByteRange } from './ports.ts';
 import { PAGE_BYTES } from './protocol.ts';
-import { frameBytesOf, viewOf, WAL } from './sqlite-format.ts';
+import { frameBytesOf, isZero, viewOf, WAL } from './sqlite-format.ts';
 
 /** The bytes of a WAL. */
 export interface WalBytes {
@@ -21,6 +26,8 @@ export interface WalBytes {
 interface WalCommit {
   readonly frames: number;
   readonly pageCount: number;
+  /** The checksum from which the next frame goes on. */
+  readonly checksum: Checksum;
 }
 
 type Checksum = readonly [number, number];
@@ -38,6 +45,12 @@ export class WalIndex {
   readonly #newest = new Map<number, number>();
   /** The checksum of the last valid frame, or of the header. */
   #checksum: Checksum;
+  /** The first frame that the current transaction has overwritten: SQLite's `iReCksum`. */
+  #overwritten: number | null = null;
+  /** The end of the frame header or page that was written last. */
+  #writtenTo = 0;
+  /** No frame before this one is blank. */
+  #firstBlank = Infinity;
 
   /** Returns an index without frames, or null unless the WAL has a valid header for our pages. */
   static of(wal: WalBytes): WalIndex | null {
@@ -63,6 +76,11 @@ export class WalIndex {
     return startOf(this.#committedFrames);
   }
 
+  /** Whether a commit has frames without a checksum. */
+  get hasBlankFrames(): boolean {
+    return this.#firstBlank < this.#committedFrames;
+  }
+
   /** The pages that any commit has changed. */
   get pages(): Iterable<number> {
     return this.#newest.keys();
@@ -82,6 +100,29 @@ export class WalIndex {
     const frame = this.#newest.get(page);
     if (frame === undefined) return null;
     return this.#wal.read({ position: startOf(frame) + WAL.frameHeaderBytes, length: PAGE_BYTES });
+  }
+
+  /** Like `onChanged`. Returns false if the write completes a commit that does not count. */
+  onWritten({ position, length }: ByteRange, changed: PageSet): boolean {
+    const end = position + length;
+    const frame = Math.floor((end - 1 - WAL.headerBytes) / FRAME_BYTES);
+    const pageStart = startOf(frame) + WAL.frameHeaderBytes;
+    const previousEnd = this.#writtenTo;
+    if (position === pageStart && previousEnd !== pageStart)
+      this.#overwritten = Math.min(frame, this.#overwritten ?? frame);
+    this.onChanged(position, changed);
+    const endsPage = end === startOf(frame + 1);
+    if (end !== pageStart && !endsPage) return true;
+    this.#writtenTo = end;
+    if (!endsPage && this.#overwritten !== null && !isBlank(this.#headerOf(frame)))
+      this.#overwritten = null;
+    // One header after another are the corrected checksums of pages that are there already.
+    const isCorrected = previousEnd === pageStart - FRAME_BYTES && frame > this.#committedFrames;
+    if (!(endsPage || isCorrected) || frame < this.#frames.length) return true;
+    const header = this.#headerOf(frame);
+    if (!isBlank(header)) return viewOf(header).getUint32(4) === 0;
+    if (frame === this.#frames.length) this.#takeBlankFrame(header, changed);
+    return true;
   }
 
   /** Follows a change from `position` on. Adds the pages whose committed content it has changed. */
@@ -109,8 +150,29 @@ export class WalIndex {
 
   #cut(frame: number): void {
     this.#frames.length = frame;
-    const position = frame === 0 ? 24 : startOf(frame - 1) + 16;
-    this.#checksum = checksumAt(this.#wal.read({ position, length: 8 }), 0);
+    if (frame <= this.#firstBlank) this.#firstBlank = Infinity;
+    const last = this.#commits.at(-1);
+    this.#checksum = last?.frames === frame ? last.checksum : this.#checksumBefore(frame);
+  }
+
+  #checksumBefore(frame: number): Checksum {
+    return frame === 0 ? checksumAt(this.#header, 24) : checksumAt(this.#headerOf(frame - 1), 16);
+  }
+
+  #headerOf(frame: number): Uint8Array {
+    return this.#wal.read({ position: startOf(frame), length: WAL.frameHeaderBytes });
+  }
+
+  /** Adds the next frame, which is blank, if SQLite will never give it a checksum. */
+  #takeBlankFrame(header: Uint8Array, changed: PageSet): void {
+    const page = viewOf(header).getUint32(0);
+    if (page === 0 || this.#overwritten === null || this.#frames.length >= this.#overwritten)
+      return;
+    this.#checksum = this.#checksumBefore(this.#overwritten);
+    this.#frames.push(page);
+    this.#firstBlank = Math.min(this.#firstBlank, this.#frames.length - 1);
+    const pageCount = viewOf(header).getUint32(4);
+    if (pageCount > 0) this.#commit(pageCount, changed);
   }
 
   /** Adds the next frame if it is valid, and returns whether it was. */
@@ -137,7 +199,7 @@ export class WalIndex {
       this.#newest.set(page, at);
       changed.add(page);
     }
-    this.#commits.push({ frames: this.#frames.length, pageCount });
+    this.#commits.push({ frames: this.#frames.length, pageCount, checksum: this.#checksum });
   }
 
   #add([first, second]: Checksum, bytes: Uint8Array): Checksum {
@@ -149,6 +211,11 @@ export class WalIndex {
     }
     return [first, second];
   }
+}
+
+/** Whether the header of a frame has neither salt nor checksum. */
+function isBlank(header: Uint8Array): boolean {
+  return isZero(header.subarray(8));
 }
 
 function startOf(frame: number): number {

@@ -62,11 +62,11 @@ const UNANSWERED: ReadonlySet<number> = new Set([
   OPCODE.interrupt,
 ]);
 
-/** ASYNC_READ, BIG_WRITES, PARALLEL_DIROPS, MAX_PAGES and CACHE_SYMLINKS. */
-const FEATURES = 1 | (1 << 5) | (1 << 18) | (1 << 22) | (1 << 23);
+/** ASYNC_READ, ATOMIC_O_TRUNC, BIG_WRITES, PARALLEL_DIROPS, MAX_PAGES and CACHE_SYMLINKS. */
+const FEATURES = 1 | (1 << 3) | (1 << 5) | (1 << 18) | (1 << 22) | (1 << 23);
 
 const OPENED = { keepCache: 2, noFlush: 32 } as const;
-const SET = { mode: 1, uid: 2, gid: 4, size: 8, atime: 16, mtime: 32 } as const;
+const SET = { mode: 1, uid: 2, gid: 4, size: 8, atime: 16, mtime: 32, handle: 64 } as const;
 
 /** By the flags of renameat2. */
 const RENAME_MODES: readonly RenameMode[] = ['replace', 'keep', 'exchange'];
@@ -82,7 +82,13 @@ const CREATE_IN = { mode: 4, umask: 8 } as const;
 const MKDIR_IN = { mode: 0, umask: 4 } as const;
 const MKNOD_IN = { mode: 0, umask: 8 } as const;
 
+const SETATTR_IN = { valid: 0, handle: 8 } as const;
+
+/** Where the other requests on an open file have its handle. */
+const HANDLE_AT = 0;
+
 const ACCESS_MODE = 3;
+const O_TRUNC = 0o1000;
 const WRITE_FROM_CACHE = 1;
 const KEEP_SIZE = 1;
 
@@ -127,17 +133,19 @@ export class FuseCalls {
       case OPCODE.getattr:
         return reply.attributes(volume.attributes(ino));
       case OPCODE.setattr:
-        return reply.attributes(yield* volume.setAttributes(ino, changeIn(request)));
+        return reply.attributes(
+          yield* volume.setAttributes(ino, changeIn(request), handleOfChange(request)),
+        );
       case OPCODE.open:
-        yield* volume.open(ino);
-        return this.#opened((request.u32(0) & ACCESS_MODE) === 0 ? OPENED.noFlush : 0);
+        return yield* this.#open(request);
       case OPCODE.flush:
-        return volume.flush(ino);
+        return yield* volume.flush(request.u64(HANDLE_AT));
       case OPCODE.fsync:
+        return yield* volume.sync(request.u64(HANDLE_AT));
       case OPCODE.fsyncdir:
-        return volume.sync(ino);
+        return volume.syncDirectory(ino);
       case OPCODE.release:
-        return yield* volume.release(ino);
+        return yield* volume.release(request.u64(HANDLE_AT));
       case OPCODE.fallocate:
         return yield* this.#allocate(request);
       case OPCODE.readlink:
@@ -164,8 +172,7 @@ export class FuseCalls {
           volume.forget(request.u64(at), request.u64(at + 8));
         return null;
       case OPCODE.create:
-        reply.entry(yield* volume.create(nameIn(request, 16), newInode(request, CREATE_IN)));
-        return this.#opened(0);
+        return yield* this.#create(request);
       case OPCODE.mkdir:
       case OPCODE.mknod:
       case OPCODE.symlink:
@@ -217,14 +224,23 @@ export class FuseCalls {
     reply.zeros(32);
   }
 
-  #opened(flags: number): void {
-    this.#reply.u64(0).u64(OPENED.keepCache | flags);
+  *#open(request: FuseRequest): Steps {
+    const flags = request.u32(0);
+    const handle = yield* this.#volume.open(request.ino, { truncates: (flags & O_TRUNC) !== 0 });
+    const isReadOnly = (flags & ACCESS_MODE) === 0;
+    this.#reply.u64(handle).u64(OPENED.keepCache | (isReadOnly ? OPENED.noFlush : 0));
+  }
+
+  *#create(request: FuseRequest): Steps {
+    const given = newInode(request, CREATE_IN);
+    const { inode, handle } = yield* this.#volume.create(nameIn(request, 16), given);
+    this.#reply.entry(inode).u64(handle).u64(OPENED.keepCache);
   }
 
   *#write(request: FuseRequest): Steps {
     const data = request.rest(40);
     const isMapped = !isWriteCall(request);
-    yield* this.#volume.write(request.ino, { position: request.u64(8), data, isMapped });
+    yield* this.#volume.write(request.u64(HANDLE_AT), { position: request.u64(8), data, isMapped });
     this.#reply.u64(data.length);
   }
 
@@ -234,7 +250,7 @@ export class FuseCalls {
     if (request.u32(24) === KEEP_SIZE) return;
     if (request.u32(24) !== 0) throw new FileError('EOPNOTSUPP');
     if (size > this.#volume.attributes(request.ino).size)
-      yield* this.#volume.setAttributes(request.ino, { size });
+      yield* this.#volume.setAttributes(request.ino, { size }, request.u64(HANDLE_AT));
   }
 
   *#rename(request: FuseRequest): Steps {
@@ -306,6 +322,11 @@ function madeBy(request: FuseRequest): [EntryName, NewInode] {
   const name = nameIn(request, 0);
   const target = request.text(name.name.length + 1);
   return [name, { ...request.caller, mode: MODE.symlink | 0o777, umask: 0, device: 0, target }];
+}
+
+function handleOfChange(request: FuseRequest): number | null {
+  const hasHandle = (request.u32(SETATTR_IN.valid) & SET.handle) !== 0;
+  return hasHandle ? request.u64(SETATTR_IN.handle) : null;
 }
 
 function changeIn(request: FuseRequest): AttributeChange {

@@ -58,16 +58,30 @@ const MISSING = {
     'or delete the file',
 };
 
+const MAPPED = {
+  reason: 'it is written through a shared mapping, which the kernel passes on only now and then',
+  remedy: 'Let the application call msync or fsync, or exclude the file',
+};
+
+/** The pages of an `msync` or a `close` arrive first, and the call itself within this time. */
+const MAPPED_MS = 10_000;
+
 const WARNINGS = {
   'host name':
     "A name in a volume contains this machine's host name, so the application may not find or " +
     'accept it on another machine. Give all nodes the same --hostname',
   'kept as bytes':
     'A SQLite file is replicated as bytes, which is slower, and SQL from outside cannot read it. ' +
-    'A database needs a journal or a WAL, plain pages of 4096 bytes, and UTF-8',
-  mapped:
-    'A file is written through a shared mapping. Those changes are protected only after ' +
-    'msync or fsync',
+    'A database needs plain pages of 4096 bytes, and UTF-8',
+  unsynced:
+    'A SQLite file has neither a journal nor syncs, so its commits return before a majority has ' +
+    'them. Set PRAGMA synchronous = NORMAL, or use a journal or a WAL',
+  'no checksums':
+    "The application's SQLite has written a commit without checksums. It is replicated, but " +
+    'SQLite itself loses it if the process crashes before a checkpoint. Use SQLite 3.50.2 or later',
+  'refused commit':
+    'A commit has failed with an I/O error, because no recovery would find it in its WAL. ' +
+    'Restart the application, and check that nothing but SQLite writes to the WAL',
   repaired:
     'A database differed from its file after a checkpoint, and was corrected. This is a bug ' +
     'in quorlite: please report it',
@@ -80,6 +94,8 @@ export class FolderWatch implements Disposable {
   /** The files that each folder has beside its note. */
   readonly #strays = new Map<string, readonly string[]>();
   readonly #missing = new Set<string>();
+  /** The files with unsynced mappings, each with the timer that reports it. */
+  readonly #mapped = new Map<string, NodeJS.Timeout>();
   #told = '';
 
   /** Looks at the folders again and again, until it is disposed of. */
@@ -161,6 +177,10 @@ export class FolderWatch implements Disposable {
     if (subject === 'missing database') {
       this.#missing.add(file);
       report.add({ path: file, ...MISSING });
+    } else if (subject === 'mapped' || subject === 'mapping saved') {
+      this.#forgetMapping(file);
+      const add = (): void => report.add({ path: file, ...MAPPED });
+      if (subject === 'mapped') this.#mapped.set(file, setTimeout(add, MAPPED_MS).unref());
     } else logger[subject === 'repaired' ? 'error' : 'warn']?.(WARNINGS[subject], { path: file });
   }
 
@@ -168,6 +188,12 @@ export class FolderWatch implements Disposable {
   onTermEnded(): void {
     for (const file of this.#missing) this.#options.report.remove(file);
     this.#missing.clear();
+    for (const file of this.#mapped.keys()) this.#forgetMapping(file);
+  }
+
+  #forgetMapping(file: string): void {
+    clearTimeout(this.#mapped.get(file));
+    if (this.#mapped.delete(file)) this.#options.report.remove(file);
   }
 
   async #run(): Promise<void> {

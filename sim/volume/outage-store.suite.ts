@@ -1,0 +1,134 @@
+import { DatabaseSync } from 'node:sqlite';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+
+import { ManualClock } from '../../src/base/pure/manual-clock.ts';
+import type { Change } from '../../src/cluster/catalog/ask.ts';
+import { FOLDER_TABLES, storeInode } from '../../src/cluster/volume/folder-schema.ts';
+import { FolderTable } from '../../src/cluster/volume/folder-table.ts';
+import { volumeLimits } from '../../src/cluster/volume/limits.ts';
+import { type Shipment, VolumeQueue } from '../../src/cluster/volume/queue.ts';
+import {
+  PAGE_BYTES,
+  type Question,
+  type StoreRequest,
+  type VolumeStart,
+} from '../../src/volume/core/protocol.ts';
+import { statedBytes, viewOf } from '../../src/volume/core/sqlite-format.ts';
+import { Content } from './folder.ts';
+import { Crash, ROOT_INODE } from './memory-store.suite.ts';
+
+/**
+ * A node's real queue and tables, before a cluster that can lose its majority. The first
+ * transaction of an outage enters the leader's log, and commits after the application was killed.
+ */
+export class OutageStore {
+  readonly clock: ManualClock = new ManualClock();
+  readonly notices: string[] = [];
+  hasMajority = true;
+  /** The machine dies when the cluster has this many more transactions. */
+  transactionsLeft = Infinity;
+  /** How often a call has waited. */
+  waits = 0;
+  #queue: VolumeQueue;
+  #ending = new AbortController();
+  #terms = 0;
+  readonly #folder = new DatabaseSync(':memory:');
+  readonly #databases = new Map<string, Content>();
+  readonly #table = new FolderTable({
+    change: (changes: readonly Change[]) => Promise.resolve(this.#run(changes)),
+    select: (...query: Change) => Promise.resolve(this.#run([query])),
+  });
+
+  constructor() {
+    this.#run([
+      ...FOLDER_TABLES,
+      ['INSERT INTO volume (format) VALUES (1)'],
+      storeInode(ROOT_INODE),
+    ]);
+    this.#queue = this.#newQueue();
+  }
+
+  /** Kills the application, and begins a term with a majority. */
+  async start(): Promise<VolumeStart> {
+    this.#ending.abort(new Crash());
+    this.#ending = new AbortController();
+    this.#queue = this.#newQueue();
+    this.hasMajority = true;
+    await this.#table.clean();
+    const tokenPrefix = `${this.#terms++}.`;
+    return {
+      ...(await this.#table.summary()),
+      limits: volumeLimits(),
+      tokenPrefix,
+      hostNames: null,
+    };
+  }
+
+  async handle(request: StoreRequest): Promise<unknown> {
+    const queue = this.#queue;
+    this.#ending.signal.throwIfAborted();
+    if (request.kind === 'question') return await queue.answer(request.question);
+    if (request.kind === 'notice') this.notices.push(request.subject);
+    else queue.take(request);
+    queue.gate.onTaken(queue.newest);
+    return await queue.room();
+  }
+
+  durable(): Promise<void> {
+    this.waits++;
+    return this.#queue.durable();
+  }
+
+  /** Resolves when the proxy lets an answer pass that the application gives now. */
+  async answer(): Promise<void> {
+    await this.#queue.gate.reach(this.#queue.gate.taken);
+  }
+
+  /** Lets time pass, and the cluster do all that it can. */
+  async pass(ms: number): Promise<void> {
+    await nextTurn();
+    this.clock.advance(ms);
+    await nextTurn();
+  }
+
+  #newQueue(): VolumeQueue {
+    const send = async (shipment: Shipment): Promise<void> => {
+      await this.#commit(shipment);
+      this.transactionsLeft--;
+      if (!this.hasMajority || this.transactionsLeft === 0) throw new Crash();
+    };
+    const read = (question: Question) => this.#read(question);
+    return new VolumeQueue({ clock: this.clock, send, read, ending: this.#ending });
+  }
+
+  async #commit(shipment: Shipment): Promise<void> {
+    if (shipment.kind === 'probe') return;
+    if (shipment.kind === 'folder') return await this.#table.commit(shipment, []);
+    let content = this.#databases.get(shipment.token) ?? new Content();
+    if (shipment.kind === 'fill') content = content.written(content.size, shipment.data);
+    if (shipment.kind === 'pages') {
+      const parts = Buffer.concat(shipment.takeParts());
+      for (let at = 4; at < parts.length; at += 4 + PAGE_BYTES) {
+        const position = (viewOf(parts).getUint32(at - 4, true) - 1) * PAGE_BYTES;
+        content = content.written(position, parts.subarray(at, at + PAGE_BYTES));
+      }
+      content = content.resized(statedBytes(content.read(0, 100)));
+    }
+    this.#databases.set(shipment.token, content);
+  }
+
+  async #read(question: Question): Promise<unknown> {
+    if (question.kind === 'takes xattrs') return true;
+    if (question.kind === 'list') return await this.#table.list(question);
+    if (question.kind === 'bytes') return await this.#table.read(question);
+    const content = this.#databases.get(question.token) as Content;
+    if (question.kind === 'page count') return content.size / PAGE_BYTES;
+    return Buffer.concat(
+      question.numbers.map((page) => content.read((page - 1) * PAGE_BYTES, PAGE_BYTES)),
+    );
+  }
+
+  #run(changes: readonly Change[]) {
+    return changes.map(([sql, ...values]) => this.#folder.prepare(sql).all(...values)).at(-1) ?? [];
+  }
+}

@@ -1,0 +1,294 @@
+/**
+ * Turns the core's messages into transactions, and decides where each one ends.
+ *
+ * When the majority is lost, the next transaction still enters the leader's log, and may commit
+ * after the application was killed. So that transaction must not end in the middle of an update.
+ * The queue holds an update until it is whole. If it must send a part, it first sends a *probe*,
+ * which changes nothing and needs a majority. An earlier outage then stops at the probe.
+ */
+
+import type { Clock, Timer } from '../../base/pure/clock.ts';
+import { pageAt } from '../../volume/core/page-set.ts';
+import {
+  type CommitStamp,
+  type DatabaseToken,
+  type FolderChange,
+  type Message,
+  PAGE_BYTES,
+  type Question,
+  type UpdateMessage,
+} from '../../volume/core/protocol.ts';
+import { CommitBatch } from './commit-batch.ts';
+import { FolderBatch } from './folder-batch.ts';
+import { type PendingShipment, VolumeGate } from './gate.ts';
+import {
+  bytesOfChange,
+  EARLY_BYTES,
+  HeldUpdates,
+  type VolumeChange,
+  type WholeCommit,
+} from './held-updates.ts';
+import { volumeLimits } from './limits.ts';
+import type { NumberedPage } from './page-parts.ts';
+import { Shipper } from './shipper.ts';
+
+/** What is sent in one step. */
+export type Shipment =
+  | FolderBatch
+  | CommitBatch
+  | { readonly kind: 'probe'; readonly bytes: 0 }
+  | (Exclude<VolumeChange, { kind: 'changes' | 'commit' }> & { readonly bytes: number });
+
+/** The dependencies of a `VolumeQueue`. */
+export interface VolumeQueueOptions {
+  readonly clock: Clock;
+  /** Resolves when a majority has the shipment. */
+  readonly send: (shipment: Shipment) => Promise<void>;
+  /** Answers a question from what a majority has. */
+  readonly read: (question: Question) => Promise<unknown>;
+  /** Aborted with the first failure, from here or elsewhere. Nothing is sent afterwards. */
+  readonly ending: AbortController;
+}
+
+/** Held updates. `released` gives the last shipment that has any of them, if one is pending. */
+interface Hold {
+  readonly kind: 'hold';
+  readonly updates: HeldUpdates;
+  readonly released: PromiseWithResolvers<PendingShipment<Shipment> | null>;
+  readonly done: { readonly promise: Promise<void> };
+}
+
+/** The stamp of a commit is stored with the next change of the folder, or else after this long. */
+const STAMPS_MS = 1000;
+
+/** More changes, or more bytes than `EARLY_BYTES`, could make a batch too large by joining it. */
+const JOINED_CHANGES_MAX = 64;
+
+/** The transactions of one volume that no majority has yet. */
+export class VolumeQueue {
+  readonly gate: VolumeGate<Shipment | Hold>;
+  readonly #options: VolumeQueueOptions;
+  readonly #shipper: Shipper<Shipment>;
+  /** The pages of the commit whose last part has not arrived. */
+  readonly #pages: NumberedPage[] = [];
+  /** The stamps of commits that are not stored yet. */
+  readonly #stamps = new Map<DatabaseToken, CommitStamp>();
+  #stampsTimer: Timer | null = null;
+  #hold: Hold | null = null;
+  #holdTimer: { readonly timer: Timer; readonly atMs: number } | null = null;
+  /** Whether the mount waits for an answer or for room. */
+  #isBlocking = false;
+
+  constructor(options: VolumeQueueOptions) {
+    const { signal } = options.ending;
+    this.#options = options;
+    this.#shipper = new Shipper(options);
+    this.gate = new VolumeGate((awaited) => this.#ship(awaited), signal);
+    signal.addEventListener('abort', () => {
+      this.#holdTimer?.timer.cancel();
+      this.#hold?.released.reject(signal.reason);
+      this.#hold = null;
+    });
+  }
+
+  /** Where the last message is, or null if a majority has all. */
+  get newest(): PendingShipment<Shipment | Hold> | null {
+    const hold = this.#hold;
+    return hold === null ? this.#shipper.newest : { shipment: hold, done: hold.done };
+  }
+
+  /** Takes the next message, whose bytes it keeps. Call `room` before another one. */
+  take(message: Exclude<Message, { kind: 'notice' }>): void {
+    if (message.kind === 'update') this.#onUpdate(message);
+    else if (message.kind === 'commit') this.#onPages(message);
+    else this.#add(message);
+    this.#checkHold();
+  }
+
+  /** Resolves when the queue is within its limits. */
+  room(): Promise<void> {
+    return this.#blocking(this.#shipper.room());
+  }
+
+  /** Returns an answer that includes the effect of all messages so far. */
+  answer(question: Question): Promise<unknown> {
+    return this.#blocking(this.#answer(question));
+  }
+
+  /** For a call that waits: resolves when a majority has all messages so far. */
+  durable(): Promise<void> {
+    if (this.#hold === null) return this.#shipper.durable();
+    this.#hold.updates.onCallWaiting();
+    return this.#ship(this.#hold);
+  }
+
+  /** Resolves when a majority has all messages so far, and the stamps of their commits. */
+  async drain(): Promise<void> {
+    if (this.#hold !== null) await this.#ship(this.#hold);
+    this.#storeStamps();
+    await this.#shipper.durable();
+  }
+
+  /** See `Shipper.pause`. */
+  pause(ms: number): Promise<void> {
+    return this.#shipper.pause(ms);
+  }
+
+  #onUpdate(message: UpdateMessage): void {
+    const nowMs = this.#options.clock.now();
+    if (message.state !== 'ended' && message.state !== 'synced') this.#hold ??= newHold(nowMs);
+    this.#hold?.updates.onUpdate(message, nowMs);
+  }
+
+  #onPages({ token, stamp, numbers, data, isLast }: Extract<Message, { kind: 'commit' }>): void {
+    for (const [at, page] of numbers.entries()) this.#pages.push([page, pageAt(data, at)]);
+    if (isLast) this.#add({ kind: 'commit', token, stamp, pages: this.#pages.splice(0) });
+  }
+
+  #add(change: VolumeChange): void {
+    if (this.#hold === null) this.#enqueue(change);
+    else this.#hold.updates.add(change, this.#options.clock.now());
+  }
+
+  async #ship(awaited: Shipment | Hold): Promise<void> {
+    if (awaited.kind !== 'hold') return await this.#shipper.durable((one) => one === awaited);
+    awaited.updates.onAwaited(this.#options.clock.now());
+    this.#checkHold();
+    const last = await awaited.released.promise;
+    if (last !== null) await this.#ship(last.shipment);
+  }
+
+  /** Ends the hold if that is due, or else makes sure that it is checked again in time. */
+  #checkHold(): void {
+    const { clock } = this.#options;
+    if (this.#hold === null || this.#isBlocking) return;
+    const atMs = this.#hold.updates.deadlineMs;
+    if (atMs <= clock.now()) return this.#release(this.#hold);
+    if (this.#holdTimer !== null && this.#holdTimer.atMs <= atMs) return;
+    this.#holdTimer?.timer.cancel();
+    const timer = clock.after(Math.ceil(atMs - clock.now()), () => {
+      this.#holdTimer = null;
+      // After a stall of this process, the rest of the update may already be in the socket.
+      clock.defer(() => this.#checkHold());
+    });
+    this.#holdTimer = { timer, atMs };
+  }
+
+  #release({ updates, released }: Hold): void {
+    const { joined, isDivided } = updates.transactions();
+    this.#hold = null;
+    if (isDivided && joined.length > 0) this.#shipper.add({ kind: 'probe', bytes: 0 });
+    for (const change of joined) this.#enqueue(change);
+    released.resolve(this.#shipper.newest);
+  }
+
+  async #blocking<T>(work: Promise<T>): Promise<T> {
+    const { clock } = this.#options;
+    if (this.#hold === null) return await work;
+    const sinceMs = clock.now();
+    this.#isBlocking = true;
+    try {
+      return await work;
+    } finally {
+      this.#isBlocking = false;
+      this.#hold?.updates.onBlocked(clock.now() - sinceMs);
+      this.#checkHold();
+    }
+  }
+
+  /** The core lists a directory, and counts pages, before it changes them. Other reads may wait. */
+  async #answer(question: Question): Promise<unknown> {
+    const { read } = this.#options;
+    const hold = this.#hold;
+    if (question.kind === 'pages') {
+      // The core keeps the pages that an update writes, so this is rare.
+      if (hold?.updates.changes.some((one) => changesPages(one, question)) === true)
+        this.#release(hold);
+      await this.#shipper.durable((one) => changesPages(one, question));
+    }
+    if (question.kind !== 'bytes') return await read(question);
+    await this.#shipper.durable((one) => one.kind === 'folder' && one.changesBytesOf(question.ino));
+    const bytes = (await read(question)) as Uint8Array;
+    for (const held of hold?.updates.changes ?? [])
+      if (held.kind === 'changes') for (const one of held.changes) apply(one, question, bytes);
+    return bytes;
+  }
+
+  #enqueue(change: VolumeChange): void {
+    if (change.kind === 'changes') this.#enqueueChanges(change.changes);
+    else if (change.kind === 'commit') this.#enqueueCommit(change);
+    else this.#shipper.add({ ...change, bytes: change.kind === 'fill' ? change.data.length : 0 });
+  }
+
+  #enqueueChanges(changes: readonly FolderChange[]): void {
+    const { open } = this.#shipper;
+    const joins = open?.kind === 'folder' && !open.isFull && isSmall(changes);
+    const batch = joins ? open : this.#newBatch();
+    for (const change of changes) batch.add(change);
+    if (!joins) this.#shipper.add(batch);
+    // The signal reports a failure.
+    if (batch.bytes >= EARLY_BYTES) this.#shipper.durable().catch(() => {});
+  }
+
+  #enqueueCommit({ token, stamp, pages }: WholeCommit): void {
+    const { open } = this.#shipper;
+    const joins = open?.kind === 'pages' && open.accepts(token, pages.length * PAGE_BYTES);
+    const batch = joins ? open : new CommitBatch(token);
+    batch.add(pages);
+    if (!joins) this.#shipper.add(batch);
+    this.#stampsTimer ??= this.#options.clock.after(STAMPS_MS, () => this.#storeStamps());
+    this.#stamps.set(token, stamp);
+  }
+
+  #newBatch(): FolderBatch {
+    const batch = new FolderBatch();
+    for (const [token, stamp] of this.#stamps) batch.stamp(token, stamp);
+    this.#stamps.clear();
+    return batch;
+  }
+
+  #storeStamps(): void {
+    this.#stampsTimer?.cancel();
+    this.#stampsTimer = null;
+    if (this.#stamps.size > 0 && !this.#options.ending.signal.aborted)
+      this.#shipper.add(this.#newBatch());
+  }
+}
+
+function newHold(nowMs: number): Hold {
+  const commitBytesMax = volumeLimits().commitPages * PAGE_BYTES;
+  const updates = new HeldUpdates({ nowMs, commitBytesMax });
+  const released: Hold['released'] = Promise.withResolvers();
+  const promise = released.promise.then((last) => last?.done.promise);
+  // The signal reports a failure for which no call waits.
+  promise.catch(() => {});
+  return { kind: 'hold', updates, released, done: { promise } };
+}
+
+function isSmall(changes: readonly FolderChange[]): boolean {
+  const bytes = changes.reduce((sum, one) => sum + bytesOfChange(one), 0);
+  return changes.length <= JOINED_CHANGES_MAX && bytes <= EARLY_BYTES;
+}
+
+function changesPages(
+  one: Shipment | VolumeChange,
+  asked: Extract<Question, { kind: 'pages' }>,
+): boolean {
+  if (!('token' in one) || one.token !== asked.token) return false;
+  if (one.kind === 'commit') return one.pages.some(([page]) => asked.numbers.includes(page));
+  return one.kind !== 'pages' || one.changesAnyOf(asked.numbers);
+}
+
+/** Makes a change in `bytes`, which are the asked part of a file. */
+function apply(
+  change: FolderChange,
+  { ino, position }: Extract<Question, { kind: 'bytes' }>,
+  bytes: Uint8Array,
+): void {
+  if (change.kind === 'cut' && change.ino === ino)
+    bytes.fill(0, Math.max(0, change.size - position));
+  if (change.kind !== 'write' || change.ino !== ino) return;
+  const start = change.position - position;
+  if (start >= bytes.length) return;
+  bytes.set(change.data.subarray(Math.max(0, -start), bytes.length - start), Math.max(0, start));
+}

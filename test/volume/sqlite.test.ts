@@ -1,0 +1,131 @@
+// Tier: long
+
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+
+import { until } from '../cluster/nodes.ts';
+import { Machines } from '../cluster/run/machines.ts';
+import { IDLE, logs, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';
+
+const test = volumeTests(import.meta.filename, 'sqlite3 -version; python3 -V');
+
+/** It ends without closing its connections, so that their WALs and journals stay. */
+function python(folder: string, script: string): Promise<string> {
+  const start = `import os, sqlite3
+connections = []
+def run(path, sql):
+    connections.append(sqlite3.connect(path, isolation_level=None))
+    return connections[-1].executescript(sql).connection`;
+  return sh(folder, `python3 - <<'END'\n${start}${script}\nos._exit(0)\nEND`);
+}
+
+function insert(rows: number, bytes: number): string {
+  const numbers = `WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT ${rows})`;
+  return `${numbers} INSERT INTO t SELECT randomblob(${bytes}) FROM n`;
+}
+
+const WAL = 'PRAGMA journal_mode = WAL; CREATE TABLE t (a)';
+
+async function oneMachine(flags: readonly string[] = []) {
+  const machines = await Machines.make(1);
+  const restart = async (): Promise<void> => {
+    await machines.kill(0);
+    machines.start(0, [...VOLUME, ...flags], IDLE);
+    await nextStart(machines);
+  };
+  await restart();
+  return Object.assign(machines, { restart, folder: machines.path(0, 'data') });
+}
+
+test('commits that follow the rollback of a large savepoint survive', async () => {
+  await using node = await oneMachine();
+  // The commit ends before the first overwritten frame, or goes on beyond it.
+  const rowsAfter = [1, 30, 200];
+  for (const rows of rowsAfter)
+    await python(
+      node.folder,
+      `
+db = run('${rows}.db', """${WAL}; PRAGMA cache_size = 10; BEGIN; ${insert(1, 1)}; SAVEPOINT s;
+  ${insert(100, 3000)}; UPDATE t SET a = randomblob(3000) WHERE rowid > 40; ROLLBACK TO s;
+  ${insert(rows, 3000)}; COMMIT""")
+for _ in range(5): db.execute('${insert(1, 1)}')`,
+    );
+  await node.restart();
+  for (const rows of rowsAfter)
+    assert.equal(
+      await sh(node.folder, `sqlite3 ${rows}.db 'PRAGMA integrity_check; SELECT count(*) FROM t'`),
+      `ok\n${rows + 6}`,
+    );
+});
+
+test('a WAL or journal is stored whenever its stored file needs it', async () => {
+  await using node = await oneMachine(['--exclude', '**/*-wal', '--exclude', 'data/tmp']);
+  await python(
+    node.path(0),
+    `
+run('w.db', '${WAL}; INSERT INTO t VALUES (1)')
+for sync in ['FULL', 'OFF']:
+    run(sync + '.db', f"""CREATE TABLE t (a); ${insert(100, 3000)}; PRAGMA synchronous = {sync};
+      PRAGMA cache_size = 2; BEGIN; UPDATE t SET a = zeroblob(3000)""")`,
+  );
+  await python(
+    node.folder,
+    `
+assert os.system("""set -e; mkdir tmp; cp ../w.db-wal copied.db-wal; cp ../w.db copied.db
+  cp ../w.db renamed.db; cp ../w.db-wal tmp/x; mv tmp/x renamed.db-wal
+  cp ../w.db-wal late.db-wal; cp ../w.db tmp/x; mv tmp/x late.db
+  for name in FULL.db OFF.db; do
+    sqlite3 $name 'CREATE TABLE u (a)'; dd if=../$name of=$name conv=fsync
+    test $name = FULL.db || exec 3<$name
+    dd if=../$name-journal of=$name-journal conv=fsync
+  done""") == 0
+db = run('tmp/linked.db', '${WAL}')
+os.link('tmp/linked.db', 'link.db')
+db.execute('INSERT INTO t VALUES (1)')`,
+  );
+  await node.restart();
+  const counts = `for name in copied renamed late tmp/linked FULL OFF; do
+    echo $name $(sqlite3 $name.db 'SELECT count(*) FROM t WHERE a <> zeroblob(3000)' 2>&1); done`;
+  assert.equal(
+    await sh(node.folder, counts),
+    'copied 1\nrenamed 1\nlate 1\ntmp/linked 1\nFULL 100\nOFF 100',
+  );
+});
+
+test('only a shared mapping that is not synced is reported', async () => {
+  await using node = await oneMachine();
+  // Closing a descriptor sends the pages, as the kernel does by itself after half a minute.
+  const script = `import mmap, os, sys
+maps = []
+for name in ['lock.mdb', 'data.mdb', 'unsynced']:
+    file = os.open(name, os.O_RDWR | os.O_CREAT); os.ftruncate(file, 9)
+    maps.append(mmap.mmap(file, 0)); maps[-1][0] = 1
+    if name == 'data.mdb': maps[-1].flush()
+    os.close(file)
+sys.stdin.read()`;
+  using mapper = spawn('python3', ['-c', script], { cwd: node.folder });
+  await logs(node.programs[0], /unsynced/);
+  assert.doesNotMatch(node.programs[0]?.stderr ?? '', /\.mdb/);
+  const isReported = async (): Promise<boolean> =>
+    (await (await fetch(`${node.url(0)}/status`)).text()).includes('shared mapping');
+  assert.ok(await isReported());
+  mapper.stdin.end();
+  await until('the end of the report', async () => !(await isReported()) || null);
+});
+
+test('no call in the middle of a save waits for the node', async () => {
+  await using node = await oneMachine();
+  await sh(node.folder, 'echo old > f');
+  node.programs[0]?.signal('SIGSTOP');
+  await python(
+    node.folder,
+    `
+import signal
+first = os.open('f', os.O_WRONLY | os.O_TRUNC); file = os.dup(first); os.close(first)
+os.fchmod(file, 0o600); os.posix_fallocate(file, 0, 9); os.write(file, b'new')
+os.ftruncate(file, 3); os.fchown(file, 0, 0); os.utime(file, (7, 7))
+os.kill(${node.programs[0]?.pid}, signal.SIGCONT)`,
+  );
+  await node.restart();
+  assert.equal(await sh(node.folder, "stat -c '%a %Y' f; cat f"), '600 7\nnew');
+});
