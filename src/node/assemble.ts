@@ -24,10 +24,12 @@ import { isHashed } from '../cluster/users/password.ts';
 import { SignedTokens } from '../cluster/users/signed-tokens.ts';
 import { readTokenKeys } from '../cluster/users/token-keys.ts';
 import { Users } from '../cluster/users/users.ts';
+import { VolumeAccess } from '../cluster/users/volume-access.ts';
 import { RemovedError } from '../replication/host/membership/admission.ts';
 import { PLAIN_PARTICIPATION } from '../replication/host/membership/participation.ts';
 import { authenticatesPeers } from './check.ts';
 import { guardOf } from './join-guard.ts';
+import { peerScreenOf, warnOfOpenVolumes } from './local-users.ts';
 import type { NodeSettings } from './node-settings.ts';
 import { makeDatabases, openNode } from './open-node.ts';
 import type { Servers, Shown, startServers } from './servers.ts';
@@ -80,7 +82,8 @@ export async function assembleNode(
   const listed = auth === null ? [] : readAuthFile(auth, (text) => logger.warn?.(text));
   const now = (): number => (databases.clock ?? clock).calendar();
   const signed = jwtKey === undefined ? null : new SignedTokens(readTokenKeys(jwtKey), now);
-  const users = new Users(listed, signed);
+  const users = new Users(listed, signed, new VolumeAccess(Boolean(settings.volumeFolders?.size)));
+  warnOfOpenVolumes(settings, users);
   const backups = await backupsOf(settings, ports.backups ?? null);
   const sinks = sinksOf(settings, ports, () => databases.origin());
   const databases = makeDatabases({ logger, users, ports });
@@ -107,6 +110,7 @@ export async function assembleNode(
       grpcAddress,
       joinAs,
       mayJoin,
+      peerScreen: peerScreenOf(settings, users),
       authenticatesPeers: authenticatesPeers(settings),
       usesDiscovery: discovery !== null,
       isArchived: (settings.archive ?? null) !== null,

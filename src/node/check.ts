@@ -91,6 +91,14 @@ export function authenticatesPeers({ clusterSecret, tls }: NodeSettings): boolea
   return clusterSecret !== null || (tls?.verifyClient === true && tls.ca !== null);
 }
 
+/**
+ * Client certificates count as authentication only if `ca` or `verifyCommonName` is set. Otherwise
+ * the server accepts any certificate from a public CA, and anybody can get one.
+ */
+export function knowsClients({ tls }: GrpcSettings): boolean {
+  return tls?.verifyClient === true && (tls.ca ?? tls.verifyCommonName) !== null;
+}
+
 function asksLogin({ auth, jwtKey }: NodeSettings): boolean {
   return auth !== null || jwtKey !== undefined;
 }
@@ -98,11 +106,7 @@ function asksLogin({ auth, jwtKey }: NodeSettings): boolean {
 function checkServer(server: GrpcSettings, settings: NodeSettings, names: OptionNames): void {
   needVerifyClient(server.tls, names.httpVerifyClient);
   needAdvertise(server.listen, server.advertise, names.httpAdvertise);
-  const { tls } = server;
-  // Client certificates count as authentication only if `ca` or `verifyCommonName` is set.
-  // Otherwise the server accepts any certificate from a public CA, and anybody can get one.
-  const knowsClients = tls?.verifyClient === true && (tls.ca ?? tls.verifyCommonName) !== null;
-  const authenticates = asksLogin(settings) || knowsClients;
+  const authenticates = asksLogin(settings) || knowsClients(server);
   if (isLoopback(server.listen) || authenticates || server.allowAnonymous) return;
   throw configurationError(
     `Cannot listen for clients on ${server.listen} without authentication: any client could ` +

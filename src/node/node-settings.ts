@@ -31,6 +31,7 @@ export interface NodeSettings
       | 'grpcAddress'
       | 'initialFile'
       | 'peerTls'
+      | 'peerScreen'
       | 'usesDiscovery'
       | 'mayJoin'
       | 'authenticatesPeers'

@@ -25,6 +25,7 @@ import { writePlacementMetrics } from '../server/metrics/placement-metrics.ts';
 import { writeProxyMetrics } from '../server/metrics/proxy-metrics.ts';
 import { writeSinks } from '../server/metrics/sinks.ts';
 import { DEFAULT_HTTP_LIMITS, HttpServer, type HttpServerOptions } from '../server/server.ts';
+import { checksUnixUser, openVolumesOf } from './local-users.ts';
 import type { NodeSettings } from './node-settings.ts';
 import type { GrpcSettings } from './server-settings.ts';
 
@@ -123,9 +124,10 @@ export async function startServers(
 
 /** Returns what the services add to `/status` and `/metrics`. */
 function reportsOf(
-  { application, backups, archive, sinks, discovery, databases, certificates }: Parts,
-  { sidecar, clusterSecret, clusterSecrets }: NodeSettings,
+  { application, backups, archive, sinks, discovery, databases, certificates, users }: Parts,
+  settings: NodeSettings,
 ) {
+  const { sidecar, clusterSecret, clusterSecrets } = settings;
   const { unprotected } = application;
   return {
     sections: (database?: {
@@ -138,6 +140,7 @@ function reportsOf(
       ...(sinks.status === null ? {} : { sinks: sinks.status }),
       ...(application.status === null ? {} : { application: application.status }),
       ...(unprotected.all.length === 0 ? {} : { unprotected_files: unprotected.all }),
+      ...(users.volumes.volumes.size > 0 && { open_volumes: openVolumesOf(settings, users) }),
       ...sidecar?.sections(),
     }),
     isActive: (): boolean => application.isActive,
@@ -170,18 +173,20 @@ function backgroundOf({ scheduler }: NodeDatabases, group: number | null): objec
 }
 
 function optionsOf(
-  { listen, advertise, allowHosts, bodyBytesMax, tls }: GrpcSettings,
+  server: GrpcSettings,
   port: 'http' | 'grpc',
   {
     logger,
     connectionsMax,
     certificates,
   }: Pick<Shown, 'certificates'> & { readonly logger: Logger; readonly connectionsMax: number },
-): Pick<HttpServerOptions, 'hosts' | 'tls' | 'limits'> {
+): Pick<HttpServerOptions, 'hosts' | 'tls' | 'limits' | 'checksUnixUser'> {
+  const { listen, advertise, allowHosts, bodyBytesMax, tls } = server;
   const own = [listen, advertise ?? listen].map((address) => parseAddress(address)?.host ?? '');
   const protocols = port === 'http' ? HTTP_PROTOCOLS : ['h2'];
   const timeoutMs = DEFAULT_HTTP_LIMITS.headersTimeoutMs;
   return {
+    checksUnixUser: checksUnixUser(server),
     hosts: own.concat(allowHosts),
     tls:
       tls &&

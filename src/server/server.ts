@@ -143,7 +143,7 @@ export class HttpServer {
     const gate = new Gate(options);
     this.inFlight = inFlight;
     this.routes = tracedRoutes({
-      ...new DataRoutes({ answers, inFlight, queues: this.#queues }).routes,
+      ...new DataRoutes({ answers, databases, inFlight, queues: this.#queues }).routes,
       ...clusterRoutes({
         answers,
         logger,

@@ -94,6 +94,7 @@ export interface SetOptions extends AccessOptions, ProtocolOptions {
   readonly vacuum: number | null;
   readonly changes: 'on' | 'off' | null;
   readonly foreignKeys: 'on' | 'off' | null;
+  readonly localUsers: 'on' | 'off' | null;
   readonly signedTokens: 'on' | 'off' | null;
   readonly changesSize: number | null;
   readonly changesAge: number | null;
@@ -231,6 +232,9 @@ export const setOptions: OptionTable<SetOptions> = {
     about: 'store PRAGMA foreign_keys as the default of all clients',
   }),
   signedTokens: optional(oneOf(['on', 'off']), { about: 'let signed tokens open the database' }),
+  localUsers: optional(oneOf(['on', 'off']), {
+    about: 'for quorlite-volume-NAME: let all users of a machine reach the volume without a login',
+  }),
   changesSize: optional(size({ min: '64KiB', max: '64TiB' }), {
     about: 'approximate size limit of the recorded changes',
   }),

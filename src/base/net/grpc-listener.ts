@@ -38,6 +38,8 @@ export interface GrpcListenerOptions {
 export interface GrpcListener {
   /** The listening address, with the port that was actually bound. */
   readonly address: Address;
+  /** Returns the connection of a call, by the result of its `getPeer`. */
+  socketOf(peer: string): Socket | undefined;
   /** Refuses new calls, waits at most `graceMs` for running ones, then closes all connections. */
   stop(graceMs: number): Promise<void>;
 }
@@ -71,13 +73,19 @@ export async function listenGrpc(
   // We accept connections ourselves: grpc-js can neither limit them nor use our certificate store.
   const injector = makeServer(options).createConnectionInjector(ServerCredentials.createInsecure());
   const sockets = new Set<Socket>();
+  const byPeer = new Map<string, Socket>();
   const serve = (socket: Socket): void => {
     if (listener.listening) injector.injectConnection(socket);
     else socket.destroy();
   };
   const listener = createServer({ noDelay: true }, (socket) => {
+    const peer = `${socket.remoteAddress}:${socket.remotePort}`;
     sockets.add(socket);
-    socket.once('close', () => sockets.delete(socket));
+    byPeer.set(peer, socket);
+    socket.once('close', () => {
+      sockets.delete(socket);
+      if (byPeer.get(peer) === socket) byPeer.delete(peer);
+    });
     if (options.secure === undefined) serve(socket);
     else options.secure(socket, serve);
   });
@@ -102,7 +110,11 @@ export async function listenGrpc(
     clearTimeout(grace);
   };
   const { port } = listener.address() as AddressInfo;
-  return { address: formatAddress({ host: target.host, port }), stop };
+  return {
+    address: formatAddress({ host: target.host, port }),
+    socketOf: (peer) => byPeer.get(peer),
+    stop,
+  };
 }
 
 /** Creates a gRPC server that opens no port. The caller accepts connections and passes them in. */

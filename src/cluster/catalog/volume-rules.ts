@@ -24,6 +24,19 @@ export function volumeOf({
   return settings.volume?.split('/')[0] ?? null;
 }
 
+/** Returns the settings with which a copy of a database stays as protected as that. */
+export function protectionOf({ settings }: DatabaseRecord): Pick<DatabaseSettings, 'copyOf'> {
+  const copyOf = settings.volume ?? settings.copyOf;
+  return copyOf === undefined ? {} : { copyOf };
+}
+
+/** @throws {QuorliteError} `invalid-request` if `localUsers` is set, and would have no effect */
+export function checkLocalUsers(name: string, { volume, localUsers }: DatabaseSettings): void {
+  if (localUsers === undefined || volume?.includes('/') === false) return;
+  const text = `Cannot set "localUsers" of ${name}: it is a setting of a whole volume`;
+  throw new QuorliteError('invalid-request', `${text}. Set it on quorlite-volume-NAME`);
+}
+
 /** Returns the volume whose database an operation makes or changes, or null. */
 export function volumeOfOperation({ volumes }: Catalog, { old, made }: Operation): string | null {
   const id = made ?? old;

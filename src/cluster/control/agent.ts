@@ -38,8 +38,8 @@ export interface AgentParts {
 
 /** What the agent tells its owner. */
 export interface AgentEvents {
-  /** Gets the users, before any database is usable. Returns whether they have changed. */
-  onUsers(documents: Catalog['users']): boolean;
+  /** Gets who may do what, before any database is usable. Returns whether that has changed. */
+  onUsers(catalog: Catalog): boolean;
   /** Called when this node matches a new catalog, with the names that no database has any more. */
   onMatched(lost: readonly string[]): void;
 }
@@ -205,7 +205,7 @@ export class Agent {
     this.knowsUsers ||= isCurrent || wasMember();
     // A node that restarts while its peers are down relies on the catalog on its disk. If that were
     // outdated, a removed user could log in.
-    const hasNewUsers = this.knowsUsers && this.#events.onUsers(catalog.users);
+    const hasNewUsers = this.knowsUsers && this.#events.onUsers(catalog);
     this.#isUnsaved ||= hasNewUsers || catalog.format !== this.catalog.format;
     if (this.#isUnsaved) this.#isUnsaved = !(await table.persist());
     this.#throwIfStopped();

@@ -12,7 +12,7 @@ import { withStamps } from '../../sqlite/request/sink-settings.ts';
 import { storeForeignKeys } from '../catalog/ask.ts';
 import { type Catalog, type DatabaseRecord, recordOf, settingsOf } from '../catalog/records.ts';
 import { configure } from '../catalog/transitions.ts';
-import { checkVolumeSettings } from '../catalog/volume-rules.ts';
+import { checkLocalUsers, checkVolumeSettings } from '../catalog/volume-rules.ts';
 import type { Agent } from '../control/agent.ts';
 import { checkMinimum, checkNames } from '../control/chains.ts';
 import { checkCopies, preparePlacement } from '../control/sites.ts';
@@ -65,6 +65,7 @@ async function storeSettings(
     if (patch.chain !== undefined) checkMinimum(after.chain, node.members);
     checkCopies(name, { ...after, protocol: protocol ?? after.protocol }, record);
     checkVolumeSettings(record, { ...after, protocol: protocol ?? after.protocol });
+    if (patch.localUsers !== undefined) checkLocalUsers(name, after);
     if (after.copies > 0) await preparePlacement(management.entered());
     if (protocol !== undefined && protocol !== record.settings.protocol)
       return convert(management, name, { ...patch, protocol });

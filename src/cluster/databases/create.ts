@@ -11,6 +11,7 @@ import { unlessOutdated } from '../catalog/placement/check.ts';
 import { foundersOn } from '../catalog/placement/placement.ts';
 import { type DatabaseRecord, recordOf, settingsOf } from '../catalog/records.ts';
 import { create } from '../catalog/transitions.ts';
+import { checkLocalUsers } from '../catalog/volume-rules.ts';
 import { checkMinimum, checkNames } from '../control/chains.ts';
 import { checkCopies, copiesOfNew, siteOfNew } from '../control/sites.ts';
 import type { DatabaseInfo } from '../local/registry.ts';
@@ -66,6 +67,7 @@ export async function createForClient(
   checkName(name);
   const all = { ...NEW_SETTINGS, ...copiesOfNew(management.entered().node, settings), ...settings };
   checkCopies(name, settingsOf(all), null);
+  checkLocalUsers(name, settingsOf(all));
   const created = await createDatabase(management.entered(), name, {
     like: null,
     settings: all,

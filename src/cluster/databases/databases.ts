@@ -11,7 +11,7 @@ import type { NodeReport } from '../../database/requests/report.ts';
 import type { DatabaseStatus } from '../../database/requests/request.ts';
 import { checkName, keepMain, MAIN } from '../catalog/names.ts';
 import { readOrigin } from '../catalog/origin.ts';
-import type { DatabaseRecord } from '../catalog/records.ts';
+import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
 import { saveSinkPosition } from '../catalog/transitions.ts';
 import type { Named } from '../control/agent.ts';
 import { publishReadings } from '../control/clock-publisher.ts';
@@ -129,7 +129,7 @@ export class NodeDatabases implements DatabaseRegistry {
     const member = assembleMember(
       { ...this.#ports, node, catalog },
       {
-        onUsers: (documents) => this.users.follow(documents),
+        onUsers: (read) => this.#onUsers(read),
         hasTenant: (name) => this.#logins.hasTenant(name),
         onMatched: (lost) => this.#onMatched(lost),
         gateOf: (name) => this.#gateOf(name),
@@ -295,6 +295,15 @@ export class NodeDatabases implements DatabaseRegistry {
     const named = agent.named.get(name);
     if (named !== undefined) return named;
     throw lostName(name);
+  }
+
+  #onUsers({ users, volumes }: Catalog): boolean {
+    const hasNewUsers = this.users.follow(users);
+    const hasNewVolumes = this.#logins.volumes.follow({
+      ofVolumes: volumes.values(),
+      settingsOf: (name) => this.#member?.agent.named.get(name)?.record.settings,
+    });
+    return hasNewUsers || hasNewVolumes;
   }
 
   #onMatched(lost: readonly string[]): void {

@@ -1,4 +1,5 @@
 import { checkName } from '../catalog/names.ts';
+import { protectionOf } from '../catalog/volume-rules.ts';
 import type { DatabaseInfo, PastRequest } from '../local/registry.ts';
 import { copying } from './copying.ts';
 import { createDatabase } from './create.ts';
@@ -32,7 +33,7 @@ export async function forkDatabase(
     return management.describe(to, await createDatabase(management.entered(), to, empty));
   }
   management.entered().node.checkMayFound(settings.protocol === 'chain');
-  const copy = { like, patch: {}, write, bytes };
+  const copy = { like, patch: protectionOf(source.record), write, bytes };
   const request = { kind: 'fork', old: null, name: to, isForced: false, copy } as const;
   return management.describe(to, await operations.run([], false, () => request));
 }

@@ -10,6 +10,7 @@ import type { JoinPlan } from '../../replication/host/membership/join-plan.ts';
 import type { Participation } from '../../replication/host/membership/participation.ts';
 import type { OpenNodeOptions } from '../../replication/host/open-node.ts';
 import type { SystemPorts } from '../../replication/host/system-ports.ts';
+import type { PeerScreen } from '../../replication/peer/context.ts';
 import type { TransportFactory, TransportName } from '../../replication/peer/transports.ts';
 import type { PersistOptions } from '../../replication/replica/compaction.ts';
 import type { OpenTarget } from '../targets/target.ts';
@@ -61,6 +62,7 @@ export interface NodeOptions extends Participation {
   /** Replaces `clusterSecret` if that can change while the node runs. */
   readonly clusterSecrets?: ClusterSecrets;
   /** TLS for connections between nodes; null for no encryption. */
+  readonly peerScreen?: PeerScreen | undefined;
   readonly peerTls: PeerTls | null;
   /** The transport between nodes. Default: `tcp`. */
   readonly transport?: TransportName | TransportFactory;

@@ -1,8 +1,10 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { TableRights } from '../../sqlite/request/table-rights.ts';
-import { isFolderDatabase } from '../catalog/names.ts';
 import { DATABASE_PERMISSIONS, type Permission } from './permission.ts';
 import type { DatabaseGrant, Grants } from './user.ts';
+
+/** Returns what a client lacks because of a volume, or null if no volume is in its way. */
+export type VolumeRule = (permission: Permission, database: string) => string | null;
 
 /** The permissions of a request: those of its user plus those granted to all clients. */
 export interface Access {
@@ -16,6 +18,8 @@ export interface Access {
    * it may use the whole database.
    */
   rightsOn(database: string, use: 'query' | 'execute'): TableRights | undefined;
+  /** Explains the refusals of `permits` that protect a volume. */
+  readonly volumeNeeds?: VolumeRule;
   /** True if the node has not loaded its users yet, so a denied request may be allowed later. */
   readonly isPending?: true;
   /** True if the client sent no credentials, although the cluster has users. */
@@ -49,12 +53,12 @@ const NOTHING: DatabaseGrant = { perms: [], tables: {} };
  * are loaded, the node cannot tell whether authentication is required.
  */
 export const PENDING_ACCESS: Access = {
-  ...accessOf([{ perms: ['status', 'ready'], databases: {} }]),
+  ...accessOf([{ perms: ['status', 'ready'], databases: {} }], () => null),
   isPending: true,
 };
 
 /** Returns the combined access of all `grants`. */
-export function accessOf(grants: readonly Grants[]): Access {
+export function accessOf(grants: readonly Grants[], volumeNeeds: VolumeRule): Access {
   const isGeneral = (permission: Permission): boolean =>
     grants.some(({ perms }) => has(perms, permission));
   if (isGeneral('all')) return FULL_ACCESS;
@@ -71,8 +75,9 @@ export function accessOf(grants: readonly Grants[]): Access {
       Object.keys(tables).filter((name) => has(tables[name] ?? [], permission)),
     );
   return {
+    volumeNeeds,
     permits: (permission, database) =>
-      !isForAdministrators(permission, database) &&
+      volumeNeeds(permission, database) === null &&
       (isWhole(permission, database) || tablesWith(permission, database).length > 0),
     rightsOn: (database, use) => {
       if (isWhole(use, database)) return undefined;
@@ -85,11 +90,6 @@ export function accessOf(grants: readonly Grants[]): Access {
       return { reads, writes };
     },
   };
-}
-
-/** The files of a volume include the application's keys and programs, so they need `all`. */
-export function isForAdministrators(permission: Permission, database: string): boolean {
-  return isFolderDatabase(database) && DATABASE_PERMISSIONS.includes(permission);
 }
 
 function has(perms: readonly Permission[], permission: Permission): boolean {

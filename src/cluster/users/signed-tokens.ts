@@ -1,7 +1,7 @@
 /** JSON Web Tokens (RFC 7519) with Ed25519 signatures. `jose` is loaded for the first one. */
 
 import { QuorliteError } from '../../base/pure/errors.ts';
-import { type Access, accessOf } from './access.ts';
+import { type Access, accessOf, type VolumeRule } from './access.ts';
 import { type Claims, claimsOf, refusal, tokenExpired } from './token-claims.ts';
 import type { TokenKeys } from './token-keys.ts';
 import type { Grants } from './user.ts';
@@ -64,13 +64,13 @@ export class SignedTokens {
   }
 
   /** Returns what a token may do now, together with `others`. @throws {AccessError} */
-  accessOf(claims: Claims, others: readonly Grants[]): Access {
+  accessOf(claims: Claims, others: readonly Grants[], volumeNeeds: VolumeRule): Access {
     const { grants, identity, fromMs, untilMs } = claims;
     const nowMs = this.#now();
     if (nowMs >= untilMs) throw tokenExpired();
     if (nowMs < fromMs) throw refusal('it is not valid yet. Check the clock of its issuer');
     return {
-      ...accessOf([grants, ...others]),
+      ...accessOf([grants, ...others], volumeNeeds),
       identityOf: (name) => (Object.hasOwn(grants.databases, name) ? identity : undefined),
       leftMs: () => untilMs - this.#now(),
     };

@@ -135,7 +135,10 @@ test('accessOf() combines permissions on the cluster, on databases and on tables
       crm: ['execute'],
     },
   });
-  const access = accessOf([user, parseUser({ username: '*', databases: { pub: ['query'] } })]);
+  const access = accessOf(
+    [user, parseUser({ username: '*', databases: { pub: ['query'] } })],
+    () => null,
+  );
   assert.ok(access.permits('status', 'any') && !access.permits('query', 'any'));
   assert.ok(access.permits('query', 'pub') && !access.permits('backup', 'shop'));
   assert.equal(access.rightsOn('shop', 'query'), undefined);
@@ -148,7 +151,7 @@ test('accessOf() combines permissions on the cluster, on databases and on tables
 });
 
 test('the "all" permission on one database grants no cluster-wide permission', () => {
-  const access = accessOf([parseUser({ username: 'a', databases: { main: ['all'] } })]);
+  const access = accessOf([parseUser({ username: 'a', databases: { main: ['all'] } })], () => null);
   const permitted = PERMISSIONS.filter((permission) => access.permits(permission, 'main'));
   assert.deepEqual(permitted, DATABASE_PERMISSIONS);
 });

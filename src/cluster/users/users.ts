@@ -8,6 +8,7 @@ import { isPassword } from './password.ts';
 import { looksSigned, type SignedTokens } from './signed-tokens.ts';
 import type { Claims } from './token-claims.ts';
 import { EVERYBODY, isManager, type User } from './user.ts';
+import { VolumeAccess } from './volume-access.ts';
 
 /** Maximum number of cached logins. The cache avoids checking a password on every request. */
 const KNOWN_MAX = 4096;
@@ -22,6 +23,7 @@ interface Login {
 export class Users {
   /** Null if the node has no key for signed tokens. */
   readonly signed: SignedTokens | null;
+  readonly volumes: VolumeAccess;
   readonly #own: readonly User[];
   #shared: readonly User[] = [];
   #byName = new Map<string, User>();
@@ -38,7 +40,12 @@ export class Users {
   readonly #queue = new LoginQueue();
 
   /** `own` are the users local to this node. Without users and keys, nobody must log in. */
-  constructor(own: readonly User[], signed: SignedTokens | null = null) {
+  constructor(
+    own: readonly User[],
+    signed: SignedTokens | null = null,
+    volumes: VolumeAccess = new VolumeAccess(false),
+  ) {
+    this.volumes = volumes;
     this.signed = signed;
     this.#own = own;
     this.#change();
@@ -47,6 +54,11 @@ export class Users {
   /** Whether authentication is enabled. */
   get isAuthenticationEnabled(): boolean {
     return this.#anonymous !== FULL_ACCESS && this.#anonymous !== PENDING_ACCESS;
+  }
+
+  /** Whether the node or its cluster has any user. */
+  get exist(): boolean {
+    return this.#byName.size > 0;
   }
 
   /** Whether the cluster's users are still being loaded. Valid logins may be refused meanwhile. */
@@ -166,7 +178,7 @@ export class Users {
 
   #accessOfClaims(signed: SignedTokens, claims: Claims): Access {
     const everybody = this.find(EVERYBODY);
-    return signed.accessOf(claims, everybody === null ? [] : [everybody]);
+    return signed.accessOf(claims, everybody === null ? [] : [everybody], this.volumes.forUsers);
   }
 
   #userOfToken(token: string): User | null {
@@ -193,7 +205,8 @@ export class Users {
   }
 
   #accessOf(user: User | null): Access {
-    return accessOf([user, this.find(EVERYBODY)].filter((one) => one !== null));
+    const grants = [user, this.find(EVERYBODY)].filter((one) => one !== null);
+    return accessOf(grants, this.volumes.forUsers);
   }
 
   #change(): void {

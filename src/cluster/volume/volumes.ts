@@ -279,7 +279,7 @@ export class Volumes {
     const { agent } = this.#parts;
     const name = folderDatabaseOf(volume);
     if (agent.named.has(name)) return;
-    const settings = { ...VOLUME_SETTINGS, volume };
+    const settings = { ...VOLUME_SETTINGS, volume, localUsers: false };
     await createDatabase(this.#parts, name, { like: null, settings, timeoutMs: STEP_MS });
     await agent.catchUp(STEP_MS);
   }

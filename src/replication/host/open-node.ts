@@ -15,6 +15,7 @@ import { SystemClock, SystemRandom } from '../../base/system/system.ts';
 import type { DataDirectory } from '../journal/directory.ts';
 import { SnapshotStore } from '../journal/snapshots.ts';
 import { Calls } from '../peer/calls.ts';
+import type { PeerScreen } from '../peer/context.ts';
 import type { Hello, Transport } from '../peer/transport.ts';
 import { loadTransport, type TransportFactory, type TransportName } from '../peer/transports.ts';
 import type { PersistOptions } from '../replica/compaction.ts';
@@ -66,6 +67,7 @@ export interface OpenNodeOptions extends Participation {
   readonly clusterSecret: string | null;
   /** Replaces `clusterSecret` if that can change while the node runs. */
   readonly clusterSecrets?: ClusterSecrets;
+  readonly peerScreen?: PeerScreen | undefined;
   readonly peerTls: PeerTls | null;
   /** The transport between nodes. Default: `tcp`. */
   readonly transport?: TransportName | TransportFactory;
@@ -411,6 +413,7 @@ function transportOptions(
     listen: options.peerAddress,
     secret: options.clusterSecret,
     secrets: options.clusterSecrets,
+    screen: options.peerScreen,
     tls: options.peerTls,
     logger: options.logger,
     hello: {

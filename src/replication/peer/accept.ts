@@ -14,6 +14,7 @@ import {
   identityProblem,
   makePreamble,
   ownIdentity,
+  type PeerScreen,
   preambleProblem,
   renewalOf,
 } from './context.ts';
@@ -63,8 +64,12 @@ export class Acceptor {
     this.#server = createServer((socket) => {
       const isFull = this.#handshakes.size + this.#securing.size >= context.limits.handshakesMax;
       if (isFull) this.#abortOldest();
-      if (onHttp2 === undefined) this.#onSocket(socket);
-      else this.#detectProtocol(socket, onHttp2);
+      const serve = (): void => {
+        if (onHttp2 === undefined) this.#onSocket(socket);
+        else this.#detectProtocol(socket, onHttp2);
+      };
+      if (context.screen?.isNeeded() === true) void this.#screen(socket, context.screen, serve);
+      else serve();
     });
   }
 
@@ -100,6 +105,15 @@ export class Acceptor {
     return new Promise((resolve) => {
       this.#server.close(() => resolve());
     });
+  }
+
+  async #screen(socket: Socket, screen: PeerScreen, serve: () => void): Promise<void> {
+    this.#securing.add(socket);
+    socket.on('error', () => socket.destroy());
+    const isAdmitted = await screen.admits(socket);
+    this.#securing.delete(socket);
+    if (isAdmitted && !socket.destroyed) serve();
+    else socket.destroy();
   }
 
   #detectProtocol(socket: Socket, onHttp2: OnHttp2): void {

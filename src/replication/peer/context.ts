@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import type { Socket } from 'node:net';
 
 import type { ClusterSecrets } from '../../base/net/cluster-secrets.ts';
 import type { PeerTls } from '../../base/net/tls-peers.ts';
@@ -12,6 +13,12 @@ import { refusalOfPeer } from './same-node.ts';
 import type { Channel, Hello } from './transport.ts';
 import type { Tunnel } from './tunnel.ts';
 
+/** Decides on an incoming connection before any of its bytes count. */
+export interface PeerScreen {
+  isNeeded(): boolean;
+  admits(socket: Socket): Promise<boolean>;
+}
+
 /** Settings and services shared by all peer connections of a node. */
 export interface PeerContext {
   readonly clock: Clock;
@@ -20,6 +27,7 @@ export interface PeerContext {
   readonly limits: PeerLimits;
   /** The secrets shared by the nodes of a cluster; null if none is required. */
   readonly secrets: ClusterSecrets | null;
+  readonly screen?: PeerScreen | undefined;
   /** The TLS layer; null if connections are not encrypted. */
   readonly tls: PeerTls | null;
   /** The protocol that wraps the frames (WebSocket or gRPC); null for plain TCP or TLS. */

@@ -33,6 +33,8 @@ export interface TcpOptions {
   readonly secret: string | null;
   /** Replaces `secret` if that can change. Two nodes connect if they have one in common. */
   readonly secrets?: ClusterSecrets | undefined;
+  /** Without it, every connection may begin its handshake. */
+  readonly screen?: PeerContext['screen'];
   /** Null disables encryption. Either all nodes of a cluster use TLS, or none does. */
   readonly tls: PeerTls | null;
   readonly clock: Clock;
@@ -81,6 +83,7 @@ export class TcpTransport implements Transport {
       logger: options.logger,
       limits: { ...DEFAULT_LIMITS, ...options.limits },
       secrets: options.secrets ?? (options.secret === null ? null : { current: [options.secret] }),
+      screen: options.screen,
       tls: options.tls,
       tunnel: options.tunnel ?? null,
       session: randomBytes(8).toString('hex'),

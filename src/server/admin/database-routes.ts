@@ -1,12 +1,11 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
-import { isFolderDatabase } from '../../cluster/catalog/names.ts';
 import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
 import { type Access, AccessError } from '../../cluster/users/access.ts';
 import type { Permission } from '../../cluster/users/permission.ts';
 import { READING, WRITING } from '../../cluster/users/token-claims.ts';
 import { checkTokenOptions } from '../../cluster/users/token-options.ts';
 import { checkSettings } from '../../sqlite/request/database-settings.ts';
-import { checkPermissions } from '../common/gate.ts';
+import { checkPermissions, isBarredFrom } from '../common/gate.ts';
 import { parseObject } from '../http/body-json.ts';
 import { type Admitted, bodyOf, type Handler, type Route, uploadOf } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
@@ -142,7 +141,8 @@ function checkHasAll(access: Access, permissions: readonly Permission[], name: s
 /** Returns the path after `/databases/`. Only an administrator may manage a volume's files. */
 function nameIn({ target, access }: Admitted): string {
   const name = decodeName(target.path, '/databases/');
-  if (isFolderDatabase(name)) checkPermissions(access, ['all'], name.replace(/\/.*/s, ''));
+  const database = name.replace(/\/.*/s, '');
+  if (isBarredFrom(access, database)) checkPermissions(access, ['all'], database);
   return name;
 }
 

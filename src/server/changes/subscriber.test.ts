@@ -41,7 +41,10 @@ test('a subscriber that loses read permission receives no further changes', asyn
     access: () => access,
   });
   const next = subscriber.next();
-  access = accessOf([{ perms: [], databases: { main: { perms: [], tables: { t: ['query'] } } } }]);
+  access = accessOf(
+    [{ perms: [], databases: { main: { perms: [], tables: { t: ['query'] } } } }],
+    () => null,
+  );
   resolve();
   await assert.rejects(next, { code: 'unauthorized', message: /the whole database/ });
   access = FULL_ACCESS;

@@ -10,12 +10,15 @@
  * cross-site.
  */
 
+import type { Socket } from 'node:net';
+
+import { isRootOrOwnUser } from '../../base/net/local-owner.ts';
 import { AssertionError } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { MAIN } from '../../cluster/catalog/names.ts';
 import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
-import { type Access, AccessError, isForAdministrators } from '../../cluster/users/access.ts';
+import { type Access, AccessError, FULL_ACCESS } from '../../cluster/users/access.ts';
 import { DATABASE_PERMISSIONS, type Permission } from '../../cluster/users/permission.ts';
 import type { Users } from '../../cluster/users/users.ts';
 import type { Database } from '../../database/requests/database.ts';
@@ -30,8 +33,8 @@ export interface Sender {
   readonly site: string | null;
   /** The `Authorization` header. Null for anonymous requests. */
   readonly authorization: string | null;
-  /** The client's IP address. Only a request with `authorization` needs it. */
-  readonly address?: string | undefined;
+  /** The connection, which tells the client's address and its Unix user. */
+  readonly socket?: Socket | undefined;
 }
 
 /** The host names, web origins and users that this node accepts in requests. */
@@ -44,6 +47,8 @@ export interface GateOptions {
   /** The web origin that may use this node, such as `https://app.example.com`, or `*` for any. */
   readonly allowOrigin: string | null;
   readonly users: Users;
+  /** Whether closed volumes keep out other Unix users, while the cluster has no users. */
+  readonly checksUnixUser?: boolean;
 }
 
 /** Matches IP addresses and local names, which an attacker cannot register in public DNS. */
@@ -87,7 +92,7 @@ export class Gate {
    * const access = await gate.admit(sender, false);
    */
   admit(sender: Sender, isPublic: boolean): Access | Promise<Access> {
-    const { host, origin, site, authorization } = sender;
+    const { host, origin, site } = sender;
     if (!this.#isOwn(host)) {
       const text = `host name ${host} is not allowed: add it to the node's allowed hosts`;
       throw new QuorliteError('wrong-host', text);
@@ -101,7 +106,19 @@ export class Gate {
       const text = "cross-site requests are forbidden unless the node's allowed origin is '*'";
       throw new QuorliteError('forbidden', text);
     }
-    return this.#options.users.accessFor(authorization, sender.address);
+    return this.#accessOf(sender);
+  }
+
+  #accessOf({ authorization, socket }: Sender): Access | Promise<Access> {
+    const { users, checksUnixUser } = this.#options;
+    const address = authorization === null ? undefined : socket?.remoteAddress;
+    const access = users.accessFor(authorization, address);
+    const hasNoLogins = access === FULL_ACCESS && !users.exist;
+    if (!hasNoLogins || checksUnixUser !== true || !users.volumes.isClosed) return access;
+    const accessIf = (isTrusted: boolean): Access =>
+      isTrusted ? FULL_ACCESS : users.volumes.ofOtherUnixUsers;
+    const isTrusted = socket !== undefined && isRootOrOwnUser(socket);
+    return isTrusted instanceof Promise ? isTrusted.then(accessIf) : accessIf(isTrusted);
   }
 
   #isOwn(host: string): boolean {
@@ -141,11 +158,14 @@ export function checkPermissions(
     : 'on the cluster';
   const meansMain = database === MAIN && access.permits(missing, LIBSQL_MAIN);
   const remedy = meansMain ? LIBSQL_HINT : remedyOf(access, missing, permissions.includes('query'));
-  const needed = isForAdministrators(missing, database)
-    ? 'the all permission on the cluster, because it uses the files of a volume'
-    : `the ${missing} permission ${place}`;
+  const needed = access.volumeNeeds?.(missing, database) ?? `the ${missing} permission ${place}`;
   const text = `the request needs ${needed}${remedy}`;
   throw new AccessError(access.isAnonymous === true ? 'no-credentials' : 'no-permission', text);
+}
+
+/** Whether the protection of a volume keeps a client out of a database. */
+export function isBarredFrom({ volumeNeeds }: Access, database: string): boolean {
+  return volumeNeeds !== undefined && volumeNeeds('query', database) !== null;
 }
 
 function remedyOf({ isAnonymous }: Access, missing: Permission, mayBeRead: boolean): string {
@@ -182,10 +202,14 @@ export async function findDatabase(
 ): Promise<Database> {
   const identity = access.identityOf?.(name);
   if (name === MAIN && identity === undefined) return databases.main;
+  const wasBarred = isBarredFrom(access, name);
   try {
-    return await (identity === undefined
+    const database = await (identity === undefined
       ? databases.find(name)
       : databases.tokens.find(name, identity));
+    // This node may have learnt only now that the database has a volume's data.
+    if (!wasBarred && isBarredFrom(access, name)) checkPermissions(access, ['all'], name);
+    return database;
   } catch (cause) {
     const isUnknown = cause instanceof QuorliteError && cause.code === 'unknown-database';
     if (!isUnknown || access.permits('status', name)) throw cause;

@@ -20,6 +20,7 @@ import { TIMEOUT_MS, TIMEOUT_MS_MAX } from '../http/parameters.ts';
 export interface ServiceParts {
   readonly databases: DatabaseRegistry;
   readonly gate: Gate;
+  readonly socketOf: (peer: string) => Sender['socket'];
   readonly inFlight: InFlight;
   readonly logger: Logger;
   /** Aborted when the server begins to stop. */
@@ -42,13 +43,14 @@ const FORMAT = formatToNumber({ ...PLAIN_FORMAT, protocol: 'typed' });
  * @throws {QuorliteError} `unauthorized`, `unknown-database`
  */
 export async function openCall(
-  { databases, gate, inFlight }: ServiceParts,
+  { databases, gate, inFlight, socketOf }: ServiceParts,
   call: Call,
   named = '',
 ): Promise<StreamOptions> {
   const { metadata } = call;
   const name = named === '' ? databaseIn(metadata) : named;
-  const access = (): Access | Promise<Access> => gate.admit(senderOf(call, metadata), false);
+  const access = (): Access | Promise<Access> =>
+    gate.admit(senderOf(call, metadata, socketOf), false);
   const admitted = await access();
   checkMayUse(admitted, name);
   const database = await findDatabase(databases, name, admitted);
@@ -103,10 +105,14 @@ export function databaseIn(metadata: Metadata): string {
 }
 
 /** Extracts the details of a call that the access check needs. */
-export function senderOf(call: Pick<Call, 'getHost' | 'getPeer'>, metadata: Metadata): Sender {
+export function senderOf(
+  call: Pick<Call, 'getHost' | 'getPeer'>,
+  metadata: Metadata,
+  socketOf: ServiceParts['socketOf'],
+): Sender {
   return {
     host: call.getHost(),
-    address: call.getPeer().replace(/:\d+$/, ''),
+    socket: socketOf(call.getPeer()),
     origin: fieldOf(metadata, 'origin'),
     site: fieldOf(metadata, 'sec-fetch-site'),
     authorization: fieldOf(metadata, 'authorization'),

@@ -55,10 +55,11 @@ export async function startGrpcServer(
   const { databases, logger, limits, users, tls, addressOf } = options;
   const ending = new AbortController();
   setMaxListeners(CALLS_MAX, ending.signal);
-  const parts = {
+  const parts: ServiceParts = {
     databases,
     logger,
     gate: new Gate({ ...options, allowOrigin: null }),
+    socketOf: (peer) => listener.socketOf(peer),
     inFlight: options.inFlight ?? new InFlight(limits.inFlightMax),
     stopping: ending.signal,
   };
@@ -80,14 +81,14 @@ export async function startGrpcServer(
     ending.abort(new QuorliteError('stopping', 'this node is stopping: use another one'));
     return listener.stop(graceMs);
   };
-  return { address: listener.address, stop };
+  return { ...listener, stop };
 }
 
 /** Returns an interceptor that checks access for each call before its messages are read. */
-function admitCalls({ gate, logger }: ServiceParts): ServerInterceptor {
+function admitCalls({ gate, logger, socketOf }: ServiceParts): ServerInterceptor {
   return ({ path }, call) => {
     const admit = async (metadata: Metadata): Promise<Metadata> => {
-      const access = await gate.admit(senderOf(call, metadata), false);
+      const access = await gate.admit(senderOf(call, metadata, socketOf), false);
       if (path.startsWith(`/${SQL_SERVICE.name}/`)) checkMayUse(access, databaseIn(metadata));
       return metadata;
     };

@@ -144,7 +144,7 @@ export class HranaSockets {
             client.terminate();
           }),
         logIn: async (token) => {
-          known = accessOf([]);
+          known = accessOf([], () => null);
           authorization = bearerOf(token, limits);
           const access = await gate.admit({ ...sender, authorization }, false);
           if (access.identityOf?.(name) !== undefined)

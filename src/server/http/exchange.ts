@@ -100,7 +100,7 @@ export function senderOf({ headers, socket }: IncomingMessage): Sender {
     origin: headers.origin ?? null,
     site: headers['sec-fetch-site'] ?? null,
     authorization: headers.authorization ?? null,
-    address: socket.remoteAddress,
+    socket,
   };
 }
 

@@ -184,9 +184,8 @@ export class PlainConnection {
   }
 
   #senderOf({ sender }: PlainHead): PlainHead['sender'] {
-    if (sender.authorization === null) return sender;
     const { host, origin, site, authorization } = sender;
-    return { host, origin, site, authorization, address: this.#socket.remoteAddress };
+    return { host, origin, site, authorization, socket: this.#socket };
   }
 
   /** Passes a fully received request to the handler. */

@@ -3,8 +3,10 @@ import { NO_BYTES } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { withTimeout } from '../../base/system/waiting.ts';
+import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
 import { findLeader } from '../../database/requests/find-leader.ts';
 import type { NodeView, Reply } from '../../database/requests/request.ts';
+import { ownedByVolume } from '../../database/state/failure.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
 import { replyFailure } from '../../sqlite/result/failure.ts';
 import type { InFlight } from '../common/in-flight.ts';
@@ -27,6 +29,7 @@ import type { WriteQueues } from './write-queues.ts';
 /** Dependencies of the data routes. */
 export interface DataRoutesOptions {
   readonly answers: Answers;
+  readonly databases: Pick<DatabaseRegistry, 'knownAs'>;
   readonly inFlight: InFlight;
   readonly queues: WriteQueues;
 }
@@ -105,11 +108,12 @@ export class DataRoutes {
    * is sent only after the write has run.
    */
   async #queue(exchange: Admitted, statements: readonly Statement[]): Promise<void> {
-    const { answers, queues } = this.#options;
+    const { answers, databases, queues } = this.#options;
     const { access, database, key, name, parameters, response } = exchange;
     const { noLeader, pretty, timeoutMs, wait } = parameters;
     if (key !== null)
       throw new QuorliteError('invalid-request', 'a queued write cannot have an Idempotency-Key');
+    if (databases.knownAs(name)?.settings.volume !== undefined) throw ownedByVolume();
     // A leader that is known will do, because the queue finds its successor.
     if (!noLeader && (database.leader() ?? (await findLeader(database, timeoutMs))) === null)
       throw new QuorliteError('no-leader', '');

@@ -61,6 +61,13 @@ export interface DatabaseSettings {
    * one of its SQLite files. Clients cannot set it.
    */
   readonly volume?: string;
+  /** In a copy of a volume's database, the `volume` of that. It protects the copy in the same way. */
+  readonly copyOf?: string;
+  /**
+   * For `quorlite-volume-NAME`: whether all users of a machine reach the volume while the cluster
+   * has no users. A new volume has false. One of release 0.5 lacks the setting, and is open.
+   */
+  readonly localUsers?: boolean;
 }
 
 /** The settings that affect how each request is executed. */
@@ -100,6 +107,9 @@ export const NEW_SETTINGS: Partial<DatabaseSettings> = { historyMs: DAY_MS };
 /** The values of the setting `copies`. An even number would tolerate no more losses. */
 export const COPIES: readonly number[] = [0, 3, 5];
 
+/** The settings that are true or false, and have no default. */
+const OPTIONAL_FLAGS: readonly string[] = ['foreignKeys', 'signedTokens', 'localUsers'];
+
 /** The minimum and maximum of each numeric setting. 0 is always allowed as well. */
 const RANGES: Readonly<
   Record<
@@ -114,6 +124,8 @@ const RANGES: Readonly<
       | 'foreignKeys'
       | 'signedTokens'
       | 'volume'
+      | 'copyOf'
+      | 'localUsers'
     >,
     readonly [number, number]
   >
@@ -136,7 +148,7 @@ const RANGES: Readonly<
  * checkSettings({ maxBytes: 1_000_000_000 });
  */
 export function checkSettings(given: unknown): Partial<DatabaseSettings> {
-  const names = [...Object.keys(DEFAULT_SETTINGS), 'foreignKeys', 'signedTokens'].join(', ');
+  const names = [...Object.keys(DEFAULT_SETTINGS), ...OPTIONAL_FLAGS].join(', ');
   if (typeof given !== 'object' || given === null || Array.isArray(given))
     throw refusal(`expected a JSON object with any of these fields: ${names}`);
   for (const [name, value] of Object.entries(given)) {
@@ -153,7 +165,7 @@ export function checkSettings(given: unknown): Partial<DatabaseSettings> {
         throw refusal('protocol must be "raft" or "chain"');
       continue;
     }
-    if (name === 'changes' || name === 'foreignKeys' || name === 'signedTokens') {
+    if (name === 'changes' || OPTIONAL_FLAGS.includes(name)) {
       if (typeof value !== 'boolean') throw refusal(`the "${name}" setting must be true or false`);
       continue;
     }

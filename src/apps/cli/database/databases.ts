@@ -61,6 +61,7 @@ export function set(given: SetOptions, name: string): Promise<number> {
     changes: given.changes === null ? null : given.changes === 'on',
     foreignKeys: given.foreignKeys === null ? null : given.foreignKeys === 'on',
     signedTokens: given.signedTokens === null ? null : given.signedTokens === 'on',
+    localUsers: given.localUsers === null ? null : given.localUsers === 'on',
     changesMaxBytes: given.changesSize,
     changesMaxAgeMs: given.changesAge,
     historyMs: given.history,
@@ -88,6 +89,9 @@ export function set(given: SetOptions, name: string): Promise<number> {
       ['copies', String(settings.copies || 0)],
       ['protocol', settings.protocol],
       ...(settings.signedTokens === false ? [['signed-tokens', 'off']] : []),
+      ...(settings.localUsers === undefined
+        ? []
+        : [['local-users', settings.localUsers ? 'on' : 'off']]),
       ...Object.entries(chain ?? {}).map(([key, value]) => [`chain-${key}`, String(value)]),
     ];
     for (const [option, value] of lines) process.stdout.write(`${option} = ${value}\n`);

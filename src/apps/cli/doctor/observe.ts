@@ -2,6 +2,7 @@ import { isLoopback } from '../../../base/pure/address.ts';
 import type { UnprotectedFile } from '../../../base/pure/application-report.ts';
 import type { ArchiveStatus } from '../../../cluster/archive/archiver.ts';
 import type { ByWorkKind, WorkSummary } from '../../../cluster/background/reports.ts';
+import type { OpenVolume } from '../../../node/local-users.ts';
 import type { NodeInfo } from '../../../sdk/remote/administration.ts';
 import type { HttpPort } from '../../../sdk/remote/http-port.ts';
 import type { Reported } from '../../sidecar/health.ts';
@@ -14,6 +15,7 @@ interface Status {
   readonly http: { readonly auth: string };
   readonly store: { readonly node_id: string; readonly election_timeout: string };
   readonly unprotected_files?: readonly UnprotectedFile[];
+  readonly open_volumes?: readonly OpenVolume[];
   readonly application?: object;
   readonly background?: { readonly all: ByWorkKind<WorkSummary> };
   readonly sidecar?: Reported;

@@ -1,5 +1,6 @@
 import type { UnprotectedFile } from '../../../base/pure/application-report.ts';
 import { AGREED_MS } from '../../../cluster/clock/agreement.ts';
+import type { OpenVolume } from '../../../node/local-users.ts';
 import type { NodeInfo } from '../../../sdk/remote/administration.ts';
 import { problemsOf, type Reported } from '../../sidecar/health.ts';
 import { judgeCredentials } from './credentials.ts';
@@ -85,7 +86,7 @@ export function judgeNode(observation: Observation): readonly Finding[] {
       'warning',
       `If no error names the cause, check the firewall. ${runbook('MemberMissing')}`,
     ]),
-    ...(status.unprotected_files ?? []).map(judgeFile),
+    ...judgeProtection(status),
     ...samplesOf(metrics, 'raft_has_leader').map(({ database, value }) =>
       judge('leader', `The node knows no leader of database ${database}`, [
         value === 0,
@@ -212,4 +213,14 @@ export function judgeEqual(
 /** Refers to the page of an alert. */
 export function runbook(alert: string): string {
   return `See quorlite help runbook/Quorlite${alert}.md.`;
+}
+
+function judgeProtection(status: Observation['status']): readonly Finding[] {
+  const { unprotected_files: files = [], open_volumes: volumes = [] } = status;
+  return [...files.map(judgeFile), ...volumes.map(judgeOpenVolume)];
+}
+
+function judgeOpenVolume({ volume, remedy }: OpenVolume): Finding {
+  const message = `Every user of this machine can read and change the volume ${volume}`;
+  return judge('access', message, [true, 'warning', remedy]);
 }
