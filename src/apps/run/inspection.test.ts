@@ -9,7 +9,7 @@ import { checkInstalled, readVersion } from './inspection.ts';
 test('readVersion() takes a line or a package.json, and never quotes another file', async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'quorlite-version-'));
   const file = join(folder.path, 'version');
-  const read = (text: string): Promise<string> => {
+  const read = (text: string | Buffer): Promise<string> => {
     writeFileSync(file, text);
     return readVersion(file);
   };
@@ -17,6 +17,9 @@ test('readVersion() takes a line or a package.json, and never quotes another fil
   await assert.rejects(readVersion(folder.path), /expected a file/);
   assert.equal(await read('\uFEFF1.2 \r\nnotes'), '1.2');
   assert.equal(await read('{ "version": "3.0.0-rc.1" }'), '3.0.0-rc.1');
+  assert.equal(await read(Buffer.from('\uFEFF1.3\r\n', 'utf16le')), '1.3');
+  assert.equal(await read(Buffer.from('\uFEFF1.4', 'utf16le').swap16()), '1.4');
+  await assert.rejects(read(Buffer.from('1.5', 'utf16le')), /UTF-16.*Save it in UTF-8/);
   for (const text of ['', 'secret', '{secret', '{"version": 1.10}', `1${' '.repeat(2 ** 19)}1`])
     await assert.rejects(read(text), { message: /^(?!.*secret).*expected a version/ });
   await assert.rejects(read('1\n'.repeat(2 ** 20)), /at most 1 MiB/);

@@ -38,14 +38,21 @@ export async function readVersion(file: string): Promise<string> {
     const stats = await fs.stat(file);
     if (!stats.isFile() || stats.size > VERSION_FILE_BYTES_MAX)
       throw new Error('expected a file of at most 1 MiB');
-    const text = (await fs.readFile(file, 'utf8')).trim();
+    const text = textIn(await fs.readFile(file)).trim();
     const version = text.startsWith('{') ? versionInJson(text) : text.split('\n', 1)[0]?.trim();
     if (typeof version === 'string' && isVersion(version)) return version;
+    if (text.includes('\0')) throw new Error('it has zero bytes, as UTF-16 has. Save it in UTF-8');
     throw new Error(`expected ${VERSION_FORM}, as its first line or as "version" in JSON`);
   } catch (cause) {
     const text = `Cannot read the application's version from ${file}: ${messageOf(cause)}`;
     throw new QuorliteError('configuration', text, { cause });
   }
+}
+
+/** Windows PowerShell writes UTF-16, with a byte order mark. */
+function textIn(bytes: Buffer): string {
+  const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[bytes.toString('hex', 0, 2)];
+  return new TextDecoder(encoding ?? 'utf8').decode(bytes);
 }
 
 /** The parser's error is not passed on, because it quotes the file, which may have secrets. */

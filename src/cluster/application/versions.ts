@@ -1,8 +1,14 @@
-/** The versions of an application, in the order of semver.org, but with any count of numbers. */
+/**
+ * The versions of an application, in the order of semver.org, but with any count of numbers. The
+ * commits that `git describe` counts follow their tag.
+ */
 
 import { must } from '../../base/pure/assert.ts';
 
 const VERSION = /^v?(\d+(?:\.\d+)*)(?:-([\w.:-]+))?(?:\+[\w.-]+)?$/;
+
+/** What `git describe` adds to a tag: the commits since, a hash, and the state of the tree. */
+const DESCRIBED = /(?:-(\d+)-g[\da-f]{4,})?(?:-dirty|-broken)?$/;
 
 /** A version is stored in the catalog, and shown in tables. */
 const LENGTH_MAX = 100;
@@ -23,18 +29,34 @@ export function isOlder(version: string | null, other: string | null): boolean {
   if (version === null) return true;
   const own = partsOf(version);
   const others = partsOf(other);
-  const order = compareLists(own.release, others.release);
-  if (order !== 0) return order < 0;
-  if (own.prerelease === null) return false;
-  return others.prerelease === null || compareLists(own.prerelease, others.prerelease) < 0;
+  const order = compareLists(own.release, others.release) || comparePrereleases(own, others);
+  return order === 0 ? own.commits < others.commits : order < 0;
 }
 
-function partsOf(version: string): { release: string[]; prerelease: string[] | null } {
-  const [, release = '', prerelease] = must(VERSION.exec(version), () => `No version: ${version}`);
+interface VersionParts {
+  readonly release: readonly string[];
+  readonly prerelease: readonly string[] | null;
+  readonly commits: bigint;
+}
+
+function partsOf(version: string): VersionParts {
+  const tag = version.replace(DESCRIBED, '');
+  // A version such as `1+-dirty` has no tag before its suffix.
+  const found = VERSION.exec(tag) ?? VERSION.exec(version);
+  const [, release = '', prerelease] = must(found, () => `No version: ${version}`);
   return {
     release: release.replace(/(\.0+)+$/, '').split('.'),
     prerelease: prerelease?.match(/\d+|[a-z]+/gi) ?? null,
+    commits: BigInt(DESCRIBED.exec(version)?.[1] ?? 0),
   };
+}
+
+function comparePrereleases(
+  { prerelease: left }: VersionParts,
+  { prerelease: right }: VersionParts,
+): number {
+  if (left === null || right === null) return Number(left === null) - Number(right === null);
+  return compareLists(left, right);
 }
 
 function compareLists(left: readonly string[], right: readonly string[]): number {
