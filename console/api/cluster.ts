@@ -41,6 +41,7 @@ export interface Member {
   readonly api_addr?: string;
   readonly version: string;
   readonly voter: boolean;
+  readonly witness?: true;
   readonly leader: boolean;
   readonly reachable: boolean;
   /** The round-trip time to the node, in seconds. */

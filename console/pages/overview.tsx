@@ -73,6 +73,7 @@ function Plot(props: PlotProps): JSX.Element {
 
 function rowOf(member: Member, { members, status, scrape }: Cluster): ComponentChildren[] {
   const { id, reachable, leader, voter, time, api_addr: url } = member;
+  const votingRole = member.witness ? 'Witness' : 'Follower';
   const isSelf = id === status.store.node_id;
   const newest = Math.max(...members.map((one) => one.applied_index ?? 0));
   // An unreachable node cannot report its applied index. In that case use the replication lag
@@ -90,7 +91,7 @@ function rowOf(member: Member, { members, status, scrape }: Cluster): ComponentC
     ) : (
       <span class="badge bad">Unreachable</span>
     ),
-    leader ? <span class="badge accent">Leader</span> : voter ? 'Follower' : 'Non-voter',
+    leader ? <span class="badge accent">Leader</span> : voter ? votingRole : 'Non-voter',
     lag === undefined ? '–' : formatNumber(lag),
     time === undefined ? '–' : `${formatNumber(time * 1000)} ms`,
     member.version || '–',

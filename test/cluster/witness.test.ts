@@ -4,9 +4,12 @@ import assert from 'node:assert/strict';
 import { readdir } from 'node:fs/promises';
 import { test } from 'node:test';
 
+import { roleOf } from '../../src/apps/cli/cluster/members.ts';
 import { silentLogger } from '../../src/base/pure/logger.ts';
 import { openSurvivor } from '../../src/cluster/databases/survivor.ts';
 import { NO_BOUNDS } from '../../src/database/requests/request.ts';
+import { toNode } from '../../src/sdk/remote/administration.ts';
+import { nodeDocument } from '../../src/server/rqlite/nodes.ts';
 import { TestCluster, until } from './nodes.ts';
 import { timeoutAfter } from './refused-join.ts';
 import { execute, requireEqual, rows, workOf } from './sql.ts';
@@ -33,6 +36,9 @@ async function withWitness(): Promise<TestCluster> {
 test('clients can use a witness, which has no data', async () => {
   await using cluster = await withWitness();
   const witness = cluster.node(2);
+  const documents = (await witness.database.nodes(5000)).map(nodeDocument);
+  const roles = documents.map((one) => roleOf({ ...toNode(one as never), leader: false }));
+  assert.deepEqual(roles.sort(), ['voter', 'voter', 'witness']);
   await execute(witness.database, ['CREATE TABLE t (a)', 'INSERT INTO t VALUES (1)']);
   for (const level of ['none', 'weak', 'linearizable', 'strong'] as const)
     assert.deepEqual(await rows(witness.database, 'SELECT a FROM t', level), [[1]]);

@@ -401,11 +401,12 @@ export class ReplicatedDatabase implements GroupDatabase {
     const hasCopy = ({ id }: Member): boolean => holders.some((one) => one.id === id);
     const members = this.#parts.isPlaced() ? cluster().members.filter(hasCopy) : cluster().members;
     const peers = new Map(connected().map((peer) => [peer.id, peer]));
-    return members.map(({ id, clientAddress, peerAddress }) => ({
+    return members.map(({ id, clientAddress, peerAddress, role }) => ({
       id,
       clientAddress,
       peerAddress,
       voter: voters.includes(id) || votersOutgoing.includes(id),
+      ...(role === 'witness' && { witness: true }),
       leader: replica.leadership.leader === id,
       reachable: id === own || peers.has(id),
       version: id === own ? version : (peers.get(id)?.version ?? ''),

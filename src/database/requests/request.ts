@@ -136,6 +136,8 @@ export interface NodeView {
   readonly clientAddress: Address;
   readonly peerAddress: Address;
   readonly voter: boolean;
+  /** Present for a voter that stores no data. */
+  readonly witness?: true;
   readonly leader: boolean;
   readonly reachable: boolean;
   /** The node's quorlite version; empty if unknown. */

@@ -8,6 +8,8 @@ export interface NodeInfo {
   readonly peerAddress: string;
   readonly version: string;
   readonly voter: boolean;
+  /** Present for a voter that stores no data. */
+  readonly witness?: true;
   readonly reachable: boolean;
   readonly leader: boolean;
   /** Why the node is unreachable. Empty if it is reachable. */
@@ -132,6 +134,7 @@ export interface NodeDocument {
   readonly addr?: string;
   readonly version?: string;
   readonly voter: boolean;
+  readonly witness?: true;
   readonly reachable: boolean;
   readonly leader: boolean;
   readonly error?: string;
@@ -150,6 +153,16 @@ interface VerificationDocument {
 /** Converts a node in the response of `/nodes` or `/leader`. */
 export function toNode(node: NodeDocument): NodeInfo {
   const { id, api_addr: url = '', addr: peerAddress = '', version = '', error = '' } = node;
-  const { voter, reachable, leader } = node;
-  return { id, url, peerAddress, version, voter, reachable, leader, error };
+  const { voter, witness, reachable, leader } = node;
+  return {
+    id,
+    url,
+    peerAddress,
+    version,
+    voter,
+    ...(witness && { witness }),
+    reachable,
+    leader,
+    error,
+  };
 }

@@ -15,6 +15,7 @@ export function nodeDocument(node: NodeView): Readonly<Record<string, unknown>> 
     ...(node.peerAddress === '' ? undefined : { addr: node.peerAddress }),
     version: node.version === '' && node.reachable ? 'unknown' : node.version,
     voter: node.voter,
+    ...(node.witness && { witness: true }),
     reachable: node.reachable,
     leader: node.leader,
     ...(time > 0 ? { time, time_s: formatDuration(node.roundTripMs) } : undefined),

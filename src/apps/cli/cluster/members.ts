@@ -28,10 +28,10 @@ const MAY_GO_ON = 'The removal may go on. To wait for it, repeat the command';
 export async function list(options: ViewOptions): Promise<number> {
   await using port = await connectTo(options);
   const nodes = await membersOf(port, options.timeout);
-  const rows = nodes.map(({ id, url, peerAddress, version, voter, reachable, leader }) => [
+  const rows = nodes.map(({ id, url, peerAddress, version, reachable, leader, ...role }) => [
     id,
     reachable ? 'up' : 'unreachable',
-    roleOf({ voter, leader: leader && reachable }),
+    roleOf({ ...role, leader: leader && reachable }),
     version || '-',
     url || '-',
     peerAddress || '-',
@@ -89,7 +89,12 @@ export async function removeWithin(
 }
 
 /** Returns the word for a member's role in a table. */
-export function roleOf({ voter, leader }: Pick<NodeInfo, 'voter' | 'leader'>): string {
+export function roleOf({
+  voter,
+  witness,
+  leader,
+}: Pick<NodeInfo, 'voter' | 'witness' | 'leader'>): string {
+  if (witness) return 'witness';
   if (leader) return 'leader';
   return voter ? 'voter' : 'non-voter';
 }

@@ -23,10 +23,10 @@ export async function status(options: ViewOptions): Promise<number> {
 export function statusLines(summary: Summary): readonly string[] {
   const { leader, databases, partial, nodes, archive, placement, problems } = summary;
   const rows = nodes.map(
-    ({ id, url, version, voter, up, cutOff, leads, lagEntries, diskFreeBytes }) => [
+    ({ id, url, version, up, cutOff, leads, lagEntries, diskFreeBytes, ...role }) => [
       id,
       up ? 'up' : downText(cutOff),
-      roleOf({ voter, leader: id === leader }),
+      roleOf({ ...role, leader: id === leader }),
       countText(leads),
       countText(lagEntries),
       diskFreeBytes === null ? '-' : bytesText(diskFreeBytes),

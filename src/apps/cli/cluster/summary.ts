@@ -17,6 +17,8 @@ export interface NodeSummary {
   readonly url: string;
   readonly version: string;
   readonly voter: boolean;
+  /** Present for a voter that stores no data. */
+  readonly witness?: true;
   /** Whether it answers this command or another node, and is not cut off. */
   readonly up: boolean;
   /** Present if it runs, but is connected to none of the other nodes that run. */
@@ -104,7 +106,7 @@ function nodeOf(
   seen: readonly Observation[],
   all: readonly Surveyed[],
 ): NodeSummary {
-  const { id, url, version, voter } = surveyed.member;
+  const { id, url, version, voter, witness } = surveyed.member;
   const own = observationOf(surveyed);
   const up = isUp(surveyed, all);
   // Only leaders report lag. They do not know how much a node has that is down.
@@ -118,6 +120,7 @@ function nodeOf(
     url,
     version,
     voter,
+    ...(witness && { witness }),
     up,
     ...(isCutOff(surveyed, all) && { cutOff: true }),
     leads,

@@ -119,7 +119,7 @@ async function showNodes({ session, client }: Shell, [which]: readonly string[])
       node.id,
       node.url,
       node.peerAddress,
-      node.leader ? 'leader' : node.voter ? 'voter' : 'replica',
+      node.witness ? 'witness' : node.leader ? 'leader' : node.voter ? 'voter' : 'replica',
       node.reachable ? 'yes' : `no: ${node.error}`,
       node.version,
     ]);
