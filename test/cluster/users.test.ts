@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempDisposableSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { type IncomingMessage, request as httpRequest } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -27,10 +27,13 @@ type Ask = (
 ) => Promise<{ readonly status: number; readonly text: string }>;
 
 /** Calls `run` with a new, empty node. */
-async function withNode(run: (ask: Ask, base: string) => Promise<void>): Promise<void> {
+async function withNode(
+  run: (ask: Ask, base: string) => Promise<void>,
+  ...flags: string[]
+): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'quorlite-users-'));
   const free = '127.0.0.1:0';
-  const args = ['serve', '--data', directory, '--http', free, '--peer', free];
+  const args = ['serve', '--data', directory, '--http', free, '--peer', free, ...flags];
   try {
     await using program = new Program([...args, '--transaction-idle', '50s']);
     const [, base = ''] = await program.prints(/serves (http:\/\/\S+)/);
@@ -52,6 +55,17 @@ async function withNode(run: (ask: Ask, base: string) => Promise<void>): Promise
     rmSync(directory, { recursive: true, force: true });
   }
 }
+
+test('user add announces no first user to a cluster that has a file of users', async () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'quorlite-auth-'));
+  const file = join(folder.path, 'users.json');
+  writeFileSync(file, '[{"username":"admin","password":"x","perms":["all"]}]');
+  const add = async (_ask: Ask, base: string): Promise<void> => {
+    const words = ['user', 'add', 'ann', '--password=none', '--user=admin:x', `--url=${base}`];
+    assert.equal((await runProgram(words)).stdout, 'ann cannot log in\n  nothing is allowed\n');
+  };
+  await withNode(add, `--auth=${file}`, '--cluster-secret=the secret of this test');
+});
 
 test('authentication is required as soon as the first user is created', async () => {
   await withNode(async (ask) => {

@@ -1,4 +1,5 @@
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { visible } from '../shell/cell.ts';
 import { addressSpaceLimit } from './obstacles.ts';
 
 const FREE_SPACE = 'Free some space and start again; no acknowledged writes were lost';
@@ -7,7 +8,7 @@ const NO_MEMORY = /allocation failed|(?:could not|cannot) allocate|out of memory
 
 /** Formats a fatal error as one line, and adds advice if the disk or address space is full. */
 export function describeFailure(error: unknown): string {
-  const message = messageOf(error).replaceAll(/\s*\n\s*/g, ' ');
+  const message = visible(messageOf(error).replaceAll(/\s*\n\s*/g, ' '));
   const limit = NO_MEMORY.test(message) ? addressSpaceLimit() : null;
   if (limit !== null) return `${message}. ${limit.problem}. ${limit.remedy}`;
   const full = error instanceof QuorliteError && error.code === 'disk-full';

@@ -5,6 +5,7 @@ import { isMainThread } from 'node:worker_threads';
 import pino from 'pino';
 
 import type { LogFields, Logger, LogLine } from '../../base/pure/logger.ts';
+import { visible } from '../shell/cell.ts';
 import { logOutput, unblock } from './log-output.ts';
 import type { LogFormat, LogLevel } from './options.ts';
 
@@ -41,8 +42,8 @@ export function prettyLine(level: LineLevel, message: string, fields: LogFields)
   const time = new Date().toISOString().slice(TIME.from, TIME.to);
   const word = styleText(COLORS[level], level.padEnd(5), { stream: process.stderr });
   const details = Object.entries(fields).map(([name, value]) => `${name}=${toText(value)}`);
-  const rest = styleText('gray', details.join(' '), { stream: process.stderr });
-  return `${time} ${word} ${message}${details.length === 0 ? '' : ` ${rest}`}\n`;
+  const rest = styleText('gray', visible(details.join(' ')), { stream: process.stderr });
+  return `${time} ${word} ${visible(message)}${details.length === 0 ? '' : ` ${rest}`}\n`;
 }
 
 type Write = (message: string, fields: LogFields) => void;

@@ -1,3 +1,5 @@
+import { visible } from '../shell/cell.ts';
+
 const BYTE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'] as const;
 
 /** The option that chooses between lines for people and JSON. */
@@ -5,13 +7,21 @@ export interface Format {
   readonly json: boolean;
 }
 
-/** Prints `document` as one line of JSON, or else `lines`. */
+/** Prints `document` as one line of JSON, or else `lines`. Control characters are escaped. */
 export function print({ json }: Format, document: object, lines: readonly string[]): void {
-  for (const line of json ? [JSON.stringify(document)] : lines) process.stdout.write(`${line}\n`);
+  for (const line of json ? [jsonLine(document)] : lines)
+    process.stdout.write(`${visible(line)}\n`);
+}
+
+/** Like `JSON.stringify`, which leaves DEL and the C1 control characters as they are. */
+export function jsonLine(document: object): string {
+  const escape = (character: string): string => `\\u00${character.charCodeAt(0).toString(16)}`;
+  return JSON.stringify(document).replaceAll(/\p{Cc}/gu, escape);
 }
 
 /** Returns a line for each row, with the cells aligned on the left. The first row is the head. */
-export function columnLines(rows: readonly (readonly string[])[]): string[] {
+export function columnLines(given: readonly (readonly string[])[]): string[] {
+  const rows = given.map((row) => row.map((cell) => visible(cell)));
   const [head = []] = rows;
   const widths = head.map((_, at) => Math.max(...rows.map((row) => row[at]?.length ?? 0)));
   return rows.map((row) => {

@@ -1,4 +1,6 @@
 import { messageOf } from '../../../base/pure/errors.ts';
+import { visible } from '../../shell/cell.ts';
+import { jsonLine } from '../output.ts';
 
 /** The result of one check. */
 export interface Finding {
@@ -53,12 +55,12 @@ export function report(findings: readonly Finding[], { json, strict }: ReportOpt
   const errors = findings.filter(({ level }) => level === 'error').length;
   const warnings = findings.filter(({ level }) => level === 'warning').length;
   const lines = [...findings.map(textOf), '', `Errors: ${errors}. Warnings: ${warnings}.`];
-  console.log(json ? JSON.stringify({ errors, warnings, findings }) : lines.join('\n'));
+  console.log(json ? jsonLine({ errors, warnings, findings }) : lines.join('\n'));
   return errors > 0 || (strict && warnings > 0) ? 1 : 0;
 }
 
 function textOf({ level, check, node, message, advice }: Finding): string {
   const head = `${level.padEnd(9)}${check.padEnd(15)}`;
-  const line = `${head}${node === undefined ? '' : `${node}: `}${message}`;
-  return advice === null ? line : `${line}\n${' '.repeat(head.length)}${advice}`;
+  const line = visible(`${head}${node === undefined ? '' : `${node}: `}${message}`);
+  return advice === null ? line : `${line}\n${' '.repeat(head.length)}${visible(advice)}`;
 }

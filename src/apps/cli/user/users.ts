@@ -2,6 +2,8 @@ import { isOutcomeUnknown } from '../../../base/pure/error-table.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import { EVERYBODY } from '../../../cluster/users/user.ts';
 import type { UserFields, UserInfo, Users } from '../../../sdk/api/users.ts';
+import type { HttpPort } from '../../../sdk/remote/http-port.ts';
+import { visible } from '../../shell/cell.ts';
 import { connectTo } from '../connect.ts';
 import { withRemedy } from '../failure.ts';
 import type { AccessOptions } from '../options/access.ts';
@@ -12,10 +14,10 @@ import type { UserOptions } from './options.ts';
 /** Connects to the cluster, calls `use` with its users API, and resolves with exit code 0. */
 export async function withUsers(
   destination: AccessOptions,
-  use: (users: Users) => Promise<void>,
+  use: (users: Users, port: HttpPort) => Promise<void>,
 ): Promise<number> {
   await using port = await connectTo(destination);
-  await use(port.users);
+  await use(port.users, port);
   return 0;
 }
 
@@ -23,7 +25,7 @@ export async function withUsers(
 export function list(options: AccessOptions & Format): Promise<number> {
   return withUsers(options, async (users) => {
     const all = await users.list();
-    const lines = all.map((user) => describeUser(user).trimEnd());
+    const lines = all.flatMap((user) => describeUser(user).trimEnd().split('\n'));
     print(options, { users: all }, lines);
   });
 }
@@ -31,8 +33,8 @@ export function list(options: AccessOptions & Format): Promise<number> {
 /** `quorlite user add` */
 export function add(options: UserOptions, name: string): Promise<number> {
   const rights = rightsIn(options);
-  return withUsers(options, async (users) => {
-    const isFirst = (await users.list()).length === 0;
+  return withUsers(options, async (users, port) => {
+    const isFirst = (await users.list()).length === 0 && !(await asksLogin(port));
     const usual = name === EVERYBODY ? 'none' : 'ask';
     const password = await passwordFor(name, options.password ?? usual);
     const added = await users.add(name, { ...rights, ...password }).catch((error: unknown) => {
@@ -85,7 +87,9 @@ export function describeUser(user: UserInfo): string {
     `${username} ${username === EVERYBODY ? 'means all clients, even anonymous ones' : who}`,
     ...(lines.length === 0 ? ['nothing is allowed'] : lines).map((line) => `  ${line}`),
     '',
-  ].join('\n');
+  ]
+    .map((line) => visible(line))
+    .join('\n');
 }
 
 /**
@@ -113,6 +117,12 @@ export function rightsIn({
       ? perms && { perms }
       : { tables: Object.fromEntries(tables.map((table) => [table, perms])) };
   return { databases: { [db]: rights } };
+}
+
+/** The list of users lacks those of `--auth`, and `--jwt-key` asks for a login without any. */
+async function asksLogin({ administration }: HttpPort): Promise<boolean> {
+  const session = (await administration.get('/console/session?limit=1')) as { asksUsers: boolean };
+  return session.asksUsers;
 }
 
 async function passwordFor(name: string, given: UserOptions['password']): Promise<UserFields> {

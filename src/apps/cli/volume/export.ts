@@ -7,6 +7,7 @@ import { Input } from '../../../base/system/input.ts';
 import { SNAPSHOT_VERSION, type SnapshotManifest } from '../../../cluster/volume/snapshot-bytes.ts';
 import { PIECE_BYTES } from '../../../volume/core/protocol.ts';
 import { applyAttributes, pathUnder } from '../../../volume/fuse/disk-files.ts';
+import { visible } from '../../shell/cell.ts';
 import { interruptible } from '../interruptible.ts';
 import { Progress } from '../progress.ts';
 import type { ExportOptions } from './commands.ts';
@@ -51,7 +52,7 @@ async function write(source: ExportSource, volume: string, target: UnpackTarget)
       `Exported ${files} ${files === 1 ? 'file' : 'files'} of the volume ${volume} to ${directory}`,
     );
     for (const file of lacking)
-      console.error(`quorlite: ${file} is left out: the cluster lacks its database`);
+      console.error(`quorlite: ${visible(file)} is left out: the cluster lacks its database`);
     return lacking.length === 0 ? 0 : 1;
   } catch (cause) {
     progress.clear();

@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { isOutcomeUnknown } from '../../../base/pure/error-table.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import { folderDatabaseOf } from '../../../cluster/catalog/names.ts';
+import { visible } from '../../shell/cell.ts';
 import { connectTo } from '../connect.ts';
 import { interruptible } from '../interruptible.ts';
 import type { VolumeRestoreOptions } from './commands.ts';
@@ -41,7 +42,7 @@ export async function restoreVolumes(options: VolumeRestoreOptions): Promise<num
       throw error;
     }
   });
-  for (const warning of answer.warnings) console.error(`quorlite: ${warning}`);
+  for (const warning of answer.warnings) console.error(`quorlite: ${visible(warning)}`);
   for (const one of answer.volumes)
     process.stdout.write(`Restored the volume ${one.volume} to its state of ${one.time}.\n`);
   if (answer.warnings.length === 0)
