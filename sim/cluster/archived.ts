@@ -65,7 +65,7 @@ export async function checkArchive(cluster: Cluster, states: States, audit: Audi
     if (missing !== null) await dropMissing(cluster, machine, missing);
     await check();
   }
-  if (world.plan.drill === undefined && draw.percent(50)) return;
+  if (!world.plan.isScripted && draw.percent(50)) return;
   const before = contentOf(machine, states, -1);
   await end(false);
   machine = await restoreAll(cluster);

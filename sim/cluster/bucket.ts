@@ -228,9 +228,9 @@ export class Bucket {
     return new Promise((resolve) => this.#world.events.at(lifetime.time + ms, lifetime, resolve));
   }
 
-  /** In a drill, only the script makes faults. */
+  /** In a scripted story, only the script makes faults. */
   get #failsAtRandom(): boolean {
-    return this.#world.isWorking && this.#world.plan.drill === undefined;
+    return this.#world.isWorking && !this.#world.plan.isScripted;
   }
 
   #ask<T>(lifetime: Lifetime, effect: () => T, isLarge: boolean): Promise<T> {

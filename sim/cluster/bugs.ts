@@ -2,6 +2,7 @@
 
 import { APPLICATION_BUGS } from './application-bugs.ts';
 import { BACKGROUND_BUGS } from './background/bugs.ts';
+import type { Bug } from './bug.ts';
 import { CLONE_BUGS } from './clones/bugs.ts';
 import { DISK_BUGS } from './disks/bugs.ts';
 import { ERA_BUGS } from './eras/bugs.ts';
@@ -11,9 +12,6 @@ import { RENEWAL_BUGS } from './renewal/bugs.ts';
 import { SPACE_BUGS } from './space/bugs.ts';
 import { TEAM_BUGS } from './teams/bugs.ts';
 import { VOLUME_BUGS } from './volume/bugs.ts';
-
-/** A replacement of text that occurs once in a file under `src`. */
-export type Edit = readonly [file: string, right: string, wrong: string];
 
 const ACTIONS = 'cluster/catalog/next-actions.ts';
 const AGENT = 'cluster/control/agent.ts';
@@ -33,15 +31,18 @@ const SQL = 'cluster/catalog/transitions.ts';
 const ROLL_BACK_BY_HAND =
   "if (this.connection.inTransaction) this.connection.exec('ROLLBACK'), this.recorder?.forget();";
 
-/** The edits of each bug, by its name. */
-export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
-  'reconciler: never ends a drop': [
-    [
-      ACTIONS,
-      "({ phase }) => phase === 'decided'",
-      "({ phase, made, old }) => phase === 'decided' && (made !== null || old === null)",
+/** The bugs, by name. */
+export const BUGS: Readonly<Record<string, Bug>> = {
+  'reconciler: never ends a drop': {
+    story: 'clients/names',
+    edits: [
+      [
+        ACTIONS,
+        "({ phase }) => phase === 'decided'",
+        "({ phase, made, old }) => phase === 'decided' && (made !== null || old === null)",
+      ],
     ],
-  ],
+  },
   ...HISTORY_BUGS,
   ...BACKGROUND_BUGS,
   ...ERA_BUGS,
@@ -53,168 +54,280 @@ export const BUGS: Readonly<Record<string, readonly Edit[]>> = {
   ...APPLICATION_BUGS,
   ...DISK_BUGS,
   ...LIFECYCLE_BUGS,
-  'reconciler: every node judges the maker': [
-    [
-      RECONCILER,
-      'node.isLeader ? nextActions(agent.catalog, situation) : []',
-      'nextActions(agent.catalog, situation)',
+  'reconciler: every node judges the maker': {
+    story: 'script/slow-copy',
+    edits: [
+      [
+        RECONCILER,
+        'node.isLeader ? nextActions(agent.catalog, situation) : []',
+        'nextActions(agent.catalog, situation)',
+      ],
+      [RECONCILER, '!node.isLeader || !isWaiting', '!isWaiting'],
     ],
-    [RECONCILER, '!node.isLeader || !isWaiting', '!isWaiting'],
-  ],
-  'reconciler: keeps a copy that was given up': [[RECONCILER, ', ...this.#givenUp()]', ']']],
-  'reconciler: an abort leaves the seal': [[SQL, 'SET sealed = 0,', 'SET sealed = 1,']],
-  'reconciler: converts before the seal': [
-    [SQL, "copy === null || kind === 'convert'", 'copy === null'],
-  ],
-  'script: its copy replaces a database that has changed': [
-    ['cluster/databases/loads.ts', 'database.lastWrite <= index && ', ''],
-  ],
-  'reconciler: never notes a departure': [[ACTIONS, "role === 'leaving' &&", 'false &&']],
-  'reconciler: writes no header to a named database': [
-    [ACTIONS, 'maker === null && !isAligned', 'maker === null && !record.name && !isAligned'],
-  ],
-  'agent: keeps a removed database': [
-    [AGENT, '|| id > newestId', '|| id % 5 === 0 || id > newestId'],
-  ],
-  'catalog: misses deleted rows': [['cluster/catalog/touched.ts', ", DELETE: 'old' }", ' }']],
-  'catalog: reads all rows after each change': [
-    [
-      'cluster/catalog/reader.ts',
-      'this.#known ?? (await this.#readPages())',
-      'await this.#readPages()',
+  },
+  'reconciler: keeps a copy that was given up': {
+    story: 'clients/names',
+    edits: [[RECONCILER, ', ...this.#givenUp()]', ']']],
+  },
+  'reconciler: an abort leaves the seal': {
+    story: 'script/aborted-conversion',
+    edits: [[SQL, 'SET sealed = 0,', 'SET sealed = 1,']],
+  },
+  'reconciler: converts before the seal': {
+    story: 'clients/conversions',
+    edits: [[SQL, "copy === null || kind === 'convert'", 'copy === null']],
+  },
+  'script: its copy replaces a database that has changed': {
+    story: 'script/busy-scripts',
+    edits: [['cluster/databases/loads.ts', 'database.lastWrite <= index && ', '']],
+  },
+  'reconciler: never notes a departure': {
+    story: 'sleep/removal',
+    edits: [[ACTIONS, "role === 'leaving' &&", 'false &&']],
+  },
+  'reconciler: writes no header to a named database': {
+    story: 'clients/limits',
+    edits: [
+      [ACTIONS, 'maker === null && !isAligned', 'maker === null && !record.name && !isAligned'],
     ],
-  ],
-  'survey: leaves out groups that have gone to sleep': [
-    [
-      'replication/host/groups/groups.ts',
-      'this.#awake.delete(hosted);\n      this.repairs.onClosed(hosted);',
-      'this.#awake.delete(hosted);',
+  },
+  'agent: keeps a removed database': {
+    story: 'clients/names',
+    edits: [[AGENT, '|| id > newestId', '|| id % 5 === 0 || id > newestId']],
+  },
+  'catalog: misses deleted rows': {
+    story: 'clients/names',
+    edits: [['cluster/catalog/touched.ts', ", DELETE: 'old' }", ' }']],
+  },
+  'catalog: reads all rows after each change': {
+    story: 'script/many-databases',
+    edits: [
+      [
+        'cluster/catalog/reader.ts',
+        'this.#known ?? (await this.#readPages())',
+        'await this.#readPages()',
+      ],
     ],
-  ],
-  'agent: lets others wake a copy that it still writes': [
-    [AGENT, ' awaitsCopy, team }', ' team }'],
-  ],
-  'header: ignores the seal': [[MACHINE, ' && !this.isSealed;', ';']],
-  'header: ignores the epoch': [[MACHINE, 'epoch === own && ', '']],
-  'header: a forwarded write has no epoch': [
-    ['database/requests/write.ts', '{ ...write, timeoutMs }', '{ ...write, timeoutMs, epoch: 0 }'],
-  ],
-  'header: missing in checkpoints': [
-    ['database/state/metadata.ts', 'if (header !== null) writer', 'if (false) writer'],
-  ],
-  'header: its log entry has no seal': [
-    ['database/state/header.ts', '(isSealed ? FLAG.sealed : 0)', '0'],
-  ],
-  'header: its limits are not used': [[MACHINE, 'this.#header?.limits ?? null', 'null']],
-  'header: a change of settings does not wait': [
-    [CONFIGURE, 'if (isAsked) await', 'if (false) await'],
-  ],
-  'header: a change of settings outlasts its timeout': [
-    [CONFIGURE, 'until(isInForce, timeoutMs)', 'until(isInForce, 90_000)'],
-  ],
-  'sleep: nobody compares logs': [[REPAIRS, 'isLagging(hosted) || isOutdated', 'isOutdated']],
-  'sleep: a replica wakes no voters': [
-    ['replication/host/groups/idle-groups.ts', '      this.#callForLeaders(awake);\n', ''],
-    ['replication/host/groups/groups.ts', '&& isAlone)', '&& false)'],
-  ],
-  'sleep: forgets the term': [
-    [
-      'replication/host/groups/sleep.ts',
-      'hardState: { term, vote }',
-      'hardState: { term: 0, vote }',
+  },
+  'survey: leaves out groups that have gone to sleep': {
+    story: 'script/silent-node',
+    edits: [
+      [
+        'replication/host/groups/groups.ts',
+        'this.#awake.delete(hosted);\n      this.repairs.onClosed(hosted);',
+        'this.#awake.delete(hosted);',
+      ],
     ],
-  ],
-  'sleep: a standby prevents it': [
-    [
-      'replication/host/groups/sleep.ts',
-      'isSettled(config, excused) &&',
-      "config.members.every(({ role }) => role !== 'standby') &&",
+  },
+  'agent: lets others wake a copy that it still writes': {
+    story: 'script/slow-copy',
+    edits: [[AGENT, ' awaitsCopy, team }', ' team }']],
+  },
+  'header: ignores the seal': {
+    story: 'clients/conversions',
+    edits: [[MACHINE, ' && !this.isSealed;', ';']],
+  },
+  'header: ignores the epoch': {
+    story: 'clients/stale-catalogs',
+    edits: [[MACHINE, 'epoch === own && ', '']],
+  },
+  'header: a forwarded write has no epoch': {
+    story: 'clients/stale-catalogs',
+    edits: [
+      [
+        'database/requests/write.ts',
+        '{ ...write, timeoutMs }',
+        '{ ...write, timeoutMs, epoch: 0 }',
+      ],
     ],
-  ],
-  'cursor: ignores the generation': [
-    [GATE, '(request.generation || generation) !== generation', 'false'],
-  ],
-  'session: shares cached statements': [[STATE, '!isWrite || !this.#isCacheMixed', 'true']],
-  'session: a forwarded request has none': [['sqlite/request/decode.ts', '    ...session,\n', '']],
-  'session: forgets a lost transaction': [[SESSION, 'if (levels.length > 0)\n', 'if (false)\n']],
-  'session: a lost transaction outlasts its RELEASE': [
-    [SESSION, 'levels.length === 0 || levels.join()', 'true || levels.join()'],
-  ],
-  'transaction: shows uncommitted rows': [
-    [SHORT, 'same !== null && Buffer.compare(same, results) === 0', 'isOpen'],
-  ],
-  'transaction: moves without its requests': [
-    [SHORT, 'continues, earlier }', 'continues, earlier: earlier.slice(0, 1) }'],
-  ],
-  'transaction: is repeated at another time': [
-    ['database/state/long-runner.ts', '[request.clockMs, true]', '[request.clockMs, false]'],
-  ],
-  'migrate: runs a file that has a record': [
-    ['sdk/api/migrate.ts', 'sql`INSERT INTO quorlite', 'sql`REPLACE INTO quorlite'],
-  ],
-  'keys: an expired one ends its transaction': [
-    ['database/requests/write.ts', 'expiry !== null && this.#open.awaits(token)', 'false'],
-  ],
-  'gate: a streamed read does not wait': [[GATE, ' && !isUnused(channel)', '']],
-  'replica: ignores the pages of checkpoints': [
-    [PAGES, 'if (index < versions.saved)', 'if (false)'],
-  ],
-  'replica: may be older than the marks': [[PAGES, 'index < this.#marks.since', 'false']],
-  'replica: keeps the marks across a snapshot': [[MACHINE, 'this.#pageSource?.restart();', '']],
-  'replica: takes the marks of another checkpoint': [
-    [
-      'database/replicas/page-marks.ts',
-      '!== index || !equalBytes(reader.blob(), digest)',
-      '< 0 || !reader.blob()',
+  },
+  'header: missing in checkpoints': {
+    story: 'clients/names',
+    edits: [['database/state/metadata.ts', 'if (header !== null) writer', 'if (false) writer']],
+  },
+  'header: its log entry has no seal': {
+    story: 'clients/conversions',
+    edits: [['database/state/header.ts', '(isSealed ? FLAG.sealed : 0)', '0']],
+  },
+  'header: its limits are not used': {
+    story: 'script/deaf-leader',
+    edits: [[MACHINE, 'this.#header?.limits ?? null', 'null']],
+  },
+  'header: a change of settings does not wait': {
+    story: 'clients/limits',
+    edits: [[CONFIGURE, 'if (isAsked) await', 'if (false) await']],
+  },
+  'header: a change of settings outlasts its timeout': {
+    story: 'clients/limits',
+    edits: [[CONFIGURE, 'until(isInForce, timeoutMs)', 'until(isInForce, 90_000)']],
+  },
+  'sleep: nobody compares logs': {
+    story: 'sleep/blackout',
+    edits: [[REPAIRS, 'isLagging(hosted) || isOutdated', 'isOutdated']],
+  },
+  'sleep: a replica wakes no voters': {
+    story: 'sleep/replica',
+    edits: [
+      ['replication/host/groups/idle-groups.ts', '      this.#callForLeaders(awake);\n', ''],
+      ['replication/host/groups/groups.ts', '&& isAlone)', '&& false)'],
     ],
-  ],
-  'replica: reads the newest pages': [
-    [PAGES, 'readPage(page, state.version,', 'readPage(page, this.#options.versions.committed,'],
-  ],
-  'replica: trusts the revision of another database': [
-    [PAGES, ' || revisionOf(origin, digest, claimed) !== text', ''],
-  ],
-  'replica: syncs from a node that lags': [
-    [
-      'database/requests/replicated-database.ts',
-      "await this.query({ ...read, level: 'linearizable' }, epoch);",
-      '',
+  },
+  'sleep: forgets the term': {
+    story: 'sleep/standby',
+    edits: [
+      [
+        'replication/host/groups/sleep.ts',
+        'hardState: { term, vote }',
+        'hardState: { term: 0, vote }',
+      ],
     ],
-  ],
-  'replica: copies get the same frame number': [
-    [POSITIONS, 'max(?3, frame + 1)', '?3'],
-    [
-      POSITIONS,
-      'frame DESC LIMIT 1 RETURNING',
-      'frame LIMIT 1 ON CONFLICT DO UPDATE SET revision = ?4 RETURNING',
+  },
+  'sleep: a standby prevents it': {
+    story: 'sleep/standby',
+    edits: [
+      [
+        'replication/host/groups/sleep.ts',
+        'isSettled(config, excused) &&',
+        "config.members.every(({ role }) => role !== 'standby') &&",
+      ],
     ],
-  ],
-  'replica: copies share the start of a generation': [
-    [POSITIONS, "iif(revision = ?3, ?3, '')", '?3'],
-  ],
-  'replica: trusts restored positions': [[POSITIONS, ' ${group}`', '`']],
-  'recorder: keeps the rows when a read rolls back': [
-    [
-      STATE,
-      "if (this.connection.inTransaction) this.connection.exec('ROLLBACK');",
-      ROLL_BACK_BY_HAND,
+  },
+  'cursor: ignores the generation': {
+    story: 'clients/streams',
+    edits: [[GATE, '(request.generation || generation) !== generation', 'false']],
+  },
+  'session: shares cached statements': {
+    story: 'clients/sessions',
+    edits: [[STATE, '!isWrite || !this.#isCacheMixed', 'true']],
+  },
+  'session: a forwarded request has none': {
+    story: 'clients/sessions',
+    edits: [['sqlite/request/decode.ts', '    ...session,\n', '']],
+  },
+  'session: forgets a lost transaction': {
+    story: 'script/busy-connection',
+    edits: [[SESSION, 'if (levels.length > 0)\n', 'if (false)\n']],
+  },
+  'session: a lost transaction outlasts its RELEASE': {
+    story: 'script/busy-connection',
+    edits: [[SESSION, 'levels.length === 0 || levels.join()', 'true || levels.join()']],
+  },
+  'transaction: shows uncommitted rows': {
+    story: 'clients/sessions',
+    edits: [[SHORT, 'same !== null && Buffer.compare(same, results) === 0', 'isOpen']],
+  },
+  'transaction: moves without its requests': {
+    story: 'clients/sessions',
+    edits: [[SHORT, 'continues, earlier }', 'continues, earlier: earlier.slice(0, 1) }']],
+  },
+  'transaction: is repeated at another time': {
+    story: 'clients/sessions',
+    edits: [
+      ['database/state/long-runner.ts', '[request.clockMs, true]', '[request.clockMs, false]'],
     ],
-    [RECORDER, 'onRollback: () => this.#onRollback(),', 'onRollback: () => {},'],
-    [
-      RECORDER,
-      '  #onCommit(): void {',
-      '  forget(): void { this.#onRollback(); }\n  #onCommit(): void {',
+  },
+  'migrate: runs a file that has a record': {
+    story: 'clients/migrations',
+    edits: [['sdk/api/migrate.ts', 'sql`INSERT INTO quorlite', 'sql`REPLACE INTO quorlite']],
+  },
+  'keys: an expired one ends its transaction': {
+    story: 'script/expired-keys',
+    edits: [['database/requests/write.ts', 'expiry !== null && this.#open.awaits(token)', 'false']],
+  },
+  'gate: a streamed read does not wait': {
+    story: 'clients/conversions',
+    edits: [[GATE, ' && !isUnused(channel)', '']],
+  },
+  'replica: ignores the pages of checkpoints': {
+    story: 'replicas/staying',
+    edits: [[PAGES, 'if (index < versions.saved)', 'if (false)']],
+  },
+  'replica: may be older than the marks': {
+    story: 'replicas/moving',
+    edits: [[PAGES, 'index < this.#marks.since', 'false']],
+  },
+  'replica: keeps the marks across a snapshot': {
+    story: 'script/replaced-marks',
+    edits: [[MACHINE, 'this.#pageSource?.restart();', '']],
+  },
+  'replica: takes the marks of another checkpoint': {
+    story: 'replicas/staying',
+    edits: [
+      [
+        'database/replicas/page-marks.ts',
+        '!== index || !equalBytes(reader.blob(), digest)',
+        '< 0 || !reader.blob()',
+      ],
     ],
-    [RECORDER, 'assert(open === 0,', 'assert(true,'],
-  ],
-  'cursor: skips an entry': [
-    [
-      'database/changes/cursor.ts',
-      'this.after = part.through;',
-      'this.after = part.through + Number(part.records.length > 1);',
+  },
+  'replica: reads the newest pages': {
+    story: 'replicas/staying',
+    edits: [
+      [PAGES, 'readPage(page, state.version,', 'readPage(page, this.#options.versions.committed,'],
     ],
-  ],
-  'snapshot: a refused one is offered again at once': [
-    ['replication/host/snapshots/catch-up.ts', 'pauseAfter(earlier, PAUSES)', '0'],
-  ],
+  },
+  'replica: trusts the revision of another database': {
+    story: 'replicas/staying',
+    edits: [[PAGES, ' || revisionOf(origin, digest, claimed) !== text', '']],
+  },
+  'replica: syncs from a node that lags': {
+    story: 'replicas/moving',
+    edits: [
+      [
+        'database/requests/replicated-database.ts',
+        "await this.query({ ...read, level: 'linearizable' }, epoch);",
+        '',
+      ],
+    ],
+  },
+  'replica: copies get the same frame number': {
+    story: 'replicas/staying',
+    edits: [
+      [POSITIONS, 'max(?3, frame + 1)', '?3'],
+      [
+        POSITIONS,
+        'frame DESC LIMIT 1 RETURNING',
+        'frame LIMIT 1 ON CONFLICT DO UPDATE SET revision = ?4 RETURNING',
+      ],
+    ],
+  },
+  'replica: copies share the start of a generation': {
+    story: 'replicas/staying',
+    edits: [[POSITIONS, "iif(revision = ?3, ?3, '')", '?3']],
+  },
+  'replica: trusts restored positions': {
+    story: 'script/restored-positions',
+    edits: [[POSITIONS, ' ${group}`', '`']],
+  },
+  'recorder: keeps the rows when a read rolls back': {
+    story: 'clients/streams',
+    edits: [
+      [
+        STATE,
+        "if (this.connection.inTransaction) this.connection.exec('ROLLBACK');",
+        ROLL_BACK_BY_HAND,
+      ],
+      [RECORDER, 'onRollback: () => this.#onRollback(),', 'onRollback: () => {},'],
+      [
+        RECORDER,
+        '  #onCommit(): void {',
+        '  forget(): void { this.#onRollback(); }\n  #onCommit(): void {',
+      ],
+      [RECORDER, 'assert(open === 0,', 'assert(true,'],
+    ],
+  },
+  'cursor: skips an entry': {
+    story: 'clients/streams',
+    edits: [
+      [
+        'database/changes/cursor.ts',
+        'this.after = part.through;',
+        'this.after = part.through + Number(part.records.length > 1);',
+      ],
+    ],
+  },
+  'snapshot: a refused one is offered again at once': {
+    story: 'script/refused-snapshots',
+    edits: [['replication/host/snapshots/catch-up.ts', 'pauseAfter(earlier, PAUSES)', '0']],
+  },
 };

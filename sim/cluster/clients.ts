@@ -1,4 +1,4 @@
-/** The clients of a run that tells no story of its own. */
+/** The clients that work in the stories of `work.ts`. */
 
 import { Application } from './application.ts';
 import type { Cluster } from './cluster.ts';
@@ -33,7 +33,7 @@ export function clientsOf(cluster: Cluster, states: States): Workload[] {
   return (plan.clients ?? Object.keys(kinds)).flatMap((kind) => {
     const create = kinds[kind];
     if (create !== undefined) return create();
-    throw new Error(`This seed has no client "${kind}". Use ${Object.keys(kinds).join(', ')}`);
+    throw new Error(`This story has no client "${kind}". Use ${Object.keys(kinds).join(', ')}`);
   });
 }
 

@@ -1,5 +1,17 @@
-import type { Machine } from './machine.ts';
-import type { World } from './world.ts';
+import type { MachineClock, SimulatedClock } from '../common/clock.ts';
+import type { Lifetime } from '../common/lifetime.ts';
+
+/** The part of a machine that tells the time. */
+interface Machine {
+  readonly clock: MachineClock;
+  readonly lifetime: Lifetime | null;
+}
+
+/** The right time of a run. */
+interface RightTime {
+  readonly now: number;
+  readonly clock: SimulatedClock;
+}
 
 /** The nodes may need this long to learn that clocks are right again, and to tell each other. */
 const LEARN_MS = 8000;
@@ -15,10 +27,10 @@ interface Period {
 
 /** Sets wall clocks wrong, and knows when the time of the whole cluster may have been wrong. */
 export class Clocks {
-  readonly #world: World;
+  readonly #world: RightTime;
   readonly #periods: Period[] = [];
 
-  constructor(world: World) {
+  constructor(world: RightTime) {
     this.#world = world;
   }
 

@@ -1,27 +1,35 @@
-// Tier: long
-
 // A run bans real timers, so each has a process of its own.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { ALL_BUGS, editedSources } from './bug-sources.ts';
-import { DRILL_OF_BUG } from './drills/bugs.ts';
-import { findBug, simulate } from './find-bug.ts';
+import { BUGS } from './bugs.ts';
+import { intercept, undoIntercepts } from './intercept.ts';
+import { ALL_BUGS, editedSources } from './search/bug-sources.ts';
+import { simulate } from './search/simulate.ts';
+import { selectStories, STORIES, storyNamed } from './stories/all.ts';
 
 test('a seed breaks no promise, and has the same trace twice', async () => {
-  const output = await simulate(['--seed', '3']);
+  const output = await simulate(['--story', 'clients/names', '--seed', '3']);
   // A violation or another trace would add a line to the plan.
   assert.equal((JSON.parse(output) as { seed: number }).seed, 3);
 });
 
 test('every deliberate bug still fits the source', () => {
-  for (const [name, edits] of Object.entries(ALL_BUGS))
+  for (const [name, { edits }] of Object.entries(ALL_BUGS))
     assert.ok(editedSources(edits).size > 0, name);
 });
 
-test('every bug that has a drill exists', () => {
-  for (const name of Object.keys(DRILL_OF_BUG)) assert.ok(name in ALL_BUGS, name);
+test('every deliberate bug names a story, and no two stories have one name', () => {
+  for (const { story } of Object.values(BUGS)) assert.equal(storyNamed(story).name, story);
+  for (const story of STORIES) assert.equal(storyNamed(story.name), story);
+});
+
+test('selectStories() takes names and families, and refuses others', () => {
+  const names = (text: string): string[] => selectStories(text).map(({ name }) => name);
+  assert.deepEqual(names('volume,volume/gate'), ['volume', 'volume/gate']);
+  assert.deepEqual(names('volume/').slice(0, 2), ['volume', 'volume/hold']);
+  for (const text of ['', 'vol', 'vol/']) assert.throws(() => names(text), /There is no story/);
 });
 
 test('editedSources() refuses a text that is missing or ambiguous', () => {
@@ -29,6 +37,16 @@ test('editedSources() refuses a text that is missing or ambiguous', () => {
     assert.throws(() => editedSources([['index.ts', right, '']]), /index.ts must have this once/);
 });
 
-test('findBug() refuses an unknown bug', async () => {
-  await assert.rejects(findBug('misspelled', 0), /no deliberate bug "misspelled"/);
+test('--bugs refuses an unknown bug', async () => {
+  assert.match(await simulate(['--bugs', 'misspelled']), /^No deliberate bug matches/);
+});
+
+test('undoIntercepts() restores what an unfinished script has replaced', () => {
+  const target = { value: 1 };
+  intercept(target, 'value', (value) => value + 1);
+  const late = intercept(target, 'value', (value) => value * 10);
+  assert.equal(target.value, 20);
+  undoIntercepts();
+  late[Symbol.dispose]();
+  assert.equal(target.value, 1);
 });

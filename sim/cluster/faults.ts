@@ -46,7 +46,7 @@ export class Faults {
     const aims = world.drawFor('locks');
     world.onLocked = (number) => {
       const node = cluster.members.findIndex((machine) => machine.number === number);
-      if (world.plan.isCalm || world.plan.drill !== undefined) return;
+      if (world.plan.isCalm || world.plan.isScripted) return;
       if (node < 0 || !aims.percent(LOCKED_PERCENT)) return;
       const kind = aims.pick(['isolate', 'isolate', 'cut', 'pause', 'kill'] as const);
       const forMs = aims.pick([1000, 3000, 8000]);
@@ -254,7 +254,7 @@ export class Faults {
 }
 
 /** Returns by how much a fault of a clock shifts it. */
-export function jumpOf({ other }: Fault): number {
+function jumpOf({ other }: Fault): number {
   return (JUMPS[other % JUMPS.length] as number) * HOUR_MS;
 }
 

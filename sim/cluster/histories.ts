@@ -21,7 +21,8 @@ export function mayHaveLost(cluster: Cluster, states: States, groups: readonly n
     one.hadDiskFault || one.isCorrupt || one.isDismissed || one.isLost;
   const spared = machines.flatMap((one) => (isHit(one) ? [] : (one.running ?? [])));
   const isKept = (group: number): boolean => spared.some((one) => states.hasApplied(one, group));
-  const mayBeLost = world.plan.hasLittleHistory || (machines.some(isHit) && !groups.every(isKept));
+  const mayBeLost =
+    world.plan.historyBytesMax !== undefined || (machines.some(isHit) && !groups.every(isKept));
   world.count(`histories ${mayBeLost ? 'that may be lost' : 'demanded'}`);
   return mayBeLost;
 }
@@ -75,7 +76,8 @@ async function rebuildOn(
     return null;
   }
   // A deletion is not synced, so an old file may be back after a power loss.
-  const hasCause = machine.hadDiskFault || machine.isCorrupt || world.plan.hasLittleHistory;
+  const hasCause =
+    machine.hadDiskFault || machine.isCorrupt || world.plan.historyBytesMax !== undefined;
   if (answer.code === 'corrupt' && !hasCause)
     world.violate('past', `${machine.id} cannot rebuild ${what}: ${answer.message}`);
   return answer.message;

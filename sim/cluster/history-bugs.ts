@@ -1,6 +1,6 @@
 /** The deliberate bugs in history and in the archive. */
 
-import type { Edit } from './bugs.ts';
+import type { Bug } from './bug.ts';
 
 const BACKLOG = 'cluster/archive/backlog.ts';
 const CHANGES = 'cluster/archive/catalog-changes.ts';
@@ -13,87 +13,157 @@ const RECORDER = 'database/history/recorder.ts';
 const REPLAY = 'database/history/replay.ts';
 const RESTORE = 'cluster/archive/restore-cluster.ts';
 
-/** The edits of each bug, by its name. */
-export const HISTORY_BUGS: Readonly<Record<string, readonly Edit[]>> = {
-  'history: the undo blocks are not synced': [[RECORDER, 'yield* this.#sync();', '']],
-  'history: a replay goes one commit too far': [
-    [REPLAY, 'this.isDone = index === this.#moment.index;', ''],
-    [REPLAY, '{ index, clockMs }, this.#moment', '{ index: index - 1, clockMs }, this.#moment'],
-  ],
-  'history: a replay ends within a transaction': [[REPLAY, 'if (entry.ends)', 'if (true)']],
-  'history: an index before a load means the load': [
-    ['cluster/history/timeline.ts', 'begins <= moment.index) ?? lineage[0]', 'true) ?? lineage[0]'],
-  ],
-  'history: a replaced database leaves no file': [
-    ['cluster/local/database-node.ts', 'opened().history.retire(group, directory)', '[]'],
-  ],
-  'archive: a writer ignores that another was first': [
-    [SEALED, "bytes)) === 'created'", "bytes)) !== 'unsupported'"],
-  ],
-  'archive: a takeover calls a group whole that has ended': [
-    [CHANGES, "ending: 'cut'", "ending: 'whole'"],
-  ],
-  'archive: no warning for an end that is not uploaded': [
-    ['cluster/archive/choose.ts', "endedMs === null || ending === 'whole'", "ending !== 'cut'"],
-  ],
-  'archive: misses a rename': [
-    [CHANGES, '...before, ...names, name, lineage', 'name, ...before, ...names, lineage'],
-  ],
-  'archive: misses the last entries before a load': [
-    [
-      CHANGES,
-      'lineage, begins, endedMs, settings',
-      "...(endedMs && { ending: 'whole' }), lineage, begins, endedMs, settings",
+/** The bugs, by name. */
+export const HISTORY_BUGS: Readonly<Record<string, Bug>> = {
+  'history: the undo blocks are not synced': {
+    story: 'clients/past',
+    edits: [[RECORDER, 'yield* this.#sync();', '']],
+  },
+  'history: a replay goes one commit too far': {
+    story: 'clients/past',
+    edits: [
+      [REPLAY, 'this.isDone = index === this.#moment.index;', ''],
+      [REPLAY, '{ index, clockMs }, this.#moment', '{ index: index - 1, clockMs }, this.#moment'],
     ],
-  ],
-  'archive: a new base skips the entries of its upload': [
-    [BACKLOG, 'first: renews.number + 1', 'first: log.last + 1'],
-  ],
-  'archive: deletes entries that it needs': [[LOG, 'log?.first ?? first', 'log?.last ?? first']],
-  'archive: deletes the base of an idle database': [[INVENTORY, '!used.has(id) && ', '']],
-  'archive: a span expires too early': [
-    ['cluster/archive/manifest.ts', 'isOld(addedMs)', 'addedMs > 0'],
-  ],
-  'archive: deletes no log objects': [[UPKEEP, "inventory.below('log', needed),", '']],
-  'archive: a new key loses the earlier data keys': [
-    ['cluster/archive/keys.ts', '...(old?.dataKeys ?? []), added', 'added'],
-  ],
-  'archive: a takeover does not end the earlier databases': [
-    [
-      CHANGES,
-      'known?.ending === null) {',
-      'key === keyOf(cluster, group) && known?.ending === null) {',
+  },
+  'history: a replay ends within a transaction': {
+    story: 'clients/past',
+    edits: [[REPLAY, 'if (entry.ends)', 'if (true)']],
+  },
+  'history: an index before a load means the load': {
+    story: 'clients/past',
+    edits: [
+      [
+        'cluster/history/timeline.ts',
+        'begins <= moment.index) ?? lineage[0]',
+        'true) ?? lineage[0]',
+      ],
     ],
-  ],
-  'archive: overlooks a database that wakes': [
-    ['replication/host/groups/groups.ts', 'this.onWoken(id);', ''],
-  ],
-  'archive: overlooks a change of settings': [[CHANGES, ' && a.stored === b.stored', '']],
-  'archive: trusts the order of a listing': [[SEALED, 'all.sort((a, b) => a - b)', 'all']],
-  'archive: trusts a store that ignores conditions': [
-    [TAKE_OVER, "first) === 'exists'", "first) !== 'unsupported'"],
-  ],
-  'archive: insists on conditions': [[TAKE_OVER, 'await obeysConditions(plain)', 'true']],
-  'archive: waits for ever for the store': [
-    ['cluster/archive/store.ts', 'withTimeout({ clock, timeoutMs }, request)', 'request()'],
-  ],
-  'archive: after a loss, overlooks a base': [
-    [UPKEEP, '(await inventory.missingOfBase(span)) ?? ', ''],
-  ],
-  'archive: after a loss, overlooks its keys': [[UPKEEP, 'missingHead = store.keys.name;', '{}']],
-  'archive: after a loss, makes no new base': [[BACKLOG, ' || span.isDamaged === true', '']],
-  'archive: after a loss, goes on in a damaged log': [
-    [TAKE_OVER, ' || reader.damage !== null || isInUse', ' || isInUse'],
-  ],
-  'archive: a restore leaves out the users': [[RESTORE, '...added, ', '']],
-  'archive: an interrupted restore counts as done': [
-    [RESTORE, "'planned', NULL)\n   FROM", "'done', NULL)\n   FROM"],
-  ],
-  'archive: a restore to a time misses a new fork': [
-    [
-      'cluster/archive/holders.ts',
-      'archived.namedMs ?? previousMs ??',
-      'previousMs ?? archived.sinceMs ??',
+  },
+  'history: a replaced database leaves no file': {
+    story: 'clients/past',
+    edits: [['cluster/local/database-node.ts', 'opened().history.retire(group, directory)', '[]']],
+  },
+  'archive: a writer ignores that another was first': {
+    story: 'script/late-upload',
+    edits: [[SEALED, "bytes)) === 'created'", "bytes)) !== 'unsupported'"]],
+  },
+  'archive: a takeover calls a group whole that has ended': {
+    story: 'archive/names',
+    edits: [[CHANGES, "ending: 'cut'", "ending: 'whole'"]],
+  },
+  'archive: no warning for an end that is not uploaded': {
+    story: 'archive/names',
+    edits: [
+      ['cluster/archive/choose.ts', "endedMs === null || ending === 'whole'", "ending !== 'cut'"],
     ],
-  ],
+  },
+  'archive: misses a rename': {
+    story: 'archive/names',
+    edits: [[CHANGES, '...before, ...names, name, lineage', 'name, ...before, ...names, lineage']],
+  },
+  'archive: misses the last entries before a load': {
+    story: 'archive/names',
+    edits: [
+      [
+        CHANGES,
+        'lineage, begins, endedMs, settings',
+        "...(endedMs && { ending: 'whole' }), lineage, begins, endedMs, settings",
+      ],
+    ],
+  },
+  'archive: a new base skips the entries of its upload': {
+    story: 'script/short-retention',
+    edits: [[BACKLOG, 'first: renews.number + 1', 'first: log.last + 1']],
+  },
+  'archive: deletes entries that it needs': {
+    story: 'script/short-retention',
+    edits: [[LOG, 'log?.first ?? first', 'log?.last ?? first']],
+  },
+  'archive: deletes the base of an idle database': {
+    story: 'script/short-retention',
+    edits: [[INVENTORY, '!used.has(id) && ', '']],
+  },
+  'archive: a span expires too early': {
+    story: 'script/short-retention',
+    edits: [['cluster/archive/manifest.ts', 'isOld(addedMs)', 'addedMs > 0']],
+  },
+  'archive: deletes no log objects': {
+    story: 'script/short-retention',
+    edits: [[UPKEEP, "inventory.below('log', needed),", '']],
+  },
+  'archive: a new key loses the earlier data keys': {
+    story: 'archive/names',
+    edits: [['cluster/archive/keys.ts', '...(old?.dataKeys ?? []), added', 'added']],
+  },
+  'archive: a takeover does not end the earlier databases': {
+    story: 'archive/names',
+    edits: [
+      [
+        CHANGES,
+        'known?.ending === null) {',
+        'key === keyOf(cluster, group) && known?.ending === null) {',
+      ],
+    ],
+  },
+  'archive: overlooks a database that wakes': {
+    story: 'archive/names',
+    edits: [['replication/host/groups/groups.ts', 'this.onWoken(id);', '']],
+  },
+  'archive: overlooks a change of settings': {
+    story: 'archive/settings',
+    edits: [[CHANGES, ' && a.stored === b.stored', '']],
+  },
+  'archive: trusts the order of a listing': {
+    story: 'archive/settings',
+    edits: [[SEALED, 'all.sort((a, b) => a - b)', 'all']],
+  },
+  'archive: trusts a store that ignores conditions': {
+    story: 'script/late-overwrite',
+    edits: [[TAKE_OVER, "first) === 'exists'", "first) !== 'unsupported'"]],
+  },
+  'archive: insists on conditions': {
+    story: 'archive/settings',
+    edits: [[TAKE_OVER, 'await obeysConditions(plain)', 'true']],
+  },
+  'archive: waits for ever for the store': {
+    story: 'script/hung-store',
+    edits: [
+      ['cluster/archive/store.ts', 'withTimeout({ clock, timeoutMs }, request)', 'request()'],
+    ],
+  },
+  'archive: after a loss, overlooks a base': {
+    story: 'script/lost-base',
+    edits: [[UPKEEP, '(await inventory.missingOfBase(span)) ?? ', '']],
+  },
+  'archive: after a loss, overlooks its keys': {
+    story: 'script/lost-keys',
+    edits: [[UPKEEP, 'missingHead = store.keys.name;', '{}']],
+  },
+  'archive: after a loss, makes no new base': {
+    story: 'script/lost-base',
+    edits: [[BACKLOG, ' || span.isDamaged === true', '']],
+  },
+  'archive: after a loss, goes on in a damaged log': {
+    story: 'script/lost-log',
+    edits: [[TAKE_OVER, ' || reader.damage !== null || isInUse', ' || isInUse']],
+  },
+  'archive: a restore leaves out the users': {
+    story: 'script/archived-names',
+    edits: [[RESTORE, '...added, ', '']],
+  },
+  'archive: an interrupted restore counts as done': {
+    story: 'script/archived-names',
+    edits: [[RESTORE, "'planned', NULL)\n   FROM", "'done', NULL)\n   FROM"]],
+  },
+  'archive: a restore to a time misses a new fork': {
+    story: 'script/late-fork',
+    edits: [
+      [
+        'cluster/archive/holders.ts',
+        'archived.namedMs ?? previousMs ??',
+        'previousMs ?? archived.sinceMs ??',
+      ],
+    ],
+  },
 };

@@ -22,7 +22,6 @@ import { filesOf, type SimulatedFiles } from './application-image.ts';
 import type { Bucket } from './bucket.ts';
 import { portsOf, type Receiver } from './ports.ts';
 import { RateLimit } from './rate-limit.ts';
-import { hasReplicas } from './replicas.ts';
 import { localFolder, VOLUME } from './volume/folders.ts';
 import { proxyOf } from './volume/proxy-settings.ts';
 import type { World } from './world.ts';
@@ -35,12 +34,6 @@ const RESTART_MS = 500;
 
 /** More than any burst, and less than a retry without a pause gives. */
 const WARNINGS_PER_SECOND = 300;
-
-/** A busy run has several times as much history. */
-const LITTLE_HISTORY_BYTES = 150_000;
-
-/** A few undos of the story of `space/` fit into this. */
-export const TIGHT_HISTORY_BYTES = 600_000;
 
 /** How a request ended. With `lost`, its process died meanwhile; with `down`, none ran. */
 export type Outcome<T> =
@@ -252,13 +245,11 @@ export class Machine {
   #settings(): NodeSettings {
     const { role, bucket } = this.#options;
     const { address, join, bootstrapExpect } = this.command;
-    const { sync, sleepAfterMs, teams } = this.#world.plan;
+    const { sync, sleepAfterMs, teams, historyBytesMax, trailingBytes } = this.#world.plan;
     return {
       ...NODE_DEFAULTS,
       ...(this.isOffline ? {} : bucket.settings),
-      ...(this.#world.plan.hasLittleHistory ? { historyBytesMax: LITTLE_HISTORY_BYTES } : {}),
-      ...(this.#world.plan.tight === 'limit' ? { historyBytesMax: TIGHT_HISTORY_BYTES } : {}),
-      ...(this.#world.plan.renewal && { historyBytesMax: TIGHT_HISTORY_BYTES, trailingBytes: 0 }),
+      ...(historyBytesMax !== undefined && { historyBytesMax }),
       restoreFrom: this.restores === undefined ? null : 'sim:',
       restoreAt: this.restores?.at ?? null,
       directory: DATA,
@@ -276,8 +267,8 @@ export class Machine {
       transactionLimits: { idleMs: 1000, totalMs: 10_000 },
       journal: { segmentBytes: 65_536, sync },
       // A node that was away must often take a snapshot of the database that replicas follow.
-      ...(hasReplicas(this.#world.plan) ? { trailingBytes: 512 } : {}),
-      ...(this.#world.plan.drill && { trailingBytes: 0 }),
+      ...(this.#world.plan.replicas && { trailingBytes: 512 }),
+      ...(trailingBytes !== undefined && { trailingBytes }),
       applicationFiles: this.applicationFiles,
       ...(this.#world.plan.volume && { volumeFolders: new Map([[VOLUME, this.#folder]]) }),
       ...(this.#world.plan.proxy && { proxy: proxyOf(this.#world, this.id) }),

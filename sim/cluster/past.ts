@@ -138,7 +138,10 @@ export class Past implements Workload {
   async restore(): Promise<Answer<unknown>> {
     if (this.#known.size === 0) return this.write();
     const [[at, ids], name] = [this.#draw.pick([...this.#known]), this.#name];
-    const [before, force] = [await this.#read(), this.#cluster.world.plan.hasLittleHistory];
+    const [before, force] = [
+      await this.#read(),
+      this.#cluster.world.plan.historyBytesMax !== undefined,
+    ];
     const answer = await this.#ask(`restore to ${at}`, (all) => all.restore(name, { at, force }));
     this.#cluster.world.count(`restore ${answer.kind}`);
     if (answer.kind === 'unknown') await this.#renew();

@@ -3,8 +3,6 @@
 import type { Role } from '../../src/base/pure/role.ts';
 import type { SyncMode } from '../../src/replication/journal/sync-policy.ts';
 import type { SqliteHabits } from '../volume/sqlite-program.ts';
-import type { Drill } from './drills/plans.ts';
-import type { Mishap } from './renewal/mishap-names.ts';
 
 /** The kinds of fault. `faults.ts` says what each does. */
 export const FAULT_KINDS = [
@@ -44,9 +42,6 @@ export type FaultKind =
 /** How a cluster ends, and where the next one comes from. */
 export type Disaster = 'recover' | 'restore' | 'restore-at';
 
-/** Why few nodes can take a copy. */
-export type Crowding = 'drains' | 'full disk' | 'no room' | 'stall' | 'crashes';
-
 /** What the operator of `clones/` does. */
 export type CloneStep =
   | 'clone'
@@ -77,9 +72,6 @@ export const MOVE_PHASES: readonly string[] = [
   'deleting',
 ].map((phase) => `move ${phase}`);
 
-/** How a team loses its majority. With `none`, the cluster has one node. */
-export type Outage = 'none' | 'kill' | 'cut' | 'isolate';
-
 /** A fault. `node` and `other` select among the nodes that exist when it begins. */
 export interface Fault {
   readonly atMs: number;
@@ -87,12 +79,6 @@ export interface Fault {
   readonly forMs: number;
   readonly node: number;
   readonly other: number;
-}
-
-/** What happens to the disk of `main`'s leader or follower, of the active node, or to all. */
-export interface DiskTrouble {
-  readonly kind: 'hang' | 'crawl' | 'stall';
-  readonly of: 'leader' | 'follower' | 'application' | 'all';
 }
 
 /** How the store of the archive differs from S3. */
@@ -103,7 +89,7 @@ export interface BucketTraits {
   readonly losesObjects: boolean;
 }
 
-/** Everything that determines a run. */
+/** What a story has drawn for one run. */
 export interface Plan {
   readonly seed: number;
   /** The roles of the first nodes. */
@@ -123,8 +109,17 @@ export interface Plan {
   readonly bucket: BucketTraits;
   /** The retention of the archive. Default: the bucket draws one. */
   readonly retentionMs?: number;
-  /** Whether the nodes have so little space for history that they delete some. */
-  readonly hasLittleHistory: boolean;
+  /** The space for the history of each node, if that is tight. */
+  readonly historyBytesMax?: number;
+  /** How much of a log outlasts a checkpoint. With little, an absent node needs a snapshot. */
+  readonly trailingBytes?: number;
+  /** Whether the cluster makes automatic backups. */
+  readonly hasBackups?: boolean;
+  /**
+   * If set, clients have replicas. Each mostly stays with its node, or all move from node to node.
+   * The positions of libSQL's may also be replaced by an operator, or displace each other.
+   */
+  readonly replicas?: 'staying' | 'moving' | 'replaced' | 'displaced';
   /** How many of the requests on a main thread get a short budget. */
   readonly giveUpPercent: number;
   /** Whether no fault touches a voter, so that every operation on a database must succeed. */
@@ -135,38 +130,27 @@ export interface Plan {
   /** If set, only these kinds of `clients.ts` take part. */
   readonly clients?: readonly string[];
   /** If set, the nodes' views of the catalog are not compared with full reads. */
-  readonly skipsViews?: true;
-  /** If set, this script of `drills/` makes the faults. */
-  readonly drill?: Drill;
+  readonly skipsViews?: boolean;
+  /** If set, no fault comes by chance. */
+  readonly isScripted?: boolean;
   /** One of `PHASES`, in which nodes crash, or null. */
   readonly aim: string | null;
-  /** With any, the run tells the story of `eras/`, in which one cluster follows another. */
+  /** How each cluster but the last one ends. */
   readonly disasters: readonly Disaster[];
-  /** If set, the run tells the story of `space/`, in which the limit or the disk is too small. */
-  readonly tight: 'limit' | 'disk' | null;
-  /** If set, the run tells the story of `teams/`, in which databases move between the nodes. */
+  /** Whether a user has rights on names that go from one tenant to another. */
+  readonly hasTenants?: boolean;
+  /** If set, each database has three copies, which move between the nodes. */
   readonly teams?: { readonly zones: number; readonly replaceAfterMs: number };
-  /** If set, the teams are those of the story of `crowded/`. */
-  readonly crowding?: Crowding;
-  /** If set, the run tells the story of `clones/`, with these steps. */
+  /** If set, an operator clones and moves nodes in these steps. */
   readonly clones?: readonly CloneStep[];
-  /** If set, the run tells the story of `renewal/`, in which nodes go in this way. */
-  readonly renewal?: 'moves' | 'removals' | 'losses' | Mishap;
   /** If set, the only client is an application on a volume, with these habits. */
   readonly volume?: SqliteHabits;
   /** If set, the only clients are an application and the operator of `lifecycle/`. */
   readonly hasOperator?: true;
-  /** If set, the run tells the story of `background/`. With an archive, it also has backups. */
-  readonly outage?: Outage;
-  /** If set, the run tells the story of `disks/`. */
-  readonly disks?: DiskTrouble;
-  /** Gives that application clients of the proxy, which holds answers with or without `--gate`. */
+  /** Whether the databases of the volume get no entries for a long time. */
+  readonly starvesVolume?: boolean;
+  /** Gives the volume clients of the proxy, which holds answers with or without `--gate`. */
   readonly proxy?: 'hold' | 'gate';
   /** If set, an operator restores the volume, and the clocks are off by up to `skewMs`. */
   readonly restores?: { readonly skewMs: number };
-}
-
-/** Whether the databases of a run's volume get no entries for a long time, in place of faults. */
-export function starvesVolume({ seed }: Pick<Plan, 'seed'>): boolean {
-  return seed % 9 === 0;
 }

@@ -46,7 +46,7 @@ export function portsOf(world: World, place: Place): NodePorts {
     transport: ({ hello }) => network.attach(lifetime, hello),
     sql: sqlOf(world, lifetime, { clock, disk }),
     makeArchive: (settings) => place.bucket.serviceFor(lifetime, settings),
-    backups: world.plan.outage && world.plan.hasArchive ? backupPortsOf(world, lifetime) : null,
+    backups: world.plan.hasBackups ? backupPortsOf(world, lifetime) : null,
     openSink: ({ url }) => Promise.resolve(targetOf(world, place, url)),
   };
 }

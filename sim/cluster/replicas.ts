@@ -17,25 +17,9 @@ const FILL = `CREATE TABLE IF NOT EXISTS t (id INTEGER PRIMARY KEY, n, filler);
   WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 28)
   INSERT OR IGNORE INTO t SELECT i, 0, zeroblob(3000) FROM n`;
 
-/** Replicas keep their databases awake, so only a third of the seeds have them. */
-export function hasReplicas({ seed, teams }: Plan): boolean {
-  if (teams !== undefined) return seed % 20 === 17;
-  return seed % 6 === 0 || seed % 6 === 4;
-}
-
 /** Whether all replicas use one node after another. Otherwise each mostly stays with its own. */
-export function movesReplicas({ seed }: Plan): boolean {
-  return seed % 6 === 4;
-}
-
-/** Whether an operator replaces the positions of libSQL's replicas. */
-function replacesPositions({ seed }: Plan): boolean {
-  return seed % 12 === 10;
-}
-
-/** Whether the positions have room for so few rows that replicas displace each other. */
-export function displacesPositions({ seed }: Plan): boolean {
-  return seed % 12 === 6;
+function movesReplicas({ replicas }: Plan): boolean {
+  return replicas === 'moving' || replicas === 'replaced';
 }
 
 /**
@@ -55,7 +39,7 @@ export class ClientReplicas implements Workload {
     const { plan } = cluster.world;
     this.#draw = cluster.world.drawFor('replicas');
     const generationFrames = this.#draw.pick([4, 30, 1000]);
-    const limits = { generationFrames, rowsMax: displacesPositions(plan) ? 12 : 1_000_000 };
+    const limits = { generationFrames, rowsMax: plan.replicas === 'displaced' ? 12 : 1_000_000 };
     this.#setting = { cluster, states, limits, given: new Set() };
     const clients = (kind: string, names: readonly string[]): Client[] =>
       names.map((name, at) => new Client(this.#setting, name, `${kind}${at}`));
@@ -66,7 +50,7 @@ export class ClientReplicas implements Workload {
 
   async run(): Promise<void> {
     const { world } = this.#setting.cluster;
-    if (!hasReplicas(world.plan)) return;
+    if (world.plan.replicas === undefined) return;
     for (const name of [PAGED, TWIN])
       await this.#send(`create ${name}`, ({ db }) => db.databases.create(name));
     const first = new Client(this.#setting, PAGED, 'restored0');
@@ -78,7 +62,7 @@ export class ClientReplicas implements Workload {
       // Slow replicas fall behind checkpoints, restarts and snapshots.
       ...this.#turso.map((one, at) => this.#repeat(at < 7 ? 1500 : 12_000, () => this.#sync(one))),
       ...this.#libsql.map((one) => this.#repeat(2000, () => this.#sync(one))),
-      ...(replacesPositions(world.plan)
+      ...(world.plan.replicas === 'replaced'
         ? [this.#repeat(6000, () => this.#restorePositions(first, second))]
         : []),
     ]);
@@ -86,7 +70,7 @@ export class ClientReplicas implements Workload {
   }
 
   async check(): Promise<void> {
-    if (!hasReplicas(this.#setting.cluster.world.plan)) return;
+    if (this.#setting.cluster.world.plan.replicas === undefined) return;
     for (const client of [...this.#turso, ...this.#libsql]) await this.#sync(client);
   }
 
@@ -109,7 +93,7 @@ export class ClientReplicas implements Workload {
     if (this.#copies.includes(client) && this.#draw.percent(30))
       client.files = this.#draw.pick(this.#copies).files;
     const isKnown = await client.syncAsLibsql(pick);
-    if (!isKnown && !replacesPositions(world.plan) && !displacesPositions(world.plan))
+    if (!isKnown && world.plan.replicas !== 'replaced' && world.plan.replicas !== 'displaced')
       world.violate('replica', 'the position of a replica is lost');
   }
 

@@ -86,6 +86,8 @@ export class World {
   hash = 0;
   /** Whether the clients work and faults may begin. */
   isWorking = true;
+  /** Ends the run after the present event, wherever its story is. */
+  isAbandoned = false;
   /** Whether a node was chosen to survive that misses entries, so that its logs may disagree. */
   hasLostEntries = false;
   /** The nodes whose disks were set back to a snapshot. */
@@ -189,6 +191,7 @@ export class World {
     ended.catch(() => {});
     const steps = new RateLimit(EVENTS_PER_SECOND);
     for (await nextTurn(); !end.isReached; await nextTurn()) {
+      if (this.isAbandoned) return;
       if (!this.events.step()) throw new Error('The run waits, but no event is left');
       if (steps.isExceededAt(this.now)) throw new Error('Something repeats without a pause');
     }

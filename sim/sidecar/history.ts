@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { KEPT_MS } from '../../src/apps/sidecar/pruning.ts';
 import { contentOf } from '../../test/sidecar/content.ts';
 import { Cluster } from '../cluster/cluster.ts';
-import { drawPlan } from '../cluster/draw-plan.ts';
+import { drawMixed } from '../cluster/draw-plan.ts';
 import { Faults } from '../cluster/faults.ts';
 import type { Machine } from '../cluster/machine.ts';
 import { FAULT_KINDS, type FaultKind, type Plan } from '../cluster/plan.ts';
@@ -76,7 +76,7 @@ function planOf(seed: number): Plan {
   }));
   const roles = ['voter', 'voter', 'voter'] as const;
   return {
-    ...drawPlan(seed),
+    ...drawMixed(seed, new Randomness(seed).stream(STREAM.plan, 0)),
     roles,
     workMs: WORK_MS,
     faults,

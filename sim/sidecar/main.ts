@@ -3,8 +3,6 @@
 import { parseArgs } from 'node:util';
 
 import { messageOf } from '../../src/base/pure/errors.ts';
-import { findBug } from '../cluster/find-bug.ts';
-import { SIDECAR_BUGS } from './bugs.ts';
 import { hasCommand, runHistory } from './history.ts';
 
 const USAGE = `npm run sim:sidecar -- [options]
@@ -13,22 +11,16 @@ const USAGE = `npm run sim:sidecar -- [options]
   --from N        the first seed (default: derived from the current time)
   --only MODE     run only the seeds in which "one" node writes, or "all" do
   --until-failure stop at the first seed that fails
-  --bugs [TEXT]   search for each deliberate bug whose name has the text; takes --seeds
   --seed N        run one seed, and show the whole error
   --verbose       print the trace`;
 
-/** How many seeds may pass before a deliberate bug counts as missed. */
-const BUG_SEEDS = 40;
-
-const { values, positionals } = parseArgs({
-  allowPositionals: true,
+const { values } = parseArgs({
   options: {
     seconds: { type: 'string', default: '60' },
     seeds: { type: 'string' },
     from: { type: 'string', default: String(Date.now() % 1e9) },
-    only: { type: 'string', default: process.env['SIM_BUG']?.split(':')[0] ?? '' },
+    only: { type: 'string', default: '' },
     'until-failure': { type: 'boolean', default: false },
-    bugs: { type: 'boolean', default: false },
     seed: { type: 'string' },
     verbose: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
@@ -41,17 +33,7 @@ if (values.help || !numbers.every(Number.isSafeInteger) || !/^(?:one|all|)$/.tes
   console.error(USAGE);
   process.exitCode = values.help ? 0 : 2;
 } else if (values.seed !== undefined) console.log(await runHistory(Number(values.seed), print));
-else if (values.bugs) await findBugs(positionals[0] ?? '');
 else await soak();
-
-async function findBugs(text: string): Promise<void> {
-  const seeds = Number(values.seeds ?? BUG_SEEDS);
-  for (const name of Object.keys(SIDECAR_BUGS).filter((one) => one.includes(text))) {
-    const line = await findBug(name, seeds, import.meta.filename);
-    console.log(`${name.padEnd(52)} ${line?.slice(0, 90) ?? `MISSED by ${seeds} seeds`}`);
-    if (line === null) process.exitCode = 1;
-  }
-}
 
 async function soak(): Promise<void> {
   const totals: Record<string, number> = {};

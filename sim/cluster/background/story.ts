@@ -6,10 +6,11 @@
 
 import { must } from '../../../src/base/pure/assert.ts';
 import type { Cluster } from '../cluster.ts';
+import { drawFaults, drawQuiet, MILD_FAULTS, voters } from '../draw-plan.ts';
 import { Faults } from '../faults.ts';
 import type { Machine, Running } from '../machine.ts';
-import type { Outage } from '../plan.ts';
 import { idsIn } from '../rows.ts';
+import { type Story, variant } from '../story.ts';
 import { BACKUP_MS } from './backups.ts';
 import { OwedWrites, urlOf } from './model.ts';
 
@@ -24,8 +25,38 @@ const PROMISED_MS = 10_000;
 /** Enough for a request to the bucket that hangs, and for the pauses after failures. */
 const CATCH_UP_MS = 90_000;
 
-/** Runs the story. */
-export async function tellBackground(cluster: Cluster, outage: Outage): Promise<void> {
+/** How a team loses its majority. With `none`, the cluster has one node. */
+type Outage = 'none' | 'kill' | 'cut' | 'isolate';
+
+const ALONE = background('background/alone', 'none');
+
+/** One story for each outage. */
+export const BACKGROUND_STORIES: readonly Story[] = [
+  ALONE,
+  // Without the archive and backups, nothing else wakes a database for its sink.
+  variant(ALONE, 'background/sinks', { hasArchive: false, hasBackups: false }),
+  background('background/kill', 'kill'),
+  background('background/cut', 'cut'),
+  background('background/isolate', 'isolate'),
+];
+
+function background(name: string, outage: Outage): Story {
+  return {
+    name,
+    weight: 5,
+    plan: (seed, draw) => ({
+      ...drawQuiet(seed, draw),
+      roles: voters(outage === 'none' ? 1 : 5),
+      workMs: 4000,
+      hasArchive: true,
+      hasBackups: true,
+      faults: drawFaults(draw, MILD_FAULTS, { count: 2, untilMs: 4000, longestMs: 4000 }),
+    }),
+    script: (cluster) => tell(cluster, outage),
+  };
+}
+
+async function tell(cluster: Cluster, outage: Outage): Promise<void> {
   const { world, machines } = cluster;
   const owed = new OwedWrites(cluster);
   world.isWorking = false;

@@ -1,7 +1,10 @@
 /** An operator clones, moves and joins nodes, while a client writes to production. */
 
+import { must } from '../../../src/base/pure/assert.ts';
 import type { Cluster } from '../cluster.ts';
+import { drawPaced } from '../draw-plan.ts';
 import type { CloneStep } from '../plan.ts';
+import { type Story, variant } from '../story.ts';
 import { joinLoners, replaceFounder } from './loners.ts';
 import { moveAndUpdate, moveNodes, restoreSnapshot, startOldDirectory } from './moves.ts';
 import { SINK, Site } from './site.ts';
@@ -18,9 +21,33 @@ const STEPS: Readonly<Record<CloneStep, (site: Site) => Promise<void>>> = {
   founder: replaceFounder,
 };
 
+const CLONES: Story = {
+  name: 'clones',
+  weight: 50,
+  plan: (seed, draw) => {
+    const rare = draw.pick(['loners', 'separate', 'snapshot', 'founder'] as const);
+    const last = draw.pick<CloneStep[]>([[], ['update'], ['old directory']]);
+    const clones = [...draw.shuffle(['clone', 'clone', 'move', rare] as const), ...last];
+    return { ...drawPaced(seed, draw), hasArchive: rare === 'separate', giveUpPercent: 0, clones };
+  },
+  script: tell,
+};
+
+/** A story with random steps, and one for each step alone. */
+export const CLONE_STORIES: readonly Story[] = [
+  CLONES,
+  ...(Object.keys(STEPS) as CloneStep[]).map((step) =>
+    variant(CLONES, `clones/${step.replace(' ', '-')}`, {
+      hasArchive: step === 'separate',
+      clones: step === 'clone' ? [step, step, step, step] : [step],
+    }),
+  ),
+];
+
 /** Takes the steps, and checks production after each. */
-export async function tellClones(cluster: Cluster, steps: readonly CloneStep[]): Promise<void> {
+async function tell(cluster: Cluster): Promise<void> {
   const { world, bucket } = cluster;
+  const steps = must(world.plan.clones, () => 'The plan has no steps');
   const site = new Site(cluster);
   // The bucket and the receivers have no faults, so that a wrong upload or delivery shows at once.
   world.isWorking = false;

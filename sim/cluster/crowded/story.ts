@@ -1,9 +1,10 @@
 /** The story of five nodes of which few can take a copy: they are drained, full or unreliable. */
 
 import type { Cluster } from '../cluster.ts';
+import { drawFaults, drawPaced, MILD_FAULTS, voters } from '../draw-plan.ts';
 import { Faults } from '../faults.ts';
-import type { Crowding } from '../plan.ts';
 import { backUp, upload } from '../rows.ts';
+import type { Story } from '../story.ts';
 import { LARGE, Scene, SMALL } from './scene.ts';
 
 /** Enough to notice a loss and to move all databases, but not to find that a move is stuck. */
@@ -12,25 +13,45 @@ const REPAIR_MS = 20_000;
 /** Enough for that too. */
 const STUCK_MS = 55_000;
 
-const TELLERS: Readonly<Record<Crowding, (scene: Scene) => Promise<void>>> = {
-  drains: overlapDrains,
-  'full disk': repairBesideFullDisk,
-  'no room': repairWithoutRoom,
-  stall: repairOnDeafNodes,
-  crashes: crashOften,
-};
+/** One story for each reason why few nodes can take a copy. */
+export const CROWDED_STORIES: readonly Story[] = [
+  crowded('crowded/drains', overlapDrains),
+  crowded('crowded/full-disk', repairBesideFullDisk),
+  crowded('crowded/no-room', repairWithoutRoom),
+  crowded('crowded/stall', repairOnDeafNodes),
+  crowded('crowded/crashes', crashOften),
+];
 
-/** Runs the story. */
-export async function tellCrowded(cluster: Cluster, crowding: Crowding): Promise<void> {
+function crowded(name: string, trouble: (scene: Scene) => Promise<void>): Story {
+  return {
+    name,
+    weight: 5,
+    plan: (seed, draw) => ({
+      ...drawPaced(seed, draw),
+      roles: voters(5),
+      sleepAfterMs: 2000,
+      workMs: 10_000,
+      // Some promises hold only without other faults, as in every third seed.
+      faults: drawFaults(draw, MILD_FAULTS, {
+        count: (seed + 2) % 3,
+        untilMs: 5000,
+        longestMs: 5000,
+      }),
+      teams: { zones: 1, replaceAfterMs: 4000 },
+    }),
+    script: (cluster) => tell(cluster, trouble),
+  };
+}
+
+async function tell(cluster: Cluster, trouble: (scene: Scene) => Promise<void>): Promise<void> {
   const scene = new Scene(cluster);
   await scene.setUp();
   const faults = new Faults(cluster);
   const writing = scene.write();
-  await TELLERS[crowding](scene);
+  await trouble(scene);
   cluster.world.isWorking = false;
   await Promise.all([faults.repairAll(), writing]);
   await scene.checkRows();
-  cluster.world.count(`crowded: ${crowding}`);
 }
 
 /** Of five nodes, at most two can be drained. Five copies then need the drained ones too. */

@@ -6,8 +6,9 @@
 import { must } from '../../../src/base/pure/assert.ts';
 import { Application } from '../application.ts';
 import type { Cluster } from '../cluster.ts';
+import { drawQuiet, voters } from '../draw-plan.ts';
 import type { Machine, Running } from '../machine.ts';
-import type { DiskTrouble } from '../plan.ts';
+import type { Story } from '../story.ts';
 import { DiskClients, isReady } from './clients.ts';
 import { expectDetours, prepareDetours } from './detours.ts';
 import { joinWithoutData } from './newcomer.ts';
@@ -23,10 +24,37 @@ const RETURN_MS = 15_000;
 /** With this factor, the mean of a sync is 700 ms. */
 const CRAWL_FACTOR = 1400;
 
-/** Runs the story. */
-export async function tellDisks(cluster: Cluster): Promise<void> {
+/** What happens to the disk of `main`'s leader or follower, of the active node, or to all. */
+interface DiskTrouble {
+  readonly kind: 'hang' | 'crawl' | 'stall';
+  readonly of: 'leader' | 'follower' | 'application' | 'all';
+}
+
+const DISK_TROUBLES: readonly DiskTrouble[] = [
+  ...(['leader', 'all', 'application', 'follower'] as const).flatMap((of): DiskTrouble[] => [
+    { kind: 'hang', of },
+    { kind: 'crawl', of },
+  ]),
+  { kind: 'stall', of: 'follower' },
+];
+
+/** One story for each trouble. An odd seed has three nodes and a chain, an even one has teams. */
+export const DISK_STORIES: readonly Story[] = DISK_TROUBLES.map((trouble) => ({
+  name: `disks/${trouble.kind}-${trouble.of}`,
+  weight: 3,
+  plan: (seed, draw) => ({
+    ...drawQuiet(seed, draw),
+    ...(seed % 2 === 0 ? { roles: voters(4) } : { hasChains: true }),
+    // A sync on the main thread that hangs is the fault `pause`.
+    sync: 'background',
+    thinkMs: 4000,
+    application: 'one',
+  }),
+  script: (cluster) => tell(cluster, trouble),
+}));
+
+async function tell(cluster: Cluster, trouble: DiskTrouble): Promise<void> {
   const { world } = cluster;
-  const trouble = must(world.plan.disks, () => 'The plan has no trouble');
   const clients = new DiskClients(cluster);
   await clients.setUp();
   const application = new Application(cluster);

@@ -1,132 +1,188 @@
 /** The deliberate bugs in names, clocks, positions and restored clusters. */
 
-import type { Edit } from '../bugs.ts';
+import type { Bug } from '../bug.ts';
 
 const CLOCK = 'cluster/clock/cluster-clock.ts';
 const SQL = 'cluster/catalog/transitions.ts';
 const TIMELINE = 'cluster/history/timeline.ts';
 
-/** The edits of each bug, by its name. */
-export const ERA_BUGS: Readonly<Record<string, readonly Edit[]>> = {
-  'eras: a time always means the newest group': [
-    [
-      TIMELINE,
-      'const then = this.holderAt(name, moment);',
-      'const then = newest ? { holder: newest, moment, name } : null;',
+/** The bugs, by name. */
+export const ERA_BUGS: Readonly<Record<string, Bug>> = {
+  'eras: a time always means the newest group': {
+    story: 'eras/short',
+    edits: [
+      [
+        TIMELINE,
+        'const then = this.holderAt(name, moment);',
+        'const then = newest ? { holder: newest, moment, name } : null;',
+      ],
     ],
-  ],
-  'eras: a time follows the database, not the name': [
-    [
-      TIMELINE,
-      'const then = this.holderAt(name, moment);',
-      'const then = newest ? null : this.holderAt(name, moment);',
+  },
+  'eras: a time follows the database, not the name': {
+    story: 'eras/short',
+    edits: [
+      [
+        TIMELINE,
+        'const then = this.holderAt(name, moment);',
+        'const then = newest ? null : this.holderAt(name, moment);',
+      ],
     ],
-  ],
-  "eras: a tenant's restore takes another database": [
-    ['cluster/history/other-database.ts', '!hasTenant(name)', 'true'],
-  ],
-  "eras: a tenant's dropped database comes back as another": [
-    ['cluster/history/other-database.ts', 'newest === null', 'newest?.endedMs !== null'],
-  ],
-  'eras: history never expires': [
-    [
-      'database/history/store.ts',
-      'endedMs !== null && isExpired(clock, endedMs, windowMs)',
-      'false',
+  },
+  "eras: a tenant's restore takes another database": {
+    story: 'eras/tenants',
+    edits: [['cluster/history/other-database.ts', '!hasTenant(name)', 'true']],
+  },
+  "eras: a tenant's dropped database comes back as another": {
+    story: 'eras/tenants',
+    edits: [['cluster/history/other-database.ts', 'newest === null', 'newest?.endedMs !== null']],
+  },
+  'eras: history never expires': {
+    story: 'eras/short',
+    edits: [
+      [
+        'database/history/store.ts',
+        'endedMs !== null && isExpired(clock, endedMs, windowMs)',
+        'false',
+      ],
+      ['database/history/store.ts', 'isExpired(clock, summary.newestMs, ageMs)', 'false'],
     ],
-    ['database/history/store.ts', 'isExpired(clock, summary.newestMs, ageMs)', 'false'],
-  ],
-  'eras: force deletes all databases': [
-    [
-      SQL,
-      '[`DELETE FROM databases WHERE ${isOld}`]',
-      "[`DELETE FROM databases WHERE ${isOld} OR name <> 'main' AND (SELECT forced FROM ${own})`]",
+  },
+  'eras: force deletes all databases': {
+    story: 'eras/short',
+    edits: [
+      [
+        SQL,
+        '[`DELETE FROM databases WHERE ${isOld}`]',
+        "[`DELETE FROM databases WHERE ${isOld} OR name <> 'main' AND (SELECT forced FROM ${own})`]",
+      ],
     ],
-  ],
-  'eras: an abandoned operation throws': [
-    [SQL, "return fail(made, 'decided');", "throw new Error('abandon');"],
-  ],
-  'eras: a database that comes back begins a new history': [
-    [SQL, '(old ?? revived)?.lineage', 'old?.lineage'],
-  ],
-  'eras: a node trusts its own clock': [[CLOCK, 'ownMs + this.#agreement.correctionMs', 'ownMs']],
-  'eras: the time never steps back': [
-    ['base/pure/readings.ts', ' && previousMs - shownMs <= ABSORBED_MS', ''],
-  ],
-  'eras: a stamp is taken at its word': [
-    ['database/history/moment.ts', 'clocks !== undefined && clockMs < Infinity', 'false'],
-  ],
-  'eras: a jump of the clock expires history': [
-    [CLOCK, 'Math.min(nowMs - ageMs, timeAgo(this.readings.stretches, ageMs))', 'nowMs - ageMs'],
-  ],
-  'eras: the archive knows no jumps': [
-    ['cluster/archive/choose.ts', 'Object.values(manifest.clocks ?? {})', '[]'],
-  ],
-  'eras: a takeover ends the earlier cluster late': [
-    [
-      'cluster/archive/writer.ts',
-      'start: this.#start',
-      'start: this.#start && { sinceMs: timeMs + 20_000, lastRow: Infinity }',
+  },
+  'eras: an abandoned operation throws': {
+    story: 'script/abandoned-load',
+    edits: [[SQL, "return fail(made, 'decided');", "throw new Error('abandon');"]],
+  },
+  'eras: a database that comes back begins a new history': {
+    story: 'script/retry-after-a-restore',
+    edits: [[SQL, '(old ?? revived)?.lineage', 'old?.lineage']],
+  },
+  'eras: a node trusts its own clock': {
+    story: 'eras/wrong-clock',
+    edits: [[CLOCK, 'ownMs + this.#agreement.correctionMs', 'ownMs']],
+  },
+  'eras: the time never steps back': {
+    story: 'eras/jump-ahead',
+    edits: [['base/pure/readings.ts', ' && previousMs - shownMs <= ABSORBED_MS', '']],
+  },
+  'eras: a stamp is taken at its word': {
+    story: 'eras/jump-ahead',
+    edits: [['database/history/moment.ts', 'clocks !== undefined && clockMs < Infinity', 'false']],
+  },
+  'eras: a jump of the clock expires history': {
+    story: 'eras/jump-ahead',
+    edits: [
+      [CLOCK, 'Math.min(nowMs - ageMs, timeAgo(this.readings.stretches, ageMs))', 'nowMs - ageMs'],
     ],
-  ],
-  'eras: the lag begins when the writer gets to a database': [
-    ['cluster/archive/backlogs.ts', 'followed.behindSince ??= changedAt;', ''],
-    ['cluster/archive/backlogs.ts', '?? this.#turnedAt', '?? now'],
-  ],
-  'eras: a stamp tells which cluster made a name': [
-    ['cluster/archive/catalog-changes.ts', 'start.lastRow === Infinity ?', 'true ?'],
-  ],
-  'eras: clients may use a cluster before its plan': [
-    ['node/assemble.ts', 'releases = archive?.mayRestore', 'releases = false'],
-  ],
-  'eras: a planned name is free': [
-    [SQL, `phases = "'planned', 'decided'"`, `phases = "'decided'"`],
-    ['cluster/control/operations.ts', 'this.#parts.agent.catalog.planned.has(name)', 'false'],
-  ],
-  'eras: a restored log begins at 1': [
-    [
-      'cluster/history/publish.ts',
-      'lastIndex === 0 ? start.index :',
-      "kind === 'restore' ? 1 : lastIndex === 0 ? start.index :",
+  },
+  'eras: the archive knows no jumps': {
+    story: 'eras/jump-back',
+    edits: [['cluster/archive/choose.ts', 'Object.values(manifest.clocks ?? {})', '[]']],
+  },
+  'eras: a takeover ends the earlier cluster late': {
+    story: 'eras/archive',
+    edits: [
+      [
+        'cluster/archive/writer.ts',
+        'start: this.#start',
+        'start: this.#start && { sinceMs: timeMs + 20_000, lastRow: Infinity }',
+      ],
     ],
-  ],
-  'eras: a recovered log reuses its indexes': [
-    ['cluster/databases/recovery.ts', 'farAbove(used, random)', 'used + 1'],
-  ],
-  'eras: a lost position is accepted': [
-    ['database/requests/database-gate.ts', 'from < after && after < to', 'false'],
-  ],
-  'eras: a restore forgets the replies of its entries': [
-    ['database/history/replay.ts', 'this.#replies.add(index, entry.replies);', ''],
-  ],
-  'eras: a load forgets the replies': [
-    ['cluster/history/publish.ts', 'database.pragmas, replies }', 'database.pragmas }'],
-  ],
-  'eras: a replaced group forgets its lost indexes': [
-    ['cluster/databases/recovery.ts', 'SET jumps = d.jumps', "SET jumps = '[]'"],
-  ],
-  'eras: an erased group hides an earlier drop': [[TIMELINE, ' && holder.isReplaced !== true', '']],
-  'eras: a short window needs no earlier checkpoint': [
-    ['database/history/store.ts', 'windowMs + CHECKPOINT_MS', '2 * windowMs'],
-  ],
-  'eras: an erased database holds up the cluster': [
-    ['cluster/archive/choose.ts', "lineage.at(-1)?.ending === 'lost'", 'false'],
-  ],
-  'eras: an upgrade dates all names from the takeover': [
-    [
-      'cluster/archive/catalog-changes.ts',
-      'known.order === undefined ? null : start',
-      'false ? null : start',
+  },
+  'eras: the lag begins when the writer gets to a database': {
+    story: 'script/slow-log',
+    edits: [
+      ['cluster/archive/backlogs.ts', 'followed.behindSince ??= changedAt;', ''],
+      ['cluster/archive/backlogs.ts', '?? this.#turnedAt', '?? now'],
     ],
-  ],
-  'eras: an inherited database always has a copy': [
-    [
-      'cluster/archive/choose.ts',
-      'if (lastStored(timeline, holder)',
-      'if (!first.isInherited && lastStored(timeline, holder)',
+  },
+  'eras: a stamp tells which cluster made a name': {
+    story: 'eras/jump-back',
+    edits: [['cluster/archive/catalog-changes.ts', 'start.lastRow === Infinity ?', 'true ?']],
+  },
+  'eras: clients may use a cluster before its plan': {
+    story: 'eras/restore',
+    edits: [['node/assemble.ts', 'releases = archive?.mayRestore', 'releases = false']],
+  },
+  'eras: a planned name is free': {
+    story: 'eras/restore',
+    edits: [
+      [SQL, `phases = "'planned', 'decided'"`, `phases = "'decided'"`],
+      ['cluster/control/operations.ts', 'this.#parts.agent.catalog.planned.has(name)', 'false'],
     ],
-  ],
-  'eras: a base has no replies': [
-    ['cluster/archive/objects.ts', 'base.hasReplies !== true', 'true'],
-  ],
+  },
+  'eras: a restored log begins at 1': {
+    story: 'eras/archive',
+    edits: [
+      [
+        'cluster/history/publish.ts',
+        'lastIndex === 0 ? start.index :',
+        "kind === 'restore' ? 1 : lastIndex === 0 ? start.index :",
+      ],
+    ],
+  },
+  'eras: a recovered log reuses its indexes': {
+    story: 'eras/recover',
+    edits: [['cluster/databases/recovery.ts', 'farAbove(used, random)', 'used + 1']],
+  },
+  'eras: a lost position is accepted': {
+    story: 'eras/recover',
+    edits: [['database/requests/database-gate.ts', 'from < after && after < to', 'false']],
+  },
+  'eras: a restore forgets the replies of its entries': {
+    story: 'script/retry-after-a-restore',
+    edits: [['database/history/replay.ts', 'this.#replies.add(index, entry.replies);', '']],
+  },
+  'eras: a load forgets the replies': {
+    story: 'eras/short',
+    edits: [['cluster/history/publish.ts', 'database.pragmas, replies }', 'database.pragmas }']],
+  },
+  'eras: a replaced group forgets its lost indexes': {
+    story: 'eras/recover',
+    edits: [['cluster/databases/recovery.ts', 'SET jumps = d.jumps', "SET jumps = '[]'"]],
+  },
+  'eras: an erased group hides an earlier drop': {
+    story: 'eras/short',
+    edits: [[TIMELINE, ' && holder.isReplaced !== true', '']],
+  },
+  'eras: a short window needs no earlier checkpoint': {
+    story: 'eras/short',
+    edits: [['database/history/store.ts', 'windowMs + CHECKPOINT_MS', '2 * windowMs']],
+  },
+  'eras: an erased database holds up the cluster': {
+    story: 'eras/archive',
+    edits: [['cluster/archive/choose.ts', "lineage.at(-1)?.ending === 'lost'", 'false']],
+  },
+  'eras: an upgrade dates all names from the takeover': {
+    story: 'eras/archive',
+    edits: [
+      [
+        'cluster/archive/catalog-changes.ts',
+        'known.order === undefined ? null : start',
+        'false ? null : start',
+      ],
+    ],
+  },
+  'eras: an inherited database always has a copy': {
+    story: 'eras/archive',
+    edits: [
+      [
+        'cluster/archive/choose.ts',
+        'if (lastStored(timeline, holder)',
+        'if (!first.isInherited && lastStored(timeline, holder)',
+      ],
+    ],
+  },
+  'eras: a base has no replies': {
+    story: 'eras/archive',
+    edits: [['cluster/archive/objects.ts', 'base.hasReplies !== true', 'true']],
+  },
 };

@@ -6,7 +6,7 @@ import type { Invariant } from '../world.ts';
 import { judge } from './judge.ts';
 import { changed, type Content, type Identity, type Mark, type Promised } from './model.ts';
 import type { Owner } from './owner.ts';
-import { hasTenants, sourceOf, TENANT_NAMES } from './tenants.ts';
+import { sourceOf, TENANT_NAMES } from './tenants.ts';
 
 /** A request takes some time, so the edge of a window is not sharp. */
 const EDGE_MS = 1000;
@@ -282,7 +282,7 @@ export class Steps {
     const beganMs = setting.cluster.world.now;
     const mark = given ?? draw.pick(model.marks.slice(-20));
     const { world } = setting.cluster;
-    const isRented = hasTenants(world.plan) && TENANT_NAMES.includes(name);
+    const isRented = world.plan.hasTenants && TENANT_NAMES.includes(name);
     const source = isRented ? sourceOf(model, name, mark) : 'own';
     const promised = this.#promisedAt(name, mark);
     if (promised === null || !setting.hasRightTime(beganMs)) return;

@@ -31,7 +31,7 @@ import type { Mark } from './model.ts';
 import { Owner, type OwnerOptions } from './owner.ts';
 import { type Era, Setting } from './setting.ts';
 import { Steps } from './steps.ts';
-import { hasTenants, TENANT_NAMES } from './tenants.ts';
+import { TENANT_NAMES } from './tenants.ts';
 
 const DAY_MS = 86_400_000;
 
@@ -101,7 +101,7 @@ class Story {
     main.model.contents = new Map([['main', main.newContent([])]]);
     await this.#calmDown();
     await this.#checkFollowers(1);
-    for (const { owner, steps } of hasTenants(world.plan) ? this.#clients : [])
+    for (const { owner, steps } of world.plan.hasTenants ? this.#clients : [])
       if (owner.names === TENANT_NAMES) await steps.changeTenant('prod');
     const [mark] = await Promise.all([reuseAndErase(main), writeSteadily(this.#setting)]);
     if (!world.plan.hasArchive) return;

@@ -1,15 +1,9 @@
 /** The promise that a restore never gives a tenant the rows of another database. */
 
-import type { Plan } from '../plan.ts';
 import type { Mark, Model } from './model.ts';
 
 /** The names on which a user has rights, in the plans with tenants. */
 export const TENANT_NAMES: readonly string[] = ['prod', 'staging', 'old'];
-
-/** Whether a plan has tenants: every second one with eras, above the seeds that tests pin. */
-export function hasTenants({ seed, disasters }: Plan): boolean {
-  return disasters.length > 0 && seed > 60_000 && seed % 2 === 0;
-}
 
 /** Says whose rows a restore of `name` to a mark would give to its newest database. */
 export function sourceOf(model: Model, name: string, mark: Mark): 'own' | 'other' | 'unknown' {

@@ -1,4 +1,4 @@
-/** The steps and the checks of `mishaps.ts`. */
+/** The steps and the checks of `last-copy.ts`. */
 
 import { finished } from '../../../src/base/disk/task.ts';
 import { must } from '../../../src/base/pure/assert.ts';
@@ -11,6 +11,7 @@ import { Calls } from '../../../src/replication/peer/calls.ts';
 import { TOPIC } from '../../../src/replication/replica/topics.ts';
 import type { Draw } from '../../common/random.ts';
 import type { Cluster } from '../cluster.ts';
+import { intercept } from '../intercept.ts';
 import type { Machine, Running } from '../machine.ts';
 import { appendAndRead, idsIn } from '../rows.ts';
 import type { State } from '../space/tenant.ts';
@@ -34,24 +35,25 @@ export class SolePast implements Disposable {
   readonly #states: States;
   readonly #draw: Draw;
   readonly #written: State[] = [];
-  readonly #call = Reflect.get(Calls.prototype, 'call');
+  readonly #interception: Disposable;
 
   constructor(cluster: Cluster, states: States) {
     this.cluster = cluster;
     this.first = must(cluster.machines[0], () => 'No machine');
     this.#states = states;
-    this.#draw = cluster.world.drawFor('mishap');
-    const call = this.#call;
+    this.#draw = cluster.world.drawFor('last copy');
     const drops = (body: Uint8Array, to: NodeId): boolean =>
       this.drops((JSON.parse(decodeText(body)) as PastQuestion).kind, to);
-    Calls.prototype.call = function (this: Calls, to, question, done): () => void {
-      const isDropped = question.topic === TOPIC.past && drops(question.body, to);
-      return call.call(this, isDropped ? 'nobody' : to, question, done);
-    };
+    this.#interception = intercept(Calls.prototype, 'call', (call) => {
+      return function (this: Calls, to, question, done): () => void {
+        const isDropped = question.topic === TOPIC.past && drops(question.body, to);
+        return call.call(this, isDropped ? 'nobody' : to, question, done);
+      };
+    });
   }
 
   [Symbol.dispose](): void {
-    Object.assign(Calls.prototype, { call: this.#call });
+    this.#interception[Symbol.dispose]();
   }
 
   /** Adds a voter. */

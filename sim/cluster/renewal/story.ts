@@ -5,10 +5,13 @@ import { QuorliteError } from '../../../src/base/pure/errors.ts';
 import { Calls } from '../../../src/replication/peer/calls.ts';
 import { TOPIC } from '../../../src/replication/replica/topics.ts';
 import type { Cluster } from '../cluster.ts';
+import { drawFaults, drawQuiet, MILD_FAULTS, TIGHT_HISTORY_BYTES } from '../draw-plan.ts';
 import { Faults } from '../faults.ts';
+import { intercept } from '../intercept.ts';
 import type { Machine, Running } from '../machine.ts';
 import { idsIn } from '../rows.ts';
 import type { States } from '../states.ts';
+import type { Story } from '../story.ts';
 import { MOVABLE, PromisedPast } from './promises.ts';
 
 /** A node that runs this long without a fault has fetched what it lacked. */
@@ -23,34 +26,57 @@ const TRANSFER_MS = 250;
 /** The same for a dropped database during removals, so that it outlasts their moves. */
 const SLOW_TRANSFER_MS = 4000;
 
-/** Runs the story. */
-export async function tellRenewal(cluster: Cluster, states: States): Promise<void> {
-  const call = Reflect.get(Calls.prototype, 'call');
-  Calls.prototype.call = function (this: Calls, to, question, done): () => void {
-    const isTransfer =
-      question.topic === TOPIC.past && decodeText(question.body).includes('"read"');
-    if (!isTransfer) return call.call(this, to, question, done);
-    const nodes = cluster.machines.map(({ running }) => running && states.partsOf(running));
-    const caller = nodes.find((parts) => parts?.node.opened.calls === this);
-    const clock = caller?.clock;
-    const { group } = JSON.parse(decodeText(question.body)) as { group: number };
-    const isDropped = caller?.agent.catalog.retired.get(group)?.name === 'dropped-team';
-    const isSlow =
-      isDropped && cluster.world.plan.renewal === 'removals' && cluster.world.isWorking;
-    const delayMs = isSlow ? SLOW_TRANSFER_MS : TRANSFER_MS;
-    cluster.world.count('pieces of the past fetched');
-    return call.call(this, to, question, (result) =>
-      clock === undefined ? done(result) : void clock.after(delayMs, () => done(result)),
-    );
+/** How the old nodes go. */
+type Departure = 'moves' | 'removals' | 'losses';
+
+/** One story for each way in which nodes go. */
+export const RENEWAL_STORIES: readonly Story[] = [
+  renewal('moves'),
+  renewal('removals'),
+  renewal('losses'),
+];
+
+function renewal(departure: Departure): Story {
+  return {
+    name: `renewal/${departure}`,
+    weight: 4,
+    plan: (seed, draw) => ({
+      ...drawQuiet(seed, draw),
+      historyBytesMax: TIGHT_HISTORY_BYTES,
+      trailingBytes: 0,
+      faults: drawFaults(draw, MILD_FAULTS, {
+        count: draw.below(5),
+        untilMs: 20_000,
+        longestMs: 3000,
+      }),
+    }),
+    script: (cluster, states) => tell(cluster, states, departure),
   };
-  try {
-    await tell(cluster);
-  } finally {
-    Object.assign(Calls.prototype, { call });
-  }
 }
 
-async function tell(cluster: Cluster): Promise<void> {
+function delayTransfers(cluster: Cluster, states: States, departure: Departure): Disposable {
+  return intercept(Calls.prototype, 'call', (call) => {
+    return function (this: Calls, to, question, done): () => void {
+      const isTransfer =
+        question.topic === TOPIC.past && decodeText(question.body).includes('"read"');
+      if (!isTransfer) return call.call(this, to, question, done);
+      const nodes = cluster.machines.map(({ running }) => running && states.partsOf(running));
+      const caller = nodes.find((parts) => parts?.node.opened.calls === this);
+      const clock = caller?.clock;
+      const { group } = JSON.parse(decodeText(question.body)) as { group: number };
+      const isDropped = caller?.agent.catalog.retired.get(group)?.name === 'dropped-team';
+      const isSlow = isDropped && departure === 'removals' && cluster.world.isWorking;
+      const delayMs = isSlow ? SLOW_TRANSFER_MS : TRANSFER_MS;
+      cluster.world.count('pieces of the past fetched');
+      return call.call(this, to, question, (result) =>
+        clock === undefined ? done(result) : void clock.after(delayMs, () => done(result)),
+      );
+    };
+  });
+}
+
+async function tell(cluster: Cluster, states: States, departure: Departure): Promise<void> {
+  using _slow = delayTransfers(cluster, states, departure);
   const { world } = cluster;
   const past = new PromisedPast(cluster);
   const old = [...cluster.machines];
@@ -67,8 +93,8 @@ async function tell(cluster: Cluster): Promise<void> {
     await past.write();
   }
   const writing = keepWriting(cluster, past);
-  if (world.plan.renewal === 'losses') await loseInTurn(cluster, old);
-  else await replaceTogether(cluster, old);
+  if (departure === 'losses') await loseInTurn(cluster, old);
+  else await replaceTogether(cluster, old, departure);
   world.isWorking = false;
   await Promise.all([faults.repairAll(), writing]);
   await world.sleep(Math.max(0, world.faults.endedMs + CALM_MS - world.now));
@@ -85,11 +111,15 @@ async function keepWriting({ world }: Cluster, past: PromisedPast): Promise<void
 }
 
 /** Nothing but the cluster itself keeps the old nodes until the past has arrived. */
-async function replaceTogether(cluster: Cluster, old: readonly Machine[]): Promise<void> {
+async function replaceTogether(
+  cluster: Cluster,
+  old: readonly Machine[],
+  departure: Departure,
+): Promise<void> {
   const added = old.map(() => cluster.add('voter'));
   for (const machine of added) await awaitMember(cluster, machine);
   const to = added.map(({ id }) => id);
-  if (cluster.world.plan.renewal === 'moves') {
+  if (departure === 'moves') {
     for (const name of MOVABLE)
       await operate(cluster, `move ${name}`, ({ node }) => node.databases.placement.move(name, to));
     await awaitMoves(cluster);

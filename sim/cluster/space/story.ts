@@ -5,13 +5,22 @@
 
 import { FREE_BYTES } from '../../../src/base/disk/free-space.ts';
 import { sleep } from '../../../src/base/system/waiting.ts';
-import type { Cluster } from '../cluster.ts';
+import {
+  drawFaults,
+  drawPaced,
+  faultAt,
+  MILD_FAULTS,
+  TIGHT_HISTORY_BYTES,
+  voters,
+} from '../draw-plan.ts';
 import { awaitMembers } from '../eras/disasters.ts';
 import { Setting } from '../eras/setting.ts';
 import { Faults } from '../faults.ts';
+import { intercept } from '../intercept.ts';
 import { DATA, type Running } from '../machine.ts';
+import { PHASES } from '../plan.ts';
 import { appendAndRead, fileWith, upload } from '../rows.ts';
-import type { States } from '../states.ts';
+import { type Story, variant } from '../story.ts';
 import { Keeper } from './keeper.ts';
 import { type State, Tenant } from './tenant.ts';
 
@@ -26,22 +35,43 @@ const QUIET_BYTES = 20_000;
 
 const CALM_MS = 5000;
 
-/** Runs the story. */
-export async function tellSpace(cluster: Cluster, states: States): Promise<void> {
-  const { history } = FREE_BYTES;
-  Object.assign(FREE_BYTES, { history: FREE_BYTES.temporary + MARGIN_BYTES });
-  try {
-    await tell(new Setting(cluster, states));
-  } finally {
-    Object.assign(FREE_BYTES, { history });
-  }
+const LIMIT = space('limit');
+const DISK = space('disk');
+const ALONE = { roles: voters(1), faults: [], aim: null };
+
+/** The stories in which the limit of the history, or the disk, is too small. */
+export const SPACE_STORIES: readonly Story[] = [
+  LIMIT,
+  DISK,
+  variant(LIMIT, 'space/calm-limit', ALONE),
+  variant(DISK, 'space/calm-disk', ALONE),
+  variant(LIMIT, 'space/restart', ALONE, (draw) => ({
+    faults: [5000, 12_000].map((atMs) => faultAt(draw, 'blackout', { atMs, forMs: 100 })),
+  })),
+];
+
+function space(tight: 'limit' | 'disk'): Story {
+  return {
+    name: `space/${tight}`,
+    weight: 50,
+    plan: (seed, draw) => ({
+      ...drawPaced(seed, draw),
+      ...(tight === 'limit' && { historyBytesMax: TIGHT_HISTORY_BYTES }),
+      roles: voters(draw.pick([1, 3])),
+      faults: drawFaults(draw, MILD_FAULTS, { count: draw.below(4), untilMs: 20_000 }),
+      aim: draw.percent(30) ? draw.pick(PHASES) : null,
+    }),
+    script: (cluster, states) => tell(new Setting(cluster, states), tight),
+  };
 }
 
-async function tell(setting: Setting): Promise<void> {
+async function tell(setting: Setting, tight: 'limit' | 'disk'): Promise<void> {
+  const free: { history: number } = FREE_BYTES;
+  using _margin = intercept(free, 'history', () => FREE_BYTES.temporary + MARGIN_BYTES);
   const { cluster } = setting;
   const { world } = cluster;
   const counts = (path: string): boolean => !path.startsWith(`${DATA}/journal/`);
-  if (world.plan.tight === 'disk')
+  if (tight === 'disk')
     for (const { disk } of cluster.machines)
       disk.capacity = { bytes: FREE_BYTES.temporary + ROOM_BYTES, counts };
   await awaitMembers(setting);
@@ -53,7 +83,7 @@ async function tell(setting: Setting): Promise<void> {
   const working = Promise.all([
     keeper.run(),
     loadOften(new Tenant(setting, 'loader')),
-    world.plan.tight === 'disk' ? uploadEndlessly(new Tenant(setting, 'uploader')) : null,
+    tight === 'disk' ? uploadEndlessly(new Tenant(setting, 'uploader')) : null,
   ]);
   await world.sleep(world.plan.workMs);
   world.isWorking = false;

@@ -12,7 +12,6 @@ import { insertOf, type SqliteHabits, TABLE } from '../../volume/sqlite-program.
 import { DAMAGED, ROWS, rowsIn } from '../../volume/view.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Machine, Running } from '../machine.ts';
-import { starvesVolume } from '../plan.ts';
 import type { Workload } from '../workload.ts';
 import { VolumeCopy } from './copy.ts';
 import { firstFolder, VOLUME } from './folders.ts';
@@ -65,7 +64,7 @@ export class VolumeApplication implements Workload {
     void this.#superviseAll();
     this.#visitors?.start();
     const operating = this.#operator?.run();
-    const starving = starvesVolume(world.plan) ? this.#starve() : null;
+    const starving = world.plan.starvesVolume ? this.#starve() : null;
     while (world.isWorking) {
       await world.sleep(this.#draw.below(3000));
       if (this.#copies.length > 0) await this.#interfere();

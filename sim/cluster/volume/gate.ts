@@ -3,11 +3,21 @@
 import { encodeText } from '../../../src/base/pure/bytes.ts';
 import { sleep } from '../../../src/base/system/waiting.ts';
 import type { Endpoint, EndpointEvents } from '../../../src/cluster/proxy/endpoint.ts';
+import type { VolumeStore } from '../../../src/cluster/volume/store.ts';
+import type { AssembledNode } from '../../../src/node/assemble.ts';
 import type { StoreRequest } from '../../../src/volume/core/protocol.ts';
 import { ReturnedMessages } from '../../../src/volume/fuse/returned-messages.ts';
 import type { StorePort } from '../../volume/kernel.ts';
 import type { GatedAnswer } from '../../volume/model.ts';
-import type { VolumeCopyParts } from './copy.ts';
+import type { ProgramParts } from '../../volume/programs.ts';
+import type { World } from '../world.ts';
+
+/** What a mount runs on. */
+export interface MountParts extends Pick<ProgramParts, 'term' | 'model' | 'draw'> {
+  readonly world: World;
+  readonly node: AssembledNode;
+  readonly store: VolumeStore;
+}
 
 /** What the application has sent on one connection, in order. */
 export type SentAnswers = { readonly text: string | null; readonly answer: GatedAnswer }[];
@@ -18,7 +28,7 @@ const SOCKET_MESSAGES_MAX = 12;
 /** The mount and the server of one copy. */
 export class GatedMount implements StorePort {
   readonly isGated: boolean;
-  readonly #parts: VolumeCopyParts;
+  readonly #parts: MountParts;
   readonly #connections = new Set<ServerEnd>();
   /** The requests that the store has not handled yet. */
   readonly #socket: Promise<unknown>[] = [];
@@ -27,7 +37,7 @@ export class GatedMount implements StorePort {
   /** Null until the application listens. */
   #state: GatedAnswer | null = null;
 
-  constructor(parts: VolumeCopyParts) {
+  constructor(parts: MountParts) {
     this.#parts = parts;
     this.isGated = parts.world.plan.proxy === 'gate';
     // The kernel closes the sockets of a killed process in the ordinary way.

@@ -9,6 +9,7 @@ import { LATEST, timeText } from '../../../src/database/history/moment.ts';
 import { PageFile } from '../../../src/database/history/page-file.ts';
 import type { Draw } from '../../common/random.ts';
 import type { Cluster } from '../cluster.ts';
+import { intercept } from '../intercept.ts';
 import type { Running } from '../machine.ts';
 import { exportedFolder } from './exported.ts';
 import { VOLUME } from './folders.ts';
@@ -91,7 +92,6 @@ export class VolumeOperator {
 
   /** Fails the transactions that end operations for a while, so that a switch stays half done. */
   #delayEnds(): Disposable {
-    const change = Reflect.get(CatalogTable.prototype, 'change');
     const ending = finish('', [])[0]?.[0];
     const { world } = this.#cluster;
     const draw = this.#draw;
@@ -104,13 +104,14 @@ export class VolumeOperator {
       dueAt.set(token, atMs);
       return world.now >= atMs;
     };
-    CatalogTable.prototype.change = async function (this: CatalogTable, changes, timeoutMs) {
-      const [sql, token] = changes[0] ?? [];
-      if (sql === ending && !(await isDue(this, String(token))))
-        throw new QuorliteError('timeout', 'the catalog has not answered');
-      return await change.call(this, changes, timeoutMs);
-    };
-    return { [Symbol.dispose]: () => void (CatalogTable.prototype.change = change) };
+    return intercept(CatalogTable.prototype, 'change', (change) => {
+      return async function (this: CatalogTable, changes, timeoutMs) {
+        const [sql, token] = changes[0] ?? [];
+        if (sql === ending && !(await isDue(this, String(token))))
+          throw new QuorliteError('timeout', 'the catalog has not answered');
+        return await change.call(this, changes, timeoutMs);
+      };
+    });
   }
 
   /** Lets another clock stamp the folder's transactions than the commits beside them. */

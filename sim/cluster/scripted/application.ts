@@ -5,8 +5,9 @@ import { sleep } from '../../../src/base/system/waiting.ts';
 import { Headers } from '../../../src/database/requests/headers.ts';
 import { TOPIC } from '../../../src/replication/replica/topics.ts';
 import { APPLICATION_DATABASES } from '../application-copy.ts';
+import { intercept } from '../intercept.ts';
 import type { Machine } from '../machine.ts';
-import { intercept, type DrillSteps } from './steps.ts';
+import type { ScriptSteps } from './steps.ts';
 
 /** A standby takes over within this time. A copy without a majority goes on for longer. */
 const TAKE_OVER_MS = 8000;
@@ -15,13 +16,13 @@ const TAKE_OVER_MS = 8000;
 const UNANSWERED_MS = 6000;
 
 /** The only machine with the application's file is down at the first start. */
-export async function startWithoutOwner(steps: DrillSteps): Promise<void> {
+export async function startWithoutOwner(steps: ScriptSteps): Promise<void> {
   await steps.inject('kill', steps.first, TAKE_OVER_MS);
   await steps.pause(2000);
 }
 
 /** A standby must take over while the active node is away, and be the only one afterwards. */
-export async function loseHost(steps: DrillSteps): Promise<void> {
+export async function loseHost(steps: ScriptSteps): Promise<void> {
   const { world } = steps;
   for (const kind of steps.draw.shuffle(['isolate', 'power'] as const)) {
     const lost = await awaitHost(steps);
@@ -37,7 +38,7 @@ export async function loseHost(steps: DrillSteps): Promise<void> {
 }
 
 /** The application moves to a node that lacks its last commits. */
-export async function moveToLaggard(steps: DrillSteps): Promise<void> {
+export async function moveToLaggard(steps: ScriptSteps): Promise<void> {
   const next = steps.otherThan(await awaitHost(steps));
   const repaired = steps.inject('starve', next, 7000);
   await steps.pause(2000);
@@ -45,7 +46,7 @@ export async function moveToLaggard(steps: DrillSteps): Promise<void> {
 }
 
 /** A copy does not hear that it is deposed, and one of its databases hears it late. */
-export async function fenceLate(steps: DrillSteps): Promise<void> {
+export async function fenceLate(steps: ScriptSteps): Promise<void> {
   const deposed = await awaitHost(steps);
   using _late = delayHeaders(steps, steps.draw.pick(APPLICATION_DATABASES));
   using _silent = steps.dropCalls(TOPIC.activeCopy, deposed);
@@ -53,7 +54,7 @@ export async function fenceLate(steps: DrillSteps): Promise<void> {
 }
 
 /** The followers get a commit, but its node does not hear their answers. */
-export async function loseAnswers(steps: DrillSteps): Promise<void> {
+export async function loseAnswers(steps: ScriptSteps): Promise<void> {
   const { world } = steps;
   for (let left = 3; left > 0; left--) {
     const host = await awaitHost(steps);
@@ -63,14 +64,14 @@ export async function loseAnswers(steps: DrillSteps): Promise<void> {
 }
 
 /** The application runs on a node that cannot lead its databases. */
-export async function moveToReplica(steps: DrillSteps): Promise<void> {
+export async function moveToReplica(steps: ScriptSteps): Promise<void> {
   await awaitHost(steps);
   await moveTo(steps, steps.otherThan(steps.first));
   await steps.pause(1000);
 }
 
 /** Each start fails after its term has begun, as with a broken mount. Attempts must get rare. */
-export async function failEachStart(steps: DrillSteps): Promise<void> {
+export async function failEachStart(steps: ScriptSteps): Promise<void> {
   const { first, world } = steps;
   const stopping = new AbortController();
   let attempts = 0;
@@ -88,24 +89,24 @@ export async function failEachStart(steps: DrillSteps): Promise<void> {
   await supervised;
 }
 
-function hostsOf({ cluster }: DrillSteps): Machine[] {
+function hostsOf({ cluster }: ScriptSteps): Machine[] {
   return cluster.members.filter(({ running }) => running?.node.application.isActive === true);
 }
 
 /** Lets the application work for a while, and returns the machine of its copy. */
-async function awaitHost(steps: DrillSteps): Promise<Machine> {
+async function awaitHost(steps: ScriptSteps): Promise<Machine> {
   await steps.pause(3000);
   await steps.world.eventually(TAKE_OVER_MS, () => (hostsOf(steps).length > 0 ? null : 'none'));
   return must(hostsOf(steps)[0], () => 'No copy of the application is active');
 }
 
-function moveTo(steps: DrillSteps, { id }: Machine): Promise<void> {
+function moveTo(steps: ScriptSteps, { id }: Machine): Promise<void> {
   return steps.insist(steps.first, `app move ${id}`, ({ node }) =>
     node.application.control.order({ kind: 'move', node: id, allowsOlder: false }, 10_000),
   );
 }
 
-function delayHeaders(steps: DrillSteps, name: string): Disposable {
+function delayHeaders(steps: ScriptSteps, name: string): Disposable {
   const nodes = steps.cluster.members.map((machine) => steps.partsOf(machine));
   return intercept(Headers.prototype, 'set', (set) => {
     return async function (this: Headers, ...asked): ReturnType<Headers['set']> {

@@ -9,37 +9,40 @@ import { OVERDUE_MS } from '../../../src/cluster/background/reports.ts';
 import { DatabaseNode } from '../../../src/cluster/local/database-node.ts';
 import { PastReceiver } from '../../../src/cluster/past/receiver.ts';
 import { NodeHost } from '../../../src/replication/host/node-host.ts';
-import type { Cluster } from '../cluster.ts';
+import { drawQuiet, TIGHT_HISTORY_BYTES, voters } from '../draw-plan.ts';
+import { intercept } from '../intercept.ts';
 import { DATA, type Machine } from '../machine.ts';
 import { fileWith, upload } from '../rows.ts';
-import type { States } from '../states.ts';
-import type { Mishap } from './mishap-names.ts';
+import { type Story, variant } from '../story.ts';
 import { SHOP, SolePast } from './sole-past.ts';
 import { awaitMember, remove } from './story.ts';
 
-const STORIES: Readonly<Record<Mishap, (past: SolePast) => Promise<void>>> = {
-  restart: restartWhileLeaving,
-  silence: silenceWhileLeaving,
-  'absent keeper': loseOnlyKeeperWithRoom,
-  'no room': leaveWithoutRoom,
-  damage: damageOneSource,
-  'disk error': giveUpBeforeCheckpoint,
-  'silent spare': silenceSpareKeeper,
-  'short absence': interruptSource,
-  return: returnToFormerNodes,
-  leftovers: upgradeFormerNodes,
-  drop: loseLeaderOfDrop,
-  gap: askNodeWithGap,
-  blackout: losePowerAfterDrop,
-  loads: loadAnotherOften,
-};
+/** Each begins on a cluster of one node. */
+export const LAST_COPY_STORIES: readonly Story[] = [
+  lastCopy('past/restart', restartWhileLeaving),
+  lastCopy('past/silence', silenceWhileLeaving),
+  lastCopy('past/absent-keeper', loseOnlyKeeperWithRoom),
+  lastCopy('past/no-room', leaveWithoutRoom),
+  lastCopy('past/damage', damageOneSource),
+  lastCopy('past/disk-error', giveUpBeforeCheckpoint),
+  lastCopy('past/silent-spare', silenceSpareKeeper),
+  lastCopy('past/short-absence', interruptSource),
+  lastCopy('past/return', returnToFormerNodes),
+  lastCopy('past/leftovers', upgradeFormerNodes),
+  lastCopy('past/drop', loseLeaderOfDrop),
+  lastCopy('past/gap', askNodeWithGap),
+  lastCopy('past/blackout', losePowerAfterDrop),
+  lastCopy('past/loads', loadAnotherOften),
+];
 
-/** Runs the story of a mishap, on a cluster of one node. */
-export async function tellMishap(cluster: Cluster, states: States, mishap: Mishap): Promise<void> {
-  using past = new SolePast(cluster, states);
-  await awaitMember(cluster, past.first);
-  await STORIES[mishap](past);
-  cluster.world.count(`pasts judged after: ${mishap}`);
+function lastCopy(name: string, tell: (past: SolePast) => Promise<void>): Story {
+  const script: Story['script'] = async (cluster, states) => {
+    using past = new SolePast(cluster, states);
+    await awaitMember(cluster, past.first);
+    await tell(past);
+  };
+  const changes = { roles: voters(1), historyBytesMax: TIGHT_HISTORY_BYTES, trailingBytes: 0 };
+  return variant({ plan: drawQuiet, script }, name, changes);
 }
 
 async function restartWhileLeaving(past: SolePast): Promise<void> {
@@ -144,18 +147,19 @@ async function loseLeaderOfDrop(past: SolePast): Promise<void> {
   const leads = (machine: Machine): boolean =>
     past.partsOf(machine).node.host.groups.replica(past.group)?.isLeader === true;
   const leader = must(machines.find(leads), () => 'No leader');
-  const onPacket = Reflect.get(NodeHost.prototype, 'onPacket');
-  NodeHost.prototype.onPacket = function (this: NodeHost, from, packet): void {
-    const message = packet.kind === 'raft' && packet.group === past.group ? packet.message : null;
-    const isEmpty = message?.kind === 'append' && message.entries.length === 0;
-    if (!isEmpty && message?.kind !== 'heartbeat') onPacket.call(this, from, packet);
-  };
+  const deaf = intercept(NodeHost.prototype, 'onPacket', (onPacket) => {
+    return function (this: NodeHost, from, packet): void {
+      const message = packet.kind === 'raft' && packet.group === past.group ? packet.message : null;
+      const isEmpty = message?.kind === 'append' && message.entries.length === 0;
+      if (!isEmpty && message?.kind !== 'heartbeat') onPacket.call(this, from, packet);
+    };
+  });
   past.drops = (_, to) => to === leader.id;
   try {
     await past.demand(leader, 'drop', ({ db }) => db.databases.drop(SHOP));
     await past.pause(200);
   } finally {
-    Object.assign(NodeHost.prototype, { onPacket });
+    deaf[Symbol.dispose]();
   }
   leader.crash('kill');
   await remove(past.cluster, leader);
@@ -250,12 +254,14 @@ async function afterMoveOfOldRelease(
   more: (former: readonly Machine[], present: readonly Machine[]) => Promise<void>,
 ): Promise<void> {
   const { cluster, first } = past;
-  const fetch = Reflect.get(PastReceiver.prototype, 'fetch');
-  const discardPast = Reflect.get(DatabaseNode.prototype, 'discardPast');
-  PastReceiver.prototype.fetch = () => Promise.resolve({ kind: 'complete' });
-  DatabaseNode.prototype.discardPast = function (this: DatabaseNode, group): Task<void> {
-    return this.history.retire(group, `${DATA}/databases/${group}`);
-  };
+  const noFetch = intercept(PastReceiver.prototype, 'fetch', () => {
+    return () => Promise.resolve({ kind: 'complete' });
+  });
+  const noDiscard = intercept(DatabaseNode.prototype, 'discardPast', () => {
+    return function (this: DatabaseNode, group): Task<void> {
+      return this.history.retire(group, `${DATA}/databases/${group}`);
+    };
+  });
   try {
     const former = [first, await past.add(), await past.add()];
     await past.create(3);
@@ -267,8 +273,8 @@ async function afterMoveOfOldRelease(
     await more(former, present);
     for (const machine of cluster.machines) machine.crash('kill');
   } finally {
-    Object.assign(PastReceiver.prototype, { fetch });
-    Object.assign(DatabaseNode.prototype, { discardPast });
+    noFetch[Symbol.dispose]();
+    noDiscard[Symbol.dispose]();
   }
   past.drops = (kind) => kind === 'read';
   for (const machine of cluster.machines) machine.start();

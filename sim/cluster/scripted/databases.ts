@@ -4,23 +4,24 @@ import { sleep } from '../../../src/base/system/waiting.ts';
 import { LOST_MS } from '../../../src/cluster/catalog/next-actions.ts';
 import { SURVEY_MS } from '../../../src/replication/host/groups/repairs.ts';
 import { TOPIC } from '../../../src/replication/replica/topics.ts';
+import { intercept } from '../intercept.ts';
 import { LIMITED } from '../limits.ts';
 import type { Machine, Running } from '../machine.ts';
 import { append, fileWith, upload } from '../rows.ts';
 import { SHARED } from '../sessions.ts';
-import { intercept, type DrillSteps } from './steps.ts';
+import type { ScriptSteps } from './steps.ts';
 
 /** Long enough for the catalog's leader to give up a node that is down. */
 const COPY_MS = LOST_MS + 3000;
 
 /** Makes more databases than a node may read again after one change. */
-export async function createMany(steps: DrillSteps): Promise<void> {
+export async function createMany(steps: ScriptSteps): Promise<void> {
   for (let number = 0; number < 15; number++)
     await steps.demand(steps.first, 'create', ({ db }) => db.databases.create(`many${number}`));
 }
 
 /** A replica cannot reach the node that makes a copy, and a voter wakes the unfinished database. */
-export async function copySlowly(steps: DrillSteps): Promise<void> {
+export async function copySlowly(steps: ScriptSteps): Promise<void> {
   const leader = steps.catalogLeader;
   const { node, agent } = steps.partsOf(leader);
   const maker = steps.draw.pick(
@@ -40,19 +41,19 @@ export async function copySlowly(steps: DrillSteps): Promise<void> {
 }
 
 /** The node that converts a database is lost. The old database must take writes again. */
-export async function abortConversion(steps: DrillSteps): Promise<void> {
+export async function abortConversion(steps: ScriptSteps): Promise<void> {
   const { first, cluster } = steps;
   using _slow = delayCopies(steps, first);
   const run = ({ db }: Running): Promise<void> =>
     db.databases.configure(SHARED, { protocol: 'chain' });
-  void cluster.ask(first, { client: 'drill', what: 'convert', run });
+  void cluster.ask(first, { client: 'script', what: 'convert', run });
   await steps.pause(1000);
   await steps.inject('kill', first, COPY_MS);
   await steps.insist(first, 'write', ({ db }) => append(db.database(SHARED), 1, false));
 }
 
 /** The leader of a database misses the changes of its settings in the catalog. */
-export async function deafenLeader(steps: DrillSteps): Promise<void> {
+export async function deafenLeader(steps: ScriptSteps): Promise<void> {
   for (let left = 8; left > 0; left--) {
     await steps.inject('deaf-catalog', await steps.leaderOf(LIMITED), 1500);
     await steps.pause(300);
@@ -60,7 +61,7 @@ export async function deafenLeader(steps: DrillSteps): Promise<void> {
 }
 
 /** A database wakes, takes a write and sleeps without a node whose connections stay open. */
-export async function sleepWithoutNode(steps: DrillSteps): Promise<void> {
+export async function sleepWithoutNode(steps: ScriptSteps): Promise<void> {
   const silent = steps.otherThan(steps.first);
   await steps.pause(SURVEY_MS + 2000);
   using _dropped = steps.dropCalls(TOPIC.logEnds, silent);
@@ -71,7 +72,7 @@ export async function sleepWithoutNode(steps: DrillSteps): Promise<void> {
 }
 
 /** The keys of a client that has not used a database since its load count as expired. */
-export async function transactAfterLoad(steps: DrillSteps): Promise<void> {
+export async function transactAfterLoad(steps: ScriptSteps): Promise<void> {
   await steps.demand(steps.first, 'load', ({ db }) =>
     db.databases.load('loaded', upload(fileWith(-1))),
   );
@@ -82,7 +83,7 @@ export async function transactAfterLoad(steps: DrillSteps): Promise<void> {
 }
 
 /** The logs take entries, but no node has room for their history. None may try without a pause. */
-export async function fillDisks(steps: DrillSteps): Promise<void> {
+export async function fillDisks(steps: ScriptSteps): Promise<void> {
   const repairs = steps.cluster.members.map((one) => steps.inject('full-disk', one, 10_000));
   await steps.insist(steps.first, 'configure and write', async ({ db }) => {
     await db.databases.configure(SHARED, { maxBytes: 1_000_000 });
@@ -92,7 +93,7 @@ export async function fillDisks(steps: DrillSteps): Promise<void> {
 }
 
 /** A follower needs a snapshot, and has no room for it. */
-export async function refuseSnapshots(steps: DrillSteps): Promise<void> {
+export async function refuseSnapshots(steps: ScriptSteps): Promise<void> {
   const leader = await steps.leaderOf('main');
   const full = steps.otherThan(leader);
   const starved = steps.inject('starve', full, 6000);
@@ -105,7 +106,7 @@ export async function refuseSnapshots(steps: DrillSteps): Promise<void> {
 }
 
 /** Makes each copy on a machine take `COPY_MS`, as if it were large. */
-function delayCopies(steps: DrillSteps, machine: Machine): Disposable {
+function delayCopies(steps: ScriptSteps, machine: Machine): Disposable {
   const { node, clock } = steps.partsOf(machine);
   return intercept(node.host, 'found', (found) => (id, write, team) => {
     const writeLate: typeof write = (path) => sleep(clock, COPY_MS).then(() => write(path));

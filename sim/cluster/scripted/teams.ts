@@ -4,16 +4,16 @@ import { must } from '../../../src/base/pure/assert.ts';
 import type { Machine, Running } from '../machine.ts';
 import { append, idsIn } from '../rows.ts';
 import { SHARED } from '../sessions.ts';
-import type { DrillSteps } from './steps.ts';
+import type { ScriptSteps } from './steps.ts';
 
 /** `checkPlaced` then sees whether the node has given away all its copies. */
-export async function drainLeader(steps: DrillSteps): Promise<void> {
+export async function drainLeader(steps: ScriptSteps): Promise<void> {
   const { id } = await steps.leaderOf(SHARED);
   await steps.demand(steps.first, `drain ${id}`, ({ db }) => db.cluster.drain(id));
 }
 
 /** A voter is switched off for good, so that the standby votes in its place. */
-export async function loseVoter(steps: DrillSteps): Promise<void> {
+export async function loseVoter(steps: ScriptSteps): Promise<void> {
   const lost = must(steps.cluster.members[1], () => 'No second voter');
   await steps.pause(1000);
   lost.isLost = true;
@@ -22,7 +22,7 @@ export async function loseVoter(steps: DrillSteps): Promise<void> {
 }
 
 /** A node without a copy reads, while the leader that it knows misses a write. */
-export async function readThroughOldLeader(steps: DrillSteps): Promise<void> {
+export async function readThroughOldLeader(steps: ScriptSteps): Promise<void> {
   const outsider = outsiderOf(steps);
   await write(steps, outsider, 1);
   const leader = await steps.leaderOf(SHARED);
@@ -38,7 +38,7 @@ export async function readThroughOldLeader(steps: DrillSteps): Promise<void> {
 }
 
 /** A database has spread to all nodes. A new one reads at level `none` while it gets no entries. */
-export async function readArrivingCopy(steps: DrillSteps): Promise<void> {
+export async function readArrivingCopy(steps: ScriptSteps): Promise<void> {
   const { cluster, world } = steps;
   const run = ({ db }: Running): Promise<unknown[]> =>
     db.database(SHARED).query('SELECT name FROM sqlite_schema', [], { level: 'none' });
@@ -50,7 +50,7 @@ export async function readArrivingCopy(steps: DrillSteps): Promise<void> {
   const repaired = steps.inject('starve', added, 4000);
   for (let left = 25; left > 0; left--) {
     await steps.pause(300);
-    const answer = await cluster.ask(added, { client: 'drill', what: 'glance', run });
+    const answer = await cluster.ask(added, { client: 'script', what: 'glance', run });
     if (left === 1 && answer.kind !== 'done')
       world.violate('available', `${added.id} never gets its copy: ${JSON.stringify(answer)}`);
     if (answer.kind === 'done' && answer.value.length === 0)
@@ -59,12 +59,12 @@ export async function readArrivingCopy(steps: DrillSteps): Promise<void> {
   await repaired;
 }
 
-function outsiderOf({ first, cluster }: DrillSteps): Machine {
+function outsiderOf({ first, cluster }: ScriptSteps): Machine {
   const { nodes } = must(first.running?.node.databases.knownAs(SHARED), () => 'Not listed');
   const outsider = cluster.members.find(({ id }) => !nodes.includes(id));
   return must(outsider, () => 'All nodes have a copy');
 }
 
-function write(steps: DrillSteps, machine: Machine, id: number): Promise<void> {
+function write(steps: ScriptSteps, machine: Machine, id: number): Promise<void> {
   return steps.insist(machine, `write ${id}`, ({ db }) => append(db.database(SHARED), id, false));
 }

@@ -6,10 +6,10 @@ import { SYNC_LIMITS } from '../../../src/server/replicas/libsql-sync.ts';
 import type { Machine } from '../machine.ts';
 import { Client, type Setting } from '../replica-clients.ts';
 import { append } from '../rows.ts';
-import type { DrillSteps } from './steps.ts';
+import type { ScriptSteps } from './steps.ts';
 
 /** A snapshot replaces the database on a node between two syncs of its replica. */
-export async function syncAcrossSnapshot(steps: DrillSteps): Promise<void> {
+export async function syncAcrossSnapshot(steps: ScriptSteps): Promise<void> {
   const client = new Client(settingOf(steps), 'main', 'turso');
   const leader = await steps.leaderOf('main');
   const follower = steps.otherThan(leader);
@@ -24,7 +24,7 @@ export async function syncAcrossSnapshot(steps: DrillSteps): Promise<void> {
 }
 
 /** The positions forget the last sync of a replica, and then its older copy syncs. */
-export async function syncAfterRestore(steps: DrillSteps): Promise<void> {
+export async function syncAfterRestore(steps: ScriptSteps): Promise<void> {
   const { first } = steps;
   const setting = settingOf(steps);
   const replica = new Client(setting, 'main', 'replica');
@@ -44,10 +44,10 @@ export async function syncAfterRestore(steps: DrillSteps): Promise<void> {
   await copy.syncAsLibsql(() => first);
 }
 
-function settingOf({ cluster, states }: DrillSteps): Setting {
+function settingOf({ cluster, states }: ScriptSteps): Setting {
   return { cluster, states, limits: SYNC_LIMITS, given: new Set() };
 }
 
-function write(steps: DrillSteps, machine: Machine, id: number): Promise<void> {
+function write(steps: ScriptSteps, machine: Machine, id: number): Promise<void> {
   return steps.demand(machine, 'write', ({ db }) => append(db, id, false));
 }

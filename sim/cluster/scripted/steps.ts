@@ -4,6 +4,7 @@ import { Calls } from '../../../src/replication/peer/calls.ts';
 import type { Draw } from '../../common/random.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Faults } from '../faults.ts';
+import { intercept } from '../intercept.ts';
 import type { Machine, Running } from '../machine.ts';
 import type { FaultKind } from '../plan.ts';
 import { idsIn } from '../rows.ts';
@@ -16,8 +17,8 @@ const ATTEMPTS = { min: 2, max: 20 } as const;
 /** The clients reach any moment that a script aims at within this time. */
 const REACHED_MS = 120_000;
 
-/** The steps of which the script of a drill is made. */
-export class DrillSteps {
+/** The steps of which a script is made. */
+export class ScriptSteps {
   readonly cluster: Cluster;
   readonly world: World;
   readonly draw: Draw;
@@ -28,7 +29,7 @@ export class DrillSteps {
   constructor(cluster: Cluster, states: States, faults: Faults) {
     this.cluster = cluster;
     this.world = cluster.world;
-    this.draw = cluster.world.drawFor('drill');
+    this.draw = cluster.world.drawFor('script');
     this.first = must(cluster.machines[0], () => 'No machine');
     this.states = states;
     this.#faults = faults;
@@ -47,7 +48,7 @@ export class DrillSteps {
   /** Waits until `listen` reports the moment for a fault. @throws if that does not come */
   awaitMoment<T>(what: string, listen: (onReached: (value: T) => void) => void): Promise<T> {
     return new Promise((resolve, reject) => {
-      this.world.clock.after(REACHED_MS, () => reject(new Error(`The drill has seen no ${what}`)));
+      this.world.clock.after(REACHED_MS, () => reject(new Error(`The script has seen no ${what}`)));
       listen(resolve);
     });
   }
@@ -102,7 +103,7 @@ export class DrillSteps {
     what: string,
     run: (running: Running) => Promise<unknown>,
   ): Promise<void> {
-    const answer = await this.cluster.ask(machine, { client: 'drill', what, run });
+    const answer = await this.cluster.ask(machine, { client: 'script', what, run });
     if (answer.kind === 'done') return;
     this.world.violate('calm', `cannot ${what}: ${JSON.stringify(answer)}`);
   }
@@ -113,18 +114,7 @@ export class DrillSteps {
     what: string,
     run: (running: Running) => Promise<unknown>,
   ): Promise<void> {
-    const complaint = await this.cluster.insist(machine, { client: 'drill', what, run });
+    const complaint = await this.cluster.insist(machine, { client: 'script', what, run });
     this.world.violate('available', complaint);
   }
-}
-
-/** Replaces a method with the one that `wrap` makes of it, until the result is disposed. */
-export function intercept<T, K extends keyof T>(
-  target: T,
-  name: K,
-  wrap: (original: T[K]) => T[K],
-): Disposable {
-  const original = target[name];
-  target[name] = wrap(original);
-  return { [Symbol.dispose]: () => void (target[name] = original) };
 }

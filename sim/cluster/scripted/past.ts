@@ -4,10 +4,10 @@ import type { Running } from '../machine.ts';
 import { recover } from '../recover.ts';
 import { appendAndRead, appendWithKey, fileWith, idsIn, upload } from '../rows.ts';
 import { SHARED } from '../sessions.ts';
-import type { DrillSteps } from './steps.ts';
+import type { ScriptSteps } from './steps.ts';
 
 /** A dropped database comes back with its history, and a restore with the keys of its writes. */
-export async function retryAfterRestore(steps: DrillSteps): Promise<void> {
+export async function retryAfterRestore(steps: ScriptSteps): Promise<void> {
   const keyed = { id: 1, key: 'first' };
   await steps.demand(steps.first, 'bring back and restore', async ({ db, node }) => {
     const at = await appendWithKey(node, SHARED, keyed);
@@ -23,7 +23,7 @@ export async function retryAfterRestore(steps: DrillSteps): Promise<void> {
 }
 
 /** The only survivor knows that a load is decided, but lacks its copy. The old rows must stay. */
-export async function recoverDuringLoad(steps: DrillSteps): Promise<void> {
+export async function recoverDuringLoad(steps: ScriptSteps): Promise<void> {
   const { cluster, world } = steps;
   const survivor = steps.otherThan(steps.catalogLeader);
   await steps.demand(survivor, 'write', ({ db }) => appendAndRead(db.database(SHARED), 1));
@@ -41,7 +41,7 @@ export async function recoverDuringLoad(steps: DrillSteps): Promise<void> {
   await expectFirstRow(steps, SHARED);
 }
 
-function expectFirstRow(steps: DrillSteps, name: string): Promise<void> {
+function expectFirstRow(steps: ScriptSteps, name: string): Promise<void> {
   return steps.insist(steps.cluster.any(steps.draw), `read ${name}`, async ({ db }) => {
     const rows = (await idsIn(db.database(name))).join();
     if (rows !== '1') steps.world.violate('past', `${name} has [${rows}] instead of [1]`);

@@ -6,16 +6,16 @@ import { LATEST } from '../../../src/database/history/moment.ts';
 import { checkLag } from '../lacks.ts';
 import { append, fileWith, upload } from '../rows.ts';
 import { SHARED } from '../sessions.ts';
-import type { DrillSteps } from './steps.ts';
+import type { ScriptSteps } from './steps.ts';
 
 /** Entries arrive while a base is uploaded, and all of them outlast their retention. */
-export function renewSlowly({ cluster, world }: DrillSteps): Promise<void> {
+export function renewSlowly({ cluster, world }: ScriptSteps): Promise<void> {
   cluster.bucket.delayOf = (name) => (name.startsWith('base/') ? 3000 : 0);
   return world.sleep(world.plan.workMs);
 }
 
 /** The upload of a deposed writer arrives after its successor has read the archive. */
-export async function uploadLate(steps: DrillSteps): Promise<void> {
+export async function uploadLate(steps: ScriptSteps): Promise<void> {
   const { bucket } = steps.cluster;
   await steps.pause(3000);
   await steps.awaitMoment<string>('upload', (resolve) => {
@@ -29,7 +29,7 @@ export async function uploadLate(steps: DrillSteps): Promise<void> {
 }
 
 /** A write comes while the writer waits for an upload. The lag must count from that write. */
-export async function writeDuringUpload(steps: DrillSteps): Promise<void> {
+export async function writeDuringUpload(steps: ScriptSteps): Promise<void> {
   const { bucket, world } = steps.cluster;
   await steps.pause(6000);
   bucket.delayOf = (name) => (name.startsWith('log/') ? 8000 : 0);
@@ -46,7 +46,7 @@ export async function writeDuringUpload(steps: DrillSteps): Promise<void> {
 }
 
 /** The writer learns of a fork late. A cluster that is restored to a time between must have it. */
-export async function forkDuringUpload(steps: DrillSteps): Promise<void> {
+export async function forkDuringUpload(steps: ScriptSteps): Promise<void> {
   const { bucket, world } = steps.cluster;
   await steps.pause(2000);
   bucket.delayOf = () => 2000;
@@ -62,14 +62,14 @@ export async function forkDuringUpload(steps: DrillSteps): Promise<void> {
 }
 
 /** The uploads of a few seconds get no answer before the run ends. */
-export async function hangUploads(steps: DrillSteps): Promise<void> {
+export async function hangUploads(steps: ScriptSteps): Promise<void> {
   await steps.pause(2000);
   steps.cluster.bucket.delayOf = () => 3_600_000;
   await steps.pause(3000);
 }
 
 /** The store loses one object of a folder. */
-export async function loseObject(steps: DrillSteps, folder: string): Promise<void> {
+export async function loseObject(steps: ScriptSteps, folder: string): Promise<void> {
   const { bucket } = steps.cluster;
   // A database that began empty has no object in `base/`.
   await steps.demand(steps.first, 'load', ({ db }) =>

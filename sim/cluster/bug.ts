@@ -1,0 +1,11 @@
+/** A replacement of text that occurs once in a file under `src`. */
+export type Edit = readonly [file: string, right: string, wrong: string];
+
+/** A deliberate bug, which shows that a story would find a real one. */
+export interface Bug {
+  /** The name of the story that finds it. */
+  readonly story: string;
+  readonly edits: readonly Edit[];
+  /** Set if a few seeds of the story do not find it reliably. CI leaves such a bug out. */
+  readonly isRare?: true;
+}

@@ -1,0 +1,46 @@
+import { BACKGROUND_STORIES } from '../background/story.ts';
+import { CLONE_STORIES } from '../clones/story.ts';
+import { CROWDED_STORIES } from '../crowded/story.ts';
+import { DISK_STORIES } from '../disks/story.ts';
+import { LAST_COPY_STORIES } from '../renewal/last-copy.ts';
+import { RENEWAL_STORIES } from '../renewal/story.ts';
+import { SPACE_STORIES } from '../space/story.ts';
+import type { Story } from '../story.ts';
+import { APPLICATION_STORIES } from './applications.ts';
+import { CLIENT_STORIES } from './clients.ts';
+import { ERA_STORIES } from './eras.ts';
+import { SCRIPTED_STORIES } from './scripted.ts';
+import { TEAM_STORIES } from './teams.ts';
+import { VOLUME_STORIES } from './volumes.ts';
+
+/** Every story of whole nodes. */
+export const STORIES: readonly Story[] = [
+  ...CLIENT_STORIES,
+  ...APPLICATION_STORIES,
+  ...VOLUME_STORIES,
+  ...ERA_STORIES,
+  ...TEAM_STORIES,
+  ...SCRIPTED_STORIES,
+  ...BACKGROUND_STORIES,
+  ...CLONE_STORIES,
+  ...CROWDED_STORIES,
+  ...DISK_STORIES,
+  ...LAST_COPY_STORIES,
+  ...RENEWAL_STORIES,
+  ...SPACE_STORIES,
+];
+
+/** Returns the story with a name. @throws if there is none */
+export function storyNamed(name: string): Story {
+  const story = STORIES.find((one) => one.name === name);
+  if (story === undefined) throw new RangeError(`There is no story "${name}". See --list.`);
+  return story;
+}
+
+/** Returns the stories of `--story`: names, or families such as `volume/`, with commas between. */
+export function selectStories(text: string): readonly Story[] {
+  return text.split(',').flatMap((name) => {
+    const family = STORIES.filter((one) => name.endsWith('/') && `${one.name}/`.startsWith(name));
+    return family.length > 0 ? family : storyNamed(name);
+  });
+}

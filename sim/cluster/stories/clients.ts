@@ -1,0 +1,70 @@
+/** The stories of clients that use databases through the SDK. */
+
+import type { Draw } from '../../common/random.ts';
+import { drawFaults, drawMixed, drawQuiet, faultAt, voters } from '../draw-plan.ts';
+import type { Plan } from '../plan.ts';
+import { type PlanChanges, type Story, variant } from '../story.ts';
+import { tellWork } from '../work.ts';
+
+const ALONE: Partial<Plan> = { roles: voters(1) };
+const ARCHIVED: Partial<Plan> = { ...ALONE, hasArchive: true };
+
+/** The story with all clients and faults, and short ones with a few of them. */
+export const CLIENT_STORIES: readonly Story[] = [
+  { name: 'mixed', weight: 250, plan: drawMixed, script: tellWork },
+  only('clients/names', ['names', 'in-place'], crashes, { skipsViews: false }),
+  only('clients/stale-catalogs', ['fast-names'], staleCatalogs),
+  only('clients/conversions', ['in-place'], staleCatalogs, { hasChains: true, thinkMs: 50 }),
+  only('clients/limits', ['limits'], { isCalm: true }),
+  only('clients/sessions', ['sessions', 'ledger'], { thinkMs: 50, giveUpPercent: 20 }),
+  only('clients/migrations', ['migrations']),
+  only('clients/streams', ['recorded', 'swaps'], ALONE, { thinkMs: 50, giveUpPercent: 60 }),
+  only('clients/past', ['past'], ALONE, crashes, { workMs: 20_000 }),
+  only('sleep/standby', [], { roles: [...voters(3), 'standby'] }),
+  only('sleep/replica', [], { roles: [...voters(3), 'replica'] }),
+  only('sleep/removal', [], { roles: [...voters(3), 'replica'] }, (draw) => ({
+    faults: [faultAt(draw, 'remove', { atMs: 5000, forMs: 100, node: 3 })],
+  })),
+  only('sleep/blackout', ['ledger'], (draw) => ({
+    faults: [
+      faultAt(draw, 'kill', { atMs: 500, forMs: 20_000 }),
+      faultAt(draw, 'blackout', { atMs: 7000, forMs: 20_000 }),
+    ],
+  })),
+  only('replicas/moving', ['in-place', 'replicas'], {
+    replicas: 'moving',
+    workMs: 30_000,
+    thinkMs: 500,
+  }),
+  only('replicas/staying', ['in-place', 'replicas'], ALONE, (draw) => ({
+    replicas: 'staying',
+    workMs: 40_000,
+    thinkMs: 500,
+    faults: [faultAt(draw, 'blackout', { atMs: draw.between(24_000, 36_000), forMs: 100 })],
+  })),
+  only('archive/names', ['names', 'past'], ARCHIVED, crashes),
+  only('archive/settings', ['limits'], ARCHIVED, crashes, {
+    bucket: { conditions: 'rejects', isSorted: false, losesObjects: false },
+  }),
+];
+
+function only(name: string, clients: string[], ...changes: readonly PlanChanges[]): Story {
+  const busy = { clients, workMs: 8000, thinkMs: 200 };
+  return variant({ plan: drawQuiet, script: tellWork }, name, busy, ...changes);
+}
+
+function crashes(draw: Draw, { workMs }: Plan): Partial<Plan> {
+  return {
+    faults: drawFaults(draw, ['power', 'blackout'], { count: 3, untilMs: workMs, longestMs: 300 }),
+  };
+}
+
+function staleCatalogs(draw: Draw, { workMs }: Plan): Partial<Plan> {
+  return {
+    faults: drawFaults(draw, ['slow-catalog', 'deaf-catalog'], {
+      count: 6,
+      untilMs: workMs,
+      longestMs: 3000,
+    }),
+  };
+}

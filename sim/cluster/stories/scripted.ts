@@ -1,0 +1,118 @@
+/** Short stories in which a script aims a fault at a moment that chance seldom meets. */
+
+import { drawQuiet, voters } from '../draw-plan.ts';
+import type { BucketTraits, Plan } from '../plan.ts';
+import {
+  failEachStart,
+  fenceLate,
+  loseAnswers,
+  loseHost,
+  moveToLaggard,
+  moveToReplica,
+  startWithoutOwner,
+} from '../scripted/application.ts';
+import {
+  forkDuringUpload,
+  hangUploads,
+  loseObject,
+  renewSlowly,
+  uploadLate,
+  writeDuringUpload,
+} from '../scripted/archive.ts';
+import {
+  abortConversion,
+  copySlowly,
+  createMany,
+  deafenLeader,
+  fillDisks,
+  refuseSnapshots,
+  sleepWithoutNode,
+  transactAfterLoad,
+} from '../scripted/databases.ts';
+import { recoverDuringLoad, retryAfterRestore } from '../scripted/past.ts';
+import { syncAcrossSnapshot, syncAfterRestore } from '../scripted/replicas.ts';
+import {
+  drainLeader,
+  loseVoter,
+  readArrivingCopy,
+  readThroughOldLeader,
+} from '../scripted/teams.ts';
+import { cutOffBefore, delayOwner } from '../scripted/volumes.ts';
+import { type PlanChanges, type Story, variant } from '../story.ts';
+import { type FaultScript, tellWork } from '../work.ts';
+
+const APPLICATION: Partial<Plan> = { application: 'one', clients: ['application'] };
+const ARCHIVE: Partial<Plan> = { roles: ['voter'], hasArchive: true, clients: ['ledger'] };
+const TEAMS: Partial<Plan> = {
+  roles: voters(4),
+  teams: { zones: 1, replaceAfterMs: 6000 },
+};
+const VOLUME: Partial<Plan> = {
+  volume: { journalModes: ['WAL'], handlesFiles: false },
+  thinkMs: 100,
+};
+
+/** The seed varies only the timing and the clients' requests. */
+export const SCRIPTED_STORIES: readonly Story[] = [
+  scripted('script/absent-owner', APPLICATION, startWithoutOwner),
+  scripted('script/lost-host', APPLICATION, loseHost),
+  scripted('script/lagging-successor', APPLICATION, moveToLaggard),
+  scripted('script/late-fence', APPLICATION, fenceLate),
+  scripted('script/unanswered-commit', APPLICATION, loseAnswers),
+  scripted('script/replica-host', { ...APPLICATION, roles: ['voter', 'replica'] }, moveToReplica),
+  scripted('script/busy-scripts', { clients: ['scripts'], thinkMs: 20, workMs: 2000 }),
+  scripted('script/many-databases', { roles: ['voter'], skipsViews: false }, createMany),
+  scripted('script/slow-copy', { roles: ['voter', 'voter', 'voter', 'replica'] }, copySlowly),
+  scripted('script/aborted-conversion', {}, abortConversion),
+  scripted('script/deaf-leader', { clients: ['limits'], thinkMs: 50 }, deafenLeader),
+  scripted('script/silent-node', {}, sleepWithoutNode),
+  scripted('script/expired-keys', {}, transactAfterLoad),
+  scripted('script/busy-connection', { roles: ['voter'], clients: ['connection'], thinkMs: 20 }),
+  scripted('script/replaced-marks', {}, syncAcrossSnapshot),
+  scripted('script/restored-positions', { roles: ['voter'] }, syncAfterRestore),
+  scripted(
+    'script/short-retention',
+    { ...ARCHIVE, retentionMs: 10_000, thinkMs: 200, workMs: 40_000 },
+    renewSlowly,
+  ),
+  scripted('script/late-upload', withBucket({ ...ARCHIVE, roles: voters(3) }, 'obeys'), uploadLate),
+  scripted(
+    'script/late-overwrite',
+    withBucket({ ...ARCHIVE, roles: voters(3) }, 'ignores'),
+    uploadLate,
+  ),
+  scripted('script/hung-store', ARCHIVE, hangUploads),
+  scripted('script/lost-base', ARCHIVE, (steps) => loseObject(steps, 'base/')),
+  scripted('script/lost-keys', ARCHIVE, (steps) => loseObject(steps, 'keys/')),
+  scripted('script/lost-log', withBucket(ARCHIVE, 'obeys'), (steps) => loseObject(steps, 'log/')),
+  scripted('script/slow-log', { ...ARCHIVE, clients: [] }, writeDuringUpload),
+  scripted('script/archived-names', {
+    ...ARCHIVE,
+    clients: ['names', 'users'],
+    thinkMs: 200,
+    workMs: 8000,
+  }),
+  scripted('script/retry-after-a-restore', {}, retryAfterRestore),
+  scripted('script/abandoned-load', {}, recoverDuringLoad),
+  scripted('script/drained-leader', TEAMS, drainLeader),
+  scripted('script/lost-voter', { roles: [...voters(3), 'standby'] }, loseVoter),
+  scripted('script/old-leader', TEAMS, readThroughOldLeader),
+  scripted('script/arriving-copy', TEAMS, readArrivingCopy),
+  scripted('script/late-fork', { ...ARCHIVE, clients: [] }, forkDuringUpload),
+  scripted('script/late-owner', VOLUME, delayOwner),
+  scripted('script/cut-off-close', VOLUME, (steps) => cutOffBefore(steps, 'close')),
+  scripted('script/cut-off-rename', VOLUME, (steps) => cutOffBefore(steps, 'rename')),
+  scripted('script/full-disk', { sleepAfterMs: 10_000 }, fillDisks),
+  scripted('script/failing-starts', { roles: ['voter'] }, failEachStart),
+  scripted('script/refused-snapshots', {}, refuseSnapshots),
+];
+
+function scripted(name: string, changes: PlanChanges, aim?: FaultScript): Story {
+  const script: Story['script'] = (cluster, states) => tellWork(cluster, states, aim);
+  const usual = { isScripted: true, trailingBytes: 0, clients: [] };
+  return variant({ plan: drawQuiet, script }, name, usual, changes);
+}
+
+function withBucket(changes: Partial<Plan>, conditions: BucketTraits['conditions']): PlanChanges {
+  return (_draw, { bucket }) => ({ ...changes, bucket: { ...bucket, conditions } });
+}

@@ -1,0 +1,81 @@
+/** The stories of an application on a volume. */
+
+import type { Draw } from '../../common/random.ts';
+import { drawHabits } from '../../volume/programs.ts';
+import { CLUSTERS, drawFaults, drawPaced, faultAt, voters } from '../draw-plan.ts';
+import { FAULT_KINDS, PHASES, type Plan } from '../plan.ts';
+import { type Story, variant } from '../story.ts';
+import { tellWork } from '../work.ts';
+
+const BASE = { plan: drawVolume, script: tellWork };
+
+/** Calls that do not wait do more in less time. */
+const GATED: Partial<Plan> = { proxy: 'gate', workMs: 10_000 };
+
+/** Only the faults that the application aims at its own calls. */
+const BRIEF: Partial<Plan> = { roles: voters(3), workMs: 8000, hasArchive: false };
+const ALONE: Partial<Plan> = { ...BRIEF, roles: voters(1), isScripted: true };
+
+/** The stories with all faults, and short ones with a single subject. */
+export const VOLUME_STORIES: readonly Story[] = [
+  { ...variant(BASE, 'volume', underFaults), weight: 50 },
+  { ...variant(BASE, 'volume/hold', { proxy: 'hold' }, underFaults), weight: 25 },
+  { ...variant(BASE, 'volume/gate', GATED, underFaults), weight: 50 },
+  { ...variant(BASE, 'volume/restores', { workMs: 10_000 }, underFaults, restoring), weight: 25 },
+  { ...variant(BASE, 'volume/starved', starving), weight: 10 },
+  variant(BASE, 'volume/wal', ALONE, journals('WAL')),
+  variant(BASE, 'volume/journals', ALONE, journals('DELETE', 'TRUNCATE', 'PERSIST')),
+  variant(BASE, 'volume/no-journal', ALONE, journals('WAL', 'MEMORY', 'OFF')),
+  variant(BASE, 'volume/brief', BRIEF),
+  variant(BASE, 'volume/brief-hold', BRIEF, { proxy: 'hold' }),
+  variant(BASE, 'volume/brief-gate', GATED, BRIEF),
+  variant(BASE, 'volume/gate-alone', GATED, ALONE),
+  variant(BASE, 'volume/restores-alone', ALONE, journals('WAL'), { restores: { skewMs: 0 } }),
+  variant(BASE, 'volume/restores-archive', ALONE, journals('WAL'), {
+    restores: { skewMs: 0 },
+    hasArchive: true,
+  }),
+  variant(BASE, 'volume/restores-skewed', BRIEF, journals('WAL'), {
+    restores: { skewMs: 700 },
+    isScripted: true,
+  }),
+];
+
+function drawVolume(seed: number, draw: Draw): Plan {
+  return {
+    ...drawPaced(seed, draw),
+    roles: draw.pick(CLUSTERS),
+    thinkMs: 100,
+    hasArchive: draw.percent(20),
+    volume: drawHabits(draw),
+  };
+}
+
+function underFaults(draw: Draw, { workMs }: Plan): Partial<Plan> {
+  const kinds = [...draw.shuffle(FAULT_KINDS).slice(0, draw.between(2, 8)), 'blackout'] as const;
+  const faults = drawFaults(draw, kinds, { count: draw.between(1, 6), untilMs: workMs });
+  const crash = draw.pick(['kill', 'power', 'blackout'] as const);
+  // This one meets the move into the volume.
+  if (draw.percent(40))
+    faults.unshift(faultAt(draw, crash, { atMs: draw.below(150), forMs: 1000 }));
+  const phases = PHASES.filter((phase) => /^(?:drop|rename|configure)/.test(phase));
+  return { faults, aim: draw.percent(50) ? draw.pick(phases) : null };
+}
+
+function restoring(draw: Draw): Partial<Plan> {
+  return {
+    hasArchive: draw.percent(40),
+    aim: draw.percent(60) ? draw.pick(PHASES.filter((phase) => phase.startsWith('load'))) : null,
+    // The nodes correct only clocks that differ by two seconds.
+    restores: { skewMs: draw.pick([0, 0, 30, 700]) },
+  };
+}
+
+function starving(draw: Draw): Partial<Plan> {
+  const use = draw.pick<Partial<Plan>>([{}, GATED, { proxy: 'hold' }, { restores: { skewMs: 0 } }]);
+  return { ...use, ...BRIEF, starvesVolume: true };
+}
+
+function journals(...journalModes: string[]): Partial<Plan> {
+  return { volume: { journalModes, handlesFiles: true } };
+}
