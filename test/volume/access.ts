@@ -8,6 +8,10 @@ export const ACCESS_TOOLS = 'getfattr --version; setfacl --version; rsync --vers
 /** Defines `as USER GROUP COMMAND...` for a script. */
 export const AS = 'as() { setpriv --reuid $1 --regid $2 --clear-groups "${@:3}"; }';
 
+/** Makes the file `key` for the user 1234. Its mode, 660, seems to admit its group 2000. */
+export const SHARED_KEY = `echo key > key; chgrp 2000 key; chmod 600 key
+  setfacl -m u:1234:rw key; setfattr -n user.mime -v text key`;
+
 /** Describes the modes, owners, extended attributes and ACLs of all files of a directory. */
 export function describeAccess(directory: string): Promise<string> {
   return sh(

@@ -6,6 +6,7 @@ import type { VolumeStore } from '../../../src/cluster/volume/store.ts';
 import type { AssembledNode } from '../../../src/node/assemble.ts';
 import type { Notice } from '../../../src/volume/core/protocol.ts';
 import type { Draw } from '../../common/random.ts';
+import { isUnder } from '../../volume/folder.ts';
 import { VolumeModel } from '../../volume/model.ts';
 import type { Recording } from '../../volume/recording.ts';
 import { insertOf, type SqliteHabits, TABLE } from '../../volume/sqlite-program.ts';
@@ -208,7 +209,7 @@ export class VolumeApplication implements Workload {
         if (!folder.names.has(path)) world.violate('volume', `the database ${name} has no file`);
         // With a stored journal, SQLite has yet to decide a joint commit.
         const expected = rowsIn(
-          { ...folder, names: new Map([...folder.names].filter(([one]) => one === path)) },
+          { ...folder, names: new Map([...folder.names].filter(([one]) => isUnder(path, one))) },
           path,
         );
         if (expected === DAMAGED || expected === 'no table') continue;

@@ -180,7 +180,17 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: begins empty although a node has files': {
     story: 'script/late-owner',
-    edits: [['cluster/volume/volumes.ts', 'fingerprint === null && owners.length > 0', 'false']],
+    edits: [
+      ['cluster/volume/folder-choice.ts', 'fingerprint === null && owners.length > 0', 'false'],
+    ],
+  },
+  'volume: extended attributes are not moved in': {
+    story: 'volume/wal',
+    edits: [['cluster/volume/move-in.ts', 'if (xattrs.size > 0)', 'if (false)']],
+  },
+  'volume: extended attributes of a new file are not stored': {
+    story: 'volume/wal',
+    edits: [['volume/core/tree.ts', 'if (xattrs.size > 0)', 'if (false)']],
   },
   'volume: deleted files that were open stay': {
     story: 'volume/wal',

@@ -1,9 +1,11 @@
 /** The folder that is moved into the simulated volume. */
 
 import type { LocalFolder, SourceEntry } from '../../../src/cluster/volume/local-folder.ts';
+import { DEFAULT_ACL } from '../../../src/volume/core/xattrs.ts';
 import { EMPTY_FOLDER, type Folder, madeBy, type ModelInode } from '../../volume/folder.ts';
 import { Recording } from '../../volume/recording.ts';
 import { insertOf, TABLE } from '../../volume/sqlite-program.ts';
+import { realXattrsOf } from '../../volume/xattrs.ts';
 
 /** The name of the volume. */
 export const VOLUME = 'data';
@@ -15,6 +17,7 @@ export function firstFolder(): Folder {
   if (movedIn !== undefined) return movedIn;
   const recording = new Recording(EMPTY_FOLDER, null);
   recording.add({ kind: 'make', path: 'x', target: null });
+  recording.add({ kind: 'xattr', path: 'x', name: DEFAULT_ACL, value: '76070' });
   recording.write(recording.open('x/y'), 0, new Uint8Array(20_000).fill(7));
   recording.add({ kind: 'link', path: 'x/y', to: 'z' });
   recording.withSqlite((open) => {
@@ -22,6 +25,7 @@ export function firstFolder(): Folder {
     connection.exec(`PRAGMA page_size = 4096; ${TABLE}; ${insertOf({ rows: 5, bytes: 3000 })}`);
     connection.close();
   });
+  recording.add({ kind: 'xattr', path: 'a.db', name: 'user.origin', value: 'disk' });
   movedIn = recording.folder;
   return movedIn;
 }
@@ -33,7 +37,15 @@ export function localFolder(hasFiles: boolean): LocalFolder {
   return {
     path: `/${VOLUME}`,
     relativeOf: () => null,
-    accessOf: () => null,
+    application: {
+      path: `/${VOLUME}`,
+      command: 'program',
+      commandShape: 'program',
+      isNamed: false,
+    },
+    hostNames: null,
+    accessOf: () => Promise.resolve(null),
+    layout: () => Promise.resolve(null),
     notedId: () => noted,
     state: () => Promise.resolve(noted === null ? own : { kind: 'moved in', id: noted }),
     setAside: (id) => {
@@ -50,11 +62,17 @@ export function localFolder(hasFiles: boolean): LocalFolder {
   };
 }
 
-function entryOf(path: string, ino: number, { content, ...inode }: ModelInode): SourceEntry {
+function entryOf(
+  path: string,
+  ino: number,
+  { content, xattrs, ...inode }: ModelInode,
+): SourceEntry {
   const times = { atimeNs: 0n, mtimeNs: 0n, ctimeNs: 0n };
   return {
     path,
     attributes: { ...inode, ...times, ino, gid: 0, links: 2, size: content.size, device: 0 },
+    xattrs: realXattrsOf(xattrs),
+    isSqlite: path.endsWith('.db'),
     identity: String(ino),
     isDatabase: path.endsWith('.db'),
     // Small pieces let a fault meet a file that is half loaded.

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { ByteReader, fromHex, toHex } from '../../base/pure/bytes.ts';
 import { encodeHeader, readHeader } from '../../database/state/header.ts';
 import { FolderBatch } from './folder-batch.ts';
-import { FOLDER_TABLES, inodeOf } from './folder-schema.ts';
+import { FOLDER_TABLES, inodeOf, xattrsOf } from './folder-schema.ts';
 
 test('FolderBatch stores the rows of format 1', () => {
   const database = { token: 'ab0', header: fromHex('02020000000700000007') };
@@ -51,4 +51,23 @@ test("the header of a volume's database has the flag 4", () => {
   const header = readHeader(new ByteReader(fromHex('0100040000000009')));
   assert.equal(header.isOfVolume, true);
   assert.equal(toHex(encodeHeader(header)), '0100040000000009');
+});
+
+test('FolderBatch raises a volume to format 2 with its first extended attribute', () => {
+  const xattrs = new Map([
+    ['user.\u00ff', fromHex('00fe')],
+    ['user.a', fromHex('')],
+  ]);
+  const batch = new FolderBatch();
+  batch.add({ kind: 'xattrs', ino: 2, xattrs });
+  batch.add({ kind: 'xattrs', ino: 3, xattrs });
+  batch.add({ kind: 'xattrs', ino: 3, xattrs: new Map() });
+  using db = new DatabaseSync(':memory:');
+  for (const [sql] of FOLDER_TABLES) db.exec(sql);
+  db.exec("INSERT INTO volume VALUES (1, 'id', NULL)");
+  for (const [sql, ...values] of batch.statements()) db.prepare(sql).run(...values);
+  const stored = fromHex('06757365722eff0200fe06757365722e6100');
+  const rows = db.prepare('SELECT format, xattr.* FROM volume, xattr').all();
+  assert.deepEqual(rows.map(Object.values), [[2, 2, stored]]);
+  assert.deepEqual(xattrsOf({ xattrs: stored }), xattrs);
 });

@@ -2,14 +2,20 @@ import { posix } from 'node:path';
 
 import { must } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
+import type { Logger } from '../../base/pure/logger.ts';
 import { emptyFirstPage } from '../../sqlite/pages/first-page.ts';
+import type { FileAccess } from '../../volume/core/acl.ts';
+import { HostNameCheck } from '../../volume/core/host-names.ts';
 import { Inode, MODE } from '../../volume/core/inode.ts';
 import { type Attributes, type FolderChange, ROOT } from '../../volume/core/protocol.ts';
 import { isZero, statedBytes, unstoredHeaderOf } from '../../volume/core/sqlite-format.ts';
+import { NO_XATTRS, xattrBytesOf } from '../../volume/core/xattrs.ts';
 import type { Change } from '../catalog/ask.ts';
+import { type KnownApplication, storeApplication } from './application-identity.ts';
 import { bytesOfName, FOLDER_TABLES, PLAIN_FOLDER_FORMAT } from './folder-schema.ts';
 import { volumeLimits } from './limits.ts';
 import type { LocalFolder, SourceEntry } from './local-folder.ts';
+import { LostXattrs } from './lost-xattrs.ts';
 import type { VolumeStore } from './store.ts';
 
 /** What is moved in. */
@@ -18,7 +24,16 @@ export interface MoveInSource {
   readonly fingerprint: string | null;
   /** The databases that the application has used through the drivers, by their paths in it. */
   readonly driven: ReadonlyMap<string, string>;
+  /** The nodes that run the same application. */
+  readonly applications: readonly KnownApplication[];
+  /** Whether all members run a release that knows extended attributes. */
+  readonly takesXattrs: boolean;
 }
+
+/** Further SQLite files that stay bytes are not named in the log. */
+const NOTICES_MAX = 100;
+
+const UNITS = { bytes: 'bytes', inodes: 'inodes', xattrBytes: 'bytes of extended attributes' };
 
 /**
  * Loads a folder into a volume that has no id yet. It only reads the folder. The volume gets its
@@ -28,19 +43,24 @@ export class MoveIn {
   readonly #store: VolumeStore;
   readonly #source: MoveInSource;
   readonly #limits = volumeLimits();
-  readonly #usage = { bytes: 0, inodes: 0, databases: 0 };
+  readonly #usage = { bytes: 0, inodes: 0, databases: 0, xattrBytes: 0 };
+  readonly #hostNames: HostNameCheck;
+  readonly #lost: LostXattrs;
   readonly #directories = new Map<string, Inode>();
   /** The files with several names, by their identity. */
   readonly #linked = new Map<string | null, Inode>();
+  #keptAsBytes = 0;
 
-  constructor(store: VolumeStore, source: MoveInSource) {
+  constructor(store: VolumeStore, source: MoveInSource, logger: Logger) {
     this.#store = store;
     this.#source = source;
+    this.#hostNames = new HostNameCheck(source.folder.hostNames);
+    this.#lost = new LostXattrs(source.folder.path, logger);
   }
 
   /** Returns the id of the volume. @throws {QuorliteError} `configuration` */
   async run(): Promise<string> {
-    const { folder, fingerprint, driven } = this.#source;
+    const { folder, fingerprint, driven, applications } = this.#source;
     const ignored = new Set(driven.keys());
     await this.#reset();
     for await (const entry of folder.walk(ignored)) await this.#add(entry);
@@ -48,11 +68,13 @@ export class MoveIn {
     if (after.kind !== 'own' || after.fingerprint !== fingerprint)
       throw this.#refusal('it has changed while it was read. Stop the programs that use it');
     for (const [path, name] of driven) await this.#adopt(path, name);
+    this.#lost.finish();
     await this.#store.durable();
     const id = this.#store.newToken();
     await this.#store.folder.change([
       // Only from now on may an adopted database be dropped with its file.
       ['INSERT OR IGNORE INTO token SELECT token, 0, NULL FROM inode WHERE token NOT NULL'],
+      ...applications.flatMap(storeApplication),
       ['UPDATE volume SET id = ?', id],
     ]);
     return id;
@@ -62,6 +84,7 @@ export class MoveIn {
     const { fingerprint, driven } = this.#source;
     await this.#store.folder.change([
       ...FOLDER_TABLES,
+      ['DROP TABLE IF EXISTS xattr'],
       ['DELETE FROM volume'],
       ['INSERT INTO volume VALUES (?, NULL, ?)', BigInt(PLAIN_FOLDER_FORMAT), fingerprint],
       ['DELETE FROM entry'],
@@ -76,14 +99,18 @@ export class MoveIn {
   }
 
   async #add(entry: SourceEntry): Promise<void> {
-    const { path, attributes, identity } = entry;
+    const { path, attributes, xattrs, identity } = entry;
+    if (this.#hostNames.shouldReport(posix.basename(path), attributes.target))
+      await this.#store.handle({ kind: 'notice', path, subject: 'host name' });
     const known = this.#linked.get(identity);
     if (known !== undefined) return await this.#link(path, known);
-    const inode = await this.#create(attributes);
+    const inode = await this.#create(path, { ...attributes, xattrs });
     if (identity !== null) this.#linked.set(identity, inode);
     if (entry.isDatabase && this.#usage.databases < this.#limits.databases)
       await this.#fill(inode, entry);
     else if (inode.isFile) await this.#copy(inode, entry);
+    if (entry.isSqlite && inode.database === null && this.#keptAsBytes++ < NOTICES_MAX)
+      await this.#store.handle({ kind: 'notice', path, subject: 'kept as bytes' });
     await this.#link(path, inode);
   }
 
@@ -91,8 +118,11 @@ export class MoveIn {
   async #adopt(path: string, name: string): Promise<void> {
     const { databases } = this.#store;
     const parent = (await this.#directory(posix.dirname(path))).snapshot();
-    const access = this.#source.folder.accessOf(path) ?? { mode: MODE.file | 0o600 };
-    const inode = await this.#create({ ...parent, ...access });
+    const access = (await this.#source.folder.accessOf(path)) ?? {
+      mode: MODE.file | 0o600,
+      xattrs: NO_XATTRS,
+    };
+    const inode = await this.#create(path, { ...parent, ...access });
     const token = this.#store.newToken();
     await databases.adopt(name, token);
     inode.database = { token, header: unstoredHeaderOf(emptyFirstPage()) };
@@ -102,17 +132,24 @@ export class MoveIn {
   async #directory(path: string): Promise<Inode> {
     if (!this.#directories.has(path)) {
       const parent = await this.#directory(posix.dirname(path));
-      await this.#link(path, await this.#create(parent.snapshot()));
+      await this.#link(
+        path,
+        await this.#create(path, { ...parent.snapshot(), xattrs: parent.xattrs }),
+      );
     }
     return must(this.#directories.get(path), () => `${path} was not made`);
   }
 
-  async #create(attributes: Attributes): Promise<Inode> {
+  async #create(path: string, attributes: Attributes & FileAccess): Promise<Inode> {
+    const { mode, xattrs } = this.#lost.carry(path, attributes, this.#source.takesXattrs);
     const ino = ROOT + this.#usage.inodes;
     this.#use('inodes', 1);
+    this.#use('xattrBytes', xattrBytesOf(xattrs));
     const size = attributes.target?.length ?? 0;
-    const inode = new Inode({ ...attributes, ino, size, links: 0, database: null }, 'store');
+    const inode = new Inode({ ...attributes, ino, mode, size, links: 0, database: null }, 'store');
+    inode.xattrs = xattrs;
     await this.#send({ kind: 'inode', inode: inode.snapshot() });
+    if (xattrs.size > 0) await this.#send({ kind: 'xattrs', ino, xattrs });
     return inode;
   }
 
@@ -162,11 +199,12 @@ export class MoveIn {
     await this.#store.handle({ kind: 'changes', changes: [change] });
   }
 
-  #use(what: 'bytes' | 'inodes', amount: number): void {
+  #use(what: keyof typeof UNITS, amount: number): void {
     this.#usage[what] += amount;
     if (this.#usage[what] > this.#limits[what])
       throw this.#refusal(
-        `a volume has at most ${this.#limits[what]} ${what}. Use --exclude, or several volumes`,
+        `a volume has at most ${this.#limits[what]} ${UNITS[what]}. ` +
+          'Use --exclude, or several volumes',
       );
   }
 

@@ -2,9 +2,9 @@
  * Decides whether a node may run the application on its volumes, and opens them.
  *
  * - A volume is made once, when all nodes have said what their folders hold, by a node that has the
- *   files. It begins empty only if none has any.
+ *   files. It begins empty only if none has any. Among such folders, the best prepared is taken.
  * - A node mounts it only over a note with the volume's id. It leaves that note only in place of
- *   no files, or of the very files that were moved in.
+ *   no files, or of the very files that were moved in, and only for the same application.
  */
 
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
@@ -21,7 +21,14 @@ import { STEP_MS } from '../control/parts.ts';
 import { Peers } from '../control/peers.ts';
 import type { Term } from '../control/term.ts';
 import { createDatabase } from '../databases/create.ts';
+import {
+  judgeNewcomer,
+  ONE_APPLICATION,
+  readApplications,
+  storeApplication,
+} from './application-identity.ts';
 import { VOLUME_SETTINGS, whenSwitched } from './databases.ts';
+import { chooseFolder, type ChosenFolder, type SurveyedFolder } from './folder-choice.ts';
 import { FOLDER_FORMAT, type VolumeRow } from './folder-schema.ts';
 import { lastRowsOf, type VolumeParts } from './group.ts';
 import type { FolderState, LocalFolder } from './local-folder.ts';
@@ -50,12 +57,16 @@ export interface VolumeOpening {
 
 /** What a node answers about a volume. */
 type FolderAnswer =
-  | FolderState
+  | Extract<FolderState, { kind: 'moved in' }>
+  | ({ readonly kind: 'own' } & SurveyedFolder)
   | { readonly kind: 'no application' }
   | { readonly kind: 'not given' };
 
 /** Reading a large folder takes long. A node that dies ends the wait at once. */
 const SURVEY_MS = 21_600_000;
+
+/** Another node must make a volume, in a term of its own. */
+class MovedInElsewhere extends Error {}
 
 /** The volumes of the application, as one node knows them. */
 export class Volumes {
@@ -102,13 +113,19 @@ export class Volumes {
   /** Rejects, with the reason, while this node must leave the next term to others. */
   async check(): Promise<void> {
     const unmade = await this.settle();
+    const awaited: MovedInElsewhere[] = [];
     for (const [name, folder] of this.#folders)
-      if (unmade.includes(name)) await this.#survey(name, folder);
+      if (unmade.includes(name)) await this.#survey(name, folder).catch(collectIn(awaited));
+    if (awaited[0] !== undefined && awaited.length === unmade.length) throw awaited[0];
   }
 
-  /** Opens all volumes, and first moves in those that do not exist. The caller closes them. */
+  /**
+   * Opens all volumes, and first moves in those that do not exist. The caller closes them. If
+   * another node has the folder for one, it moves in the others, and then rejects.
+   */
   async open({ term, signal, onNotice }: VolumeOpening): Promise<VolumeStore[]> {
     const stores: VolumeStore[] = [];
+    const awaited: MovedInElsewhere[] = [];
     const close = (): void => stores.forEach((store) => store.close());
     signal.addEventListener('abort', close);
     try {
@@ -119,13 +136,14 @@ export class Volumes {
         const store = new VolumeStore(this.#parts, {
           name,
           term,
-          hostNames: null,
+          hostNames: folder.hostNames,
           onNotice: (notice) => onNotice(folder, notice),
         });
         stores.push(store);
         this.#stores.set(name, store);
-        await this.#prepare(store, folder);
+        await this.#prepare(store, folder).catch(collectIn(awaited));
       }
+      if (awaited[0] !== undefined) throw awaited[0];
       signal.throwIfAborted();
       return stores;
     } catch (error) {
@@ -147,9 +165,10 @@ export class Volumes {
       if (volume === undefined || name !== folderDatabaseOf(volume) || this.#folders.has(volume))
         continue;
       throw refusal(
-        `its files are in the volume ${volume}, which this node was not given. Add --volume ` +
-          `DIRECTORY=${volume}. If that volume is no longer needed, run: quorlite database ` +
-          `drop ${name} --force`,
+        `its files are in the volume ${volume}, which this node was not given. ` +
+          `${ONE_APPLICATION}. If this is the same application, add --volume ` +
+          `DIRECTORY=${volume}. To delete that volume's files for all nodes, run: quorlite ` +
+          `database drop ${name} --force`,
       );
     }
   }
@@ -162,71 +181,92 @@ export class Volumes {
     if ((folder.notedId() ?? id) !== id) throw refusal(elsewhere(folder.path));
     if (id === null) return false;
     const state = await this.#stateOf(folder);
-    if (state.kind === 'own' && state.fingerprint !== null && state.fingerprint !== fingerprint)
-      throw refusal(
-        `${folder.path} on node ${this.#parts.node.id} has files that are not those from ` +
-          'which the ' +
-          `volume ${name} was made. Move them away, and leave the folder empty`,
-      );
+    if (state.kind === 'own' && (fingerprint === null || state.fingerprint !== fingerprint)) {
+      const { node, logger } = this.#parts;
+      const known = await readApplications((sql) => this.#select(name, sql));
+      const newcomer = { volume: name, node: node.id, hasFiles: state.fingerprint !== null };
+      const verdict = judgeNewcomer({ ...folder.application, ...newcomer }, known);
+      if (verdict.kind === 'refused') throw refusal(verdict.reason);
+      if (verdict.kind === 'doubtful') logger.warn?.(verdict.reason, { path: folder.path });
+    }
     await folder.setAside(id);
     this.#settled.set(name, id);
     return true;
   }
 
   async #prepare(store: VolumeStore, folder: LocalFolder): Promise<void> {
-    const { logger } = this.#parts;
     const { name } = store;
-    let id = (await readVolumeRow((sql) => store.folder.select(sql)))?.id ?? null;
-    if (id === null) {
-      const source = await this.#survey(name, folder);
-      logger.info?.('Moving a folder into its volume', { path: folder.path, volume: name });
-      id = await new MoveIn(store, source).run();
+    const select = (sql: string): Promise<readonly Row[]> => store.folder.select(sql);
+    const id = (await readVolumeRow(select))?.id ?? (await this.#moveIn(store, folder));
+    if (this.#settled.get(name) !== id) {
+      this.#settled.delete(name);
+      if (!(await this.#inTurn(() => this.#settle(name, folder))))
+        throw refusal(elsewhere(folder.path));
     }
-    if (this.#settled.get(name) === id) return;
-    this.#settled.delete(name);
-    if (!(await this.#inTurn(() => this.#settle(name, folder))))
-      throw refusal(elsewhere(folder.path));
+    const own = { ...folder.application, node: this.#parts.node.id };
+    const stored = (await readApplications(select)).find(({ node }) => node === own.node);
+    if (stored?.path !== own.path || stored.command !== own.command)
+      await store.folder.change(storeApplication(own));
+  }
+
+  /** Returns the id of the new volume. */
+  async #moveIn(store: VolumeStore, folder: LocalFolder): Promise<string> {
+    const { logger } = this.#parts;
+    const fields = { path: folder.path, volume: store.name };
+    const source = await this.#survey(store.name, folder);
+    logger.info?.('Moving a folder into its volume', fields);
+    if (source.preparedOtherwise.length > 0)
+      logger.warn?.(
+        'Other nodes have other directories, owners, modes or extended attributes in their ' +
+          'folders. The volume gets those of this node',
+        { ...fields, nodes: source.preparedOtherwise },
+      );
+    return await new MoveIn(store, source, logger).run();
   }
 
   /** Asks all nodes for their folders. Rejects unless this node's is the one to move in. */
-  async #survey(name: string, folder: LocalFolder): Promise<MoveInSource> {
+  async #survey(name: string, folder: LocalFolder): Promise<MoveInSource & ChosenFolder> {
     const { agent, node } = this.#parts;
     if (!(await agent.until(({ format }) => format >= FORMAT_OF.volumes, STEP_MS)))
       throw new Error('a node is down, or still runs release 0.4: a new volume needs all nodes');
-    const ask = async (id: NodeId) => [id, await this.#fingerprintAt(id, name)] as const;
+    const ask = async (id: NodeId) => [id, await this.#folderAt(id, name)] as const;
     const found = new Map(await Promise.all([node.id, ...this.#peers.others].map(ask)));
-    const owners = [...found]
-      .filter(([, one]) => one !== null)
-      .sort(([a], [b]) => (a < b ? -1 : 1));
-    const ids = owners.map(([id]) => id).join(', ');
-    if (new Set(owners.map(([, one]) => one)).size > 1)
+    const choice = chooseFolder(node.id, found);
+    if (choice.kind === 'different files')
       throw refusal(
-        `the nodes ${ids} have different files for the volume ${name}. Keep them on one ` +
-          'node, and move them out of the folder on the others',
+        `the nodes ${choice.nodes.join(', ')} have different files for the volume ${name}. ` +
+          `${ONE_APPLICATION}. If this is the same application, keep the files on one node, and ` +
+          'move them out of the folder on the others',
       );
-    const fingerprint = found.get(node.id) ?? null;
-    if (fingerprint === null && owners.length > 0)
-      throw new Error(`the files of the volume ${name} are moved in from ${ids}`);
-    if (fingerprint === null && ((await this.#volumeRow(name))?.fingerprint ?? null) !== null)
+    if (choice.kind === 'elsewhere')
+      throw new MovedInElsewhere(
+        `the files of the volume ${name} are moved in from ${choice.nodes.join(', ')}`,
+      );
+    if (
+      choice.fingerprint === null &&
+      ((await this.#volumeRow(name))?.fingerprint ?? null) !== null
+    )
       throw refusal(
         `no node has the files any more that were being moved into the volume ${name}. Put ` +
           `them back, or begin with none: quorlite database drop ${folderDatabaseOf(name)} --force`,
       );
     const driven = await this.#driven(folder);
     for (const database of driven.values()) this.#checkAdoptable(database);
-    return { folder, fingerprint, driven };
+    return { ...choice, folder, driven, takesXattrs: agent.catalog.format >= FORMAT_OF.xattrs };
   }
 
-  async #fingerprintAt(node: NodeId, name: string): Promise<string | null> {
+  async #folderAt(node: NodeId, name: string): Promise<SurveyedFolder> {
     const answer =
       node === this.#parts.node.id ? await this.#answer(name) : await this.#ask(node, name);
     if (answer.kind === 'moved in') throw new Error(elsewhere(`the folder on node ${node}`));
     if (answer.kind === 'not given')
       throw refusal(
-        `node ${node} has no volume ${name}. Give all nodes the same volumes. If their ` +
-          `folders have different names, write --volume DIRECTORY=${name}`,
+        `node ${node} has no volume ${name}. ${ONE_APPLICATION}. If this is the same ` +
+          'application, give all nodes the same volumes. If their folders have different names, ' +
+          `write --volume DIRECTORY=${name}`,
       );
-    return answer.kind === 'own' ? answer.fingerprint : null;
+    // Release 0.5 answers only with the fingerprint.
+    return { fingerprint: null, layout: null, application: null, ...answer };
   }
 
   async #ask(node: NodeId, name: string): Promise<FolderAnswer> {
@@ -247,7 +287,11 @@ export class Volumes {
       return { kind: this.#sources.folders === null ? 'no application' : 'not given' };
     return await this.#inTurn(async () => {
       const id = this.#settled.get(name);
-      return id === undefined ? await this.#stateOf(folder) : { kind: 'moved in', id };
+      if (id !== undefined) return { kind: 'moved in', id };
+      const state = await this.#stateOf(folder);
+      if (state.kind === 'moved in') return state;
+      const layout = await folder.layout(new Set((await this.#driven(folder)).keys()));
+      return { ...state, layout, application: folder.application };
     });
   }
 
@@ -285,7 +329,7 @@ export class Volumes {
   }
 
   async #volumeRow(volume: string): Promise<VolumeRow | null> {
-    const { agent, databases, operations } = this.#parts;
+    const { agent, operations } = this.#parts;
     const name = folderDatabaseOf(volume);
     await agent.catchUp(STEP_MS);
     operations.checkNotPlanned(name);
@@ -293,16 +337,18 @@ export class Volumes {
     if (record === undefined) return null;
     if (record.settings.volume !== volume)
       throw refusal(`the database ${name} is no volume. Rename it`);
-    const database = await databases.find(name);
+    return await readVolumeRow((sql) => this.#select(volume, sql));
+  }
+
+  async #select(volume: string, sql: string): Promise<readonly Row[]> {
+    const database = await this.#parts.databases.find(folderDatabaseOf(volume));
     const request = {
       ...NO_BOUNDS,
       level: 'linearizable',
       timeoutMs: STEP_MS,
       forward: true,
     } as const;
-    return await readVolumeRow(async (sql) =>
-      lastRowsOf((await database.query({ ...request, work: workOf([[sql]], false) })).body),
-    );
+    return lastRowsOf((await database.query({ ...request, work: workOf([[sql]], false) })).body);
   }
 
   #inTurn<T>(step: () => Promise<T>): Promise<T> {
@@ -320,6 +366,14 @@ async function readVolumeRow(
   if (row.format > FOLDER_FORMAT)
     throw refusal('a newer release has written its volume. Upgrade this node');
   return row;
+}
+
+/** Returns a handler that lets the next volume have its turn, and throws any other error. */
+function collectIn(awaited: MovedInElsewhere[]): (error: unknown) => void {
+  return (error) => {
+    if (!(error instanceof MovedInElsewhere)) throw error;
+    awaited.push(error);
+  };
 }
 
 function elsewhere(folder: string): string {

@@ -28,6 +28,11 @@ export function isSupportedXattr(name: string): boolean {
   return isAcl(name) || /^(?:user|trusted|security)\../s.test(name);
 }
 
+/** Returns attributes in the order in which to keep them, where there may not be room for all. */
+export function aclsFirst(xattrs: Xattrs): Xattrs {
+  return new Map([...xattrs].sort(([a], [b]) => Number(isAcl(b)) - Number(isAcl(a))));
+}
+
 /** Returns a copy in which one attribute is set, or with null removed. */
 export function withXattr(xattrs: Xattrs, name: string, value: Uint8Array | null): Xattrs {
   const copy = new Map(xattrs);

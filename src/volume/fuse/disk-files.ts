@@ -29,11 +29,16 @@ export function attributesAt(file: Buffer): Attributes {
 }
 
 /** Gives a file its mode and times, and as root its owner. It follows no symbolic link. */
-export function applyAttributes(
+export function applyAttributes(file: Buffer, attributes: Attributes): void {
+  if (process.geteuid?.() === 0) fs.lchownSync(file, attributes.uid, attributes.gid);
+  applyModeAndTimes(file, attributes);
+}
+
+/** Like `applyAttributes`, without the owner. */
+export function applyModeAndTimes(
   file: Buffer,
-  { mode, uid, gid, atimeNs, mtimeNs, target }: Attributes,
+  { mode, atimeNs, mtimeNs, target }: Attributes,
 ): void {
-  if (process.geteuid?.() === 0) fs.lchownSync(file, uid, gid);
   if (target === null) fs.chmodSync(file, mode & MODE.permissions);
   // Node takes a negative number for the present time, but not its text.
   fs.lutimesSync(

@@ -8,7 +8,7 @@ import { checkSettings } from '../../../node/check.ts';
 import type { NodeSettings } from '../../../node/node-settings.ts';
 import { isLocal } from '../../../sdk/driver/store/link.ts';
 import { DiskFolder } from '../../run/volume/disk-folder.ts';
-import { setAsideUnexcluded } from '../../run/volume/exclusions.ts';
+import { doubtAbout, setAsideUnexcluded } from '../../run/volume/exclusions.ts';
 import { FolderSeal } from '../../run/volume/folder-seal.ts';
 import { FolderWatch } from '../../run/volume/folder-watch.ts';
 import { findMountSetup, tryMount } from '../../run/volume/mount-setup.ts';
@@ -95,7 +95,8 @@ export async function runOnVolumes(
       rehearse: () => tryMount(setup),
     });
   };
-  const volumeFolders = new Map(given.map((one) => [one.name, new DiskFolder(one, logger)]));
+  const usage = { words, hostname: options.hostname, logger };
+  const volumeFolders = new Map(given.map((one) => [one.name, new DiskFolder(one, usage)]));
   return await runApplication(
     { options, settings: { ...settings, volumeFolders }, words, volumes: given },
     use,
@@ -138,6 +139,10 @@ async function volumesOf(options: RunOptions, settings: NodeSettings): Promise<G
       logger.info?.('An excluded path is in no volume. It counts from the working directory', {
         pattern,
       });
+  for (const pattern of new Set(volumes.flatMap(({ excluded }) => excluded))) {
+    const reason = doubtAbout(pattern);
+    if (reason !== null) logger.warn?.('Check a pattern of --exclude', { pattern, reason });
+  }
   return volumes;
 }
 

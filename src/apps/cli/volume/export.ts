@@ -4,9 +4,13 @@ import path from 'node:path';
 import { syncDirectory } from '../../../base/disk/sync-directory.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { Input } from '../../../base/system/input.ts';
+import { bytesOfName } from '../../../cluster/volume/folder-schema.ts';
 import { SNAPSHOT_VERSION, type SnapshotManifest } from '../../../cluster/volume/snapshot-bytes.ts';
+import { withMode } from '../../../volume/core/acl.ts';
 import { PIECE_BYTES } from '../../../volume/core/protocol.ts';
-import { applyAttributes, pathUnder } from '../../../volume/fuse/disk-files.ts';
+import { AccessCopier } from '../../../volume/fuse/copy-access.ts';
+import { pathUnder } from '../../../volume/fuse/disk-files.ts';
+import { removeAcls } from '../../../volume/fuse/disk-xattrs.ts';
 import { visible } from '../../shell/cell.ts';
 import { interruptible } from '../interruptible.ts';
 import { Progress } from '../progress.ts';
@@ -26,13 +30,20 @@ export function exportVolume(options: ExportOptions, directory: string): Promise
       ? clusterSource(options, signal)
       : archiveSource({ ...options, from }, signal));
     const volume = options.volume ?? onlyVolume(await source.volumes());
-    return await write(source, volume, { directory, only, signal });
+    return await write(source, volume, {
+      directory,
+      only,
+      signal,
+      access: new AccessCopier(reportLost),
+    });
   });
 }
 
 async function write(source: ExportSource, volume: string, target: UnpackTarget): Promise<number> {
-  const { directory } = target;
-  const received = prepare(directory);
+  const { directory, access } = target;
+  const top = pathUnder(directory, '');
+  const received = path.join(directory, UNFINISHED);
+  const mayHaveAcl = await prepare(directory);
   const progress = new Progress(process.stderr, null);
   try {
     const input = new Input(progress.count(await source.read(volume, received)));
@@ -47,13 +58,15 @@ async function write(source: ExportSource, volume: string, target: UnpackTarget)
     const { root, files, lacking } = await unpacker.run();
     fs.rmSync(received, { recursive: true });
     syncDirectory(directory);
-    applyAttributes(pathUnder(directory, ''), root);
+    await access.add(top, mayHaveAcl ? { ...root, ...withMode(root, root.mode & ~0o77) } : root);
+    await access.flush();
     progress.finish(
       `Exported ${files} ${files === 1 ? 'file' : 'files'} of the volume ${volume} to ${directory}`,
     );
     for (const file of lacking)
       console.error(`quorlite: ${visible(file)} is left out: the cluster lacks its database`);
-    return lacking.length === 0 ? 0 : 1;
+    reportAccess(target, mayHaveAcl);
+    return lacking.length + access.incomplete === 0 ? 0 : 1;
   } catch (cause) {
     progress.clear();
     for (const name of ownNames(directory))
@@ -63,6 +76,29 @@ async function write(source: ExportSource, volume: string, target: UnpackTarget)
       cause,
     });
   }
+}
+
+function reportLost(file: Buffer, names: readonly string[]): void {
+  const list = bytesOfName(names.join(', ')).toString();
+  console.error(visible(`quorlite: ${file.toString()} lacks ${list}`));
+}
+
+function reportAccess({ directory, access }: UnpackTarget, mayHaveAcl: boolean): void {
+  if (access.incomplete > 0)
+    console.error(
+      'quorlite: extended attributes are missing, and a file without its ACL has a narrower ' +
+        'mode. To keep them, install the package attr, and export as root to a disk that has them',
+    );
+  if (access.otherOwners > 0)
+    console.error(
+      'quorlite: some files have another owner or group. Another group gets no more rights than ' +
+        'other users. To keep owners and modes, export as root',
+    );
+  if (mayHaveAcl)
+    console.error(
+      `quorlite: only its owner can enter ${directory}, because its files may have inherited an ` +
+        'ACL there. To prevent that, install the package attr',
+    );
 }
 
 /** Splits a path within a volume. */
@@ -81,14 +117,18 @@ function onlyVolume(volumes: readonly string[]): string {
   throw new QuorliteError('configuration', `Cannot export a volume: ${reason}`);
 }
 
-/** Makes the target, which no other user can enter for now. Returns the folder for downloads. */
-function prepare(directory: string): string {
+/**
+ * Makes the target, which no other user can enter for now. Returns whether it may still have an ACL
+ * of its own, which would open the exported files to further users.
+ */
+async function prepare(directory: string): Promise<boolean> {
   try {
     fs.mkdirSync(directory, { recursive: true });
     if (ownNames(directory).length > 0) throw new Error('it is not empty. Name a new folder');
     fs.chmodSync(directory, 0o700);
+    const hasNoAcl = await removeAcls(pathUnder(directory, ''));
     fs.mkdirSync(path.join(directory, UNFINISHED));
-    return path.join(directory, UNFINISHED);
+    return !hasNoAcl;
   } catch (cause) {
     throw new QuorliteError('configuration', `Cannot export to ${directory}: ${messageOf(cause)}`, {
       cause,

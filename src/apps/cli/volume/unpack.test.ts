@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { FOLDER_TABLES } from '../../../cluster/volume/folder-schema.ts';
 import { MODE } from '../../../volume/core/inode.ts';
 import { superJournalIn } from '../../../volume/core/sqlite-format.ts';
+import { AccessCopier } from '../../../volume/fuse/copy-access.ts';
 import { Unpacker } from './unpack.ts';
 
 for (const name of ['../escaped', 'up/escaped', '..'])
@@ -22,6 +23,7 @@ for (const name of ['../escaped', 'up/escaped', '..'])
     using unpacker = new Unpacker(new Map([['', `${root.path}/folder`]]), {
       directory: `${root.path}/target`,
       only: [],
+      access: new AccessCopier(() => assert.fail()),
       signal: new AbortController().signal,
     });
     await assert.rejects(unpacker.run(), /malformed name/);
@@ -52,6 +54,7 @@ test('Unpacker lets SQLite roll back a commit over two files, unless it is decid
   using unpacker = new Unpacker(new Map([['', `${root.path}/folder`]]), {
     directory: root.path,
     only: [],
+    access: new AccessCopier(() => assert.fail()),
     signal: new AbortController().signal,
   });
   await unpacker.run();

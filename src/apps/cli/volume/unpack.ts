@@ -15,6 +15,9 @@ import {
   FOLDER_FORMAT,
   inodeOf,
   nameOfBytes,
+  PLAIN_FOLDER_FORMAT,
+  xattrsColumn,
+  xattrsOf,
 } from '../../../cluster/volume/folder-schema.ts';
 import { MODE } from '../../../volume/core/inode.ts';
 import {
@@ -29,12 +32,13 @@ import {
   restoreHeader,
   superJournalIn,
 } from '../../../volume/core/sqlite-format.ts';
-import { applyAttributes, pathUnder } from '../../../volume/fuse/disk-files.ts';
+import type { AccessCopier, OriginalFile } from '../../../volume/fuse/copy-access.ts';
+import { pathUnder } from '../../../volume/fuse/disk-files.ts';
 
 /** What was written. */
 export interface Unpacked {
   /** The attributes for the target itself. */
-  readonly root: StoredInode;
+  readonly root: OriginalFile;
   readonly files: number;
   /** The SQLite files whose databases were not there. */
   readonly lacking: readonly string[];
@@ -46,6 +50,8 @@ export interface UnpackTarget {
   /** The names on the way to the only file or directory to write. Empty for all. */
   readonly only: readonly string[];
   readonly signal: AbortSignal;
+  /** Gets all but the target itself. */
+  readonly access: AccessCopier;
 }
 
 /** One export. Sockets, pipes and devices are left out, because they have no content. */
@@ -54,20 +60,26 @@ export class Unpacker implements Disposable {
   readonly #target: string;
   readonly #only: readonly string[];
   readonly #signal: AbortSignal;
+  readonly #access: AccessCopier;
   readonly #folder: DatabaseSync;
   /** The first path of each inode that may have another. */
   readonly #written = new Map<InodeNumber, Buffer>();
   /** The directories, each after those in it. They get their owners last. */
-  readonly #directories: (readonly [Buffer, StoredInode])[] = [];
+  readonly #directories: (readonly [Buffer, OriginalFile])[] = [];
   readonly #lacking: string[] = [];
   #files = 0;
+  #format = PLAIN_FOLDER_FORMAT;
 
   /** `databases` has files on the target's disk, by token. That of the folder is empty. */
-  constructor(databases: ReadonlyMap<string, string>, { directory, only, signal }: UnpackTarget) {
+  constructor(
+    databases: ReadonlyMap<string, string>,
+    { directory, only, signal, access }: UnpackTarget,
+  ) {
     this.#databases = databases;
     this.#target = directory;
     this.#only = only.map((name) => nameOfBytes(Buffer.from(name)));
     this.#signal = signal;
+    this.#access = access;
     this.#folder = new DatabaseSync(
       must(databases.get(''), () => 'The folder is missing'),
       { readOnly: true },
@@ -79,14 +91,17 @@ export class Unpacker implements Disposable {
     const [volume] =
       table === undefined ? [] : this.#select('SELECT format FROM volume WHERE id NOT NULL');
     if (volume === undefined) throw new Error('its folder is still being moved in');
-    if (Number(volume['format']) > FOLDER_FORMAT)
-      throw new Error('a newer release has written the volume');
+    this.#format = Number(volume['format']);
+    if (this.#format > FOLDER_FORMAT) throw new Error('a newer release has written the volume');
     this.#checkOnly();
     await this.#writeEntries(ROOT, '');
-    for (const [file, inode] of this.#directories) applyAttributes(file, inode);
-    const [root] = this.#select(`SELECT * FROM inode WHERE ino = ${ROOT}`);
+    for (const [file, inode] of this.#directories) await this.#access.add(file, inode);
+    await this.#access.flush();
+    const [root] = this.#select(
+      `SELECT *, ${xattrsColumn(this.#format)} FROM inode WHERE ino = ${ROOT}`,
+    );
     return {
-      root: inodeOf(must(root, () => 'The volume has no root')),
+      root: originalOf(must(root, () => 'The volume has no root')),
       files: this.#files,
       lacking: this.#lacking,
     };
@@ -120,19 +135,20 @@ export class Unpacker implements Disposable {
   }
 
   async #writeEntries(parent: InodeNumber, directory: string): Promise<void> {
-    const sql = 'SELECT name, inode.* FROM entry JOIN inode USING (ino) WHERE parent = ?';
+    const sql = `SELECT name, inode.*, ${xattrsColumn(this.#format)}
+      FROM entry JOIN inode USING (ino) WHERE parent = ?`;
     for (const row of this.#select(sql, BigInt(parent))) {
       const name = nameOfBytes(row['name']);
       if (/^\.{0,2}$|[/\0]/.test(name))
         throw new Error(`the volume has the malformed name ${JSON.stringify(name)}`);
       this.#signal.throwIfAborted();
-      if (this.#isWanted(directory, name)) await this.#write(inodeOf(row), directory + name);
+      if (this.#isWanted(directory, name)) await this.#write(originalOf(row), directory + name);
     }
     await using handle = await fs.promises.open(pathUnder(this.#target, directory));
     await handle.sync();
   }
 
-  async #write(inode: StoredInode, path: string): Promise<void> {
+  async #write(inode: StoredInode & OriginalFile, path: string): Promise<void> {
     const { ino, mode, target, database } = inode;
     const file = pathUnder(this.#target, path);
     const first = this.#written.get(ino);
@@ -144,11 +160,11 @@ export class Unpacker implements Disposable {
     else if (this.#databases.has(database.token)) await this.#writeDatabase(database, file);
     else return void this.#lacking.push(bytesOfName(path).toString());
     if (inode.links > 1) this.#written.set(ino, file);
-    applyAttributes(file, inode);
+    if (first === undefined || target !== null) await this.#access.add(file, inode);
     this.#files++;
   }
 
-  async #writeDirectory(inode: StoredInode, path: string): Promise<void> {
+  async #writeDirectory(inode: OriginalFile, path: string): Promise<void> {
     const file = pathUnder(this.#target, path);
     fs.mkdirSync(file, { mode: 0o700 });
     this.#written.set(inode.ino, file);
@@ -205,4 +221,8 @@ export class Unpacker implements Disposable {
     statement.setReadBigInts(true);
     yield* statement.iterate(...values);
   }
+}
+
+function originalOf(row: Row): StoredInode & OriginalFile {
+  return { ...inodeOf(row), xattrs: xattrsOf(row) };
 }

@@ -1,21 +1,31 @@
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
+import os from 'node:os';
 import path from 'node:path';
 
+import { must } from '../../../base/pure/assert.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
+import {
+  type ApplicationIdentity,
+  digestsOfCommand,
+} from '../../../cluster/volume/application-identity.ts';
 import { bytesOfName } from '../../../cluster/volume/folder-schema.ts';
 import type {
+  FolderLayout,
   FolderState,
   LocalFolder,
   SourceEntry,
 } from '../../../cluster/volume/local-folder.ts';
+import type { HostNames } from '../../../volume/core/host-names.ts';
 import { companionOf } from '../../../volume/core/sqlite-format.ts';
 import { pathUnder } from '../../../volume/fuse/disk-files.ts';
+import { canReadXattrs } from '../../../volume/fuse/disk-xattrs.ts';
 import { Progress } from '../../cli/progress.ts';
 import { exclusionUnder, keepExcluded } from './exclusions.ts';
 import { isMounted } from './mounts.ts';
 import { beginNote, finishNote, isReserved, readNote, type VolumeNote } from './note.ts';
+import { layoutOf, readXattrsOf, withXattrs } from './source-access.ts';
 import { entriesOf, filesUnder, type FoundFile, readPieces } from './source-files.ts';
 import { type GivenVolume, relativeIn } from './volume-options.ts';
 import { findWriter } from './writers.ts';
@@ -23,23 +33,40 @@ import { findWriter } from './writers.ts';
 /** The files of a folder at one time. The stamp changes with any of them. */
 interface Measured {
   readonly stamp: string;
+  /** Changes with any directory. */
+  readonly directoryStamp: string;
   readonly bytes: number;
   readonly count: number;
+}
+
+/** The application that uses a folder. */
+export interface DiskFolderOptions {
+  readonly words: readonly string[];
+  /** The value of `--hostname`. */
+  readonly hostname: string | null;
+  readonly logger: Logger;
 }
 
 /** The folder of a volume on this machine's disk. */
 export class DiskFolder implements LocalFolder {
   readonly path: string;
+  readonly application: ApplicationIdentity;
+  readonly hostNames: HostNames;
   readonly #volume: GivenVolume;
   readonly #logger: Logger;
   readonly #isExcluded: (found: FoundFile) => boolean;
   #hashed: { readonly stamp: string; readonly fingerprint: string } | null = null;
+  #laidOut: { readonly stamp: string; readonly layout: FolderLayout | null } | null = null;
 
-  constructor(volume: GivenVolume, logger: Logger) {
+  constructor(volume: GivenVolume, { words, hostname, logger }: DiskFolderOptions) {
     this.path = volume.path;
+    this.application = { path: volume.path, isNamed: volume.isNamed, ...digestsOfCommand(words) };
+    this.hostNames = { machine: os.hostname(), given: hostname };
     this.#volume = volume;
     this.#logger = logger;
-    this.#isExcluded = exclusionUnder(volume.path, volume.excluded);
+    const isLocal = exclusionUnder(volume.path, volume.excluded);
+    // Directories below an excluded path move in, because the application may need them anywhere.
+    this.#isExcluded = (found) => found.type !== 'directory' && isLocal(found);
   }
 
   relativeOf(driverPath: string): string | null {
@@ -47,9 +74,14 @@ export class DiskFolder implements LocalFolder {
     return relative === null ? null : Buffer.from(relative).toString('latin1');
   }
 
-  accessOf(name: string): ReturnType<LocalFolder['accessOf']> {
+  async accessOf(name: string): ReturnType<LocalFolder['accessOf']> {
     const found = fs.statSync(pathUnder(this.path, name), { throwIfNoEntry: false });
-    return found?.isFile() === true ? { mode: found.mode, uid: found.uid, gid: found.gid } : null;
+    if (found?.isFile() !== true) return null;
+    const file = fs.realpathSync(pathUnder(this.path, name), 'buffer');
+    const [access] = await readXattrsOf([
+      { file, mode: found.mode, uid: found.uid, gid: found.gid },
+    ]);
+    return must(access, () => `${name} was not read`);
   }
 
   notedId(): string | null {
@@ -67,11 +99,25 @@ export class DiskFolder implements LocalFolder {
     return { kind: 'own', fingerprint: this.#hashed.fingerprint };
   }
 
+  async layout(ignored: ReadonlySet<string>): Promise<FolderLayout | null> {
+    const measured = await this.#measure(ignored);
+    const stamp = measured.stamp + measured.directoryStamp;
+    if (this.#laidOut?.stamp !== stamp)
+      this.#laidOut = { stamp, layout: await layoutOf(this.#files(ignored)) };
+    return this.#laidOut.layout;
+  }
+
   async *walk(ignored: ReadonlySet<string>): AsyncGenerator<SourceEntry> {
     const { bytes, count } = await this.#measure(ignored);
+    if (!(await canReadXattrs()) && (await this.layout(ignored)) !== null)
+      this.#logger.warn?.(
+        'A folder has no ACLs. Any other extended attributes stay on its originals, because ' +
+          'getfattr of the package attr is not installed',
+        { path: this.path },
+      );
     const progress = new Progress(process.stderr, bytes);
     try {
-      for await (const entry of entriesOf(this.#files(ignored))) {
+      for await (const entry of entriesOf(withXattrs(this.#files(ignored)))) {
         this.#warnOfLink(entry);
         yield { ...entry, read: () => progress.count(entry.read()) };
       }
@@ -86,7 +132,7 @@ export class DiskFolder implements LocalFolder {
 
   async setAside(id: string): Promise<void> {
     if (readNote(this.path) === null) {
-      await keepExcluded(this.#volume);
+      await keepExcluded(this.#volume, this.#logger);
       await beginNote(this.path, { volume: this.#volume.name, id });
     }
     const aside = await finishNote(this.path);
@@ -119,15 +165,19 @@ export class DiskFolder implements LocalFolder {
 
   async #measure(ignored: ReadonlySet<string>): Promise<Measured> {
     const hash = createHash('sha256');
+    const directories = createHash('sha256');
     let bytes = 0;
     let count = 0;
     for await (const { path: name, attributes, type } of this.#files(ignored)) {
-      if (type === 'directory') continue;
+      if (type === 'directory') {
+        directories.update(`${name}\0${attributes.ctimeNs}\0`);
+        continue;
+      }
       hash.update(`${name}\0${attributes.size} ${attributes.ctimeNs}\0`);
       bytes += attributes.size;
       count++;
     }
-    return { stamp: hash.digest('hex'), bytes, count };
+    return { stamp: hash.digest('hex'), directoryStamp: directories.digest('hex'), bytes, count };
   }
 
   /** Times, owners and empty directories do not count, because a copy of the folder may differ. */

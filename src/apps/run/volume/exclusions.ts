@@ -3,12 +3,17 @@
 import fs from 'node:fs';
 import path from 'node:path';
 
+import type { Logger } from '../../../base/pure/logger.ts';
+import { LostXattrs } from '../../../cluster/volume/lost-xattrs.ts';
+import { modeWithoutAcls } from '../../../volume/core/acl.ts';
 import { companionOf } from '../../../volume/core/sqlite-format.ts';
 import { isExcluded } from '../../../volume/core/tree.ts';
 import type { MountedVolume } from '../../../volume/fuse/channel.ts';
 import { applyAttributes, pathUnder } from '../../../volume/fuse/disk-files.ts';
 import { matcherOf } from '../../../volume/fuse/excluded-directory.ts';
+import { ExcludedXattrs } from '../../../volume/fuse/excluded-xattrs.ts';
 import { isReserved } from './note.ts';
+import { withXattrs } from './source-access.ts';
 import { filesUnder, type FoundFile } from './source-files.ts';
 
 /** Returns the test whether a file under `root` is excluded. A journal goes with its database. */
@@ -30,14 +35,15 @@ export function exclusionUnder(
 }
 
 /** Copies the excluded files of a folder to where its mount finds them. */
-export async function keepExcluded({
-  path: folder,
-  local,
-  excluded,
-}: MountedVolume): Promise<void> {
+export async function keepExcluded(
+  { path: folder, local, excluded }: MountedVolume,
+  logger: Logger,
+): Promise<void> {
   if (excluded.length === 0) return;
   const isLocal = exclusionUnder(folder, excluded);
-  for await (const found of filesUnder(folder, (one) => isReserved(one.path))) {
+  const lost = new LostXattrs(folder, logger);
+  using xattrs = new ExcludedXattrs(local);
+  for await (const found of withXattrs(filesUnder(folder, (one) => isReserved(one.path)))) {
     const { path: name, file, attributes, type } = found;
     const copy = pathUnder(local, name);
     const isDirectory = type === 'directory';
@@ -52,11 +58,24 @@ export async function keepExcluded({
     });
     if (type === 'file') await fs.promises.copyFile(file, copy, fs.constants.COPYFILE_FICLONE);
     if (attributes.target !== null) fs.symlinkSync(Buffer.from(attributes.target, 'latin1'), copy);
-    applyAttributes(
-      copy,
-      isDirectory ? { ...attributes, mode: attributes.mode | 0o700 } : attributes,
-    );
+    const mode = isDirectory ? attributes.mode | 0o700 : attributes.mode;
+    const access = lost.carry(name, { mode, xattrs: found.xattrs }, true);
+    applyAttributes(copy, { ...attributes, mode: modeWithoutAcls(access) });
+    xattrs.set(name, access);
   }
+  lost.finish();
+}
+
+/** Returns why a pattern may not do on a volume what its author expects, or null. */
+export function doubtAbout(pattern: string): string | null {
+  if (/\[.+\]|[{}]|[!@+*?]\(.*\)/s.test(pattern))
+    return 'On a volume, only *, ** and ? are wildcards. Brackets and braces match themselves';
+  if (/\*\*\/?\*?\.log$/.test(pattern))
+    return (
+      'LevelDB and RocksDB keep their latest data in files that end in .log, and a failover ' +
+      'would lose those. Exclude the directory of the logs instead'
+    );
+  return null;
 }
 
 /** Returns where files are kept that no pattern excludes any more. */

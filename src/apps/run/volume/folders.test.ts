@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 
 import { matcherOf } from '../../../volume/fuse/excluded-directory.ts';
+import { doubtAbout } from './exclusions.ts';
 import { noteText, readNote } from './note.ts';
 import { prepareVolumes } from './volume-options.ts';
 
@@ -54,4 +55,13 @@ test('matcherOf() matches paths, and all below them', () => {
   const excluded = ['cache', 'cache/.a/b', '.x.log', 'd/e/x.log', 'u/1/tmp/f', 'a+(b)'];
   const others = ['cache2', 'd/cache', 'xlog', 'x.logs', 'u/1/2/tmp/f', 'aab', 'u/1/tmp'];
   assert.deepEqual([...excluded, ...others].filter(matches), excluded);
+});
+
+test("doubtAbout() names the drivers' wildcards, and patterns that match write-ahead logs", () => {
+  const doubtful = ['c[12].db', '*.{a,b}', '!(keep).db', '**/*.log', 'db/**.log'];
+  const others = ['cache', 'logs/*.log', '**/access.log', 'copy (1)'];
+  assert.deepEqual(
+    [...doubtful, ...others].filter((one) => doubtAbout(one) !== null),
+    doubtful,
+  );
 });

@@ -4,7 +4,9 @@ import fs from 'node:fs';
 import path from 'node:path';
 
 import { syncDirectory } from '../../../base/disk/sync-directory.ts';
-import { pathUnder } from '../../../volume/fuse/disk-files.ts';
+import { AccessCopier } from '../../../volume/fuse/copy-access.ts';
+import { attributesAt, pathUnder } from '../../../volume/fuse/disk-files.ts';
+import { readXattrs, removeAcls } from '../../../volume/fuse/disk-xattrs.ts';
 
 /** What a note says. */
 export interface VolumeNote {
@@ -70,7 +72,7 @@ export async function strayNames(folder: string): Promise<string[] | null> {
 
 /** Notes, durably, that the files of a folder will be moved away, and where. */
 export async function beginNote(folder: string, of: Omit<VolumeNote, 'aside'>): Promise<void> {
-  const aside = (await ownNames(folder)).length === 0 ? null : makeAside(folder);
+  const aside = (await ownNames(folder)).length === 0 ? null : await makeAside(folder);
   fs.writeFileSync(path.join(folder, UNFINISHED), noteText({ ...of, aside }), { flush: true });
   fs.renameSync(path.join(folder, UNFINISHED), path.join(folder, MOVING));
   syncDirectory(folder);
@@ -95,12 +97,11 @@ export async function finishNote(folder: string): Promise<string | null> {
 }
 
 /** Makes a directory beside the folder. It stays inside if nothing can be moved out of that. */
-function makeAside(folder: string): string {
+async function makeAside(folder: string): Promise<string> {
   const inside = freeName(path.join(folder, ASIDE));
   const beside = freeName(folder + ASIDE);
-  const { mode, uid, gid } = fs.statSync(folder);
-  fs.mkdirSync(inside, { mode });
-  if (process.geteuid?.() === 0) fs.chownSync(inside, uid, gid);
+  fs.mkdirSync(inside, { mode: 0o700 });
+  await copyAccess(Buffer.from(folder), Buffer.from(inside));
   try {
     fs.renameSync(inside, beside);
   } catch (error) {
@@ -112,6 +113,16 @@ function makeAside(folder: string): string {
   }
   syncDirectory(path.dirname(folder));
   return beside;
+}
+
+/** The originals must be as well protected as in their folder. In doubt, `aside` stays closed. */
+async function copyAccess(folder: Buffer, aside: Buffer): Promise<void> {
+  const [xattrs] = await readXattrs([folder]);
+  if (typeof xattrs !== 'object' || !(await removeAcls(aside))) return;
+  // The folder itself keeps any attribute that cannot be copied.
+  const copier = new AccessCopier(() => {});
+  await copier.add(aside, { ...attributesAt(folder), xattrs });
+  await copier.flush();
 }
 
 function freeName(wanted: string): string {

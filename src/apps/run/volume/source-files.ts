@@ -17,6 +17,7 @@ import {
   isSqlite,
   usablePageCount,
 } from '../../../volume/core/sqlite-format.ts';
+import type { Xattrs } from '../../../volume/core/xattrs.ts';
 import { attributesAt, pathUnder } from '../../../volume/fuse/disk-files.ts';
 
 /** A name in a folder. */
@@ -26,6 +27,11 @@ export interface FoundFile {
   readonly file: Buffer;
   readonly attributes: Attributes;
   readonly type: 'directory' | 'file' | 'other';
+}
+
+/** The same with its extended attributes. */
+export interface ExtendedFile extends FoundFile {
+  readonly xattrs: Xattrs;
 }
 
 /** Reading blocks the node for at most about this long at a time. */
@@ -78,12 +84,12 @@ export async function* readPieces({
  * Yields what is moved in of `files`. A SQLite file that can be a database takes its WAL along. One
  * with a hot journal stays bytes, until the application's own SQLite has rolled that back.
  */
-export async function* entriesOf(files: AsyncIterable<FoundFile>): AsyncGenerator<SourceEntry> {
+export async function* entriesOf(files: AsyncIterable<ExtendedFile>): AsyncGenerator<SourceEntry> {
   const databases = new Set<string | undefined>();
   // Locks also show the processes of other users and of containers, whose open files are hidden.
   const locked = fs.readFileSync('/proc/locks', 'latin1');
   for await (const found of files) {
-    const { path, file, attributes, type } = found;
+    const { path, file, attributes, xattrs, type } = found;
     if (type === 'file' && databases.has(companionOf(path)?.main)) continue;
     const head = type === 'file' ? readHead(file) : Buffer.alloc(0);
     if (parsePlaceholder(head.toString()) !== null)
@@ -99,8 +105,10 @@ export async function* entriesOf(files: AsyncIterable<FoundFile>): AsyncGenerato
     yield {
       path,
       attributes,
+      xattrs,
       identity: type !== 'directory' && attributes.links > 1 ? identityOf(file) : null,
       isDatabase,
+      isSqlite: isSqlite(head) && !isHot(headOf(`${file.toString()}-journal`)),
       read: () => (isDatabase ? readWithWal(found) : readPieces(found)),
     };
   }

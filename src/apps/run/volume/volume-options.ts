@@ -15,6 +15,8 @@ import { readNote } from './note.ts';
 export interface GivenVolume extends MountedVolume {
   /** Its absolute path as it was given, which may lead through symbolic links. */
   readonly given: string;
+  /** Whether it was given with `=NAME`. */
+  readonly isNamed: boolean;
 }
 
 /** The options that concern volumes. */
@@ -114,7 +116,14 @@ function volumeOf(text: string, { exclude, data }: VolumeOptions): GivenVolume {
   const excluded = exclude.flatMap((pattern) => patternIn(place, pattern) ?? []);
   if (excluded.some((pattern) => /^[*/]*$/.test(pattern)))
     throw refusal(given, '--exclude leaves nothing of it');
-  return { ...place, name, scratch: `${own}/scratch`, local: `${own}/excluded`, excluded };
+  return {
+    ...place,
+    name,
+    isNamed: chosen !== undefined,
+    scratch: `${own}/scratch`,
+    local: `${own}/excluded`,
+    excluded,
+  };
 }
 
 /** Returns a pattern relative to a volume, or null if it is for other files. */

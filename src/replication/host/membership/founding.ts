@@ -119,7 +119,8 @@ export function foundersOf(options: {
     `Cannot create a cluster of ${expect} nodes: ` +
       'the number of nodes in --join, including this node, ' +
       `is ${addresses.length} (${addresses.join(', ')}). ` +
-      'To add this node to a running cluster, set --bootstrap-expect to 0. Otherwise, ' +
+      'To add this node to a running cluster, set --bootstrap-expect to 0. ' +
+      'A second application needs a cluster of its own. To create one, ' +
       'on every node, set --join to the --peer-advertise addresses of all initial members. ' +
       'Set --bootstrap-expect to the number of initial members',
   );
