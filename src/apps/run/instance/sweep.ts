@@ -2,9 +2,10 @@ import { setTimeout } from 'node:timers/promises';
 
 import { hasProcessTable, type ProcessStatus } from '../watcher/processes.ts';
 import { InstanceMembers, type InstanceScope } from './members.ts';
+import { PodmanMonitors } from './podman.ts';
 
 /** A process, or a group if its id is negative. */
-type SignalTarget = Pick<ProcessStatus, 'pid' | 'name' | 'isKilled'>;
+type SignalTarget = Pick<ProcessStatus, 'pid' | 'session' | 'name' | 'isKilled'>;
 
 const LOOK_MS = 20;
 
@@ -12,6 +13,7 @@ const LOOK_MS = 20;
 export class Sweep {
   readonly #first: number | null;
   readonly #members: Record<'search' | 'remaining', () => Promise<readonly SignalTarget[]>>;
+  readonly #monitors = new PodmanMonitors();
 
   constructor(scope: InstanceScope) {
     const group = (): Promise<SignalTarget[]> => Promise.resolve(groupOf(scope.first));
@@ -32,7 +34,7 @@ export class Sweep {
   }
 
   async signalAll(name: NodeJS.Signals): Promise<void> {
-    for (const { pid } of await this.#members.search()) send(pid, name);
+    for (const { pid } of this.#monitors.others(await this.#members.search())) send(pid, name);
   }
 
   /** Stops all processes, also those that are started meanwhile, and returns them. */
@@ -40,7 +42,9 @@ export class Sweep {
     const stopped = new Set<number>();
     for (;;) {
       const all = await this.#members.search();
-      const fresh = all.filter(({ pid }) => !stopped.has(pid) && send(pid, 'SIGSTOP'));
+      const fresh = this.#monitors
+        .others(all)
+        .filter(({ pid }) => !stopped.has(pid) && send(pid, 'SIGSTOP'));
       if (fresh.length === 0) return all;
       for (const { pid } of fresh) stopped.add(pid);
     }
@@ -51,8 +55,12 @@ export class Sweep {
    * those that were found, and whether any of them may run again.
    */
   async kill(): Promise<{ readonly found: readonly SignalTarget[]; readonly mayRun: boolean }> {
-    const found = await this.pause();
-    const spared = found.filter(({ pid, isKilled }) => !send(pid, 'SIGKILL') && !isKilled);
+    const paused = await this.pause();
+    const hasWaited = await this.#monitors.dismiss(paused);
+    const found = hasWaited ? await this.pause() : paused;
+    const spared = this.#monitors
+      .others(found)
+      .filter(({ pid, isKilled }) => !send(pid, 'SIGKILL') && !isKilled);
     return { found, mayRun: spared.length > 0 };
   }
 
@@ -65,7 +73,7 @@ export class Sweep {
 
 function groupOf(first: number | null): SignalTarget[] {
   if (first === null || !send(-first, 0)) return [];
-  return [{ pid: -first, name: 'process group', isKilled: false }];
+  return [{ pid: -first, session: first, name: 'process group', isKilled: false }];
 }
 
 /** Returns false if the process has ended, or this user may not signal it. */

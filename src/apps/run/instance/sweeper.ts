@@ -11,7 +11,7 @@ import { findSocketOwners, type SocketQuestion } from './socket-owners.ts';
 import { Sweep } from './sweep.ts';
 import { MOUNT_HOLD, type SweepOrder } from './sweeper-call.ts';
 
-const PAUSES = { pauseMs: 5, pauseMsMax: 1000 };
+const PAUSES = { pauseMs: 5, pauseMsMax: 250 };
 
 // A service manager may signal all processes at once, and the node may have gone.
 for (const signal of ['SIGTERM', 'SIGHUP', 'SIGINT', 'SIGUSR1']) process.on(signal, () => {});

@@ -34,7 +34,8 @@ const DRAIN_MS = 5000;
 /** The same under the gate, where they include commits. */
 const BACKLOG_MS = 30_000;
 
-const OVERDUE = 'it has not ended in time. See --stop-timeout and --stop-signal';
+const OVERDUE =
+  'it has outlasted --stop-timeout, or the second that it gets in a failover. See --stop-signal';
 
 /** Starts copies of any application on its volumes. For each term, `begin` comes before `start`. */
 export class VolumeLauncher implements AsyncDisposable {
