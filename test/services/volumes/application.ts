@@ -42,8 +42,8 @@ export interface Application {
   readonly proxy?: readonly string[];
   /** Fills the working directory of a new machine. */
   readonly deploy?: (directory: string) => void;
-  /** A path that answers 200 once the application serves. */
-  readonly health: string;
+  /** A path that answers 200 once the application serves, or a check that passes then. */
+  readonly health: string | Check;
   readonly setUp?: (url: string) => Promise<void>;
   /** Each kind of action has one client. */
   readonly actions: Readonly<Record<string, Action>>;

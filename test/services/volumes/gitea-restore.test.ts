@@ -2,17 +2,13 @@
 
 import assert from 'node:assert/strict';
 
-import { until } from '../../cluster/nodes.ts';
-import { Program } from '../../cluster/program.ts';
 import { HttpApi, PASSWORD } from './application.ts';
 import { ApplicationClients } from './clients.ts';
 import { gitea } from './gitea.ts';
-import type { VolumeHosts } from './hosts.ts';
 import { hostsTest, inspectFiles } from './trial.ts';
 
 const REPOSITORY = '/api/v1/repos/tester/notes';
 const IS_GONE = 'test ! -e gitea/data/gitea-repositories/tester/notes.git';
-const START_MS = 300_000;
 
 const api = new HttpApi({ authorization: `Basic ${btoa(`tester:${PASSWORD}`)}` });
 
@@ -29,29 +25,14 @@ hostsTest(gitea, {
     await api.send('DELETE', hosts.url(at) + REPOSITORY);
     hosts.shell(at, IS_GONE);
 
-    at = await restore(hosts, '--at', time);
+    at = await hosts.restore('--at', time);
     assert.deepEqual(await clients.lost(hosts.url(at), 0), []);
     // This includes `git fsck --strict`.
     await inspectFiles(gitea, hosts, at);
     await clients.during(hosts.url(at), async () => {});
 
-    at = await restore(hosts, '--undo');
+    at = await hosts.restore('--undo');
     await assert.rejects(api.send('GET', hosts.url(at) + REPOSITORY), /: 404 /);
     hosts.shell(at, IS_GONE);
   },
 });
-
-/** Runs `quorlite volume restore`, and returns the machine that serves afterwards. */
-async function restore(hosts: VolumeHosts, ...flags: string[]): Promise<number> {
-  const starts = (): number =>
-    hosts.cluster.lines.filter(({ text }) => text.includes('Started the application')).length;
-  const before = starts();
-  await using program = new Program(
-    ['volume', 'restore', '--url', hosts.cluster.url(0), ...flags],
-    '',
-  );
-  const { code, stderr } = await program.ended();
-  assert.equal(code, 0, stderr);
-  await until('the next start', () => starts() > before || null, START_MS);
-  return await hosts.serving();
-}

@@ -7,6 +7,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { NodeSpec } from '../../../src/apps/cli/processes.ts';
 import type { ArchiveStatus } from '../../../src/cluster/archive/archiver.ts';
 import { until } from '../../cluster/nodes.ts';
+import { Program } from '../../cluster/program.ts';
 import { FaultCluster } from '../../fault/cluster.ts';
 import { run } from '../../fault/isolated.ts';
 import { Network } from '../../fault/network.ts';
@@ -20,8 +21,8 @@ const POLL_MS = 200;
 /** The archive's writer learns of a commit at another node within this time. */
 const NOTICE_MS = 2000;
 
-/** Makes the directory $0 the working directory, and runs a command. */
-const ENTER = `mount --bind "$0" ${WORK} && cd ${WORK} && exec "$@"`;
+/** Makes the directory $0 the working directory, names the machine, and runs a command. */
+const ENTER = `hostname "$(basename "$0")" && mount --bind "$0" ${WORK} && cd ${WORK} && exec "$@"`;
 
 const api = new HttpApi();
 
@@ -42,6 +43,8 @@ export class VolumeHosts implements AsyncDisposable {
     const archive = join(WORK, '../archive');
     mkdirSync(archive);
     mkdirSync(WORK);
+    // The container runtime keeps its state there.
+    run('mount', '--mkdir', '-t', 'tmpfs', 'none', '/run/crun');
     const specs = this.#network.specs(root);
     for (const { prefix, http } of application.proxy === undefined ? specs : []) {
       const relay = [process.execPath, join(import.meta.dirname, 'relay.ts'), http.split(':')[0]];
@@ -73,7 +76,7 @@ export class VolumeHosts implements AsyncDisposable {
       await delay(POLL_MS);
       for (const at of this.cluster.others(...excluded)) {
         assert.ok(this.cluster.node(at).running, `node ${at} has exited`);
-        if (await answers(this.url(at) + this.#application.health)) return at;
+        if (await answers(this.url(at), this.#application)) return at;
       }
       return null;
     };
@@ -118,6 +121,24 @@ export class VolumeHosts implements AsyncDisposable {
     this.startNew();
   }
 
+  /** Runs `quorlite volume restore`, and returns the machine that serves afterwards. */
+  async restore(...flags: string[]): Promise<number> {
+    const starts = (): number =>
+      this.cluster.lines.filter(({ text }) => text.includes('Started the application')).length;
+    const before = starts();
+    await using program = new Program([
+      'volume',
+      'restore',
+      '--url',
+      this.cluster.url(0),
+      ...flags,
+    ]);
+    const { code, stderr } = await program.ended();
+    assert.equal(code, 0, stderr);
+    await until('the next start', () => starts() > before || null, START_MS);
+    return await this.serving();
+  }
+
   /** Runs a shell command in a machine's working directory, and returns its output. */
   shell(at: number, command: string): string {
     const target = `--target=${this.cluster.node(at).pid}`;
@@ -147,7 +168,7 @@ function runningSpec(spec: NodeSpec, application: Application, archive: string):
   return {
     ...spec,
     command: 'run',
-    prefix: [...spec.prefix, 'unshare', '--mount', 'sh', '-c', ENTER, workOf(spec)],
+    prefix: [...spec.prefix, 'unshare', '--mount', '--uts', 'sh', '-c', ENTER, workOf(spec)],
     args: [...spec.args, ...flags, '--', ...words],
   };
 }
@@ -156,8 +177,9 @@ function workOf({ directory }: NodeSpec): string {
   return `${directory}-work`;
 }
 
-function answers(url: string): Promise<boolean> {
-  return api.send('GET', url).then(
+function answers(url: string, { health }: Application): Promise<boolean> {
+  const asking = typeof health === 'string' ? api.send('GET', url + health) : health(url);
+  return asking.then(
     () => true,
     () => false,
   );

@@ -7,7 +7,17 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 
 import { until } from '../../cluster/nodes.ts';
-import { type Check, formOf, HttpApi, installed, PASSWORD, PORT, WORK } from './application.ts';
+import {
+  type Application,
+  type Check,
+  formOf,
+  HttpApi,
+  installed,
+  PASSWORD,
+  PORT,
+  WORK,
+} from './application.ts';
+import { instanceTest } from './instance-trial.ts';
 import { LoungeSession } from './lounge-session.ts';
 import { volumeTest } from './trial.ts';
 
@@ -29,7 +39,7 @@ let token = '';
 /** The last acknowledged password, and any that was sent after it. */
 let passwords = [PASSWORD];
 
-volumeTest(import.meta.filename, {
+const lounge: Application = {
   name: 'the-lounge',
   volumes: ['lounge'],
   excludes: [],
@@ -50,7 +60,10 @@ volumeTest(import.meta.filename, {
     await session.ask('network:new', { ...IRC, name: 'test', nick: 'tester' }, 'network');
   },
   actions: { upload, row: receiveMessage, account: changeAccount },
-});
+};
+
+volumeTest(import.meta.filename, lounge);
+instanceTest(import.meta.filename, lounge);
 
 /**
  * The Lounge answers before it has written and closed the file, so a fault can lose an answered

@@ -47,13 +47,16 @@ export function hostsTest(
     scenario: async () => {
       await using disk = await PowerlessDisk.make(DISK_BYTES);
       await using hosts = new VolumeHosts(application, disk);
+      const logOf = (): string => hosts.cluster.lines.map(({ id, text }) => `${id} ${text}\n`).join('');
+      const saveLog = (): void => writeFileSync(installed(name, 'trial.log'), logOf());
+      // A trial that hangs leaves a log too.
+      using _saving = setInterval(saveLog, 5000);
       try {
         await test.scenario(hosts);
         assert.deepEqual(hosts.cluster.lines.filter(isError), []);
       } finally {
-        const log = hosts.cluster.lines.map(({ id, text }) => `${id} ${text}\n`).join('');
-        writeFileSync(installed(name, 'trial.log'), log);
-        process.stderr.write(log.slice(-4000));
+        saveLog();
+        process.stderr.write(logOf().slice(-4000));
       }
     },
   });

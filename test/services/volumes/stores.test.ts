@@ -1,0 +1,112 @@
+// Tier: service
+
+// Stores that have no SQLite, each through its own client.
+
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+
+import { type Application, PORT, REQUEST_MS, WORK } from './application.ts';
+import { instanceTest } from './instance-trial.ts';
+
+const PLAIN = { volumes: ['store'], excludes: [], env: {}, databases: {} };
+
+async function output(program: string, ...words: string[]): Promise<string> {
+  return (await promisify(execFile)(program, words, { timeout: REQUEST_MS })).stdout.trim();
+}
+
+function redis(url: string, ...words: string[]): Promise<string> {
+  return output('redis-cli', '-h', new URL(url).hostname, '-p', `${PORT}`, ...words);
+}
+
+/** Runs Python with an open channel `c`. */
+function rabbit(url: string, code: string): Promise<string> {
+  const address = `pika.ConnectionParameters('${new URL(url).hostname}', ${PORT})`;
+  return output(
+    '/usr/bin/python3',
+    '-c',
+    `import pika; c = pika.BlockingConnection(${address}).channel(); ${code}`,
+  );
+}
+
+function sqlClient(database: string): Pick<Application, 'health' | 'setUp' | 'actions'> {
+  const sql = (url: string, text: string) =>
+    output(
+      'psql',
+      `host=${new URL(url).hostname} port=${PORT} user=postgres password=p dbname='${database}'`,
+      '-XAtc',
+      text,
+    );
+  return {
+    health: async (url) => assert.equal(await sql(url, 'SELECT 1'), '1'),
+    setUp: async (url) => void (await sql(url, 'CREATE TABLE t (name VARCHAR)')),
+    actions: {
+      async row(url, name) {
+        await sql(url, `INSERT INTO t VALUES ('${name}')`);
+        return async (later) =>
+          assert.equal(await sql(later, `SELECT name FROM t WHERE name = '${name}'`), name);
+      },
+    },
+  };
+}
+
+instanceTest(import.meta.filename, {
+  ...PLAIN,
+  name: 'redis',
+  command: `exec redis-server --bind 127.0.0.1 --port ${PORT} --dir store --appendonly yes`,
+  health: async (url) => assert.equal(await redis(url, 'PING'), 'PONG'),
+  actions: {
+    async key(url, name) {
+      assert.equal(await redis(url, 'SET', name, name), 'OK');
+      return async (later) => assert.equal(await redis(later, 'GET', name), name);
+    },
+  },
+});
+
+instanceTest(import.meta.filename, {
+  ...PLAIN,
+  // By default H2 answers before it writes, and syncs whenever its last client leaves.
+  ...sqlClient('test;WRITE_DELAY=0;DB_CLOSE_DELAY=-1'),
+  name: 'h2',
+  command: `exec java -Dh2.bindAddress=127.0.0.1 -cp /usr/share/java/h2.jar org.h2.tools.Server \
+    -pg -pgPort ${PORT} -baseDir ${WORK}/store -ifNotExists`,
+});
+
+instanceTest(import.meta.filename, {
+  ...PLAIN,
+  ...sqlClient('postgres'),
+  name: 'postgresql',
+  flags: ['--stop-signal=SIGINT'],
+  command: `chown postgres store
+    as="setpriv --reuid postgres --regid postgres --init-groups $(ls -d /usr/lib/postgresql/*/bin | tail -1)"
+    test -e store/data || $as/initdb -A trust store/data
+    exec $as/postgres -D store/data -h 127.0.0.1 -p ${PORT} -k ''`,
+});
+
+instanceTest(import.meta.filename, {
+  ...PLAIN,
+  name: 'rabbitmq',
+  flags: ['--hostname=broker'],
+  env: {
+    RABBITMQ_MNESIA_BASE: `${WORK}/store`,
+    RABBITMQ_LOG_BASE: WORK,
+    RABBITMQ_NODE_IP_ADDRESS: '127.0.0.1',
+    RABBITMQ_NODE_PORT: `${PORT}`,
+    RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: '-kernel inet_dist_use_interface {127,0,0,1}',
+    ERL_EPMD_ADDRESS: '127.0.0.1',
+  },
+  command: `echo 127.0.0.1 localhost broker > hosts; mount --bind hosts /etc/hosts
+    exec /usr/lib/rabbitmq/bin/rabbitmq-server`,
+  health: async (url) => void (await rabbit(url, '')),
+  actions: {
+    async message(url, name) {
+      const publish = `c.basic_publish('', '${name}', '${name}', pika.BasicProperties(delivery_mode=2))`;
+      await rabbit(
+        url,
+        `c.confirm_delivery(); c.queue_declare('${name}', durable=True); ${publish}`,
+      );
+      return async (later) =>
+        assert.equal(await rabbit(later, `print(c.basic_get('${name}')[2].decode())`), name);
+    },
+  },
+});
