@@ -61,7 +61,7 @@ export async function checkArchive(cluster: Cluster, states: States, audit: Audi
   if (draw.percent(world.plan.teams === undefined ? 40 : 90) && !world.plan.hasChains) {
     await end(true);
     const missing = world.plan.teams === undefined ? null : namesElsewhere(machine);
-    await recover(cluster, machine);
+    await recover(cluster, machine, missing !== null);
     if (missing !== null) await dropMissing(cluster, machine, missing);
     await check();
   }

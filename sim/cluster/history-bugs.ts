@@ -126,6 +126,14 @@ export const HISTORY_BUGS: Readonly<Record<string, Bug>> = {
     story: 'archive/settings',
     edits: [[TAKE_OVER, 'await obeysConditions(plain)', 'true']],
   },
+  'archive: a recovered node replaces newer data': {
+    story: 'script/newer-archive',
+    edits: [['cluster/archive/owner.ts', 'checkNothingIsLost(manifest, notes);', '']],
+  },
+  'archive: a second recovery forgets the first': {
+    story: 'script/newer-archive',
+    edits: [['cluster/databases/surviving-data.ts', 'if (earlier) return earlier;', '']],
+  },
   'archive: waits for ever for the store': {
     story: 'script/hung-store',
     edits: [

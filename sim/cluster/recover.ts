@@ -1,18 +1,19 @@
 import { silentLogger } from '../../src/base/pure/logger.ts';
 import { VERSION } from '../../src/base/pure/version.ts';
+import { loadRecovery } from '../../src/cluster/databases/recovery.ts';
 import {
-  listedIn,
-  moveLogEnds,
-  optionsOf,
-  readRecords,
-} from '../../src/cluster/databases/survivor.ts';
+  lastWriteMsOf,
+  readSurvivingCatalog,
+  survivedOf,
+} from '../../src/cluster/databases/surviving-data.ts';
+import { listedIn, moveLogEnds, optionsOf } from '../../src/cluster/databases/survivor.ts';
 import { openDatabase } from '../../src/database/open.ts';
 import { CLUSTER_GROUP } from '../../src/replication/host/node-ports.ts';
 import { openStorage } from '../../src/replication/host/open-storage.ts';
 import { applyLog } from '../../src/replication/host/read-catalog.ts';
 import {
-  examineGroup,
   examineListed,
+  type Listed,
   makeClusterAlone,
   type RecoveryPurpose,
 } from '../../src/replication/host/recover.ts';
@@ -22,10 +23,17 @@ import type { Cluster } from './cluster.ts';
 import { DATA, type Machine } from './machine.ts';
 import type { World } from './world.ts';
 
+/** The options of the command. */
+type RecoverFlags = { readonly purpose: RecoveryPurpose; readonly acceptsLoss: boolean };
+
 /** Loses all other machines, and recovers `machine`. */
-export async function recover(cluster: Cluster, machine: Machine): Promise<void> {
+export async function recover(
+  cluster: Cluster,
+  machine: Machine,
+  acceptsLoss = false,
+): Promise<void> {
   cluster.lose(machine);
-  await runRecover(cluster.world, machine, 'replace');
+  await runRecover(cluster.world, machine, { purpose: 'replace', acceptsLoss });
   machine.start();
 }
 
@@ -36,13 +44,13 @@ export async function recover(cluster: Cluster, machine: Machine): Promise<void>
 export async function runRecover(
   world: World,
   machine: Machine,
-  purpose: RecoveryPurpose,
+  flags: RecoverFlags,
 ): Promise<void> {
   const draw = world.drawFor(`recover ${world.now}`);
   for (let isDone = false; !isDone;) {
     const lifetime = world.newLifetime(machine.number);
     const patienceMs = draw.percent(40) ? draw.exponential(100) : 60_000;
-    const ended = command(machine, lifetime, purpose).then(() =>
+    const ended = command(machine, lifetime, flags).then(() =>
       world.sleep(lifetime.time - world.now),
     );
     isDone = await Promise.race([
@@ -60,7 +68,7 @@ export async function runRecover(
 async function command(
   machine: Machine,
   lifetime: Lifetime,
-  purpose: RecoveryPurpose,
+  { purpose, acceptsLoss }: RecoverFlags,
 ): Promise<void> {
   const ports = { ...machine.portsFor(lifetime), logger: silentLogger };
   const { disk, clock, random } = ports;
@@ -76,9 +84,14 @@ async function command(
   const open = (group: number) =>
     openDatabase({ ...options, directory: directory.databasePath(group) });
   const catalog = await open(CLUSTER_GROUP);
-  const groups = [examineGroup(CLUSTER_GROUP, catalog.applied, stored)];
+  const examine = (group: number, database: typeof catalog | null, listed?: Listed) => ({
+    ...examineListed({ group, applied: database?.applied ?? 0, listed }, stored),
+    lastWriteMs: lastWriteMsOf(database, storage.restored(group)?.entries ?? []),
+  });
+  const groups = [examine(CLUSTER_GROUP, catalog)];
   await applyLog(catalog, stored, CLUSTER_GROUP);
-  const records = await readRecords(catalog);
+  const found = await readSurvivingCatalog(catalog);
+  const records = found.catalog.databases;
   const listed = listedIn(records);
   await catalog.close();
   const withState = new Set(directory.groups);
@@ -86,12 +99,13 @@ async function command(
     if (group === CLUSTER_GROUP) continue;
     const database = withState.has(group) ? await open(group) : null;
     await database?.close();
-    const applied = database?.applied ?? 0;
-    groups.push(examineListed({ group, applied, listed: listed.get(group) }, stored));
+    groups.push(examine(group, database, listed.get(group)));
   }
+  const own = survivedOf(found, groups, loadRecovery(disk, DATA));
+  const survived = own && { ...own, acceptsLoss };
   const origins = purpose === 'separate' ? directory.addOrigin() : [];
   await makeClusterAlone(storage, random, () =>
-    moveLogEnds(ports, stored, { groups, records, origins }),
+    moveLogEnds(ports, stored, { groups, records, origins, survived }),
   );
   storage.journal.close();
 }

@@ -117,7 +117,7 @@ export async function assembleNode(
       onEntered: async (entered: ClusterParts): Promise<void> => {
         server.enter(entered.node);
         application.enter(entered, databases);
-        if (databases.separation !== null) await databases.separation;
+        if (databases.recovering !== null) await databases.recovering;
         await archive?.start(entered, alignVolumes);
         for (const release of releases) release();
       },

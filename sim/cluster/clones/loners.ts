@@ -74,7 +74,7 @@ async function startAmongMembers(
   first.crash('power');
   await expectRefusedStart(site, first);
   repair();
-  await runRecover(site.world, first, 'separate');
+  await runRecover(site.world, first, { purpose: 'separate', acceptsLoss: false });
   first.start();
   await expectTwoClusters(site, first, others);
 }

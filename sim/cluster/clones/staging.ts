@@ -59,7 +59,7 @@ export async function separateClone(site: Site): Promise<void> {
     clone.start();
     await expectExits(site, [clone]);
   }
-  await runRecover(world, clone, 'separate');
+  await runRecover(world, clone, { purpose: 'separate', acceptsLoss: false });
   clone.start();
   if (draw.percent(50)) {
     await world.sleep(draw.exponential(40));

@@ -30,9 +30,13 @@ export function makeLag(setting: Setting, survivor: Machine, way: number): () =>
 }
 
 /** Makes a new cluster of one machine, and lets new ones join it. */
-export async function recoverFrom(setting: Setting, survivor: Machine): Promise<void> {
+export async function recoverFrom(
+  setting: Setting,
+  survivor: Machine,
+  acceptsLoss: boolean,
+): Promise<void> {
   const { cluster } = setting;
-  await recover(cluster, survivor);
+  await recover(cluster, survivor, acceptsLoss);
   await awaitMembers(setting);
   for (const role of cluster.world.plan.roles.slice(1)) cluster.add(role);
   await awaitMembers(setting);

@@ -206,7 +206,7 @@ class Story {
       await world.sleep(2000);
       this.#endEra('recover', survivor);
     }
-    await recoverFrom(setting, survivor);
+    await recoverFrom(setting, survivor, lags);
     await this.#each(({ owner }) => checkRecovered(owner, lags));
     await this.#calmDown();
     const { named } = setting.states.partsOf(survivor.running as Running).agent;

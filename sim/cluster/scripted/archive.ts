@@ -4,6 +4,7 @@ import { must } from '../../../src/base/pure/assert.ts';
 import { chooseAll } from '../../../src/cluster/archive/choose.ts';
 import { LATEST } from '../../../src/database/history/moment.ts';
 import { checkLag } from '../lacks.ts';
+import { recover } from '../recover.ts';
 import { append, fileWith, upload } from '../rows.ts';
 import { SHARED } from '../sessions.ts';
 import type { ScriptSteps } from './steps.ts';
@@ -79,4 +80,32 @@ export async function loseObject(steps: ScriptSteps, folder: string): Promise<vo
   const lost = steps.draw.pick(bucket.names.filter((name) => name.startsWith(folder)));
   bucket.lose(lost);
   await steps.pause(2000);
+}
+
+/** The survivor lacks a write. The archive keeps it, and its status says so, until it is given up. */
+export async function recoverBehindArchive(steps: DrillSteps): Promise<void> {
+  const { cluster, world, first: survivor } = steps;
+  const { bucket } = cluster;
+  await steps.demand(survivor, 'write to all', async ({ db }) => {
+    for (const { name } of await db.databases.list())
+      await db.database(name).execute('CREATE TABLE written (a)');
+  });
+  await steps.pause(4000);
+  world.hasLostEntries = true;
+  survivor.crash('power');
+  await steps.insist(steps.otherThan(survivor), 'write', ({ db }) => append(db, 1, false));
+  await steps.pause(10_000);
+  const owner = must((await bucket.read()).manifest.cluster, () => 'The archive is empty');
+  // The recorded states include the lost one, so they count only for the old cluster.
+  steps.states.end(owner, false);
+  for (const attempt of ['first', 'second']) {
+    await recover(cluster, survivor);
+    await steps.insist(survivor, 'write', ({ db }) => append(db, 2, false));
+    await steps.pause(6000);
+    if ((await bucket.read()).manifest.cluster !== owner)
+      world.violate('archive', `the ${attempt} recovery has replaced newer data`);
+    if (!/changes to main until/.test(bucket.writers[0]?.error ?? ''))
+      world.violate('archive', `after the ${attempt} recovery, the status names no loss`);
+  }
+  await recover(cluster, survivor, true);
 }

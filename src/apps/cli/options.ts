@@ -4,8 +4,18 @@ import { READ_LEVELS, type ReadLevel } from '../../base/pure/read-level.ts';
 import { BACKUP_FORMATS, type BackupFormat } from '../../sdk/api/backup.ts';
 import { type ProtocolOptions, protocolOptions } from './database/protocol-options.ts';
 import { accessOptions, type AccessOptions } from './options/access.ts';
-import { option, optional, type OptionSpec, type OptionTable } from './options/table.ts';
-import { count, duration, filePath, flag, oneOf, size, text, textList } from './options/value.ts';
+import { option, optional, type OptionSpec, type OptionTable, shared } from './options/table.ts';
+import {
+  count,
+  duration,
+  filePath,
+  flag,
+  oneOf,
+  secret,
+  size,
+  text,
+  textList,
+} from './options/value.ts';
 
 /** Maximum number of initial nodes. More voters would only slow the cluster down. */
 export const NODES_MAX = 9;
@@ -119,6 +129,9 @@ export interface DropOptions extends AccessOptions {
 /** Options of `quorlite recover`. `data` is the absolute path of the data directory. */
 export interface RecoverOptions {
   readonly data: string;
+  readonly archive: string | null;
+  readonly archiveKey: string | null;
+  readonly acceptLoss: boolean;
   readonly separate: boolean;
   readonly dryRun: boolean;
   readonly yes: boolean;
@@ -260,6 +273,17 @@ export const recoverOptions: OptionTable<RecoverOptions> = {
   data: option(filePath('directory'), {
     about: 'data directory of the node',
     default: './quorlite-data',
+  }),
+  archive: shared(
+    optional(text('url'), {
+      about:
+        "the cluster's archive, to compare with the node (default: its last one, if a directory)",
+    }),
+  ),
+  archiveKey: shared(optional(secret('key'), { about: 'the key, if the archive is encrypted' })),
+  acceptLoss: option(flag(), {
+    about: 'go on although the archive has changes that this node lacks',
+    default: 'false',
   }),
   separate: option(flag(), {
     about: "make a separate cluster of a clone, without the original's archive, backups and sinks",

@@ -1,7 +1,9 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { ClusterId } from '../../base/pure/ids.ts';
 import type { Notes } from '../catalog/archive-notes.ts';
-import { lastWritten } from './manifest.ts';
+import { survivedIn } from '../catalog/survived.ts';
+import { lastWritten, type Manifest } from './manifest.ts';
+import { newerInArchive, newerText } from './newer.ts';
 import type { Reader } from './reader.ts';
 
 /** A cluster that wants to write an archive. */
@@ -35,4 +37,19 @@ export function checkOwner({ manifest, damage }: Reader, claimant: Claimant): vo
     const text = 'this cluster has only a part of it. Finish the restore with --restore-from';
     throw new QuorliteError('wrong-cluster', text);
   }
+  checkNothingIsLost(manifest, notes);
+}
+
+/** After a takeover, the last state of the archive is that of the recovered node. */
+function checkNothingIsLost(manifest: Manifest, notes: Notes): void {
+  const survived = survivedIn(notes);
+  if (survived?.cluster !== manifest.cluster || survived.acceptsLoss) return;
+  const newer = newerInArchive(manifest, survived);
+  if (newer.length === 0) return;
+  throw new QuorliteError(
+    'wrong-cluster',
+    `it has ${newerText(newer)} that the recovered node lacked. To get them back, start all ` +
+      'nodes with --restore-from and new data directories. To go on without them, give this ' +
+      'cluster a URL of its own, or repeat quorlite recover with --accept-loss',
+  );
 }

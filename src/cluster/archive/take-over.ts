@@ -10,7 +10,7 @@ import { assert } from '../../base/pure/assert.ts';
 import { encodeText } from '../../base/pure/bytes.ts';
 import type { ClusterId } from '../../base/pure/ids.ts';
 import { below } from '../../base/pure/prng.ts';
-import { claimed, type Notes, readNotes } from '../catalog/archive-notes.ts';
+import { claimed, type KeysCopy, keysIn, type Notes, readNotes } from '../catalog/archive-notes.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import { idOf, type Keys, nextKeys, openKeys } from './keys.ts';
 import { LogWriter, Outdated } from './log-writer.ts';
@@ -24,13 +24,6 @@ const RESERVED_NUMBERS = 200_000;
 
 /** The object with which a writer tests its store. */
 const PROBE = 'probe/conditional';
-
-/** The copy of an archive's keys object in the catalog. */
-interface KeysCopy {
-  readonly place: string;
-  readonly name: string;
-  readonly text: string;
-}
 
 /** Options of `takeOver`. */
 export interface TakeOver extends Access {
@@ -117,8 +110,8 @@ async function currentNotes({ agent, table }: Parts): Promise<Notes> {
 }
 
 /** Returns the keys with which this cluster last wrote, if that was to the same place. */
-function copyIn({ keys }: Notes, { store }: Access): KeysCopy | null {
-  const copy = keys === undefined ? null : (JSON.parse(keys) as KeysCopy);
+function copyIn(notes: Notes, { store }: Access): KeysCopy | null {
+  const copy = keysIn(notes);
   return copy?.place === store.place ? copy : null;
 }
 

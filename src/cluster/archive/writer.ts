@@ -2,7 +2,7 @@ import { must } from '../../base/pure/assert.ts';
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import { timeAfter } from '../../base/pure/readings.ts';
 import type { WorkState } from '../background/reports.ts';
-import { noted, readNotes, type Start } from '../catalog/archive-notes.ts';
+import { notedOwner, readNotes, type Start } from '../catalog/archive-notes.ts';
 import type { Catalog } from '../catalog/records.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import { isWorn, WORN_MS_MAX } from './backlog.ts';
@@ -235,7 +235,7 @@ export class ArchiveWriter {
   async #noteOwner(): Promise<void> {
     const { table } = this.#parts;
     if ((await readNotes(table)).cluster !== this.#cluster)
-      await table.change(noted({ cluster: this.#cluster, number: '' }), STEP_MS);
+      await table.change(notedOwner(this.#cluster), STEP_MS);
     this.#isNoted = true;
   }
 

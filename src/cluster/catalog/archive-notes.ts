@@ -16,7 +16,7 @@ const TABLE =
  * `keys` is a copy of the archive's newest keys object. Up to `reserved`, a writer may upload
  * objects without a condition. `revision` counts the changes of these two.
  *
- * `origins` and `originSink` are described in `origin.ts`.
+ * `origins` and `originSink` are described in `origin.ts`, and `survived` in `survived.ts`.
  */
 export type Notes = Partial<
   Record<
@@ -30,14 +30,35 @@ export type Notes = Partial<
     | 'reserved'
     | 'revision'
     | 'origins'
-    | 'originSink',
+    | 'originSink'
+    | 'survived',
     string
   >
 >;
 
+/** The note `keys`: a copy of the keys object `name` of the archive at `place`. */
+export interface KeysCopy {
+  readonly place: string;
+  readonly name: string;
+  readonly text: string;
+}
+
+/** The query for the whole table. */
+export const ALL_NOTES = 'SELECT key, value FROM archive';
+
+/** Returns the keys with which this cluster last wrote, if it has written. */
+export function keysIn({ keys }: Notes): KeysCopy | null {
+  return keys === undefined ? null : (JSON.parse(keys) as KeysCopy);
+}
+
+/** Returns the statements which note that `cluster` has taken the archive over. */
+export function notedOwner(cluster: string): Change[] {
+  return [...noted({ cluster, number: '' }), ["DELETE FROM archive WHERE key = 'survived'"]];
+}
+
 /** Reads this node's copy of the table. */
 export async function readNotes(table: CatalogTable): Promise<Notes> {
-  return Object.fromEntries(await table.readPairs('SELECT key, value FROM archive'));
+  return Object.fromEntries(await table.readPairs(ALL_NOTES));
 }
 
 /** Returns the statements that store some notes. */

@@ -62,7 +62,7 @@ export class NodeDatabases implements DatabaseRegistry {
   readonly #logins: Users;
   readonly #names: RecordNames;
   readonly #gates = new Map<string, Database>();
-  #separation: Promise<void> | null = null;
+  #recovering: Promise<void> | null = null;
   #member: Member | null = null;
 
   constructor({ users, ...ports }: MemberPorts & { readonly users: Users }) {
@@ -111,9 +111,9 @@ export class NodeDatabases implements DatabaseRegistry {
     return this.#member?.node.history ?? null;
   }
 
-  /** Set while the catalog of a separated clone still has the original's archive and sinks. */
-  get separation(): Promise<void> | null {
-    return this.#separation;
+  /** Set until a recovery has told the catalog whose archive and sinks this cluster may use. */
+  get recovering(): Promise<void> | null {
+    return this.#recovering;
   }
 
   /** Returns what belongs to the cluster from which this one was separated. */
@@ -140,10 +140,10 @@ export class NodeDatabases implements DatabaseRegistry {
     if (recovery !== null) {
       const release = this.readiness.hold('the recovery has not ended yet');
       const ended = noteRecovery(member, recovery).then(() => {
-        this.#separation = null;
+        this.#recovering = null;
         release();
       });
-      if (recovery.origins.length > 0) this.#separation = ended;
+      if (recovery.origins.length > 0 || recovery.survived !== null) this.#recovering = ended;
     }
     publishReadings(member);
     member.agent.start(catalog);

@@ -15,11 +15,12 @@ import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import type { Random } from '../../base/pure/prng.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import type { Index } from '../../replication/raft/entry.ts';
-import { notedStart } from '../catalog/archive-notes.ts';
+import { noted, notedStart } from '../catalog/archive-notes.ts';
 import type { Change } from '../catalog/ask.ts';
 import { separatedFrom } from '../catalog/origin.ts';
 import { placeRecovered } from '../catalog/placement/transitions.ts';
 import type { Jump } from '../catalog/records.ts';
+import type { Survived } from '../catalog/survived.ts';
 import { abandon } from '../catalog/transitions.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import type { Reconciler } from '../control/reconciler.ts';
@@ -49,6 +50,8 @@ export interface Recovery {
   readonly lostCopies: readonly GroupId[];
   /** The clusters that go on running, and whose archive, backups and sinks are not this one's. */
   readonly origins: readonly ClusterId[];
+  /** What the archive must be compared with, if the cluster has one. */
+  readonly survived: Survived | null;
 }
 
 /** The log of a group on the survivor. */
@@ -66,6 +69,7 @@ export function planRecovery(
   {
     logs,
     lostCopies,
+    survived,
     origins: given,
   }: { readonly logs: readonly SurvivingLog[] } & Omit<Recovery, 'jumps'>,
 ): ReadonlyMap<GroupId, Jump> {
@@ -80,7 +84,7 @@ export function planRecovery(
     jumps.set(group, [from, to >= used ? to : farAbove(used, random)]);
   }
   const all = { ...earlier, ...Object.fromEntries(jumps) };
-  const text = JSON.stringify({ format: 1, jumps: all, lostCopies, origins });
+  const text = JSON.stringify({ format: 1, jumps: all, lostCopies, origins, survived });
   replaceFile(disk, pathIn(directory), encodeText(text));
   return jumps;
 }
@@ -91,7 +95,12 @@ export function loadRecovery(disk: Disk, directory: string): Recovery | null {
   if (!disk.exists(path)) return null;
   const text = decodeText(disk.readAll(path));
   try {
-    return { lostCopies: [], origins: [], ...(JSON.parse(text) as Pick<Recovery, 'jumps'>) };
+    return {
+      lostCopies: [],
+      origins: [],
+      survived: null,
+      ...(JSON.parse(text) as Pick<Recovery, 'jumps'>),
+    };
   } catch (cause) {
     throw new QuorliteError('corrupt', `Cannot read ${path}: it is not JSON`, { cause });
   }
@@ -127,13 +136,17 @@ export async function noteRecovery(
   }
 }
 
-function changesFor({ jumps, lostCopies, origins }: Recovery, hasColumn: boolean): Change[] {
+function changesFor(
+  { jumps, lostCopies, origins, survived }: Recovery,
+  hasColumn: boolean,
+): Change[] {
   const append = `UPDATE databases SET jumps = json_insert(jumps, '$[#]', json(one.value))
     FROM json_each(?) AS one WHERE databases.id = CAST(one.key AS INTEGER)`;
   return [
     ...(hasColumn ? [] : COLUMNS),
     [append, JSON.stringify(jumps)],
     ...lostCopies.flatMap(abandon),
+    ...(survived === null ? [] : noted({ survived: JSON.stringify(survived) })),
     ...(origins.length > 0 ? separatedFrom(origins) : []),
     [`UPDATE sqlite_sequence SET seq = seq + ${LOST_GROUPS_MAX} WHERE name = 'databases'`],
   ];

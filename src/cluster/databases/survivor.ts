@@ -23,16 +23,35 @@ import { SharedSqlite } from '../../database/state/shared-sqlite.ts';
 import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import { applyLog, type StoredNode } from '../../replication/host/read-catalog.ts';
 import { examineGroup, type KeptGroup, type Listed } from '../../replication/host/recover.ts';
-import { openSurvivor as openOver, type Survivor } from '../../replication/host/survivor.ts';
+import {
+  openSurvivor as openOver,
+  type Survivor as HostSurvivor,
+} from '../../replication/host/survivor.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { DEFAULT_SETTINGS } from '../../sqlite/request/database-settings.ts';
+import { keysIn } from '../catalog/archive-notes.ts';
 import { mayHave } from '../catalog/placement/placement.ts';
-import { CatalogReader } from '../catalog/reader.ts';
 import type { Catalog } from '../catalog/records.ts';
+import type { Survived } from '../catalog/survived.ts';
 import { READ_MS } from '../catalog/table.ts';
-import { planRecovery, type SurvivingLog } from './recovery.ts';
+import { loadRecovery, planRecovery, type SurvivingLog } from './recovery.ts';
+import {
+  lastWriteMsOf,
+  readSurvivingCatalog,
+  survivedOf,
+  type SurvivingCatalog,
+} from './surviving-data.ts';
 
-export type { KeptDatabase, Survivor } from '../../replication/host/survivor.ts';
+export type { KeptDatabase } from '../../replication/host/survivor.ts';
+
+/** A stopped node whose cluster has lost its majority, and what it knows of the archive. */
+export interface Survivor extends HostSurvivor {
+  /** The URL of the archive that its cluster last wrote, without parameters. */
+  readonly archivePlace: string | null;
+  readonly survived: Survived | null;
+  /** Lets the new cluster take over an archive with newer data. Call it before `makeCluster`. */
+  acceptLoss(): void;
+}
 
 /** The node's own limits are not known here. With these, nothing that it has kept is deleted. */
 const LIMITS = { ...DEFAULT_SETTINGS, changes: true, changesMaxBytes: 0, changesMaxAgeMs: 0 };
@@ -52,6 +71,7 @@ export interface Surviving {
   readonly records: Catalog['databases'];
   /** The clusters from which the node is separated; none if it takes the place of its cluster. */
   readonly origins: readonly ClusterId[];
+  readonly survived: Survived | null;
 }
 
 /**
@@ -59,7 +79,7 @@ export interface Surviving {
  * @throws {QuorliteError} `configuration` if the directory holds no cluster data. Other possible
  * codes are `locked`, `corrupt`, `wrong-version`, `disk` and `disk-full`.
  */
-export function openSurvivor(directory: string, logger: Logger): Promise<Survivor> {
+export async function openSurvivor(directory: string, logger: Logger): Promise<Survivor> {
   const ports = {
     disk: new NodeDisk(),
     clock: SYSTEM_CLOCK,
@@ -68,34 +88,31 @@ export function openSurvivor(directory: string, logger: Logger): Promise<Survivo
     sql: THREADED_SQL,
   };
   const options = optionsOf(ports);
-  let records: Catalog['databases'] | null = null;
-  return openOver({
+  let found = null as SurvivingCatalog | null;
+  let acceptsLoss = false;
+  const unfinished = loadRecovery(ports.disk, directory);
+  const survivor: HostSurvivor = await openOver({
     directory,
     version: VERSION,
     logger,
+    lastWriteMsOf,
     openMachine: (place) => openDatabase({ ...options, ...place }),
-    readNames: async (catalog) => {
-      records = await readRecords(catalog);
-      return listedIn(records);
+    readNames: async (machine) => {
+      found = await readSurvivingCatalog(machine);
+      return listedIn(found.catalog.databases);
     },
     prepare: (stored, groups, origins) =>
       moveLogEnds(ports, stored, {
         groups,
         origins,
-        records: must(records, () => 'No catalog was read'),
+        records: read.catalog.databases,
+        survived: survived && { ...survived, acceptsLoss },
       }),
   });
-}
-
-/** Returns the databases in a catalog, with those that are still being made. */
-export async function readRecords(catalog: DatabaseMachine): Promise<Catalog['databases']> {
-  const reader = new CatalogReader(
-    (work) =>
-      new Promise((resolve, reject: (error: QuorliteError) => void) => {
-        catalog.query({ work, statementTimeoutMs: 0, timeoutMs: READ_MS }, { resolve, reject });
-      }),
-  );
-  return (await reader.read()).databases;
+  const read = must(found, () => 'No catalog was read');
+  const survived = survivedOf(read, survivor.databases, unfinished);
+  const archivePlace = keysIn(read.notes)?.place ?? null;
+  return { ...survivor, survived, archivePlace, acceptLoss: () => void (acceptsLoss = true) };
 }
 
 /** Returns the name and the nodes of each group. */

@@ -141,6 +141,11 @@ export class DatabaseMachine implements Machine {
     return this.#applied;
   }
 
+  /** The time of the last commit, or 0 if there is none. */
+  get lastCommitMs(): number {
+    return this.#sequence.complete.clockMs;
+  }
+
   /** The log index of the database version that readers currently see. */
   get changedIndex(): Index {
     return this.#versions.committed;

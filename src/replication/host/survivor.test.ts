@@ -21,6 +21,7 @@ test('openSurvivor() rejects a directory without a cluster, and creates no files
         logger: silentLogger,
         openMachine: () => Promise.resolve(new IdleMachine(0)),
         prepare: (_stored, databases) => Promise.resolve(databases),
+        lastWriteMsOf: () => 0,
         readNames: () => Promise.resolve(new Map()),
       });
     const expected = { code: 'configuration', message: /no cluster data.*serve --join/ };

@@ -6,6 +6,7 @@ import type { Logger } from '../../base/pure/logger.ts';
 import { Undo } from '../../base/pure/undo.ts';
 import { SystemClock, SystemRandom } from '../../base/system/system.ts';
 import { SnapshotStore } from '../journal/snapshots.ts';
+import type { Entry } from '../raft/entry.ts';
 import type { Machine } from '../replica/machine.ts';
 import { membersIn } from './groups/hosted-group.ts';
 import { CLUSTER_GROUP } from './node-ports.ts';
@@ -29,6 +30,8 @@ export interface SurvivorOptions<M extends Machine> {
   readonly openMachine: (place: MachinePlace) => Promise<M>;
   /** Reads the catalog, which lists all databases. */
   readonly readNames: (catalog: M) => Promise<ReadonlyMap<GroupId, Listed>>;
+  /** Returns the time of the last write in a closed database, if there is one, or in its log. */
+  readonly lastWriteMsOf: (machine: M | null, log: readonly Entry[]) => number;
   /** Runs when the former members can no longer connect. Returns the groups as they then are. */
   readonly prepare: (
     stored: StoredNode,
@@ -44,6 +47,8 @@ export interface KeptDatabase extends KeptGroup {
    * a database that has no name in the catalog.
    */
   readonly name: string | null;
+  /** The time of its last write, or 0 if it has none. */
+  readonly lastWriteMs: number;
 }
 
 /** A stopped node whose cluster has lost its majority. */
@@ -91,7 +96,9 @@ async function open<M extends Machine>(options: SurvivorOptions<M>, undo: Undo):
     const machine = withState.has(group) ? await openMachine(directory.databasePath(group)) : null;
     await machine?.close();
     const applied = machine?.applied ?? 0;
-    databases.push(examineListed({ group, applied, listed: names.get(group) }, stored));
+    const kept = examineListed({ group, applied, listed: names.get(group) }, stored);
+    const lastWriteMs = options.lastWriteMsOf(machine, storage.restored(group)?.entries ?? []);
+    databases.push({ ...kept, lastWriteMs });
   }
   return {
     id: directory.node,

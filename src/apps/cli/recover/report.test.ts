@@ -5,6 +5,7 @@ import { describe, type Found, toJson } from './report.ts';
 
 const WHOLE = { damage: null, isUnusable: false };
 const FOUND: Found = {
+  archive: { kind: 'none' },
   id: 'n1',
   cluster: 'c0',
   members: ['n1', 'n2', 'n3'],
@@ -14,17 +15,17 @@ const FOUND: Found = {
     { group: 2, name: 'new', last: { index: 0, term: 0 }, ...WHOLE },
     { group: 3, name: 'shop', last: { index: 9, term: 3 }, damage: 'a hole', isUnusable: false },
     { group: 4, name: null, last: { index: 5, term: 3 }, damage: 'no copy', isUnusable: true },
-  ],
+  ].map((database) => ({ ...database, lastWriteMs: database.group === 1 ? 1500 : 0 })),
 };
 
 test('describe() lists each database with its last entry and what is wrong with it', () => {
   const text = describe(FOUND);
   assert.match(text, /^Node n1 of cluster c0 \(n1, n2, n3\) has:\n\n/);
-  assert.match(text, /^\(list of databases\) +2 +7$/m);
-  assert.match(text, /^main +12 +1234$/m);
-  assert.match(text, /^new +0 +0 {2}this node has no copy: the database will be empty$/m);
-  assert.match(text, /^shop +3 +9 {2}log entries may be missing: a hole$/m);
-  assert.match(text, /^\(number 4\) +3 +5 {2}CANNOT BE USED: no copy$/m);
+  assert.match(text, /^\(list of databases\) +2 +7 +-$/m);
+  assert.match(text, /^main +12 +1234 +1970-01-01T00:00:01.500Z$/m);
+  assert.match(text, /^new +0 +0 +- +this node has no copy: the database will be empty$/m);
+  assert.match(text, /^shop +3 +9 +- +log entries may be missing: a hole$/m);
+  assert.match(text, /^\(number 4\) +3 +5 +- +CANNOT BE USED: no copy$/m);
   assert.match(text, /^It rejects the other nodes \(n2, n3\)/m);
 });
 
@@ -39,6 +40,7 @@ test('toJson() includes the databases and the id of the new cluster', () => {
     name: 'shop',
     term: 3,
     index: 9,
+    time: null,
     damage: 'a hole',
     usable: true,
   });

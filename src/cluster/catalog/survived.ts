@@ -1,0 +1,44 @@
+/**
+ * What a node had when `quorlite recover` made a cluster of it. The archive may have more. The
+ * record stays until the new cluster has compared the two, and has taken the archive over.
+ */
+
+import { createHash } from 'node:crypto';
+
+import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+import type { Notes } from './archive-notes.ts';
+
+/** The end of a database on the survivor. Both numbers are 0 if the node cannot use its copy. */
+export interface SurvivedLog {
+  readonly name: string | null;
+  readonly index: Index;
+  /** The time of its last write. */
+  readonly clockMs: number;
+}
+
+/** The data of a survivor. */
+export interface Survived {
+  /** The cluster that last wrote the archive, as far as the survivor knows. */
+  readonly cluster: ClusterId;
+  readonly logs: Readonly<Record<GroupId, SurvivedLog>>;
+  /** The newest group that the survivor has heard of. */
+  readonly newestId: GroupId;
+  /** The time of the last write to its catalog. */
+  readonly catalogMs: number;
+  readonly usersHash: string;
+  /** Whether the operator has given up what only the archive has. */
+  readonly acceptsLoss: boolean;
+}
+
+/** Returns the record in the catalog, if there is one. */
+export function survivedIn({ survived }: Notes): Survived | null {
+  return survived === undefined ? null : (JSON.parse(survived) as Survived);
+}
+
+/** Returns the `usersHash` of users that are sorted by name. */
+export function hashOfUsers(users: Iterable<readonly [name: string, document: string]>): string {
+  return createHash('sha256')
+    .update(JSON.stringify([...users]))
+    .digest('hex');
+}
