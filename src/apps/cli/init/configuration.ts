@@ -69,7 +69,7 @@ export function configurationOf(
     volume: application.volume,
     ...(application.proxy.length > 0 && {
       proxy: application.proxy.map((route) =>
-        route.replace(/^\d+/, (port) => listen(Number(port))),
+        route.replace(/^\d+(?==)/, (port) => listen(Number(port))),
       ),
     }),
     ...(application.health !== null && { health: application.health }),

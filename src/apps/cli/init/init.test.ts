@@ -62,14 +62,17 @@ test("init gives machines their certificates, but no password and not the CA's k
 test("init passes the application's command to systemd word for word", async (t) => {
   const { init, read, options } = setUp(t);
   await init(
-    '10.0.0.1 --volume /srv/a --proxy 8080=127.0.0.1:3000 -- go --add --',
+    '10.0.0.1 --volume /srv/a --proxy 8080=127.0.0.1:3000,0.0.0.0:2222=[::1]:22 -- go --add --',
     '$A 5% "b"',
     ';',
   );
   assert(read('n1/quorlite.service').includes(' -- go --add -- "$$A 5%% \\"b\\"" ";"\n'));
   assert.partialDeepStrictEqual(options('n1'), {
     volume: ['/srv/a'],
-    proxy: [{ listen: '10.0.0.1:8080', target: '127.0.0.1:3000' }],
+    proxy: [
+      { listen: '10.0.0.1:8080', target: '127.0.0.1:3000' },
+      { listen: '0.0.0.0:2222', target: '[::1]:22' },
+    ],
   });
 });
 
@@ -124,6 +127,7 @@ test('init writes nothing for a command line that cannot work', async (t) => {
     ['a --volume data -- go', /absolute path/],
     ['a --volume /var/lib -- go', /cannot have a volume/],
     ['a --volume /srv/a -- ./go', /add --workdir/],
+    ['a --volume /srv/a --proxy a:8080=127.0.0.1:3000 -- go', /Give only the port/],
     ['a --volume /srv/a --proxy 80=127.0.0.1:3000 -- go', /above 1023/],
     ['--renew', /has no cluster\.json/],
   ] as const)

@@ -3,7 +3,7 @@
 import { isIP } from 'node:net';
 import { posix } from 'node:path';
 
-import { formatAddress, isLoopback } from '../../../base/pure/address.ts';
+import { formatAddress, isLoopback, isWildcard } from '../../../base/pure/address.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { NODES_MAX } from '../options.ts';
 import { reachableAddress } from '../options/value.ts';
@@ -119,11 +119,15 @@ function applicationOf(request: InitRequest): MachineLayout['application'] {
 }
 
 function portOf(route: string): number {
-  const port = Number(/^(\d+)=/.exec(route)?.[1]);
+  const [, host = '0.0.0.0:', digits] = /^([^=]+:)?(\d+)=/.exec(route) ?? [];
+  const port = Number(digits);
+  const listen = `${host}${port}`;
   if (!(port >= 1024))
     throw initError('--proxy needs a port above 1023 and a target, as in 8080=127.0.0.1:3000');
+  if (!isWildcard(listen) && !isLoopback(listen))
+    throw initError(`--proxy ${route}: all machines need that address. Give only the port`);
   try {
-    proxyOptions.proxy.parse(`0.0.0.0:${route}`);
+    proxyOptions.proxy.parse(listen + route.slice(route.indexOf('=')));
   } catch (error) {
     throw initError(`--proxy ${route}: ${messageOf(error)}`);
   }

@@ -8,9 +8,14 @@ const group = 'Proxy:';
 
 const ROUTES_MAX = 64;
 
+/** A `--proxy`. One with only a port listens on loopback, until `routesOf` gives it its host. */
+export interface GivenRoute extends ProxyRoute {
+  readonly lacksHost: boolean;
+}
+
 /** Options of the proxy of `quorlite run`. Times are in milliseconds. */
 export interface ProxyOptions {
-  readonly proxy: readonly ProxyRoute[];
+  readonly proxy: readonly GivenRoute[];
   readonly proxyWait: number;
   readonly proxyProtocol: boolean;
   readonly proxyNoHold: boolean;
@@ -47,6 +52,18 @@ export const proxyOptions: OptionTable<ProxyOptions> = {
   }),
 };
 
+/** Returns where a node listens. As under `init`, a port alone is on the host of `--peer`. */
+export function routesOf({
+  proxy,
+  peer,
+}: Pick<ProxyOptions, 'proxy'> & { readonly peer: Address }): ProxyRoute[] {
+  const host = peer.slice(0, peer.lastIndexOf(':'));
+  return proxy.map(({ listen, target, lacksHost }) => ({
+    listen: lacksHost ? host + listen.slice(listen.lastIndexOf(':')) : listen,
+    target,
+  }));
+}
+
 /** Whether a connection to `target` may arrive at a listener of the same machine on `listen`. */
 export function mayReach(target: Address, listen: Address): boolean {
   if (parseAddress(target)?.port !== parseAddress(listen)?.port) return false;
@@ -55,9 +72,9 @@ export function mayReach(target: Address, listen: Address): boolean {
   return isLoopback(target) && (isWildcard(listen) || (hasName && isLoopback(listen)));
 }
 
-function routeList(): ValueType<readonly ProxyRoute[]> {
+function routeList(): ValueType<readonly GivenRoute[]> {
   const list = textList('listen=target');
-  const parse = (text: string): readonly ProxyRoute[] => {
+  const parse = (text: string): readonly GivenRoute[] => {
     const routes = list.parse(text).map(routeOf);
     if (routes.length > ROUTES_MAX) throw new ValueError(`give it at most ${ROUTES_MAX} times`);
     for (const { target } of routes)
@@ -82,13 +99,14 @@ function includes(wide: Address, listen: Address): boolean {
   return isSameVersion && parseAddress(wide)?.port === parseAddress(listen)?.port;
 }
 
-function routeOf(text: string): ProxyRoute {
-  const [listen, target, ...rest] = text.split('=');
+function routeOf(text: string): GivenRoute {
+  const lacksHost = /^\d+=/.test(text);
+  const [listen, target, ...rest] = (lacksHost ? `127.0.0.1:${text}` : text).split('=');
   if (listen === undefined || target === undefined || rest.length > 0)
     throw new ValueError('it must be LISTEN=TARGET, such as 0.0.0.0:8080=127.0.0.1:3000');
   for (const one of [listen, target])
     if (parseAddress(address().parse(one))?.port === 0)
       throw new ValueError('the port must be from 1 to 65535');
   if (isWildcard(target)) throw new ValueError('the target must be one address, such as 127.0.0.1');
-  return { listen, target };
+  return { listen, target, lacksHost };
 }

@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { resolveOptions } from '../options/table.ts';
 import { settingsOf } from '../serve/serve.ts';
 import { runOptions } from './options.ts';
+import { routesOf } from './proxy-options.ts';
 import { withProxy } from './proxy.ts';
 
 async function start(flags: Record<string, string>): Promise<void> {
@@ -19,6 +20,7 @@ test('run refuses a proxy or a gate that cannot work, and says why', async () =>
   const listen = `127.0.0.1:${(taken.address() as AddressInfo).port}`;
   const cases: [Record<string, string>, RegExp][] = [
     [{ proxy: listen }, /must be LISTEN=TARGET/],
+    [{ proxy: `${listen.split(':')[1]}=127.0.0.1:3` }, /another process uses this port/],
     [{ proxy: '80=3000' }, /must be host:port/],
     [{ proxy: `${listen}=http://127.0.0.1:3` }, /without a scheme/],
     [{ proxy: `${listen}=127.0.0.1:0` }, /from 1 to 65535/],
@@ -35,4 +37,10 @@ test('run refuses a proxy or a gate that cannot work, and says why', async () =>
     [{ proxyProtocol: 'true' }, /--proxy-protocol needs --proxy/],
   ];
   for (const [flags, message] of cases) await assert.rejects(start(flags), { message });
+});
+
+test('routesOf() puts a port without a host on the host of --peer', () => {
+  const proxy = runOptions.proxy.parse('8080=127.0.0.1:3000,127.0.0.1:8081=127.0.0.1:3001');
+  const listens = routesOf({ proxy, peer: '[fd00::1]:4002' }).map(({ listen }) => listen);
+  assert.deepEqual(listens, ['[fd00::1]:8080', '127.0.0.1:8081']);
 });

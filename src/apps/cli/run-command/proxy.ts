@@ -8,7 +8,7 @@ import type { ApplicationProxy, ProxySettings } from '../../../cluster/proxy/pro
 import type { NodeSettings } from '../../../node/node-settings.ts';
 import { connectToTarget, listenOnRoutes } from '../../run/proxy/sockets.ts';
 import type { RunOptions } from './options.ts';
-import { mayReach } from './proxy-options.ts';
+import { mayReach, routesOf } from './proxy-options.ts';
 import { refusal } from './supervised.ts';
 
 /** More would overwhelm an application that has only just started. */
@@ -28,7 +28,7 @@ export async function withProxy(
   check(options, node);
   if (options.proxy.length === 0) return node;
   // Report a port that is taken now, and not when the node has joined its cluster.
-  const stop = await listenOnRoutes(options.proxy, (client) => client.reset(), node.logger);
+  const stop = await listenOnRoutes(routesOf(options), (client) => client.reset(), node.logger);
   stop();
   const proxy: ProxySettings = {
     targets: options.proxy.map(({ target }) => target),
@@ -55,11 +55,11 @@ export async function openProxy(
   { signal, logger }: { readonly signal: AbortSignal; readonly logger: Logger },
 ): Promise<AsyncDisposable> {
   const stop = await listenOnRoutes(
-    options.proxy,
+    routesOf(options),
     (client, request) => void proxy.accept(client, request),
     logger,
   );
-  for (const route of options.proxy) logger.info?.('The proxy listens', { ...route });
+  for (const route of routesOf(options)) logger.info?.('The proxy listens', { ...route });
   signal.addEventListener('abort', stop);
   return {
     [Symbol.asyncDispose]: async () => {
@@ -79,6 +79,7 @@ function check(options: RunOptions, node: NodeSettings): void {
   for (const [name, isGiven] of Object.entries(flags))
     if (isGiven && proxy.length === 0) throw refusal(`--${name} needs --proxy LISTEN=TARGET`);
   const own = [node.http?.listen, node.grpc?.listen, node.peerAddress];
+  own.push(...routesOf(options).map(({ listen }) => listen));
   for (const { target } of proxy) {
     // On a loopback address, these ports need no login.
     if (own.some((listen) => typeof listen === 'string' && mayReach(target, listen)))
