@@ -100,7 +100,7 @@ export async function runApplication(
         ...steps,
         inspect: () => inspect(plan, { instances, ports }),
         ...healthOf(options, checkTarget),
-        warnings: () => ports.warnings,
+        warnings: () => [...ports.warnings, ...steps.folders.warnings],
         shared: sharedOptionsOf(options, plan.volumes),
         start: (term) => steps.start(term, { words, stopSignal: options.stopSignal }),
         idle: (term) => steps.start(term, { words: IDLE_COMMAND, stopSignal: null }),

@@ -96,6 +96,8 @@ export class FolderWatch implements Disposable {
   readonly #missing = new Set<string>();
   /** The files with unsynced mappings, each with the timer that reports it. */
   readonly #mapped = new Map<string, NodeJS.Timeout>();
+  /** The first file of this term whose name has the machine's host name. */
+  #tiedToHost: string | null = null;
   #told = '';
 
   /** Looks at the folders again and again, until it is disposed of. */
@@ -117,6 +119,12 @@ export class FolderWatch implements Disposable {
   /** Whether a bare folder has files, which another program may serve. */
   get hasStrays(): boolean {
     return this.#strays.values().some((files) => files.length > 0);
+  }
+
+  /** What `status` and `doctor` say about the names in the volumes. */
+  get warnings(): readonly string[] {
+    if (this.#tiedToHost === null) return [];
+    return [`${this.#tiedToHost} has the host name, which a failover changes. Use --hostname`];
   }
 
   [Symbol.dispose](): void {
@@ -174,6 +182,7 @@ export class FolderWatch implements Disposable {
   onNotice(folder: LocalFolder, { path: name, subject }: Notice): void {
     const { report, logger } = this.#options;
     const file = path.join(folder.path, bytesOfName(name).toString());
+    if (subject === 'host name') this.#tiedToHost ??= file;
     if (subject === 'missing database') {
       this.#missing.add(file);
       report.add({ path: file, ...MISSING });
@@ -188,6 +197,7 @@ export class FolderWatch implements Disposable {
   onTermEnded(): void {
     for (const file of this.#missing) this.#options.report.remove(file);
     this.#missing.clear();
+    this.#tiedToHost = null;
     for (const file of this.#mapped.keys()) this.#forgetMapping(file);
   }
 
