@@ -2,6 +2,8 @@
 FROM quorlite:local
 # The node mounts the volume as root. `as-app` starts the application as another user.
 USER 0:0
+# Moving in and exporting need getfattr and setfattr for extended attributes and ACLs.
+RUN apt-get update && apt-get install -y --no-install-recommends attr && rm -r /var/lib/apt/lists/*
 COPY as-app /usr/local/bin/
 # Install your application here.
 COPY app /opt/app

@@ -1,9 +1,11 @@
 // Tier: long
 
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
-import { hostname } from 'node:os';
+import { existsSync, mkdtempDisposableSync } from 'node:fs';
+import { hostname, tmpdir } from 'node:os';
 
+import { layoutOf } from '../../src/apps/run/volume/source-access.ts';
+import { filesUnder } from '../../src/apps/run/volume/source-files.ts';
 import { until } from '../cluster/nodes.ts';
 import { runProgram } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';
@@ -93,7 +95,7 @@ test('prepared folders become volumes, which a second application does not get',
 test('without getfattr and setfattr, access does not widen', async () => {
   await using machines = await Machines.make(1);
   await sh(machines.path(0), `chmod 755 ..; mkdir data; cd data; ${SHARED_KEY}; ${HIDE_TOOLS}`);
-  await logs(machines.start(0, VOLUME, IDLE), /data\/key in: it may have an ACL.*packages attr/);
+  await logs(machines.start(0, VOLUME, IDLE), /data\/key in: it has an ACL.*packages attr/);
   await sh('/', 'umount /usr/bin/[gs]etfattr');
   await nextStart(machines);
   assert.equal(await readersOf(machines.path(0, 'data/key')), 'user');
@@ -127,7 +129,18 @@ test('the node warns of host names, of SQLite files as bytes, and of patterns', 
   await logs(node, /lock\..*--hostname/);
   assert.match(node.stderr, /rabbit@.*--hostname/);
   assert.equal(node.stderr.match(/same --hostname/g)?.length, 2);
+  const status = await runProgram(['app', 'status', '--url', machines.url(0)]);
+  assert.match(status.stdout, /rabbit@.* has the host name/);
   assert.match(node.stderr, /small\.db.*replicated as bytes/);
   assert.doesNotMatch(node.stderr, /usual\.db.*replicated as bytes/);
   assert.match(node.stderr, /c\[12\]\.db.*Brackets and braces match themselves/);
+});
+
+test('if no program shows ACLs, only an empty folder moves in', async () => {
+  using root = mkdtempDisposableSync(`${tmpdir()}/quorlite-carry-`);
+  await sh(root.path, `mkdir data; ${HIDE_TOOLS}; mount --bind /dev/null /bin/ls`);
+  const layout = () => layoutOf(filesUnder(`${root.path}/data`, () => false));
+  assert.equal(await layout(), null);
+  await sh(root.path, 'touch data/file');
+  await assert.rejects(layout(), /it may have an ACL.*packages attr/);
 });

@@ -47,7 +47,7 @@ export class AccessCopier {
     for (const [at, [file, original]] of extended.entries()) {
       const written = must(found[at], () => `File ${at} was not read`);
       const lost = new Map(
-        [...original.xattrs].filter(([name]) => written === 'unreadable' || !written.has(name)),
+        [...original.xattrs].filter(([name]) => typeof written === 'string' || !written.has(name)),
       );
       if (lost.size === 0) continue;
       this.#waiting.set(file, {

@@ -20,8 +20,8 @@ import { SYSTEM_ENVIRONMENT } from './device.ts';
 /** How many files a caller passes at once. Their attributes are in memory together. */
 export const XATTR_BATCH_FILES = 500;
 
-/** What a file has. It is unreadable if it may have an ACL, and `getfattr` is missing. */
-export type FoundXattrs = Xattrs | 'unreadable';
+/** What a file has. Without `getfattr`, `ls` may still tell whether it has an ACL. */
+export type FoundXattrs = Xattrs | 'has an ACL' | 'may have an ACL';
 
 interface ToolResult {
   readonly isSuccess: boolean;
@@ -75,7 +75,9 @@ export async function tryWriteXattrs(files: ReadonlyMap<Buffer, Xattrs>): Promis
 /** Removes the ACLs of a directory, such as inherited ones. Returns whether it surely has none. */
 export async function removeAcls(directory: Buffer): Promise<boolean> {
   const hasNone = async (): Promise<boolean> =>
-    (await readXattrs([directory])).every((one) => one !== 'unreadable' && !one.keys().some(isAcl));
+    (await readXattrs([directory])).every(
+      (one) => typeof one !== 'string' && !one.keys().some(isAcl),
+    );
   if (await hasNone()) return true;
   for (const name of [ACCESS_ACL, DEFAULT_ACL])
     await runOnFiles(['setfattr', '-x', name, '--'], [directory]);
@@ -85,8 +87,8 @@ export async function removeAcls(directory: Buffer): Promise<boolean> {
 async function findAcls(files: readonly Buffer[]): Promise<FoundXattrs[]> {
   const { isSuccess, output } = await runOnFiles(LIST, files);
   const lines = output.split('\n').slice(0, -1);
-  if (!isSuccess || lines.length !== files.length) return files.map(() => 'unreadable');
-  return lines.map((line) => (/^\S{10}[ .]/.test(line) ? NO_XATTRS : 'unreadable'));
+  if (!isSuccess || lines.length !== files.length) return files.map(() => 'may have an ACL');
+  return lines.map((line) => (/^\S{10}[ .]/.test(line) ? NO_XATTRS : 'has an ACL'));
 }
 
 function parseDump(dump: string): Map<string, Xattrs> {

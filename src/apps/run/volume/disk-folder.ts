@@ -79,7 +79,7 @@ export class DiskFolder implements LocalFolder {
     if (found?.isFile() !== true) return null;
     const file = fs.realpathSync(pathUnder(this.path, name), 'buffer');
     const [access] = await readXattrsOf([
-      { file, mode: found.mode, uid: found.uid, gid: found.gid },
+      { file, path: name, mode: found.mode, uid: found.uid, gid: found.gid },
     ]);
     return must(access, () => `${name} was not read`);
   }

@@ -7,8 +7,9 @@ import { must } from '../../../base/pure/assert.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { FolderLayout } from '../../../cluster/volume/local-folder.ts';
 import { MODE } from '../../../volume/core/inode.ts';
-import { encodeXattrs, xattrBytesOf, type Xattrs } from '../../../volume/core/xattrs.ts';
+import { encodeXattrs, NO_XATTRS, xattrBytesOf, type Xattrs } from '../../../volume/core/xattrs.ts';
 import { readXattrs, XATTR_BATCH_FILES } from '../../../volume/fuse/disk-xattrs.ts';
+import type { Owner } from '../../../volume/fuse/messages.ts';
 import type { ExtendedFile, FoundFile } from './source-files.ts';
 
 /** Adds their extended attributes to files. @throws {QuorliteError} `configuration` */
@@ -22,16 +23,18 @@ export async function* withXattrs(files: AsyncIterable<FoundFile>): AsyncGenerat
 }
 
 /** Like `withXattrs`, for a few files. */
-export async function readXattrsOf<T extends Pick<FoundFile, 'file'>>(
+export async function readXattrsOf<T extends Pick<FoundFile, 'file' | 'path'>>(
   files: readonly T[],
 ): Promise<(T & { readonly xattrs: Xattrs })[]> {
   const found = await readXattrs(files.map(({ file }) => file));
   return files.map((one, at) => {
     const xattrs = must(found[at], () => `File ${at} was not read`);
-    if (xattrs !== 'unreadable') return { ...one, xattrs };
+    if (typeof xattrs !== 'string') return { ...one, xattrs };
+    const isBare = files.length === 1 && one.path === '' && looksUnprepared(fs.statSync(one.file));
+    if (xattrs === 'may have an ACL' && isBare) return { ...one, xattrs: NO_XATTRS };
     throw new QuorliteError(
       'configuration',
-      `Cannot move ${one.file.toString()} in: it may have an ACL, and reading that needs ` +
+      `Cannot move ${one.file.toString()} in: it ${xattrs}, and reading that needs ` +
         'getfattr and xargs. Install the packages attr and findutils',
     );
   });
@@ -50,12 +53,21 @@ export async function layoutOf(files: AsyncIterable<FoundFile>): Promise<FolderL
     if (path === '') rootDigest = hash.copy().digest('hex');
     counts.xattrs += xattrs.size;
     if (type === 'directory') counts.directories++;
-    if (uid !== process.geteuid?.() || gid !== process.getegid?.()) counts.otherOwners++;
+    if (!isOwn(attributes)) counts.otherOwners++;
     counts.deniedRights += (~mode & 0o77).toString(2).replaceAll('0', '').length;
-    isPrepared ||= path !== '' || (mode & MODE.permissions) !== (0o777 & ~readUmask());
+    isPrepared ||= path !== '' || xattrs.size > 0 || !looksUnprepared(attributes);
   }
-  if (!isPrepared && counts.xattrs === 0 && counts.otherOwners === 0) return null;
+  if (!isPrepared) return null;
   return { ...counts, rootDigest, digest: hash.digest('hex') };
+}
+
+/** Whether a directory has the owner and the mode that the node gives a new one. */
+function looksUnprepared(directory: Owner & { readonly mode: number }): boolean {
+  return isOwn(directory) && (directory.mode & MODE.permissions) === (0o777 & ~readUmask());
+}
+
+function isOwn({ uid, gid }: Owner): boolean {
+  return uid === process.geteuid?.() && gid === process.getegid?.();
 }
 
 /** `process.umask()` would clear the mask for a moment, also for other threads. */
