@@ -29,6 +29,8 @@ export type SiteCommand = (port: number) => string;
 export interface VolumeSiteOptions {
   /** Returns further options of a node. `port` is the application's. */
   readonly flagsOf?: (node: number, port: number) => readonly string[];
+  /** The CLI of another commit. */
+  readonly script?: string;
   /** See `Machines.make`. */
   readonly advertise?: (port: number) => Promise<number>;
 }
@@ -49,9 +51,10 @@ export async function localSite(stack: AsyncDisposableStack, command: SiteComman
 export async function volumeSite(
   stack: AsyncDisposableStack,
   command: SiteCommand,
-  { flagsOf = () => [], advertise }: VolumeSiteOptions = {},
-): Promise<Site & { readonly active: number }> {
+  { flagsOf = () => [], advertise, script }: VolumeSiteOptions = {},
+): Promise<Site & { readonly active: number; readonly mountPid: number }> {
   const machines = stack.use(await Machines.make(NODES.length, advertise));
+  if (script !== undefined) machines.scripts.push(...NODES.map(() => script));
   const port = await freePort();
   const words = ['sh', '-c', `echo started $$; ${command(port)}`];
   const nodes = NODES.map((at) => machines.start(at, [...VOLUME, ...flagsOf(at, port)], words));
@@ -64,7 +67,15 @@ export async function volumeSite(
     'active node': cpuOf(pid),
     'other nodes': sum(nodes.map((node) => (node.pid === pid ? 0 : cpuOf(node.pid)))),
   });
-  return { name: 'volume', url: urlOf(port), folder: machines.path(active, 'data'), cpu, active };
+  const mountPid = must(childrenOf(pid).find(isMountProcess), () => 'The node has no mount');
+  return {
+    name: 'volume',
+    url: urlOf(port),
+    folder: machines.path(active, 'data'),
+    cpu,
+    active,
+    mountPid,
+  };
 }
 
 /** Mounts LiteFS with two replicas. It needs `fusermount3`, and holds nothing but databases. */
@@ -128,6 +139,10 @@ function cpuOfTree(pid: number): number {
 function childrenOf(pid: number): number[] {
   const children = fs.readFileSync(`/proc/${pid}/task/${pid}/children`, 'latin1');
   return children.split(' ').filter(Boolean).map(Number);
+}
+
+function isMountProcess(pid: number): boolean {
+  return /\/mount(?:-process)?\.[jt]s\0/.test(fs.readFileSync(`/proc/${pid}/cmdline`, 'latin1'));
 }
 
 function sum(values: readonly number[]): number {

@@ -5,11 +5,15 @@ import assert from 'node:assert/strict';
 import { ROOT } from '../../scripts/root.ts';
 import { findFreePorts } from '../../src/apps/cli/ports.ts';
 import { Machines } from '../cluster/run/machines.ts';
+import { ACCESS_TOOLS } from './access.ts';
 import { sh, VOLUME, volumeTests } from './volume-test.ts';
 
 const NOBODY = 'setpriv --reuid 65534 --regid 65534 --clear-groups';
 
-const test = volumeTests(import.meta.filename, `sqlite3 -version; ${NOBODY} unshare -Urm true`);
+const test = volumeTests(
+  import.meta.filename,
+  `${ACCESS_TOOLS}; sqlite3 -version; ${NOBODY} unshare -Urm true`,
+);
 
 test('the command may run as another user, with the rights of a disk', async () => {
   await using machines = await Machines.make(1);
@@ -44,6 +48,11 @@ test('without root, the package mounts for its command, or says at its start why
     );
   await assert.rejects(run('true'), /Cannot mount a volume: .*denied.*as root.*sidecar/);
   await sh(machines.root, 'chmod 666 devices/fuse');
+  await sh(
+    machines.path(0, 'data'),
+    `echo key > key; chown 65534:2000 key; chmod 440 key; setfacl -m u:1234:r key
+     setfattr -n user.mime -v text key`,
+  );
   await run(
     'echo 1 > more/f; sqlite3 data/a.db "PRAGMA journal_mode = WAL; CREATE TABLE t AS SELECT 2"',
   );
@@ -51,9 +60,20 @@ test('without root, the package mounts for its command, or says at its start why
     'cat more/f; sqlite3 data/a.db "SELECT * FROM t"; id -u; grep CapEff /proc/self/status';
   assert.match(await run(reads), /^1\n2\n65534\nCapEff:\s+0+$/);
 
-  const running = run('touch up; until test -e down; do sleep 0.1; done; cat more/job');
+  const edits = 'setfacl -m g:65534:r data/key; cp -a data/key more; rsync -aAX more/key data/copy';
+  const running = run(`${edits}; touch up; until test -e down; do sleep 0.1; done; cat more/job`);
   const exec = '../node ../package/bin/quorlite.js exec -- mv more/f more/job';
   await sh(machines.path(0), 'until test -e up; do sleep 0.1; done');
+  const exported = await sh(
+    machines.path(0),
+    `${NOBODY} env -u NODE_COMPILE_CACHE ../node ../package/bin/quorlite.js volume export out \
+       --volume data --url http://127.0.0.1:${http}
+     for f in out/{key,copy}; do echo $(getfacl -cn $f; getfattr --only-values -d $f); done`,
+  );
+  assert.deepEqual(exported.split('\n'), [
+    'user::r-- user:1234:r-- group::--- group:65534:r-- mask::r-- other::--- text',
+    'user::r-- group::r-- group:65534:r-- mask::r-- other::--- text',
+  ]);
   await assert.rejects(sh(machines.path(0), exec), /Run it as the user 65534: runuser/);
   const closed = `mkdir -m 700 closed; m=$PWD; cd closed; ${NOBODY} env -u NODE_COMPILE_CACHE \
     $m/../node $m/../package/bin/quorlite.js exec --data $m/quorlite-data -- true`;

@@ -7,7 +7,7 @@ import { findFreePorts } from '../../../src/apps/cli/ports.ts';
 import type { Quorlite } from '../../../src/sdk/api/quorlite.ts';
 import { connect } from '../../../src/sdk/remote/connect.ts';
 import { ELECTION_ARGS, until } from '../nodes.ts';
-import { Program } from '../program.ts';
+import { MAIN, Program } from '../program.ts';
 
 /** An application that runs the function in each request, and knows nothing of quorlite. */
 const APPLICATION = `
@@ -33,6 +33,8 @@ export class Machines implements AsyncDisposable {
   readonly programs: (Program | null)[] = [];
   /** Further variables for each machine's next start. */
   readonly environments: NodeJS.ProcessEnv[] = [];
+  /** The CLI of another release, for each machine's next start. */
+  readonly scripts: string[] = [];
   readonly #ports: readonly number[];
   readonly #count: number;
   readonly #advertised: string[] = [];
@@ -93,7 +95,8 @@ export class Machines implements AsyncDisposable {
     if (at in this.#advertised) own.push(`--peer-advertise=${this.#advertised[at]}`);
     const env = { ...process.env, ...this.environments[at], PORT: String(this.#ports[3 * at + 2]) };
     const words = ['run', ...own, ...cluster, ...ELECTION_ARGS, ...flags, '--', ...command];
-    const program = new Program(words, '', { cwd: this.path(at), env });
+    const script = this.scripts[at] ?? MAIN;
+    const program = new Program(words, '', { cwd: this.path(at), env, script });
     this.programs[at] = program;
     return program;
   }
