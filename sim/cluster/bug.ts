@@ -3,7 +3,7 @@ export type Edit = readonly [file: string, right: string, wrong: string];
 
 /** A deliberate bug, which shows that a story would find a real one. */
 export interface Bug {
-  /** The name of the story that finds it. */
+  /** The name of the story that finds it, or the path of a unit test that does. */
   readonly story: string;
   readonly edits: readonly Edit[];
   /** Set if a few seeds of the story do not find it reliably. CI leaves such a bug out. */

@@ -1,6 +1,7 @@
 // A run bans real timers, so each has a process of its own.
 
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import { test } from 'node:test';
 
 import { BUGS } from './bugs.ts';
@@ -21,7 +22,13 @@ test('every deliberate bug still fits the source', () => {
 });
 
 test('every deliberate bug names a story, and no two stories have one name', () => {
-  for (const { story } of Object.values(BUGS)) assert.equal(storyNamed(story).name, story);
+  for (const { story } of Object.values(BUGS))
+    assert.ok(
+      story.endsWith('.test.ts')
+        ? existsSync(new URL(`../../${story}`, import.meta.url))
+        : storyNamed(story),
+      story,
+    );
   for (const story of STORIES) assert.equal(storyNamed(story.name), story);
 });
 

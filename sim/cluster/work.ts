@@ -12,6 +12,7 @@ import { LEDGER_TABLE } from './ledger.ts';
 import { LIMITED } from './limits.ts';
 import type { Machine, Running } from './machine.ts';
 import { MIGRATED } from './migrations.ts';
+import type { Plan } from './plan.ts';
 import { ScriptSteps } from './scripted/steps.ts';
 import { SESSION_TABLES, SHARED } from './sessions.ts';
 import type { States } from './states.ts';
@@ -62,7 +63,7 @@ async function setUp(cluster: Cluster): Promise<void> {
   const first = cluster.machines[0] as Machine;
   await insist(first, 'add root', ({ db }) => db.users.add('*', { perms: ['all'] }));
   if (cluster.world.plan.volume !== undefined) return;
-  for (const name of [...RECORDED.slice(1), LIMITED, MIGRATED, SHARED])
+  for (const name of databasesOf(cluster.world.plan))
     await insist(first, `create ${name}`, ({ db }) => db.databases.create(name));
   await insist(first, 'create tables', ({ db }) =>
     db.database(SHARED).execute(`${SESSION_TABLES}; ${LEDGER_TABLE}; ${PAIR_TABLE}`),
@@ -72,4 +73,15 @@ async function setUp(cluster: Cluster): Promise<void> {
     db.databases.create(WANDERER, WANDERER_SETTINGS),
   );
   await insist(first, 'create its table', ({ db }) => db.database(WANDERER).execute(LEDGER_TABLE));
+}
+
+/** Each database costs time, so a story with few clients has only theirs. Teams need several. */
+function databasesOf({ clients, teams }: Plan): string[] {
+  const own = Object.entries({
+    recorded: RECORDED.slice(1),
+    limits: [LIMITED],
+    migrations: [MIGRATED],
+  });
+  const used = own.filter(([kind]) => teams !== undefined || clients?.includes(kind) !== false);
+  return [...used.flatMap(([, names]) => names), SHARED];
 }

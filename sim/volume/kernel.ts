@@ -200,7 +200,8 @@ function isDirectory({ mode }: Pick<Attributes, 'mode'>): boolean {
   return (mode & MODE.type) === MODE.directory;
 }
 
-function memoryScratch(): Scratch {
+/** Returns scratch files that live in memory. */
+export function memoryScratch(): Scratch {
   const files = new Map<InodeNumber, Content>();
   const contentOf = (ino: InodeNumber): Content => files.get(ino) ?? new Content();
   return {

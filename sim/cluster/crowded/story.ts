@@ -4,7 +4,7 @@ import type { Cluster } from '../cluster.ts';
 import { drawFaults, drawPaced, MILD_FAULTS, voters } from '../draw-plan.ts';
 import { Faults } from '../faults.ts';
 import { backUp, upload } from '../rows.ts';
-import type { Story } from '../story.ts';
+import { type Story, variant } from '../story.ts';
 import { LARGE, Scene, SMALL } from './scene.ts';
 
 /** Enough to notice a loss and to move all databases, but not to find that a move is stuck. */
@@ -20,6 +20,7 @@ export const CROWDED_STORIES: readonly Story[] = [
   crowded('crowded/no-room', repairWithoutRoom),
   crowded('crowded/stall', repairOnDeafNodes),
   crowded('crowded/crashes', crashOften),
+  variant(crowded('crowded', repairAfterBlackout), 'crowded/blackout', { faults: [] }),
 ];
 
 function crowded(name: string, trouble: (scene: Scene) => Promise<void>): Story {
@@ -99,6 +100,25 @@ async function repairWithoutRoom(scene: Scene): Promise<void> {
   );
   scene.free(scene.machine(5));
   await scene.expectSettled(REPAIR_MS, ['n3']);
+}
+
+/** After a power failure, the large rows are only in logs that cannot be applied yet. */
+async function repairAfterBlackout(scene: Scene): Promise<void> {
+  const { cluster, world } = scene;
+  scene.fill(scene.machine(4), 'small');
+  scene.fill(scene.machine(5), 'full');
+  scene.lose(scene.machine(3));
+  for (const machine of cluster.members) {
+    machine.crash('power');
+    world.starved.add(machine.id);
+    machine.start();
+  }
+  await scene.expect('moving a small one', REPAIR_MS, ({ databases }) =>
+    databases.some(({ name, movingTo }) => SMALL.includes(name) && movingTo !== undefined),
+  );
+  world.starved.clear();
+  scene.free(scene.machine(5));
+  await scene.expectSettled(STUCK_MS, ['n3']);
 }
 
 /** n4 is connected and has room, but takes no entries. In half of the runs, so does n5 at first. */

@@ -50,4 +50,14 @@ export const DISK_BUGS: Readonly<Record<string, Bug>> = {
       ],
     ],
   },
+  'disks: a sick node accepts the lead at once': {
+    story: 'src/replication/raft/transfer.test.ts',
+    edits: [
+      [
+        'replication/raft/election.ts',
+        "state.fitness === 'slow' && state.declinedTerm < state.term",
+        'false',
+      ],
+    ],
+  },
 };

@@ -22,7 +22,7 @@ const CALM_TROUBLE_MS = 15_000;
 const RETURN_MS = 15_000;
 
 /** With this factor, the mean of a sync is 700 ms. */
-const CRAWL_FACTOR = 1400;
+export const CRAWL_FACTOR = 1400;
 
 /** What happens to the disk of `main`'s leader or follower, of the active node, or to all. */
 interface DiskTrouble {

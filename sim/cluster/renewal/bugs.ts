@@ -121,4 +121,8 @@ export const RENEWAL_BUGS: Readonly<Record<string, Bug>> = {
       ['cluster/past/receiver.ts', 'return OVERTAKEN;', 'return this.#attempt(group, giver);'],
     ],
   },
+  'past: a sick node fetches history': {
+    story: 'past/sick-disk',
+    edits: [['cluster/past/receiver.ts', 'refuseIfSick(this.#parts.node);', '']],
+  },
 };

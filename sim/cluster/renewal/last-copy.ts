@@ -9,11 +9,12 @@ import { OVERDUE_MS } from '../../../src/cluster/background/reports.ts';
 import { DatabaseNode } from '../../../src/cluster/local/database-node.ts';
 import { PastReceiver } from '../../../src/cluster/past/receiver.ts';
 import { NodeHost } from '../../../src/replication/host/node-host.ts';
+import { CRAWL_FACTOR } from '../disks/story.ts';
 import { drawQuiet, TIGHT_HISTORY_BYTES, voters } from '../draw-plan.ts';
 import { intercept } from '../intercept.ts';
 import { DATA, type Machine } from '../machine.ts';
-import { fileWith, upload } from '../rows.ts';
-import { type Story, variant } from '../story.ts';
+import { append, fileWith, upload } from '../rows.ts';
+import { type PlanChanges, type Story, variant } from '../story.ts';
 import { SHOP, SolePast } from './sole-past.ts';
 import { awaitMember, remove } from './story.ts';
 
@@ -33,16 +34,21 @@ export const LAST_COPY_STORIES: readonly Story[] = [
   lastCopy('past/gap', askNodeWithGap),
   lastCopy('past/blackout', losePowerAfterDrop),
   lastCopy('past/loads', loadAnotherOften),
+  lastCopy('past/sick-disk', loseHistoryWhileSick, { sync: 'background' }),
 ];
 
-function lastCopy(name: string, tell: (past: SolePast) => Promise<void>): Story {
+function lastCopy(
+  name: string,
+  tell: (past: SolePast) => Promise<void>,
+  more: PlanChanges = {},
+): Story {
   const script: Story['script'] = async (cluster, states) => {
     using past = new SolePast(cluster, states);
     await awaitMember(cluster, past.first);
     await tell(past);
   };
   const changes = { roles: voters(1), historyBytesMax: TIGHT_HISTORY_BYTES, trailingBytes: 0 };
-  return variant({ plan: drawQuiet, script }, name, changes);
+  return variant({ plan: drawQuiet, script }, name, changes, more);
 }
 
 async function restartWhileLeaving(past: SolePast): Promise<void> {
@@ -121,6 +127,40 @@ async function giveUpBeforeCheckpoint(past: SolePast): Promise<void> {
   await past.inside(past.first, ({ history }) => history.giveUp(past.group, 'a write has failed'));
   await past.heal();
   await past.forget(other);
+  await past.checkStates();
+}
+
+/** A node whose disk crawls fetches no history until it is well again. */
+async function loseHistoryWhileSick(past: SolePast): Promise<void> {
+  const { cluster, first } = past;
+  const { world } = cluster;
+  const well = [first, await past.add()];
+  const sick = await past.add();
+  const { disks } = past.partsOf(sick).node.opened;
+  const keepBusy = (): Promise<unknown> =>
+    cluster.ask(first, {
+      client: SHOP,
+      what: 'write',
+      run: ({ db }) => append(db, Math.floor(world.now), false),
+    });
+  await past.create(0);
+  sick.disk.condition.slowFactor = CRAWL_FACTOR;
+  const complaint = await world.eventually(30_000, async () => {
+    await keepBusy();
+    return disks.problem === null ? `${sick.id} does not fall sick` : null;
+  });
+  world.violate('disks', complaint);
+  past.drops = (kind, to) => {
+    if (kind === 'offer' && to !== sick.id && disks.problem !== null)
+      world.violate('disks', `${sick.id} fetches history onto its sick disk`);
+    return false;
+  };
+  await past.inside(sick, ({ history }) => history.giveUp(past.group, 'a write has failed'));
+  for (const endMs = world.now + 10_000; world.now < endMs; await past.pause(300)) await keepBusy();
+  sick.disk.condition.slowFactor = 1;
+  await past.pause(15_000);
+  await past.heal();
+  for (const machine of well) await past.forget(machine);
   await past.checkStates();
 }
 

@@ -12,7 +12,7 @@ const SIDECAR = fileURLToPath(new URL('../../sidecar/main.ts', import.meta.url))
 
 /** Consecutive seeds of a story. */
 export interface Trial {
-  /** A story of whole nodes, or `sidecar/one` or `sidecar/all`. */
+  /** A story of whole nodes, `sidecar/one`, `sidecar/all`, or the path of a unit test. */
   readonly story: string;
   readonly bug: string | null;
   readonly from: number;
@@ -31,6 +31,7 @@ export async function firstFailure(
   switched: ReadonlySet<string>,
 ): Promise<Failure | null> {
   const { bug, from, seeds } = trial;
+  if (trial.story.endsWith('.test.ts')) return runTest(trial);
   const mode = /^sidecar\/(.*)/.exec(trial.story)?.[1];
   if (mode !== undefined) return runApart(trial, ['--only', mode], SIDECAR);
   if (bug !== null && !switched.has(bug))
@@ -56,4 +57,13 @@ async function runApart(
   if (message !== undefined) return { seed: Number(seed), message };
   if (/\d+ seeds from /.test(output)) return null;
   throw new Error(`The simulator did not finish with "${bug}": ${output}`);
+}
+
+async function runTest({ story, bug, from }: Trial): Promise<Failure | null> {
+  const file = fileURLToPath(new URL(`../../../${story}`, import.meta.url));
+  const output = await simulate([], bug ?? '', file);
+  const message = /^not ok \d+ - (.*)$/m.exec(output)?.[1];
+  if (message !== undefined) return { seed: from, message };
+  if (/^# fail 0$/m.test(output)) return null;
+  throw new Error(`${story} did not finish with "${bug}": ${output}`);
 }

@@ -19,7 +19,7 @@ export const APPLICATION_STORIES: readonly Story[] = [
   ONE,
   variant(ONE, 'application/all', { application: 'all', workMs: 10_000 }),
   LIFECYCLE,
-  variant(LIFECYCLE, 'lifecycle/calm', { roles: voters(3), faults: [] }),
+  variant(LIFECYCLE, 'lifecycle/calm', { roles: voters(3), faults: [], clients: [] }),
 ];
 
 function drawLifecycle(seed: number, draw: Draw): Plan {

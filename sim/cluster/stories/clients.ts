@@ -12,13 +12,24 @@ const ARCHIVED: Partial<Plan> = { ...ALONE, hasArchive: true };
 /** The story with all clients and faults, and short ones with a few of them. */
 export const CLIENT_STORIES: readonly Story[] = [
   { name: 'mixed', weight: 250, plan: drawMixed, script: tellWork },
-  only('clients/names', ['names', 'in-place'], crashes, { skipsViews: false }),
-  only('clients/stale-catalogs', ['fast-names'], staleCatalogs),
-  only('clients/conversions', ['in-place'], staleCatalogs, { hasChains: true, thinkMs: 50 }),
+  only('clients/names', ['fast-names'], ALONE, { workMs: 3000, skipsViews: false }, crashes),
+  only('clients/stale-catalogs', ['fast-names'], { workMs: 4000 }, staleCatalogs),
+  only('clients/conversions', ['in-place'], { workMs: 4000 }, staleCatalogs, {
+    hasChains: true,
+    thinkMs: 50,
+  }),
   only('clients/limits', ['limits'], { isCalm: true }),
-  only('clients/sessions', ['sessions', 'ledger'], { thinkMs: 50, giveUpPercent: 20 }),
+  only('clients/sessions', ['sessions', 'ledger'], {
+    workMs: 3000,
+    thinkMs: 50,
+    giveUpPercent: 20,
+  }),
   only('clients/migrations', ['migrations']),
-  only('clients/streams', ['recorded', 'swaps'], ALONE, { thinkMs: 50, giveUpPercent: 60 }),
+  only('clients/streams', ['recorded', 'swaps'], ALONE, {
+    workMs: 3000,
+    thinkMs: 50,
+    giveUpPercent: 60,
+  }),
   only('clients/past', ['past'], ALONE, crashes, { workMs: 20_000 }),
   only('sleep/standby', [], { roles: [...voters(3), 'standby'] }),
   only('sleep/replica', [], { roles: [...voters(3), 'replica'] }),

@@ -11,7 +11,7 @@ const ERAS: Story = { name: 'eras', weight: 200, plan: drawEras, script: tellEra
 /** One node without faults, which is recovered once. */
 const SHORT = variant(ERAS, 'eras/short', {
   roles: voters(1),
-  workMs: 12_000,
+  workMs: 6000,
   hasArchive: false,
   hasTenants: false,
   giveUpPercent: 0,
@@ -31,7 +31,7 @@ export const ERA_STORIES: readonly Story[] = [
   ERAS,
   SHORT,
   variant(SHORT, 'eras/tenants', { hasTenants: true }),
-  variant(SHORT, 'eras/archive', ARCHIVED, { workMs: 6000 }),
+  variant(SHORT, 'eras/archive', ARCHIVED, { workMs: 3000 }),
   variant(SHORT, 'eras/restore', ARCHIVED, THREE),
   variant(SHORT, 'eras/recover', THREE),
   variant(SHORT, 'eras/wrong-clock', THREE, { workMs: 6000 }, jump('clock', JUMP.weekAhead)),
@@ -41,7 +41,7 @@ export const ERA_STORIES: readonly Story[] = [
 
 function jump(kind: 'clock' | 'all-clocks', other: number): PlanChanges {
   return (draw) => ({
-    faults: [faultAt(draw, kind, { atMs: draw.between(500, 3000), forMs: 4000, other })],
+    faults: [faultAt(draw, kind, { atMs: draw.between(500, 1500), forMs: 3000, other })],
   });
 }
 

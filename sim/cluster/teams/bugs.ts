@@ -149,4 +149,18 @@ export const TEAM_BUGS: Readonly<Record<string, Bug>> = {
     story: 'teams/archive',
     edits: [['replication/host/recover.ts', 'nodes === null ||', 'true ||']],
   },
+  'teams: data that is only in the log takes no room': {
+    story: 'crowded/blackout',
+    edits: [['cluster/control/local-usage.ts', 'Math.max(bytes, logged?.bytes ?? 0)', 'bytes']],
+  },
+  'teams: a voter leaves before its successor votes': {
+    story: 'script/leaving-voter',
+    edits: [
+      [
+        'replication/host/membership/membership.ts',
+        '!awaitsSuccessor(this.config, id, wanted, this.#view)',
+        'true',
+      ],
+    ],
+  },
 };

@@ -196,4 +196,12 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
     story: 'volume/wal',
     edits: [['cluster/volume/folder-table.ts', "['DELETE FROM inode WHERE links = 0'],", '']],
   },
+  'volume: FUSE replies without waiting': {
+    story: 'sim/volume/fuse-calls.test.ts',
+    edits: [['volume/fuse/calls.ts', 'mustWait: outcome.mustWait', 'mustWait: false']],
+  },
+  'volume: a call waits only for the first shipment': {
+    story: 'src/cluster/volume/shipper.test.ts',
+    edits: [['cluster/volume/shipper.ts', 'this.#queue.findLast(', 'this.#queue.find(']],
+  },
 };

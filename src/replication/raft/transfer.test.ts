@@ -39,6 +39,24 @@ test('duplicated and delayed TimeoutNow messages start only one election', () =>
   assert.equal(cluster.get('n2').raft.currentTerm, 2);
 });
 
+test('a slow node declines the lead once, because the leader may not know that it is slow', () => {
+  const cluster = Cluster.of(3);
+  cluster.elect('n1');
+  const { raft } = cluster.get('n2');
+  raft.setFitness('slow');
+  const offer = {
+    kind: 'timeout-now',
+    from: 'n1',
+    to: 'n2',
+    term: 1,
+    lastIndex: raft.last,
+  } as const;
+  cluster.step(offer);
+  assert.deepEqual([raft.role, raft.currentTerm], ['follower', 1]);
+  cluster.step(offer);
+  assert.deepEqual([raft.role, raft.currentTerm], ['candidate', 2]);
+});
+
 test('a target that lacks entries, or may not campaign, ignores TimeoutNow', () => {
   const cluster = Cluster.of(3);
   cluster.elect('n1');

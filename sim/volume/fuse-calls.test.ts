@@ -1,0 +1,215 @@
+// The numbers and layouts are those of linux/fuse.h. No test needs a mount.
+
+import assert from 'node:assert/strict';
+import { constants } from 'node:os';
+import { test } from 'node:test';
+
+import { ROOT } from '../../src/volume/core/protocol.ts';
+import { Volume } from '../../src/volume/core/volume.ts';
+import { FuseCalls } from '../../src/volume/fuse/calls.ts';
+import { FuseRequest } from '../../src/volume/fuse/messages.ts';
+import { memoryScratch } from './kernel.ts';
+import { MemoryStore } from './memory-store.suite.ts';
+
+const OPCODE = {
+  lookup: 1,
+  forget: 2,
+  getattr: 3,
+  setattr: 4,
+  readlink: 5,
+  symlink: 6,
+  mkdir: 9,
+  unlink: 10,
+  rmdir: 11,
+  link: 13,
+  open: 14,
+  read: 15,
+  write: 16,
+  fsync: 20,
+  flush: 25,
+  init: 26,
+  opendir: 27,
+  readdir: 28,
+  create: 35,
+  ioctl: 39,
+  fallocate: 43,
+  rename2: 45,
+};
+
+/** Where `fuse_entry_out` and `fuse_attr_out` have their `fuse_attr`, and its fields. */
+const ATTR_AT = { entry: 40, attr: 16 };
+const ATTR = { size: 8, mtime: 32, mtimeNs: 52, mode: 60, links: 64, uid: 68, gid: 72 };
+const ENTRY_BYTES = 128;
+const UNIQUE = 0x1234_5678_9abc_def0n;
+const { EEXIST, EINVAL, ENOSYS, ENOTEMPTY, EOPNOTSUPP } = constants.errno;
+
+/** A number has 32 bits, a bigint has 64, and a string ends with a zero. */
+type Field = number | bigint | string | Buffer;
+
+function pack(fields: readonly Field[]): Buffer {
+  return Buffer.concat(
+    fields.map((field) => {
+      if (typeof field === 'string') return Buffer.from(`${field}\0`);
+      if (typeof field === 'object') return field;
+      const bytes = Buffer.alloc(8);
+      bytes.writeBigInt64LE(BigInt(field));
+      return typeof field === 'number' ? bytes.subarray(0, 4) : bytes;
+    }),
+  );
+}
+
+/** Sends requests of user 1000 and group 100 to an empty volume. */
+class Mount {
+  readonly #store = new MemoryStore();
+  readonly #calls = new FuseCalls(
+    new Volume(
+      this.#store.start(() => 0),
+      { scratch: memoryScratch(), excluded: null, nowNs: () => 0n },
+    ),
+    null,
+  );
+
+  async send(name: keyof typeof OPCODE, ino: number, fields: readonly Field[]) {
+    const body = pack(fields);
+    const bytes = pack([40 + body.length, OPCODE[name], UNIQUE, BigInt(ino), 1000, 100, 0n, body]);
+    const steps = this.#calls.answer(new FuseRequest(bytes));
+    let step = steps.next();
+    while (step.done !== true)
+      step = steps.next(await this.#store.handle(structuredClone(step.value)));
+    return step.value;
+  }
+
+  async call(name: keyof typeof OPCODE, ino: number, ...fields: readonly Field[]) {
+    const answered = await this.send(name, ino, fields);
+    assert.ok(answered !== null);
+    const reply = Buffer.from(answered.reply);
+    assert.deepEqual([reply.readUInt32LE(0), reply.readBigInt64LE(8)], [reply.length, UNIQUE]);
+    return { errno: 0 - reply.readInt32LE(4), body: reply.subarray(16), waits: answered.mustWait };
+  }
+
+  async create(name: string, parent = ROOT) {
+    const { body } = await this.call('create', parent, 2, 0o100666, 0o022, 0, name);
+    const ino = body.readUInt32LE(0);
+    const handle = body.readBigInt64LE(ENTRY_BYTES);
+    const write = (position: bigint, text: string) =>
+      this.call('write', ino, handle, position, text.length, 0, 0n, 0n, Buffer.from(text));
+    return { ino, handle, write };
+  }
+
+  async inoOf(name: string): Promise<number> {
+    return (await this.call('lookup', ROOT, name)).body.readUInt32LE(0);
+  }
+
+  async stat(ino: number, ...fields: readonly (keyof typeof ATTR)[]): Promise<number[]> {
+    const { body } = await this.call('getattr', ino, 0n, 0n);
+    return fields.map((field) => body.readInt32LE(ATTR_AT.attr + ATTR[field]));
+  }
+}
+
+test('init takes only offered features, and never the write-back cache', async () => {
+  const featuresFor = async (offered: number) =>
+    (await new Mount().call('init', 0, 7, 38, 65_536, offered)).body.readUInt32LE(12);
+  const atomicTruncation = 1 << 3;
+  const writeBackCache = 1 << 16;
+  assert.equal(await featuresFor(0), 0);
+  assert.equal(await featuresFor(atomicTruncation | writeBackCache), atomicTruncation);
+});
+
+test('a new file belongs to its caller, and reads back what was written', async () => {
+  const mount = new Mount();
+  const { ino, handle, write } = await mount.create('größe');
+  assert.equal(await mount.inoOf('größe'), ino);
+  assert.equal((await write(2n, 'hello')).body.readUInt32LE(0), 5);
+  assert.equal((await mount.call('read', ino, handle, 1n, 4)).body.toString(), '\0hel');
+  assert.deepEqual(await mount.stat(ino, 'size', 'mode', 'uid', 'gid'), [7, 0o100644, 1000, 100]);
+});
+
+test('fsync and the close of a written file wait for a majority, and a write does not', async () => {
+  for (const call of ['fsync', 'flush'] as const) {
+    const mount = new Mount();
+    const { ino, handle, write } = await mount.create('file');
+    assert.equal((await write(0n, 'hello')).waits, false);
+    assert.equal((await mount.call(call, ino, handle, 0n, 0n)).waits, true, call);
+  }
+});
+
+test('setattr changes only the marked fields, also to a time before 1970', async () => {
+  const mount = new Mount();
+  const { ino } = await mount.create('file');
+  const times = [1n, -5n, 3n, 4, 250, 6];
+  const set = (valid: number) =>
+    mount.call('setattr', ino, valid, 0, 0n, 9n, 0n, ...times, 0o100600, 0, 11, 12, 0);
+  await set(0b101010);
+  assert.deepEqual(await mount.stat(ino, 'size', 'mtime', 'mtimeNs'), [9, -5, 250]);
+  assert.deepEqual(await mount.stat(ino, 'mode', 'uid', 'gid'), [0o100644, 11, 100]);
+  await set(0b101);
+  assert.deepEqual(await mount.stat(ino, 'mode', 'uid', 'gid'), [0o100600, 11, 12]);
+});
+
+test('fallocate only lengthens a file, and open truncates only with O_TRUNC', async () => {
+  const mount = new Mount();
+  const { ino, handle } = await mount.create('file');
+  const allocate = (length: bigint, mode: number) =>
+    mount.call('fallocate', ino, handle, 10n, length, mode, 0);
+  await allocate(20n, 0);
+  await allocate(5n, 0);
+  await allocate(99n, 1);
+  assert.equal((await allocate(5n, 3)).errno, EOPNOTSUPP);
+  await mount.call('open', ino, 0o2, 0);
+  assert.deepEqual(await mount.stat(ino, 'size'), [30]);
+  await mount.call('open', ino, 0o1002, 0);
+  assert.deepEqual(await mount.stat(ino, 'size'), [0]);
+});
+
+test('rename2 keeps, exchanges or replaces its target, by its flags', async () => {
+  const mount = new Mount();
+  const a = await mount.create('a');
+  const b = await mount.create('bb');
+  const rename = async (flags: number) => {
+    const { errno } = await mount.call('rename2', ROOT, BigInt(ROOT), flags, 0, 'a', 'bb');
+    return [errno, await mount.inoOf('a'), await mount.inoOf('bb')];
+  };
+  assert.deepEqual(await rename(1), [EEXIST, a.ino, b.ino]);
+  assert.deepEqual(await rename(4), [EINVAL, a.ino, b.ino]);
+  assert.deepEqual(await rename(2), [0, b.ino, a.ino]);
+  assert.deepEqual(await rename(0), [0, 0, b.ino]);
+});
+
+test('links name their targets, and a directory with a file stays', async () => {
+  const mount = new Mount();
+  await mount.call('mkdir', ROOT, 0o777, 0o027, 'folder');
+  const folder = await mount.inoOf('folder');
+  assert.deepEqual(await mount.stat(folder, 'mode'), [0o40750]);
+  const { ino } = await mount.create('file', folder);
+  const { body } = await mount.call('link', ROOT, BigInt(ino), 'hard');
+  assert.equal(body.readUInt32LE(ATTR_AT.entry + ATTR.links), 2);
+  await mount.call('symlink', ROOT, 'soft', 'folder/file');
+  const target = await mount.call('readlink', await mount.inoOf('soft'));
+  assert.equal(target.body.toString(), 'folder/file');
+  assert.equal((await mount.call('rmdir', ROOT, 'folder')).errno, ENOTEMPTY);
+});
+
+test('readdir misses no entry while its reader deletes those that it has seen', async () => {
+  const mount = new Mount();
+  for (const name of ['a', 'b', 'c']) await mount.create(name);
+  const handle = (await mount.call('opendir', ROOT, 0n)).body.readBigInt64LE(0);
+  const seen: string[] = [];
+  for (let offset = 0n; ;) {
+    const { body } = await mount.call('readdir', ROOT, handle, offset, 63);
+    if (body.length === 0) break;
+    assert.equal(body.length, 32);
+    const name = body.toString('utf8', 24, 24 + body.readUInt32LE(16));
+    if (!name.startsWith('.')) await mount.call('unlink', ROOT, name);
+    seen.push(name);
+    offset = body.readBigInt64LE(8);
+  }
+  assert.deepEqual(seen.sort(), ['.', '..', 'a', 'b', 'c']);
+});
+
+test('forget has no reply, and an unknown call is refused', async () => {
+  const mount = new Mount();
+  const { ino } = await mount.create('file');
+  assert.equal(await mount.send('forget', ino, [1n]), null);
+  const refusal = { errno: ENOSYS, body: Buffer.alloc(0), waits: false };
+  assert.deepEqual(await mount.call('ioctl', ROOT), refusal);
+});
