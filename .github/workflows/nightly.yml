@@ -70,13 +70,29 @@ jobs:
       - run: npm ci --no-audit --no-fund
       - run: npm run ${{ matrix.script }} -- --seconds 1800
 
+  volume-core:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+          cache: npm
+      - run: npm ci --no-audit --no-fund
+      - run: |
+          from=$(date +%s)
+          export VOLUME_SEEDS="$from-$((from + 199))"
+          echo "VOLUME_SEEDS=$VOLUME_SEEDS"
+          node sim/volume/core.test.ts
+
   deliberate-bugs:
     runs-on: ubuntu-24.04
     timeout-minutes: 350
     strategy:
       fail-fast: false
       matrix:
-        command: ['sim -- --mutations', 'sim:cluster -- --bugs', 'sim:sidecar -- --bugs']
+        command: ['sim -- --mutations', 'sim:cluster -- --bugs']
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5

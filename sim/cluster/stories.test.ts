@@ -1,0 +1,52 @@
+// Tier: long
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { simulate } from './search/simulate.ts';
+
+/** Runs the first seeds of stories, and returns their counts. A violation would come before. */
+async function countsOf(stories: string, seeds = 1): Promise<string> {
+  const output = await simulate(['--story', stories, '--from', '1', '--seeds', `${seeds}`]);
+  assert.match(output, /^\d+ seeds from/);
+  return output;
+}
+
+test('no scripted fault breaks a promise', async () => {
+  assert.match(await countsOf('script/'), /crash in restore staging +[1-9]/);
+});
+
+test('the last copy of a past outlasts each fault, or its loss is reported', async () => {
+  await countsOf('past/');
+});
+
+test('clients, operators and clusters keep their promises under random faults', async () => {
+  const counts = await countsOf('mixed,eras,teams,lifecycle');
+  assert.match(counts, /app move done.*histories of names judged/s);
+});
+
+test('a volume keeps its promises under random faults, also behind the proxy', async () => {
+  assert.match(await countsOf('volume,volume/hold,volume/gate'), /fault .*volume compared/s);
+});
+
+test('a volume is restored under random faults', async () => {
+  assert.match(await countsOf('volume/restores', 2), /fault .*volume compared/s);
+});
+
+test('clones stay out of production, and moved nodes stay in it', async () => {
+  await countsOf('clones/');
+});
+
+test('a node with a sick disk hands over, unless all disks are slow', async () => {
+  const counts = await countsOf('disks/hang-leader,disks/crawl-application,disks/crawl-all');
+  assert.match(counts, /crawl of all.*crawl of application.*hang of leader/s);
+});
+
+test('databases keep their copies on drained, full and unreliable nodes', async () => {
+  await countsOf('crowded/');
+});
+
+test('background work catches up after a restart, and no lost team holds up another', async () => {
+  const counts = await countsOf('background/sinks,background/kill');
+  assert.match(counts, /progress checked after a restart.*checked while a team is down/s);
+});
