@@ -13,9 +13,9 @@ const binary = `../node-${process.platform}-${process.arch}/bin/node`;
 // When npm 10 skips the Node package of another processor, it deletes the link that both declare.
 if (!existsSync(link) && existsSync(join(link, '..', binary))) symlinkSync(binary, link);
 
-// A checkout runs the sources, so its own `npm ci` does not wait for a build.
+// A checkout runs the sources, so its own `npm ci` and `npx quorlite` do not wait for a build.
 const { npm_command: command, npm_config_local_prefix: project = '' } = process.env;
-if (command !== 'ci' || relative(project, root) !== '') {
+if ((command !== 'ci' && command !== 'exec') || relative(project, root) !== '') {
   const node = existsSync(link) ? link : process.execPath;
   // Node 22 needs this flag to run TypeScript.
   const args = ['--experimental-strip-types', 'scripts/build.ts'];

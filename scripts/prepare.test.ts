@@ -32,3 +32,8 @@ test('prepare builds for npm pack, and for npm ci in an application', () => {
   assert.equal(prepare('pack', '.'), 'built');
   assert.equal(prepare('ci', '../application'), 'built');
 });
+
+test('prepare builds for npx only outside the checkout', () => {
+  assert.equal(prepare('exec', '.'), '');
+  assert.equal(prepare('exec', '../application'), 'built');
+});
