@@ -10,7 +10,7 @@ for (const [cores, idleCores, expected] of [
   [2, 1.5, 4],
   [6, 0.1, 6],
 ] as const) {
-  test(`runJobs() runs ${expected} jobs while ${idleCores} of ${cores} cores are idle`, async () => {
+  test(`runJobs() runs ${expected} jobs if ${idleCores} of ${cores} cores are idle`, async () => {
     const jobs = Array.from('abcdefg', (file): Job => ({ kind: 'units', files: [file] }));
     const ended: Job[] = [];
     let running = 0;

@@ -66,9 +66,9 @@ test('the command has its paths, variables and rights, and changes only a copy',
     const [rights] = /(?<=CapEff:\\t).*/.exec(fs.readFileSync('/proc/self/status', 'utf8'));
     console.log(fs.readFileSync('log', 'utf8'), process.env['server.port'], rights);
     setInterval(() => {}, 1000)`;
-  const line = `dev --nodes 1 --http-base ${base} --volume . --data ../tmp/kept --options ../options.toml`;
+  const line = `dev --nodes 1 --http-base ${base} --volume . --data ../tmp/kept`;
   for (const expected of ['old+', 'old++']) {
-    const words = [...line.split(' '), '--', '../node', '-e', program];
+    const words = [...line.split(' '), '--options=../options.toml', '--', '../node', '-e', program];
     await using terminal = await Terminal.start(words, quorlite);
     assert.equal((await terminal.matches(/n1 \| (\S+) 80 0+$/m))[1], expected);
     assert.match(

@@ -24,7 +24,8 @@ test(
   async () => {
     using folder = fs.mkdtempDisposableSync(join(tmpdir(), 'quorlite-example-'));
     const [listen, target, base] = await findFreePorts(8);
-    const line = `dev --volume data --http-base ${base} --proxy 127.0.0.1:${listen}=127.0.0.1:${target}`;
+    const route = `127.0.0.1:${listen}=127.0.0.1:${target}`;
+    const line = `dev --volume data --http-base ${base} --proxy ${route}`;
     const command = [process.execPath, join(ROOT, 'examples/guestbook/server.mjs'), String(target)];
     await using dev = new Program([...line.split(' '), '--', ...command], '', { cwd: folder.path });
     const [, directory = ''] = await dev.prints(/data is in (.*), and is deleted/);
