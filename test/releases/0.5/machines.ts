@@ -25,14 +25,19 @@ export function install(site: Site): void {
 
 /** Starts machine `n`. `root` selects another release. */
 export function startMachine(site: Site, n: number, root?: string): Program {
+  const peers = VOTERS.map((voter) => address(5 + voter));
+  const cluster = `--join ${peers.join()} --bootstrap-expect 3 --archive ${archiveOf(site)}`;
+  return site.startIn(`machine${n}`, commandLineOf(n, cluster), root);
+}
+
+/** Returns the arguments of machine `n`. `cluster` has the flags with which it finds its data. */
+export function commandLineOf(n: number, cluster: string): string[] {
   const line = [
-    `run --id n${n} --data ../n${n} --http ${address(n)} --peer ${address(5 + n)}`,
-    `--join ${VOTERS.map((voter) => address(5 + voter)).join()} --bootstrap-expect 3`,
-    `--election-timeout 3s --archive ${archiveOf(site)} --restore-from ${archiveOf(site)}`,
+    `run --id n${n} --data ../n${n} --http ${address(n)} --peer ${address(5 + n)} ${cluster}`,
     `--volume data --exclude data/cache --proxy ${address(10 + n)}=${TARGET}`,
-    `--health tcp://${TARGET} -- node application.mjs ${TARGET}`,
+    `--election-timeout 3s --health tcp://${TARGET} -- node application.mjs ${TARGET}`,
   ];
-  return site.startIn(`machine${n}`, line.join(' ').split(' '), root);
+  return line.join(' ').split(' ');
 }
 
 /** Waits until the application serves on one of the machines `among`, and returns that one. */

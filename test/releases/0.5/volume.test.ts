@@ -9,6 +9,7 @@ import { restoreData } from '../data.ts';
 import { address, type Site } from '../site.ts';
 import {
   activeMachine,
+  commandLineOf,
   describeExport,
   describeFolder,
   killMachines,
@@ -25,6 +26,7 @@ test('a volume of release 0.5 opens whole, takes writes, and has its history', a
   await using stack = new AsyncDisposableStack();
   const [site, { past, last, active }] = await restore(stack);
   for (const n of VOTERS) startMachine(site, n);
+  await site.ready(...VOTERS);
   assert.deepEqual(await describeMounted(site), last.entries);
   await moveTo(site, active);
   const folder = site.path(`machine${active}/data`);
@@ -51,10 +53,9 @@ test("the archive of release 0.5 has a volume's moments, and restores its cluste
       entries,
       at,
     );
-  for (const n of VOTERS) {
-    rmSync(site.path(`n${n}`), { recursive: true });
-    startMachine(site, n);
-  }
+  rmSync(site.path('n1'), { recursive: true });
+  site.startIn('machine1', commandLineOf(1, `--restore-from ${archiveOf(site)}`));
+  await site.ready(1);
   assert.deepEqual(await describeMounted(site), last.entries);
   await site.json(11, 'POST /restored', 'restored');
 });
