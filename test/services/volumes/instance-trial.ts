@@ -40,7 +40,7 @@ export function instanceTest(file: string, application: Application): void {
 
 /** Returns the number of acknowledged actions. */
 async function runFaults(application: Application, hosts: VolumeHosts): Promise<number> {
-  const clients = new ApplicationClients(application.actions);
+  const clients = new ApplicationClients(concurrent(application.actions));
   hosts.startNew();
   let at = await activeOf(hosts);
   await application.setUp?.(hosts.url(at));
@@ -71,6 +71,12 @@ async function runFaults(application: Application, hosts: VolumeHosts): Promise<
     [],
   );
   return clients.acknowledged.length;
+}
+
+/** A single kind of action gets several clients, so that a fault meets actions in progress. */
+function concurrent(actions: Application['actions']): Application['actions'] {
+  const [first, ...others] = Object.values(actions);
+  return others.length > 0 ? actions : { a: first, b: first, c: first };
 }
 
 async function activeOf(hosts: VolumeHosts): Promise<number> {

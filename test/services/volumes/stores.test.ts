@@ -77,7 +77,7 @@ instanceTest(import.meta.filename, {
   ...sqlClient('postgres'),
   name: 'postgresql',
   flags: ['--stop-signal=SIGINT'],
-  command: `chown postgres store
+  command: `chown postgres store; rm -f store/data/postmaster.pid
     as="setpriv --reuid postgres --regid postgres --init-groups $(ls -d /usr/lib/postgresql/*/bin | tail -1)"
     test -e store/data || $as/initdb -A trust store/data
     exec $as/postgres -D store/data -h 127.0.0.1 -p ${PORT} -k ''`,
