@@ -47,7 +47,7 @@ function sql(path: string, text: string) {
 }
 
 function created({ seen }: MemoryStore): number {
-  return seen.filter((kind) => kind === 'create').length;
+  return seen.filter((kind) => kind === 'create' || kind === 'reload').length;
 }
 
 for (let seed = FROM; seed <= TO; seed++)
@@ -74,6 +74,36 @@ for (const mode of ['WAL', 'DELETE', 'TRUNCATE', 'PERSIST'])
     assert.equal(store.start((queued) => queued).usage.databases, files.length);
     assert.deepEqual(store.notices, []);
   });
+
+test('a file stays one database through commits with and without a journal', async () => {
+  const { store, failOver } = volumeOf(1);
+  const programs = await failOver();
+  const insert = insertOf({ rows: 3, bytes: 3000 });
+  for (const mode of ['MEMORY', 'DELETE', 'OFF', 'PERSIST', 'MEMORY'])
+    await programs.perform(sql('a.db', `PRAGMA journal_mode = ${mode}; ${TABLE}; ${insert}`));
+  assert.deepEqual(store.notices, []);
+  await programs.perform(
+    sql('a.db', `PRAGMA journal_mode = OFF; PRAGMA synchronous = 0; ${insert}`),
+  );
+  await failOver();
+  assert.equal(created(store), 1);
+  assert.deepEqual(store.notices, ['unsynced']);
+});
+
+test('a commit that no recovery would find in its WAL fails', async () => {
+  const { store, failOver } = volumeOf(1);
+  const programs = await failOver();
+  const commit = programs.perform((recording) => {
+    const wal = 'PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = WAL';
+    sql('a.db', `${wal}; ${TABLE}`)(recording);
+    // The first frame begins with the number of its page.
+    for (const { call } of recording.calls)
+      if (call.kind === 'write' && call.position === 32) call.data[3] = 9;
+  });
+  await assert.rejects(commit, /EIO/);
+  await store.durable();
+  assert.deepEqual(store.notices, ['refused commit']);
+});
 
 test('a backup stays bytes', async () => {
   const { store, failOver } = volumeOf(1);

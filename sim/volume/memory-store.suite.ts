@@ -52,6 +52,7 @@ export class MemoryStore {
   readonly #contents = new Map<number | string, Content>();
   #queue: Message[] = [];
   #commit: Extract<Message, { kind: 'commit' }>[] = [];
+  #filled = new Content();
   #starts = 0;
 
   /** Begins a term, after a failure that `survivors` of the queued messages have survived. */
@@ -127,8 +128,11 @@ export class MemoryStore {
     for (const message of this.#queue) {
       if (message.kind === 'changes') for (const change of message.changes) this.#change(change);
       if (message.kind === 'notice') this.notices.push(message.subject);
+      if (message.kind === 'create' || message.kind === 'reload') this.#filled = new Content();
       if (message.kind === 'fill')
-        this.#write(message.token, this.#of(message.token).size, message.data);
+        this.#filled = this.#filled.written(this.#filled.size, message.data);
+      if (message.kind === 'fill' && message.isLast)
+        this.#contents.set(message.token, this.#filled);
       if (message.kind === 'commit') this.#commit.push(message);
       if (message.kind === 'commit' && message.isLast) this.#endCommit(message.token);
     }

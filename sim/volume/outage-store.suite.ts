@@ -105,6 +105,8 @@ export class OutageStore {
     if (shipment.kind === 'probe') return;
     if (shipment.kind === 'folder') return await this.#table.commit(shipment, []);
     let content = this.#databases.get(shipment.token) ?? new Content();
+    // Only a file that was bytes is reloaded here, so nothing reads the old pages.
+    if (shipment.kind === 'reload') content = new Content();
     if (shipment.kind === 'fill') content = content.written(content.size, shipment.data);
     if (shipment.kind === 'pages') {
       const parts = Buffer.concat(shipment.takeParts());

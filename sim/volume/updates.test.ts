@@ -1,3 +1,5 @@
+// Tier: long
+
 // The promise that an update becomes durable as a whole, with an outage at each of its calls.
 
 import assert from 'node:assert/strict';

@@ -92,6 +92,41 @@ db.execute('INSERT INTO t VALUES (1)')`,
   );
 });
 
+test('a database keeps its name and history through large commits and conversions', async () => {
+  await using node = await oneMachine(['--memory', '192MiB']);
+  await using client = node.client(0);
+  const { databases } = client;
+  const mark = async (): Promise<unknown> =>
+    (await client.database('a').query('SELECT n FROM mark', [], { level: 'linearizable' }))[0]?.[
+      'n'
+    ];
+  const run = (sql: string) => sh(node.folder, `sqlite3 a.db '${sql}'`);
+  await run(
+    `BEGIN; CREATE TABLE t (a); ${insert(2, 1e6)}; COMMIT; CREATE TABLE mark AS SELECT 0 n`,
+  );
+  const changes = [
+    () => run(`BEGIN; INSERT INTO t VALUES (zeroblob(13e6)); UPDATE mark SET n = 1; COMMIT`),
+    () => run('PRAGMA journal_mode = MEMORY; UPDATE mark SET n = 2'),
+    // A journal that SQLite has not made turns the file into bytes.
+    () =>
+      sh(node.folder, 'head -c 9 /dev/zero > a.db-journal').then(() =>
+        run('UPDATE mark SET n = 3'),
+      ),
+  ];
+  for (const [at, change] of changes.entries()) {
+    await change();
+    assert.equal(await mark(), at + 1);
+  }
+  const indexes = (await databases.history('a')).map(({ index }) => index).toReversed();
+  assert.equal(indexes.length, 4);
+  await assert.rejects(databases.restore('a', { at: Number(indexes[0]) - 1 }), /being filled/);
+  for (const at of [1, 0]) {
+    await databases.restore('a', { at: Number(indexes[at]) });
+    await nextStart(node);
+    assert.equal(await run('PRAGMA integrity_check; SELECT n FROM mark'), `ok\n${at}`);
+  }
+});
+
 test('only a shared mapping that is not synced is reported', async () => {
   await using node = await oneMachine();
   // Closing a descriptor sends the pages, as the kernel does by itself after half a minute.

@@ -1,6 +1,8 @@
 /** What operators cannot do to the databases of a volume. */
 
 import { QuorliteError } from '../../base/pure/errors.ts';
+import type { PageFile } from '../../database/history/page-file.ts';
+import { isFilled } from '../../sqlite/pages/first-page.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 import { isFolderDatabase } from './names.ts';
 import type { Catalog, DatabaseRecord, Operation } from './records.ts';
@@ -72,6 +74,16 @@ export function keepFolder(record: DatabaseRecord, verb: 'load' | 'restore'): vo
     'were made or replaced since could not be opened. Take all of them back with ' +
     '"quorlite volume restore", or use the option "force"';
   if (isFolderDatabase(record.name ?? '')) keepVolume(record, { verb, remedy });
+}
+
+/** @throws {QuorliteError} `invalid-request` if a state has only a part of a volume's file */
+export function checkFilled(
+  { volume }: Pick<DatabaseSettings, 'volume'>,
+  pages: Pick<PageFile, 'pageCount' | 'view'>,
+): void {
+  if (volume?.includes('/') !== true || (pages.pageCount > 0 && isFilled(pages.view(1)))) return;
+  const text = 'the database was still being filled from its file then';
+  throw new QuorliteError('invalid-request', `${text}. Give a later time or log index`);
 }
 
 /** @throws {QuorliteError} `invalid-request` if a dropped database was that of a volume's file */

@@ -18,14 +18,16 @@ export type LoadParts = Parts & { readonly operations: Operations; readonly undo
 /** A rebuilt state that becomes a database. */
 export interface Publication {
   readonly name: string;
-  readonly pages: PageFile;
-  readonly point: Rebuilt;
+  readonly pages: Pick<PageFile, 'pageCount' | 'publish'>;
+  readonly point: Pick<Rebuilt, 'settings' | 'replies'>;
   /** A patch for the settings of the database that is replaced, or for none. */
   readonly settings: Partial<DatabaseSettings>;
   /** Throws unless the name may be taken from `old`, which is null if no database has it. */
   readonly check: (old: DatabaseRecord | null) => Promise<void> | void;
   /** The highest log index that the name is known to have had in a database that is gone, or 0. */
   readonly lastIndex: Index;
+  /** Where the new log begins, if the caller was the only writer and so knows the old one's end. */
+  readonly begins?: Index | undefined;
   /** What is special about the operation. It is a load otherwise. */
   readonly operation: Partial<Pick<Request, 'kind' | 'revived' | 'decideWithOthers'>> &
     Pick<Content, 'confirm' | 'caller'>;
@@ -34,7 +36,7 @@ export interface Publication {
 /** Creates or replaces a database, as a load does. Returns it, and the index at which it begins. */
 export async function publish(
   parts: LoadParts,
-  { name, pages, point, settings, check, lastIndex, operation }: Publication,
+  { name, pages, point, settings, check, lastIndex, begins, operation }: Publication,
 ): Promise<{ made: DatabaseRecord | null; index: number }> {
   const { agent, node, clock, operations } = parts;
   const { kind = 'load', revived, decideWithOthers, ...confirming } = operation;
@@ -45,7 +47,7 @@ export async function publish(
     await check(old);
     const isForced = named !== undefined && (await operations.mustForce(named, false));
     const start = await after(parts, named, isForced);
-    index = lastIndex === 0 ? start.index : farAbove(lastIndex, parts.random);
+    index = begins ?? (lastIndex === 0 ? start.index : farAbove(lastIndex, parts.random));
     const mark = newMark(clock, { index, settings: point.settings, replies: point.replies });
     const write = async (path: string): Promise<number> => {
       await pages.publish({ disk: node.uploads.disk, clock, path }, mark);

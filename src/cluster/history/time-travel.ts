@@ -18,7 +18,7 @@ import { TOPIC } from '../../replication/replica/topics.ts';
 import { checkName, unknownDatabase } from '../catalog/names.ts';
 import { holdersFirst } from '../catalog/placement/placement.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
-import { keepDropped, keepFolder, protectionOf } from '../catalog/volume-rules.ts';
+import { checkFilled, keepDropped, keepFolder, protectionOf } from '../catalog/volume-rules.ts';
 import { STEP_MS } from '../control/parts.ts';
 import { Peers, refuseIfSick } from '../control/peers.ts';
 import { cancelled } from '../control/staging.ts';
@@ -230,6 +230,7 @@ export class TimeTravel {
       return rebuildIn(this.#parts, source, within);
     });
     using pages = rebuilt.pages;
+    checkFilled(record.settings, pages);
     const { point } = rebuilt;
     const to = question.kind === 'fork' ? question.to : name;
     const revived = question.kind === 'restore' && !isInPlace ? (newest ?? undefined) : undefined;
@@ -241,7 +242,13 @@ export class TimeTravel {
       else warnings = warningsOf(name, await this.#reserveUndo(old, isForced));
       if (revived !== undefined && !this.#isLast(revived)) throw moved();
     };
-    const { sinks: _sinks, volume: _volume, localUsers: _local, ...copied } = settingsAnew(model);
+    const {
+      sinks: _sinks,
+      volume: _volume,
+      volumeLoad: _load,
+      localUsers: _local,
+      ...copied
+    } = settingsAnew(model);
     // Only a database that comes back takes its sinks and its volume along.
     const own = isInPlace ? {} : revived === undefined ? copied : settingsAnew(revived);
     const isCopy = question.kind === 'fork' || isOther || record.settings.volume === undefined;

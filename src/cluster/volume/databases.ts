@@ -1,12 +1,14 @@
 /**
  * The databases of a volume's SQLite files. An inode finds its database by a token in that one's
- * settings, so names matter only to people, and follow the files in the background. A path keeps
- * its name for good: no other file ever answers under it.
+ * settings, so names matter only to people, and follow the files. A path keeps its name for good:
+ * no other file ever answers under it.
  */
 
 import { must } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
-import { emptyFirstPage } from '../../sqlite/pages/first-page.ts';
+import { moved } from '../../database/state/failure.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+import { emptyFirstPage, isFilled } from '../../sqlite/pages/first-page.ts';
 import { type DatabaseSettings, NEW_SETTINGS } from '../../sqlite/request/database-settings.ts';
 import { type DatabaseToken, ROOT } from '../../volume/core/protocol.ts';
 import { namesFor } from '../catalog/file-names.ts';
@@ -17,16 +19,30 @@ import { volumeOfOperation } from '../catalog/volume-rules.ts';
 import type { Agent } from '../control/agent.ts';
 import { HEADER_MS, type Parts, STEP_MS } from '../control/parts.ts';
 import { createDatabase } from '../databases/create.ts';
+import { holdersIn } from '../history/holders.ts';
+import { type Publication, settingsAnew } from '../history/publish.ts';
 import { warningsOf } from '../history/undos.ts';
 import { bytesOfName, nameOfBytes } from './folder-schema.ts';
 import { DatabaseReplaced, persist, type TermParts, VolumeGroup } from './group.ts';
-import { isFilled, partOf } from './page-parts.ts';
+import { partOf } from './page-parts.ts';
+import type { Reload } from './reload.ts';
 
 /** Only the application writes, so the cluster neither optimizes nor vacuums. */
 const UNTENDED = { optimizeIntervalMs: 0, vacuumIntervalMs: 0, maxBytes: 0 };
 
 /** The settings of a volume's new database. */
 export const VOLUME_SETTINGS: Partial<DatabaseSettings> = { ...NEW_SETTINGS, ...UNTENDED };
+
+/**
+ * Room for the headers and elections that follow a database's last commit. With the gap of other
+ * loads, a file that is copied over every second would use up all log indexes within days.
+ */
+const RELOAD_GAP = 1_000_000;
+
+/** A database that was closed before so many others gets that larger gap. */
+const ENDS_MAX = 1000;
+
+const NEW_TOKEN = 'INSERT INTO token VALUES (?, 0, NULL)';
 
 /** Returns the token and each path of all databases, with the name of that path if it has one. */
 const PATHS = `WITH RECURSIVE up(token, parent, path) AS (
@@ -85,6 +101,8 @@ export class VolumeDatabases {
   readonly #volume: string;
   readonly #folder: VolumeGroup;
   readonly #groups = new Map<DatabaseToken, VolumeGroup>();
+  /** The last log index that this term has seen of each database that it no longer uses. */
+  readonly #ends = new Map<DatabaseToken, Index>();
 
   constructor(parts: TermParts, volume: string, folder: VolumeGroup) {
     this.#parts = parts;
@@ -125,7 +143,7 @@ export class VolumeDatabases {
   /** Makes an empty database. The next term drops it, unless an inode names it by then. */
   async create(token: DatabaseToken, path: string): Promise<void> {
     const { agent } = this.#parts;
-    await this.#folder.change([['INSERT INTO token VALUES (?, 0, NULL)', token]]);
+    await this.#folder.change([[NEW_TOKEN, token]]);
     const wanted = await this.#nameOf(path);
     const former = agent.named.get(wanted)?.record.settings;
     const kept = former && {
@@ -142,6 +160,29 @@ export class VolumeDatabases {
       }
     });
     await this.open(token);
+  }
+
+  /** Replaces the content of a database, or brings back one that this term has dropped. */
+  async reload(reload: Reload): Promise<void> {
+    const { token, made } = reload;
+    const oldId = this.#groups.get(token)?.id;
+    // The end of the old group is no operator's work, and must not end the term.
+    this.#close(token);
+    const end = this.#ends.get(token);
+    const begins = end === undefined ? undefined : end + RELOAD_GAP;
+    if (oldId === undefined) await this.#folder.change([[NEW_TOKEN, token]]);
+    const { id } = await persist(this.#parts, async () => {
+      for (;;) {
+        await this.#parts.agent.catchUp(STEP_MS);
+        await whenSwitched(this.#parts, this.#volume);
+        const record = this.#records().get(token);
+        if (record !== undefined && made.has(record.id)) return record;
+        if (record?.id !== oldId) throw new DatabaseReplaced();
+        const to = record ? await this.#inPlaceOf(record) : await this.#revivalOf(reload);
+        await reload.attempt(this.#folder, { ...to, begins });
+      }
+    });
+    this.#groups.set(token, new VolumeGroup(this.#parts, id));
   }
 
   /** Gives the volume a database that the application has used through the drivers. */
@@ -177,7 +218,7 @@ export class VolumeDatabases {
   async tidy(): Promise<void> {
     for (const row of await this.#folder.select('SELECT token FROM token WHERE released')) {
       const token = String(row['token']);
-      this.#groups.delete(token);
+      this.#close(token);
       await this.#move(token, null);
       await this.#folder.change([
         ['DELETE FROM token WHERE token = ?', token],
@@ -194,9 +235,54 @@ export class VolumeDatabases {
     }
   }
 
+  #close(token: DatabaseToken): void {
+    const group = this.#groups.get(token);
+    if (group === undefined) return;
+    this.#groups.delete(token);
+    if (this.#ends.size === ENDS_MAX) this.#ends.clear();
+    this.#ends.set(token, group.writtenIndex);
+  }
+
+  async #inPlaceOf(record: DatabaseRecord): Promise<Omit<Publication, 'pages' | 'point'>> {
+    await this.#reserveUndo(record);
+    const check = (old: DatabaseRecord | null): void => {
+      if (old?.id !== record.id) throw moved();
+    };
+    return { name: String(record.name), settings: {}, check, lastIndex: 0, operation: {} };
+  }
+
+  /** The database begins a new history if its old one has expired, or was erased. */
+  async #revivalOf({ token, path }: Reload): Promise<Omit<Publication, 'pages' | 'point'>> {
+    const { agent } = this.#parts;
+    const volume = `${this.#volume}/${token}`;
+    const lastGroup = (): DatabaseRecord | undefined =>
+      holdersIn(agent.catalog).findLast(
+        (one) => one.settings.volume === volume && one.name !== MAIN,
+      );
+    const wanted = await this.#nameOf(path);
+    const revived = lastGroup();
+    const check = (old: DatabaseRecord | null): void => {
+      if (old !== null || this.#records().has(token) || lastGroup()?.id !== revived?.id)
+        throw moved();
+    };
+    return {
+      name: agent.named.has(wanted) ? interimName(token) : wanted,
+      settings: revived === undefined ? { ...VOLUME_SETTINGS, volume } : settingsAnew(revived),
+      check,
+      lastIndex: revived === undefined ? 0 : (revived.jumps.at(-1)?.[1] ?? revived.begins),
+      operation: { revived },
+    };
+  }
+
+  async #reserveUndo(record: DatabaseRecord): Promise<void> {
+    const { undos, logger } = this.#parts;
+    for (const warning of warningsOf(String(record.name), await undos.reserve(record, 'undo')))
+      logger.warn?.(warning);
+  }
+
   /** Renames a database, or with null drops it. Its history keeps it for an undo. */
   #move(token: DatabaseToken, name: string | null): Promise<void> {
-    const { operations, table, undos, logger } = this.#parts;
+    const { operations, table } = this.#parts;
     return persist(this.#parts, async () => {
       const record = await this.#current(token);
       if (record === null || record.name === name) return;
@@ -205,9 +291,7 @@ export class VolumeDatabases {
         return void (await table.change(configure(record, { volume: null }, true), STEP_MS));
       for (const [other, holder] of this.#records())
         if (holder.name === name) await this.#move(other, interimName(other));
-      if (name === null)
-        for (const warning of warningsOf(String(record.name), await undos.reserve(record, 'undo')))
-          logger.warn?.(warning);
+      if (name === null) await this.#reserveUndo(record);
       await operations.run([String(record.name)], false, () => {
         const old = this.#records().get(token);
         if (old === undefined) throw new QuorliteError('moved', 'the database is gone');

@@ -73,6 +73,11 @@ export class VolumeGroup {
     this.id = id;
   }
 
+  /** A log index that includes all writes so far, once the group has been used. */
+  get writtenIndex(): Index {
+    return this.#floor;
+  }
+
   /** Runs statements in one transaction, and returns the rows of the last. */
   change(changes: readonly Change[]): Promise<readonly Row[]> {
     return this.#write(workOf(changes, true), lastRowsOf);

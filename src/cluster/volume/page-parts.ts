@@ -1,18 +1,14 @@
 /** Turns the core's messages about pages into the parts of commits. */
 
 import { must } from '../../base/pure/assert.ts';
-import { emptyFirstPage } from '../../sqlite/pages/first-page.ts';
+import { unfilledFirstPage } from '../../sqlite/pages/first-page.ts';
 import { pageAt } from '../../volume/core/page-set.ts';
 import { PAGE_BYTES } from '../../volume/core/protocol.ts';
-import { viewOf } from '../../volume/core/sqlite-format.ts';
 
 /** A page's number and content. */
 export type NumberedPage = readonly [page: number, content: Uint8Array];
 
 const NUMBER_BYTES = 4;
-
-/** Marks page 1 until the last commit of a filling: "fill", in bytes that SQLite keeps zero. */
-const UNFILLED = { at: 72, mark: 0x66_69_6c_6c };
 
 /** Returns pages in the form of `PagePart.pages`. */
 export function partOf(pages: readonly NumberedPage[]): Uint8Array {
@@ -41,22 +37,7 @@ export class Filling {
     }
     const first = isLast
       ? must(this.#firstPage, () => 'A database has no pages')
-      : interimPage(this.#pageCount);
+      : unfilledFirstPage(this.#pageCount);
     return partOf([[1, first], ...pages]);
   }
-}
-
-/**
- * Whether a database with this page 1 has all pages of its file. One that was restored from an
- * archive may not, although the folder's database already names it.
- */
-export function isFilled(firstPage: Uint8Array): boolean {
-  return viewOf(firstPage).getUint32(UNFILLED.at) !== UNFILLED.mark;
-}
-
-function interimPage(pageCount: number): Uint8Array {
-  const page = emptyFirstPage();
-  viewOf(page).setUint32(28, pageCount);
-  viewOf(page).setUint32(UNFILLED.at, UNFILLED.mark);
-  return page;
 }

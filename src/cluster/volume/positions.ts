@@ -67,6 +67,11 @@ export class Positions {
     return this.#databases.get(token).commit([part]);
   }
 
+  /** Another group has the database now. A change of the folder must follow. */
+  onReloaded(token: DatabaseToken): void {
+    this.#changed.add(token);
+  }
+
   /** Commits pages to the database of a file. */
   async commit(token: DatabaseToken, parts: readonly Uint8Array[]): Promise<void> {
     const folderIndex = await must(this.#folderIndex, () => 'The term has not started');

@@ -275,6 +275,8 @@ function changesPages(
   asked: Extract<Question, { kind: 'pages' }>,
 ): boolean {
   if (!('token' in one) || one.token !== asked.token) return false;
+  // The core reads the old pages while it sends the new ones.
+  if (one.kind === 'reload' || (one.kind === 'fill' && !one.isLast)) return false;
   if (one.kind === 'commit') return one.pages.some(([page]) => asked.numbers.includes(page));
   return one.kind !== 'pages' || one.changesAnyOf(asked.numbers);
 }

@@ -2,8 +2,8 @@
 
 import { ByteWriter, encodeText } from '../../base/pure/bytes.ts';
 import type { PageFile } from '../../database/history/page-file.ts';
+import { isFilled } from '../../sqlite/pages/first-page.ts';
 import { type DatabaseToken, PAGE_BYTES, PIECE_BYTES } from '../../volume/core/protocol.ts';
-import { isFilled } from './page-parts.ts';
 import type { VolumeMoment } from './past/moment.ts';
 
 /** Begins a part of a snapshot, as JSON after its length. The pages of each database follow. */

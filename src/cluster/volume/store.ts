@@ -20,6 +20,7 @@ import { volumeLimits } from './limits.ts';
 import { Filling } from './page-parts.ts';
 import { Positions } from './positions.ts';
 import { type Shipment, VolumeQueue } from './queue.ts';
+import { Reload } from './reload.ts';
 
 /** Which volume to open, and for whom. */
 export interface StoreOptions {
@@ -49,9 +50,10 @@ export class VolumeStore {
   readonly #queue: VolumeQueue;
   readonly #hostNames: StoreOptions['hostNames'];
   readonly #onNotice: StoreOptions['onNotice'];
-  #filling = new Filling();
+  /** What takes the pages of `fill` messages. */
+  #filling: Filling | Reload = new Filling();
+  /** Deletes and renames what earlier terms have left. It never rejects. */
   #tidying: Promise<void> = Promise.resolve();
-  #isTidyDue = false;
   /** Whether the messages come from a core. The gate must not count those of moving in. */
   #hasCore = false;
 
@@ -73,13 +75,17 @@ export class VolumeStore {
     const read = (question: Question): Promise<unknown> => this.#read(question);
     this.#queue = new VolumeQueue({ clock: parts.clock, send, read, ending: this.#ending });
     this.gate = this.#queue.gate;
+    this.ended.addEventListener('abort', () => {
+      if (this.#filling instanceof Reload) this.#filling[Symbol.dispose]();
+    });
     void this.#watch();
   }
 
   /** Deletes what earlier terms have left unfinished. */
   async clean(): Promise<void> {
     await this.#table.clean();
-    this.#tidyLater();
+    const tidy = (): Promise<void> => this.databases.tidy();
+    this.#tidying = this.#tidying.then(tidy).catch((error: unknown) => this.close(error));
   }
 
   /** Returns what a core starts from. It copies no content. */
@@ -160,10 +166,11 @@ export class VolumeStore {
       case 'create':
         this.#filling = new Filling();
         return await this.databases.create(shipment.token, shipment.path);
-      case 'fill': {
-        const part = this.#filling.next(shipment.data, shipment.isLast);
-        return await this.#positions.fill(shipment.token, part);
-      }
+      case 'reload':
+        this.#filling = new Reload(this.#parts, shipment);
+        return;
+      case 'fill':
+        return await this.#fill(shipment);
       default:
         return unreachable(shipment);
     }
@@ -171,17 +178,23 @@ export class VolumeStore {
 
   async #changeFolder(batch: FolderBatch): Promise<void> {
     await this.#positions.changeFolder((positions) => this.#table.commit(batch, positions));
-    if (batch.movesDatabases) this.#tidyLater();
+    if (!batch.movesDatabases) return;
+    // Otherwise a query by name could miss what a call that has returned did to the file.
+    await this.#tidying;
+    await this.databases.tidy();
   }
 
-  #tidyLater(): void {
-    if (this.#isTidyDue) return;
-    this.#isTidyDue = true;
-    const tidy = (): Promise<void> => {
-      this.#isTidyDue = false;
-      return this.databases.tidy();
-    };
-    this.#tidying = this.#tidying.then(tidy).catch((error: unknown) => this.close(error));
+  async #fill({ token, data, isLast }: Extract<Shipment, { kind: 'fill' }>): Promise<void> {
+    const filling = this.#filling;
+    if (filling instanceof Filling)
+      return await this.#positions.fill(token, filling.next(data, isLast));
+    await filling.append(data);
+    if (!isLast) return;
+    this.#filling = new Filling();
+    using reload = filling;
+    await this.#tidying;
+    await this.databases.reload(reload);
+    this.#positions.onReloaded(token);
   }
 
   /** Ends the store as soon as the kernel's cache may differ from the cluster. */

@@ -1,5 +1,6 @@
 import type { Commit } from '../../base/pure/history.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
+import { isFilled } from '../../sqlite/pages/first-page.ts';
 import { decodeEntry } from '../state/entry.ts';
 import { type Checkpoint, entriesOf } from './block.ts';
 import type { StoredBlock } from './history-file.ts';
@@ -116,6 +117,7 @@ function watch(replay: Replay, onCommit: (commit: Commit) => void): void {
   const { pages } = replay;
   let [schema, cookie] = [readSchema(pages), pages.view(1).readUInt32BE(SCHEMA_COOKIE_AT)];
   replay.onCommit = (bytes) => {
+    if (!isFilled(pages.view(1))) return;
     const [before, header] = [schema, pages.view(1)];
     const usedBytes = (pages.pageCount - header.readUInt32BE(FREE_PAGES_AT)) * PAGE_BYTES;
     const next = header.readUInt32BE(SCHEMA_COOKIE_AT);

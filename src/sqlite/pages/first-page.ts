@@ -29,6 +29,9 @@ const VALID_FOR_AT = 92;
 const WAL_FORMATS = 0x0202;
 const PLAIN_FORMATS = 0x0101;
 
+/** Marks page 1 until the last commit of a filling: "fill", in bytes that SQLite keeps zero. */
+const UNFILLED = { at: 72, mark: 0x66_69_6c_6c };
+
 /** The values needed to restore page 1 from its on-disk form. */
 export interface FirstPage {
   /** A number that identifies the checkpoint. It is written into the header of page 1 on disk. */
@@ -139,6 +142,19 @@ export function emptyFirstPage(): Uint8Array {
   page.writeUInt16BE(PAGE_BYTES, 105);
   toPlain(page, false);
   return page;
+}
+
+/** Returns page 1 for a database that has only the first pages of a volume's file so far. */
+export function unfilledFirstPage(pageCount: number): Uint8Array {
+  const page = emptyFirstPage();
+  viewOf(page).setUint32(PAGE_COUNT_AT, pageCount);
+  viewOf(page).setUint32(UNFILLED.at, UNFILLED.mark);
+  return page;
+}
+
+/** Whether page 1 is any other. A state with that page was never a state of the file. */
+export function isFilled(firstPage: Uint8Array): boolean {
+  return viewOf(firstPage).getUint32(UNFILLED.at) !== UNFILLED.mark;
 }
 
 function put(

@@ -61,6 +61,8 @@ export interface DatabaseSettings {
    * one of its SQLite files. Clients cannot set it.
    */
   readonly volume?: string;
+  /** The log index at which the volume itself has loaded the database. Clients cannot set it. */
+  readonly volumeLoad?: number;
   /** In a copy of a volume's database, the `volume` of that. It protects the copy in the same way. */
   readonly copyOf?: string;
   /**
@@ -124,6 +126,7 @@ const RANGES: Readonly<
       | 'foreignKeys'
       | 'signedTokens'
       | 'volume'
+      | 'volumeLoad'
       | 'copyOf'
       | 'localUsers'
     >,

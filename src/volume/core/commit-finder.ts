@@ -271,18 +271,17 @@ export class CommitFinder {
       yield { kind: 'commit', token, stamp, numbers, data: yield* this.#read(numbers), isLast };
   }
 
-  /** Fills a new database, and then lets the file name that. No node must hold it all in memory. */
+  /** Sends the whole database, of which no node must then hold much in memory. */
   *#rewrite(): Steps {
-    const { outbox, newToken } = this.#context;
-    const old = this.main.link;
-    const token = newToken();
-    yield { kind: 'create', token, path: this.inode.path };
+    const { outbox } = this.#context;
+    const { token } = this.main.link;
     const all = pagesAfter({ after: 0, last: this.#pageCount });
+    yield { kind: 'reload', token, path: this.inode.path };
     for (const { numbers, isLast } of piecesOf(all, () => true))
       yield { kind: 'fill', token, data: yield* this.#read(numbers), isLast };
-    this.inode.database = { ...old, token };
+    // A change of the folder gives the new content its place among the volume's transactions.
     outbox.save(this.inode);
-    outbox.add({ kind: 'release', token: old.token });
+    yield* outbox.flush();
   }
 
   /** Notes the header in page 1. A new journal mode is stored at once, and a new counter later. */

@@ -9,7 +9,7 @@ import { CommitFinder } from './commit-finder.ts';
 import { type Contents, hasBlocks } from './contents.ts';
 import type { VolumeContext } from './context.ts';
 import type { Inode, Slot } from './inode.ts';
-import { PAGE_BYTES, PIECE_BYTES, type Steps } from './protocol.ts';
+import { type DatabaseToken, PAGE_BYTES, PIECE_BYTES, type Steps } from './protocol.ts';
 import {
   companionOf,
   statedBytes,
@@ -33,6 +33,8 @@ export class Conversions {
   readonly #context: VolumeContext;
   readonly #contents: Contents;
   readonly #tree: Tree;
+  /** The databases that files had before they became bytes. */
+  readonly #formerTokens = new WeakMap<Inode, DatabaseToken>();
 
   constructor(context: VolumeContext, contents: Contents, tree: Tree) {
     this.#context = context;
@@ -123,6 +125,7 @@ export class Conversions {
   *toBytes(finder: CommitFinder): Steps {
     const { outbox, usage } = this.#context;
     const { inode } = finder;
+    this.#formerTokens.set(inode, finder.main.link.token);
     yield* this.#contents.copyToBlocks(inode);
     yield* this.publishCompanions(finder);
     this.#contents.discard(inode);
@@ -152,9 +155,10 @@ export class Conversions {
   *#fill(inode: Inode, pageCount: number): Steps<CommitFinder> {
     const { outbox, usage, newToken } = this.#context;
     const header = unstoredHeaderOf(yield* this.#contents.head(inode));
-    const token = newToken();
+    const former = this.#formerTokens.get(inode);
+    const token = former ?? newToken();
     const end = pageCount * PAGE_BYTES;
-    yield { kind: 'create', token, path: inode.path };
+    yield { kind: former === undefined ? 'create' : 'reload', token, path: inode.path };
     for (let position = 0; position < end; position += PIECE_BYTES) {
       const length = Math.min(PIECE_BYTES, end - position);
       const data = yield* this.#contents.read(inode, { position, length });

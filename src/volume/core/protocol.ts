@@ -113,7 +113,9 @@ export type Message =
   | { readonly kind: 'changes'; readonly changes: readonly FolderChange[] }
   /** Makes an empty database for the file at `path`. It counts once an inode names it. */
   | { readonly kind: 'create'; readonly token: DatabaseToken; readonly path: string }
-  /** Appends pages to a database that no inode names yet. */
+  /** The last `fill` replaces the content of a database, or brings back one that was released. */
+  | { readonly kind: 'reload'; readonly token: DatabaseToken; readonly path: string }
+  /** The next pages for a `create` or a `reload`. */
   | {
       readonly kind: 'fill';
       readonly token: DatabaseToken;

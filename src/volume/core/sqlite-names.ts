@@ -96,7 +96,7 @@ export class SqliteNames {
     }
   }
 
-  /** A file has replaced a database at `slot`. It continues that one's name and history. */
+  /** A file has replaced a database at `slot`. It takes that one's name. */
   onReplaced(slot: Slot): Steps {
     return this.#parts.conversions.toDatabaseIfWhole(slot);
   }

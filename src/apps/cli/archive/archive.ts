@@ -22,6 +22,7 @@ import { openStore } from '../../../cluster/archive/open-store.ts';
 import type { Reader } from '../../../cluster/archive/reader.ts';
 import { explained, openArchive, rebuildFrom } from '../../../cluster/archive/restore.ts';
 import { parseKeys } from '../../../cluster/archive/sealed-store.ts';
+import { checkFilled } from '../../../cluster/catalog/volume-rules.ts';
 import type { Point } from '../../../database/history/block.ts';
 import {
   LATEST,
@@ -132,6 +133,7 @@ async function writeFile(
   await using handle = await open(pages.path, 'r+');
   await handle.chmod(0o600);
   const point = await rebuildFrom(reader, choice, pages);
+  checkFilled(choice.archived.settings, pages);
   pages.flush();
   const first = Buffer.from(pages.view(1));
   toPlain(first, false);

@@ -174,7 +174,8 @@ export class Unpacker implements Disposable {
 
   async #writeBlocks({ ino, size }: StoredInode, file: Buffer): Promise<void> {
     await using handle = await fs.promises.open(file, 'wx+', 0o600);
-    const sql = 'SELECT id - ? AS step, data FROM block WHERE id BETWEEN ? AND ?';
+    const sql = `SELECT id - ? AS step, data FROM block WHERE id BETWEEN ? AND ?
+      AND NOT EXISTS (SELECT 1 FROM cut WHERE id BETWEEN low AND high)`;
     for (const row of this.#select(sql, blockAt(ino, 0), blockAt(ino, 0), blockAt(ino, size))) {
       const data = row['data'] as Uint8Array;
       const written = fs.writeSync(

@@ -19,7 +19,7 @@ import { type LabelledCommit, type ScanBounds, withoutGaps } from './label-scan.
 
 /** A group that is or was a database of a volume. */
 export interface PastGroup extends Pick<Holder, 'name' | 'namedMs' | 'endedMs' | 'begins'> {
-  readonly settings: Pick<DatabaseSettings, 'volume'>;
+  readonly settings: Pick<DatabaseSettings, 'volume' | 'volumeLoad'>;
 }
 
 /** A state in a temporary file, of which its receiver must dispose. */
@@ -116,7 +116,13 @@ export async function findMoment<G extends PastGroup>(
  * Whether a group has replaced a file's content by the moment, although no term has stored its
  * position yet. Those that a restore of the volume makes are named after the folder has ended.
  */
-function wasLoaded({ namedMs }: PastGroup, folder: PastGroup, moment: Moment): boolean {
+function wasLoaded(
+  { namedMs, begins, settings }: PastGroup,
+  folder: PastGroup,
+  moment: Moment,
+): boolean {
+  // The application's own load is one of its transactions, and counts only by its position.
+  if (settings.volumeLoad === begins) return false;
   if (namedMs === null || namedMs >= (folder.endedMs ?? Infinity)) return false;
   return placeTime(namedMs, moment) === 'before';
 }
