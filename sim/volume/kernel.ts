@@ -34,9 +34,9 @@ export class SimulatedKernel {
   }
 
   /** Resolves when the call returns, with the bytes of a read. */
-  async call(call: FileCall): Promise<unknown> {
-    const result = await this.#run(this.#steps(call));
-    await this.#run(this.#cleanUp(call));
+  async call(call: FileCall, thread = 1): Promise<unknown> {
+    const result = await this.#run(this.#steps(call), thread);
+    await this.#run(this.#cleanUp(call), thread);
     return result;
   }
 
@@ -59,8 +59,8 @@ export class SimulatedKernel {
     return { names, inodes, handles: new Map() };
   }
 
-  async #run<T>(call: Steps<T>): Promise<T> {
-    const steps = this.#volume.run(call);
+  async #run<T>(call: Steps<T>, thread = 1): Promise<T> {
+    const steps = this.#volume.run(call, thread);
     let step = steps.next();
     while (step.done !== true)
       step = steps.next(await this.#store.handle(structuredClone(step.value)));

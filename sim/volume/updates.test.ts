@@ -185,6 +185,10 @@ function assertWhole(found: Folder, ends: readonly Folder[], when: string): void
 /** What happens between two calls of an update. */
 const BETWEEN: Record<string, (store: OutageStore) => Promise<void>> = {
   'a slow program': (store) => store.pass(55),
+  'a machine that stalls': (store) => {
+    store.clock.pass(3000);
+    return store.pass(1);
+  },
   'answers through the proxy': (store) => {
     store.answer().catch(killed);
     return store.pass(1);
@@ -196,8 +200,10 @@ for (const [name, story] of Object.entries(STORIES)) {
     const { begin, calls, old, saved } = record(story);
     for (const [beside, between] of Object.entries(BETWEEN)) {
       // An answer does not wait for the rest of a new file.
-      if (saved.names.size > old.names.size && beside !== 'a slow program') continue;
-      for (const [outage] of calls.entries()) {
+      if (saved.names.size > old.names.size && beside.startsWith('answers')) continue;
+      for (const [outage, { call: first }] of calls.entries()) {
+        // Time passes only after other calls, so one round of outages at the reads is enough.
+        if (first.kind === 'read' && beside !== 'a slow program') continue;
         const { store, kernel, failOver } = await begin();
         for (const [at, call] of calls.entries()) {
           store.hasMajority = at < outage;
@@ -246,27 +252,50 @@ for (const [name, [update, pauseMs]] of Object.entries(DIVIDED))
       assert.equal(difference(hasMajority ? saved : old, await failOver()), '');
     });
 
-for (const mode of ['DELETE', 'MEMORY'])
-  test(`a save and a commit with journal ${mode} are both whole if they overlap`, async () => {
+/** The settings of a connection, and its thread. A pool of threads may also run the save on it. */
+const OVERLAPS = [
+  ['DELETE', 'OFF', 1],
+  ['MEMORY', 'FULL', 2],
+  ['MEMORY', 'OFF', 2],
+] as const;
+
+for (const [mode, sync, thread] of OVERLAPS)
+  test(`a save and a commit (${mode}, ${sync}) are both whole if they overlap`, async () => {
     const saving = save('O_TRUNC', [9, 9, 9]);
-    const commit = sql(`PRAGMA journal_mode = ${mode}; UPDATE t SET k = k / 2`, {
-      staysOpen: true,
-    });
+    const settings = `PRAGMA journal_mode = ${mode}; PRAGMA synchronous = ${sync}`;
+    const commit = sql(`${settings}; UPDATE t SET k = k / 2`, { staysOpen: true });
     const story = { before: inTurn(FILE, database(4096)), update: inTurn(saving, commit) };
     const { begin, calls, old, saved } = record(story);
     const ofSave = calls.splice(0, 5).map(({ call }) => call);
-    // The program's own sync of a database that has a journal would end the overlap.
-    const ofCommit = calls.filter(({ call }) => mode === 'MEMORY' || call.kind !== 'sync');
     for (let transactions = 1; transactions <= 4; transactions++) {
       const { store, kernel, failOver } = await begin();
-      const overlap = ofCommit.slice(-3).map(({ call }) => call);
-      for (const call of ofCommit.slice(0, -3)) await perform(kernel, store, call);
+      const overlap = calls.slice(-3).map(({ call }) => call);
+      for (const { call } of calls.slice(0, -3)) await kernel.call(call, thread);
       store.transactionsLeft = transactions;
       for (const call of ofSave.flatMap((one, at) => [one, ...overlap.slice(at, at + 1)])) {
-        kernel.call(call).catch(killed);
+        kernel.call(call, overlap.includes(call) ? thread : 1).catch(killed);
         await store.pass(1);
       }
       const ends = transactions === 4 ? [saved] : [old, saved];
       assertWhole(await failOver(), ends, `after ${transactions} transactions`);
     }
   });
+
+test('the changes of one thread keep their order within an update', async () => {
+  const settings = 'PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF';
+  const update: Program = (recording) => {
+    const handle = recording.open('f', true);
+    recording.write(handle, 0, Uint8Array.of(1));
+    sql(`${settings}; ${CHANGE}`, { staysOpen: true })(recording);
+    recording.write(handle, 1, Uint8Array.of(2));
+  };
+  const { begin, calls, old } = record({ before: inTurn(FILE, database(4096)), update });
+  const moments = [old, ...calls.map(({ folder }) => folder)];
+  for (let transactions = 1; transactions <= 4; transactions++) {
+    const { store, kernel, failOver } = await begin();
+    store.transactionsLeft = transactions;
+    for (const call of calls) await perform(kernel, store, call);
+    const found = await failOver();
+    assert.ok(moments.some((moment) => difference(moment, found) === ''));
+  }
+});

@@ -2,6 +2,9 @@
  * The messages that have arrived since an update began. They are held until all updates have ended,
  * so that one transaction has the whole of each. A program may never end its update, so the table
  * `PATIENCE` limits the hold. Nothing here does I/O.
+ *
+ * A transaction is for one database, so what another thread does during a rewrite would divide it.
+ * The rewrite therefore takes effect at its last change. The changes of one thread keep their order.
  */
 
 import {
@@ -9,6 +12,7 @@ import {
   type DatabaseToken,
   type FolderChange,
   type InodeNumber,
+  isRewrite,
   type Message,
   PAGE_BYTES,
   PIECE_BYTES,
@@ -55,29 +59,34 @@ const STATEMENTS_MAX = 800;
 /** Each message takes memory, however few bytes it writes. */
 const MESSAGES_MAX = 65_536;
 
-const LONG = { pauseMs: 250, totalMs: 2000 };
-const BRIEF = { pauseMs: 25, totalMs: 250 };
+const LONG = { pauseMs: 500, totalMs: 2000 };
+const MEDIUM = { pauseMs: 200, totalMs: 1000 };
+const BRIEF = { pauseMs: 50, totalMs: 500 };
 const NONE = { pauseMs: 0, totalMs: 0 };
 
 /** Uploads and storage engines are always in an update, so only a rewrite may delay other calls. */
 const PATIENCE: Readonly<Record<UpdateKind, Patience>> = {
-  creation: { unawaited: LONG, awaited: NONE, folderBytes: EARLY_BYTES },
-  patch: { unawaited: LONG, awaited: NONE, folderBytes: FOLDER_BYTES_MAX },
-  rewrite: { unawaited: LONG, awaited: BRIEF, folderBytes: FOLDER_BYTES_MAX },
+  creation: { unawaited: MEDIUM, awaited: NONE, folderBytes: EARLY_BYTES },
+  patch: { unawaited: MEDIUM, awaited: NONE, folderBytes: FOLDER_BYTES_MAX },
+  rewrite: { unawaited: LONG, awaited: MEDIUM, folderBytes: FOLDER_BYTES_MAX },
+  'open-ended': { unawaited: MEDIUM, awaited: BRIEF, folderBytes: FOLDER_BYTES_MAX },
 };
 
-/** An update that has not ended. `pages` are its commits, if its file is a database. */
+/** An update that has not ended. */
 interface OpenUpdate {
+  readonly ino: InodeNumber;
   kind: UpdateKind;
   token: DatabaseToken | null;
   writtenMs: number;
-  readonly pages: WholeCommit[];
+  /** The changes of a rewrite. Each interruption begins a new list. */
+  parts: VolumeChange[][];
 }
 
-/** One hold. Each method gets the time of its call. */
+/** One hold. It has its own time, which passes only by `advance`. */
 export class HeldUpdates {
   readonly #commitBytesMax: number;
   readonly #open = new Map<InodeNumber, OpenUpdate>();
+  readonly #ended: OpenUpdate[] = [];
   #changes: VolumeChange[] = [];
   /** The pages whose writes have returned without a sync. */
   readonly #unsynced = new Set<VolumeChange>();
@@ -86,29 +95,30 @@ export class HeldUpdates {
   /** Where the last write to each file has ended. A write from there needs no new statement. */
   readonly #ends = new Map<InodeNumber, number>();
   readonly #size = { folderBytes: 0, commitBytes: 0, statements: 0 };
-  #state: { readonly kind: 'unawaited' | 'awaited'; readonly sinceMs: number };
+  #state: { readonly kind: 'unawaited' | 'awaited'; readonly sinceMs: number } = {
+    kind: 'unawaited',
+    sinceMs: 0,
+  };
+  #nowMs = 0;
   #overwrites = false;
 
-  constructor({ nowMs, commitBytesMax }: { nowMs: number; commitBytesMax: number }) {
-    this.#state = { kind: 'unawaited', sinceMs: nowMs };
+  constructor(commitBytesMax: number) {
     this.#commitBytesMax = commitBytesMax;
   }
 
-  /** The time at which the hold ends, unless another message comes. */
-  get deadlineMs(): number {
+  /** Whether all updates have ended, or have reached a limit. */
+  get isDue(): boolean {
     const { folderBytes, commitBytes, statements } = this.#size;
     const isFull =
       commitBytes > this.#commitBytesMax ||
       statements > STATEMENTS_MAX ||
       this.#changes.length > MESSAGES_MAX;
-    let deadlineMs = -Infinity;
-    for (const { kind, writtenMs } of this.#open.values()) {
-      if (isFull || folderBytes > PATIENCE[kind].folderBytes) continue;
+    if (isFull) return true;
+    return this.#open.values().every(({ kind, writtenMs }) => {
       const { pauseMs, totalMs } = PATIENCE[kind][this.#state.kind];
-      const ownMs = Math.min(writtenMs + pauseMs, this.#state.sinceMs + totalMs);
-      deadlineMs = Math.max(deadlineMs, ownMs);
-    }
-    return deadlineMs;
+      const deadlineMs = Math.min(writtenMs + pauseMs, this.#state.sinceMs + totalMs);
+      return deadlineMs <= this.#nowMs || folderBytes > PATIENCE[kind].folderBytes;
+    });
   }
 
   /** The held changes, in order. */
@@ -116,27 +126,42 @@ export class HeldUpdates {
     return this.#changes;
   }
 
-  onUpdate({ ino, state, token }: UpdateMessage, nowMs: number): void {
-    const pages = this.#open.get(ino)?.pages ?? [];
-    if (state === 'synced') this.#moveToEnd(pages);
-    if (state === 'synced' || state === 'ended') return void this.#open.delete(ino);
-    this.#open.set(ino, { kind: state, token, writtenMs: nowMs, pages });
-    this.#overwrites ||= state !== 'creation';
+  onUpdate({ ino, state, token }: UpdateMessage): void {
+    const update = this.#open.get(ino);
+    if (state !== 'interrupted' && state !== 'ended' && state !== 'synced') {
+      const parts = update?.parts ?? [[]];
+      // Interruptions are reported only during a rewrite.
+      if (!isRewrite(state)) parts.push([]);
+      this.#open.set(ino, { ino, kind: state, token, writtenMs: this.#nowMs, parts });
+      this.#overwrites ||= state !== 'creation';
+    } else if (update !== undefined && state === 'interrupted') {
+      update.parts.push([]);
+      // Its own thread may be the one that waits.
+      if (update.kind === 'rewrite') update.kind = 'open-ended';
+    } else if (update !== undefined) {
+      // A commit without a journal happens at its sync, so nothing has relied on its pages.
+      if (state === 'synced' && update.token !== null) update.parts = [update.parts.flat()];
+      this.#open.delete(ino);
+      this.#ended.push(update);
+    }
   }
 
-  add(change: VolumeChange, nowMs: number): void {
-    if (change.kind === 'changes') for (const one of change.changes) this.#count(one, nowMs);
+  add(change: VolumeChange): void {
+    if (change.kind === 'changes') for (const one of change.changes) this.#count(one);
     if (change.kind === 'fill') this.#size.commitBytes += change.data.length;
-    if (change.kind === 'commit') this.#countCommit(change);
-    // Another program's commit would divide a save, so the rest of the save goes before it.
+    if (change.kind === 'commit') this.#size.commitBytes += change.pages.length * PAGE_BYTES;
+    const update = this.#open.values().find((one) => isRewrite(one.kind) && isPartOf(change, one));
+    update?.parts.at(-1)?.push(change);
+    if (update !== undefined && change.kind === 'commit') this.#unsynced.add(change);
+    // A commit would divide a save, so the rest of the save goes before one that has not returned.
     const mayOvertake = change.kind === 'changes' && keepsDatabases(change);
     const before = this.#changes.findLastIndex((one) => !mayOvertake || !this.#unreturned.has(one));
     this.#changes.splice(before + 1, 0, change);
   }
 
   /** A call or an answer waits for the held changes. */
-  onAwaited(nowMs: number): void {
-    if (this.#state.kind === 'unawaited') this.#state = { kind: 'awaited', sinceMs: nowMs };
+  onAwaited(): void {
+    if (this.#state.kind === 'unawaited') this.#state = { kind: 'awaited', sinceMs: this.#nowMs };
   }
 
   /** Calls wait on this volume, so the call of each commit returns only after the hold. */
@@ -147,13 +172,14 @@ export class HeldUpdates {
     }
   }
 
-  /** The mount has waited for the store for `ms`, during which no update could go on. */
-  onBlocked(ms: number): void {
-    for (const update of this.#open.values()) update.writtenMs += ms;
+  advance(ms: number): void {
+    this.#nowMs += ms;
   }
 
   /** Joins the changes. `isDivided` says that a transaction may end in the middle of an update. */
   transactions(): { readonly joined: readonly VolumeChange[]; readonly isDivided: boolean } {
+    for (const update of [...this.#ended, ...this.#open.values()])
+      for (const part of update.parts) this.#gather(part, update);
     const runs: VolumeChange[][] = [];
     for (const change of this.#changes) {
       const run = runs.at(-1);
@@ -166,27 +192,21 @@ export class HeldUpdates {
     return { joined: runs.map(join), isDivided: isStalled || (mayBeHalf && this.#overwrites) };
   }
 
-  /** A commit without a journal happens at its sync, so nothing has depended on its pages. */
-  #moveToEnd(pages: readonly WholeCommit[]): void {
-    const [first] = pages;
-    if (first === undefined) return;
-    const own = new Set<VolumeChange>(pages);
-    const mayPass = (one: VolumeChange): boolean =>
-      one.kind === 'commit' ? own.has(one) || one.token !== first.token : keepsDatabases(one);
-    if (!this.#changes.slice(this.#changes.indexOf(first)).every(mayPass)) return;
-    this.#changes = [...this.#changes.filter((one) => !own.has(one)), join(pages)];
-  }
-
-  #countCommit(commit: WholeCommit): void {
-    this.#size.commitBytes += commit.pages.length * PAGE_BYTES;
-    const update = this.#open.values().find(({ token }) => token === commit.token);
-    if (update === undefined) return;
-    update.pages.push(commit);
-    this.#unsynced.add(commit);
+  /** Moves changes of a rewrite to their last one, unless others between them concern its file. */
+  #gather(part: readonly VolumeChange[], update: OpenUpdate): void {
+    if (part.length < 2) return;
+    const all = this.#changes;
+    const start = all.indexOf(part[0] as VolumeChange);
+    const end = all.indexOf(part.at(-1) as VolumeChange, start) + 1;
+    if (end - start === part.length) return;
+    const own = new Set(part);
+    const others = all.slice(start, end).filter((one) => !own.has(one));
+    if (others.some((one) => concerns(one, update))) return;
+    this.#changes = [...all.slice(0, start), ...others, ...part, ...all.slice(end)];
   }
 
   /** Adds at least the statements that `FolderBatch` needs for a change. */
-  #count(change: FolderChange, nowMs: number): void {
+  #count(change: FolderChange): void {
     const size = this.#size;
     size.folderBytes += bytesOfChange(change);
     if (change.kind === 'inode') {
@@ -198,7 +218,7 @@ export class HeldUpdates {
       size.statements += data.length / BLOCK_BYTES + (this.#ends.get(ino) === position ? 0 : 4);
       this.#ends.set(ino, position + data.length);
       const update = this.#open.get(ino);
-      if (update !== undefined) update.writtenMs = nowMs;
+      if (update !== undefined) update.writtenMs = this.#nowMs;
     } else size.statements += 3;
   }
 }
@@ -214,6 +234,21 @@ function keepsDatabases(change: VolumeChange): boolean {
   const isPlain = (one: FolderChange): boolean =>
     one.kind === 'inode' ? one.inode.database === null : one.kind !== 'release';
   return change.kind === 'changes' && change.changes.every(isPlain);
+}
+
+function isPartOf(change: VolumeChange, { ino, token }: OpenUpdate): boolean {
+  if (change.kind !== 'changes') return change.kind === 'commit' && change.token === token;
+  return keepsDatabases(change) && change.changes.every((one) => inoOf(one) === ino);
+}
+
+function concerns(change: VolumeChange, { ino, token }: OpenUpdate): boolean {
+  if (change.kind === 'changes') return change.changes.some((one) => inoOf(one) === ino);
+  return change.kind !== 'commit' || change.token === token;
+}
+
+function inoOf(change: FolderChange): InodeNumber | null {
+  if (change.kind === 'inode') return change.inode.ino;
+  return 'ino' in change ? change.ino : null;
 }
 
 function canJoin(left: VolumeChange, right: VolumeChange): boolean {

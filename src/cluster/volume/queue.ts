@@ -61,6 +61,9 @@ interface Hold {
 /** The stamp of a commit is stored with the next change of the folder, or else after this long. */
 const STAMPS_MS = 1000;
 
+/** A hold counts such ticks, and so no time in which the machine stalls or the mount waits. */
+const TICK_MS = 5;
+
 /** More changes, or more bytes than `EARLY_BYTES`, could make a batch too large by joining it. */
 const JOINED_CHANGES_MAX = 64;
 
@@ -75,7 +78,7 @@ export class VolumeQueue {
   readonly #stamps = new Map<DatabaseToken, CommitStamp>();
   #stampsTimer: Timer | null = null;
   #hold: Hold | null = null;
-  #holdTimer: { readonly timer: Timer; readonly atMs: number } | null = null;
+  #tickTimer: Timer | null = null;
   /** Whether the mount waits for an answer or for room. */
   #isBlocking = false;
 
@@ -85,7 +88,7 @@ export class VolumeQueue {
     this.#shipper = new Shipper(options);
     this.gate = new VolumeGate((awaited) => this.#ship(awaited), signal);
     signal.addEventListener('abort', () => {
-      this.#holdTimer?.timer.cancel();
+      this.#tickTimer?.cancel();
       this.#hold?.released.reject(signal.reason);
       this.#hold = null;
     });
@@ -135,9 +138,10 @@ export class VolumeQueue {
   }
 
   #onUpdate(message: UpdateMessage): void {
-    const nowMs = this.#options.clock.now();
-    if (message.state !== 'ended' && message.state !== 'synced') this.#hold ??= newHold(nowMs);
-    this.#hold?.updates.onUpdate(message, nowMs);
+    const { state } = message;
+    if (state !== 'ended' && state !== 'synced' && state !== 'interrupted')
+      this.#hold ??= newHold();
+    this.#hold?.updates.onUpdate(message);
   }
 
   #onPages({ token, stamp, numbers, data, isLast }: Extract<Message, { kind: 'commit' }>): void {
@@ -147,12 +151,12 @@ export class VolumeQueue {
 
   #add(change: VolumeChange): void {
     if (this.#hold === null) this.#enqueue(change);
-    else this.#hold.updates.add(change, this.#options.clock.now());
+    else this.#hold.updates.add(change);
   }
 
   async #ship(awaited: Shipment | Hold): Promise<void> {
     if (awaited.kind !== 'hold') return await this.#shipper.durable((one) => one === awaited);
-    awaited.updates.onAwaited(this.#options.clock.now());
+    awaited.updates.onAwaited();
     this.#checkHold();
     const last = await awaited.released.promise;
     if (last !== null) await this.#ship(last.shipment);
@@ -160,18 +164,13 @@ export class VolumeQueue {
 
   /** Ends the hold if that is due, or else makes sure that it is checked again in time. */
   #checkHold(): void {
-    const { clock } = this.#options;
     if (this.#hold === null || this.#isBlocking) return;
-    const atMs = this.#hold.updates.deadlineMs;
-    if (atMs <= clock.now()) return this.#release(this.#hold);
-    if (this.#holdTimer !== null && this.#holdTimer.atMs <= atMs) return;
-    this.#holdTimer?.timer.cancel();
-    const timer = clock.after(Math.ceil(atMs - clock.now()), () => {
-      this.#holdTimer = null;
-      // After a stall of this process, the rest of the update may already be in the socket.
-      clock.defer(() => this.#checkHold());
+    if (this.#hold.updates.isDue) return this.#release(this.#hold);
+    this.#tickTimer ??= this.#options.clock.after(TICK_MS, () => {
+      this.#tickTimer = null;
+      this.#hold?.updates.advance(TICK_MS);
+      this.#checkHold();
     });
-    this.#holdTimer = { timer, atMs };
   }
 
   #release({ updates, released }: Hold): void {
@@ -183,15 +182,12 @@ export class VolumeQueue {
   }
 
   async #blocking<T>(work: Promise<T>): Promise<T> {
-    const { clock } = this.#options;
     if (this.#hold === null) return await work;
-    const sinceMs = clock.now();
     this.#isBlocking = true;
     try {
       return await work;
     } finally {
       this.#isBlocking = false;
-      this.#hold?.updates.onBlocked(clock.now() - sinceMs);
       this.#checkHold();
     }
   }
@@ -255,9 +251,8 @@ export class VolumeQueue {
   }
 }
 
-function newHold(nowMs: number): Hold {
-  const commitBytesMax = volumeLimits().commitPages * PAGE_BYTES;
-  const updates = new HeldUpdates({ nowMs, commitBytesMax });
+function newHold(): Hold {
+  const updates = new HeldUpdates(volumeLimits().commitPages * PAGE_BYTES);
   const released: Hold['released'] = Promise.withResolvers();
   const promise = released.promise.then((last) => last?.done.promise);
   // The signal reports a failure for which no call waits.

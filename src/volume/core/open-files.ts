@@ -11,16 +11,20 @@
  * | overwriting byte 0 later, or other bytes first | a `patch`           |
  * | any other write, such as an append             | nothing             |
  *
- * An update ends with `fsync`, `close` or a commit, or when the next one visibly begins.
+ * An update ends with `fsync`, `close` or a commit, or when the next one visibly begins. A file
+ * that goes from one rewrite to the next without a sync has `open-ended` ones.
  */
 
 import { must } from '../../base/pure/assert.ts';
 import type { Inode } from './inode.ts';
 import type { Outbox } from './outbox.ts';
-import type { DatabaseToken, Steps, UpdateKind } from './protocol.ts';
+import { type DatabaseToken, isRewrite, type Steps, type UpdateKind } from './protocol.ts';
 
 /** The number by which the kernel names one `open` of a file. */
 export type FileHandle = number;
+
+/** The kernel's number of the thread that makes a call. */
+export type ThreadId = number;
 
 /** One `open` of a file. `dup` and `fork` give it several descriptors. */
 export interface OpenFile {
@@ -32,6 +36,10 @@ export interface OpenFile {
   isFresh: boolean;
   /** Whether one of its descriptors was closed. Nothing shows which `close` is the last. */
   isDuplicated: boolean;
+  /** When its first rewrite since the last sync began, or null. */
+  rewrittenNs: bigint | null;
+  /** The thread that has changed it last. */
+  thread: ThreadId;
 }
 
 /** A page that SQLite writes without a journal. */
@@ -48,16 +56,46 @@ interface Update {
   readonly committed: number | null;
 }
 
+/** A file that is still being rewritten after this long is taken never to be synced. */
+const OPEN_ENDED_NS = 200_000_000n;
+
 /** Follows the calls on open files. */
 export class OpenFiles {
   readonly #outbox: Outbox;
   readonly #files = new Map<FileHandle, OpenFile>();
   readonly #filesOf = new Map<Inode, Set<OpenFile>>();
   readonly #updates = new Map<Inode, Update>();
+  /** The file whose rewrite was the last change of each thread. */
+  readonly #rewrites = new Map<ThreadId, OpenFile>();
+  readonly #nowNs: () => bigint;
+  /** The inode whose update the current call has continued, if any. */
+  #continued: Inode | null = null;
   #lastHandle = 0;
 
-  constructor(outbox: Outbox) {
+  constructor(outbox: Outbox, nowNs: () => bigint) {
     this.#outbox = outbox;
+    this.#nowNs = nowNs;
+  }
+
+  /** The current call changes the content or the attributes of a file. */
+  onChange(inode: Inode): void {
+    if (this.#updates.has(inode)) this.#continued = inode;
+  }
+
+  /** Call it at the end of each call. `hasEffect` says that it changes the store, or waits. */
+  *afterCall(thread: ThreadId, hasEffect: boolean): Steps {
+    const continued = this.#continued;
+    const last = this.#rewrites.get(thread);
+    this.#continued = null;
+    if (last !== undefined && last.inode !== continued && (hasEffect || continued !== null)) {
+      this.#rewrites.delete(thread);
+      yield { kind: 'update', ino: last.inode.ino, state: 'interrupted', token: null };
+    }
+    const update = continued === null ? undefined : this.#updates.get(continued);
+    if (update === undefined || !isRewrite(update.kind)) return;
+    this.#forgetThread(update.file);
+    update.file.thread = thread;
+    this.#rewrites.set(thread, update.file);
   }
 
   get(handle: FileHandle): OpenFile {
@@ -82,7 +120,15 @@ export class OpenFiles {
 
   *open(inode: Inode, state: 'opened' | 'created' | 'emptied'): Steps<OpenFile> {
     const handle = ++this.#lastHandle;
-    const file = { handle, inode, state, isFresh: true, isDuplicated: false };
+    const file = {
+      handle,
+      inode,
+      state,
+      isFresh: true,
+      isDuplicated: false,
+      rewrittenNs: null,
+      thread: 0,
+    };
     this.#files.set(handle, file);
     this.#filesOf.set(inode, (this.#filesOf.get(inode) ?? new Set<OpenFile>()).add(file));
     inode.opens++;
@@ -105,14 +151,16 @@ export class OpenFiles {
     const last = this.#updateOf(file)?.committed ?? null;
     if (last !== null && position <= last) yield* this.end(file, 'ended');
     const committed = beginsCommit || this.isCommitting(file) ? position : null;
-    yield* this.#tell({ file, kind: 'rewrite', committed }, file.inode.database?.token ?? null);
+    // Hardly any commit ends with page 1.
+    const kind = beginsCommit ? 'rewrite' : this.#nextRewriteOf(file);
+    yield* this.#tell({ file, kind, committed }, file.inode.database?.token ?? null);
   }
 
   /** Call it before a truncation that no journal can undo. */
   *beforeCut(file: OpenFile, size: number): Steps {
     if (size === 0) yield* this.end(file, 'ended');
     file.isFresh ||= size === 0;
-    yield* this.#begin(file, 'rewrite');
+    yield* this.#begin(file, this.#nextRewriteOf(file));
   }
 
   /** The kernel writes the pages of a mapping through any of the open files. */
@@ -133,6 +181,8 @@ export class OpenFiles {
   /** Ends the file's update, if it is in one, with the changes so far. */
   *end(file: OpenFile, state: 'ended' | 'synced'): Steps {
     const { inode } = file;
+    this.#forgetThread(file);
+    if (state === 'synced') file.rewrittenNs = null;
     if (!this.isUpdating(file)) return;
     if (state === 'ended' && this.isCommitting(file)) yield* this.#outbox.notice(inode, 'unsynced');
     this.#updates.delete(inode);
@@ -148,6 +198,16 @@ export class OpenFiles {
     this.#filesOf.get(inode)?.delete(file);
     inode.opens--;
     if (inode.opens === 0) this.#filesOf.delete(inode);
+  }
+
+  #nextRewriteOf(file: OpenFile): UpdateKind {
+    const nowNs = this.#nowNs();
+    file.rewrittenNs ??= nowNs;
+    return nowNs - file.rewrittenNs < OPEN_ENDED_NS ? 'rewrite' : 'open-ended';
+  }
+
+  #forgetThread(file: OpenFile): void {
+    if (this.#rewrites.get(file.thread) === file) this.#rewrites.delete(file.thread);
   }
 
   #updateOf(file: OpenFile): Update | null {
@@ -166,6 +226,7 @@ export class OpenFiles {
     if (token !== null && other !== undefined && other !== update.file)
       yield* this.end(other, 'ended');
     this.#updates.set(inode, update);
+    this.#continued = inode;
     yield { kind: 'update', ino: inode.ino, state: update.kind, token };
   }
 }

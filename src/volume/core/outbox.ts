@@ -36,6 +36,7 @@ export class Outbox {
 
   /** Adds the attributes that `inode` has at the next `flush`, if it is in the store then. */
   save(inode: Inode): void {
+    this.hasChanges ||= inode.home === 'store';
     this.#inodes.add(inode);
   }
 

@@ -94,15 +94,17 @@ export interface CommitStamp extends Pick<DatabaseLink, 'header'> {
 
 /**
  * An update is a series of calls between which a file is of no use. It makes a new file, overwrites
- * parts of a file, or replaces the whole content.
+ * parts of a file, or replaces the whole content. No `fsync` or `close` may follow a rewrite that is
+ * open-ended.
  */
-export type UpdateKind = 'creation' | 'patch' | 'rewrite';
+export type UpdateKind = 'creation' | 'patch' | 'rewrite' | 'open-ended';
 
 /** An update begins or goes on with the next change, or has ended with the previous one. */
 export interface UpdateMessage {
   readonly kind: 'update';
   readonly ino: InodeNumber;
-  readonly state: UpdateKind | 'ended' | 'synced';
+  /** `interrupted`: its thread has changed another file, which may rely on its changes so far. */
+  readonly state: UpdateKind | 'interrupted' | 'ended' | 'synced';
   /** Set if the update is a transaction without a journal, whose pages come as separate commits. */
   readonly token: DatabaseToken | null;
 }
@@ -211,6 +213,11 @@ export interface VolumeStart {
   readonly limits: VolumeLimits;
   /** A random text, with which the tokens of this term begin. */
   readonly tokenPrefix: string;
+}
+
+/** Whether an update replaces the whole content of its file. */
+export function isRewrite(kind: UpdateKind): boolean {
+  return kind === 'rewrite' || kind === 'open-ended';
 }
 
 /** Asks the store. */

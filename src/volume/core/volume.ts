@@ -19,7 +19,7 @@ import { HostNameCheck } from './host-names.ts';
 import { type Errno, FileError, type Inode, MODE, type Slot } from './inode.ts';
 import { Mappings } from './mappings.ts';
 import { Names, type RenameMode } from './names.ts';
-import { type FileHandle, type OpenFile, OpenFiles } from './open-files.ts';
+import { type FileHandle, type OpenFile, OpenFiles, type ThreadId } from './open-files.ts';
 import { Outbox } from './outbox.ts';
 import type { ByteRange, VolumePorts } from './ports.ts';
 import type { Attributes, InodeNumber, Steps, VolumeStart } from './protocol.ts';
@@ -83,7 +83,7 @@ export class Volume {
     this.#context = {
       ...ports,
       outbox,
-      files: new OpenFiles(outbox),
+      files: new OpenFiles(outbox, ports.nowNs),
       hostNames: new HostNameCheck(start.hostNames),
       limits: start.limits,
       usage: { ...start.usage },
@@ -105,8 +105,8 @@ export class Volume {
   }
 
   /** Runs one call, and sends its changes. After any other error, the term must end. */
-  *run<T>(call: Steps<T>): Steps<CallOutcome<T>> {
-    const { outbox } = this.#context;
+  *run<T>(call: Steps<T>, thread: ThreadId): Steps<CallOutcome<T>> {
+    const { outbox, files } = this.#context;
     outbox.beginCall();
     this.#call = OTHER_CALL;
     let outcome: CallOutcome<T>;
@@ -118,6 +118,8 @@ export class Volume {
       outcome = { kind: 'refused', errno: error.errno };
     }
     yield* outbox.flush();
+    const waits = outcome.kind === 'done' && outcome.mustWait;
+    yield* files.afterCall(thread, waits || outbox.hasChanges);
     return outcome;
   }
 
@@ -243,6 +245,7 @@ export class Volume {
       yield* this.#mappings.onPagesWritten(inode);
     }
     this.#ahead.forget(inode);
+    files.onChange(inode);
     yield* this.#writes.write(file, write);
     if (outbox.hasCommit) yield* files.end(file, 'ended');
   }
@@ -300,6 +303,7 @@ export class Volume {
 
   #onAttributesSet(inode: Inode): void {
     this.#saveAttributes(inode);
+    this.#context.files.onChange(inode);
     const isBeingWritten = this.#context.files.isBeingWritten(inode);
     if (this.#call === OTHER_CALL) this.#call = { kind: 'attributes', inode, isBeingWritten };
   }
@@ -308,6 +312,7 @@ export class Volume {
     const { files, outbox } = this.#context;
     this.#contents.checkRoom(inode, size);
     this.#ahead.forget(inode);
+    files.onChange(inode);
     yield* this.#writes.resize(inode, size, file);
     if (file !== null && outbox.hasCommit) yield* files.end(file, 'ended');
   }

@@ -17,7 +17,7 @@ export type WaitingCall =
 
 /** What a call has done. */
 export interface CallEffects {
-  /** Whether it has changed names or bytes in the store. */
+  /** Whether it has changed names, attributes or bytes in the store. */
   readonly hasChanges: boolean;
   /** Whether it may have completed a SQLite commit that has a journal or a WAL. */
   readonly hasCommit: boolean;

@@ -111,7 +111,7 @@ export class FuseCalls {
 
   /** Returns null if the request has no reply. */
   *answer(request: FuseRequest): Steps<Answered | null> {
-    const outcome = yield* this.#volume.run(this.#call(request));
+    const outcome = yield* this.#volume.run(this.#call(request), request.thread);
     if (UNANSWERED.has(request.opcode)) return null;
     if (outcome.kind === 'refused')
       return { reply: this.#reply.finish(request, outcome.errno), mustWait: false };
