@@ -299,3 +299,20 @@ test('the changes of one thread keep their order within an update', async () => 
     assert.ok(moments.some((moment) => difference(moment, found) === ''));
   }
 });
+
+test('a save is whole if another file becomes a database during it', async () => {
+  const commit = sql(`PRAGMA page_size = 4096; PRAGMA journal_mode = OFF; ${TABLE}`);
+  const change = sql(`PRAGMA journal_mode = OFF; ${CHANGE}`, { staysOpen: true });
+  const story = { before: inTurn(FILE, commit), update: inTurn(save('O_TRUNC', [9]), change) };
+  const { begin, calls, old, saved } = record(story);
+  const ofSave = calls.splice(0, 3);
+  for (let transactions = 1; transactions <= 5; transactions++) {
+    const { store, kernel, failOver } = await begin();
+    store.transactionsLeft = transactions;
+    for (const one of ofSave.toSpliced(1, 0, ...calls)) {
+      kernel.call(one.call, ofSave.includes(one) ? 1 : 2).catch(killed);
+      await store.pass(0);
+    }
+    assertWhole(await failOver(), [old, saved], `after ${transactions} transactions`);
+  }
+});

@@ -1,9 +1,10 @@
-"""Saves files in place in the folder argv[1], after it has printed which of them are damaged."""
+"""Saves files in place in the folder argv[1], and prints which of them it has found damaged."""
 
 import contextlib, json, os, random, sqlite3, sys, time
 
 os.chdir(sys.argv[1])
 TEXT = 'x' * 500
+INSERT = 'INSERT INTO t VALUES (random(), randomblob(500))'
 
 
 def save(name):
@@ -36,7 +37,7 @@ def write_forever(name):
     db = connect(name) if name.endswith('.db') else None
     while True:
         if db:
-            db.execute('INSERT INTO t VALUES (random(), randomblob(500))')
+            db.execute(INSERT)
         else:
             save(name)
         time.sleep(random.uniform(0.02, 0.08))
@@ -47,9 +48,17 @@ damaged = [name for name in names if os.path.exists(name) and not is_whole(name)
 for name in damaged:
     os.remove(name)
 for name in names:
-    connect(name).close() if name.endswith('.db') else save(name)
+    if os.path.exists(name):
+        continue
+    if name.endswith('.db'):
+        connect(name).execute(INSERT).connection.close()
+    else:
+        save(name)
+times = {name: os.stat(name).st_mtime_ns for name in names}
 for name in names:
     if os.fork() == 0:
         write_forever(name)
+while any(os.stat(name).st_mtime_ns == times[name] for name in names):
+    time.sleep(0.02)
 print('damaged', json.dumps(damaged), flush=True)
 os.wait()

@@ -243,7 +243,7 @@ function isPartOf(change: VolumeChange, { ino, token }: OpenUpdate): boolean {
 
 function concerns(change: VolumeChange, { ino, token }: OpenUpdate): boolean {
   if (change.kind === 'changes') return change.changes.some((one) => inoOf(one) === ino);
-  return change.kind !== 'commit' || change.token === token;
+  return change.token === token;
 }
 
 function inoOf(change: FolderChange): InodeNumber | null {
