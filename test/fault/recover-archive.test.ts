@@ -11,7 +11,7 @@ import { ArchivedNode } from './archived-node.ts';
 
 const KEY = `--archive-key=${'0123456789abcdef'.repeat(4)}`;
 
-test('neither recover nor its node drops what only the archive has, until it is told to', async () => {
+test('neither recover nor its node drops what only the archive has, until told to', async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'quorlite-recover-'));
   mkdirSync(join(folder.path, 'the archive'));
   await using node = new ArchivedNode(`file://${folder.path}/the%20archive`);

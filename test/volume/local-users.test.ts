@@ -85,7 +85,7 @@ async function openStream(address: string): Promise<string> {
   return String(data);
 }
 
-test('another Unix user reaches a volume only while it is open, and that gets a warning', async () => {
+test('another Unix user reaches a volume only while it is open, with a warning', async () => {
   await using machines = await Machines.make(1);
   const [grpcPort = 0, peerPort = 0] = await findFreePorts(2);
   await startWithForks(machines, `--grpc=127.0.0.1:${grpcPort}`, `--peer=127.0.0.1:${peerPort}`);

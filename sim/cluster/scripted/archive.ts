@@ -82,8 +82,8 @@ export async function loseObject(steps: ScriptSteps, folder: string): Promise<vo
   await steps.pause(2000);
 }
 
-/** The survivor lacks a write. The archive keeps it, and its status says so, until it is given up. */
-export async function recoverBehindArchive(steps: DrillSteps): Promise<void> {
+/** The survivor lacks a write. The archive keeps it, and says so, until it is given up. */
+export async function recoverBehindArchive(steps: ScriptSteps): Promise<void> {
   const { cluster, world, first: survivor } = steps;
   const { bucket } = cluster;
   await steps.demand(survivor, 'write to all', async ({ db }) => {

@@ -1,4 +1,4 @@
-/** A copy's side of the proxy: a mount that counts messages, and a server that tells of its calls. */
+/** A copy's side of the proxy: a mount that counts messages, and a server that reports calls. */
 
 import { encodeText } from '../../../src/base/pure/bytes.ts';
 import { sleep } from '../../../src/base/system/waiting.ts';

@@ -9,7 +9,8 @@ const MAPPED = `0000000000000000FFFF0000${V4}`;
 
 function row(from: string, to: string, { user = 1000, inode = 77 } = {}): string {
   const owner = String(user).padStart(5);
-  return `  12: ${from} ${to} 01 00000000:00000000 00:00000000 00000000 ${owner}        0 ${inode} 1\n`;
+  const state = '01 00000000:00000000 00:00000000 00000000';
+  return `  12: ${from} ${to} ${state} ${owner}        0 ${inode} 1\n`;
 }
 
 test('ownerIn() finds the open socket that has both addresses of a client', () => {

@@ -41,7 +41,7 @@ export function newerText(newer: readonly NewerInArchive[]): string {
   return `changes to ${names.join(', ')}${more} until ${timeText(lastMs)}`;
 }
 
-/** A deposed leader can have a longer log of entries that never counted, so the time matters too. */
+/** A deposed leader can have a longer log of uncommitted entries, so the time matters too. */
 function goesFurther({ spans, endedMs }: Archived, own: Survived['logs'][number]): boolean {
   const end = spans.at(-1)?.end;
   if (endedMs !== null) return true;

@@ -242,13 +242,7 @@ export class TimeTravel {
       else warnings = warningsOf(name, await this.#reserveUndo(old, isForced));
       if (revived !== undefined && !this.#isLast(revived)) throw moved();
     };
-    const {
-      sinks: _sinks,
-      volume: _volume,
-      volumeLoad: _load,
-      localUsers: _local,
-      ...copied
-    } = settingsAnew(model);
+    const copied = settingsOfFork(model);
     // Only a database that comes back takes its sinks and its volume along.
     const own = isInPlace ? {} : revived === undefined ? copied : settingsAnew(revived);
     const isCopy = question.kind === 'fork' || isOther || record.settings.volume === undefined;
@@ -408,4 +402,16 @@ function callerOf(signal: AbortSignal): Caller {
 
 function momentOf(at: string | null): Moment {
   return at === null ? LATEST : parseMoment(at);
+}
+
+/** Returns the settings of a database without those that only the original may have. */
+function settingsOfFork(model: DatabaseRecord): ReturnType<typeof settingsAnew> {
+  const {
+    sinks: _sinks,
+    volume: _volume,
+    volumeLoad: _load,
+    localUsers: _local,
+    ...copied
+  } = settingsAnew(model);
+  return copied;
 }

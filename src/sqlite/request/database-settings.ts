@@ -63,7 +63,7 @@ export interface DatabaseSettings {
   readonly volume?: string;
   /** The log index at which the volume itself has loaded the database. Clients cannot set it. */
   readonly volumeLoad?: number;
-  /** In a copy of a volume's database, the `volume` of that. It protects the copy in the same way. */
+  /** In a copy of a volume's database, the `volume` of that. The copy has the same protection. */
   readonly copyOf?: string;
   /**
    * For `quorlite-volume-NAME`: whether all users of a machine reach the volume while the cluster

@@ -45,7 +45,7 @@ export async function checkArchive(
   try {
     const { manifest, damage } = await openArchive({ store, keys });
     if (survived === null || manifest.cluster !== survived.cluster) {
-      const reason = `The node does not know it as its own. Its writer is cluster ${manifest.cluster}`;
+      const reason = `The node does not know its writer, the cluster ${manifest.cluster}`;
       return { kind: 'unchecked', url, reason };
     }
     const newer = newerInArchive(manifest, survived);

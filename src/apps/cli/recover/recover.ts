@@ -54,7 +54,7 @@ function notCompared(
     : ' Otherwise the node does so when it runs: check quorlite status then.';
   return (
     `Warning: the archive ${url} was not compared with this node, and may have newer data. ` +
-    `${reason}.\nTo compare them now, give --archive and --archive-key as the node has them.${later}\n`
+    `${reason}.\nTo compare them now, give the node's --archive and --archive-key.${later}\n`
   );
 }
 

@@ -15,7 +15,7 @@ export const SOCKET_OPTIONS = {
 /** How long the last bytes of a failed connection may wait for a receiver that takes none. */
 const LAST_BYTES_MS = 5000;
 
-/** A reset waits this long after the last bytes, or a client that is sending would not read them. */
+/** A reset waits this long after the last bytes, or a sending client would not read them. */
 const RESET_DELAY_MS = 500;
 
 /** A TCP socket as an endpoint. The socket must be paused, and have read nothing. */
