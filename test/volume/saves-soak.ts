@@ -35,8 +35,8 @@ const rows = FILES.map((file) => {
   const { kill, outage, plain } = damage;
   return { file, kills: countIn(kill), outages: countIn(outage), plain: countIn(plain) };
 });
-console.log(`Damage in ${KILLS} kills, ${OUTAGES} outages and ${KILLS + OUTAGES} plain kills:`);
-console.table(rows);
+print(`Damage in ${KILLS} kills, ${OUTAGES} outages and ${KILLS + OUTAGES} plain kills:`);
+for (const row of rows) print(JSON.stringify(row));
 if (rows.some(({ kills, outages, plain }) => kills + outages > plain)) process.exitCode = 1;
 
 async function runOnVolume(): Promise<void> {
@@ -55,7 +55,7 @@ async function runOnVolume(): Promise<void> {
     const { at, damaged } = await nextReport();
     active = at;
     damage[fault].push(...damaged);
-    console.log(`${round + 1}: ${fault}, damaged: ${damaged.join() || 'nothing'}`);
+    print(`${round + 1}: ${fault}, damaged: ${damaged.join() || 'nothing'}`);
   }
   await Promise.all([0, 1, 2].map((at) => machines.kill(at)));
 }
@@ -73,6 +73,10 @@ async function runOnPlainFolder(): Promise<void> {
     process.kill(-Number(writer.pid), 'SIGKILL');
     await once(writer, 'close');
   }
+}
+
+function print(line: string): void {
+  process.stdout.write(`${line}\n`);
 }
 
 function startNode(at: number): void {

@@ -4,7 +4,7 @@
  * `PATIENCE` limits the hold. Nothing here does I/O.
  *
  * A transaction is for one database, so what another thread does during a rewrite would divide it.
- * The rewrite therefore takes effect at its last change. The changes of one thread keep their order.
+ * The rewrite therefore takes effect at its last change. Each thread's changes keep their order.
  */
 
 import {

@@ -22,7 +22,7 @@ import { makePages } from '../history/local-history.ts';
 import { type Publication, publish } from '../history/publish.ts';
 import { persist, type TermParts, type VolumeGroup } from './group.ts';
 
-/** Fails its transaction unless the term ?2 is the last, and the folder ?3 is not being replaced. */
+/** Fails its transaction unless the term ?2 is the last, and the folder ?3 is not replaced. */
 const CHECK_TERM = `UPDATE operations SET phase = NULL WHERE token = ?1 AND NOT (
   EXISTS (SELECT 1 FROM active_copy WHERE term = ?2) AND
   EXISTS (SELECT 1 FROM databases WHERE id = ?3 AND NOT sealed))`;

@@ -201,7 +201,7 @@ export class CommitFinder {
     return isFirst && data.length !== 4 && !isJournalHeader(data) && !isZero(data);
   }
 
-  /** @throws {FileError} for a commit that no recovery would find, so that bytes would lose it too */
+  /** @throws {FileError} for a commit that no recovery would find: bytes would lose it too */
   *#onFramesWritten(range: ByteRange): Steps<Finding> {
     const { outbox } = this.#context;
     if (this.#wal === null) return 'foreign';

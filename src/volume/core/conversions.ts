@@ -101,7 +101,7 @@ export class Conversions {
   /** Whether no WAL or journal adds anything to a database, or could undo a write to it. */
   *isAlone(finder: CommitFinder): Steps<boolean> {
     const companions = yield* this.companionsAt(finder.inode.ownSlot);
-    return finder.isIdle && companions.values().every((one) => this.bindings.has(one));
+    return finder.isIdle && [...companions.values()].every((one) => this.bindings.has(one));
   }
 
   /** Turns the database into bytes whose journal or WAL has the name `slot`, if there is one. */

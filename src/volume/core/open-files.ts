@@ -104,8 +104,8 @@ export class OpenFiles {
 
   /** Whether a file has changes that a `close` or `fsync` will follow. */
   isBeingWritten(inode: Inode): boolean {
-    const files = this.#filesOf.get(inode)?.values();
-    return files?.some(({ state }) => state !== 'opened' && state !== 'synced') === true;
+    const files = [...(this.#filesOf.get(inode) ?? [])];
+    return files.some(({ state }) => state !== 'opened' && state !== 'synced');
   }
 
   /** Whether the file is in an update that it has begun itself. */

@@ -94,8 +94,8 @@ export interface CommitStamp extends Pick<DatabaseLink, 'header'> {
 
 /**
  * An update is a series of calls between which a file is of no use. It makes a new file, overwrites
- * parts of a file, or replaces the whole content. No `fsync` or `close` may follow a rewrite that is
- * open-ended.
+ * parts of a file, or replaces the whole content. No `fsync` or `close` may follow a rewrite that
+ * is open-ended.
  */
 export type UpdateKind = 'creation' | 'patch' | 'rewrite' | 'open-ended';
 
