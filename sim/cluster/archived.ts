@@ -124,7 +124,7 @@ function contentOf(machine: Machine, states: States, at: 0 | -1): string {
 }
 
 /** Loses all machines. A new one restores the cluster, and loses power while it does. */
-async function restoreAll(cluster: Cluster): Promise<Machine> {
+export async function restoreAll(cluster: Cluster): Promise<Machine> {
   const { world, machines, bucket } = cluster;
   for (const one of machines) one.retire();
   const alone = {

@@ -66,7 +66,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     ],
   },
   'reconciler: keeps a copy that was given up': {
-    story: 'clients/names',
+    story: 'script/restarted-copy',
     edits: [[RECONCILER, ', ...this.#givenUp()]', ']']],
   },
   'reconciler: an abort leaves the seal': {
@@ -142,7 +142,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     ],
   },
   'header: missing in checkpoints': {
-    story: 'clients/names',
+    story: 'script/restarted-settings',
     edits: [['database/state/metadata.ts', 'if (header !== null) writer', 'if (false) writer']],
   },
   'header: its log entry has no seal': {

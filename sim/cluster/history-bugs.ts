@@ -49,11 +49,11 @@ export const HISTORY_BUGS: Readonly<Record<string, Bug>> = {
     edits: [[SEALED, "bytes)) === 'created'", "bytes)) !== 'unsupported'"]],
   },
   'archive: a takeover calls a group whole that has ended': {
-    story: 'archive/names',
+    story: 'script/early-drop',
     edits: [[CHANGES, "ending: 'cut'", "ending: 'whole'"]],
   },
   'archive: no warning for an end that is not uploaded': {
-    story: 'archive/names',
+    story: 'script/early-drop',
     edits: [
       ['cluster/archive/choose.ts', "endedMs === null || ending === 'whole'", "ending !== 'cut'"],
     ],
@@ -93,11 +93,11 @@ export const HISTORY_BUGS: Readonly<Record<string, Bug>> = {
     edits: [[UPKEEP, "inventory.below('log', needed),", '']],
   },
   'archive: a new key loses the earlier data keys': {
-    story: 'archive/names',
+    story: 'script/new-writers',
     edits: [['cluster/archive/keys.ts', '...(old?.dataKeys ?? []), added', 'added']],
   },
   'archive: a takeover does not end the earlier databases': {
-    story: 'archive/names',
+    story: 'script/early-drop',
     edits: [
       [
         CHANGES,
@@ -107,11 +107,11 @@ export const HISTORY_BUGS: Readonly<Record<string, Bug>> = {
     ],
   },
   'archive: overlooks a database that wakes': {
-    story: 'archive/names',
+    story: 'script/early-drop',
     edits: [['replication/host/groups/groups.ts', 'this.onWoken(id);', '']],
   },
   'archive: overlooks a change of settings': {
-    story: 'archive/settings',
+    story: 'script/new-writers',
     edits: [[CHANGES, ' && a.stored === b.stored', '']],
   },
   'archive: trusts the order of a listing': {

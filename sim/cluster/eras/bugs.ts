@@ -130,11 +130,11 @@ export const ERA_BUGS: Readonly<Record<string, Bug>> = {
     ],
   },
   'eras: a recovered log reuses its indexes': {
-    story: 'eras/recover',
+    story: 'script/lost-index',
     edits: [['cluster/databases/recovery.ts', 'farAbove(used, random)', 'used + 1']],
   },
   'eras: a lost position is accepted': {
-    story: 'eras/recover',
+    story: 'script/lost-index',
     edits: [['database/requests/database-gate.ts', 'from < after && after < to', 'false']],
   },
   'eras: a restore forgets the replies of its entries': {
@@ -142,11 +142,11 @@ export const ERA_BUGS: Readonly<Record<string, Bug>> = {
     edits: [['database/history/replay.ts', 'this.#replies.add(index, entry.replies);', '']],
   },
   'eras: a load forgets the replies': {
-    story: 'eras/short',
+    story: 'script/retry-after-a-restore',
     edits: [['cluster/history/publish.ts', 'database.pragmas, replies }', 'database.pragmas }']],
   },
   'eras: a replaced group forgets its lost indexes': {
-    story: 'eras/recover',
+    story: 'script/lost-index',
     edits: [['cluster/databases/recovery.ts', 'SET jumps = d.jumps', "SET jumps = '[]'"]],
   },
   'eras: an erased group hides an earlier drop': {
@@ -182,7 +182,7 @@ export const ERA_BUGS: Readonly<Record<string, Bug>> = {
     ],
   },
   'eras: a base has no replies': {
-    story: 'eras/archive',
+    story: 'script/retry-in-a-new-cluster',
     edits: [['cluster/archive/objects.ts', 'base.hasReplies !== true', 'true']],
   },
 };

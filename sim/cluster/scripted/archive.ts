@@ -3,7 +3,7 @@
 import { must } from '../../../src/base/pure/assert.ts';
 import { chooseAll } from '../../../src/cluster/archive/choose.ts';
 import { LATEST } from '../../../src/database/history/moment.ts';
-import { checkLag } from '../lacks.ts';
+import { checkEndedGroups, checkLag } from '../lacks.ts';
 import { recover } from '../recover.ts';
 import { append, fileWith, upload } from '../rows.ts';
 import { SHARED } from '../sessions.ts';
@@ -108,4 +108,32 @@ export async function recoverBehindArchive(steps: ScriptSteps): Promise<void> {
       world.violate('archive', `after the ${attempt} recovery, the status names no loss`);
   }
   await recover(cluster, survivor, true);
+}
+
+/** The archive hears of a drop before it has the last entries. A restore must warn of that. */
+export async function dropDuringUpload(steps: ScriptSteps): Promise<void> {
+  const { bucket, world } = steps.cluster;
+  await steps.pause(3000);
+  bucket.delayOf = () => 4000;
+  for (const name of ['main', SHARED]) {
+    await steps.demand(steps.first, 'write', ({ db }) => append(db.database(name), 1, false));
+    await steps.pause(1000);
+  }
+  await steps.demand(steps.first, 'drop', ({ db }) => db.databases.drop(SHARED));
+  for (let left = 10; left > 0; left--) {
+    checkEndedGroups(world, steps.states, (await bucket.read()).manifest);
+    await world.sleep(1000);
+  }
+}
+
+/** Several writers follow each other, each with its own key. The last sees new settings. */
+export async function changeWriters(steps: ScriptSteps): Promise<void> {
+  for (let left = 4; left > 0; left--) {
+    await steps.pause(1500);
+    await steps.inject('kill', steps.first, 100);
+  }
+  await steps.pause(4000);
+  await steps.demand(steps.first, 'configure', ({ db }) =>
+    db.databases.configure(SHARED, { maxBytes: 1_000_000 }),
+  );
 }

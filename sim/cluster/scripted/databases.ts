@@ -52,6 +52,30 @@ export async function abortConversion(steps: ScriptSteps): Promise<void> {
   await steps.insist(first, 'write', ({ db }) => append(db.database(SHARED), 1, false));
 }
 
+/** The node that makes a copy is back before the others give it up. It must end the copy itself. */
+export async function restartDuringCopy(steps: ScriptSteps): Promise<void> {
+  const { first, cluster } = steps;
+  using _slow = delayCopies(steps, first);
+  const run = ({ db }: Running): Promise<void> => db.databases.fork(SHARED, 'forked');
+  void cluster.ask(first, { client: 'script', what: 'fork', run });
+  await steps.pause(1000);
+  await steps.inject('kill', first, 100);
+}
+
+/** A database gets new settings, and later starts from a checkpoint that must have them. */
+export async function restartAfterSettings(steps: ScriptSteps): Promise<void> {
+  const { first } = steps;
+  await steps.pause(3000);
+  await steps.demand(first, 'configure and compact', async ({ db, node }) => {
+    await db.databases.configure(SHARED, { maxBytes: 1_000_000 });
+    await (await node.databases.find(SHARED)).compact();
+  });
+  await steps.pause(4000);
+  await steps.inject('power', first, 100);
+  await steps.insist(first, 'write', ({ db }) => append(db.database(SHARED), 1, false));
+  await steps.pause(3000);
+}
+
 /** The leader of a database misses the changes of its settings in the catalog. */
 export async function deafenLeader(steps: ScriptSteps): Promise<void> {
   for (let left = 8; left > 0; left--) {

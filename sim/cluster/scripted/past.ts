@@ -1,5 +1,6 @@
 /** Scripts in which a database goes back to an earlier state. */
 
+import { restoreAll } from '../archived.ts';
 import type { Running } from '../machine.ts';
 import { recover } from '../recover.ts';
 import { appendAndRead, appendWithKey, fileWith, idsIn, upload } from '../rows.ts';
@@ -39,6 +40,62 @@ export async function recoverDuringLoad(steps: ScriptSteps): Promise<void> {
   // The recorded states include lost ones, so the check of histories begins anew.
   steps.states.end('', false);
   await expectFirstRow(steps, SHARED);
+}
+
+/** A fork has the key of a write only in its base. A restored cluster must still know that key. */
+export async function retryInRestoredCluster(steps: ScriptSteps): Promise<void> {
+  const { cluster, world } = steps;
+  const keyed = { id: 1, key: 'first' };
+  await steps.demand(steps.first, 'write and fork', async ({ db, node }) => {
+    const at = await appendWithKey(node, SHARED, keyed);
+    await db.databases.fork(SHARED, 'forked', { at });
+  });
+  world.isWorking = false;
+  await steps.pause(5000);
+  steps.states.end((await cluster.bucket.read()).manifest.cluster ?? '', false);
+  const restored = await restoreAll(cluster);
+  cluster.machines.splice(0, 1, restored);
+  await steps.insist(restored, 'retry', ({ node }) => appendWithKey(node, 'forked', keyed));
+  await expectFirstRow(steps, 'forked');
+  // The new writer takes the archive over.
+  await steps.pause(5000);
+}
+
+/** A recovery loses an entry. No stream may resume there, and no fork may begin there. */
+export async function useLostIndex(steps: ScriptSteps): Promise<void> {
+  const { cluster, world } = steps;
+  await steps.demand(steps.first, 'record', ({ db }) =>
+    db.databases.configure(SHARED, { changes: true }),
+  );
+  const leader = await steps.leaderOf(SHARED);
+  const survivor = steps.otherThan(leader);
+  await steps.pause(500);
+  world.hasLostEntries = true;
+  world.starved.add(survivor.id);
+  let lost = 0;
+  await steps.demand(leader, 'write', async ({ db }) => {
+    for (let id = 1; id < 10; id++) lost = (await appendAndRead(db.database(SHARED), id)).index;
+  });
+  await recover(cluster, survivor);
+  world.starved.clear();
+  steps.states.end('', false);
+  await steps.insist(survivor, 'write', ({ db }) => appendAndRead(db.database(SHARED), 10));
+  const expectGap = async (
+    what: string,
+    run: (running: Running) => Promise<unknown>,
+  ): Promise<void> => {
+    const answer = await cluster.ask(survivor, { client: 'script', what, run });
+    if (answer.kind === 'refused' && /lost|recover/.test(answer.message)) return;
+    world.violate('restored', `a ${what} at the lost index ${lost}: ${JSON.stringify(answer)}`);
+  };
+  await expectGap('stream', async ({ db }) => {
+    await db
+      .database(SHARED)
+      .changes({ since: `${lost}` })
+      .next();
+  });
+  await steps.demand(survivor, 'load', ({ db }) => db.databases.load(SHARED, upload(fileWith(-1))));
+  await expectGap('fork', ({ db }) => db.databases.fork(SHARED, 'forked', { at: lost }));
 }
 
 function expectFirstRow(steps: ScriptSteps, name: string): Promise<void> {

@@ -12,6 +12,8 @@ import {
   startWithoutOwner,
 } from '../scripted/application.ts';
 import {
+  changeWriters,
+  dropDuringUpload,
   forkDuringUpload,
   hangUploads,
   loseObject,
@@ -27,10 +29,17 @@ import {
   deafenLeader,
   fillDisks,
   refuseSnapshots,
+  restartAfterSettings,
+  restartDuringCopy,
   sleepWithoutNode,
   transactAfterLoad,
 } from '../scripted/databases.ts';
-import { recoverDuringLoad, retryAfterRestore } from '../scripted/past.ts';
+import {
+  recoverDuringLoad,
+  retryAfterRestore,
+  retryInRestoredCluster,
+  useLostIndex,
+} from '../scripted/past.ts';
 import { syncAcrossSnapshot, syncAfterRestore } from '../scripted/replicas.ts';
 import {
   drainLeader,
@@ -96,6 +105,12 @@ export const SCRIPTED_STORIES: readonly Story[] = [
   }),
   scripted('script/retry-after-a-restore', {}, retryAfterRestore),
   scripted('script/abandoned-load', {}, recoverDuringLoad),
+  scripted('script/lost-index', {}, useLostIndex),
+  scripted('script/retry-in-a-new-cluster', { ...ARCHIVE, clients: [] }, retryInRestoredCluster),
+  scripted('script/early-drop', { ...ARCHIVE, clients: [] }, dropDuringUpload),
+  scripted('script/new-writers', ARCHIVE, changeWriters),
+  scripted('script/restarted-copy', { roles: ['voter'] }, restartDuringCopy),
+  scripted('script/restarted-settings', { roles: ['voter'] }, restartAfterSettings),
   scripted('script/drained-leader', TEAMS, drainLeader),
   scripted('script/lost-voter', { roles: [...voters(3), 'standby'] }, loseVoter),
   scripted('script/old-leader', TEAMS, readThroughOldLeader),
