@@ -69,8 +69,9 @@ export async function leaveWhileSpreading(steps: ScriptSteps): Promise<void> {
     cluster.members.filter((one) => nodes.includes(one.id) && one !== first && one !== leader),
   );
   const repairs = outsiders.map((one) => steps.inject('starve', one, 4000));
+  await steps.inject('remove', leaving, 500);
   await steps.insist(leader, 'copies 0', ({ db }) => db.databases.configure(SHARED, { copies: 0 }));
-  await Promise.all([steps.inject('remove', leaving, 1000), ...repairs]);
+  await Promise.all(repairs);
 }
 
 function outsiderOf({ first, cluster }: ScriptSteps): Machine {

@@ -21,6 +21,11 @@ export const TEAM_STORIES: readonly Story[] = [
   TEAMS,
   MOVES,
   variant(MOVES, 'teams/zones', {
+    workMs: 1000,
+    clients: [],
+    teams: { zones: 3, replaceAfterMs: 2000 },
+  }),
+  variant(MOVES, 'teams/six', {
     roles: voters(6),
     workMs: 1000,
     clients: [],

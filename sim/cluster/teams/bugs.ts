@@ -98,13 +98,13 @@ export const TEAM_BUGS: Readonly<Record<string, Bug>> = {
     edits: [[`${PLACEMENT}/downtime.ts`, 'episode.absences >= ABSENCES_MIN', 'false']],
   },
   'teams: all nodes vote in the catalog': {
-    story: 'teams/zones',
+    story: 'teams/six',
     edits: [
       ['cluster/control/agent.ts', 'catalog.teams.size > 0 ? FEW_VOTERS : Infinity', 'Infinity'],
     ],
   },
   'teams: the oldest changes may end at a gap': {
-    story: 'teams/moves',
+    story: 'teams',
     edits: [['database/changes/former-changes.ts', '(through ?? 0) >= reach', 'true']],
   },
   'teams: a copy is read before it arrives': {

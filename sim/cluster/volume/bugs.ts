@@ -52,7 +52,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
     edits: [['volume/core/sqlite-names.ts', 'mainOfSuperJournal(slot.name) !== null', 'false']],
   },
   'volume: a commit overtakes earlier writes': {
-    story: 'volume/wal',
+    story: 'src/cluster/volume/queue.test.ts',
     edits: [
       [
         'cluster/volume/shipper.ts',
@@ -74,7 +74,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
     edits: [[GATE, 'await this.#ship(shipment);', ';']],
   },
   'volume: gate misses messages on their way': {
-    story: 'volume/brief-gate',
+    story: 'src/cluster/volume/gate.test.ts',
     edits: [[GATE, 'if (count > this.#taken)', 'if (false)']],
   },
   'volume: gate takes later messages as durable': {
@@ -118,7 +118,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
     edits: [[BATCH, 'page <= pageCount', 'true']],
   },
   'volume: gate reads pages before their commit': {
-    story: 'volume/gate-alone',
+    story: 'src/cluster/volume/queue.test.ts',
     edits: [[QUEUE, 'one.changesAnyOf(asked.numbers)', 'false']],
   },
   'volume: a read overtakes a write': {
