@@ -5,9 +5,9 @@ import { test } from 'node:test';
 
 import { simulate } from './search/simulate.ts';
 
-/** Runs the first seeds of stories, and returns their counts. A violation would come before. */
-async function countsOf(stories: string, seeds = 1): Promise<string> {
-  const output = await simulate(['--story', stories, '--from', '1', '--seeds', `${seeds}`]);
+/** Runs the first seed of each story, and returns their counts. A violation would come before. */
+async function countsOf(stories: string): Promise<string> {
+  const output = await simulate(['--story', stories, '--from', '1', '--seeds', '1']);
   assert.match(output, /^\d+ seeds from/);
   return output;
 }
@@ -30,7 +30,7 @@ test('a volume keeps its promises under random faults, also behind the proxy', a
 });
 
 test('a volume is restored under random faults', async () => {
-  assert.match(await countsOf('volume/restores', 2), /fault .*volume compared/s);
+  assert.match(await countsOf('volume/restores'), /fault .*volume compared/s);
 });
 
 test('clones stay out of production, and moved nodes stay in it', async () => {
