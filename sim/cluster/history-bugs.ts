@@ -107,7 +107,7 @@ export const HISTORY_BUGS: Readonly<Record<string, Bug>> = {
     ],
   },
   'archive: overlooks a database that wakes': {
-    story: 'script/early-drop',
+    story: 'archive/names',
     edits: [['replication/host/groups/groups.ts', 'this.onWoken(id);', '']],
   },
   'archive: overlooks a change of settings': {

@@ -3,11 +3,11 @@
 import { restoreAll } from '../archived.ts';
 import type { Running } from '../machine.ts';
 import { recover } from '../recover.ts';
-import { appendAndRead, appendWithKey, fileWith, idsIn, upload } from '../rows.ts';
+import { appendAndRead, appendWithKey, backUp, fileWith, idsIn, upload } from '../rows.ts';
 import { SHARED } from '../sessions.ts';
 import type { ScriptSteps } from './steps.ts';
 
-/** A dropped database comes back with its history, and a restore with the keys of its writes. */
+/** A dropped database comes back with its history, and a restore or a load with its keys. */
 export async function retryAfterRestore(steps: ScriptSteps): Promise<void> {
   const keyed = { id: 1, key: 'first' };
   await steps.demand(steps.first, 'bring back and restore', async ({ db, node }) => {
@@ -18,6 +18,8 @@ export async function retryAfterRestore(steps: ScriptSteps): Promise<void> {
     await db.databases.drop(SHARED);
     await db.databases.restore(SHARED);
     await db.databases.restore(SHARED, { at });
+    await appendWithKey(node, SHARED, keyed);
+    await db.databases.load(SHARED, upload(await backUp(node, SHARED)));
     await appendWithKey(node, SHARED, keyed);
   });
   for (const name of [SHARED, 'forked']) await expectFirstRow(steps, name);

@@ -59,19 +59,14 @@ export async function readArrivingCopy(steps: ScriptSteps): Promise<void> {
   await repaired;
 }
 
-/** A voter leaves while its database spreads to nodes that lag. `watchMoves` counts the voters. */
+/** A voter leaves while `main` spreads to new nodes that lag. `watchMoves` counts the voters. */
 export async function leaveWhileSpreading(steps: ScriptSteps): Promise<void> {
   const { cluster, first } = steps;
-  const leader = await steps.leaderOf(SHARED);
-  const { nodes } = must(first.running?.node.databases.knownAs(SHARED), () => 'Not listed');
-  const outsiders = cluster.members.filter(({ id }) => !nodes.includes(id));
-  const leaving = steps.draw.pick(
-    cluster.members.filter((one) => nodes.includes(one.id) && one !== first && one !== leader),
-  );
-  const repairs = outsiders.map((one) => steps.inject('starve', one, 4000));
-  await steps.inject('remove', leaving, 500);
-  await steps.insist(leader, 'copies 0', ({ db }) => db.databases.configure(SHARED, { copies: 0 }));
-  await Promise.all(repairs);
+  const leaving = steps.otherThan(first);
+  const added = [cluster.add('voter'), cluster.add('voter')];
+  const repairs = added.map((one) => steps.inject('starve', one, 6000));
+  await steps.pause(2000);
+  await Promise.all([steps.inject('remove', leaving, 500), ...repairs]);
 }
 
 function outsiderOf({ first, cluster }: ScriptSteps): Machine {

@@ -116,7 +116,7 @@ export const SCRIPTED_STORIES: readonly Story[] = [
   scripted('script/old-leader', TEAMS, readThroughOldLeader),
   scripted('script/arriving-copy', TEAMS, readArrivingCopy),
   scripted('script/newer-archive', { hasArchive: true }, recoverBehindArchive),
-  scripted('script/leaving-voter', { ...TEAMS, roles: voters(5) }, leaveWhileSpreading),
+  scripted('script/leaving-voter', { ...TEAMS, roles: voters(3) }, leaveWhileSpreading),
   scripted('script/late-fork', { ...ARCHIVE, clients: [] }, forkDuringUpload),
   scripted('script/late-owner', VOLUME, delayOwner),
   scripted('script/cut-off-close', VOLUME, (steps) => cutOffBefore(steps, 'close')),
