@@ -156,7 +156,7 @@ test('a time means the database that had the name then, also after recover', asy
   await node.kill();
   rmSync(node.data, { recursive: true });
   cpSync(lagging, node.data, { recursive: true });
-  const recovered = await runProgram(['recover', '--data', node.data, '--yes']);
+  const recovered = await runProgram(['recover', '--data', node.data, '--yes', '--accept-loss']);
   assert.equal(recovered.code, 0, recovered.stderr);
   await node.start();
   await add(node, 'main', 5);
