@@ -15,9 +15,10 @@ import { Terminal } from '../cluster/terminal.ts';
 import { CHROMIUM, Visitor } from '../console/visitor.ts';
 import { describe, sh, volumeTests } from './volume-test.ts';
 
-const NOBODY = 'setpriv --reuid 65534 --regid 65534 --clear-groups';
+/** Not `nobody`, whose id a user namespace also shows for all other users. */
+const AS_USER = 'setpriv --reuid 54321 --regid 54321 --clear-groups';
 
-const test = volumeTests(import.meta.filename, `tmux -V; ${NOBODY} unshare -Urm true`);
+const test = volumeTests(import.meta.filename, `tmux -V; ${AS_USER} unshare -Urm true`);
 
 test('without root, a key fails the example over while a browser shows it', async () => {
   await using stack = new AsyncDisposableStack();
@@ -58,7 +59,7 @@ test('without root, a key fails the example over while a browser shows it', asyn
 test('the command has its paths, variables and rights, and changes only a copy', async () => {
   await using stack = new AsyncDisposableStack();
   const { home, quorlite } = await makeUser(stack);
-  await sh(home, `printf old > log; chown 65534 log; echo 'app-version = "7"' > ../options.toml`);
+  await sh(home, `printf old > log; chown 54321 log; echo 'app-version = "7"' > ../options.toml`);
   const before = await describe(home);
   const [base] = await findFreePorts(2);
   process.env['server.port'] = '80';
@@ -75,11 +76,12 @@ test('the command has its paths, variables and rights, and changes only a copy',
       await (await fetch(`http://127.0.0.1:${base}/application`)).text(),
       /"version":"7"/,
     );
+    assert.doesNotMatch(await terminal.screen(), /originals/);
     await terminal.type('', 'C-c');
     assert.equal(await terminal.ended(), 0, await terminal.screen());
   }
   assert.equal(await describe(home), before);
-  await sh(home, `${NOBODY} rm -rf ../tmp/kept`);
+  await sh(home, `${AS_USER} rm -rf ../tmp/kept`);
 });
 
 test('dev starts no node for an application that cannot run, and says why', async () => {
@@ -110,7 +112,7 @@ async function makeUser(
   const { path } = stack.use(mkdtempDisposableSync(join(tmpdir(), 'quorlite-user-')));
   await sh(
     path,
-    `chmod 755 .; mkdir own tmp package devices; chown 65534 own tmp; touch node
+    `chmod 755 .; mkdir own tmp package devices; chown 54321 own tmp; touch node
      mount --bind -o ro '${ROOT}' package; mount --bind '${process.execPath}' node
      mount -t tmpfs none devices; mknod -m 666 devices/fuse c 10 229
      mount --bind devices/fuse /dev/fuse`,
@@ -119,5 +121,5 @@ async function makeUser(
   const home = join(path, 'own');
   const environment = `env -C ${home} -u NODE_COMPILE_CACHE TMPDIR=${path}/tmp`;
   const main = join('../package', relative(ROOT, MAIN));
-  return { home, quorlite: `${NOBODY} ${environment} ../node ${main}`.split(' ') };
+  return { home, quorlite: `${AS_USER} ${environment} ../node ${main}`.split(' ') };
 }

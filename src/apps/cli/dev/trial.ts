@@ -1,7 +1,13 @@
 import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
 import { sleep } from '../../../base/system/waiting.ts';
 import { isActive } from '../ask.ts';
-import { describeExit, type NodeExit, NodeProcess, type NodeSpec } from '../processes.ts';
+import {
+  describeExit,
+  type NodeExit,
+  type NodeLine,
+  NodeProcess,
+  type NodeSpec,
+} from '../processes.ts';
 import { headline, printLine, say } from './screen.ts';
 
 /** How often the nodes are asked. `searching` is the precision of a takeover's duration. */
@@ -10,6 +16,9 @@ const REQUEST_MS = 5000;
 
 /** The user is told what is awaited when the application has not served for this long. */
 const PATIENCE_MS = 20_000;
+
+/** Warnings that `dev` causes: the nodes share a port, and move only a copy's files aside. */
+const EXPECTED_WARNING = / warn .*(?:Another node on this machine has|are in its volume now)/;
 
 /** Where the application serves, or since when it has not. */
 type Service =
@@ -33,7 +42,7 @@ export class Trial {
   #service: Service = { kind: 'starting', sinceMs: 0 };
 
   constructor(specs: readonly NodeSpec[], stopping: AbortSignal) {
-    const events = { onLine: printLine, onExit: (exit: NodeExit) => this.#onExit(exit) };
+    const events = { onLine: printUnexpected, onExit: (exit: NodeExit) => this.#onExit(exit) };
     this.nodes = specs.map((spec) => new NodeProcess(spec, events));
     this.#stopping = stopping;
   }
@@ -134,4 +143,8 @@ export class Trial {
   #hasMajority(): boolean {
     return 2 * this.nodes.filter(({ running }) => running).length > this.nodes.length;
   }
+}
+
+function printUnexpected(line: NodeLine): void {
+  if (!EXPECTED_WARNING.test(line.text)) printLine(line);
 }
