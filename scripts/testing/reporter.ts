@@ -1,7 +1,7 @@
 // A quiet reporter for node:test. It prints failures as they happen, followed by the output of the
 // failing file. It sends a `Report` to the parent process.
 
-import { relative } from 'node:path';
+import { relative, resolve } from 'node:path';
 import type { EventData } from 'node:test';
 import type { TestEvent } from 'node:test/reporters';
 import { inspect } from 'node:util';
@@ -18,6 +18,9 @@ export interface Report {
   readonly fileMs: Readonly<Record<string, number>>;
   readonly cpuMs: number | null;
 }
+
+/** Read once, because a test that shares this process may change its directory for a while. */
+const DIRECTORY = process.cwd();
 
 /** If the process is still running this long after its tests end, we assume a leaked handle. */
 const LEAK_AFTER_MS = 120_000;
@@ -124,7 +127,7 @@ function failOnLeak(): void {
 
 /** Normalizes a path, because events use both absolute and relative paths for the same file. */
 function shortName(file: string): string {
-  return relative(process.cwd(), file);
+  return relative(DIRECTORY, resolve(DIRECTORY, file));
 }
 
 function indent(text: string): string {
