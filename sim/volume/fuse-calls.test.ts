@@ -124,7 +124,7 @@ test('a new file belongs to its caller, and reads back what was written', async 
   assert.deepEqual(await mount.stat(ino, 'size', 'mode', 'uid', 'gid'), [7, 0o100644, 1000, 100]);
 });
 
-test('fsync and the close of a written file wait for a majority, and a write does not', async () => {
+test('fsync and the close of a written file wait for a majority, but no write', async () => {
   for (const call of ['fsync', 'flush'] as const) {
     const mount = new Mount();
     const { ino, handle, write } = await mount.create('file');

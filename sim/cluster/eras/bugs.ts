@@ -53,7 +53,8 @@ export const ERA_BUGS: Readonly<Record<string, Bug>> = {
       [
         SQL,
         '[`DELETE FROM databases WHERE ${isOld}`]',
-        "[`DELETE FROM databases WHERE ${isOld} OR name <> 'main' AND (SELECT forced FROM ${own})`]",
+        "[`DELETE FROM databases WHERE ${isOld} " +
+          "OR name <> 'main' AND (SELECT forced FROM ${own})`]",
       ],
     ],
   },
