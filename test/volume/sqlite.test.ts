@@ -78,12 +78,19 @@ assert os.system("""set -e; mkdir tmp; cp ../w.db-wal copied.db-wal; cp ../w.db 
     sqlite3 $name 'CREATE TABLE u (a)'; dd if=../$name of=$name conv=fsync
     test $name = FULL.db || exec 3<$name
     dd if=../$name-journal of=$name-journal conv=fsync
-  done""") == 0
+  done
+  touch tmp/main.db tmp/main.db-mj0123459AB""") == 0
 db = run('tmp/linked.db', '${WAL}')
 os.link('tmp/linked.db', 'link.db')
 db.execute('INSERT INTO t VALUES (1)')`,
   );
   await node.restart();
+  await using client = node.client(0);
+  // The super-journal of an excluded file also decides the commits of attached files.
+  const names = "SELECT CAST(name AS TEXT) AS text FROM entry WHERE text LIKE 'main.db%'";
+  assert.deepEqual(await client.database('quorlite-volume-data').query(names), [
+    { text: 'main.db-mj0123459AB' },
+  ]);
   const counts = `for name in copied renamed late tmp/linked FULL OFF; do
     echo $name $(sqlite3 $name.db 'SELECT count(*) FROM t WHERE a <> zeroblob(3000)' 2>&1); done`;
   assert.equal(
