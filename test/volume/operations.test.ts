@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 
+import { unfilledFirstPage } from '../../src/sqlite/pages/first-page.ts';
 import { until } from '../cluster/nodes.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { IDLE, logs, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';
@@ -176,8 +177,15 @@ test('a database that was only partly filled never passes for an empty one', asy
     machines,
     "sqlite3 b.db 'CREATE TABLE t AS SELECT randomblob(3e6); CREATE TABLE u (a)'",
   );
-  const [, partial] = await db.databases.history('b');
-  await db.databases.restore('b', { at: partial?.index ?? 0 });
+  const [filled] = await db.databases.history('b');
+  await assert.rejects(
+    db.databases.restore('b', { at: Number(filled?.index) - 1 }),
+    /being filled/,
+  );
+  // A cluster that is restored from an archive without a complete moment can have such a state.
+  const body = Buffer.from(unfilledFirstPage(1));
+  const response = await fetch(`${machines.url(0)}/db/load?db=b`, { method: 'POST', body });
+  assert.equal(response.status, 200, await response.text());
   await nextStart(machines);
   await assert.rejects(inVolume(machines, 'cat b.db > /dev/null'), /Input\/output error/);
   await logs(machines.programs[0], /b.db.*lacks its database/);
