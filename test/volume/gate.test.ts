@@ -42,7 +42,11 @@ async function proxiedMachines(...options: string[]) {
   const machines = await Machines.make(ALL.length);
   const [target, ...ports] = await findFreePorts(1 + ALL.length);
   const start = async (at: number): Promise<void> => {
-    const proxy = [`--proxy=127.0.0.1:${ports[at]}=127.0.0.1:${target}`, ...options];
+    const proxy = [
+      `--proxy=127.0.0.1:${ports[at]}=127.0.0.1:${target}`,
+      '--proxy-wait=5m',
+      ...options,
+    ];
     const flags = ['--volume=a', '--volume=b', '--cut-off=10m', '--stop-timeout=1m', ...proxy];
     await logs(machines.start(at, flags, ['python3', '-c', SERVER, `${target}`]), /proxy listens/);
   };
