@@ -46,7 +46,8 @@ function killChildren(machines: Machines, at: number, pattern: string): Promise<
 
 /** Runs a script in a container that no node has started. `bind` are the arguments of its mount. */
 function startContainer(directory: string, bind: string, script: string): void {
-  const setUp = `root=$(mktemp -d -p ..); mount -t tmpfs none $root; mkdir $root/in $root/old $root/dev
+  const setUp = `root=$(mktemp -d -p ..); mount -t tmpfs none $root
+    mkdir $root/in $root/old $root/dev
     for one in usr bin lib lib64; do
       test ! -e /$one || { mkdir $root/$one; mount --bind /$one $root/$one; }
     done
@@ -127,7 +128,8 @@ test('without root, daemons end, later mounts appear, and the folder is sealed',
      mount -t tmpfs none devices; mknod -m 666 devices/fuse c 10 229
      mount --bind devices/fuse /dev/fuse`,
   );
-  const quorlite = `${NOBODY} env -u NODE_COMPILE_CACHE -u TMPDIR ../node ../package/bin/quorlite.js`;
+  const quorlite = `${NOBODY} env -u NODE_COMPILE_CACHE -u TMPDIR \
+    ../node ../package/bin/quorlite.js`;
   writeFileSync(`${home}/app`, `${DAEMON}; exec sleep 600`);
   const pid = await sh(
     home,

@@ -14,7 +14,8 @@ const test = processTests(import.meta.filename);
 /** Opens a file, and listens on port 3000 as soon as it gets a line. */
 const STRANGER = `process.title = 'old-service'; fs.openSync(process.argv[1], 'a'); console.log();
   process.stdin.once('data', () =>
-    http.createServer((_, response) => response.end('stranger')).listen(3000, '127.0.0.1', console.log))`;
+    http.createServer((_, response) => response.end('stranger'))
+      .listen(3000, '127.0.0.1', console.log))`;
 
 async function startStranger(file: string) {
   const child = spawn(process.execPath, ['-e', STRANGER, file]);

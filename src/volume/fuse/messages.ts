@@ -44,7 +44,9 @@ export class FuseRequest {
     return { uid: this.#bytes.readUInt32LE(24), gid: this.#bytes.readUInt32LE(28) };
   }
 
-  /** The id of the calling thread, or 0 for the kernel and for a thread that is not visible here. */
+  /**
+   * The id of the calling thread, or 0 for the kernel and for a thread that is not visible here.
+   */
   get thread(): number {
     return this.#bytes.readUInt32LE(32);
   }

@@ -15,9 +15,10 @@ import { JOIN_MS, JoinedWrites } from './joined-writes.ts';
 import type { KernelThreadData } from './kernel-thread.ts';
 
 /**
- * Keeps the mounts alive until the instance is killed. Otherwise the death of this process or of the
- * node would fail the waiting calls, and a command that ignores the result of `close` would go on
- * to acknowledge. It reads the socket of this process's output, which the node and the keeper hold.
+ * Keeps the mounts alive until the instance is killed. Otherwise the death of this process or of
+ * the node would fail the waiting calls, and a command that ignores the result of `close` would go
+ * on to acknowledge. It reads the socket of this process's output, which the node and the keeper
+ * hold.
  */
 const HOLDER = `trap '' TERM HUP INT; read -r _`;
 

@@ -21,7 +21,9 @@ export interface MountEntry {
 
 const LINE = /^(\d+) (\d+) (\S+) (\S+) (\S+) (r[ow]).*? - (\S+) (\S*) (.*)/gm;
 
-/** Returns no mounts for a process that has ended or is hidden. The call never waits for a mount. */
+/**
+ * Returns no mounts for a process that has ended or is hidden. The call never waits for a mount.
+ */
 export function readMountTable(pid: number | 'self'): MountEntry[] {
   try {
     return parseMountTable(fs.readFileSync(`/proc/${pid}/mountinfo`, 'utf8'));

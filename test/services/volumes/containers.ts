@@ -6,7 +6,8 @@ export const IMAGE = 'localhost/empty';
 /** Returns shell commands after which `podman` keeps all its state in `directory`. */
 export function podmanIn(directory: string): string {
   return `mkdir -p ${directory}/image ${directory}/tmp
-export CONTAINERS_CONF=${directory}/containers.conf CONTAINERS_STORAGE_CONF=${directory}/storage.conf
+export CONTAINERS_CONF=${directory}/containers.conf
+export CONTAINERS_STORAGE_CONF=${directory}/storage.conf
 test -e /sys/fs/cgroup/cgroup.procs || mount -t cgroup2 -o ro none /sys/fs/cgroup
 cat > $CONTAINERS_CONF <<END
 [containers]

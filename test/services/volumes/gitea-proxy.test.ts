@@ -22,7 +22,7 @@ type Attempt = Check | Error;
 const api = new HttpApi();
 
 for (const isGated of [false, true]) {
-  const health = `--health=http://127.0.0.1:${PORT}${gitea.health}`;
+  const health = `--health=http://127.0.0.1:${PORT}${String(gitea.health)}`;
   const flags = ['--proxy-wait=2m', ...(isGated ? ['--gate', health] : [])];
   const way = isGated ? 'gate' : 'proxy';
   hostsTest(

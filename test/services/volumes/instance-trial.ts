@@ -1,4 +1,6 @@
-/** Takes an application behind the proxy through faults, and watches its processes and bystanders. */
+/**
+ * Takes an application behind the proxy through faults, and watches its processes and bystanders.
+ */
 
 import assert from 'node:assert/strict';
 import { readlinkSync, writeFileSync } from 'node:fs';

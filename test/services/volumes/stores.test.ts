@@ -4,6 +4,7 @@
 
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
+import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 
 import { type Application, PORT, REQUEST_MS, WORK } from './application.ts';
@@ -78,7 +79,8 @@ instanceTest(import.meta.filename, {
   name: 'postgresql',
   flags: ['--stop-signal=SIGINT'],
   command: `chown postgres store; rm -f store/data/postmaster.pid
-    as="setpriv --reuid postgres --regid postgres --init-groups $(ls -d /usr/lib/postgresql/*/bin | tail -1)"
+    bin=$(ls -d /usr/lib/postgresql/*/bin | tail -1)
+    as="setpriv --reuid postgres --regid postgres --init-groups $bin"
     test -e store/data || $as/initdb -A trust store/data
     exec $as/postgres -D store/data -h 127.0.0.1 -p ${PORT} -k ''`,
 });
@@ -98,15 +100,17 @@ instanceTest(import.meta.filename, {
   command: `echo 127.0.0.1 localhost broker > hosts; mount --bind hosts /etc/hosts
     exec /usr/lib/rabbitmq/bin/rabbitmq-server`,
   health: async (url) => void (await rabbit(url, '')),
+  async setUp(url) {
+    await rabbit(url, "c.queue_declare('q', durable=True)");
+    // RabbitMQ confirms a new queue up to two seconds before it writes the last record of that.
+    await delay(5000);
+  },
   actions: {
     async message(url, name) {
-      const publish = `c.basic_publish('', '${name}', '${name}', pika.BasicProperties(delivery_mode=2))`;
-      await rabbit(
-        url,
-        `c.confirm_delivery(); c.queue_declare('${name}', durable=True); ${publish}`,
-      );
-      return async (later) =>
-        assert.equal(await rabbit(later, `print(c.basic_get('${name}')[2].decode())`), name);
+      const persistent = 'pika.BasicProperties(delivery_mode=2)';
+      await rabbit(url, `c.confirm_delivery(); c.basic_publish('', 'q', '${name}', ${persistent})`);
+      const list = "print(list(iter(lambda: c.basic_get('q')[2], None))); c.close()";
+      return async (later) => assert.match(await rabbit(later, list), new RegExp(`'${name}'`));
     },
   },
 });

@@ -18,7 +18,10 @@ import { hostsTest } from './trial.ts';
 
 const VERSIONED: Application = {
   ...STRAPI,
-  flags: ['--app-version-file=VERSION', `--health=http://127.0.0.1:${PORT}${STRAPI.health}`],
+  flags: [
+    '--app-version-file=VERSION',
+    `--health=http://127.0.0.1:${PORT}${String(STRAPI.health)}`,
+  ],
   deploy: (directory) => {
     STRAPI.deploy?.(directory);
     writeFileSync(join(directory, 'VERSION'), '1');

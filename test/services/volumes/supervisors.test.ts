@@ -9,7 +9,9 @@ import { HttpApi, installed, PORT, WORK } from './application.ts';
 import { IMAGE, podmanIn } from './containers.ts';
 import { instanceTest } from './instance-trial.ts';
 
-/** Keeps its records in memory, so an old process would overwrite newer ones. It ignores `close`. */
+/**
+ * Keeps its records in memory, so an old process would overwrite newer ones. It ignores `close`.
+ */
 const SERVER = `
 import contextlib, http.server, json, os, sys
 path = sys.argv[1] + '/records.json'
@@ -30,7 +32,11 @@ const SERVE = `/usr/bin/python3 server.py ${WORK}/store`;
 
 const FILES = {
   'server.py': SERVER,
-  'supervisord.conf': `[supervisord]\nnodaemon=true\nchildlogdir=.\n[program:web]\ncommand=${SERVE}\n`,
+  'supervisord.conf': `[supervisord]
+nodaemon=true
+childlogdir=.
+[program:web]
+command=${SERVE}\n`,
   'compose.yaml': `services:
   web:
     image: ${IMAGE}

@@ -47,7 +47,8 @@ export function hostsTest(
     scenario: async () => {
       await using disk = await PowerlessDisk.make(DISK_BYTES);
       await using hosts = new VolumeHosts(application, disk);
-      const logOf = (): string => hosts.cluster.lines.map(({ id, text }) => `${id} ${text}\n`).join('');
+      const logOf = (): string =>
+        hosts.cluster.lines.map(({ id, text }) => `${id} ${text}\n`).join('');
       const saveLog = (): void => writeFileSync(installed(name, 'trial.log'), logOf());
       // A trial that hangs leaves a log too.
       using _saving = setInterval(saveLog, 5000);

@@ -121,7 +121,9 @@ export class Command {
     });
   }
 
-  /** Kills all processes. No call of theirs on a volume fails before that, whatever its mount does. */
+  /**
+   * Kills all processes. No call of theirs on a volume fails before that, whatever its mount does.
+   */
   kill(): void {
     this.keeper.kill();
     this.#after(KILLED_MS, this.#abandoned.resolve);

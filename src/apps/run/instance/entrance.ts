@@ -18,9 +18,9 @@ const SET_MARK = 'ulimit -S -x "$1" 2>/dev/null || ulimit -S -w "$1"';
 const AWAIT_KEEPER = 'read -r _ <&3 || exit; exec 3<&-';
 
 /**
- * Returns the words that run `words` inside an instance. With `awaitsKeeper`, the process first reads a
- * line from its descriptor 3. The shell looks for the program, because `spawn` would block the node
- * while the program is read from a volume.
+ * Returns the words that run `words` inside an instance. With `awaitsKeeper`, the process first
+ * reads a line from its descriptor 3. The shell looks for the program, because `spawn` would block
+ * the node while the program is read from a volume.
  */
 export function entering(
   { mark, namespaces, directory }: Entrance,

@@ -44,8 +44,11 @@ export class Instances {
     if (this.#unfinished.size === 0) return null;
     const names = [...this.#unfinished].flatMap(({ survivors }) => survivors).slice(0, NAMES_MAX);
     if (names.length === 0)
-      return 'the search for processes of its earlier instance has not finished. If quorlite or Node was moved, restart the node';
-    return `these processes of its earlier instance have not ended: ${names.join(', ')}. Kill them as root`;
+      return (
+        'the search for processes of its earlier instance has not finished. ' +
+        'If quorlite or Node was moved, restart the node'
+      );
+    return `its earlier instance still has processes: ${names.join(', ')}. Kill them as root`;
   }
 
   /** Returns the mark for the next instance. */

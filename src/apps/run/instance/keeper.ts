@@ -41,7 +41,9 @@ export interface KeeperCharge {
   readonly scope: InstanceScope;
   /** A directory that must not outlive the instance. */
   readonly scratch: string | null;
-  /** Returns the socket that keeps the mounts alive, and the descriptors that reserve a namespace. */
+  /**
+   * Returns the socket that keeps the mounts alive, and the descriptors that reserve a namespace.
+   */
   readonly holds: () => readonly (Socket | number)[];
 }
 
@@ -61,7 +63,9 @@ export class Keeper {
     this.#start();
   }
 
-  /** Resolves when the sweeper has tried to kill every process. It holds the mounts until it has. */
+  /**
+   * Resolves when the sweeper has tried to kill every process. It holds the mounts until it has.
+   */
   get killed(): Promise<void> {
     return this.#killed.promise;
   }

@@ -1,8 +1,8 @@
 /**
- * Keeps Podman's records right while its containers are killed. Each container has a *monitor*, which
- * records its end, and then runs a cleanup. If the monitor is killed, Podman takes the container for
- * running, and cannot start it again. If only the container is, a restart policy starts it at once.
- * So Podman is asked to kill the container, and the monitor gets time to finish.
+ * Keeps Podman's records right while its containers are killed. Each container has a *monitor*,
+ * which records its end, and then runs a cleanup. If the monitor is killed, Podman takes the
+ * container for running, and cannot start it again. If only the container is, a restart policy
+ * starts it at once. So Podman is asked to kill the container, and the monitor gets time to finish.
  */
 
 import { execFile } from 'node:child_process';
@@ -16,7 +16,9 @@ type Named = Pick<ProcessStatus, 'pid' | 'session' | 'name'>;
 
 const MONITOR = 'conmon';
 
-/** Neither a monitor nor its cleanup uses a volume, so they may outlive the first kill this long. */
+/**
+ * Neither a monitor nor its cleanup uses a volume, so they may outlive the first kill this long.
+ */
 const GRACE_MS = 15_000;
 
 /** The monitors among the processes of one instance. */
@@ -24,7 +26,9 @@ export class PodmanMonitors {
   readonly #dismissed = new Set<number>();
   #sparedUntil = Infinity;
 
-  /** Returns the processes that are neither a monitor nor in its session, until their time is up. */
+  /**
+   * Returns the processes that are neither a monitor nor in its session, until their time is up.
+   */
   others<T extends Named>(all: readonly T[]): readonly T[] {
     if (performance.now() >= this.#sparedUntil) return all;
     const monitors = monitorsIn(all);

@@ -123,7 +123,9 @@ export class PortWatch {
     }
     const who = `${owner.pid} (${owner.name})`;
     if (owner.bareFile !== null) {
-      const text = `process ${who} ${listens}, and uses ${owner.bareFile}, which is not in the volume. Stop it, and disable its service`;
+      const text =
+        `process ${who} ${listens}, and uses ${owner.bareFile}, which is not in the volume. ` +
+        'Stop it, and disable its service';
       return { kind: 'obstacle', at, text };
     }
     if (owner.mark?.startsWith(prefix) === true)

@@ -1,4 +1,6 @@
-/** Finds out, in the sweeper's process, who has the sockets that listen at the application's ports. */
+/**
+ * Finds out, in the sweeper's process, who has the sockets that listen at the application's ports.
+ */
 
 import fs from 'node:fs';
 import path from 'node:path';
@@ -77,7 +79,9 @@ async function descriptorsOf(pid: number): Promise<Descriptors> {
   return found;
 }
 
-/** Compares places on the disks, because a path may mean another file in a container or a volume. */
+/**
+ * Compares places on the disks, because a path may mean another file in a container or a volume.
+ */
 async function bareFileOf(
   pid: number,
   descriptors: Descriptors,

@@ -9,7 +9,9 @@ type SignalTarget = Pick<ProcessStatus, 'pid' | 'session' | 'name' | 'isKilled'>
 
 const LOOK_MS = 20;
 
-/** Signals the processes of an instance. Without /proc, those are the group of its first process. */
+/**
+ * Signals the processes of an instance. Without /proc, those are the group of its first process.
+ */
 export class Sweep {
   readonly #first: number | null;
   readonly #members: Record<'search' | 'remaining', () => Promise<readonly SignalTarget[]>>;

@@ -14,7 +14,9 @@ export interface SweepOrder {
 /** While the sweeper has this descriptor open, no call on the instance's volumes fails. */
 export const MOUNT_HOLD = 3;
 
-/** Returns the sweeper's variables. As arguments, its paths would make `pkill -f` match a keeper. */
+/**
+ * Returns the sweeper's variables. As arguments, its paths would make `pkill -f` match a keeper.
+ */
 export function sweeperEnvironment(
   subject: object,
 ): NodeJS.ProcessEnv & { readonly SWEEPER: string } {

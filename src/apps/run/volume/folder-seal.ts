@@ -1,7 +1,7 @@
 /**
  * Makes the folder of a volume refuse writes while the volume is not mounted. The folder loses its
- * write permission for good. That does not stop root, so a node that may mount also covers the folder
- * with a read-only file system, which has only the note.
+ * write permission for good. That does not stop root, so a node that may mount also covers the
+ * folder with a read-only file system, which has only the note.
  */
 
 import fs from 'node:fs';

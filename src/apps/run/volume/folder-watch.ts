@@ -42,7 +42,8 @@ const STRAY = {
     'it was put into the folder of a volume while that was not mounted, so the application ' +
     'does not see it',
   remedy:
-    'Stop the node, and move it away. Programs that use the folder must run where the volume is mounted',
+    'Stop the node, and move it away. ' +
+    'Programs that use the folder must run where the volume is mounted',
 };
 
 const UNEXCLUDED = {

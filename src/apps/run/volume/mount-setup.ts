@@ -77,7 +77,9 @@ export function makeNamespaces({ isPrivate, hasOwnUts, hostname }: MountSetup): 
   return flags.length === 0 ? [] : ['unshare', ...flags, ...naming];
 }
 
-/** Returns the words that start a program in the namespaces that `makeNamespaces` gave a process. */
+/**
+ * Returns the words that start a program in the namespaces that `makeNamespaces` gave a process.
+ */
 export function enterNamespacesOf(
   pid: number,
   { isPrivate, hasOwnUts }: Omit<MountSetup, 'hostname'>,
