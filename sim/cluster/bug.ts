@@ -6,6 +6,6 @@ export interface Bug {
   /** The name of the story that finds it, or the path of a unit test that does. */
   readonly story: string;
   readonly edits: readonly Edit[];
-  /** Set if a few seeds of the story do not find it reliably. CI leaves such a bug out. */
+  /** Set until a few seeds of the story are known to find it. CI leaves such a bug out. */
   readonly isRare?: true;
 }

@@ -21,7 +21,7 @@ test('the last copy of a past outlasts each fault, or its loss is reported', asy
 });
 
 test('clients, operators and clusters keep their promises under random faults', async () => {
-  const counts = await countsOf('mixed,eras,lifecycle');
+  const counts = await countsOf('mixed,eras,teams,lifecycle');
   assert.match(counts, /app move done.*histories of names judged/s);
 });
 
