@@ -69,6 +69,7 @@ export const ERA_BUGS: Readonly<Record<string, Bug>> = {
   },
   'eras: a node trusts its own clock': {
     story: 'eras/wrong-clock',
+    isRare: true,
     edits: [[CLOCK, 'ownMs + this.#agreement.correctionMs', 'ownMs']],
   },
   'eras: the time never steps back': {
@@ -114,6 +115,7 @@ export const ERA_BUGS: Readonly<Record<string, Bug>> = {
   },
   'eras: clients may use a cluster before its plan': {
     story: 'eras/restore',
+    isRare: true,
     edits: [['node/assemble.ts', 'releases = archive?.mayRestore', 'releases = false']],
   },
   'eras: a planned name is free': {

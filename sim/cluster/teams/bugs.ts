@@ -167,7 +167,6 @@ export const TEAM_BUGS: Readonly<Record<string, Bug>> = {
   },
   'teams: a voter leaves before its successor votes': {
     story: 'script/leaving-voter',
-    isRare: true,
     edits: [
       [
         'replication/host/membership/membership.ts',

@@ -169,6 +169,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: restore takes what the archive has of each database': {
     story: 'volume/restores-archive',
+    isRare: true,
     edits: [
       [
         'cluster/volume/past/moment.ts',
