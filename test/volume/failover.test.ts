@@ -176,7 +176,7 @@ test('without a majority a call waits, until its command is killed', async () =>
   await sh(machines.path(active), 'touch go');
   await logs(machines.programs[active], /lost the majority/);
   const isUnmounted = async () =>
-    !(await sh('/', 'cat /proc/mounts')).includes(machines.path(active));
+    !(await sh('/', 'cat /proc/mounts')).includes(`${machines.path(active, 'data')} fuse`);
   await until('the end of the mount', async () => (await isUnmounted()) || null);
   assert.doesNotMatch(machines.programs[active]?.stdout ?? '', /returned/);
   for (const other of others) other?.signal('SIGCONT');
