@@ -5,7 +5,7 @@ import { InstanceMembers, type InstanceScope } from './members.ts';
 import { PodmanMonitors } from './podman.ts';
 
 /** A process, or a group if its id is negative. */
-type SignalTarget = Pick<ProcessStatus, 'pid' | 'session' | 'name' | 'isKilled'>;
+type SignalTarget = Omit<ProcessStatus, 'isZombie'>;
 
 const LOOK_MS = 20;
 
@@ -35,8 +35,15 @@ export class Sweep {
     if (this.#first !== null) send(name === 'SIGINT' ? -this.#first : this.#first, name);
   }
 
+  /** Asks all processes to end. In a container, only the first is asked, which tells the others. */
   async signalAll(name: NodeJS.Signals): Promise<void> {
-    for (const { pid } of this.#monitors.others(await this.#members.search())) send(pid, name);
+    const all = this.#monitors.others(await this.#members.search());
+    const contained = new Set(all.filter(({ hasOwnPids }) => hasOwnPids).map(({ pid }) => pid));
+    for (const { pid, parent } of all) if (!contained.has(parent)) send(pid, name);
+  }
+
+  async resume(): Promise<void> {
+    for (const { pid } of await this.#members.search()) send(pid, 'SIGCONT');
   }
 
   /** Stops all processes, also those that are started meanwhile, and returns them. */
@@ -75,7 +82,16 @@ export class Sweep {
 
 function groupOf(first: number | null): SignalTarget[] {
   if (first === null || !send(-first, 0)) return [];
-  return [{ pid: -first, session: first, name: 'process group', isKilled: false }];
+  return [
+    {
+      pid: -first,
+      parent: 0,
+      session: first,
+      hasOwnPids: false,
+      name: 'process group',
+      isKilled: false,
+    },
+  ];
 }
 
 /** Returns false if the process has ended, or this user may not signal it. */

@@ -22,7 +22,7 @@ async function run(task: string, subject: unknown): Promise<void> {
   if (task === 'sockets') return print(await findSocketOwners(subject as SocketQuestion));
   const sweep = new Sweep(subject as InstanceScope);
   if (task === 'pause') await sweep.pause();
-  else if (task === 'resume') await sweep.signalAll('SIGCONT');
+  else if (task === 'resume') await sweep.resume();
   else await follow(sweep).then(() => killAll(sweep));
 }
 
