@@ -15,6 +15,7 @@ const FAULTS: Readonly<Record<string, Record<string, string>>> = {
   dead: { 'src/base/pure/a.ts': '' },
   imports: { 'src/apps/cli/main.ts': "import '../../../sim/a.ts';" },
   packages: { 'package.json': '{ "bin": { "a": "bin/a.js" } }' },
+  pages: { 'src/apps/cli/main.ts': "console.log('See docs/a.md');" },
   places: { 'README.md': ['..', 'shared'].join('/') },
   sizes: { 'sim/a.ts': 'a;\n'.repeat(501) },
   words: { 'sim/a.ts': 'private a;' },

@@ -53,7 +53,8 @@ test('a volume leaves a node whose disk hangs, and can return when it is well', 
   assert.notEqual(second, first);
   await checkWrites(machines, second);
   await logs(machines.programs[first], /the disk of its node hangs/);
-  const isMounted = () => readFileSync('/proc/mounts', 'utf8').includes(machines.path(first));
+  const isMounted = () =>
+    readFileSync('/proc/mounts', 'utf8').includes(`${machines.path(first, 'data')} fuse`);
   await until('the end of the mount', () => !isMounted() || null);
   const statusOf = async (route: string) =>
     (await fetch(`${machines.url(first)}/${route}`, { signal: AbortSignal.timeout(20_000) }))

@@ -36,12 +36,16 @@ function shipped(name: string): string {
   return readFileSync(join(ROOT, 'deploy/run', name), 'utf8');
 }
 
-/** The nodes share one system, so each gets a configuration and a folder of its own. */
+/**
+ * The nodes share one system, so each gets a configuration and a folder of its own. Their commands
+ * differ too, so they must name their volume.
+ */
 function shippedFor(node: number, name: string): string {
   return shipped(name)
     .replaceAll('/quorlite.toml', `/n${node}.toml`)
     .replaceAll(/(?<=\/var\/lib\/|StateDirectory=)app/g, node === 3 ? 'app' : `app${node}`)
     .replaceAll(/(?<!join = \[")10\.0\.0\.1/g, `10.0.0.${node}`)
+    .replace(/^volume = .*files/m, '$&=files')
     .replace('"n1"', `"n${node}"`)
     .replace('secret = ""', `secret = "${'s'.repeat(32)}"\nelection-timeout = "3s"`);
 }
