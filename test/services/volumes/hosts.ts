@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -98,7 +98,7 @@ export class VolumeHosts implements AsyncDisposable {
   async losePower(): Promise<void> {
     const canary = join(this.#disk.at, 'canary');
     writeFileSync(canary, 'unsynced');
-    await this.cluster.kill(...ALL);
+    await this.#killAll();
     this.#disk.losePower();
     assert.ok(!statSync(canary, { throwIfNoEntry: false })?.size, 'unsynced data has survived');
     for (const node of this.cluster.nodes) node.start();
@@ -117,7 +117,7 @@ export class VolumeHosts implements AsyncDisposable {
       return null;
     };
     await until('the archive', isArchived, START_MS);
-    await this.cluster.kill(...ALL);
+    await this.#killAll();
     this.startNew();
   }
 
@@ -146,7 +146,17 @@ export class VolumeHosts implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    await this.#killAll();
     await this.cluster[Symbol.asyncDispose]();
+  }
+
+  /** A machine's mounts keep the disk in use, until the keeper has ended the application. */
+  async #killAll(): Promise<void> {
+    await this.cluster.kill(...ALL);
+    await until(
+      'the end of the keepers',
+      () => spawnSync('pgrep', ['-f', ' keeper$']).status === 1 || null,
+    );
   }
 }
 
