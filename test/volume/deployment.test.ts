@@ -1,11 +1,11 @@
 // Tier: long
 
 import assert from 'node:assert/strict';
-import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 
 import { assertEnded, Deployed } from '../cluster/run/deployed.ts';
 import { Machines } from '../cluster/run/machines.ts';
-import { VOLUME, volumeTests } from './volume-test.ts';
+import { sh, VOLUME, volumeTests } from './volume-test.ts';
 
 const ALL = [0, 1, 2];
 const ONE_SERVES = /^(?=.*serving)(\w+ ){2}\w+$/;
@@ -45,7 +45,7 @@ test('a deployment on a volume goes back only on request', async () => {
 
   assertEnded(await app.run(0, 'app move m0 --allow-older'), 0, /on m0, in version 1\./);
   assert.match(await app.get(0), /-1 \+2 \+2 -2 \+2 -2 \+1$/);
-  rmSync(machines.path(2, 'data'), { recursive: true });
+  await sh(machines.path(2), 'until rm -rf data; do umount -l data; done');
   assertEnded(
     await app.run(0, 'app status'),
     0,

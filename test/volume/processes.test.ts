@@ -115,7 +115,7 @@ test('containers with the volume end before their calls fail, and bystanders liv
   await holds(home, "! pgrep -f '^sh -c mkdir'");
   assert.equal(existsSync(`${home}/returned`), false);
   await holds(home, `test $(${COUNT}) = 0`);
-  assert.equal(await sh(home, `umount -l my\\ data my\\ data; ${bystanders}`), '6');
+  assert.equal(await sh(home, bystanders), '6');
 });
 
 test('without root, daemons end, later mounts appear, and the folder is sealed', async () => {

@@ -1,11 +1,13 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 
 import { findFreePorts } from '../../../src/apps/cli/ports.ts';
 import type { Quorlite } from '../../../src/sdk/api/quorlite.ts';
 import { connect } from '../../../src/sdk/remote/connect.ts';
+import { readMountTable } from '../../../src/volume/fuse/mount-table.ts';
 import { ELECTION_ARGS, until } from '../nodes.ts';
 import { MAIN, Program } from '../program.ts';
 
@@ -144,16 +146,19 @@ export class Machines implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.programs.map((_, at) => this.kill(at)));
-    for (const path of mountsUnder(this.root)) execFileSync('umount', ['-l', path]);
-    rmSync(this.root, { recursive: true, force: true });
+    try {
+      removeWithMounts(this.root);
+    } catch {
+      // A node that was killed while it sealed a folder leaves its mount a moment later.
+      await delay(2000);
+      removeWithMounts(this.root);
+    }
   }
 }
 
-/** Returns the mounts of a test, such as the dead ones of killed nodes, the newest first. */
-function mountsUnder(root: string): string[] {
-  const lines =
-    process.platform === 'linux' ? readFileSync('/proc/mounts', 'utf8').split('\n') : [];
-  return lines
-    .flatMap((line) => line.split(' ', 2).filter((path) => path.startsWith(`${root}/`)))
-    .reverse();
+/** Also removes the mounts of a test, such as the dead ones of killed nodes, the newest first. */
+function removeWithMounts(root: string): void {
+  for (const { point } of readMountTable('self').reverse())
+    if (point.startsWith(`${root}/`)) execFileSync('umount', ['-l', point]);
+  rmSync(root, { recursive: true, force: true });
 }
