@@ -93,6 +93,16 @@ test('a node that can no longer mount refuses orders, and counts its failed star
   await nextStart(machines);
 });
 
+test('a temporary folder that takes no files blocks no node', async () => {
+  await using machines = await Machines.make(1);
+  await sh(machines.root, 'mkdir tmp');
+  machines.environments[0] = { TMPDIR: `${machines.root}/tmp` };
+  machines.start(0, VOLUME, IDLE);
+  await nextStart(machines);
+  await sh(machines.root, 'mount -t tmpfs -o ro none tmp');
+  assert.match(await quorlite(machines, 'app', 'restart'), /is serving/);
+});
+
 test('nodes with different targets say so', async () => {
   await using machines = await Machines.make(2);
   for (const at of [0, 1])

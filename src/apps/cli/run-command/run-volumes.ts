@@ -11,7 +11,7 @@ import { DiskFolder } from '../../run/volume/disk-folder.ts';
 import { doubtAbout, setAsideUnexcluded } from '../../run/volume/exclusions.ts';
 import { FolderSeal } from '../../run/volume/folder-seal.ts';
 import { FolderWatch } from '../../run/volume/folder-watch.ts';
-import { findMountSetup, tryMount } from '../../run/volume/mount-setup.ts';
+import { findMountSetup, rehearseMount } from '../../run/volume/mount-setup.ts';
 import { VolumeLauncher } from '../../run/volume/volume-launcher.ts';
 import {
   type GivenVolume,
@@ -92,7 +92,7 @@ export async function runOnVolumes(
       begin: (term, over) => folders.reporting(() => launcher.begin(term, over)),
       start: (_term, command) => launcher.start(command),
       jobs: () => launcher.jobs,
-      rehearse: () => tryMount(setup),
+      rehearse: () => rehearseMount(setup),
     });
   };
   const usage = { words, hostname: options.hostname, logger };

@@ -56,12 +56,19 @@ export async function findMountSetup(hostname: string | null): Promise<MountSetu
   );
 }
 
+/** Like `tryMount`, but passes without a temporary directory, which a real mount does not need. */
+export async function rehearseMount(setup: MountSetup): Promise<void> {
+  await tryMount(setup).catch((error: unknown) => {
+    if ((error as NodeJS.ErrnoException).syscall !== 'mkdtemp') throw error;
+  });
+}
+
 /**
  * Mounts a temporary directory for a moment.
  *
  * @throws {QuorliteError} `configuration` if that fails
  */
-export async function tryMount(setup: MountSetup): Promise<void> {
+async function tryMount(setup: MountSetup): Promise<void> {
   const failure = await failureOfTrial(setup);
   if (failure === null) return;
   throw unmountable(
