@@ -1,5 +1,7 @@
 /** A program whose SQLite file is short-lived. A restore must revive it, and an archive lags it. */
 
+import { constants } from 'node:fs';
+
 import { inodeAt } from '../../volume/folder.ts';
 import type { Recording } from '../../volume/recording.ts';
 import { insertOf, TABLE } from '../../volume/sqlite-program.ts';
@@ -22,6 +24,11 @@ export function runJob(recording: Recording): string {
 }
 
 function note(recording: Recording, text: string): void {
+  const { names, inodes } = recording.folder;
+  const id = names.get('job.log');
+  const existing = id === undefined ? undefined : inodes[id];
+  // Another program may have given the name to a directory, which no kernel opens for writing.
+  if (existing !== undefined && (existing.mode & constants.S_IFMT) !== constants.S_IFREG) return;
   const handle = recording.open('job.log');
   recording.write(handle, inodeAt(recording.folder, handle).content.size, Buffer.from(text));
   recording.add({ kind: 'close', handle });
