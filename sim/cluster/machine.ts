@@ -4,6 +4,7 @@ import { messageOf, QuorliteError } from '../../src/base/pure/errors.ts';
 import type { Address, NodeId } from '../../src/base/pure/ids.ts';
 import { type Logger, silentLogger } from '../../src/base/pure/logger.ts';
 import type { Role } from '../../src/base/pure/role.ts';
+import { UNEXPECTED_FAILURE } from '../../src/base/system/scope.ts';
 import { BROKEN_WRITER, LOST_OBJECTS } from '../../src/cluster/archive/archiver.ts';
 import { WRONG_HEADER } from '../../src/cluster/databases/upkeep.ts';
 import type { LocalFolder } from '../../src/cluster/volume/local-folder.ts';
@@ -299,11 +300,17 @@ export class Machine {
         this.#world.violate('identity', `${this.id}: ${text}`);
       if (message.startsWith('The archive has a gap')) this.#options.bucket.gaps++;
       if (message === LOST_OBJECTS) this.#options.bucket.onLossReported(text);
+      if (message === UNEXPECTED_FAILURE) this.#world.violate('running', `${this.id}: ${text}`);
       if (message === BROKEN_WRITER) this.#world.violate('archive', `${this.id}: ${text}`);
       if (message !== WRONG_HEADER) return;
       if (this.#world.hasLostEntries) this.#world.count('headers repaired after a recovery');
       else this.#world.violate('header', `${this.id}: ${text}`);
     };
-    return { ...silentLogger, warn: line, error: line };
+    // The lines of a child stay out of the trace and its checks, except for this one.
+    const error: Logger['error'] = (message, fields) => {
+      if (message === UNEXPECTED_FAILURE) line(message, fields);
+    };
+    const child = (): Logger => ({ ...silentLogger, error, child });
+    return { ...silentLogger, warn: line, error: line, child };
   }
 }

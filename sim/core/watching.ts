@@ -1,5 +1,6 @@
 import type { NodeId } from '../../src/base/pure/ids.ts';
 import { type Logger, silentLogger } from '../../src/base/pure/logger.ts';
+import { UNEXPECTED_FAILURE } from '../../src/base/system/scope.ts';
 import type { ChainMessage } from '../../src/replication/chain/message.ts';
 import { decodeChainMessage } from '../../src/replication/peer/chain-codec.ts';
 import type { Packet } from '../../src/replication/peer/transport.ts';
@@ -75,7 +76,9 @@ export class Watch {
   /** Returns a logger that writes to the trace. */
   logger(node: number): Logger {
     const line = (message: string, fields: unknown = {}): void => {
-      this.trace(node, 'lg', `${message} ${JSON.stringify(fields)}`);
+      const text = `${message} ${JSON.stringify(fields)}`;
+      this.trace(node, 'lg', text);
+      if (message === UNEXPECTED_FAILURE) throw new Error(text);
     };
     return { ...silentLogger, info: line, warn: line, error: line, child: () => this.logger(node) };
   }

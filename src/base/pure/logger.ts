@@ -1,3 +1,5 @@
+import type { Clock } from './clock.ts';
+
 /** The structured fields of a log message. */
 export type LogFields = Readonly<Record<string, unknown>>;
 
@@ -25,3 +27,33 @@ export const silentLogger: Logger = {
   error: undefined,
   child: () => silentLogger,
 };
+
+/** A `LogLimit` with this many subjects forgets them all, because peers can choose them. */
+const SUBJECTS_MAX = 256;
+
+/** Limits a repeated line to one per interval and subject. With Infinity, it is logged once. */
+export class LogLimit {
+  readonly #clock: Pick<Clock, 'now'>;
+  readonly #intervalMs: number;
+  readonly #logged = new Map<string, { readonly reason: string; readonly at: number }>();
+
+  constructor(clock: Pick<Clock, 'now'>, intervalMs: number) {
+    this.#clock = clock;
+    this.#intervalMs = intervalMs;
+  }
+
+  /** Whether to log the line now, which counts as doing so. A changed reason is always logged. */
+  allows(subject = '', reason = ''): boolean {
+    const now = this.#clock.now();
+    const last = this.#logged.get(subject);
+    if (last?.reason === reason && now - last.at < this.#intervalMs) return false;
+    if (this.#logged.size >= SUBJECTS_MAX) this.#logged.clear();
+    this.#logged.set(subject, { reason, at: now });
+    return true;
+  }
+
+  /** Allows the next line about a subject, whose trouble has ended. */
+  forget(subject = ''): void {
+    this.#logged.delete(subject);
+  }
+}

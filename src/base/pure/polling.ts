@@ -33,3 +33,27 @@ export interface Backoff {
 export function pauseAfter(earlier: number, { pauseMs, pauseMsMax }: Backoff): number {
   return Math.min(pauseMs * 2 ** Math.min(earlier, 30), pauseMsMax);
 }
+
+/** Counts the failures in a row of work that events drive. A loop can use `retry` instead. */
+export class RetryPauses {
+  readonly #backoff: Backoff;
+  #failures = 0;
+
+  constructor(backoff: Backoff) {
+    this.#backoff = backoff;
+  }
+
+  get failures(): number {
+    return this.#failures;
+  }
+
+  /** Counts a failure, and returns the pause after it. */
+  next(): number {
+    return pauseAfter(this.#failures++, this.#backoff);
+  }
+
+  /** Call it after a success. */
+  reset(): void {
+    this.#failures = 0;
+  }
+}

@@ -88,3 +88,18 @@ export async function withTimeout<T>(
     signal?.removeEventListener('abort', forward);
   }
 }
+
+/** Returns the result of `work`, or undefined after `ms`. The work goes on in that case. */
+export async function within<T>(
+  clock: Clock,
+  ms: number,
+  work: Promise<T>,
+): Promise<T | undefined> {
+  const late = Promise.withResolvers<undefined>();
+  const timer = clock.after(ms, () => late.resolve(undefined));
+  try {
+    return await Promise.race([work, late.promise]);
+  } finally {
+    timer.cancel();
+  }
+}

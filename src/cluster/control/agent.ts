@@ -1,8 +1,11 @@
-import type { Clock, Timer } from '../../base/pure/clock.ts';
+import type { Clock } from '../../base/pure/clock.ts';
 import { messageOf, type QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
-import { pauseAfter } from '../../base/pure/polling.ts';
+import { RetryPauses } from '../../base/pure/polling.ts';
+import { isOperational, markHandled } from '../../base/system/failures.ts';
+import type { Alarm, Scope } from '../../base/system/scope.ts';
+import { Serial } from '../../base/system/serial.ts';
 import type { Target } from '../../database/requests/database-gate.ts';
 import type { GroupAccess } from '../../database/requests/group-database.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
@@ -24,6 +27,7 @@ import { Remotes } from './remotes.ts';
 
 /** Timeout of one attempt to catch up at startup. */
 const START_MS = 5000;
+const START_PAUSES = { pauseMs: 500, pauseMsMax: 500 };
 
 /** The pauses after failures to read the catalog, or to save it to disk. */
 const PAUSES = { pauseMs: 500, pauseMsMax: 30_000 };
@@ -32,6 +36,8 @@ const PAUSES = { pauseMs: 500, pauseMsMax: 30_000 };
 export interface AgentParts {
   readonly clock: Clock;
   readonly logger: Logger;
+  /** Stops when the node does, and with it all background work of the member. */
+  readonly scope: Scope;
   readonly node: DatabaseNode;
   readonly table: CatalogTable;
 }
@@ -77,50 +83,45 @@ export class Agent {
   #hasCaughtUp = false;
   /** Whether the catalog on disk lacks something that the node needs to start without its peers. */
   #isUnsaved = false;
-  #failures = 0;
-  #retry: Timer | null = null;
-  /** Resolves when the catalog read that is in progress has ended. It never rejects. */
-  #reading: Promise<void> = Promise.resolve();
+  readonly #pauses = new RetryPauses(PAUSES);
+  readonly #retry: Alarm;
+  readonly #reads = new Serial();
   /** The queued catalog read, or null. All callers that arrive before it starts share it. */
   #next: Promise<void> | null = null;
   readonly #waiting = new Set<() => void>();
-  #stopped: QuorliteError | null = null;
 
   constructor(parts: AgentParts, events: AgentEvents) {
     this.#parts = parts;
     this.#events = events;
+    this.#retry = parts.scope.alarm(() => this.#refreshLater());
     this.#remotes = new Remotes(parts, this);
     this.#hadCatalog = parts.table.index > 0 || parts.node.hadEmptyCatalog;
   }
 
   /** Follows the catalog from now on. */
   start(catalog: Pick<ReplicatedDatabase, 'whenNewer'>): void {
+    const { scope } = this.#parts;
     const follow = (): void => {
       // After shutdown `whenNewer` fires immediately, so stop here to avoid an endless loop.
-      if (this.#stopped !== null) return;
+      if (scope.isStopped) return;
       catalog.whenNewer(follow);
       this.#refreshLater();
     };
-    // A node that has just joined the cluster accepts no clients until it has caught up.
-    const begin = (): void => {
-      if (this.#stopped !== null) return;
-      this.catchUp(START_MS).catch(() => this.#parts.clock.after(PAUSES.pauseMs, begin));
-    };
     follow();
-    begin();
+    // A node that has just joined the cluster accepts no clients until it has caught up.
+    scope.spawn(scope.insist(START_PAUSES, isOperational, () => this.catchUp(START_MS)));
   }
 
-  /** Makes all databases reject requests with `reason`. */
+  /** Stops the member's scope, and makes all databases reject requests with `reason`. */
   stop(reason: QuorliteError): void {
-    this.#stopped = reason;
-    this.#retry?.cancel();
+    this.#parts.scope.stop(reason);
     for (const held of this.#parts.node.held.values()) held.leave(reason);
     this.#remotes.stop(reason);
     for (const look of this.#waiting) look();
   }
 
   get isStopped(): boolean {
-    return this.#stopped !== null;
+    return this.#parts.scope.isStopped;
   }
 
   /** Returns the way on which this node reaches a group, or undefined if it knows none. */
@@ -147,18 +148,24 @@ export class Agent {
     await this.#refresh();
   }
 
-  /** Resolves with true when `catalog` meets a condition, and with false if that takes too long. */
-  until(holds: (catalog: Catalog) => boolean, timeoutMs: number): Promise<boolean> {
+  /**
+   * Resolves with true when `catalog` meets a condition, which is checked after each change of it.
+   * Resolves with false if the node stops first, or at `limit`: a timeout in ms, or a signal.
+   */
+  until(holds: (catalog: Catalog) => boolean, limit: number | AbortSignal): Promise<boolean> {
+    const signal = typeof limit === 'number' ? null : limit;
     return new Promise((resolve) => {
       const end = (): void => {
-        timer.cancel();
+        timer?.cancel();
+        signal?.removeEventListener('abort', end);
         this.#waiting.delete(look);
         resolve(holds(this.catalog));
       };
       const look = (): void => {
-        if (this.isStopped || holds(this.catalog)) end();
+        if (this.isStopped || signal?.aborted === true || holds(this.catalog)) end();
       };
-      const timer = this.#parts.clock.after(timeoutMs, end);
+      const timer = typeof limit === 'number' ? this.#parts.scope.after(limit, end) : null;
+      signal?.addEventListener('abort', end);
       this.#waiting.add(look);
       look();
     });
@@ -166,38 +173,35 @@ export class Agent {
 
   #refreshLater(): void {
     // `#refresh` has logged the failure, and has planned the next attempt.
-    this.#refresh().catch(() => {});
+    markHandled(this.#refresh());
   }
 
   /** Reads the local catalog and matches it. One read runs at a time. */
   #refresh(): Promise<void> {
-    this.#next ??= this.#reading.then(() => {
+    this.#next ??= this.#reads.run(() => {
       this.#next = null;
       const reading = this.#read();
-      this.#reading = reading.catch((error: unknown) => {
-        if (this.isStopped) return;
-        const fields = { reason: messageOf(error) };
-        this.#parts.logger.warn?.('Cannot reload the databases and users', fields);
-        this.#tryAgain();
-      });
+      reading.catch((error: unknown) => this.#onFailed(error));
       return reading;
     });
     return this.#next;
   }
 
-  #throwIfStopped(): void {
-    if (this.#stopped !== null) throw this.#stopped;
+  #onFailed(error: unknown): void {
+    const { scope, logger } = this.#parts;
+    if (scope.isStopped) return;
+    scope.expect(error, isOperational);
+    logger.warn?.('Cannot reload the databases and users', { reason: messageOf(error) });
+    this.#tryAgain();
   }
 
   #tryAgain(): void {
-    this.#retry?.cancel();
-    const pauseMs = pauseAfter(this.#failures++, PAUSES);
-    this.#retry = this.#parts.clock.after(pauseMs, () => this.#refreshLater());
+    this.#retry.reset(this.#pauses.next());
   }
 
   async #read(): Promise<void> {
-    const { node, table } = this.#parts;
-    this.#throwIfStopped();
+    const { node, table, scope } = this.#parts;
+    scope.signal.throwIfAborted();
     const [isCurrent, { index }] = [this.#hasCaughtUp, table];
     const catalog = await table.read();
     const wasMember = (): boolean =>
@@ -208,9 +212,9 @@ export class Agent {
     const hasNewUsers = this.knowsUsers && this.#events.onUsers(catalog);
     this.#isUnsaved ||= hasNewUsers || catalog.format !== this.catalog.format;
     if (this.#isUnsaved) this.#isUnsaved = !(await table.persist());
-    this.#throwIfStopped();
+    scope.signal.throwIfAborted();
     if (this.#isUnsaved) this.#tryAgain();
-    else this.#failures = 0;
+    else this.#pauses.reset();
     node.host.chains.follow({ records: chainsOf(catalog), index, save: this.#saveLayouts });
     this.#events.onMatched(this.#match(catalog, isCurrent));
     for (const look of this.#waiting) look();

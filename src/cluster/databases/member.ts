@@ -1,4 +1,5 @@
 import type { QuorliteError } from '../../base/pure/errors.ts';
+import { Scope } from '../../base/system/scope.ts';
 import type { Database } from '../../database/requests/database.ts';
 import { sickDisk } from '../../database/requests/outcome-errors.ts';
 import { NEW_SETTINGS } from '../../sqlite/request/database-settings.ts';
@@ -57,7 +58,8 @@ export function assembleMember(
 ): Member {
   const isOld = /^0\.[12]\./.test(node.opened.storage.directory.createdBy);
   const table = new CatalogTable(catalog, random, isOld ? {} : NEW_SETTINGS);
-  const ports = { random, logger, clock: node.clock };
+  const { clock } = node;
+  const ports = { random, logger, clock, scope: new Scope({ clock, logger }) };
   const agent = new Agent({ ...ports, node, table }, hooks);
   const parts = { ...ports, node, table, agent };
   const reconciler = new Reconciler(parts);
