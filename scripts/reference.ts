@@ -1,4 +1,4 @@
-// Writes docs/options.md, docs/errors.md and docs/api.md from the source. With --check, it only
+// Writes docs/{options,errors,api,metrics}.md from the source. With --check, it only
 // compares them. `npm run fix` and `npm run check` run it.
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
@@ -6,12 +6,18 @@ import { join } from 'node:path';
 
 import { apiPage } from './reference/api.ts';
 import { errorsPage } from './reference/errors.ts';
+import { metricsPage } from './reference/metrics.ts';
 import { optionsPage } from './reference/options.ts';
 import { ROOT } from './root.ts';
 
 const NOTE = '<!-- `npm run fix` writes this page from the tables in the source. -->\n\n';
 
-const pages = { options: optionsPage(), errors: errorsPage(), api: apiPage() };
+const pages = {
+  options: optionsPage(),
+  errors: errorsPage(),
+  api: apiPage(),
+  metrics: metricsPage(),
+};
 for (const [name, page] of Object.entries(pages)) {
   const [path, text] = [join(ROOT, `docs/${name}.md`), NOTE + page];
   if (!process.argv.includes('--check')) writeFileSync(path, text);

@@ -11,6 +11,7 @@ import { Sidecar } from '../../src/apps/sidecar/sidecar.ts';
 import { silentLogger } from '../../src/base/pure/logger.ts';
 import { open } from '../../src/index.ts';
 import { Exposition } from '../../src/server/metrics/exposition.ts';
+import { METRICS } from '../../src/server/metrics/table.ts';
 
 const ROOT = new URL('../../', import.meta.url);
 const SIDECAR = {
@@ -39,29 +40,15 @@ function read(path: string): Promise<string> {
   return readFile(new URL(path, ROOT), 'utf8');
 }
 
-/** Returns each metric's name and its expected table row in docs/monitoring.md. */
-async function declared(): Promise<readonly (readonly [name: string, row: string])[]> {
-  const found = (await get('/metrics')).matchAll(/^# HELP (\S+) (.*)\n# TYPE \S+ (\w+)$/gm);
-  return [...found].map(([, name = '', help, kind]) => [
-    name,
-    `| \`${name}\` | ${kind} | ${help} |`,
-  ]);
-}
-
-test('docs/monitoring.md lists exactly the metrics that a node exports', async () => {
-  const rows = (await declared()).map(([, row]) => row);
-  const documented = (await read('docs/monitoring.md')).match(/^\| `\w+_\w+` \|.*$/gm) ?? [];
-  assert(rows.length > 40);
-  assert.deepEqual(documented, rows);
+test('a node and a sidecar export each metric of the table once', async () => {
+  const own = new Exposition();
+  new Sidecar({ ...SIDECAR, path: join(directory, 'app.db') }, silentLogger).writeMetrics(own);
+  const declared = `${await get('/metrics')}${own.text}`.match(/(?<=^# TYPE )\w+/gm);
+  assert.deepEqual(declared?.sort(), Object.keys(METRICS).sort());
 });
 
 test('the alerts and the dashboard use only existing metrics', async () => {
-  const own = new Exposition();
-  new Sidecar({ ...SIDECAR, path: join(directory, 'app.db') }, silentLogger).writeMetrics(own);
-  const names = new Set([
-    ...(await declared()).map(([name]) => name),
-    ...(own.text.match(/\w+/g) ?? []),
-  ]);
+  const names = new Set(Object.keys(METRICS));
   for (const path of ['deploy/prometheus/alerts.yaml', 'deploy/grafana/quorlite.json']) {
     const used = (await read(path)).match(/\b(?:quorlite|process|nodejs)_\w+/g) ?? [];
     const unknown = used.filter((name) => !names.has(name.replace(/_(?:bucket|count|sum)$/, '')));

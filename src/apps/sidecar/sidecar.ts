@@ -106,45 +106,18 @@ export class Sidecar {
   /** Writes the sidecar's metrics for `/metrics`. */
   writeMetrics(out: Exposition): void {
     const status = this.#status;
-    const gauge = (name: string, help: string, value: number): void =>
-      out.gauge(`quorlite_sidecar_${name}`, help, value);
-    gauge(
-      'pending_rows',
-      'Local changes that the cluster has not acknowledged.',
-      status.pending_rows,
-    );
-    gauge('lag_seconds', 'Age of the oldest unacknowledged change.', status.lag_ms / 1000);
-    gauge(
-      'delay_seconds',
-      'Replication delay of the latest change received from another node.',
-      status.delay_ms / 1000,
-    );
-    gauge(
-      'failing',
-      '1 if the last attempt to replicate failed, otherwise 0.',
-      Number(status.error !== ''),
-    );
-    gauge(
-      'stopped',
-      'Tables and other objects whose replication is stopped.',
-      Object.keys(status.stopped).length,
-    );
-    gauge(
-      'conflicts',
-      'Rows saved for manual review because of a write conflict or a replication failure.',
-      status.conflicts,
-    );
-    gauge(
-      'orphans',
-      'References to rows that do not exist.',
+    out.write('quorlite_sidecar_pending_rows', status.pending_rows);
+    out.write('quorlite_sidecar_lag_seconds', status.lag_ms / 1000);
+    out.write('quorlite_sidecar_delay_seconds', status.delay_ms / 1000);
+    out.write('quorlite_sidecar_failing', Number(status.error !== ''));
+    out.write('quorlite_sidecar_stopped', Object.keys(status.stopped).length);
+    out.write('quorlite_sidecar_conflicts', status.conflicts);
+    out.write(
+      'quorlite_sidecar_orphans',
       Object.values(status.orphans).reduce((sum, count) => sum + count, 0),
     );
-    gauge(
-      'unprotected',
-      'Tables in which two nodes can generate the same key.',
-      Object.keys(status.unprotected).length,
-    );
-    out.counter('quorlite_sidecar_rows_total', 'Rows sent to or received from the cluster.', [
+    out.write('quorlite_sidecar_unprotected', Object.keys(status.unprotected).length);
+    out.write('quorlite_sidecar_rows_total', [
       [{ direction: 'sent' }, status.sent_rows],
       [{ direction: 'received' }, status.received_rows],
     ]);

@@ -5,19 +5,16 @@ import type { Exposition, Sample } from './exposition.ts';
 export function writeBackgroundMetrics(out: Exposition, summaries: ByWorkKind<WorkSummary>): void {
   const each = (valueOf: (summary: WorkSummary) => number): Sample[] =>
     Object.entries(summaries).map(([work, summary]) => [{ work }, valueOf(summary)]);
-  out.gauge(
+  out.write(
     'quorlite_background_waiting',
-    'Databases with work that is due, by work: sinks, backup, archive, past.',
     each(({ waiting }) => waiting),
   );
-  out.gauge(
+  out.write(
     'quorlite_background_overdue',
-    'Databases whose work has waited for over a minute; a backup, also for over its interval.',
     each(({ overdue }) => overdue),
   );
-  out.gauge(
+  out.write(
     'quorlite_background_lag_seconds',
-    'The longest time that the work of a database has been due without a success.',
     each(({ lagMs }) => lagMs / 1000),
   );
 }

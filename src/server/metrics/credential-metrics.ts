@@ -7,10 +7,9 @@ export function writeCredentialMetrics(
   ends: readonly CertificateEnd[],
   secrets: number,
 ): void {
-  out.gauge(
+  out.write(
     'quorlite_certificate_expiry_timestamp_seconds',
-    'When a certificate in use ends, by port and by kind: certificate, ca.',
     ends.map(({ port, kind, end }) => [{ port, kind }, end.getTime() / 1000] as const),
   );
-  out.gauge('quorlite_cluster_secrets', 'Cluster secrets that this node accepts.', secrets);
+  out.write('quorlite_cluster_secrets', secrets);
 }

@@ -1,4 +1,5 @@
 import { BOUNDS_MS, type Histogram } from '../../base/pure/histogram.ts';
+import { type MetricName, METRICS } from './table.ts';
 
 /** Prometheus labels: name-value pairs that identify one time series of a metric. */
 export type Labels = Readonly<Record<string, string>>;
@@ -17,18 +18,16 @@ export class Exposition {
     return this.#text;
   }
 
-  gauge(name: string, help: string, samples: number | readonly Sample[]): void {
-    this.#write('gauge', { name, help }, samples);
+  /** Writes a gauge, or a counter, which starts at 0 and only increases. */
+  write(name: MetricName<'counter' | 'gauge'>, samples: number | readonly Sample[]): void {
+    this.#describe(name);
+    const all = typeof samples === 'number' ? [[{}, samples] as const] : samples;
+    for (const sample of all) this.#sample(name, sample);
   }
 
-  /** Writes a counter, which starts at 0 and only increases. `name` must end in `_total`. */
-  counter(name: string, help: string, samples: number | readonly Sample[]): void {
-    this.#write('counter', { name, help }, samples);
-  }
-
-  /** Writes a histogram, omitting empty series. `name` must end in `_seconds`. */
-  histogram(name: string, help: string, samples: readonly Sample<Histogram>[]): void {
-    this.#describe('histogram', { name, help });
+  /** Writes a histogram in seconds, omitting empty series. */
+  histogram(name: MetricName<'histogram'>, samples: readonly Sample<Histogram>[]): void {
+    this.#describe(name);
     for (const [labels, { counts, sumMs }] of samples) {
       let sum = 0;
       const buckets = [...counts].map((count, at): Sample => {
@@ -43,17 +42,8 @@ export class Exposition {
     }
   }
 
-  #write(
-    type: string,
-    metric: { readonly name: string; readonly help: string },
-    samples: number | readonly Sample[],
-  ): void {
-    this.#describe(type, metric);
-    const all = typeof samples === 'number' ? [[{}, samples] as const] : samples;
-    for (const sample of all) this.#sample(metric.name, sample);
-  }
-
-  #describe(type: string, { name, help }: { readonly name: string; readonly help: string }): void {
+  #describe(name: MetricName): void {
+    const [type, help] = METRICS[name];
     this.#text += `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n`;
   }
 

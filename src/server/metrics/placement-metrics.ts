@@ -5,24 +5,8 @@ import type { Exposition, Sample } from './exposition.ts';
 export function writePlacementMetrics(out: Exposition, counts: PlacementCounts | null): void {
   const sampleOf = (key: keyof PlacementCounts): readonly Sample[] =>
     counts === null ? [] : [[{}, counts[key]]];
-  out.gauge(
-    'quorlite_placement_databases',
-    'Databases with the setting copies.',
-    sampleOf('databases'),
-  );
-  out.gauge(
-    'quorlite_placement_lacking',
-    'Databases with too few copies on reachable nodes.',
-    sampleOf('lacking'),
-  );
-  out.gauge(
-    'quorlite_placement_remaining',
-    'Databases that have yet to move.',
-    sampleOf('remaining'),
-  );
-  out.gauge(
-    'quorlite_placement_stuck',
-    'Databases whose move makes no progress, or finds no node with room.',
-    sampleOf('stuck'),
-  );
+  out.write('quorlite_placement_databases', sampleOf('databases'));
+  out.write('quorlite_placement_lacking', sampleOf('lacking'));
+  out.write('quorlite_placement_remaining', sampleOf('remaining'));
+  out.write('quorlite_placement_stuck', sampleOf('stuck'));
 }

@@ -8,29 +8,24 @@ export function writeSinks(out: Exposition, reports: readonly SinkReport[]): voi
       const [{ database, sink }, value] = [report, valueOf(report)];
       return value === null ? [] : [[{ database, sink }, value]];
     });
-  out.counter(
+  out.write(
     'quorlite_sink_sent_total',
-    'Messages that the receiver of a sink has accepted.',
     each(({ totals }) => totals.sent),
   );
-  out.counter(
+  out.write(
     'quorlite_sink_failures_total',
-    'Failed attempts to send changes to a sink.',
     each(({ totals }) => totals.failed),
   );
-  out.counter(
+  out.write(
     'quorlite_sink_lost_total',
-    'Times that a sink skipped changes, or sent a change without its values.',
     each(({ totals }) => totals.lost),
   );
-  out.gauge(
+  out.write(
     'quorlite_sink_failing',
-    '1 while the last attempt of a sink has failed; not reported by followers.',
     each(({ delivery }) => delivery && Number(delivery.failures > 0)),
   );
-  out.gauge(
+  out.write(
     'quorlite_sink_lag_seconds',
-    'Age of the oldest change that a sink is sending, or how long it has waited for a leader.',
     each(({ delivery }) => delivery && delivery.lagMs / 1000),
   );
 }

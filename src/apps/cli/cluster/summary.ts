@@ -6,7 +6,8 @@ import { type ApplicationSighting, judgeApplication } from '../doctor/applicatio
 import { judgeArchive } from '../doctor/archive.ts';
 import { judgeBackground } from '../doctor/background.ts';
 import type { Finding } from '../doctor/finding.ts';
-import { type Observation, samplesOf } from '../doctor/observe.ts';
+import { type CheckedSeries, samplesOf } from '../doctor/metrics.ts';
+import type { Observation } from '../doctor/observe.ts';
 import { judgeStuck, placementSeen } from '../doctor/placement.ts';
 import { judgeMembers, judgeNode, judgeSidecar } from '../doctor/rules.ts';
 import type { Survey, Surveyed } from './survey.ts';
@@ -136,7 +137,7 @@ function ledBy({ metrics }: Observation): readonly string[] {
 }
 
 /** Returns a metric of the node, or of its database `main`, which comes first. */
-function numberOf({ metrics }: Observation, name: string): number | null {
+function numberOf({ metrics }: Observation, name: CheckedSeries): number | null {
   return samplesOf(metrics, name)[0]?.value ?? null;
 }
 

@@ -3,7 +3,7 @@
 import { RENEW_ADVICE, RENEW_MS } from '../../../base/net/certificate-watch.ts';
 import { must } from '../../../base/pure/assert.ts';
 import { type Finding, judge } from './finding.ts';
-import { samplesOf } from './observe.ts';
+import { samplesOf } from './metrics.ts';
 
 const ADVICE = `${RENEW_ADVICE}. See quorlite help runbook/QuorliteCertificateExpires.md.`;
 

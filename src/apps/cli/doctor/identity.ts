@@ -2,7 +2,7 @@
 
 import type { IdentityProblem } from '../../../replication/replica/identity-problems.ts';
 import type { Finding } from './finding.ts';
-import { samplesOf } from './observe.ts';
+import { samplesOf } from './metrics.ts';
 
 type Describe = (subject: string) => Omit<Finding, 'check'>;
 

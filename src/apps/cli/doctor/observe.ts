@@ -62,24 +62,6 @@ async function observeWith(port: HttpPort, query: string, timeoutMs: number): Pr
   return { status, metrics, offsetMs, roundTripMs };
 }
 
-/** One value of a metric. `database` is the label of that name, or empty if there is none. */
-export interface Sample {
-  readonly database: string;
-  readonly labels: Readonly<Record<string, string>>;
-  readonly value: number;
-}
-
-/** Extracts the samples of the metric `quorlite_<name>` from Prometheus text. */
-export function samplesOf(metrics: string, name: string): readonly Sample[] {
-  const pattern = new RegExp(`^quorlite_${name}(?:\\{(.*)\\})? (\\S+)$`, 'gm');
-  return [...metrics.matchAll(pattern)].map(([, pairs = '', value]) => {
-    const labels: Record<string, string> = {};
-    for (const [, label = '', text = ''] of pairs.matchAll(/(\w+)="((?:[^"\\]|\\.)*)"/g))
-      labels[label] = text.replaceAll(/\\(["\\])/g, '$1');
-    return { database: labels['database'] ?? '', labels, value: Number(value) };
-  });
-}
-
 async function get(port: HttpPort, target: string, timeoutMs: number): Promise<string> {
   const outcome = await port.ask(null, target, timeoutMs);
   if (outcome.kind !== 'answered') throw outcome.reason;

@@ -1,7 +1,8 @@
 import type { PlacementReport } from '../../../base/pure/placement.ts';
 import type { PlacementCounts } from '../../../cluster/placement/report.ts';
 import { type Finding, judge } from './finding.ts';
-import { type Observation, samplesOf } from './observe.ts';
+import { type CheckedSeries, samplesOf } from './metrics.ts';
+import type { Observation } from './observe.ts';
 import { runbook } from './rules.ts';
 
 /**
@@ -9,7 +10,7 @@ import { runbook } from './rules.ts';
  * setting `copies`. A node that is cut off misses every copy.
  */
 export function placementSeen(seen: readonly Observation[]): PlacementCounts | null {
-  const numberOf = ({ metrics }: Observation, name: string): number =>
+  const numberOf = ({ metrics }: Observation, name: CheckedSeries): number =>
     samplesOf(metrics, name)[0]?.value ?? 0;
   const [best] = seen.toSorted(
     (a, b) => numberOf(b, 'members_connected') - numberOf(a, 'members_connected'),

@@ -1,8 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { METRICS } from '../../../server/metrics/table.ts';
 import { judgeSpace, judgeSync } from './disk.ts';
 import { judgeMembers, judgeNode } from './rules.ts';
+
+const status = {
+  node: { current_time: '' },
+  http: { auth: '' },
+  store: { node_id: '', election_timeout: '' },
+};
 
 test('judgeSpace() and judgeSync() report full, slow and volatile disks', () => {
   assert.deepEqual(
@@ -40,11 +47,6 @@ test('judgeMembers() counts only voters, and compares versions', () => {
 });
 
 test('judgeNode() does not mistake a slow response for clock skew', () => {
-  const status = {
-    node: { current_time: '' },
-    http: { auth: '' },
-    store: { node_id: '', election_timeout: '' },
-  };
   const levels = [10, 4000].map((roundTripMs) => {
     const found = judgeNode({
       status,
@@ -58,11 +60,6 @@ test('judgeNode() does not mistake a slow response for clock skew', () => {
 });
 
 test('judgeNode() warns of a clock that disagrees with the others, or has jumped back', () => {
-  const status = {
-    node: { current_time: '' },
-    http: { auth: '' },
-    store: { node_id: '', election_timeout: '' },
-  };
   const warningsOf = (sample: string): string[] =>
     judgeNode({ status, metrics: `quorlite_members 1\n${sample}`, offsetMs: 0, roundTripMs: 1 })
       .filter(({ check, level }) => check === 'clock' && level === 'warning')
@@ -70,4 +67,21 @@ test('judgeNode() warns of a clock that disagrees with the others, or has jumped
   assert.deepEqual(warningsOf('quorlite_clock_offset_seconds 1.5'), []);
   assert.match(warningsOf('quorlite_clock_offset_seconds -7200').join(), /other nodes by -7200 s/);
   assert.match(warningsOf('quorlite_clock_steps_back_total 1').join(), /jump back/);
+});
+
+test('judgeNode() does not take a missing metric for a healthy one', () => {
+  const all = Object.entries(METRICS).map(([name, [kind]]) => `# TYPE ${name} ${kind}\n`);
+  const warningsOf = (declared: readonly string[]): string[] =>
+    judgeNode({
+      status,
+      metrics: `${declared.join('')}quorlite_members 1`,
+      offsetMs: 0,
+      roundTripMs: 1,
+    })
+      .filter(({ level }) => level === 'warning')
+      .map(({ message }) => message);
+  assert.deepEqual(warningsOf(all), []);
+  assert.deepEqual(warningsOf(all.filter((line) => !line.includes('disk_sick'))), [
+    'Some checks could not run: the node lacks quorlite_disk_sick',
+  ]);
 });

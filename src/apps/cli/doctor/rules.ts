@@ -7,7 +7,8 @@ import { judgeCredentials } from './credentials.ts';
 import { judgeSpace, judgeSync } from './disk.ts';
 import { type Finding, judge } from './finding.ts';
 import { judgeIdentity } from './identity.ts';
-import { type Observation, samplesOf } from './observe.ts';
+import { type CheckedSeries, judgeMetrics, samplesOf } from './metrics.ts';
+import type { Observation } from './observe.ts';
 
 /**
  * A warning is shown if a node's clock differs from this machine's by more than this. Replication
@@ -59,7 +60,7 @@ export function judgeMembers(members: readonly NodeInfo[]): readonly Finding[] {
 /** Checks one node's metrics and clock offset. */
 export function judgeNode(observation: Observation): readonly Finding[] {
   const { status, metrics, offsetMs, roundTripMs } = observation;
-  const one = (name: string): number => samplesOf(metrics, name)[0]?.value ?? 0;
+  const one = (name: CheckedSeries): number => samplesOf(metrics, name)[0]?.value ?? 0;
   if (one('members') === 0) {
     return [
       judge('quorum', 'The node has not joined a cluster', [
@@ -73,6 +74,7 @@ export function judgeNode(observation: Observation): readonly Finding[] {
   const [connected, others] = [one('members_connected'), one('members') - 1];
   const offset = `${Math.round(offsetMs)} ± ${Math.ceil(roundTripMs / 2)} ms`;
   const problems = [
+    judgeMetrics(metrics),
     ...judgeIdentity(metrics),
     ...judgeClock(one('clock_offset_seconds'), one('clock_steps_back_total')),
     judgeProgress(one('disk_sick') > 0, one('disk_wait_seconds')),
