@@ -372,6 +372,6 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   'snapshot: a refused one is offered again at once': {
     story: 'script/refused-snapshots',
     isRare: true,
-    edits: [['replication/host/snapshots/catch-up.ts', 'pauseAfter(earlier, PAUSES)', '0']],
+    edits: [['replication/host/snapshots/catch-up.ts', 'pauses.next()', '0']],
   },
 };

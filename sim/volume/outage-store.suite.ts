@@ -1,7 +1,9 @@
 import { DatabaseSync } from 'node:sqlite';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
+import { silentLogger } from '../../src/base/pure/logger.ts';
 import { ManualClock } from '../../src/base/pure/manual-clock.ts';
+import { Scope } from '../../src/base/system/scope.ts';
 import type { Change } from '../../src/cluster/catalog/ask.ts';
 import { FOLDER_TABLES, storeInode } from '../../src/cluster/volume/folder-schema.ts';
 import { FolderTable } from '../../src/cluster/volume/folder-table.ts';
@@ -30,7 +32,7 @@ export class OutageStore {
   /** How often a call has waited. */
   waits = 0;
   #queue: VolumeQueue;
-  #ending = new AbortController();
+  #scope = new Scope({ clock: this.clock, logger: silentLogger });
   #terms = 0;
   readonly #folder = new DatabaseSync(':memory:');
   readonly #databases = new Map<string, Content>();
@@ -50,8 +52,8 @@ export class OutageStore {
 
   /** Kills the application, and begins a term with a majority. */
   async start(): Promise<VolumeStart> {
-    this.#ending.abort(new Crash());
-    this.#ending = new AbortController();
+    this.#scope.stop(new Crash());
+    this.#scope = new Scope({ clock: this.clock, logger: silentLogger });
     this.#queue = this.#newQueue();
     this.hasMajority = true;
     await this.#table.clean();
@@ -66,7 +68,7 @@ export class OutageStore {
 
   async handle(request: StoreRequest): Promise<unknown> {
     const queue = this.#queue;
-    this.#ending.signal.throwIfAborted();
+    this.#scope.signal.throwIfAborted();
     if (request.kind === 'question') return await queue.answer(request.question);
     if (request.kind === 'notice') this.notices.push(request.subject);
     else queue.take(request);
@@ -98,7 +100,7 @@ export class OutageStore {
       if (!this.hasMajority || this.transactionsLeft === 0) throw new Crash();
     };
     const read = (question: Question) => this.#read(question);
-    return new VolumeQueue({ clock: this.clock, send, read, ending: this.#ending });
+    return new VolumeQueue({ send, read, scope: this.#scope });
   }
 
   async #commit(shipment: Shipment): Promise<void> {

@@ -37,7 +37,7 @@ export const RENEWAL_BUGS: Readonly<Record<string, Bug>> = {
   'past: a snapshot starts no fetch': {
     story: 'renewal/losses',
     isRare: true,
-    edits: [[EXCHANGE, 'this.#queue.add([group]);', '']],
+    edits: [[EXCHANGE, '(group);\n    this.#submit([group]);', '(group);']],
   },
   'past: an undo arrives without its reservation': {
     story: 'renewal/moves',

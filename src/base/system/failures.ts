@@ -1,5 +1,6 @@
 /** Names for the failures that code expects. `Scope.tolerate` and `nullIf` take them. */
 
+import { AssertionError } from '../pure/assert.ts';
 import { isWorthRetry } from '../pure/error-table.ts';
 import { type ErrorCode, hasCode, QuorliteError } from '../pure/errors.ts';
 
@@ -19,6 +20,18 @@ export function isTransient(error: unknown): boolean {
 /** Whether `error` is a `QuorliteError` with any code, as another node may answer with. */
 export function isOperational(error: unknown): boolean {
   return error instanceof QuorliteError;
+}
+
+/**
+ * Whether `error` can come from a store, a receiver or a program outside quorlite. Their errors
+ * have no fixed codes, so this test excludes only the usual results of a bug.
+ */
+export function isExternal(error: unknown): boolean {
+  if (error instanceof AssertionError || error instanceof ReferenceError) return false;
+  // Node reports bad input and a failed `fetch` with these types, but adds a code or a cause.
+  if (error instanceof TypeError || error instanceof RangeError)
+    return 'code' in error || 'cause' in error;
+  return true;
 }
 
 /** Whether a system call has failed. */

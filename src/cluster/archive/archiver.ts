@@ -5,7 +5,8 @@
 
 import { AssertionError, must } from '../../base/pure/assert.ts';
 import { messageOf } from '../../base/pure/errors.ts';
-import { pauseAfter } from '../../base/pure/polling.ts';
+import { LogLimit } from '../../base/pure/logger.ts';
+import { RetryPauses } from '../../base/pure/polling.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import { OVERDUE_MS, type WorkState } from '../background/reports.ts';
@@ -95,7 +96,8 @@ export class Archiver {
   #writeAt = 0;
   /** Since when this node should have been writing, but has failed to; or Infinity. */
   #stuckSince = Infinity;
-  #error: { readonly reason: string; readonly loggedAt: number } | null = null;
+  #error: string | null = null;
+  readonly #logLimit = new LogLimit({ now: () => this.#nowMs }, LOG_MS);
   /** A loss that is not repaired yet. */
   #loss: { readonly reason: string; readonly since: number } | null = null;
   readonly #counts = { failures: 0, gaps: 0, losses: 0 };
@@ -105,7 +107,7 @@ export class Archiver {
   }
 
   get status(): ArchiveStatus {
-    const nowMs = this.#parts?.clock.now() ?? 0;
+    const nowMs = this.#nowMs;
     const writer = this.#writer;
     const since = Math.min(
       nowMs,
@@ -116,7 +118,7 @@ export class Archiver {
     );
     const isWriter = this.#parts?.node.isLeader === true;
     const lagMs = Math.round(nowMs - since);
-    const failure = lagMs < USUAL_LAG_MS ? null : (this.#error?.reason ?? null);
+    const failure = lagMs < USUAL_LAG_MS ? null : this.#error;
     const error = failure ?? this.#sharing?.problem ?? this.#loss?.reason ?? null;
     const isChecked = writer !== null && writer.isWhole && nowMs < writer.uncheckedAt;
     const isHealthy = isWriter && isChecked && lagMs < HEALTHY_LAG_MS && error === null;
@@ -138,23 +140,28 @@ export class Archiver {
     this.#queues = { ask: scheduler.addQueue(ASKING_MAX), copy: scheduler.addQueue(COPYING_MAX) };
     const shared = this.#share(parts, this.#queues);
     let isRefused = false;
-    for (let failures = 0; !signal.aborted && !agent.isStopped;) {
+    const pauses = new RetryPauses(PAUSES);
+    while (!signal.aborted && !agent.isStopped) {
       let pauseMs: number;
       try {
         pauseMs = await this.#look(shared, catalog);
-        failures = 0;
+        pauses.reset();
         isRefused = false;
       } catch (error) {
         // An earlier attempt, or the previous leader, may have written the object after all.
         if (error instanceof Outdated) this.#dropWriter();
-        if (!(error instanceof Outdated) || failures > 0) this.#fail(error);
-        isRefused = failures > 0 && needsOperator(error);
-        pauseMs = isRefused ? REFUSED_MS : pauseAfter(failures++, PAUSES);
+        if (!(error instanceof Outdated) || pauses.failures > 0) this.#fail(error);
+        isRefused = pauses.failures > 0 && needsOperator(error);
+        pauseMs = isRefused ? REFUSED_MS : pauses.next();
       }
       await pause(parts, pauseMs, signal);
     }
     if (!isRefused)
       await this.#finish(shared, catalog).catch((error: unknown) => this.#fail(error));
+  }
+
+  get #nowMs(): number {
+    return this.#parts?.clock.now() ?? 0;
   }
 
   /** Takes a turn if this node leads. Returns the pause before the next look. */
@@ -248,21 +255,22 @@ export class Archiver {
     if (this.#loss !== null) return;
     this.#loss = { reason, since: clock.now() };
     this.#error = null;
+    this.#logLimit.forget();
     this.#counts.losses++;
     logger.error?.(LOST_OBJECTS, { url: this.#options.store.place, reason });
   }
 
   #fail(error: unknown): void {
     if (this.#parts === null || this.#parts.agent.isStopped) return;
-    const { clock, logger } = this.#parts;
+    const { logger } = this.#parts;
     const reason = messageOf(error);
     const isBroken = error instanceof AssertionError;
     if (isBroken) this.#dropWriter();
     // The requests of a deposed writer fail, for example in a partition. Its successor goes on.
     if (!isBroken && !this.#parts.node.isLeader) return;
     this.#counts.failures++;
-    if (reason === this.#error?.reason && clock.now() < this.#error.loggedAt + LOG_MS) return;
-    this.#error = { reason, loggedAt: clock.now() };
+    this.#error = reason;
+    if (!this.#logLimit.allows('', reason)) return;
     const text = isBroken ? BROKEN_WRITER : 'Cannot write the archive';
     logger.error?.(text, { url: this.#options.store.place, reason });
   }

@@ -6,6 +6,7 @@ import zlib from 'node:zlib';
 import { ByteReader, ByteWriter, decodeText, encodeText } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Random } from '../../base/pure/prng.ts';
+import { markHandled } from '../../base/system/failures.ts';
 import { KeptReplies } from '../../database/state/kept-replies.ts';
 import { type BaseFile, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import type { Base } from './manifest.ts';
@@ -129,9 +130,10 @@ export async function* ahead<T, R>(
   };
   try {
     for await (const start of all()) {
-      running.push(start());
+      const started = start();
+      running.push(started);
       // The failure is reported when its turn has come.
-      running.at(-1)?.catch(() => {});
+      markHandled(started);
       if (running.length >= count) yield await (running.shift() as Promise<R>);
     }
     while (running.length > 0) yield await (running.shift() as Promise<R>);

@@ -7,7 +7,6 @@
 import { isOutcomeUnknown, isWorthRetry } from '../../base/pure/error-table.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { below, type Random } from '../../base/pure/prng.ts';
-import { sleep } from '../../base/system/waiting.ts';
 import { LATEST, type Moment, momentText } from '../../database/history/moment.ts';
 import { NO_BOUNDS } from '../../database/requests/request.ts';
 import { moved } from '../../database/state/failure.ts';
@@ -82,9 +81,9 @@ export class ClusterRestore {
 
   /** Resolves when the cluster is restored, or was not new. @throws {QuorliteError} */
   async run(): Promise<void> {
-    const { agent, clock, logger } = this.#parts;
+    const { agent, clock, logger, scope } = this.#parts;
     let tellAt = clock.now() + PATIENCE_MS;
-    for (; !agent.isStopped; await sleep(clock, LOOK_MS)) {
+    for (; !agent.isStopped; await scope.sleep(LOOK_MS)) {
       if (this.#failure !== null) {
         logger.warn?.(
           'The cluster lacks databases until a start with --restore-from has succeeded',
@@ -96,7 +95,7 @@ export class ClusterRestore {
       } catch (error) {
         if (!isPassing(error)) throw error;
         logger.info?.('The restore has to wait', { reason: messageOf(error) });
-        await sleep(clock, 4 * LOOK_MS);
+        await scope.sleep(4 * LOOK_MS);
       }
       if (clock.now() < tellAt) continue;
       tellAt = clock.now() + 6 * PATIENCE_MS;

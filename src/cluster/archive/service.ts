@@ -1,6 +1,7 @@
 /** The archive as a part of a node. This module is loaded only if the node has such an option. */
 
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { within } from '../../base/system/waiting.ts';
 import { LATEST, parseMoment } from '../../database/history/moment.ts';
 import type { ClusterParts } from '../databases/cluster-parts.ts';
 import { Archiver, type ArchiveStatus } from './archiver.ts';
@@ -107,10 +108,8 @@ export class ArchiveService {
   /** Uploads the last entries if that is quick, and ends all requests. */
   async stop(): Promise<void> {
     this.#stopping.abort();
-    const late = Promise.withResolvers<void>();
-    const timer = this.#running?.parts.clock.after(LAST_UPLOAD_MS, late.resolve);
-    await Promise.race([this.#running?.ended, late.promise]);
-    timer?.cancel();
+    if (this.#running !== null)
+      await within(this.#running.parts.clock, LAST_UPLOAD_MS, this.#running.ended);
     this.#requests.abort();
   }
 }

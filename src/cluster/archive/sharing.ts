@@ -5,6 +5,7 @@
 
 import { equalBytes, NO_BYTES } from '../../base/pure/bytes.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
+import { isExternal } from '../../base/system/failures.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import { Peers } from '../control/peers.ts';
@@ -36,11 +37,10 @@ export class ArchiveSharing {
   constructor(parts: Parts, store: ArchiveStore) {
     this.#parts = parts;
     this.#store = store;
-    this.#peers = new Peers(parts.node, TOPIC.archiveSample, ({ object }) =>
-      /^(log|index)\/\d+$/.test(object)
-        ? this.#sampleOf(object).catch(() => NO_BYTES)
-        : Promise.resolve(NO_BYTES),
-    );
+    this.#peers = new Peers(parts.node, TOPIC.archiveSample, async ({ object }) => {
+      if (!/^(log|index)\/\d+$/.test(object)) return NO_BYTES;
+      return (await this.#sampleOf(object).catch(parts.scope.tolerate(isExternal))) ?? NO_BYTES;
+    });
   }
 
   /** The nodes that do not see what this one writes. */
@@ -62,7 +62,7 @@ export class ArchiveSharing {
 
   /** Asks the nodes that are due. `number` is that of the newest log object. */
   check(number: number): void {
-    const { node, clock } = this.#parts;
+    const { node, clock, scope } = this.#parts;
     for (const { id, role, incarnation } of node.members) {
       // A replica or a witness never becomes the writer.
       if (id === node.id || role === 'witness' || role === 'replica') continue;
@@ -70,7 +70,7 @@ export class ArchiveSharing {
       this.#verdicts.set(id, verdict);
       // A node may come back with other mounts or keys.
       if (!node.isConnected(incarnation)) verdict.askAt = 0;
-      else if (clock.now() >= verdict.askAt) void this.#judge(id, verdict, number);
+      else if (clock.now() >= verdict.askAt) scope.spawn(this.#judge(id, verdict, number));
     }
   }
 
@@ -80,10 +80,10 @@ export class ArchiveSharing {
   }
 
   async #judge(id: NodeId, verdict: Verdict, number: number): Promise<void> {
-    const { clock, logger } = this.#parts;
+    const { clock, logger, scope } = this.#parts;
     verdict.askAt = Infinity;
     // The writer reports the failures of its own store, and a silent node says nothing.
-    const isShared = await this.#isShared(id, number).catch(() => null);
+    const isShared = await this.#isShared(id, number).catch(scope.tolerate(isExternal));
     verdict.askAt = clock.now() + (isShared === true ? SHARED_MS : DOUBTED_MS);
     if (isShared === null) return;
     verdict.misses = isShared ? 0 : verdict.misses + 1;

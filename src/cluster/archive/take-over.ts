@@ -10,6 +10,7 @@ import { assert } from '../../base/pure/assert.ts';
 import { encodeText } from '../../base/pure/bytes.ts';
 import type { ClusterId } from '../../base/pure/ids.ts';
 import { below } from '../../base/pure/prng.ts';
+import { isExternal, nullIf } from '../../base/system/failures.ts';
 import { claimed, type KeysCopy, keysIn, type Notes, readNotes } from '../catalog/archive-notes.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import { idOf, type Keys, nextKeys, openKeys } from './keys.ts';
@@ -73,7 +74,8 @@ export async function takeOver(parts: Parts, options: TakeOver): Promise<LogWrit
   // From here on, conditions keep the writers apart.
   if (isConditional && restarts) await claim.note({ reserved: String(start) });
   // An earlier object would let an earlier key open the archive. A later check tries again.
-  if (old !== null && old.name !== keys.name) await plain.remove(old.name).catch(() => {});
+  if (old !== null && old.name !== keys.name)
+    await plain.remove(old.name).catch(nullIf(isExternal));
   return log;
 }
 

@@ -1,7 +1,7 @@
 /** Says for each database when each kind of work last succeeded, and for how long it has waited. */
 
 import type { Clock } from '../../base/pure/clock.ts';
-import type { Logger } from '../../base/pure/logger.ts';
+import { type Logger, LogLimit } from '../../base/pure/logger.ts';
 
 /** Work is overdue when it has waited this long, unless its source allows more. */
 export const OVERDUE_MS = 60_000;
@@ -58,13 +58,14 @@ export class WorkReports {
   readonly sources: Map<WorkKind, WorkSource> = new Map();
   readonly #clock: Pick<Clock, 'now' | 'calendar'>;
   readonly #obstacleOf: (database: string) => string | null;
-  readonly #loggedAt = new Map<string, number>();
+  readonly #logLimit: LogLimit;
 
   constructor(
     clock: Pick<Clock, 'now' | 'calendar'>,
     obstacleOf: (database: string) => string | null,
   ) {
     this.#clock = clock;
+    this.#logLimit = new LogLimit(clock, LOG_MS);
     this.#obstacleOf = obstacleOf;
   }
 
@@ -100,10 +101,8 @@ export class WorkReports {
 
   /** Warns of each kind of work that is overdue. */
   log(logger: Logger): void {
-    const now = this.#clock.now();
     for (const [work, { overdue, longest }] of Object.entries(this.summaries)) {
-      if (overdue === 0 || now < (this.#loggedAt.get(work) ?? -Infinity) + LOG_MS) continue;
-      this.#loggedAt.set(work, now);
+      if (overdue === 0 || !this.#logLimit.allows(work)) continue;
       logger.warn?.('Background work is overdue', { work, databases: overdue, ...longest[0] });
     }
   }

@@ -1,18 +1,18 @@
 /**
- * Runs the background work of all databases on a node: sinks, backups, the archive and upkeep. A
- * service has no loop that waits for one database after another. It *checks* a database when that
- * wakes, when its row changes, or at a time that it has asked for, and queues a *task* for whatever
- * has to wait. So a sleeping database costs nothing, and one that hangs delays no other team.
+ * Runs the background work of all databases on a node: sinks, backups, the archive, the past and
+ * upkeep. A service has no loop that waits for one database after another. It *checks* a database
+ * when that wakes, when its row changes, or at a time that it has asked for, and queues a *task*
+ * for whatever has to wait. So a sleeping database costs nothing, and one that hangs delays no
+ * other team.
  */
 
-import type { Timer } from '../../base/pure/clock.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Agent } from '../control/agent.ts';
 import type { Parts } from '../control/parts.ts';
 import { type DatabaseCheck, Duty } from './duty.ts';
 import { OVERDUE_MS, WorkReports } from './reports.ts';
 import { DatabaseSurroundings } from './surroundings.ts';
-import { TaskQueue } from './task-queue.ts';
+import { type QueueSurroundings, TaskQueue } from './task-queue.ts';
 
 /** The duties, queues and reports of one member of a cluster. */
 export class Scheduler {
@@ -25,32 +25,40 @@ export class Scheduler {
   readonly #queues: TaskQueue[] = [];
   /** The names as they were at the previous change of the catalog. */
   #named: Agent['named'];
-  #timer: Timer;
 
   constructor(parts: Parts) {
     this.parts = parts;
     this.surroundings = new DatabaseSurroundings(parts);
     this.reports = new WorkReports(parts.clock, (name) => this.obstacleOf(name));
     this.#named = parts.agent.named;
-    this.#timer = this.#logLater();
+    parts.scope.every(OVERDUE_MS / 2, () => this.reports.log(parts.logger));
     parts.node.host.groups.onWoken = (group) => this.#onWoken(group);
   }
 
   /** Calls `check` for every database, and from then on whenever that is due. */
   addDuty(check: DatabaseCheck): Duty {
-    const { agent, clock } = this.parts;
-    const duty = new Duty(clock, check);
+    const { agent, scope } = this.parts;
+    const duty = new Duty(scope, check);
     this.#duties.push(duty);
-    if (agent.isStopped) duty.stop();
     for (const name of agent.named.keys()) duty.checkIn(name, 0);
     return duty;
   }
 
   /** Returns a queue whose lanes share `places`. */
-  addQueue(places: number): TaskQueue {
-    const queue = new TaskQueue(this.parts.clock, this.surroundings, places);
+  addQueue(places: number, around: QueueSurroundings = this.surroundings): TaskQueue {
+    const queue = new TaskQueue(this.parts.scope, around, places);
     this.#queues.push(queue);
     return queue;
+  }
+
+  /** Like `addQueue`, for work on files. It goes on without a majority, and on a crowded node. */
+  addFileQueue(places: number): TaskQueue {
+    return this.addQueue(places, {
+      teamOf: (group) => this.surroundings.teamOf(group),
+      obstacleOf: () => null,
+      isInUse: () => false,
+      isCrowded: false,
+    });
   }
 
   /** Says why the database of a name probably cannot be reached, or returns null. */
@@ -74,24 +82,11 @@ export class Scheduler {
     this.#named = named;
   }
 
-  stop(): void {
-    this.#timer.cancel();
-    for (const duty of this.#duties) duty.stop();
-    for (const queue of this.#queues) queue.stop();
-  }
-
   #onWoken(group: GroupId): void {
     this.surroundings.onWoken(group);
     for (const queue of this.#queues) queue.reconsider(group);
     const name = this.parts.agent.catalog.databases.get(group)?.name ?? null;
     if (name !== null) for (const duty of this.#duties) duty.checkIn(name, 0);
     this.onWoken(group);
-  }
-
-  #logLater(): Timer {
-    return this.parts.clock.after(OVERDUE_MS / 2, () => {
-      this.reports.log(this.parts.logger);
-      this.#timer = this.#logLater();
-    });
   }
 }

@@ -7,8 +7,8 @@
  * - A team that seems to have no majority tries only one of its databases, until that succeeds.
  */
 
-import type { Clock, Timer } from '../../base/pure/clock.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
+import type { Alarm, Scope } from '../../base/system/scope.ts';
 
 /** How often waiting tasks are reconsidered. A crowded node starts one of each lane that often. */
 const AGAIN_MS = 250;
@@ -40,33 +40,47 @@ interface Lane {
 
 /** Runs at most one task for each database at a time. */
 export class TaskQueue {
-  readonly #clock: Clock;
+  readonly #scope: Scope;
   readonly #around: QueueSurroundings;
   readonly #places: number;
   readonly #lanes = new Map<string, Lane>();
   /** The lane of each task that waits. */
   readonly #waiting = new Map<GroupId, Lane>();
   readonly #running = new Set<GroupId>();
+  /** The tasks that are submitted when the running one of their database has ended. */
+  readonly #following = new Map<GroupId, BackgroundTask>();
   readonly #failed = new Set<GroupId>();
   /** The one database that each team without a majority tries. */
   readonly #probes = new Map<string, { readonly group: GroupId; readonly until: number }>();
-  #timer: Timer | null = null;
+  readonly #again: Alarm;
   #isDeferred = false;
-  #isStopped = false;
 
-  constructor(clock: Clock, around: QueueSurroundings, places: number) {
-    this.#clock = clock;
+  constructor(scope: Scope, around: QueueSurroundings, places: number) {
+    this.#scope = scope.child();
     this.#around = around;
     this.#places = places;
+    this.#again = this.#scope.alarm(() => this.#startAll());
+    this.#scope.onStop(() => this.clear());
   }
 
   /** Queues a task, unless the database has one. The task never starts within this call. */
   submit(group: GroupId, task: BackgroundTask): void {
-    if (this.#isStopped || this.#waiting.has(group) || this.#running.has(group)) return;
+    if (this.#scope.isStopped || this.#waiting.has(group) || this.#running.has(group)) return;
     const lane = this.#laneFor(group);
     lane.waiting.set(group, task);
     this.#waiting.set(group, lane);
     this.#startSoon();
+  }
+
+  /** Like `submit`, for a change that a running task may have missed: `task` then follows it. */
+  submitAgain(group: GroupId, task: BackgroundTask): void {
+    if (this.#running.has(group)) this.#following.set(group, task);
+    else this.submit(group, task);
+  }
+
+  /** Whether another task follows the running one of a database. */
+  runsAgain(group: GroupId): boolean {
+    return this.#following.has(group);
   }
 
   /** Moves a waiting task to another lane, if its database has woken or has other nodes now. */
@@ -95,9 +109,7 @@ export class TaskQueue {
   }
 
   stop(): void {
-    this.#isStopped = true;
-    this.clear();
-    this.#timer?.cancel();
+    this.#scope.stop();
   }
 
   #laneFor(group: GroupId): Lane {
@@ -126,17 +138,13 @@ export class TaskQueue {
     const share = Math.ceil(this.#places / this.#lanes.size);
     for (const lane of this.#lanes.values())
       while (lane.running < share) if (!this.#startNext(lane)) break;
-    if (this.#waiting.size === 0) return;
-    this.#timer ??= this.#clock.after(AGAIN_MS, () => {
-      this.#timer = null;
-      this.#startAll();
-    });
+    if (this.#waiting.size > 0) this.#again.set(AGAIN_MS);
   }
 
   /** Returns false if no task of the lane may start now. */
   #startNext(lane: Lane): boolean {
     const around = this.#around;
-    const now = this.#clock.now();
+    const now = this.#scope.clock.now();
     const [first] = lane.waiting.keys();
     if (first === undefined) return false;
     const group = around.obstacleOf(first) === null ? first : this.#probeOf(lane.team, first);
@@ -147,7 +155,7 @@ export class TaskQueue {
     this.#running.add(group);
     lane.running++;
     lane.startedAt = now;
-    void task().then((hasSucceeded) => this.#onEnded(lane, group, hasSucceeded));
+    this.#scope.spawn(task().then((hasSucceeded) => this.#onEnded(lane, group, hasSucceeded)));
     return true;
   }
 
@@ -158,11 +166,14 @@ export class TaskQueue {
       this.#failed.delete(group);
       this.#probes.delete(lane.team);
     } else this.#failed.add(group);
+    const next = this.#following.get(group);
+    this.#following.delete(group);
+    if (next !== undefined) this.submit(group, next);
     this.#startSoon();
   }
 
   #probeOf(team: string, first: GroupId): GroupId {
-    const now = this.#clock.now();
+    const now = this.#scope.clock.now();
     const probe = this.#probes.get(team);
     if (probe !== undefined && now < probe.until) return probe.group;
     this.#probes.set(team, { group: first, until: now + PROBE_MS });

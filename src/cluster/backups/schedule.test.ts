@@ -7,6 +7,7 @@ import { test, type TestContext } from 'node:test';
 
 import { recordingLogger } from '../../base/pure/logger.suite.ts';
 import { silentLogger } from '../../base/pure/logger.ts';
+import { Scope } from '../../base/system/scope.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { Duty } from '../background/duty.ts';
 import { openBackupStore } from './open-store.ts';
@@ -55,7 +56,7 @@ async function backUpOnce(
     reports: { sources: new Map() },
     addQueue: () => ({ submit: (_group, task) => task(), stop: () => {} }),
     addDuty: (check) => {
-      const duty = new Duty(SYSTEM_CLOCK, check);
+      const duty = new Duty(new Scope({ clock: SYSTEM_CLOCK, logger: silentLogger }), check);
       for (const name of named.keys()) duty.checkIn(name, 0);
       return duty;
     },

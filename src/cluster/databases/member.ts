@@ -68,8 +68,7 @@ export function assembleMember(
   const operations = new Operations(parts, reconciler);
   const undos = new Undos(parts);
   const past = new TimeTravel({ ...parts, operations, undos }, hooks.hasTenant);
-  const exchange = new PastExchange(parts);
-  scheduler.reports.sources.set('past', exchange.report);
+  const exchange = new PastExchange(scheduler);
   const mover = new Mover(parts, exchange.handOver);
   void awaitFirstCopies(parts);
   node.opened.disks.onHung = (): void => {
@@ -96,8 +95,6 @@ export function assembleMember(
 /** Stops the background work of a member. */
 export function stopMember(member: Member, reason: QuorliteError): void {
   member.reconciler.stop();
-  member.scheduler.stop();
   member.mover.stop();
-  member.exchange.stop();
   member.agent.stop(reason);
 }

@@ -9,6 +9,7 @@ import { messageOf } from '../../base/pure/errors.ts';
 import type { DroppedDatabase } from '../../base/pure/history.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
 import { ABSORBED_MS } from '../../base/pure/readings.ts';
+import { isOperational } from '../../base/system/failures.ts';
 import { withTimeout } from '../../base/system/waiting.ts';
 import type { Undo } from '../../database/history/budget.ts';
 import { timeText } from '../../database/history/moment.ts';
@@ -121,7 +122,9 @@ export class Undos {
     const best = new Map(all.map((group) => [group, history.standingOf(group)]));
     const groups = all.filter((group) => best.get(group) !== 'reserved');
     const asking = (groups.length === 0 ? [] : this.#peers.others).map((id) =>
-      this.#ask<Standing[]>(id, { kind: 'tell', groups }, TELL_MS).catch(() => null),
+      this.#ask<Standing[]>(id, { kind: 'tell', groups }, TELL_MS).catch(
+        this.#parts.scope.tolerate(isOperational),
+      ),
     );
     for (const told of await Promise.all(asking))
       for (const [at, group] of groups.entries()) {

@@ -1,5 +1,6 @@
 import { messageOf } from '../../base/pure/errors.ts';
 import type { Incarnation, NodeId } from '../../base/pure/ids.ts';
+import { isOperational } from '../../base/system/failures.ts';
 import { Absence } from '../../replication/host/membership/absence.ts';
 import type { Parts } from '../control/parts.ts';
 import { exchangesPast } from './keepers.ts';
@@ -56,7 +57,7 @@ export class PastDepartures {
     this.#departures.set(incarnation, departure);
     if (departure.remaining === null || this.#absence.of(incarnation) >= RESTART_MS) return true;
     if (!this.#absence.isPresent(incarnation)) return this.#dead.has(incarnation);
-    if (!departure.isAsking) void this.#ask(id, departure);
+    if (!departure.isAsking) this.#parts.scope.spawn(this.#ask(id, departure));
     return false;
   }
 
@@ -74,6 +75,7 @@ export class PastDepartures {
     try {
       departure.remaining = await this.#parts.link.ask<string | null>(id, { kind: 'leaving' });
     } catch (error) {
+      this.#parts.scope.expect(error, isOperational);
       departure.remaining = `its past (${messageOf(error)})`;
     }
     departure.isAsking = false;

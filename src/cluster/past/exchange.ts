@@ -6,14 +6,17 @@
 
 import { finished } from '../../base/disk/task.ts';
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
-import type { Timer } from '../../base/pure/clock.ts';
-import { QuorliteError } from '../../base/pure/errors.ts';
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
-import { sleep } from '../../base/system/waiting.ts';
+import { RetryPauses } from '../../base/pure/polling.ts';
+import { isExternal } from '../../base/system/failures.ts';
+import { nextTurn } from '../../base/system/waiting.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
+import type { Scheduler } from '../background/scheduler.ts';
+import type { TaskQueue } from '../background/task-queue.ts';
 import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
-import { type Parts, STEP_MS } from '../control/parts.ts';
+import { STEP_MS } from '../control/parts.ts';
 import { Peers } from '../control/peers.ts';
 import { whenRemoved } from '../history/local-history.ts';
 import { PastDepartures } from './departures.ts';
@@ -21,9 +24,8 @@ import { PastHandOver } from './hand-over.ts';
 import { hasWindow, type PastParts } from './inventory.ts';
 import { exchangesPast, groupsOfLineage, type Keepers, keepersOf, recordIn } from './keepers.ts';
 import type { PastLink, PastQuestion } from './messages.ts';
-import { type PastProgress, PastQueue } from './queue.ts';
 import { PastReceiver } from './receiver.ts';
-import { PastReport } from './report.ts';
+import { PastReport, type PendingPast } from './report.ts';
 import { PastSender } from './sender.ts';
 
 /** The pause between two looks at the members, at failed work, and at expired changes. */
@@ -39,7 +41,24 @@ const LEAVING_MS = 200;
 /** How many databases the reason for a waiting removal names. */
 const NAMES_MAX = 3;
 
+/** The places for work on groups, besides the work that other nodes ask for. */
+const RUNNING_MAX = 4;
+
+const PAUSES = { pauseMs: 500, pauseMsMax: 15_000 };
+
+/** With `waiting`, only a change among the nodes can help. */
+type PastProgress =
+  | { readonly kind: 'done' }
+  | { readonly kind: 'waiting'; readonly reason: string };
+
 const DONE: PastProgress = { kind: 'done' };
+
+/** A group whose past may not be where it belongs. */
+interface Unsettled extends PendingPast {
+  readonly pauses: RetryPauses;
+  /** When failed work is repeated. Infinity while it runs, or has not failed. */
+  retryAt: number;
+}
 
 /** Keeps the past of all groups on the nodes that should have it. */
 export class PastExchange {
@@ -49,18 +68,17 @@ export class PastExchange {
   readonly #parts: PastParts;
   readonly #sender: PastSender;
   readonly #receiver: PastReceiver;
-  readonly #queue: PastQueue;
-  readonly #stopping = new AbortController();
+  readonly #queue: TaskQueue;
+  /** Oldest first. */
+  readonly #unsettled = new Map<GroupId, Unsettled>();
   /** What the last look saw, or null before the first. */
   #seen: { catalog: Catalog; nodes: string; isLeaving: boolean } | null = null;
   #absentSince: ReadonlyMap<Incarnation, number> = new Map();
   /** The groups whose history a disk error has deleted since the last tick. */
   readonly #givenUp = new Set<GroupId>();
-  #timer: Timer;
 
-  constructor(given: Parts) {
-    const { node, clock } = given;
-    const { signal } = this.#stopping;
+  constructor(scheduler: Scheduler) {
+    const { node, scope } = scheduler.parts;
     const peers = new Peers<PastQuestion>(node, TOPIC.past, (question) => this.#answer(question));
     const send = (to: NodeId, question: PastQuestion, timeoutMs: number): Promise<Uint8Array> =>
       to === node.id ? this.#answer(question) : peers.ask(to, question, { timeoutMs });
@@ -69,24 +87,25 @@ export class PastExchange {
         JSON.parse(decodeText(await send(to, question, ASK_MS))) as T,
       read: (to, question) => send(to, question, READ_MS),
     };
-    const parts = { ...given, signal, link };
+    const parts = { ...scheduler.parts, signal: scope.signal, link };
     this.#parts = parts;
     this.handOver = new PastHandOver(parts);
     this.departures = new PastDepartures(parts);
     this.#sender = new PastSender(parts);
     this.#receiver = new PastReceiver(parts);
     this.#receiver.onAccepted = (group) => this.handOver.onAccepted(group);
-    this.#queue = new PastQueue({ clock, signal, work: (group) => this.#settle(group) });
+    this.#queue = scheduler.addFileQueue(RUNNING_MAX);
     this.report = new PastReport(parts, () => [
-      ...this.#queue.unfinished,
+      ...this.#unsettled.values(),
       ...this.handOver.unfinished,
     ]);
+    scheduler.reports.sources.set('past', this.report);
     node.onSnapshot = (group) => this.#onSnapshot(group);
     node.history.onGivenUp = (group) => {
       this.#receiver.onGap(group);
       this.#givenUp.add(group);
     };
-    this.#timer = clock.after(LOOK_MS, () => this.#tick());
+    scope.every(LOOK_MS, () => this.#tick());
   }
 
   /** Starts the work that has become due. Call it after each change of the catalog. */
@@ -99,24 +118,18 @@ export class PastExchange {
     const nodes = JSON.stringify([states, ...catalog.drains]);
     const isLeaving = node.members.some(({ id, role }) => id === node.id && role === 'leaving');
     this.#seen = { catalog, nodes, isLeaving };
-    if (before?.nodes !== nodes) this.#queue.add(this.#queue.unfinished.map(({ group }) => group));
+    if (before?.nodes !== nodes) this.#submit(this.#unsettled.keys());
     if (node.isWitness || node.members.length === 1) return;
     if (before?.isLeaving !== isLeaving) {
-      this.#queue.add([...catalog.databases.keys(), ...catalog.retired.keys()]);
+      this.#submit([...catalog.databases.keys(), ...catalog.retired.keys()]);
       return;
     }
-    if (before.nodes !== nodes) this.#queue.add(catalog.retired.keys());
-    if (before.catalog !== catalog) this.#queue.add(changedGroups(before.catalog, catalog));
-  }
-
-  stop(): void {
-    this.#stopping.abort(new QuorliteError('stopping', 'the node is stopping'));
-    this.#timer.cancel();
+    if (before.nodes !== nodes) this.#submit(catalog.retired.keys());
+    if (before.catalog !== catalog) this.#submit(changedGroups(before.catalog, catalog));
   }
 
   #tick(): void {
     const { agent, node, clock } = this.#parts;
-    this.#timer = clock.after(LOOK_MS, () => this.#tick());
     this.departures.tick();
     if (!agent.isCurrent) return;
     const absent = node.members.filter(
@@ -129,9 +142,10 @@ export class PastExchange {
       ]),
     );
     this.look();
-    this.#queue.add(this.#givenUp.values().filter((group) => !this.#queue.isPaused(group)));
+    this.#submit(this.#givenUp.values().filter((group) => !this.#isPaused(group)));
     this.#givenUp.clear();
-    this.#queue.retry();
+    for (const [group, { retryAt }] of this.#unsettled)
+      if (retryAt <= clock.now()) this.#submit([group]);
     node.formerChanges.sweep((group) => {
       const settings = agent.catalog.databases.get(group)?.settings ?? null;
       return settings !== null && node.keepsChanges ? { ...settings, changes: true } : settings;
@@ -149,7 +163,48 @@ export class PastExchange {
     const { machines, formerChanges } = this.#parts.node;
     if (machines.get(group)?.changes.isOn === true) formerChanges.setMayLack(group, true);
     this.#receiver.onGap(group);
-    this.#queue.add([group]);
+    this.#submit([group]);
+  }
+
+  /** Works on `groups` soon. One that is running now runs again. */
+  #submit(groups: Iterable<GroupId>): void {
+    const dueSince = this.#parts.clock.now();
+    for (const group of groups) {
+      const unsettled = this.#unsettled.get(group) ?? {
+        group,
+        dueSince,
+        reason: null,
+        pauses: new RetryPauses(PAUSES),
+        retryAt: Infinity,
+      };
+      this.#unsettled.set(group, unsettled);
+      this.#queue.submitAgain(group, () => this.#attempt(unsettled));
+    }
+  }
+
+  /** Whether a group has failed, and a tick will submit it again. */
+  #isPaused(group: GroupId): boolean {
+    return Number.isFinite(this.#unsettled.get(group)?.retryAt);
+  }
+
+  async #attempt(unsettled: Unsettled): Promise<boolean> {
+    const { clock, scope } = this.#parts;
+    const { group, pauses } = unsettled;
+    unsettled.retryAt = Infinity;
+    try {
+      await nextTurn(clock);
+      scope.signal.throwIfAborted();
+      const progress = await this.#settle(group);
+      if (progress.kind === 'waiting') unsettled.reason = progress.reason;
+      else if (!this.#queue.runsAgain(group)) this.#unsettled.delete(group);
+      pauses.reset();
+      return true;
+    } catch (error) {
+      scope.expect(error, isExternal);
+      unsettled.reason = messageOf(error);
+      unsettled.retryAt = clock.now() + pauses.next();
+      return false;
+    }
   }
 
   async #settle(group: GroupId): Promise<PastProgress> {
@@ -204,8 +259,8 @@ export class PastExchange {
       case 'fetch': {
         const outcome = await this.#receiver.answer(question);
         // The asking node may be content with another keeper.
-        if (outcome?.kind === 'failed' && !this.#queue.isPaused(question.group))
-          this.#queue.add([question.group]);
+        if (outcome?.kind === 'failed' && !this.#isPaused(question.group))
+          this.#submit([question.group]);
         return json(outcome);
       }
       case 'unkept':
@@ -225,12 +280,12 @@ export class PastExchange {
 
   /** Describes what this leaving node has yet to hand over, or returns null. */
   async #remaining(): Promise<string | null> {
-    const { agent, clock } = this.#parts;
+    const { agent, scope } = this.#parts;
     await agent.catchUp(STEP_MS);
     this.look();
-    if (this.#queue.unfinished.length > 0) await sleep(clock, LEAVING_MS);
+    if (this.#unsettled.size > 0) await scope.sleep(LEAVING_MS);
     if (this.#seen?.isLeaving !== true) return 'its past';
-    const records = this.#queue.unfinished.flatMap(({ group, reason }) => {
+    const records = [...this.#unsettled.values()].flatMap(({ group, reason }) => {
       const record = recordIn(agent.catalog, group);
       return record === null ? [] : { ...record, reason };
     });

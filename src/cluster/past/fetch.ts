@@ -6,6 +6,7 @@
 import { finished } from '../../base/disk/task.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
+import { isOperational } from '../../base/system/failures.ts';
 import { HistoryFile } from '../../database/history/history-file.ts';
 import {
   coversIndex,
@@ -89,7 +90,9 @@ export class PastFetch {
       (member) => member.id !== node.id && (member.id === giver || sources.includes(member)),
     );
     const asking = others.map(async ({ id, incarnation }) => {
-      const offer = await link.ask<PastOffer>(id, question).catch(() => null);
+      const offer = await link
+        .ask<PastOffer>(id, question)
+        .catch(this.#parts.scope.tolerate(isOperational));
       if (offer !== null) this.#offers.push({ ...offer, node: id });
       else if (node.isConnected(incarnation)) this.#silent.push(id);
       else this.#absent.push(id);

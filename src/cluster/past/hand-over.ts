@@ -5,7 +5,6 @@
 
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
-import { sleep } from '../../base/system/waiting.ts';
 import type { Standing } from '../../database/history/store.ts';
 import { moved } from '../../database/state/failure.ts';
 import type { Member } from '../../replication/raft/config.ts';
@@ -171,17 +170,17 @@ export class PastHandOver {
     asked: Pick<FetchQuestion, 'group' | 'giver'>,
     isWanted: () => boolean,
   ): Promise<FetchOutcome> {
-    const { node, clock, link, signal } = this.#parts;
+    const { node, clock, link, scope } = this.#parts;
     const ticket = `${node.id} ${clock.calendar()} ${++this.#tickets}`;
     const question = { kind: 'fetch', ticket, ...asked } as const;
-    for (let attempts = 0; isWanted() && !signal.aborted;) {
+    for (let attempts = 0; isWanted() && !scope.isStopped;) {
       const outcome = await link.ask<FetchOutcome | null>(to, question).catch(failureOf);
       if (outcome === null) continue;
       if (outcome.kind !== 'failed' || ++attempts === ATTEMPTS_MAX)
         return 'reason' in outcome
           ? { ...outcome, reason: `on ${to}, ${outcome.reason}` }
           : outcome;
-      await sleep(clock, PAUSE_MS, signal);
+      await scope.sleep(PAUSE_MS);
     }
     return failureOf(moved());
   }

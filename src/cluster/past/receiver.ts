@@ -1,6 +1,8 @@
 import { messageOf } from '../../base/pure/errors.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
-import { sleep } from '../../base/system/waiting.ts';
+import { isExternal } from '../../base/system/failures.ts';
+import { Serial } from '../../base/system/serial.ts';
+import { within } from '../../base/system/waiting.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import { STEP_MS } from '../control/parts.ts';
 import { refuseIfSick } from '../control/peers.ts';
@@ -27,8 +29,8 @@ export class PastReceiver {
   /** A replaceable callback for each group of which another node may now delete its part. */
   onAccepted: (group: GroupId) => void = () => {};
   readonly #parts: PastParts & { readonly link: PastLink };
-  /** The last fetch in the line of each group. */
-  readonly #lines = new Map<GroupId, Promise<FetchOutcome>>();
+  /** The fetches of each group that has any. */
+  readonly #lines = new Map<GroupId, Serial>();
   /** The groups that have got a new gap since their running fetch began. */
   readonly #overtaken = new Set<GroupId>();
   readonly #tickets = new Map<string, { outcome: Promise<FetchOutcome>; askedAt: number }>();
@@ -44,15 +46,20 @@ export class PastReceiver {
 
   /** Fetches what this node lacks; see `FetchQuestion`. Never rejects. */
   async fetch(group: GroupId, giver: NodeId | null): Promise<FetchOutcome> {
-    const fetching = Promise.resolve(this.#lines.get(group))
-      .then(() => this.#attempt(group, giver))
-      // Only one repeat is immediate: on a full disk, each attempt makes a gap itself.
-      .then((first) => (first === OVERTAKEN ? this.#attempt(group, giver) : first))
-      .catch(failureOf);
-    this.#lines.set(group, fetching);
-    const outcome = await fetching;
-    if (this.#lines.get(group) === fetching) this.#lines.delete(group);
-    return outcome;
+    const line = this.#lines.get(group) ?? new Serial();
+    this.#lines.set(group, line);
+    try {
+      return await line.run(async () => {
+        const first = await this.#attempt(group, giver);
+        // Only one repeat is immediate: on a full disk, each attempt makes a gap itself.
+        return first === OVERTAKEN ? this.#attempt(group, giver) : first;
+      });
+    } catch (error) {
+      this.#parts.scope.expect(error, isExternal);
+      return failureOf(error);
+    } finally {
+      if (line.isIdle) this.#lines.delete(group);
+    }
   }
 
   /** Returns the outcome of a fetch that began after the first question with that ticket. */
@@ -64,9 +71,7 @@ export class PastReceiver {
       this.#tickets.get(ticket)?.outcome ??
       agent.catchUp(STEP_MS).then(() => this.fetch(group, giver), failureOf);
     this.#tickets.set(ticket, { outcome, askedAt: clock.now() });
-    const waiting = new AbortController();
-    const found = await Promise.race([outcome, sleep(clock, ANSWER_MS, waiting.signal)]);
-    waiting.abort();
+    const found = await within(clock, ANSWER_MS, outcome);
     if (found === undefined) return null;
     this.#tickets.delete(ticket);
     if (this.#keptRecord(group) === null) return NO_KEEPER;

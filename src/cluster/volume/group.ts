@@ -5,10 +5,11 @@
  */
 
 import { NO_BYTES } from '../../base/pure/bytes.ts';
-import { isWorthRetry } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
+import { isTransient } from '../../base/system/failures.ts';
+import { Serial } from '../../base/system/serial.ts';
 import { retry } from '../../base/system/waiting.ts';
 import { type Bound, WriteLock } from '../../database/pages/write-lock.ts';
 import { NO_BOUNDS } from '../../database/requests/request.ts';
@@ -65,8 +66,7 @@ export class VolumeGroup {
   /** A log index that includes all writes so far. */
   #floor: Index = 0;
   #lastKey: RequestKey | null = null;
-  /** Settles when the latest write has ended. It never rejects. */
-  #idle: Promise<unknown> = Promise.resolve();
+  readonly #writes = new Serial();
 
   constructor(parts: TermParts, id: GroupId) {
     this.#parts = parts;
@@ -148,9 +148,7 @@ export class VolumeGroup {
       key = null;
       return interpret(reply.body);
     };
-    const written = this.#idle.then(() => this.#use(attempt));
-    this.#idle = written.catch(() => {});
-    return written;
+    return this.#writes.run(() => this.#use(attempt));
   }
 
   /** A second attempt writes the same pages again, and its lock ends the first. */
@@ -238,5 +236,5 @@ function mayPass(error: unknown): boolean {
   const code = error instanceof QuorliteError ? error.code : null;
   const isRace =
     code === 'transaction-ended' || code === 'unknown-database' || code === 'name-taken';
-  return isRace || isWorthRetry(error, 'soon', 'elsewhere', 'later');
+  return isRace || isTransient(error);
 }

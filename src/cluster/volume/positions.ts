@@ -8,6 +8,7 @@
  */
 
 import { must } from '../../base/pure/assert.ts';
+import { markHandled } from '../../base/system/failures.ts';
 import type { KeptReply } from '../../database/state/kept-replies.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { isPageSuccess } from '../../sqlite/request/page-change.ts';
@@ -58,7 +59,7 @@ export class Positions {
     this.#commits = 0;
     this.#folderIndex = this.#folder.position();
     // Only a commit waits for it. It fails only with the term.
-    this.#folderIndex.catch(() => {});
+    markHandled(this.#folderIndex);
   }
 
   /** Commits pages to a database that no inode names yet, so their order does not matter. */

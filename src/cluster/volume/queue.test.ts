@@ -2,7 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
+import { silentLogger } from '../../base/pure/logger.ts';
 import { ManualClock } from '../../base/pure/manual-clock.ts';
+import { Scope } from '../../base/system/scope.ts';
 import { PAGE_BYTES } from '../../volume/core/protocol.ts';
 import { VolumeQueue } from './queue.ts';
 
@@ -10,8 +12,7 @@ import { VolumeQueue } from './queue.ts';
 function writeAndCommit() {
   const stored: string[] = [];
   const queue = new VolumeQueue({
-    clock: new ManualClock(),
-    ending: new AbortController(),
+    scope: new Scope({ clock: new ManualClock(), logger: silentLogger }),
     send: async ({ kind }) => void stored.push(await nextTurn(kind)),
     read: () => Promise.resolve([...stored]),
   });

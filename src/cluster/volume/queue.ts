@@ -7,7 +7,8 @@
  * which changes nothing and needs a majority. An earlier outage then stops at the probe.
  */
 
-import type { Clock, Timer } from '../../base/pure/clock.ts';
+import { markHandled } from '../../base/system/failures.ts';
+import type { Alarm, Scope } from '../../base/system/scope.ts';
 import { pageAt } from '../../volume/core/page-set.ts';
 import {
   type CommitStamp,
@@ -41,13 +42,12 @@ export type Shipment =
 
 /** The dependencies of a `VolumeQueue`. */
 export interface VolumeQueueOptions {
-  readonly clock: Clock;
   /** Resolves when a majority has the shipment. */
   readonly send: (shipment: Shipment) => Promise<void>;
   /** Answers a question from what a majority has. */
   readonly read: (question: Question) => Promise<unknown>;
-  /** Aborted with the first failure, from here or elsewhere. Nothing is sent afterwards. */
-  readonly ending: AbortController;
+  /** Stops with the first failure, from here or elsewhere. Nothing is sent afterwards. */
+  readonly scope: Scope;
 }
 
 /** Held updates. `released` gives the last shipment that has any of them, if one is pending. */
@@ -76,19 +76,24 @@ export class VolumeQueue {
   readonly #pages: NumberedPage[] = [];
   /** The stamps of commits that are not stored yet. */
   readonly #stamps = new Map<DatabaseToken, CommitStamp>();
-  #stampsTimer: Timer | null = null;
+  readonly #stampsDue: Alarm;
   #hold: Hold | null = null;
-  #tickTimer: Timer | null = null;
+  readonly #tick: Alarm;
   /** Whether the mount waits for an answer or for room. */
   #isBlocking = false;
 
   constructor(options: VolumeQueueOptions) {
-    const { signal } = options.ending;
+    const { scope } = options;
+    const { signal } = scope;
     this.#options = options;
     this.#shipper = new Shipper(options);
     this.gate = new VolumeGate((awaited) => this.#ship(awaited), signal);
-    signal.addEventListener('abort', () => {
-      this.#tickTimer?.cancel();
+    this.#stampsDue = scope.alarm(() => this.#storeStamps());
+    this.#tick = scope.alarm(() => {
+      this.#hold?.updates.advance(TICK_MS);
+      this.#checkHold();
+    });
+    scope.onStop(() => {
       this.#hold?.released.reject(signal.reason);
       this.#hold = null;
     });
@@ -166,11 +171,7 @@ export class VolumeQueue {
   #checkHold(): void {
     if (this.#hold === null || this.#isBlocking) return;
     if (this.#hold.updates.isDue) return this.#release(this.#hold);
-    this.#tickTimer ??= this.#options.clock.after(TICK_MS, () => {
-      this.#tickTimer = null;
-      this.#hold?.updates.advance(TICK_MS);
-      this.#checkHold();
-    });
+    this.#tick.set(TICK_MS);
   }
 
   #release({ updates, released }: Hold): void {
@@ -223,7 +224,7 @@ export class VolumeQueue {
     for (const change of changes) batch.add(change);
     if (!joins) this.#shipper.add(batch);
     // The signal reports a failure.
-    if (batch.bytes >= EARLY_BYTES) this.#shipper.durable().catch(() => {});
+    if (batch.bytes >= EARLY_BYTES) markHandled(this.#shipper.durable());
   }
 
   #enqueueCommit({ token, stamp, pages }: WholeCommit): void {
@@ -232,7 +233,7 @@ export class VolumeQueue {
     const batch = joins ? open : new CommitBatch(token);
     batch.add(pages);
     if (!joins) this.#shipper.add(batch);
-    this.#stampsTimer ??= this.#options.clock.after(STAMPS_MS, () => this.#storeStamps());
+    this.#stampsDue.set(STAMPS_MS);
     this.#stamps.set(token, stamp);
   }
 
@@ -244,9 +245,8 @@ export class VolumeQueue {
   }
 
   #storeStamps(): void {
-    this.#stampsTimer?.cancel();
-    this.#stampsTimer = null;
-    if (this.#stamps.size > 0 && !this.#options.ending.signal.aborted)
+    this.#stampsDue.cancel();
+    if (this.#stamps.size > 0 && !this.#options.scope.isStopped)
       this.#shipper.add(this.#newBatch());
   }
 }
@@ -256,7 +256,7 @@ function newHold(): Hold {
   const released: Hold['released'] = Promise.withResolvers();
   const promise = released.promise.then((last) => last?.done.promise);
   // The signal reports a failure for which no call waits.
-  promise.catch(() => {});
+  markHandled(promise);
   return { kind: 'hold', updates, released, done: { promise } };
 }
 

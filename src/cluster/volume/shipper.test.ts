@@ -2,14 +2,16 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
+import { silentLogger } from '../../base/pure/logger.ts';
 import { ManualClock } from '../../base/pure/manual-clock.ts';
+import { Scope } from '../../base/system/scope.ts';
 import { PIECE_BYTES } from '../../volume/core/protocol.ts';
 import { Shipper } from './shipper.ts';
 
 /** A shipper whose shipments reach a majority only when the test says so. */
 function setUp() {
   const clock = new ManualClock();
-  const ending = new AbortController();
+  const scope = new Scope({ clock, logger: silentLogger });
   const sent: string[] = [];
   let sending = Promise.withResolvers<void>();
   const send = ({ name }: { name: string; bytes: number }): Promise<void> => {
@@ -17,7 +19,7 @@ function setUp() {
     sending = Promise.withResolvers();
     return sending.promise;
   };
-  const shipper = new Shipper({ clock, ending, send });
+  const shipper = new Shipper({ scope, send });
   const add = (name: string, bytes = 1): void => shipper.add({ name, bytes });
   const commit = (): Promise<void> => {
     sending.resolve();
@@ -25,7 +27,7 @@ function setUp() {
   };
   return {
     clock,
-    ending,
+    scope,
     shipper,
     sent,
     add,
@@ -77,7 +79,7 @@ test('room() waits while the queue has too many shipments, or too many bytes', a
 });
 
 test('a failed shipment fails all later ones, and none of them is sent', async () => {
-  const { clock, ending, shipper, sent, add, fail } = setUp();
+  const { clock, scope, shipper, sent, add, fail } = setUp();
   add('a');
   add('b');
   const durable = shipper.durable();
@@ -86,7 +88,7 @@ test('a failed shipment fails all later ones, and none of them is sent', async (
   await assert.rejects(shipper.durable(), /deposed/);
   assert.throws(() => add('c'), /deposed/);
   clock.advance(1000);
-  assert.deepEqual([sent, ending.signal.aborted], [['a'], true]);
+  assert.deepEqual([sent, scope.isStopped], [['a'], true]);
 });
 
 test('pause() waits for the shipment on its way, and holds the next one back', async () => {

@@ -1,5 +1,6 @@
 import { must } from '../../base/pure/assert.ts';
-import type { Clock, Timer } from '../../base/pure/clock.ts';
+import { markHandled } from '../../base/system/failures.ts';
+import type { Alarm, Scope } from '../../base/system/scope.ts';
 import { PIECE_BYTES } from '../../volume/core/protocol.ts';
 import type { PendingShipment } from './gate.ts';
 
@@ -18,11 +19,10 @@ interface Queued<S> {
 
 /** The dependencies of a `Shipper`. */
 export interface ShipperOptions<S> {
-  readonly clock: Clock;
   /** Resolves when a majority has the shipment. */
   readonly send: (shipment: S) => Promise<void>;
-  /** Aborted with the first failure, from here or elsewhere. Nothing is sent afterwards. */
-  readonly ending: AbortController;
+  /** Stops with the first failure, from here or elsewhere. Nothing is sent afterwards. */
+  readonly scope: Scope;
 }
 
 /**
@@ -34,16 +34,19 @@ export class Shipper<S extends { readonly bytes: number }> {
   readonly #queue: Queued<S>[] = [];
   /** Whether the first of the queue is on its way. */
   #isSending = false;
-  #timer: Timer | null = null;
+  readonly #linger: Alarm;
   /** Ends the pause, if there is one. */
-  #pause: Timer | null = null;
+  readonly #pause: Alarm;
 
   constructor(options: ShipperOptions<S>) {
-    const { signal } = options.ending;
+    const { scope } = options;
     this.#options = options;
-    signal.addEventListener('abort', () => {
-      this.#timer?.cancel();
-      for (const { done } of this.#queue.splice(0)) done.reject(signal.reason);
+    this.#linger = scope.alarm(() => {
+      if (this.#queue.length > 0) void this.#hurry(this.#last);
+    });
+    this.#pause = scope.alarm(() => this.#sendNext());
+    scope.onStop(() => {
+      for (const { done } of this.#queue.splice(0)) done.reject(scope.signal.reason);
     });
   }
 
@@ -58,22 +61,18 @@ export class Shipper<S extends { readonly bytes: number }> {
   }
 
   add(shipment: S): void {
-    const { clock, ending } = this.#options;
-    ending.signal.throwIfAborted();
+    this.#options.scope.signal.throwIfAborted();
     const done = Promise.withResolvers<void>();
     // The signal reports a failure for which no call waits.
-    done.promise.catch(() => {});
+    markHandled(done.promise);
     this.#queue.push({ shipment, isUrgent: false, done });
-    this.#timer ??= clock.after(LINGER_MS, () => {
-      this.#timer = null;
-      if (this.#queue.length > 0) void this.#hurry(this.#last);
-    });
+    this.#linger.set(LINGER_MS);
     this.#sendNext();
   }
 
   /** Resolves when a majority has all shipments so far, or the last one that `matters`. */
   async durable(matters: (shipment: S) => boolean = () => true): Promise<void> {
-    this.#options.ending.signal.throwIfAborted();
+    this.#options.scope.signal.throwIfAborted();
     const last = this.#queue.findLast(({ shipment }) => matters(shipment));
     if (last !== undefined) await this.#hurry(last);
   }
@@ -91,11 +90,7 @@ export class Shipper<S extends { readonly bytes: number }> {
 
   /** Begins no shipment for `ms`. Resolves when none is on its way. */
   async pause(ms: number): Promise<void> {
-    this.#pause?.cancel();
-    this.#pause = this.#options.clock.after(ms, () => {
-      this.#pause = null;
-      this.#sendNext();
-    });
+    this.#pause.reset(ms);
     if (this.#isSending)
       await Promise.allSettled(this.#queue.slice(0, 1).map(({ done }) => done.promise));
   }
@@ -111,9 +106,9 @@ export class Shipper<S extends { readonly bytes: number }> {
   }
 
   #sendNext(): void {
-    const { send, ending } = this.#options;
+    const { send, scope } = this.#options;
     const [first, second] = this.#queue;
-    if (this.#isSending || this.#pause !== null) return;
+    if (this.#isSending || this.#pause.isSet) return;
     if (first === undefined || (!first.isUrgent && second === undefined)) return;
     this.#isSending = true;
     const onSent = (): void => {
@@ -122,6 +117,6 @@ export class Shipper<S extends { readonly bytes: number }> {
       first.done.resolve();
       this.#sendNext();
     };
-    send(first.shipment).then(onSent, (error: unknown) => ending.abort(error));
+    send(first.shipment).then(onSent, (error: unknown) => scope.stop(error));
   }
 }

@@ -7,6 +7,7 @@
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
+import { isOperational } from '../../base/system/failures.ts';
 import type { PageConnection } from '../../database/pages/page-connection.ts';
 import { noData } from '../../database/requests/no-data.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
@@ -138,12 +139,14 @@ export class VolumeSnapshots {
   }
 
   async #pause(pause: Pause): Promise<void> {
-    const { agent, node } = this.#parts;
+    const { agent, node, scope } = this.#parts;
     const active = agent.catalog.active.node;
     if (active === node.id) await this.#onPause(pause);
     // A node that does not answer is about to lose its term.
     else if (active !== null)
-      await this.#peers.ask(active, pause, { timeoutMs: PAUSE_MS }).catch(() => {});
+      await this.#peers
+        .ask(active, pause, { timeoutMs: PAUSE_MS })
+        .catch(scope.tolerate(isOperational));
   }
 
   async #onPause({ volume, ms }: Pause): Promise<Uint8Array> {

@@ -1,5 +1,7 @@
 import { unreachable } from '../../base/pure/assert.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
+import { Scope } from '../../base/system/scope.ts';
+import { Serial } from '../../base/system/serial.ts';
 import { FORMAT_OF } from '../../database/state/entry.ts';
 import { deposed } from '../../database/state/failure.ts';
 import type {
@@ -30,9 +32,6 @@ export interface StoreOptions {
   readonly onNotice: (notice: Notice) => void;
 }
 
-/** How often a store that waits for a change of the catalog looks whether it was closed. */
-const LOOK_MS = 1000;
-
 /** The cluster's side of one volume in one term: it commits what the core tells it, in order. */
 export class VolumeStore {
   readonly name: string;
@@ -43,7 +42,7 @@ export class VolumeStore {
    * Aborted, with the reason, when the store fails or is closed. No waiting call may return then.
    */
   readonly ended: AbortSignal;
-  readonly #ending = new AbortController();
+  readonly #scope: Scope;
   readonly #parts: TermParts;
   readonly #table: FolderTable;
   readonly #positions: Positions;
@@ -52,15 +51,16 @@ export class VolumeStore {
   readonly #onNotice: StoreOptions['onNotice'];
   /** What takes the pages of `fill` messages. */
   #filling: Filling | Reload = new Filling();
-  /** Deletes and renames what earlier terms have left. It never rejects. */
-  #tidying: Promise<void> = Promise.resolve();
+  /** Deletes and renames what earlier terms have left. */
+  readonly #tidying = new Serial();
   /** Whether the messages come from a core. The gate must not count those of moving in. */
   #hasCore = false;
 
   /** The folder's database must exist. */
   constructor(parts: VolumeParts, { name, term, hostNames, onNotice }: StoreOptions) {
     this.name = name;
-    this.ended = this.#ending.signal;
+    this.#scope = new Scope(parts);
+    this.ended = this.#scope.signal;
     this.#parts = { ...parts, term, signal: this.ended };
     this.#hostNames = hostNames;
     this.#onNotice = onNotice;
@@ -73,19 +73,18 @@ export class VolumeStore {
     this.#positions = new Positions(this.folder, this.databases);
     const send = (shipment: Shipment): Promise<void> => this.#send(shipment);
     const read = (question: Question): Promise<unknown> => this.#read(question);
-    this.#queue = new VolumeQueue({ clock: parts.clock, send, read, ending: this.#ending });
+    this.#queue = new VolumeQueue({ scope: this.#scope, send, read });
     this.gate = this.#queue.gate;
-    this.ended.addEventListener('abort', () => {
+    this.#scope.onStop(() => {
       if (this.#filling instanceof Reload) this.#filling[Symbol.dispose]();
     });
-    void this.#watch();
+    this.#scope.spawn(this.#watch());
   }
 
   /** Deletes what earlier terms have left unfinished. */
   async clean(): Promise<void> {
     await this.#table.clean();
-    const tidy = (): Promise<void> => this.databases.tidy();
-    this.#tidying = this.#tidying.then(tidy).catch((error: unknown) => this.close(error));
+    this.#tidying.run(() => this.databases.tidy()).catch((error: unknown) => this.close(error));
   }
 
   /** Returns what a core starts from. It copies no content. */
@@ -125,7 +124,7 @@ export class VolumeStore {
   /** Like `durable`, and also waits until the databases have the names of their files. */
   async settled(): Promise<void> {
     await this.#queue.drain();
-    await this.#tidying;
+    await this.#tidying.idle;
   }
 
   /** See `Shipper.pause`. */
@@ -135,7 +134,7 @@ export class VolumeStore {
 
   /** Sends nothing more. */
   close(reason: unknown = new Error('the volume is closed')): void {
-    this.#ending.abort(reason);
+    this.#scope.stop(reason);
   }
 
   #read(question: Question): Promise<unknown> {
@@ -180,7 +179,7 @@ export class VolumeStore {
     await this.#positions.changeFolder((positions) => this.#table.commit(batch, positions));
     if (!batch.movesDatabases) return;
     // Otherwise a query by name could miss what a call that has returned did to the file.
-    await this.#tidying;
+    await this.#tidying.idle;
     await this.databases.tidy();
   }
 
@@ -192,7 +191,7 @@ export class VolumeStore {
     if (!isLast) return;
     this.#filling = new Filling();
     using reload = filling;
-    await this.#tidying;
+    await this.#tidying.idle;
     await this.databases.reload(reload);
     this.#positions.onReloaded(token);
   }
@@ -202,7 +201,7 @@ export class VolumeStore {
     const { agent, term } = this.#parts;
     const isOutdated = (catalog: Catalog): boolean =>
       term.isOver(catalog) || this.databases.isReplaced(catalog);
-    while (!this.ended.aborted && !agent.isStopped && !(await agent.until(isOutdated, LOOK_MS)));
+    await agent.until(isOutdated, this.ended);
     if (agent.isStopped) this.close(new Error('its node has stopped'));
     else this.close(term.isOver(agent.catalog) ? deposed() : new DatabaseReplaced());
   }

@@ -10,6 +10,7 @@
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
+import { Serial } from '../../base/system/serial.ts';
 import { NO_BOUNDS } from '../../database/requests/request.ts';
 import { FORMAT_OF } from '../../database/state/entry.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
@@ -78,8 +79,7 @@ export class Volumes {
   readonly #peers: Peers<string>;
   /** The id in each folder's note, once that is known to be its volume's. */
   readonly #settled = new Map<string, string>();
-  /** Settles when the latest use of a folder has ended. It never rejects. */
-  #idle: Promise<unknown> = Promise.resolve();
+  readonly #folderUses = new Serial();
 
   constructor(parts: VolumeParts, sources: VolumeSources) {
     this.#parts = parts;
@@ -106,7 +106,7 @@ export class Volumes {
     const unmade: string[] = [];
     this.#checkAllGiven();
     for (const [name, folder] of this.#folders)
-      if (!(await this.#inTurn(() => this.#settle(name, folder)))) unmade.push(name);
+      if (!(await this.#folderUses.run(() => this.#settle(name, folder)))) unmade.push(name);
     return unmade;
   }
 
@@ -200,7 +200,7 @@ export class Volumes {
     const id = (await readVolumeRow(select))?.id ?? (await this.#moveIn(store, folder));
     if (this.#settled.get(name) !== id) {
       this.#settled.delete(name);
-      if (!(await this.#inTurn(() => this.#settle(name, folder))))
+      if (!(await this.#folderUses.run(() => this.#settle(name, folder))))
         throw refusal(elsewhere(folder.path));
     }
     const own = { ...folder.application, node: this.#parts.node.id };
@@ -285,7 +285,7 @@ export class Volumes {
     const folder = this.#folders.get(name);
     if (folder === undefined)
       return { kind: this.#sources.folders === null ? 'no application' : 'not given' };
-    return await this.#inTurn(async () => {
+    return await this.#folderUses.run(async () => {
       const id = this.#settled.get(name);
       if (id !== undefined) return { kind: 'moved in', id };
       const state = await this.#stateOf(folder);
@@ -349,12 +349,6 @@ export class Volumes {
       forward: true,
     } as const;
     return lastRowsOf((await database.query({ ...request, work: workOf([[sql]], false) })).body);
-  }
-
-  #inTurn<T>(step: () => Promise<T>): Promise<T> {
-    const result = this.#idle.then(step);
-    this.#idle = result.catch(() => {});
-    return result;
   }
 }
 

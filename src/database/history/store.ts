@@ -13,7 +13,7 @@ import { directorySynced, synced, type Task, TaskMutex } from '../../base/disk/t
 import { type Clock, isExpired, type Timer } from '../../base/pure/clock.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
-import type { Logger } from '../../base/pure/logger.ts';
+import { type Logger, LogLimit } from '../../base/pure/logger.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { moved } from '../state/failure.ts';
 import type { Checkpoint } from './block.ts';
@@ -142,13 +142,14 @@ export class HistoryStore {
   #replacing: GroupId | null = null;
   #serial = 0;
   #timer: Timer | null = null;
-  #warnAt = 0;
+  readonly #logLimit: LogLimit;
   #isClosed = false;
 
   /** @throws {QuorliteError} `disk` */
   constructor(options: HistoryStoreOptions) {
     const { disk, path } = options;
     this.options = options;
+    this.#logLimit = new LogLimit(options.clock, WARN_MS);
     this.opening = new TaskMutex(options.clock);
     this.#dirty = new DirtyDirectories(disk, options.clock);
     // A process that was killed may have left unsynced names.
@@ -528,7 +529,7 @@ export class HistoryStore {
 
   /** Deletes history until the limit holds, and the databases have the space that they need. */
   #makeRoom(): void {
-    const { disk, clock, logger, path } = this.options;
+    const { disk, logger, path } = this.options;
     if (this.#groups.size === 0 || !disk.exists(path)) return;
     const space = this.#space();
     const excess = excessOf([...this.#groups.values()], space);
@@ -541,8 +542,7 @@ export class HistoryStore {
         const fields = { group: kept.group, freeBytes: space.freeBytes };
         logger.error?.('The disk is full, so this node deletes an undo that it reserved', fields);
         this.#setUndo(kept, null);
-      } else if (clock.now() >= this.#warnAt) {
-        this.#warnAt = clock.now() + WARN_MS;
+      } else if (this.#logLimit.allows()) {
         const fields = { usedBytes: this.bytes, ...space };
         logger.warn?.('This node deletes history early, for its limit or for free space', fields);
       }

@@ -7,7 +7,9 @@
 import fs from 'node:fs';
 
 import { messageOf } from '../../../base/pure/errors.ts';
-import type { Logger } from '../../../base/pure/logger.ts';
+import { type Logger, LogLimit } from '../../../base/pure/logger.ts';
+import { Serial } from '../../../base/system/serial.ts';
+import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
 import { SEAL_SOURCE } from '../../../volume/fuse/device.ts';
 import { failureOf, isMounted, isSealed, removeSeal } from './mounts.ts';
 import { NOTE, strayNames } from './note.ts';
@@ -28,10 +30,10 @@ export class FolderSeal {
   readonly #path: string;
   readonly #logger: Logger;
   #mayCover: boolean;
-  #hasWarned = false;
+  readonly #logLimit = new LogLimit(SYSTEM_CLOCK, Infinity);
   /** The folder beneath the cover. */
   #covered: fs.promises.FileHandle | null = null;
-  #idle: Promise<unknown> = Promise.resolve();
+  readonly #turns = new Serial();
 
   constructor(
     path: string,
@@ -106,8 +108,7 @@ export class FolderSeal {
   }
 
   #warn(reason: string): void {
-    if (this.#hasWarned) return;
-    this.#hasWarned = true;
+    if (!this.#logLimit.allows()) return;
     this.#logger.warn?.('A folder may take writes while its volume is not mounted', {
       path: this.#path,
       reason,
@@ -115,8 +116,6 @@ export class FolderSeal {
   }
 
   #inTurn(step: () => Promise<void>): Promise<void> {
-    const result = this.#idle.then(() => (isMounted(this.#path) ? undefined : step()));
-    this.#idle = Promise.allSettled([result]);
-    return result;
+    return this.#turns.run(() => (isMounted(this.#path) ? undefined : step()));
   }
 }

@@ -1,10 +1,12 @@
 import fs from 'node:fs';
 import path from 'node:path';
 
+import type { Timer } from '../../../base/pure/clock.ts';
 import { type ErrorCode, messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
+import { isExternal, isSystemError } from '../../../base/system/failures.ts';
+import { Scope } from '../../../base/system/scope.ts';
 import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
-import { sleep } from '../../../base/system/waiting.ts';
 import type { UnprotectedFiles } from '../../../cluster/application/unprotected.ts';
 import { bytesOfName } from '../../../cluster/volume/folder-schema.ts';
 import type { LocalFolder } from '../../../cluster/volume/local-folder.ts';
@@ -91,12 +93,12 @@ const WARNINGS = {
 /** Tells the operator what keeps this node from taking over, and which files are not protected. */
 export class FolderWatch implements Disposable {
   readonly #options: FolderWatchOptions;
-  readonly #stopping = new AbortController();
+  readonly #scope: Scope;
   /** The files that each folder has beside its note. */
   readonly #strays = new Map<string, readonly string[]>();
   readonly #missing = new Set<string>();
   /** The files with unsynced mappings, each with the timer that reports it. */
-  readonly #mapped = new Map<string, NodeJS.Timeout>();
+  readonly #mapped = new Map<string, Timer>();
   /** The first file of this term whose name has the machine's host name. */
   #tiedToHost: string | null = null;
   #told = '';
@@ -104,12 +106,13 @@ export class FolderWatch implements Disposable {
   /** Looks at the folders again and again, until it is disposed of. */
   static start(options: FolderWatchOptions): FolderWatch {
     const watch = new FolderWatch(options);
-    void watch.#run();
+    watch.#scope.spawn(watch.#run());
     return watch;
   }
 
   constructor(options: FolderWatchOptions) {
     this.#options = options;
+    this.#scope = new Scope({ clock: SYSTEM_CLOCK, logger: options.logger });
   }
 
   /** Why this node cannot run the application until an operator acts, or null. */
@@ -129,7 +132,7 @@ export class FolderWatch implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#stopping.abort();
+    this.#scope.stop();
   }
 
   /** Runs a step before the application's start. If an operator must act, it says so and pauses. */
@@ -139,9 +142,8 @@ export class FolderWatch implements Disposable {
     try {
       await step();
     } catch (error) {
-      const isOfDisk = error instanceof Error && 'syscall' in error;
       const isLasting = error instanceof QuorliteError && LASTING.has(error.code);
-      if (!isOfDisk && !isLasting) throw error;
+      if (!isSystemError(error) && !isLasting) throw error;
       await this.#unsealUnsettled();
       const remedy = messageOf(error);
       if (remedy !== this.#told) logger.error?.(remedy);
@@ -190,7 +192,7 @@ export class FolderWatch implements Disposable {
     } else if (subject === 'mapped' || subject === 'mapping saved') {
       this.#forgetMapping(file);
       const add = (): void => report.add({ path: file, ...MAPPED });
-      if (subject === 'mapped') this.#mapped.set(file, setTimeout(add, MAPPED_MS).unref());
+      if (subject === 'mapped') this.#mapped.set(file, this.#scope.after(MAPPED_MS, add));
     } else logger[subject === 'repaired' ? 'error' : 'warn']?.(WARNINGS[subject], { path: file });
   }
 
@@ -203,7 +205,7 @@ export class FolderWatch implements Disposable {
   }
 
   #forgetMapping(file: string): void {
-    clearTimeout(this.#mapped.get(file));
+    this.#mapped.get(file)?.cancel();
     if (this.#mapped.delete(file)) this.#options.report.remove(file);
   }
 
@@ -213,13 +215,12 @@ export class FolderWatch implements Disposable {
       await this.seal();
       await this.findStrays();
     };
-    while (!this.#stopping.signal.aborted) {
+    while (!this.#scope.isStopped) {
       const startedAt = performance.now();
       // `reporting` tells of each failure that will not pass.
-      await this.reporting(look).then(
-        () => this.#rest(startedAt),
-        () => this.#rest(performance.now()),
-      );
+      const hasFailed =
+        (await this.reporting(look).catch(this.#scope.tolerate(isExternal))) === null;
+      await this.#rest(hasFailed ? performance.now() : startedAt);
     }
   }
 
@@ -235,7 +236,7 @@ export class FolderWatch implements Disposable {
 
   #rest(startedAt: number): Promise<void> {
     const restMs = Math.min(REST.msMax, REST.factor * (performance.now() - startedAt));
-    return sleep(SYSTEM_CLOCK, Math.max(LOOK_MS, restMs), this.#stopping.signal);
+    return this.#scope.sleep(Math.max(LOOK_MS, restMs));
   }
 
   #clear(): void {

@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { must } from '../../../base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { programFile } from '../../../base/system/package-files.ts';
+import { Scope, type ScopePorts } from '../../../base/system/scope.ts';
 import type { VolumeStore } from '../../../cluster/volume/store.ts';
 import { descriptorsOf, type MountTask } from '../../../volume/fuse/channel.ts';
 import { SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
@@ -24,7 +25,7 @@ const LOOK_MS = 250;
 export class Mount {
   /** Aborted, with the reason, as soon as a volume cannot go on. */
   readonly failed: AbortSignal;
-  readonly #failing = new AbortController();
+  readonly #scope: Scope;
   readonly #plan: MountTask & MountSetup;
   readonly #child: ChildProcess;
   readonly #mounted: Promise<unknown>;
@@ -37,11 +38,12 @@ export class Mount {
   #closing: Promise<void> | null = null;
 
   /** Starts the process. Calls on its volumes wait until `serve`. */
-  constructor(plan: MountTask & MountSetup) {
+  constructor(plan: MountTask & MountSetup, ports: ScopePorts) {
     const own = [process.execPath, fileURLToPath(programFile('run/mount')), JSON.stringify(plan)];
     const [program = '', ...rest] = [...makeNamespaces(plan), ...own];
     const { NODE_OPTIONS: _ofApplication, ...inherited } = process.env;
-    this.failed = this.#failing.signal;
+    this.#scope = new Scope(ports);
+    this.failed = this.#scope.signal;
     this.#plan = plan;
     this.#child = spawn(program, rest, {
       cwd: '/',
@@ -53,7 +55,7 @@ export class Mount {
     for (const socket of this.#child.stdio) socket?.on('error', () => {});
     this.#mounted = new Promise((resolve) => this.#socket(1).once('data', resolve));
     this.#exited = this.#awaitExit().then((reason) =>
-      this.#failing.abort(new QuorliteError('configuration', reason)),
+      this.#scope.stop(new QuorliteError('configuration', reason)),
     );
   }
 
@@ -63,7 +65,7 @@ export class Mount {
     for (const [index, volume] of this.#plan.volumes.entries()) {
       const store = storeNamed(stores, volume.name);
       const { requests, replies } = descriptorsOf(index);
-      store.ended.addEventListener('abort', () => this.#failing.abort(store.ended.reason));
+      store.ended.addEventListener('abort', () => this.#scope.stop(store.ended.reason));
       const relay = new MountRelay({
         store,
         storeOf: (name) => storeNamed(stores, name),
@@ -164,11 +166,10 @@ export class Mount {
 
   /** After `umount -l`, the command would see the bare folder, while the mount lives on. */
   #watchMounts(): void {
-    const timer = setInterval(() => {
+    this.#scope.every(LOOK_MS, () => {
       const gone = this.#plan.volumes.find(({ path }) => !isMounted(path));
-      if (gone !== undefined) this.#failing.abort(new Error(`${gone.path} was unmounted`));
-    }, LOOK_MS);
-    this.failed.addEventListener('abort', () => clearInterval(timer));
+      if (gone !== undefined) this.#scope.stop(new Error(`${gone.path} was unmounted`));
+    });
   }
 
   #socket(descriptor: number): Socket {

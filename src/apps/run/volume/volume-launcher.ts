@@ -3,6 +3,9 @@ import fs from 'node:fs';
 import { must } from '../../../base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
+import { markHandled } from '../../../base/system/failures.ts';
+import { Scope } from '../../../base/system/scope.ts';
+import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
 import type { Copy } from '../../../cluster/application/supervisor.ts';
 import type { Term } from '../../../cluster/control/term.ts';
 import { DatabaseReplaced } from '../../../cluster/volume/group.ts';
@@ -42,12 +45,14 @@ export class VolumeLauncher implements AsyncDisposable {
   /** The jobs of the latest copy. */
   jobs: CopyJobs | null = null;
   readonly #launch: VolumeLaunch;
+  readonly #scope: Scope;
   #mount: Mount | null = null;
   /** The mount on which a command was started last. The end of that command closes it. */
   #used: Mount | null = null;
 
   constructor(launch: VolumeLaunch) {
     this.#launch = launch;
+    this.#scope = new Scope({ clock: SYSTEM_CLOCK, logger: launch.logger });
   }
 
   /** Opens and mounts the volumes. */
@@ -64,13 +69,13 @@ export class VolumeLauncher implements AsyncDisposable {
       for (const store of stores) store.close();
       throw error;
     }
-    const mount = new Mount({ ...plan, mark: instances.nextMark() });
+    const mount = new Mount({ ...plan, mark: instances.nextMark() }, this.#scope);
     const abort = (): void => mount.abort();
     this.#mount = mount;
     signal.addEventListener('abort', abort);
     mount.failed.addEventListener('abort', () => {
       // The term has ended before its command began. The next `begin` reports a failure to close.
-      if (this.#used !== mount) mount.close().catch(() => {});
+      if (this.#used !== mount) markHandled(mount.close());
     });
     try {
       await mount.serve(stores);
@@ -114,13 +119,17 @@ export class VolumeLauncher implements AsyncDisposable {
     const stop = (graceMs: number): void => {
       command.stop(signal, graceMs);
       // The command is killed after `graceMs` in any case. Its backlog needs the mount for longer.
-      setTimeout(kill, graceMs + (this.#launch.plan.isGated ? BACKLOG_MS : 0)).unref();
+      this.#scope.after(graceMs + (this.#launch.plan.isGated ? BACKLOG_MS : 0), kill);
     };
     return { exited, stop, gate: () => mount.durable() };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#mount?.close();
+    try {
+      await this.#mount?.close();
+    } finally {
+      this.#scope.stop();
+    }
   }
 
   /** Resolves with the command's exit code, or with null if it must only start again. */
@@ -131,13 +140,13 @@ export class VolumeLauncher implements AsyncDisposable {
     const reason = command.isOverdue ? OVERDUE : failure;
     if (reason !== undefined)
       logger.warn?.('The application was killed', { reason: messageOf(reason) });
-    const timer = setTimeout(() => mount.abort(), plan.isGated ? BACKLOG_MS : DRAIN_MS);
+    const timer = this.#scope.after(plan.isGated ? BACKLOG_MS : DRAIN_MS, () => mount.abort());
     await mount.durable()?.catch((error: unknown) => {
       const text = 'The last changes may be lost. No answer that followed them has passed the gate';
       logger.warn?.(text, { reason: messageOf(error) });
     });
     await mount.drain();
-    clearTimeout(timer);
+    timer.cancel();
     await mount.close();
     folders.onTermEnded();
     const isDeposed = failure instanceof QuorliteError && failure.code === 'forbidden';

@@ -1,5 +1,7 @@
 import fs from 'node:fs';
 
+import { isSystemError, nullIf } from '../../../base/system/failures.ts';
+
 /** A process that has a file open for writing. */
 export interface Writer {
   readonly pid: number;
@@ -12,11 +14,12 @@ export async function findWriter(folder: string): Promise<Writer | null> {
     .map(Number)
     .filter((pid) => pid > 0 && pid !== process.pid);
   // A process may end, or close a file, at any time.
+  const ifGone = nullIf(isSystemError);
   for (const pid of pids)
-    for (const descriptor of await fs.promises.readdir(`/proc/${pid}/fd`).catch(() => [])) {
+    for (const descriptor of (await fs.promises.readdir(`/proc/${pid}/fd`).catch(ifGone)) ?? []) {
       const link = `/proc/${pid}/fd/${descriptor}`;
-      const file = await fs.promises.readlink(link).catch(() => '');
-      if (file.startsWith(`${folder}/`) && (await writesTo(link, file).catch(() => false)))
+      const file = await fs.promises.readlink(link).catch(ifGone);
+      if (file?.startsWith(`${folder}/`) && (await writesTo(link, file).catch(ifGone)))
         return { pid, file };
     }
   return null;

@@ -8,6 +8,7 @@
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { GroupId } from '../../../base/pure/ids.ts';
 import { hexadecimal } from '../../../base/pure/prng.ts';
+import { markHandled } from '../../../base/system/failures.ts';
 import { timeText } from '../../../database/history/moment.ts';
 import { moved } from '../../../database/state/failure.ts';
 import type { DatabaseToken } from '../../../volume/core/protocol.ts';
@@ -53,7 +54,7 @@ export class RestoreAttempt {
     this.#token = token;
     this.#plan = plan;
     // `run` throws the failure too, and there may be no operation that waits for it.
-    this.#decision.promise.catch(() => {});
+    markHandled(this.#decision.promise);
   }
 
   /** @throws {QuorliteError} why this node has not decided the restore */

@@ -1,9 +1,8 @@
-import type { Clock } from '../../../base/pure/clock.ts';
 import { messageOf } from '../../../base/pure/errors.ts';
 import type { NodeId } from '../../../base/pure/ids.ts';
-import type { Logger } from '../../../base/pure/logger.ts';
-import { pauseAfter } from '../../../base/pure/polling.ts';
+import { RetryPauses } from '../../../base/pure/polling.ts';
 import { noteBufferGarbage } from '../../../base/system/memory-watch.ts';
+import type { Scope } from '../../../base/system/scope.ts';
 import type { SnapshotRequest } from '../../raft/effects.ts';
 import type { Index } from '../../raft/entry.ts';
 import type { OutgoingSnapshot, Provided, TransferEnd } from './snapshot-source.ts';
@@ -61,30 +60,26 @@ interface Piece {
 /** Sends snapshots to followers that need entries which were removed from the log. */
 export class CatchUp {
   readonly #port: CatchUpPort;
-  readonly #clock: Clock;
-  readonly #logger: Logger;
+  readonly #scope: Scope;
   readonly #pieceBytes: number;
   readonly #sending = new Set<NodeId>();
-  /** How many transfers to each follower have failed in a row. */
-  readonly #failures = new Map<NodeId, number>();
-  #closed = false;
+  /** Has each follower whose latest transfer has failed. */
+  readonly #pauses = new Map<NodeId, RetryPauses>();
 
   constructor(options: {
     readonly port: CatchUpPort;
-    readonly clock: Clock;
-    readonly logger: Logger;
+    readonly scope: Scope;
     readonly pieceBytes: number;
   }) {
     this.#port = options.port;
     this.#pieceBytes = options.pieceBytes;
-    this.#clock = options.clock;
-    this.#logger = options.logger;
+    this.#scope = options.scope;
   }
 
   /** Starts a transfer, unless one to this follower is under way, or has just failed. */
   start(request: SnapshotRequest): void {
     const { to, minimum } = request;
-    if (this.#closed || this.#sending.has(to)) return;
+    if (this.#scope.isStopped || this.#sending.has(to)) return;
     this.#sending.add(to);
     this.#port.provide(minimum.index, (outcome) => {
       if ('error' in outcome) this.#report(to, outcome.error);
@@ -92,22 +87,18 @@ export class CatchUp {
     });
   }
 
-  close(): void {
-    this.#closed = true;
-  }
-
   #open(to: NodeId, snapshot: OutgoingSnapshot): void {
     const buffer = new Uint8Array(Math.min(this.#pieceBytes, snapshot.size));
     const { index } = snapshot.mark;
     this.#port.pin(to, index);
-    this.#logger.info?.('Sending a snapshot', { node: to, index, bytes: snapshot.size });
+    this.#scope.logger.info?.('Sending a snapshot', { node: to, index, bytes: snapshot.size });
     // Send an empty chunk first, to ask how much of this snapshot the follower already has.
     this.#send({ to, snapshot, buffer, isSent: false }, { offset: 0, length: 0, lost: 0 });
   }
 
   #send(transfer: Transfer, at: Piece): void {
     const { to, snapshot, buffer } = transfer;
-    if (this.#closed) return;
+    if (this.#scope.isStopped) return;
     const bytes = buffer.subarray(0, at.length);
     try {
       if (snapshot.read(bytes, at.offset) < at.length)
@@ -135,7 +126,7 @@ export class CatchUp {
     }
     // The chunk may have arrived even though no response did. Send an empty chunk, which asks the
     // follower how many bytes it has received.
-    this.#clock.after(RETRY_MS, () => {
+    this.#scope.after(RETRY_MS, () => {
       this.#send(transfer, { offset: 0, length: 0, lost: lost + 1 });
     });
   }
@@ -170,17 +161,14 @@ export class CatchUp {
   #report(to: NodeId, failure: string | null): void {
     this.#port.unpin(to);
     if (failure === null) {
-      this.#failures.delete(to);
+      this.#pauses.delete(to);
       this.#finish(to, true);
       return;
     }
-    const earlier = this.#failures.get(to) ?? 0;
-    this.#failures.set(to, earlier + 1);
-    this.#logger.warn?.('Cannot send a snapshot', { node: to, reason: failure });
-    const pause = this.#clock.after(pauseAfter(earlier, PAUSES), () => {
-      if (!this.#closed) this.#finish(to, false);
-    });
-    pause.unref?.();
+    const pauses = this.#pauses.get(to) ?? new RetryPauses(PAUSES);
+    this.#pauses.set(to, pauses);
+    this.#scope.logger.warn?.('Cannot send a snapshot', { node: to, reason: failure });
+    this.#scope.after(pauses.next(), () => this.#finish(to, false));
   }
 
   #finish(to: NodeId, ok: boolean): void {

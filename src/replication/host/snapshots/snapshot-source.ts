@@ -5,8 +5,9 @@
  */
 
 import { hashFile } from '../../../base/disk/hash-file.ts';
-import type { Clock, Timer } from '../../../base/pure/clock.ts';
+import type { Clock } from '../../../base/pure/clock.ts';
 import { messageOf } from '../../../base/pure/errors.ts';
+import type { Alarm, Scope } from '../../../base/system/scope.ts';
 import type { SnapshotStore } from '../../journal/snapshots.ts';
 import type { SnapshotMark } from '../../raft/effects.ts';
 import type { Index } from '../../raft/entry.ts';
@@ -37,6 +38,7 @@ export interface SnapshotSourceParts {
   readonly machine: Machine;
   readonly store: SnapshotStore;
   readonly clock: Clock;
+  readonly scope: Scope;
 }
 
 interface Taken extends Pick<OutgoingSnapshot, 'mark' | 'hash' | 'size'> {
@@ -51,7 +53,7 @@ export class SnapshotSource {
   readonly #open = new Set<SnapshotView>();
   readonly #waiting: ((outcome: Provided) => void)[] = [];
   #newest: Taken | null = null;
-  #expiry: Timer | null = null;
+  readonly #expiry: Alarm;
   #isTaking = false;
   #isPaused = false;
   /** Set after a snapshot has failed. Heavy writing can end every view, but not a file. */
@@ -59,6 +61,8 @@ export class SnapshotSource {
 
   constructor(parts: SnapshotSourceParts) {
     this.#parts = parts;
+    this.#expiry = parts.scope.alarm(() => this.#dropNewest());
+    parts.scope.onStop(() => this.#closeAll());
   }
 
   /** Provides a snapshot at `minimum` or later. The log has every entry that follows it. */
@@ -86,7 +90,7 @@ export class SnapshotSource {
   }
 
   /** Closes all snapshots, also those in use. Callers that wait get no answer. */
-  close(): void {
+  #closeAll(): void {
     this.#closing.cancelled = true;
     this.pause();
     for (const view of this.#open) this.#close(view);
@@ -164,7 +168,7 @@ export class SnapshotSource {
   #lend(taken: Taken): OutgoingSnapshot {
     const { mark, hash, size, view } = taken;
     taken.transfers++;
-    this.#expiry?.cancel();
+    this.#expiry.cancel();
     return {
       mark,
       hash,
@@ -181,12 +185,12 @@ export class SnapshotSource {
     if (taken !== this.#newest) {
       if (isUnused) this.#close(taken.view);
     } else if (end === 'unusable' || (end === 'installed' && isUnused)) this.#dropNewest();
-    else if (isUnused) this.#expiry = this.#parts.clock.after(RESUME_MS, () => this.#dropNewest());
+    else if (isUnused) this.#expiry.reset(RESUME_MS);
   }
 
   /** Gives the newest snapshot to no further transfer. */
   #dropNewest(): void {
-    this.#expiry?.cancel();
+    this.#expiry.cancel();
     if (this.#newest?.transfers === 0) this.#close(this.#newest.view);
     this.#newest = null;
   }

@@ -4,6 +4,7 @@ import type { Clock } from '../../../base/pure/clock.ts';
 import { messageOf, type QuorliteError } from '../../../base/pure/errors.ts';
 import type { GroupId, NodeId } from '../../../base/pure/ids.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
+import { Scope } from '../../../base/system/scope.ts';
 import type { Snapshot } from '../../journal/snapshot-file.ts';
 import type { SnapshotStore } from '../../journal/snapshots.ts';
 import type { Answer, Calls } from '../../peer/calls.ts';
@@ -34,7 +35,7 @@ export class SnapshotTraffic {
   readonly #source: SnapshotSource;
   readonly #store: SnapshotStore;
   readonly #calls: Calls;
-  readonly #clock: Clock;
+  readonly #scope: Scope;
   readonly #logger: Logger;
   readonly #measures: Measures;
   readonly #group: GroupId;
@@ -42,7 +43,6 @@ export class SnapshotTraffic {
   readonly #isWitness: boolean;
   readonly #catchUp: CatchUp;
   readonly #receiver: SnapshotReceiver;
-  #closed = false;
 
   constructor(options: {
     readonly replica: Replica;
@@ -63,10 +63,10 @@ export class SnapshotTraffic {
   }) {
     this.#replica = options.replica;
     this.#group = options.replica.group;
-    this.#source = new SnapshotSource(options);
+    this.#scope = new Scope(options);
+    this.#source = new SnapshotSource({ ...options, scope: this.#scope });
     this.#store = options.store;
     this.#calls = options.calls;
-    this.#clock = options.clock;
     this.#logger = options.logger;
     this.#measures = options.measures;
     this.#onUnusable = options.onUnusable;
@@ -98,7 +98,7 @@ export class SnapshotTraffic {
     this.#replica.repair.hold();
     this.#source.pause();
     this.#store.verifyUnlessNew(snapshot, (error) => {
-      if (this.#closed) return;
+      if (this.#scope.isStopped) return;
       if (error !== null) {
         // The snapshot is damaged, so stop the node. When restarted, it requests a new snapshot.
         this.#onUnusable(error);
@@ -113,17 +113,13 @@ export class SnapshotTraffic {
 
   /** Keeps requesting a snapshot from the leader while the local state is damaged. */
   repair(): void {
-    if (this.#closed || !this.#replica.damaged) return;
+    if (this.#scope.isStopped || !this.#replica.damaged) return;
     this.#askForCopy();
-    this.#clock.after(ASK_MS, () => {
-      this.repair();
-    });
+    this.#scope.after(ASK_MS, () => this.repair());
   }
 
   close(): void {
-    this.#closed = true;
-    this.#catchUp.close();
-    this.#source.close();
+    this.#scope.stop();
   }
 
   /**
@@ -182,8 +178,7 @@ export class SnapshotTraffic {
   #makeCatchUp(pieceBytes: number): CatchUp {
     return new CatchUp({
       pieceBytes,
-      clock: this.#clock,
-      logger: this.#logger,
+      scope: this.#scope,
       port: {
         provide: (minimum, done) => this.#source.provide(minimum, done),
         ask: (to, body, timeoutMs, done) => {
@@ -208,7 +203,7 @@ export class SnapshotTraffic {
 
   #prune(through: Index): void {
     // The group may be open again, and installing one of them.
-    if (this.#closed) return;
+    if (this.#scope.isStopped) return;
     try {
       this.#store.prune(this.#group, through);
     } catch (error) {
