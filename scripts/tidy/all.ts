@@ -13,6 +13,7 @@ import {
   type SourceFile,
   lineAt,
 } from './repository.ts';
+import { checkScopes } from './scopes.ts';
 import { checkSizes } from './sizes.ts';
 import { checkWords } from './words.ts';
 
@@ -26,6 +27,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
   packages: checkPackages,
   pages: checkPages,
   places: checkPlaces,
+  scopes: checkScopes,
   sizes: checkSizes,
   words: checkWords,
 };

@@ -186,7 +186,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     story: 'sleep/replica',
     isRare: true,
     edits: [
-      ['replication/host/groups/idle-groups.ts', '      this.#callForLeaders(awake);\n', ''],
+      ['replication/host/groups/idle-groups.ts', 'this.#callForLeaders(awake);', ''],
       ['replication/host/groups/groups.ts', '&& isAlone)', '&& false)'],
     ],
   },

@@ -195,16 +195,7 @@ async function archiveOf(
 
 function runServices(
   node: ScheduledNode,
-  {
-    server,
-    backups,
-    archive,
-    sinks,
-    discovery,
-    application,
-    certificates,
-    clientAddress,
-  }: Services,
+  { server, backups, archive, sinks, discovery, certificates, clientAddress }: Services,
   settings: NodeSettings,
 ): Pick<RunningNode, 'stop' | 'stopped'> {
   const { sidecar } = settings;
@@ -230,7 +221,6 @@ function runServices(
   void stopped.then(() => {
     certificates.stop();
     ending.abort();
-    application.stop();
   });
   const found =
     discovery &&

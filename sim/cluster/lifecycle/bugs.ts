@@ -53,7 +53,7 @@ export const LIFECYCLE_BUGS: Readonly<Record<string, Bug>> = {
   'lifecycle: a standby looks only when asked': {
     story: 'lifecycle/calm',
     isRare: true,
-    edits: [[SUPERVISOR, 'void this.installation.watch(ended.signal);', '']],
+    edits: [[SUPERVISOR, 'watching.spawn(this.installation.watch(watching.signal));', '']],
   },
   'lifecycle: a started copy is active': {
     story: 'lifecycle/calm',

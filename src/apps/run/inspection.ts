@@ -4,6 +4,7 @@ import fs from 'node:fs/promises';
 import path from 'node:path';
 
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { isSystemError, nullIf } from '../../base/system/failures.ts';
 import { isVersion, VERSION_FORM } from '../../cluster/application/versions.ts';
 import { isMounted } from './volume/mounts.ts';
 import { type GivenVolume, relativeIn } from './volume/volume-options.ts';
@@ -102,7 +103,7 @@ async function lackOfProgram({ words, volumes }: InstalledCommand): Promise<stri
 async function linkTargetsOf(file: string): Promise<string[]> {
   const targets: string[] = [];
   for (let at = file; at !== path.dirname(at); at = path.dirname(at)) {
-    const target = await fs.readlink(at).catch(() => null);
+    const target = await fs.readlink(at).catch(nullIf(isSystemError));
     if (target !== null)
       targets.push(path.resolve(path.dirname(at), target, path.relative(at, file)));
   }

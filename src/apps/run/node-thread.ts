@@ -4,7 +4,7 @@ import { workerData } from 'node:worker_threads';
 
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
-import { withTimeout } from '../../base/system/waiting.ts';
+import { within } from '../../base/system/waiting.ts';
 import { assembleNode } from '../../node/assemble.ts';
 import { checkSettings } from '../../node/check.ts';
 import type { NodeThreadData } from '../../sdk/driver/store/link.ts';
@@ -40,10 +40,10 @@ async function start(): Promise<void> {
   const settings = { ...all, http, peerAddress: hasPeers ? all.peerAddress : null };
   checkSettings(settings, FLAGS);
   const node = await assembleNode(settings);
-  const limit = { clock: SYSTEM_CLOCK, timeoutMs: JOIN_MS };
-  const { files, term } = await withTimeout(limit, () => node.application.share()).catch(() => {
+  const shared = await within(SYSTEM_CLOCK, JOIN_MS, node.application.share());
+  if (shared === undefined)
     throw new QuorliteError('no-leader', 'the other nodes of the cluster do not answer');
-  });
+  const { files, term } = shared;
   await files.prepare();
   const databases: DriverDatabases = databasesOf(files, term, () => Promise.resolve());
   const server = await DriverServer.listen(link, databases);

@@ -3,6 +3,7 @@ import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 
 import { messageOf, QuorliteError } from '../pure/errors.ts';
+import { Serial } from '../system/serial.ts';
 import type { Disk, DiskFile, SyncDone } from './disk.ts';
 import { syncDirectory, syncDirectorySoon } from './sync-directory.ts';
 
@@ -197,16 +198,16 @@ const PAUSE_MS = 10;
 const truncate = promisify(fs.ftruncate);
 const close = promisify(fs.close);
 
-/** The end of a promise chain that frees the queued files one at a time. */
-let last: Promise<void> = Promise.resolve();
+/** Frees the queued files one at a time. */
+const freeing = new Serial();
 
 /**
  * Truncates a large unlinked file in steps in the background, then closes it. If the process exits
  * first, the operating system frees the rest.
  */
 function freeSlowly(descriptor: number, bytes: number): void {
-  last = last
-    .then(() => free(descriptor, bytes))
+  freeing
+    .run(() => free(descriptor, bytes))
     .catch(() => {
       // Safe to ignore: the file is already unlinked.
     });

@@ -7,6 +7,8 @@ import { readFile } from 'node:fs/promises';
 import { type Socket, SocketAddress } from 'node:net';
 import { endianness } from 'node:os';
 
+import { Serial } from '../system/serial.ts';
+
 /** The addresses of an accepted connection. */
 export type ConnectionEnds = Pick<
   Socket,
@@ -18,7 +20,7 @@ const READS_MAX = 3;
 
 /** The read that has not begun yet. Callers share it, so a burst of clients costs two reads. */
 let nextRead: Promise<string> | null = null;
-let lastRead: Promise<unknown> = Promise.resolve();
+const reads = new Serial();
 
 /** Returns the user id of a client, or null if no open socket of this machine is that client. */
 export async function ownerOfClient(connection: ConnectionEnds): Promise<number | null> {
@@ -45,14 +47,13 @@ export function ownerIn(tables: string, connection: ConnectionEnds): number | nu
 }
 
 function freshTables(): Promise<string> {
-  nextRead ??= lastRead.then(async () => {
+  nextRead ??= reads.run(async () => {
     nextRead = null;
     // A machine without IPv6 lacks the second table. Without both, no client is known.
     const reads = ['tcp', 'tcp6'].map((name) => readFile(`/proc/self/net/${name}`, 'latin1'));
     const tables = await Promise.allSettled(reads);
     return tables.map((table) => (table.status === 'fulfilled' ? table.value : '')).join('');
   });
-  lastRead = nextRead;
   return nextRead;
 }
 

@@ -21,6 +21,7 @@ test('stop() ends timers, repeats and pauses, also those that begin later', asyn
   const { clock, scope, times, note } = setUp();
   scope.every(10, note);
   scope.after(30, note);
+  // tidy-allow words: this is the test of the pause, on a manual clock
   const sleeping = scope.sleep(1000);
   clock.advance(25);
   scope.stop();

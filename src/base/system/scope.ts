@@ -35,7 +35,7 @@ export class Scope implements Disposable {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly #cleanups = new Set<() => void>();
-  /** Made at first use: each group and each proxied connection has a scope, and few need one. */
+  /** Made at first use: each group in memory has scopes, and few need one. */
   #controller: AbortController | null = null;
   #logLimit: LogLimit | null = null;
   #stopped: { reason: unknown } | null = null;
@@ -158,6 +158,17 @@ export class Scope implements Disposable {
     };
   }
 
+  /** Resolves with whether `work` has succeeded. A failure goes to `expect`. */
+  succeeds(work: Promise<unknown>, ...expected: readonly ExpectedFailure[]): Promise<boolean> {
+    return work.then(
+      () => true,
+      (error: unknown) => {
+        this.expect(error, ...expected);
+        return false;
+      },
+    );
+  }
+
   /** Whether a caught error is one of `expected` or the reason of `stop`. Logs any other. */
   expect(error: unknown, ...expected: readonly ExpectedFailure[]): boolean {
     if (isExpected(error, expected) || (this.isStopped && error === this.signal.reason))
@@ -176,14 +187,14 @@ export class Scope implements Disposable {
   }
 }
 
-/** A timer of a scope that can be set again and again, but for only one time at once. */
+/** A timer that can be set again and again, but for only one time at once. */
 export class Alarm {
-  readonly #scope: Scope;
+  readonly #timers: Pick<Clock, 'after'>;
   readonly #fire: () => void;
   #timer: Timer | null = null;
 
-  constructor(scope: Scope, fire: () => void) {
-    this.#scope = scope;
+  constructor(timers: Pick<Clock, 'after'>, fire: () => void) {
+    this.#timers = timers;
     this.#fire = fire;
   }
 
@@ -194,7 +205,7 @@ export class Alarm {
 
   /** Fires after `delayMs`, unless the alarm is set already. */
   set(delayMs: number): void {
-    this.#timer ??= this.#scope.after(delayMs, () => {
+    this.#timer ??= this.#timers.after(delayMs, () => {
       this.#timer = null;
       this.#fire();
     });

@@ -28,3 +28,22 @@ export class Serial {
     this.#pending--;
   };
 }
+
+/** A `Serial` for each key. A key without steps takes no memory. */
+export class SerialByKey<Key> {
+  readonly #serials = new Map<Key, Serial>();
+
+  /** Whether a step of `key` runs or waits. */
+  has(key: Key): boolean {
+    return this.#serials.has(key);
+  }
+
+  /** Runs `step` after all earlier ones of its key. */
+  run<T>(key: Key, step: () => Promise<T>): Promise<T> {
+    const serial = this.#serials.get(key) ?? new Serial();
+    this.#serials.set(key, serial);
+    return serial.run(step).finally(() => {
+      if (serial.isIdle) this.#serials.delete(key);
+    });
+  }
+}

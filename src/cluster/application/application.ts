@@ -2,8 +2,7 @@ import type { CopyReport, HostReport } from '../../base/pure/application-report.
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
-import { abortable } from '../../base/system/abortable.ts';
-import { STEP_MS } from '../control/parts.ts';
+import { whenAborted } from '../../base/system/waiting.ts';
 import { Term } from '../control/term.ts';
 import type { ClusterParts } from '../databases/cluster-parts.ts';
 import type { DatabaseRegistry } from '../local/registry.ts';
@@ -50,7 +49,6 @@ export class Application {
   readonly #local: LocalFiles | null;
   readonly #folders: ReadonlyMap<string, LocalFolder> | null;
   readonly #entered = Promise.withResolvers<Entered>();
-  readonly #stopping = new AbortController();
   #control: ApplicationControl | null = null;
   #parts: ClusterParts | null = null;
   #supervisor: Supervisor | null = null;
@@ -107,7 +105,7 @@ export class Application {
 
   /** Called once the node is a member. */
   enter(parts: ClusterParts, databases: DatabaseRegistry): void {
-    const watch = new Watch(parts, this.#stopping.signal);
+    const watch = new Watch(parts);
     this.#parts = parts;
     const drivenFiles = async () =>
       (await new FileRecords(parts.table).all()).filter(({ state }) => state === 'ready');
@@ -123,7 +121,7 @@ export class Application {
     const proxy = new ApplicationProxy(proxyPartsOf(parts, this, successors), this.#proxy);
     this.proxyCounts = this.#proxy && proxy.counts;
     this.#entered.resolve({ parts, proxy, successors, watch, files, volumes });
-    void watch.run();
+    parts.scope.spawn(watch.run());
   }
 
   /**
@@ -134,7 +132,7 @@ export class Application {
     const { parts, files, volumes, proxy } = await this.#entered.promise;
     const { agent } = parts;
     await this.#hold;
-    while (!agent.isCurrent && !agent.isStopped) await agent.until(() => agent.isCurrent, STEP_MS);
+    await agent.until(() => agent.isCurrent, parts.scope.signal);
     return { files, volumes, proxy, term: new Term(parts, 0) };
   }
 
@@ -142,8 +140,8 @@ export class Application {
   async supervise(supervision: Supervision, signal: AbortSignal): Promise<number> {
     const { parts, watch, proxy, successors } = await this.#entered.promise;
     const hold = this.#hold;
-    // Only the signal rejects this, and the supervisor then returns at once.
-    if (hold !== null) await abortable(() => hold, signal).catch(() => {});
+    // After the signal, the supervisor returns at once.
+    if (hold !== null) await Promise.race([hold, whenAborted(signal)]);
     this.#supervisor = new Supervisor(
       { ...parts, successors, reportOf: (id) => this.control.reportOf(id) },
       watch,
@@ -154,10 +152,6 @@ export class Application {
     } finally {
       this.#supervisor = null;
     }
-  }
-
-  stop(): void {
-    this.#stopping.abort();
   }
 
   async #reportAs(id: NodeId, question: ReportQuestion): Promise<HostReport | null> {

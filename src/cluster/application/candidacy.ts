@@ -4,6 +4,7 @@
  */
 
 import type { NodeId } from '../../base/pure/ids.ts';
+import { isTransient } from '../../base/system/failures.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import { FORMAT_OF } from '../../database/state/entry.ts';
 import { admit, claim, resign } from '../catalog/application-transitions.ts';
@@ -76,7 +77,7 @@ export class Candidacy {
     if (this.#options.runsEverywhere) return await this.#beginBesideOthers();
     const isFree = ({ active }: Catalog): boolean => (active.node ?? node.id) === node.id;
     if (!isFree(agent.catalog)) watch.term = null;
-    if (!(await agent.until(isFree, STEP_MS))) return null;
+    if (!(await agent.until(isFree, STEP_MS, signal))) return null;
     const { orders } = agent.catalog;
     if ((orders.target ?? node.id) !== node.id && orders.revision !== this.#missedRevision) {
       await this.#yieldToTarget(orders);
@@ -86,7 +87,7 @@ export class Candidacy {
       await this.giveUp();
       throw error;
     });
-    if (this.#lacksData()) await sleep(clock, LAGGING_MS);
+    if (this.#lacksData()) await sleep(clock, LAGGING_MS, signal);
     signal.throwIfAborted();
     const number = agent.catalog.active.term + 1;
     watch.term = number;
@@ -98,12 +99,12 @@ export class Candidacy {
 
   /** Lets other nodes take over. */
   async giveUp(): Promise<void> {
-    const { node, table, watch } = this.#parts;
+    const { node, scope, table, watch } = this.#parts;
     const { term } = watch;
     if (term === null) return;
     watch.term = null;
     // If this fails, the catalog's leader vacates the term when it next asks this node.
-    await table.change(resign(term, node.id), VACATE_MS).catch(() => {});
+    await table.change(resign(term, node.id), VACATE_MS).catch(scope.tolerate(isTransient));
   }
 
   async #beginBesideOthers(): Promise<ClaimedTerm | null> {

@@ -2,6 +2,7 @@ import type { ApplicationReport, HostReport } from '../../base/pure/application-
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
+import { isTransient } from '../../base/system/failures.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import { FORMAT_OF } from '../../database/state/entry.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
@@ -135,11 +136,8 @@ export class ApplicationControl {
 
   /** Whether `report` is current, and all databases refuse the copies of earlier terms. */
   async #isFenced(report: ApplicationReport): Promise<boolean> {
-    const { agent } = this.#parts;
-    const isCurrent = await agent.catchUp(STEP_MS).then(
-      () => true,
-      () => false,
-    );
+    const { agent, scope } = this.#parts;
+    const isCurrent = await scope.succeeds(agent.catchUp(STEP_MS), isTransient);
     const { active, fenced } = agent.catalog;
     if (!isCurrent || active.node !== report.node) return false;
     if (stateOf(agent.catalog, report) !== report.state) return false;

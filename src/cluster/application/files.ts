@@ -11,6 +11,7 @@
 import { must } from '../../base/pure/assert.ts';
 import { isWorthRetry } from '../../base/pure/error-table.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { SerialByKey } from '../../base/system/serial.ts';
 import { retry } from '../../base/system/waiting.ts';
 import { namesFor } from '../catalog/file-names.ts';
 import { MAIN } from '../catalog/names.ts';
@@ -49,8 +50,7 @@ export class ApplicationFiles {
   readonly #records: FileRecords;
   readonly #marks: FileMarks;
   readonly #survey: FileSurvey;
-  /** The latest step for each key. Steps with one key run one after another. */
-  readonly #steps = new Map<string, Promise<unknown>>();
+  readonly #steps = new SerialByKey<string>();
   #hasInherited = false;
 
   /** `local` is null on a node that runs no application. It only answers the others. */
@@ -61,7 +61,8 @@ export class ApplicationFiles {
     this.#records = this.#databases.records;
     this.#marks = new FileMarks(parts, this.#databases);
     this.#survey = new FileSurvey(parts, local, {
-      load: (path, database) => this.#inTurn(`load ${database}`, () => this.#load(path, database)),
+      load: (path, database) =>
+        this.#steps.run(`load ${database}`, () => this.#load(path, database)),
       setAside: async (path) => {
         await parts.agent.catchUp(STEP_MS);
         const record = await this.#records.get(path);
@@ -97,7 +98,7 @@ export class ApplicationFiles {
     const when = (error: unknown): boolean => isWorthRetry(error, 'soon');
     const pauses = { clock, when, deadline: clock.now() + OPEN_MS, pauseMs: 20, pauseMsMax: 500 };
     try {
-      return await this.#inTurn(`open ${this.#local.locate(path)}`, () =>
+      return await this.#steps.run(`open ${this.#local.locate(path)}`, () =>
         retry(pauses, () => this.#open(path, access)),
       );
     } catch (error) {
@@ -116,7 +117,9 @@ export class ApplicationFiles {
       marks: this.#marks,
       local: this.#local,
     };
-    return this.#inTurn(`open ${change.to ?? change.from}`, () => applyFileChange(context, change));
+    return this.#steps.run(`open ${change.to ?? change.from}`, () =>
+      applyFileChange(context, change),
+    );
   }
 
   get #local(): LocalFiles {
@@ -309,16 +312,6 @@ export class ApplicationFiles {
     await this.parts.agent.catchUp(STEP_MS);
     if (await this.#databases.isEmpty(database))
       await this.#databases.load(database, this.#local.read(path));
-  }
-
-  #inTurn<T>(key: string, step: () => Promise<T>): Promise<T> {
-    const result = (this.#steps.get(key) ?? Promise.resolve()).then(step);
-    const end = (): void => {
-      if (this.#steps.get(key) === ended) this.#steps.delete(key);
-    };
-    const ended = result.then(end, end);
-    this.#steps.set(key, ended);
-    return result;
   }
 }
 

@@ -4,7 +4,7 @@ import type {
   StartObstacle,
 } from '../../base/pure/application-report.ts';
 import { messageOf } from '../../base/pure/errors.ts';
-import { sleep, withTimeout } from '../../base/system/waiting.ts';
+import { sleep, within, withTimeout } from '../../base/system/waiting.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import { type ComparingParts, OptionComparison } from './option-comparison.ts';
 import { isOlder } from './versions.ts';
@@ -85,11 +85,9 @@ export class Installation {
 
   /** The next inspection has the result. Never rejects, and does not wait long for a slow one. */
   async rehearse(): Promise<void> {
-    const done = new AbortController();
     this.#failedStart = null;
     this.#rehearsing ??= this.#rehearseOnce().finally(() => (this.#rehearsing = null));
-    await Promise.race([this.#rehearsing, sleep(this.#parts.clock, INSPECT_MS, done.signal)]);
-    done.abort();
+    await within(this.#parts.clock, INSPECT_MS, this.#rehearsing);
   }
 
   /** Never rejects. */

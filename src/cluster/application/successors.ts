@@ -1,5 +1,6 @@
 import type { HostReport } from '../../base/pure/application-report.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
+import { isOperational } from '../../base/system/failures.ts';
 import type { Parts } from '../control/parts.ts';
 import type { ApplicationControl } from './control.ts';
 
@@ -48,14 +49,17 @@ export class Successors {
     if (clock.now() - this.#askedAt >= ASK_AGAIN_MS) {
       this.#askedAt = clock.now();
       for (const { id } of node.members)
-        if (id !== node.id && !this.#asking.has(id)) void this.#ask(id);
+        if (id !== node.id && !this.#asking.has(id)) this.#parts.scope.spawn(this.#ask(id));
     }
     return node.members.flatMap(({ id }) => this.#reports.get(id) ?? []);
   }
 
   async #ask(id: NodeId): Promise<void> {
     this.#asking.add(id);
-    this.#reports.set(id, await this.#control.reportOf(id).catch(() => null));
+    const report = await this.#control
+      .reportOf(id)
+      .catch(this.#parts.scope.tolerate(isOperational));
+    this.#reports.set(id, report);
     this.#asking.delete(id);
   }
 }

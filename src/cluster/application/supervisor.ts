@@ -1,7 +1,8 @@
 import type { CopyReport, CopyState } from '../../base/pure/application-report.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
-import { pauseAfter } from '../../base/pure/polling.ts';
+import { RetryPauses } from '../../base/pure/polling.ts';
 import { abortable } from '../../base/system/abortable.ts';
+import { isExternal } from '../../base/system/failures.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import type { Catalog } from '../catalog/records.ts';
 import type { Term } from '../control/term.ts';
@@ -116,7 +117,7 @@ export class Supervisor {
   /** The revision of the orders under which the latest term of this node began. */
   #revision = 0;
   #failures = 0;
-  #failuresInRow = 0;
+  readonly #crashes = new RetryPauses(PAUSES);
   #failedAt = -Infinity;
   #failure: CopyReport['failure'] = null;
 
@@ -156,8 +157,8 @@ export class Supervisor {
   async run(signal: AbortSignal): Promise<number> {
     const { problem } = await this.installation.inspect();
     if (problem !== null && this.#isAlone) throw new QuorliteError('configuration', problem);
-    const ended = new AbortController();
-    void this.installation.watch(ended.signal);
+    const watching = this.#parts.scope.child();
+    watching.spawn(this.installation.watch(watching.signal));
     try {
       for (;;) {
         const claimed = await this.#nextTerm(signal);
@@ -165,12 +166,12 @@ export class Supervisor {
         const ending = await this.#runCopy(claimed, signal);
         if (ending.kind === 'replaced') continue;
         if (ending.kind === 'finished') return ending.code;
-        if (ending.servedMs >= STABLE_MS) this.#failuresInRow = 0;
-        if (this.#failuresInRow >= this.#restarts) return ending.code;
+        if (ending.servedMs >= STABLE_MS) this.#crashes.reset();
+        if (this.#crashes.failures >= this.#restarts) return ending.code;
         await this.#pauseAfter(ending, signal);
       }
     } finally {
-      ended.abort();
+      watching.stop();
       await this.#candidacy.giveUp();
     }
   }
@@ -190,32 +191,18 @@ export class Supervisor {
   }
 
   /** Whether an order has come since this node's latest term began. */
-  #hasNewOrder({ orders }: Catalog): boolean {
-    return orders.revision > this.#revision;
-  }
-
-  /** Waits for a new order, for at most `timeoutMs`, or until `signal` is aborted. */
-  async #awaitOrder(timeoutMs: number, signal: AbortSignal): Promise<boolean> {
-    const { agent, clock } = this.#parts;
-    const deadline = clock.now() + timeoutMs;
-    while (!signal.aborted && !agent.isStopped && clock.now() < deadline) {
-      const waitMs = Math.min(LOOK_MS, Math.ceil(deadline - clock.now()));
-      if (await agent.until((now) => this.#hasNewOrder(now), waitMs)) return true;
-    }
-    return false;
-  }
+  readonly #hasNewOrder = ({ orders }: Catalog): boolean => orders.revision > this.#revision;
 
   async #pauseAfter({ code, reason }: CopyFailure, signal: AbortSignal): Promise<void> {
-    const isRepeated = this.#failuresInRow > 0;
+    const isRepeated = this.#crashes.failures > 0;
     const mayMove = isRepeated && !this.#options.runsEverywhere && this.#candidacy.hosts.length > 1;
-    const pauseMs = Math.max(pauseAfter(this.#failuresInRow, PAUSES), mayMove ? TURN_MS : 0);
-    this.#failuresInRow++;
+    const pauseMs = Math.max(this.#crashes.next(), mayMove ? TURN_MS : 0);
     this.#countFailure(reason);
     this.#activity = { kind: 'failed' };
     this.#parts.logger.warn?.('The application has crashed', { code, pauseMs });
     // A second crash may have its cause on this machine, so another gets its turn.
     if (isRepeated) await this.#candidacy.giveUp();
-    await this.#awaitOrder(pauseMs, signal);
+    await this.#parts.agent.until(this.#hasNewOrder, pauseMs, signal);
   }
 
   #countFailure(reason: string): void {
@@ -235,7 +222,7 @@ export class Supervisor {
   /** Waits until this node may start a copy. Returns null if it stops first. */
   async #nextTerm(signal: AbortSignal): Promise<ClaimedTerm | null> {
     const { agent, clock, logger } = this.#parts;
-    let failedStarts = 0;
+    const starts = new RetryPauses(START_PAUSES);
     for (let told = ''; !signal.aborted && !agent.isStopped;) {
       this.#activity = { kind: 'standby' };
       let claimed: ClaimedTerm | null = null;
@@ -243,13 +230,13 @@ export class Supervisor {
         claimed = await abortable(() => this.#candidacy.tryToBegin(signal), signal);
         if (claimed !== null && (await this.#prepare(claimed, signal))) return claimed;
       } catch (error) {
+        this.#parts.scope.expect(error, isExternal);
         const reason = messageOf(error);
         if (reason !== told && !signal.aborted) logger.info?.('The application waits', { reason });
         const lookMs = reason === told ? LOOK_MS / 2 : LOOK_MS / 10;
-        const backoffMs = claimed === null ? 0 : pauseAfter(failedStarts, START_PAUSES);
-        if (claimed !== null) failedStarts++;
+        const backoffMs = claimed === null ? 0 : starts.next();
         const isOwnFault = error instanceof QuorliteError && error.code === 'configuration';
-        if (claimed !== null && !signal.aborted && (isOwnFault || failedStarts > STARTS_EXCUSED))
+        if (claimed !== null && !signal.aborted && (isOwnFault || starts.failures > STARTS_EXCUSED))
           await this.#onFailedStart(reason);
         this.#activity = { kind: 'standby' };
         await sleep(clock, Math.max(lookMs, backoffMs), signal);
@@ -262,7 +249,7 @@ export class Supervisor {
   /** Returns false if an order or a deployment has come meanwhile, which needs another term. */
   async #prepare({ term, orders, version }: ClaimedTerm, signal: AbortSignal): Promise<boolean> {
     const { begin } = this.#options;
-    if (orders.revision !== this.#revision) this.#failuresInRow = 0;
+    if (orders.revision !== this.#revision) this.#crashes.reset();
     this.#revision = orders.revision;
     this.#activity = { kind: 'starting' };
     const failure =
@@ -330,17 +317,19 @@ export class Supervisor {
 
   /** Resolves with the first cause for a running copy to end. */
   async #awaitEnd({ term, copy, health }: RunningCopy, signal: AbortSignal): Promise<EndCause> {
+    const { agent, scope } = this.#parts;
     const ended = new AbortController();
     const over = AbortSignal.any([signal, ended.signal]);
     const end = (cause: EndCause): void => ended.abort(cause);
     const onExit = (): void => end({ kind: 'exited' });
     copy.exited.then(onExit, onExit);
-    void this.#awaitOrder(Infinity, over).then((hasCome) => {
+    const ordered = agent.until(this.#hasNewOrder, over).then((hasCome) => {
       if (hasCome) end({ kind: 'ordered' });
     });
-    void health.watch(over).then((reason) => {
+    const checked = health.watch(over).then((reason) => {
       if (reason !== null) end({ kind: 'unhealthy', reason });
     });
+    scope.spawn(Promise.all([ordered, checked]));
     const onSlowDisk = (): void =>
       end({ kind: 'slow disk', reason: 'the disk of its node is slow' });
     const reason = await this.#accompany(term, over, onSlowDisk);
@@ -363,7 +352,7 @@ export class Supervisor {
     signal: AbortSignal,
     onSlowDisk?: () => void,
   ): Promise<string | null> {
-    const { agent, catalog, clock, node, successors } = this.#parts;
+    const { agent, catalog, clock, node, scope, successors } = this.#parts;
     const { cutOffMs, runsEverywhere } = this.#options;
     const isOver = (now: Catalog): boolean => term.isOver(now);
     for (let contactAt = clock.now(); !signal.aborted;) {
@@ -373,7 +362,7 @@ export class Supervisor {
       if (clock.now() - contactAt >= cutOffMs) return 'its node has lost the majority';
       if (successors.canTakeOver && node.opened.disks.hangs) {
         // The next term must not wait for a process that may be stuck in the disk.
-        void this.#candidacy.giveUp();
+        scope.spawn(this.#candidacy.giveUp());
         return 'the disk of its node hangs';
       }
       if (successors.canTakeOver) onSlowDisk?.();
@@ -381,7 +370,8 @@ export class Supervisor {
       if (this.#activity.kind === 'running' && catalog.leader() === null)
         this.#activity.health.excuse();
       term.lead();
-      await abortable(() => agent.until(isOver, LOOK_MS), signal).catch(() => {});
+      // The leader and the disk change without the catalog, so this wait has a timeout.
+      await agent.until(isOver, LOOK_MS, signal);
     }
     return null;
   }

@@ -1,6 +1,6 @@
 import { messageOf } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
-import { sleep } from '../../base/system/waiting.ts';
+import { isOperational, isTransient } from '../../base/system/failures.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { vacate } from '../catalog/application-transitions.ts';
 import type { Catalog } from '../catalog/records.ts';
@@ -16,8 +16,6 @@ const RECONNECT_MS = 60;
 /** A node may be silent for this many election timeouts. A new copy costs more than a leader. */
 const SILENCE = 2;
 
-const IDLE_MS = 3_600_000;
-
 /**
  * While this node leads the catalog, asks the node of the active copy again and again whether it
  * runs that copy. If it does not say so, the term is vacated, and a standby can begin the next.
@@ -27,15 +25,12 @@ export class Watch {
   term: number | null = null;
   readonly #parts: Parts;
   readonly #peers: Peers<number>;
-  readonly #signal: AbortSignal;
   /** Until then, this node may not have connected to all others. */
   readonly #connectedAt: number;
 
-  /** `signal` is aborted when the node stops. */
-  constructor(parts: Parts, signal: AbortSignal) {
+  constructor(parts: Parts) {
     const { node, clock } = parts;
     this.#parts = parts;
-    this.#signal = signal;
     this.#connectedAt = clock.now() + SILENCE * node.electionTimeoutMs;
     this.#peers = new Peers(node, TOPIC.activeCopy, async (term) =>
       Uint8Array.of(Number(await this.#runs(term))),
@@ -44,40 +39,43 @@ export class Watch {
 
   /** Resolves when the node has stopped. Never rejects. */
   async run(): Promise<void> {
-    const { agent, node, table, clock, logger } = this.#parts;
+    const { agent, node, table, scope, logger } = this.#parts;
     const isDue = ({ active }: Catalog): boolean => node.isLeader && active.node !== null;
-    while (!agent.isStopped && !this.#signal.aborted) {
-      if (!(await agent.until(isDue, IDLE_MS))) continue;
+    while (!scope.isStopped) {
+      if (!(await agent.until(isDue, scope.signal))) continue;
       const { term, node: holder } = agent.catalog.active;
       if (holder === null || (await this.#isAlive(holder, term)) || !node.isLeader) continue;
       try {
         await table.change(vacate(term), STEP_MS);
         await agent.catchUp(STEP_MS);
       } catch (error) {
+        scope.expect(error, isTransient);
         logger.info?.('Cannot give the application to another node', { reason: messageOf(error) });
-        await sleep(clock, HOLD_MS, this.#signal);
+        await scope.sleep(HOLD_MS);
       }
     }
   }
 
   async #isAlive(holder: NodeId, term: number): Promise<boolean> {
-    const { node, clock } = this.#parts;
+    const { node, clock, scope } = this.#parts;
     if (holder === node.id) return await this.#runs(term);
     const timeoutMs = HOLD_MS + SILENCE * node.electionTimeoutMs;
     const askedAt = clock.now();
     for (let isFirst = true; ; isFirst = false) {
-      const answer = await this.#peers.ask(holder, term, { timeoutMs }).catch(() => null);
+      const answer = await this.#peers
+        .ask(holder, term, { timeoutMs })
+        .catch(scope.tolerate(isOperational));
       if (answer !== null) return answer[0] === 1;
       const isSilent = clock.now() >= askedAt + timeoutMs;
       if (isSilent || (!isFirst && clock.now() >= this.#connectedAt)) return false;
-      await sleep(clock, RECONNECT_MS, this.#signal);
-      if (this.#signal.aborted) return true;
+      await scope.sleep(RECONNECT_MS);
+      if (scope.isStopped) return true;
     }
   }
 
   async #runs(term: number): Promise<boolean> {
     if (this.term === null || this.term < term) return false;
-    await sleep(this.#parts.clock, HOLD_MS, this.#signal);
+    await this.#parts.scope.sleep(HOLD_MS);
     return true;
   }
 }

@@ -3,7 +3,7 @@ import { encodeText } from '../../base/pure/bytes.ts';
 import { formatDuration } from '../../base/pure/duration.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
-import { pauseAfter } from '../../base/pure/polling.ts';
+import { RetryPauses } from '../../base/pure/polling.ts';
 import { whenAborted } from '../../base/system/waiting.ts';
 import type { Database } from '../../database/requests/database.ts';
 import type { BackupCounts } from '../../database/requests/report.ts';
@@ -57,7 +57,7 @@ interface Job {
   /** The database's status, saved when this node last caught up with the log. Initially null. */
   status: DatabaseStatus | null;
   newest: BackupRecord | null;
-  failures: number;
+  readonly pauses: RetryPauses;
   error: string;
   /** Says that the database is empty while others have data. Otherwise ''. */
   warning: string;
@@ -231,11 +231,11 @@ export class BackupSchedule {
       await this.#update(name, job, signal);
       job.goodAt = this.#now;
       job.warning = await this.#coverage.check(name, job.warning);
-      job.failures = 0;
+      job.pauses.reset();
       job.error = '';
       job.dueAt = this.#now + pauseMs;
     } catch (error) {
-      pauseMs = pauseAfter(job.failures++, { pauseMs: PAUSE_MS, pauseMsMax: PAUSE_MS_MAX });
+      pauseMs = job.pauses.next();
       job.error = messageOf(error);
       if (!signal.aborted) {
         this.#counts.failed++;
@@ -244,7 +244,7 @@ export class BackupSchedule {
     }
     job.tryAt = this.#now + pauseMs;
     job.next = this.#dateOf(job.tryAt);
-    return job.failures === 0;
+    return job.pauses.failures === 0;
   }
 
   /** Backs up one database, unless the newest stored backup already contains its last change. */
@@ -306,5 +306,6 @@ export class BackupSchedule {
 
 function newJob(now: number, next: Date): Job {
   const times = { goodAt: null, dueAt: now, tryAt: now, next };
-  return { status: null, newest: null, failures: 0, error: '', warning: '', ...times };
+  const pauses = new RetryPauses({ pauseMs: PAUSE_MS, pauseMsMax: PAUSE_MS_MAX });
+  return { status: null, newest: null, pauses, error: '', warning: '', ...times };
 }

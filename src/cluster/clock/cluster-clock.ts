@@ -11,6 +11,7 @@ import {
   timeAgo,
   wasShown,
 } from '../../base/pure/readings.ts';
+import { Scope } from '../../base/system/scope.ts';
 import { timeText } from '../../database/history/moment.ts';
 import type { OpenedNode } from '../../replication/host/open-node.ts';
 import { type Agreement, AGREED_MS, agreementOf } from './agreement.ts';
@@ -63,11 +64,12 @@ export class ClusterClock implements Clock, Dating {
   #current: Current | null = null;
   #strays: Readings['strays'] = [];
   #saved = { revision: 0, at: -Infinity, isUsedSince: false };
-  #timer: Timer | null = null;
+  readonly #scope: Scope;
 
   constructor(own: Clock, logger: Logger) {
     this.#own = own;
     this.#logger = logger;
+    this.#scope = new Scope({ clock: own, logger });
   }
 
   /** Begins to compare and to save. @throws {QuorliteError} `disk` */
@@ -85,7 +87,7 @@ export class ClusterClock implements Clock, Dating {
   }
 
   stop(): void {
-    this.#timer?.cancel();
+    this.#scope.stop();
     this.#node = null;
   }
 
@@ -231,8 +233,10 @@ export class ClusterClock implements Clock, Dating {
     const pauseMs = isUsedSince || revision < this.revision ? TICK_MS.agreed / 2 : IDLE_SAVE_MS;
     if (this.#current !== null && this.now() - at >= pauseMs) this.#save();
     this.onTick();
-    this.#timer = this.after(kind === 'none' ? TICK_MS.alone : TICK_MS.agreed, () => this.#tick());
-    this.#timer.unref?.();
+    const timer = this.#scope.after(kind === 'none' ? TICK_MS.alone : TICK_MS.agreed, () =>
+      this.#tick(),
+    );
+    timer.unref?.();
   }
 
   #save(): void {

@@ -3,7 +3,7 @@ import { messageOf, type QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { RetryPauses } from '../../base/pure/polling.ts';
-import { isOperational, markHandled } from '../../base/system/failures.ts';
+import { isOperational, isTransient, markHandled } from '../../base/system/failures.ts';
 import type { Alarm, Scope } from '../../base/system/scope.ts';
 import { Serial } from '../../base/system/serial.ts';
 import type { Target } from '../../database/requests/database-gate.ts';
@@ -116,7 +116,6 @@ export class Agent {
   stop(reason: QuorliteError): void {
     this.#parts.scope.stop(reason);
     for (const held of this.#parts.node.held.values()) held.leave(reason);
-    this.#remotes.stop(reason);
     for (const look of this.#waiting) look();
   }
 
@@ -148,12 +147,21 @@ export class Agent {
     await this.#refresh();
   }
 
+  /** Catches up after a committed change, which has succeeded even if this node cannot see it. */
+  async tryCatchUp(timeoutMs: number): Promise<void> {
+    await this.catchUp(timeoutMs).catch(this.#parts.scope.tolerate(isTransient));
+  }
+
   /**
    * Resolves with true when `catalog` meets a condition, which is checked after each change of it.
    * Resolves with false if the node stops first, or at `limit`: a timeout in ms, or a signal.
+   * A wait that needs both gives the signal after the timeout.
    */
-  until(holds: (catalog: Catalog) => boolean, limit: number | AbortSignal): Promise<boolean> {
-    const signal = typeof limit === 'number' ? null : limit;
+  until(
+    holds: (catalog: Catalog) => boolean,
+    limit: number | AbortSignal,
+    signal: AbortSignal | null = typeof limit === 'number' ? null : limit,
+  ): Promise<boolean> {
     return new Promise((resolve) => {
       const end = (): void => {
         timer?.cancel();

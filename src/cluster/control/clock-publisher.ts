@@ -1,5 +1,6 @@
 import { messageOf } from '../../base/pure/errors.ts';
 import { hasJumps } from '../../base/pure/readings.ts';
+import { isTransient } from '../../base/system/failures.ts';
 import type { Change } from '../catalog/ask.ts';
 import { type Parts, STEP_MS } from './parts.ts';
 
@@ -8,7 +9,7 @@ const TABLE: Change = [
 ];
 
 /** Keeps this node's readings in the catalog, once they have a jump that others must know. */
-export function publishReadings({ node, agent, table, logger }: Parts): void {
+export function publishReadings({ node, agent, table, logger, scope }: Parts): void {
   const { clock } = node;
   let published = -1;
   let isBusy = false;
@@ -29,8 +30,10 @@ export function publishReadings({ node, agent, table, logger }: Parts): void {
       .change([TABLE, row], STEP_MS)
       .then(
         () => (published = revision),
-        (error: unknown) =>
-          logger.debug?.('Cannot publish a jump of the time', { reason: messageOf(error) }),
+        (error: unknown) => {
+          scope.expect(error, isTransient);
+          logger.debug?.('Cannot publish a jump of the time', { reason: messageOf(error) });
+        },
       )
       .finally(() => (isBusy = false));
   };

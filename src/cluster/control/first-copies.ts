@@ -1,14 +1,14 @@
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Catalog } from '../catalog/records.ts';
-import { type Parts, STEP_MS } from './parts.ts';
+import type { Parts } from './parts.ts';
 
 /**
  * Keeps a node from being ready until it has the databases that it has never had, of those that
  * exist at its start. One that no other node has either is not awaited. Never rejects.
  */
-export async function awaitFirstCopies({ agent, node }: Parts): Promise<void> {
+export async function awaitFirstCopies({ agent, node, scope }: Parts): Promise<void> {
   const { groups } = node.host;
-  while (!agent.isCurrent && !agent.isStopped) await agent.until(() => agent.isCurrent, STEP_MS);
+  if (!agent.isCurrent) await agent.until(() => agent.isCurrent, scope.signal);
   if (agent.isStopped || node.isWitness) return;
   const isMissing = (id: GroupId): boolean =>
     isOnAllNodes(agent.catalog, id) && groups.isJoining(id);

@@ -1,7 +1,8 @@
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
-import type { Timer } from '../../base/pure/clock.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { GroupId, Incarnation } from '../../base/pure/ids.ts';
+import { isOperational } from '../../base/system/failures.ts';
+import type { Alarm } from '../../base/system/scope.ts';
 import { FORMAT_OF } from '../../database/state/entry.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
@@ -49,10 +50,17 @@ export class NodeWatch {
   readonly #sizes = new Map<GroupId, number>();
   readonly #verdicts = new Map<GroupId, MoveVerdict>();
   #moves = new Map<GroupId, MoveProgress>();
-  #timer: Timer | null = null;
+  readonly #nextTick: Alarm;
+  /** When `#nextTick` was set. */
+  #tickSetAt = 0;
 
   constructor(parts: Parts) {
     this.#parts = parts;
+    this.#nextTick = parts.scope.alarm(() => {
+      const elapsedMs = parts.clock.now() - this.#tickSetAt;
+      this.#tick(elapsedMs > GAP_MS ? 0 : elapsedMs);
+      this.start();
+    });
     this.#local = new LocalUsage(parts);
     this.#downtime = new Downtime(parts.node.replaceAfterMs);
     this.#peers = new Peers(parts.node, TOPIC.usage, (cursor) =>
@@ -109,18 +117,9 @@ export class NodeWatch {
   /** Keeps measuring while a database has `copies`. Call it after each change of the catalog. */
   start(): void {
     const { agent, clock } = this.#parts;
-    if (this.#timer !== null || agent.catalog.cohorts.size === 0) return;
-    const sinceMs = clock.now();
-    this.#timer = clock.after(TICK_MS, () => {
-      const elapsedMs = clock.now() - sinceMs;
-      this.#timer = null;
-      this.#tick(elapsedMs > GAP_MS ? 0 : elapsedMs);
-      this.start();
-    });
-  }
-
-  stop(): void {
-    this.#timer?.cancel();
+    if (this.#nextTick.isSet || agent.catalog.cohorts.size === 0) return;
+    this.#tickSetAt = clock.now();
+    this.#nextTick.set(TICK_MS);
   }
 
   #tick(elapsedMs: number): void {
@@ -139,7 +138,7 @@ export class NodeWatch {
       for (const id of this.#sizes.keys())
         if (id <= newestId && !databases.has(id)) this.#forgetSize(id);
     this.#judgeMoves(presence, elapsedMs);
-    void this.refresh(node.isLeader ? AGE_MS.leader : AGE_MS.other);
+    this.#parts.scope.spawn(this.refresh(node.isLeader ? AGE_MS.leader : AGE_MS.other));
   }
 
   #judgeMoves(presence: Presence, elapsedMs: number): void {
@@ -208,6 +207,7 @@ export class NodeWatch {
       contact.report = report;
       contact.isSilent = false;
     } catch (error) {
+      this.#parts.scope.expect(error, isOperational);
       contact.isSilent = true;
       logger.debug?.('A node does not report its space', { node: id, reason: messageOf(error) });
     }

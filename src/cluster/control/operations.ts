@@ -2,6 +2,7 @@ import { isOutcomeUnknown } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
+import { isTransient } from '../../base/system/failures.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { notRestored, unknownDatabase } from '../catalog/names.ts';
 import { unlessOutdated } from '../catalog/placement/check.ts';
@@ -221,7 +222,9 @@ export class Operations {
     this.#parts.agent.staging.delete(token);
     // This node's own catalog may lag, so do not wait for it to show the operation.
     if (made !== null)
-      await this.#parts.table.change(abort(made.id, true), STEP_MS).catch(() => {});
+      await this.#parts.table
+        .change(abort(made.id, true), STEP_MS)
+        .catch(this.#parts.scope.tolerate(isTransient));
     this.#reconciler.look();
   }
 
@@ -233,10 +236,7 @@ export class Operations {
     for (const deadline = clock.now() + HEADER_MS; clock.now() < deadline && !agent.isStopped;) {
       // A catalog that lacks the operation may be too old to have it.
       const before = table.index;
-      const isCurrent = await agent.catchUp(STEP_MS).then(
-        () => true,
-        () => false,
-      );
+      const isCurrent = await this.#parts.scope.succeeds(agent.catchUp(STEP_MS), isTransient);
       if (isCurrent && (await agent.until(isOver, deadline - clock.now()))) return;
       if (!isCurrent) await agent.until(() => table.index > before, STEP_MS);
     }

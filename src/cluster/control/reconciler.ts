@@ -1,6 +1,8 @@
-import type { Timer } from '../../base/pure/clock.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
+import { LogLimit } from '../../base/pure/logger.ts';
+import { isExternal, isOperational } from '../../base/system/failures.ts';
+import type { Alarm } from '../../base/system/scope.ts';
 import { RELEASE_FORMAT } from '../../database/state/entry.ts';
 import { Absence } from '../../replication/host/membership/absence.ts';
 import type { Member } from '../../replication/raft/config.ts';
@@ -43,15 +45,16 @@ export class Reconciler {
   readonly #running = new Set<string>();
   /** The leaving nodes that a full disk has kept out of the catalog. */
   readonly #unwritten = new Set<Incarnation>();
-  #timer: Timer | null = null;
+  readonly #nextLook: Alarm;
+  readonly #logLimit: LogLimit;
   /** The retired group at which the last search for expired ones ended. */
   #examined = 0;
   #isPaused = false;
-  #isStopped = false;
-  #hasWarned = false;
 
   constructor(parts: Parts) {
     this.#parts = parts;
+    this.#nextLook = parts.scope.alarm(() => this.look());
+    this.#logLimit = new LogLimit(parts.clock, Infinity);
     this.watch = new NodeWatch(parts);
     this.#absence = new Absence(
       parts.clock,
@@ -66,8 +69,8 @@ export class Reconciler {
 
   /** Starts the steps that are due. Call it after each change of the catalog. */
   look(): void {
-    const { node, agent, clock } = this.#parts;
-    if (this.#isPaused || this.#isStopped || !agent.isCurrent) return;
+    const { node, agent, scope } = this.#parts;
+    if (this.#isPaused || scope.isStopped || !agent.isCurrent) return;
     this.watch.start();
     const formatOf = ({ incarnation }: Member): number => node.host.formatOf(incarnation) ?? 0;
     const situation: Situation = {
@@ -76,18 +79,14 @@ export class Reconciler {
       format: Math.min(RELEASE_FORMAT, ...node.members.map(formatOf)),
       mayRestore: this.restore !== null,
     };
-    if (agent.catalog.planned.size > 0 && this.restore === null && !this.#hasWarned) {
+    if (agent.catalog.planned.size > 0 && this.restore === null && this.#logLimit.allows()) {
       const text = 'The cluster lacks databases until a start with --restore-from has succeeded';
       this.#parts.logger.warn?.(text, { databases: agent.catalog.planned.size });
-      this.#hasWarned = true;
     }
     const actions = node.isLeader ? nextActions(agent.catalog, situation) : [];
     for (const action of [...actions, ...this.#givenUp()]) this.#start(action);
     if (!node.isLeader || !isWaiting(agent.catalog)) return;
-    this.#timer ??= clock.after(AGAIN_MS, () => {
-      this.#timer = null;
-      this.look();
-    });
+    this.#nextLook.set(AGAIN_MS);
   }
 
   /**
@@ -115,12 +114,6 @@ export class Reconciler {
     };
   }
 
-  stop(): void {
-    this.#isStopped = true;
-    this.watch.stop();
-    this.#timer?.cancel();
-  }
-
   /** The copies that this node has begun, and no longer works on. */
   #givenUp(): Action[] {
     const { node, agent } = this.#parts;
@@ -132,7 +125,7 @@ export class Reconciler {
   }
 
   #start(action: Action): void {
-    const { agent, clock, logger } = this.#parts;
+    const { agent, scope, logger } = this.#parts;
     const key = JSON.stringify(action);
     if (this.#running.has(key)) return;
     this.#running.add(key);
@@ -144,10 +137,12 @@ export class Reconciler {
     this.#perform(action)
       .then(() => agent.catchUp(STEP_MS))
       .then(end, (error: unknown) => {
-        if (this.#isStopped) return;
+        if (scope.isStopped) return;
+        // A restore reads the archive.
+        scope.expect(error, action.kind === 'restore' ? isExternal : isOperational);
         const fields = { step: key, reason: messageOf(error) };
         logger.info?.('A change of the databases has to wait', fields);
-        clock.after(AGAIN_MS, end);
+        scope.after(AGAIN_MS, end);
       });
   }
 
@@ -161,7 +156,8 @@ export class Reconciler {
       case 'restore':
         return this.restore?.(action.name);
       case 'restore volumes':
-        if (this.restoreVolumes === null) throw new Error('the node is still starting');
+        if (this.restoreVolumes === null)
+          throw new QuorliteError('not-ready', 'the node is still starting');
         return this.restoreVolumes(action.token);
       case 'align':
         return align(this.#parts, action.id);

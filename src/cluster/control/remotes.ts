@@ -4,6 +4,8 @@ import { decodeError, encodeError } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
 import { VERSION } from '../../base/pure/version.ts';
+import { isTransient } from '../../base/system/failures.ts';
+import type { Scope } from '../../base/system/scope.ts';
 import type { HistoryPart } from '../../database/changes/history-files.ts';
 import { runErrand } from '../../database/relay/errands.ts';
 import { RelayLink } from '../../database/relay/link.ts';
@@ -29,6 +31,7 @@ const CATCH_UP_MS = 10_000;
 interface RemotesParts {
   readonly node: DatabaseNode;
   readonly clock: Clock;
+  readonly scope: Scope;
 }
 
 /** The node's copy of the catalog. */
@@ -44,10 +47,9 @@ export class Remotes {
   readonly #rpc: Rpc;
   readonly #shared: RemoteParts;
   readonly #databases = new Map<GroupId, RemoteDatabase>();
-  #stopped: QuorliteError | null = null;
 
   constructor(parts: RemotesParts, agent: CatalogView) {
-    const { node, clock } = parts;
+    const { node, clock, scope } = parts;
     const { groups } = node.host;
     this.#parts = parts;
     this.#agent = agent;
@@ -81,10 +83,7 @@ export class Remotes {
     node.formerOf = (group) => this.#formerOf(group);
     groups.isElsewhere = (group) => this.#databases.has(group);
     groups.catchUp = (done): void =>
-      void agent.catchUp(CATCH_UP_MS).then(
-        () => done(true),
-        () => done(false),
-      );
+      scope.spawn(scope.succeeds(agent.catchUp(CATCH_UP_MS), isTransient).then(done));
   }
 
   /** Returns a way through other nodes to a group that is on some nodes only. */
@@ -103,19 +102,15 @@ export class Remotes {
     this.#databases.delete(id);
   }
 
-  /** Makes all further requests fail with `reason`. */
-  stop(reason: QuorliteError): void {
-    this.#stopped = reason;
-  }
-
   async #find(group: GroupId): Promise<HeldDatabase | undefined> {
     const { held } = this.#parts.node;
-    if (!held.has(group)) await this.#agent.catchUp(FIND_MS).catch(() => {});
+    if (!held.has(group))
+      await this.#agent.catchUp(FIND_MS).catch(this.#parts.scope.tolerate(isTransient));
     return held.get(group);
   }
 
   #nodesOf(group: GroupId): readonly NodeId[] {
-    if (this.#stopped !== null) throw this.#stopped;
+    this.#parts.scope.signal.throwIfAborted();
     const { members, id: self } = this.#parts.node;
     const record = this.#agent.catalog.databases.get(group);
     if (record === undefined) throw moved();

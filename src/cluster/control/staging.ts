@@ -3,6 +3,7 @@
 import type { Caller } from '../../base/pure/caller.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
+import { isTransient } from '../../base/system/failures.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import type { HeldDatabase } from '../../database/requests/held-database.ts';
 import type { WriteCopy } from '../../replication/host/groups/found-on-copy.ts';
@@ -80,7 +81,7 @@ export function aborted(): QuorliteError {
 
 /** Waits until a new database is replicated. Only its leader can tell, so this node stays that. */
 async function whenReplicated(
-  { clock, node }: Parts,
+  { clock, node, scope }: Parts,
   id: GroupId,
   isConversion: boolean,
   current: () => HeldDatabase,
@@ -92,7 +93,7 @@ async function whenReplicated(
   for (; ; await sleep(clock, CHECK_INTERVAL_MS)) {
     await current().use(async (database) => {
       if ((database.leader()?.id ?? node.id) === node.id) return;
-      await database.transferLeadership(node.id, STEP_MS).catch(() => {});
+      await database.transferLeadership(node.id, STEP_MS).catch(scope.tolerate(isTransient));
     });
     if (node.lacksNodes(id)) {
       const text = 'Cannot create the database: its replication chain has too few members';

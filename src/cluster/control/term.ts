@@ -1,5 +1,6 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
+import { isOperational } from '../../base/system/failures.ts';
 import { type Located, PageConnection } from '../../database/pages/page-connection.ts';
 import { lostName } from '../../database/requests/database-gate.ts';
 import { fence } from '../catalog/application-transitions.ts';
@@ -60,9 +61,11 @@ export class Term {
       const leader = isOwn && held.inside?.isVoter === true ? held.inside.leader() : null;
       if (!leader || leader.id === node.id || this.#moving.has(id)) continue;
       this.#moving.add(id);
-      const end = (): void => void this.#moving.delete(id);
       // Until a later attempt succeeds, commits are forwarded to the leader.
-      held.use((database) => database.transferLeadership(node.id, TRANSFER_MS)).then(end, end);
+      void held
+        .use((database) => database.transferLeadership(node.id, TRANSFER_MS))
+        .catch(this.#parts.scope.tolerate(isOperational))
+        .then(() => this.#moving.delete(id));
     }
   }
 

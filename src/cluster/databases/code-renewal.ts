@@ -4,8 +4,9 @@
  * also finds those that wake up later, or that are restored from an earlier state.
  */
 
-import { messageOf } from '../../base/pure/errors.ts';
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
+import { isOperational } from '../../base/system/failures.ts';
 import type { DatabaseMachine } from '../../database/machine/machine.ts';
 import { SQLITE_SOUNDEX } from '../../database/requests/abilities.ts';
 import type { Database } from '../../database/requests/database.ts';
@@ -63,7 +64,7 @@ export class CodeRenewal {
   }
 
   async #attempt(name: string, machine: DatabaseMachine): Promise<void> {
-    const tables = await outdatedTablesOf(machine).catch(() => null);
+    const tables = await outdatedTablesOf(machine).catch(this.#parts.scope.tolerate(isOperational));
     // The database is closing, busy or damaged, which says nothing about its codes. Look again.
     if (tables === null) this.#attempts.delete(machine);
     if (tables === null || tables.length === 0) return;
@@ -87,7 +88,7 @@ async function outdatedTablesOf(machine: DatabaseMachine): Promise<string[]> {
     machine.query(query, { resolve, reject });
   });
   const [result] = readTyped(body, false);
-  if (result?.kind !== 'done') throw new Error(result?.message);
+  if (result?.kind !== 'done') throw new QuorliteError('sql', result?.message ?? 'no result');
   const { values } = result;
   const rows = Array.from({ length: values.length / 2 }, (_, at) =>
     values.slice(2 * at, 2 * at + 2),

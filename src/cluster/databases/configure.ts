@@ -77,7 +77,7 @@ async function storeSettings(
     const [row] = (await table.change(change, timeoutMs)).rows;
     if (row === undefined) continue;
     const changed = recordOf(row, agent.catalog.isUpgraded);
-    await agent.catchUp(timeoutMs).catch(() => {});
+    await agent.tryCatchUp(timeoutMs);
     // An earlier request for the same limits may still wait for its header.
     const isAsked = Object.keys(patch).some(
       (key) => key === 'sinks' || key in record.header.limits,

@@ -48,8 +48,7 @@ export async function createDatabase(
     const change = create(name, founders, { like, settings, site });
     const [row] = (await table.change(change, timeoutMs).catch(unlessOutdated)).rows;
     if (row === undefined) continue;
-    // The change is committed, so it has succeeded even if this node cannot apply it yet.
-    await agent.catchUp(timeoutMs).catch(() => {});
+    await agent.tryCatchUp(timeoutMs);
     return recordOf(row, true);
   }
 }

@@ -44,7 +44,6 @@ import {
   type Management,
   type Member,
   type MemberPorts,
-  stopMember,
 } from './member.ts';
 import { Readiness } from './readiness.ts';
 import { loadRecovery, noteRecovery } from './recovery.ts';
@@ -153,7 +152,7 @@ export class NodeDatabases implements DatabaseRegistry {
   /** Stops background work and rejects all further requests with `reason`. */
   leave(reason: QuorliteError): void {
     this.readiness.stop(reason);
-    if (this.#member !== null) stopMember(this.#member, reason);
+    this.#member?.agent.stop(reason);
   }
 
   async find(name: string): Promise<Database> {

@@ -14,7 +14,7 @@ export async function dropPlanned(
 ): Promise<boolean> {
   if (!agent.catalog.planned.has(name)) return false;
   if ((await table.change(unplan(name), timeoutMs)).rowsAffected === 0) return false;
-  await agent.catchUp(timeoutMs).catch(() => {});
+  await agent.tryCatchUp(timeoutMs);
   return true;
 }
 
@@ -44,7 +44,7 @@ export async function eraseDropped(
 ): Promise<void> {
   await operations.settle([name], timeoutMs);
   const { rowsAffected } = await table.change(erase(name), timeoutMs);
-  if (rowsAffected > 0) return agent.catchUp(timeoutMs).catch(() => {});
+  if (rowsAffected > 0) return agent.tryCatchUp(timeoutMs);
   const text = `Cannot erase ${name}: no dropped database has that name`;
   if (!agent.named.has(name)) throw new QuorliteError('unknown-database', text);
   throw new QuorliteError('invalid-request', `${text}. Drop it first`);

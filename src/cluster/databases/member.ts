@@ -1,4 +1,3 @@
-import type { QuorliteError } from '../../base/pure/errors.ts';
 import { Scope } from '../../base/system/scope.ts';
 import type { Database } from '../../database/requests/database.ts';
 import { sickDisk } from '../../database/requests/outcome-errors.ts';
@@ -51,7 +50,7 @@ export interface Management {
 type MemberHooks = ConstructorParameters<typeof Agent>[1] &
   Pick<Management, 'gateOf'> & { readonly hasTenant: HasTenant };
 
-/** Builds the services of a member. The caller starts its agent. */
+/** Builds the services of a member. The caller starts its agent, whose `stop` stops them all. */
 export function assembleMember(
   { node, catalog, random, logger }: MemberPorts & Pick<Member, 'node' | 'catalog'>,
   hooks: MemberHooks,
@@ -70,7 +69,7 @@ export function assembleMember(
   const past = new TimeTravel({ ...parts, operations, undos }, hooks.hasTenant);
   const exchange = new PastExchange(scheduler);
   const mover = new Mover(parts, exchange.handOver);
-  void awaitFirstCopies(parts);
+  parts.scope.spawn(awaitFirstCopies(parts));
   node.opened.disks.onHung = (): void => {
     const error = sickDisk();
     for (const held of node.held.values()) held.refuseWaiting(error);
@@ -90,11 +89,4 @@ export function assembleMember(
     past,
     undos,
   };
-}
-
-/** Stops the background work of a member. */
-export function stopMember(member: Member, reason: QuorliteError): void {
-  member.reconciler.stop();
-  member.mover.stop();
-  member.agent.stop(reason);
 }

@@ -74,13 +74,13 @@ export class Readiness {
 
   /** Ends the wait once `main` is ready. Call it whenever the node has matched the catalog. */
   awaitMain(member: Member): void {
-    const { agent, node, clock } = member;
+    const { agent, node, scope } = member;
     const phase = this.#phase;
     const held = node.held.get(agent.named.get(MAIN)?.record.id ?? -1);
     if (phase.kind !== 'waiting' || held === undefined || agent.isStopped) return;
     const again = (): void => this.awaitMain(member);
     if (!held.isReady) held.whenReady(again);
-    else if (this.isHeld || !this.#isUsable(held.status())) clock.after(HOLD_MS, again);
+    else if (this.isHeld || !this.#isUsable(held.status())) scope.after(HOLD_MS, again);
     else {
       this.#phase = { kind: 'usable', status: phase.status };
       phase.onUsable();

@@ -13,7 +13,7 @@ import { decodeText, encodeText } from '../../base/pure/bytes.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import type { Random } from '../../base/pure/prng.ts';
-import { sleep } from '../../base/system/waiting.ts';
+import { isOperational } from '../../base/system/failures.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { noted, notedStart } from '../catalog/archive-notes.ts';
 import type { Change } from '../catalog/ask.ts';
@@ -111,10 +111,10 @@ export async function noteRecovery(
   parts: Parts & { readonly reconciler: Reconciler },
   recovery: Recovery,
 ): Promise<void> {
-  const { agent, clock, node, table, logger, reconciler } = parts;
+  const { agent, clock, node, table, logger, reconciler, scope } = parts;
   const { disk, storage } = node.opened;
   const resume = reconciler.pause();
-  for (; !agent.isStopped; await sleep(clock, AGAIN_MS)) {
+  for (; !agent.isStopped; await scope.sleep(AGAIN_MS)) {
     try {
       await agent.catchUp(STEP_MS);
       const columns = await table.readPairs(
@@ -131,6 +131,7 @@ export async function noteRecovery(
       resume();
       return;
     } catch (error) {
+      scope.expect(error, isOperational);
       logger.info?.('The end of the recovery has to wait', { reason: messageOf(error) });
     }
   }

@@ -5,6 +5,7 @@ import type { Clock } from '../../base/pure/clock.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import { isTransient } from '../../base/system/failures.ts';
 import type { Database } from '../../database/requests/database.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import type { Header } from '../../database/state/header.ts';
@@ -116,10 +117,7 @@ export class Upkeep {
     if (now >= watched.checkAt && replica.leadership.leader === node.id)
       // The database may be dropped meanwhile. The next check tries again after any other error.
       this.#queue.submit(id, () =>
-        this.#maintain(id, watched).then(
-          () => true,
-          () => false,
-        ),
+        this.#parts.scope.succeeds(this.#maintain(id, watched), isTransient, 'unknown-database'),
       );
     watched.checkAt = now + leftMs;
     return leftMs;
@@ -133,7 +131,9 @@ export class Upkeep {
     watched.seen = null;
     if (record === undefined || record.name === null || inside?.leader()?.id !== node.id) return;
     const { name } = record;
-    await this.#checkHeader(record, inside).catch(() => {});
+    await this.#checkHeader(record, inside).catch(
+      this.#parts.scope.tolerate(isTransient, 'unknown-database'),
+    );
     await this.codes.renew(name);
     const columns = this.#dueOf(record);
     if (columns.length === 0 || record.header.isSealed) return;

@@ -8,6 +8,9 @@ import { ByteReader, ByteWriter } from '../../base/pure/bytes.ts';
 import type { Fields } from '../../base/pure/fields.ts';
 import type { Address } from '../../base/pure/ids.ts';
 import { listenError } from '../../base/pure/listen-error.ts';
+import { silentLogger } from '../../base/pure/logger.ts';
+import { Scope } from '../../base/system/scope.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import type { Discovery, Found } from './discovery.ts';
 
 const VERSION = 1;
@@ -72,8 +75,9 @@ class Gossip implements Discovery {
       const send = (): void => {
         for (const key of keys()) this.#sendRound(socket, key);
       };
-      const timer = setInterval(send, ROUND_MS);
-      socket.once('close', () => clearInterval(timer));
+      const scope = new Scope({ clock: SYSTEM_CLOCK, logger: silentLogger });
+      scope.every(ROUND_MS, send);
+      socket.once('close', () => scope.stop());
       send();
     });
   }

@@ -1,7 +1,7 @@
-import timers from 'node:timers/promises';
-
 import { messageOf } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
+import { sleep } from '../../base/system/waiting.ts';
 import type { DiscoveredNode, Discovery } from './discovery.ts';
 
 /** How often to check whether this node is the leader. */
@@ -40,6 +40,6 @@ export async function keepReporting(options: ReportingOptions, signal: AbortSign
           logger.warn?.('Cannot report the leader to the discovery service', { reason });
       }
     }
-    await timers.setTimeout(CHECK_INTERVAL_MS, undefined, { signal }).catch(() => {});
+    await sleep(SYSTEM_CLOCK, CHECK_INTERVAL_MS, signal);
   }
 }

@@ -3,7 +3,6 @@ import { decodeText, encodeText } from '../../base/pure/bytes.ts';
 import type { Caller } from '../../base/pure/caller.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Commit, HistoryWindow, Restored } from '../../base/pure/history.ts';
-import { isTransient } from '../../base/system/failures.ts';
 import { commitsOf } from '../../database/history/commits.ts';
 import {
   LATEST,
@@ -86,8 +85,7 @@ export class TimeTravel {
   ): Promise<DatabaseRecord> {
     checkName(to);
     const made = await this.#anywhere<DatabaseRecord>({ kind: 'fork', name, at, to }, caller);
-    // The fork has succeeded, even if this node cannot see it yet.
-    await this.#parts.agent.catchUp(STEP_MS).catch(this.#parts.scope.tolerate(isTransient));
+    await this.#parts.agent.tryCatchUp(STEP_MS);
     return made;
   }
 

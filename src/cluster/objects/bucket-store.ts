@@ -1,3 +1,4 @@
+import { isExternal, nullIf } from '../../base/system/failures.ts';
 import {
   type Content,
   type Creation,
@@ -127,7 +128,7 @@ export class BucketStore implements ObjectStore {
       await this.#send({ method: 'POST', name, query, body });
     } catch (error) {
       // If the abort request fails too, `clean()` removes the parts before the next upload.
-      await this.#abort(name, id, AbortSignal.timeout(ABORT_MS)).catch(() => {});
+      await this.#abort(name, id, AbortSignal.timeout(ABORT_MS)).catch(nullIf(isExternal));
       throw error;
     }
   }

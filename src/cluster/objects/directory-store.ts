@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import path from 'node:path';
 
 import type { Clock } from '../../base/pure/clock.ts';
+import { isExternal, nullIf } from '../../base/system/failures.ts';
 import { UNFINISHED } from '../../base/system/save-file.ts';
 import { nextTurn } from '../../base/system/waiting.ts';
 import { readUserFile } from '../../sqlite/load/user-file.ts';
@@ -94,7 +95,7 @@ export class DirectoryStore implements ObjectStore {
       return await publish(unfinished);
     } finally {
       // Listings leave such a file out, and `clean` removes it.
-      await this.remove(unfinished).catch(() => {});
+      await this.remove(unfinished).catch(nullIf(isExternal));
     }
   }
 }

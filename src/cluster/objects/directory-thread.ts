@@ -1,10 +1,11 @@
 import { Worker } from 'node:worker_threads';
 
 import { must } from '../../base/pure/assert.ts';
-import type { Clock, Timer } from '../../base/pure/clock.ts';
+import type { Clock } from '../../base/pure/clock.ts';
 import { abortable } from '../../base/system/abortable.ts';
 import { watchAtExit } from '../../base/system/blocked-threads.ts';
 import { programFile } from '../../base/system/package-files.ts';
+import { Alarm } from '../../base/system/scope.ts';
 import type { DirectoryAnswer, DirectoryCalls, DirectoryData } from './directory-worker.ts';
 
 /** A call handles at most a few megabytes, so a directory that takes this long has hung. */
@@ -24,13 +25,14 @@ export class DirectoryThread {
   /** The calls without an answer, oldest first. */
   readonly #waiting: PromiseWithResolvers<unknown>[] = [];
   #worker: Worker | null = null;
-  #timer: Timer | null = null;
+  readonly #overdue: Alarm;
   /** Set while the thread hangs. No call is queued then. */
   #hang: Error | null = null;
 
   constructor(directory: string, options: DirectoryOptions) {
     this.#directory = directory;
     this.#options = options;
+    this.#overdue = new Alarm(options.clock, () => this.#onOverdue());
   }
 
   call<K extends keyof DirectoryCalls>(
@@ -79,13 +81,15 @@ export class DirectoryThread {
 
   /** Starts the time limit of the oldest call. An idle thread does not keep the process alive. */
   #watch(): void {
-    this.#timer?.cancel();
+    this.#overdue.cancel();
     this.#hang = null;
     if (this.#waiting.length === 0 || this.#options.signal.aborted) return this.#worker?.unref();
     this.#worker?.ref();
-    this.#timer = this.#options.clock.after(ANSWER_MS, () => {
-      this.#hang = new Error(`the directory has not answered for ${ANSWER_MS / 1000} s`);
-      for (const { reject } of this.#waiting) reject(this.#hang);
-    });
+    this.#overdue.set(ANSWER_MS);
+  }
+
+  #onOverdue(): void {
+    this.#hang = new Error(`the directory has not answered for ${ANSWER_MS / 1000} s`);
+    for (const { reject } of this.#waiting) reject(this.#hang);
   }
 }

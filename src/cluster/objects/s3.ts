@@ -8,9 +8,8 @@ import { buffer } from 'node:stream/consumers';
 import { knownContext } from '../../base/net/authorities.ts';
 import { HttpClient } from '../../base/net/http-client.ts';
 import { hasCode, messageOf } from '../../base/pure/errors.ts';
-import { pauseAfter } from '../../base/pure/polling.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
-import { sleep } from '../../base/system/waiting.ts';
+import { retry } from '../../base/system/waiting.ts';
 import type { BucketPlace } from './places.ts';
 import { type Credentials, loadProvider } from './s3-credentials.ts';
 import { type Service, withProfile } from './s3-service.ts';
@@ -102,18 +101,15 @@ export class S3Client {
     }
   }
 
-  async #retry<T>(signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
-    for (let failures = 0; ; failures++) {
-      try {
-        return await attempt();
-      } catch (error) {
-        if (signal.aborted) throw signal.reason;
-        if (failures + 1 >= this.#attempts || !isPassing(error)) throw error;
-        if (error instanceof S3Error && error.code === 'ExpiredToken') this.#provider = null;
-        await sleep(SYSTEM_CLOCK, pauseAfter(failures, PAUSES), signal);
-        if (signal.aborted as boolean) throw error;
-      }
-    }
+  #retry<T>(signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
+    let attemptsLeft = this.#attempts;
+    const when = (error: unknown): boolean => {
+      signal.throwIfAborted();
+      if (--attemptsLeft <= 0 || !isPassing(error)) return false;
+      if (error instanceof S3Error && error.code === 'ExpiredToken') this.#provider = null;
+      return true;
+    };
+    return retry({ ...PAUSES, clock: SYSTEM_CLOCK, deadline: Infinity, signal, when }, attempt);
   }
 
   /** Resolves when a successful response begins. */

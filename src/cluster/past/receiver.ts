@@ -1,7 +1,7 @@
 import { messageOf } from '../../base/pure/errors.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
 import { isExternal } from '../../base/system/failures.ts';
-import { Serial } from '../../base/system/serial.ts';
+import { SerialByKey } from '../../base/system/serial.ts';
 import { within } from '../../base/system/waiting.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import { STEP_MS } from '../control/parts.ts';
@@ -29,8 +29,7 @@ export class PastReceiver {
   /** A replaceable callback for each group of which another node may now delete its part. */
   onAccepted: (group: GroupId) => void = () => {};
   readonly #parts: PastParts & { readonly link: PastLink };
-  /** The fetches of each group that has any. */
-  readonly #lines = new Map<GroupId, Serial>();
+  readonly #lines = new SerialByKey<GroupId>();
   /** The groups that have got a new gap since their running fetch began. */
   readonly #overtaken = new Set<GroupId>();
   readonly #tickets = new Map<string, { outcome: Promise<FetchOutcome>; askedAt: number }>();
@@ -46,10 +45,8 @@ export class PastReceiver {
 
   /** Fetches what this node lacks; see `FetchQuestion`. Never rejects. */
   async fetch(group: GroupId, giver: NodeId | null): Promise<FetchOutcome> {
-    const line = this.#lines.get(group) ?? new Serial();
-    this.#lines.set(group, line);
     try {
-      return await line.run(async () => {
+      return await this.#lines.run(group, async () => {
         const first = await this.#attempt(group, giver);
         // Only one repeat is immediate: on a full disk, each attempt makes a gap itself.
         return first === OVERTAKEN ? this.#attempt(group, giver) : first;
@@ -57,8 +54,6 @@ export class PastReceiver {
     } catch (error) {
       this.#parts.scope.expect(error, isExternal);
       return failureOf(error);
-    } finally {
-      if (line.isIdle) this.#lines.delete(group);
     }
   }
 

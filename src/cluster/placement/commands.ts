@@ -1,6 +1,7 @@
 import { must } from '../../base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { MoveOptions, PlacementControl, PlacementReport } from '../../base/pure/placement.ts';
+import { isOperational, nullIf } from '../../base/system/failures.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import type { Change } from '../catalog/ask.ts';
 import { checkPlacement, unlessOutdated } from '../catalog/placement/check.ts';
@@ -176,8 +177,8 @@ export class Placements implements PlacementControl {
   }
 
   /** The change has succeeded, even if this node cannot see it yet. */
-  #afterChange(planned: PlacementReport): Promise<PlacementReport> {
-    return this.report().catch(() => planned);
+  async #afterChange(planned: PlacementReport): Promise<PlacementReport> {
+    return (await this.report().catch(nullIf(isOperational))) ?? planned;
   }
 
   async #current(): Promise<Catalog> {

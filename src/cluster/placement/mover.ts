@@ -1,6 +1,7 @@
-import type { Timer } from '../../base/pure/clock.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
+import { isOperational } from '../../base/system/failures.ts';
+import type { Alarm } from '../../base/system/scope.ts';
 import { isAtTeam } from '../../replication/host/membership/team-steps.ts';
 import type { Position } from '../../replication/raft/entry.ts';
 import { movingIn } from '../catalog/placement/cohorts.ts';
@@ -28,18 +29,18 @@ export class Mover {
   /** The groups for which a step is under way. */
   readonly #busy = new Set<GroupId>();
   #vacating = 0;
-  #timer: Timer | null = null;
-  #isStopped = false;
+  readonly #nextLook: Alarm;
 
   constructor(parts: Parts, past: PastHandOver) {
     this.#parts = parts;
     this.#past = past;
+    this.#nextLook = parts.scope.alarm(() => this.look());
   }
 
   /** Starts the steps that are due. Call it after each change of the catalog. */
   look(): void {
     const { agent, node } = this.#parts;
-    if (this.#isStopped || !agent.isCurrent) return;
+    if (agent.isStopped || !agent.isCurrent) return;
     const arriving = movingIn(agent.catalog).filter(
       ({ placement }) => placement?.goal?.includes(node.incarnation) === true,
     );
@@ -51,34 +52,25 @@ export class Mover {
       if (this.#vacating >= VACATING_MAX) break;
       if (this.#isUnneeded(id)) this.#start(id, () => this.#vacate(id));
     }
-    this.#timer?.cancel();
+    this.#nextLook.cancel();
     if (arriving.length > 0 || surplus.size > 0)
-      this.#lookAfter(arriving.length > 0 ? MOVING_MS : WAITING_MS);
-  }
-
-  stop(): void {
-    this.#isStopped = true;
-    this.#timer?.cancel();
-  }
-
-  #lookAfter(pauseMs: number): void {
-    this.#timer?.cancel();
-    this.#timer = this.#parts.clock.after(pauseMs, () => this.look());
+      this.#nextLook.set(arriving.length > 0 ? MOVING_MS : WAITING_MS);
   }
 
   #start(id: GroupId, step: () => Promise<void>): void {
-    const { clock, logger } = this.#parts;
+    const { scope, logger } = this.#parts;
     if (this.#busy.has(id)) return;
     this.#busy.add(id);
     step().then(
       () => this.#busy.delete(id),
       (error: unknown) => {
-        if (this.#isStopped) return;
+        if (scope.isStopped) return;
+        scope.expect(error, isOperational);
         logger.info?.('The move of a database has to wait', {
           group: id,
           reason: messageOf(error),
         });
-        clock.after(WAITING_MS, () => this.#busy.delete(id));
+        scope.after(WAITING_MS, () => this.#busy.delete(id));
       },
     );
   }
@@ -126,6 +118,6 @@ export class Mover {
       // If this fails, the other copies get their turn first.
       if (agent.surplus.delete(id)) agent.surplus.add(id);
     }
-    if (!this.#isStopped && this.#isUnneeded(id)) agent.vacate(id);
+    if (!agent.isStopped && this.#isUnneeded(id)) agent.vacate(id);
   }
 }

@@ -123,6 +123,7 @@ export class PeerStreams {
     for (let [next] = queue; next !== undefined; [next] = queue) {
       if (trunk.unconfirmedBytes >= UNCONFIRMED_BYTES_MAX) break;
       if (!transport.send(peer, { kind: 'note', ...ADDRESS, body: next.body }))
+        // tidy-allow scopes: the resets of a proxy that has closed must still be sent
         return clock.after(RETRY_MS, () => this.#send(trunk)).unref?.();
       queue.shift();
       trunk.unconfirmedBytes += next.body.length;

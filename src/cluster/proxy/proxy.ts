@@ -10,8 +10,9 @@
 import { must } from '../../base/pure/assert.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { Address, NodeId } from '../../base/pure/ids.ts';
-import type { Logger } from '../../base/pure/logger.ts';
-import { sleep } from '../../base/system/waiting.ts';
+import { type Logger, LogLimit } from '../../base/pure/logger.ts';
+import { Scope } from '../../base/system/scope.ts';
+import { sleep, within } from '../../base/system/waiting.ts';
 import type { Endpoint } from './endpoint.ts';
 import type { PeerStream } from './peer-stream.ts';
 import { PeerStreams, type PeerStreamsParts } from './peer-streams.ts';
@@ -85,18 +86,23 @@ export class ApplicationProxy {
   readonly #budget: TurnBudget;
   readonly #lines = new Map<Address, WaitingLine>();
   readonly #clients = new Set<Endpoint>();
-  readonly #warnedAt = new Map<string, number>();
+  readonly #scope: Scope;
+  readonly #logLimit: LogLimit;
   /** The latest copy on this node. */
   #copy: LocalCopy | null = null;
-  #isClosed = false;
 
   constructor(parts: ProxyParts, settings: ProxySettings | null) {
     this.#parts = parts;
     this.#settings = settings;
     this.#budget = new TurnBudget(parts.clock);
-    this.#streams = new PeerStreams({ ...parts, onOpen: (...open) => void this.#onOpen(...open) });
-    for (const target of settings?.targets ?? [])
-      this.#lines.set(target, new WaitingLine(parts.clock));
+    const scope = new Scope(parts);
+    this.#scope = scope;
+    this.#logLimit = new LogLimit(parts.clock, WARN_MS);
+    this.#streams = new PeerStreams({
+      ...parts,
+      onOpen: (...open) => scope.spawn(this.#onOpen(...open)),
+    });
+    for (const target of settings?.targets ?? []) this.#lines.set(target, new WaitingLine(scope));
   }
 
   /**
@@ -113,7 +119,7 @@ export class ApplicationProxy {
     const copy = { gate, clients: new Set<Endpoint>() };
     const linger = (): void => {
       if (copy.clients.size === 0) return;
-      this.#parts.clock.after(LINGER_MS, () => resetAll(copy.clients)).unref?.();
+      this.#scope.after(LINGER_MS, () => resetAll(copy.clients)).unref?.();
     };
     this.#copy = copy;
     exited.then(linger, linger);
@@ -139,9 +145,8 @@ export class ApplicationProxy {
     const { clock } = this.#parts;
     const deadline = clock.now() + LINGER_MS;
     while (this.#clients.size > 0 && clock.now() < deadline) await sleep(clock, LOOK_MS);
-    this.#isClosed = true;
+    this.#scope.stop();
     resetAll(this.#clients);
-    for (const line of this.#lines.values()) line.wake(Infinity);
   }
 
   get #given(): ProxySettings {
@@ -149,7 +154,7 @@ export class ApplicationProxy {
   }
 
   #refusalOf({ target }: ProxyRequest): string | null {
-    if (this.#isClosed) return 'it is stopping';
+    if (this.#scope.isStopped) return 'it is stopping';
     if (!this.#lines.has(target))
       return `it has no --proxy with the target ${target}. Give all nodes the same targets`;
     const { connectionsMax } = this.#given;
@@ -196,7 +201,7 @@ export class ApplicationProxy {
     this.counts.waiting++;
     while (typeof reached === 'string') {
       await line.wait(Math.max(0, deadline - clock.now()));
-      if (this.#isClosed || clock.now() >= deadline) break;
+      if (this.#scope.isStopped || clock.now() >= deadline) break;
       reached = await this.#try(request, deadline);
     }
     this.counts.waiting--;
@@ -214,14 +219,12 @@ export class ApplicationProxy {
     const stream = this.#streams.open(peer, request);
     if (stream === null) return `node ${peer} is not connected`;
     // A node that has fallen silent loses the application sooner than its connection.
-    const look = (): void => {
-      const isWanted = activePeer() === peer && clock.now() < deadline && !this.#isClosed;
-      if (isWanted) timer = clock.after(LOOK_MS, look);
-      else stream.reset('it does not answer');
-    };
-    let timer = clock.after(LOOK_MS, look);
-    const failure = await stream.opened;
-    timer.cancel();
+    let failure = await within(clock, LOOK_MS, stream.opened);
+    while (failure === undefined) {
+      const isWanted = activePeer() === peer && clock.now() < deadline && !this.#scope.isStopped;
+      if (!isWanted) stream.reset('it does not answer');
+      failure = await within(clock, LOOK_MS, stream.opened);
+    }
     return failure === null ? { application: stream, copy: null } : `node ${peer}: ${failure}`;
   }
 
@@ -237,10 +240,9 @@ export class ApplicationProxy {
   }
 
   #giveUp(outcome: 'timeout' | 'refused', reason: string): null {
-    const { clock, logger } = this.#parts;
+    const { logger } = this.#parts;
     this.counts.outcomes[outcome]++;
-    if (clock.now() - (this.#warnedAt.get(outcome) ?? -Infinity) < WARN_MS) return null;
-    this.#warnedAt.set(outcome, clock.now());
+    if (!this.#logLimit.allows(outcome)) return null;
     logger.warn?.('The proxy cannot pass a connection to the application', { outcome, reason });
     return null;
   }

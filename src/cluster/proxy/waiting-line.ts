@@ -1,4 +1,4 @@
-import type { Clock } from '../../base/pure/clock.ts';
+import type { Alarm, Scope } from '../../base/system/scope.ts';
 
 const RETRY_MS = 25;
 
@@ -7,40 +7,36 @@ const RETRY_MS = 25;
  * them leaves the processor to the application that is starting.
  */
 export class WaitingLine {
-  readonly #clock: Clock;
+  readonly #scope: Scope;
   readonly #wakers = new Set<() => void>();
-  #isScheduled = false;
+  readonly #nextTurn: Alarm;
 
-  constructor(clock: Clock) {
-    this.#clock = clock;
+  constructor(scope: Scope) {
+    this.#scope = scope;
+    this.#nextTurn = scope.alarm(() => {
+      this.wake(1);
+      if (this.#wakers.size > 0) this.#nextTurn.set(RETRY_MS);
+    });
+    scope.onStop(() => this.wake(Infinity));
   }
 
   /** Resolves when the caller should try again, and after `timeoutMs` at the latest. */
   wait(timeoutMs: number): Promise<void> {
+    if (this.#scope.isStopped) return Promise.resolve();
     return new Promise((resolve) => {
       const wake = (): void => {
         timer.cancel();
         this.#wakers.delete(wake);
         resolve();
       };
-      const timer = this.#clock.after(timeoutMs, wake);
+      const timer = this.#scope.after(timeoutMs, wake);
       this.#wakers.add(wake);
-      this.#wakeOneLater();
+      this.#nextTurn.set(RETRY_MS);
     });
   }
 
   /** Lets the first `count` try now. */
   wake(count: number): void {
     for (const wake of this.#wakers.values().take(count)) wake();
-  }
-
-  #wakeOneLater(): void {
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
-    this.#clock.after(RETRY_MS, () => {
-      this.#isScheduled = false;
-      this.wake(1);
-      if (this.#wakers.size > 0) this.#wakeOneLater();
-    });
   }
 }

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { recordingLogger } from '../../base/pure/logger.suite.ts';
+import { nullIf } from '../../base/system/failures.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import type { HistoryPart } from '../../database/changes/history-files.ts';
 import { splitChanges } from '../../database/changes/records.suite.ts';
@@ -25,6 +26,7 @@ test('run() sends all rows of a transaction that spans several log entries', asy
   const end = new AbortController();
   const sink = { ...DEFAULT_SINK, url: 'file:out' };
   await new Delivery({
+    scope: { tolerate: nullIf },
     clock: SYSTEM_CLOCK,
     open: openTarget,
     progress: progressOf(),
@@ -47,6 +49,7 @@ test('run() waits for the rest of a transaction that a lagging node lacks', asyn
   const bodies: string[] = [];
   let isLagging = true;
   await new Delivery({
+    scope: { tolerate: nullIf },
     clock: SYSTEM_CLOCK,
     open: () =>
       Promise.resolve({
@@ -77,6 +80,7 @@ test('run() ends a batch after 4 MiB of changes', async () => {
   // This test sends only schema changes. The rqlite format omits those, so the sink prints nothing.
   const sink = { ...DEFAULT_SINK, url: 'stdout:', envelope: 'rqlite' } as const;
   const delivery = new Delivery({
+    scope: { tolerate: nullIf },
     clock: SYSTEM_CLOCK,
     open: openTarget,
     progress: progressOf(),
@@ -104,6 +108,7 @@ test('run() waits a minute for an unreachable node before it skips changes', asy
   const sink = { ...DEFAULT_SINK, url: 'stdout:', position: '7', retryMs: 0 };
   const asked: (number | null)[] = [];
   await new Delivery({
+    scope: { tolerate: nullIf },
     clock: SYSTEM_CLOCK,
     open: openTarget,
     progress: progressOf(),
@@ -141,6 +146,7 @@ test('run() splits a backlog into batches of batchSize, and reads it only once',
   const sink = { ...DEFAULT_SINK, url: 'stdout:', batchSize: 2 };
   const asked: (number | null)[] = [];
   await new Delivery({
+    scope: { tolerate: nullIf },
     clock: SYSTEM_CLOCK,
     open: () => Promise.resolve(target),
     progress: progressOf(),
@@ -163,6 +169,7 @@ test('run() does not count database errors as attempts to send a batch', async (
   let reads = 0;
   let attempts = 0;
   await new Delivery({
+    scope: { tolerate: nullIf },
     clock: SYSTEM_CLOCK,
     open: openTarget,
     progress: progressOf(),
@@ -196,6 +203,7 @@ async function deliver(settings: object, take: (id: string) => void) {
   const sink = { ...DEFAULT_SINK, url: 'stdout:', retryMs: 1, ...settings };
   const target = targetOf(({ messages }) => messages.forEach(({ id }) => take(id)));
   const delivery = new Delivery({
+    scope: { tolerate: nullIf },
     clock: {
       now: () => SYSTEM_CLOCK.now(),
       calendar: () => SYSTEM_CLOCK.calendar(),

@@ -3,6 +3,8 @@ import type { Clock } from '../../base/pure/clock.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { pauseAfter } from '../../base/pure/polling.ts';
 import { parsePosition, type StreamPosition } from '../../base/pure/stream-position.ts';
+import { isExternal, isOperational } from '../../base/system/failures.ts';
+import type { Scope } from '../../base/system/scope.ts';
 import { sleep, withTimeout } from '../../base/system/waiting.ts';
 import { ChangeCursor, type ChangesPart } from '../../database/changes/cursor.ts';
 import { TransactionReader, wantsTables } from '../../database/changes/transactions.ts';
@@ -64,6 +66,8 @@ interface Batch {
 /** The options of a `Delivery`. */
 export interface DeliveryOptions {
   readonly clock: Clock;
+  /** Gets the failures that the delivery does not report itself. */
+  readonly scope: Pick<Scope, 'tolerate'>;
   readonly open: OpenTarget;
   readonly changes: Database['changes'];
   readonly sink: SinkSettings;
@@ -129,7 +133,7 @@ export class Delivery {
         if (!signal.aborted) await this.#onDatabaseError(error, signal);
       }
     }
-    await this.#save(0, LAST_SAVE_MS).catch(() => {});
+    await this.#save(0, LAST_SAVE_MS).catch(this.#options.scope.tolerate(isOperational));
     await this.#close();
   }
 
@@ -232,7 +236,7 @@ export class Delivery {
   }
 
   async #close(): Promise<void> {
-    await this.#target?.close().catch(() => {});
+    await this.#target?.close().catch(this.#options.scope.tolerate(isExternal));
     this.#target = null;
   }
 

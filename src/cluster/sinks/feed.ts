@@ -1,3 +1,4 @@
+import { within } from '../../base/system/waiting.ts';
 import type { ChangesPart } from '../../database/changes/cursor.ts';
 import type { DatabaseMachine } from '../../database/machine/machine.ts';
 import type { ChangesRequest } from '../../database/requests/changes.ts';
@@ -61,17 +62,12 @@ export class SinkFeed {
     return Math.max(index, machine.changes.startAfter(replica.applied));
   }
 
-  #nextEntry({ timeoutMs, caller }: ChangesRequest): Promise<void> {
+  async #nextEntry({ timeoutMs, caller }: ChangesRequest): Promise<void> {
     const { clock, replica } = this.#source;
-    return new Promise((resolve) => {
-      const end = (): void => {
-        timer.cancel();
-        endWait();
-        resolve();
-      };
-      const timer = clock.after(timeoutMs, end);
-      const endWait = replica.observeNext(end);
-      caller?.onDisconnect(end);
-    });
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const endWait = replica.observeNext(resolve);
+    caller?.onDisconnect(resolve);
+    await within(clock, timeoutMs, promise);
+    endWait();
   }
 }

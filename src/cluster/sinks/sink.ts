@@ -1,5 +1,6 @@
 import type { Clock } from '../../base/pure/clock.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import { Scope } from '../../base/system/scope.ts';
 import { DEFAULT_SINK, type SinkSettings } from '../../sqlite/request/sink-settings.ts';
 import { MAIN } from '../catalog/names.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
@@ -42,7 +43,7 @@ interface Running {
   /** Whether the sink is the same, and its stored position has been changed only by `delivery`. */
   readonly isCurrent: (row: Row | undefined) => boolean;
   readonly delivery: Delivery;
-  readonly end: AbortController;
+  readonly scope: Scope;
   readonly ended: Promise<void>;
 }
 
@@ -70,12 +71,12 @@ export class Sink {
   /** Starts a delivery, or stops one that is outdated. A later call then starts the next. */
   deliver(row: Row, led: LedDatabase): void {
     if (this.#running === null) this.#running = this.#start(row, led);
-    else if (!this.#running.isCurrent(row)) this.#running.end.abort();
+    else if (!this.#running.isCurrent(row)) this.#running.scope.stop();
   }
 
   /** Resolves when the delivery has saved its position and ended. */
   async stop(): Promise<void> {
-    this.#running?.end.abort();
+    this.#running?.scope.stop();
     await this.#running?.ended;
   }
 
@@ -85,7 +86,7 @@ export class Sink {
     const name = this.#name;
     const sink = sinkOf(row, name);
     const key = keyOf(row, name);
-    const end = new AbortController();
+    const scope = new Scope({ clock, logger });
     // The position that is known to be saved, and the one whose save has not been confirmed.
     let saved = sink.position;
     let saving = sink.position;
@@ -99,9 +100,10 @@ export class Sink {
     const isHeld = sink.fromCommandLine && (own === null || database !== MAIN || name !== OWN_SINK);
     const delivery = new Delivery({
       clock,
+      scope,
       open: isHeld ? () => Promise.reject(new Error(WITHOUT_OPTION)) : open,
       progress: this.progress,
-      changes: led.feed(() => end.abort()),
+      changes: led.feed(() => scope.stop()),
       sink: isHeld ? { ...sink, triesMax: 0 } : sink,
       source: { database, node: led.node, sink },
       place: { database, sinkId, directory },
@@ -116,10 +118,10 @@ export class Sink {
     });
     if (key !== this.#key) logger.info?.('Sending changes to a sink', { database, sink: name });
     this.#key = key;
-    const ended = delivery.run(end.signal).then(() => void (this.#running = null));
+    const ended = delivery.run(scope.signal).then(() => void (this.#running = null));
     const isCurrent = (now: Row | undefined): boolean =>
       hasOwnPosition(now) && keyOf(now, name) === key;
-    return { isCurrent, delivery, end, ended };
+    return { isCurrent, delivery, scope, ended };
   }
 }
 

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { mergePatch } from '../../base/pure/merge-patch.ts';
 import { hexadecimal, type Random } from '../../base/pure/prng.ts';
+import { isOperational, nullIf } from '../../base/system/failures.ts';
 import type { Change } from '../catalog/ask.ts';
 import { SortedMap } from '../catalog/sorted-map.ts';
 import type { CatalogTable } from '../catalog/table.ts';
@@ -127,7 +128,7 @@ export class CatalogUsers implements UserDirectory {
       );
       if (rowsAffected === 0) continue;
       // The change is committed, so it has succeeded even if this node cannot apply it yet.
-      await catchUp(timeoutMs).catch(() => {});
+      await catchUp(timeoutMs).catch(nullIf(isOperational));
       return infoOf(user ?? parseUser({ username }));
     }
     throw new QuorliteError('overloaded', `the user ${username} is being changed concurrently`);

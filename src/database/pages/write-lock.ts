@@ -1,6 +1,7 @@
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import type { Clock, Timer } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { Serial } from '../../base/system/serial.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { decodePageOutcome, type PagePart, workOfPages } from '../../sqlite/request/page-change.ts';
 import type { ReplicatedDatabase } from '../requests/replicated-database.ts';
@@ -36,8 +37,7 @@ export class WriteLock {
   /** Null once the transaction has ended. */
   #token: string | null;
   #timer: Timer;
-  /** Settles when the latest request has ended. It never rejects. */
-  #idle: Promise<unknown> = Promise.resolve();
+  readonly #requests = new Serial();
   #isReleased = false;
 
   /** Waits for the lock. @throws {QuorliteError} `forbidden` if `writer` has been deposed */
@@ -84,7 +84,9 @@ export class WriteLock {
     this.#isReleased = true;
     this.#timer.cancel();
     this.bound.database.pages.holders--;
-    void this.#idle.then(() => this.#token !== null && this.bound.database.abandon(this.#token));
+    void this.#requests.idle.then(
+      () => this.#token !== null && this.bound.database.abandon(this.#token),
+    );
   }
 
   #renewLater(): Timer {
@@ -100,7 +102,7 @@ export class WriteLock {
 
   #send(part: PagePart, terms: Pick<WriteRequest, 'timeoutMs' | 'key'>): Promise<Committed> {
     const { database, epoch } = this.bound;
-    const sent = this.#idle.then(async () => {
+    return this.#requests.run(async () => {
       const transaction = this.#token;
       if (transaction === null) throw new QuorliteError('transaction-ended', 'the lock was lost');
       this.#token = null;
@@ -113,7 +115,5 @@ export class WriteLock {
       this.#token = reply.transaction;
       return { index: reply.index, own: decodePageOutcome(reply.body) };
     });
-    this.#idle = sent.catch(() => {});
-    return sent;
   }
 }

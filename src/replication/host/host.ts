@@ -258,6 +258,7 @@ export class Host {
     if (at >= this.#timerAt || this.#closed) return;
     this.#timer?.cancel();
     this.#timerAt = at;
+    // tidy-allow scopes: this timer is part of the loop that every write passes through
     this.#timer = this.#clock.after(Math.max(0, at - this.#clock.now()), () => {
       this.#timer = null;
       this.#timerAt = Infinity;

@@ -1,6 +1,6 @@
-import type { Timer } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Address, ClusterId, GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
+import { type Alarm, Scope } from '../../base/system/scope.ts';
 import type { Hello, Packet, TransportEvents } from '../peer/transport.ts';
 import { EMPTY_CONFIG } from '../raft/config-codec.ts';
 import type { Config, Member } from '../raft/config.ts';
@@ -57,11 +57,11 @@ export class NodeHost implements TransportEvents {
   readonly #host: Host;
   readonly #contacts: Contacts;
   readonly #entrance: Entrance;
-  readonly #reaper: Reaper;
+  readonly #scope: Scope;
   /** All groups that are in memory. */
   readonly #awake = new Map<GroupId, Group>();
   readonly #roster: Roster;
-  #removalTimer: Timer | null = null;
+  readonly #removalGrace: Alarm;
   #cluster: ClusterId | null;
   #peerAddress: Address = '';
   #refusesWrites = false;
@@ -69,18 +69,20 @@ export class NodeHost implements TransportEvents {
   #votersMax = Infinity;
   /** Callbacks waiting for the first cluster configuration. */
   readonly #unconfigured: (() => void)[] = [];
-  #stopped = false;
 
   constructor(options: NodeHostOptions, ports: NodePorts, events: NodeHostEvents) {
     this.#options = options;
     this.#ports = ports;
     this.#events = events;
+    this.#scope = new Scope(ports);
+    this.#removalGrace = this.#scope.alarm(() => this.#onGraceEnded());
     this.#cluster = options.cluster;
     this.#formats.set(options.incarnation, options.entryFormat);
     this.#roster = new Roster(options.incarnation);
     const { id: self, plan } = options;
     this.#contacts = new Contacts(ports, { self, plan, measures: this.measures });
     this.#entrance = new Entrance({
+      scope: this.#scope,
       options,
       ports,
       contacts: this.#contacts,
@@ -91,7 +93,7 @@ export class NodeHost implements TransportEvents {
     });
     this.identity = this.#makeIdentity();
     this.#host = new Host(ports, options, (from, packet) => this.onPacket(from, packet));
-    this.chains = new Chains(options, ports, this.#host);
+    this.chains = new Chains(options, ports, this.#host, this.#scope);
     this.groups = this.#makeGroups();
     this.requests = new ClusterRequests({
       group: CLUSTER_GROUP,
@@ -108,13 +110,13 @@ export class NodeHost implements TransportEvents {
         schedule: () => this.#host.schedule(CLUSTER_GROUP),
       },
     });
-    this.#reaper = new Reaper({
+    new Reaper({
       ...ports,
       absence: this.#contacts.absence,
       limits: options.reapAfterMs,
       led: () => (this.isLeader ? this.config : null),
       remove: (id, timeoutMs, done) => this.requests.remove(id, timeoutMs, done),
-    });
+    }).start(this.#scope);
   }
 
   get self(): Member {
@@ -205,7 +207,7 @@ export class NodeHost implements TransportEvents {
 
   /** Replaces the join settings, for example with addresses from service discovery. */
   setJoinPlan(plan: JoinPlan): void {
-    if (this.#stopped) return;
+    if (this.#scope.isStopped) return;
     const { founders } = this.#contacts.plan;
     this.#contacts.setJoinPlan(plan);
     this.#entrance.setJoinPlan(plan);
@@ -258,25 +260,19 @@ export class NodeHost implements TransportEvents {
 
   /** Stops all groups and timers. The caller must close the transport and the journal. */
   close(): void {
-    this.#stopped = true;
-    this.#entrance.stop();
-    this.identity.stop();
-    this.#reaper.close();
-    this.#removalTimer?.cancel();
-    this.chains.close();
-    this.groups.close();
+    this.#scope.stop();
     for (const group of this.#awake.values()) group.close();
     this.#host.close();
   }
 
   onPacket(from: NodeId, packet: Packet): void {
-    if (this.#stopped || this.groups.onPacket(from, packet)) return;
+    if (this.#scope.isStopped || this.groups.onPacket(from, packet)) return;
     if (this.#host.onPacket(from, packet)) return;
     if (!this.chains.onPacket(from, packet)) this.#ports.calls.onPacket(from, packet);
   }
 
   onConnected(peer: Hello): void {
-    if (this.#stopped) return;
+    if (this.#scope.isStopped) return;
     this.#formats.set(peer.incarnation, peer.entryFormat);
     if (peer.role !== 'witness') this.#abilities.set(peer.incarnation, peer.abilities ?? []);
     this.identity.onConnected(peer);
@@ -287,7 +283,7 @@ export class NodeHost implements TransportEvents {
   }
 
   onDisconnected(peer: NodeId): void {
-    if (this.#stopped) return;
+    if (this.#scope.isStopped) return;
     const member = this.config.members.find(({ id }) => id === peer);
     if (member !== undefined) this.#contacts.onDisconnected(member);
     this.groups.onDisconnected(peer);
@@ -301,7 +297,7 @@ export class NodeHost implements TransportEvents {
   }
 
   onRefused(address: Address, reason: string): void {
-    if (!this.#stopped) this.identity.onRefused(address, reason);
+    if (!this.#scope.isStopped) this.identity.onRefused(address, reason);
   }
 
   /** Returns why handshakes with `address` fail at present, or null. */
@@ -311,6 +307,7 @@ export class NodeHost implements TransportEvents {
 
   #makeIdentity(): NodeIdentity {
     return new NodeIdentity({
+      scope: this.#scope,
       options: this.#options,
       ports: this.#ports,
       contacts: this.#contacts,
@@ -356,9 +353,9 @@ export class NodeHost implements TransportEvents {
   }
 
   #enter(restored: RestoredGroup | null): void {
-    if (this.#stopped) return;
+    if (this.#scope.isStopped) return;
     this.#ports.openMachine(CLUSTER_GROUP, (error, machine) => {
-      if (this.#stopped) return;
+      if (this.#scope.isStopped) return;
       if (machine === null) {
         this.fail(error ?? new Error('Opening the state machine failed'));
         return;
@@ -376,6 +373,7 @@ export class NodeHost implements TransportEvents {
   #makeGroups(): Groups {
     const { clock, calls, journal, restored } = this.#ports;
     return new Groups({
+      scope: this.#scope,
       clock,
       calls,
       incarnation: this.#options.incarnation,
@@ -474,12 +472,13 @@ export class NodeHost implements TransportEvents {
   #onMembers(): void {
     const { members } = this.#newRoster();
     this.groups.follow(members.filter(({ role }) => role !== 'leaving'));
-    this.#removalTimer?.cancel();
-    this.#removalTimer = this.#ports.clock.after(REMOVAL_GRACE_MS, () => {
-      this.#roster.forget();
-      if (this.wasRemoved) this.#onRemoved();
-      else this.identity.connect();
-    });
+    this.#removalGrace.reset(REMOVAL_GRACE_MS);
+  }
+
+  #onGraceEnded(): void {
+    this.#roster.forget();
+    if (this.wasRemoved) this.#onRemoved();
+    else this.identity.connect();
   }
 
   #onRemoved(): void {
@@ -493,7 +492,7 @@ export class NodeHost implements TransportEvents {
 
   /** Stops the node, including its heartbeats, after a fatal error. */
   fail(error: Error): void {
-    if (this.#stopped) return;
+    if (this.#scope.isStopped) return;
     this.close();
     this.#events.onStopped(error);
   }

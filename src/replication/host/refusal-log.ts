@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/pure/clock.ts';
 import type { Address } from '../../base/pure/ids.ts';
-import type { Logger } from '../../base/pure/logger.ts';
+import { type Logger, LogLimit } from '../../base/pure/logger.ts';
 
 /** Maximum number of addresses whose last refusal is remembered. */
 const ADDRESSES_MAX = 256;
@@ -11,10 +11,12 @@ const CURRENT_MS = 15_000;
 /** Logs why peers reject this node: once for each peer, until the reason changes or it connects. */
 export class RefusalLog {
   readonly #reasons = new Map<Address, { readonly reason: string; readonly atMs: number }>();
+  readonly #logLimit: LogLimit;
   readonly #clock: Pick<Clock, 'now'>;
 
   constructor(clock: Pick<Clock, 'now'>) {
     this.#clock = clock;
+    this.#logLimit = new LogLimit(clock, Infinity);
   }
 
   /** Returns why handshakes with `address` fail at present, or null if none was refused. */
@@ -24,10 +26,9 @@ export class RefusalLog {
   }
 
   log(address: Address, reason: string, logger: Logger): void {
-    const isRepeated = this.#reasons.get(address)?.reason === reason;
     if (this.#reasons.size >= ADDRESSES_MAX) this.#reasons.clear();
     this.#reasons.set(address, { reason, atMs: this.#clock.now() });
-    if (isRepeated) return;
+    if (!this.#logLimit.allows(address, reason)) return;
     // The peer has written the reason, so its "remote certificate" is that of this node.
     const advice = /\bTLS: /.test(reason) && {
       advice: "This concerns this node's own certificate: check --peer-cert",
@@ -37,5 +38,6 @@ export class RefusalLog {
 
   forget(address: Address): void {
     this.#reasons.delete(address);
+    this.#logLimit.forget(address);
   }
 }

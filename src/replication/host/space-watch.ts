@@ -1,8 +1,9 @@
 import type { Disk } from '../../base/disk/disk.ts';
 import { FREE_BYTES } from '../../base/disk/free-space.ts';
-import type { Clock, Timer } from '../../base/pure/clock.ts';
+import type { Clock } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import { Scope } from '../../base/system/scope.ts';
 
 /**
  * The minimum interval between free space checks. A disk with more free space takes longer to fill,
@@ -35,11 +36,12 @@ export class SpaceWatch {
   readonly #options: SpaceWatchOptions;
   #journalLow = false;
   #diskLow = false;
-  #timer: Timer | null = null;
+  readonly #scope: Scope;
   #freeBytes = 0;
 
   constructor(options: SpaceWatchOptions) {
     this.#options = options;
+    this.#scope = new Scope(options);
   }
 
   /** Whether disk space is so low that writes must be refused. */
@@ -62,8 +64,7 @@ export class SpaceWatch {
   }
 
   stop(): void {
-    this.#timer?.cancel();
-    this.#timer = null;
+    this.#scope.stop();
   }
 
   /** Called when the journal runs out of space, or has space again. */
@@ -78,7 +79,7 @@ export class SpaceWatch {
       LOOK_MS_MAX,
       CHECK_INTERVAL_MS * Math.max(1, this.#freeBytes / 2 ** 30),
     );
-    this.#timer = this.#options.clock.after(afterMs, () => {
+    this.#scope.after(afterMs, () => {
       try {
         this.#measure();
         this.#lookAgain();

@@ -4,6 +4,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { ClusterId, GroupId, NodeId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { Undo } from '../../base/pure/undo.ts';
+import { markHandled } from '../../base/system/failures.ts';
 import { SystemClock, SystemRandom } from '../../base/system/system.ts';
 import { SnapshotStore } from '../journal/snapshots.ts';
 import type { Entry } from '../raft/entry.ts';
@@ -81,7 +82,7 @@ async function open<M extends Machine>(options: SurvivorOptions<M>, undo: Undo):
   const disk = new NodeDisk();
   const failed = Promise.withResolvers<never>();
   // Avoid an unhandled rejection: only `makeCluster` awaits this promise.
-  failed.promise.catch(() => {});
+  markHandled(failed.promise);
   const stored = openStored(options, { disk, undo, onFatal: failed.reject });
   const { storage } = stored;
   const { directory } = storage;

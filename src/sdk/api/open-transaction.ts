@@ -1,5 +1,6 @@
 import { isOutcomeUnknown } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { Serial } from '../../base/system/serial.ts';
 import { wasRejected } from '../../database/session/session.ts';
 import type { Statement } from '../../sqlite/request/command.ts';
 import { controlsIn } from '../../sqlite/text/control.ts';
@@ -31,8 +32,7 @@ export class OpenTransaction {
   #isNew = true;
   /** The error of a request that may have committed the transaction, or null. */
   #commitError: QuorliteError | null = null;
-  /** Resolves when the latest request has settled. Never rejects. */
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #requests = new Serial();
 
   /** The transaction needs the session of `port` for itself. */
   constructor(port: SessionPort, defaults: Defaults, isReadOnly: boolean) {
@@ -53,14 +53,12 @@ export class OpenTransaction {
    * @throws {QuorliteError} `transaction-ended`
    */
   ask(statements: readonly Statement[], options: QueryOptions): Promise<SqlResponse> {
-    const answer = this.#last.then(() => this.#run(statements, options));
-    this.#last = answer.catch(() => {});
-    return answer;
+    return this.#requests.run(() => this.#run(statements, options));
   }
 
   /** Resolves when all pending requests have finished. */
   async idle(): Promise<void> {
-    await this.#last;
+    await this.#requests.idle;
   }
 
   /**
@@ -70,7 +68,7 @@ export class OpenTransaction {
    *   `unknown-outcome` if it may have committed
    */
   async commit(): Promise<void> {
-    await this.#last;
+    await this.#requests.idle;
     if (this.lost !== null) throw this.lost;
     if (this.#commitError !== null) throw this.#commitError;
     // None is open if the transaction never began or a statement has already ended it.

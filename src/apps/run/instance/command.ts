@@ -4,6 +4,9 @@ import type { Socket } from 'node:net';
 import { constants } from 'node:os';
 
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
+import { silentLogger } from '../../../base/pure/logger.ts';
+import { Scope } from '../../../base/system/scope.ts';
+import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
 import { type Entrance, entering } from './entrance.ts';
 import { Keeper, type KeeperCharge } from './keeper.ts';
 import type { InstanceScope } from './members.ts';
@@ -65,6 +68,8 @@ export class Command {
   readonly #child: ChildProcess;
   readonly #line: CommandLine;
   readonly #abandoned = Promise.withResolvers<void>();
+  /** Stops when the command has exited. */
+  readonly #timers = new Scope({ clock: SYSTEM_CLOCK, logger: silentLogger });
   #isStopping = false;
 
   /** @throws {QuorliteError} `configuration` if no process can be started */
@@ -115,7 +120,7 @@ export class Command {
     const signal = this.#line.stopSignal ?? (node.reason === 'SIGINT' ? 'SIGINT' : 'SIGTERM');
     this.#isStopping = true;
     this.keeper.order({ to: 'first', signal });
-    this.#after(graceMs, () => {
+    this.#timers.after(graceMs, () => {
       this.isOverdue = true;
       this.kill();
     });
@@ -126,7 +131,7 @@ export class Command {
    */
   kill(): void {
     this.keeper.kill();
-    this.#after(KILLED_MS, this.#abandoned.resolve);
+    this.#timers.after(KILLED_MS, this.#abandoned.resolve);
   }
 
   async #wait(): Promise<number> {
@@ -134,14 +139,10 @@ export class Command {
     await this.#line.endJobs();
     // A shell that the command has started with may have passed no signal on.
     this.keeper.order({ to: 'all', signal: this.#line.stopSignal ?? 'SIGTERM' });
-    if (!this.#isStopping) this.#after(STRAGGLERS_MS, () => this.kill());
+    if (!this.#isStopping) this.#timers.after(STRAGGLERS_MS, () => this.kill());
     await Promise.race([this.keeper.ended, this.#abandoned.promise]);
+    this.#timers.stop();
     return exitCodeOf(this.#child);
-  }
-
-  #after(delayMs: number, action: () => void): void {
-    const timer = setTimeout(action, delayMs);
-    void this.exited.then(() => clearTimeout(timer));
   }
 }
 

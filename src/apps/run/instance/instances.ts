@@ -1,3 +1,5 @@
+import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
+import { within } from '../../../base/system/waiting.ts';
 import { Command, type CommandLine } from './command.ts';
 import { Keeper } from './keeper.ts';
 import { markPrefixOf, newMark } from './mark.ts';
@@ -26,12 +28,9 @@ export class Instances {
     const instances = new Instances(markPrefixOf(directory));
     const scope = { mark: instances.prefix, first: null, namespace: null, volumes };
     const keeper = new Keeper({ scope, scratch: null, holds: () => [] });
-    const late = Promise.withResolvers<void>();
-    const timer = setTimeout(late.resolve, LEFTOVERS_MS);
     keeper.kill();
     instances.#follow(keeper);
-    await Promise.race([keeper.ended, late.promise]);
-    clearTimeout(timer);
+    await within(SYSTEM_CLOCK, LEFTOVERS_MS, keeper.ended);
     return instances;
   }
 

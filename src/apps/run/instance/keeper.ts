@@ -137,6 +137,7 @@ export class Keeper {
 
   #onClose(): void {
     this.#input = null;
+    // tidy-allow scopes: nothing may stop a keeper before its processes have ended
     if (this.#state !== 'ended') setTimeout(() => this.#start(), RESTART_MS).unref();
   }
 }

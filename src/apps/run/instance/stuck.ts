@@ -10,6 +10,7 @@ const UNKNOWABLE: ReadonlySet<unknown> = new Set(['ENOENT', 'ESRCH', 'EACCES', '
 export async function unlessStuck<T>(reading: Promise<T>): Promise<T | null> {
   const late = Promise.withResolvers<null>();
   // After a stall of this process, an answer that has already arrived comes first.
+  // tidy-allow scopes: `within` would not let that answer pass
   const timer = setTimeout(() => setImmediate(late.resolve, null), STUCK_MS);
   try {
     return await Promise.race([reading, late.promise]);

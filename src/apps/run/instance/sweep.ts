@@ -1,5 +1,5 @@
-import { setTimeout } from 'node:timers/promises';
-
+import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
+import { sleep } from '../../../base/system/waiting.ts';
 import { hasProcessTable, type ProcessStatus } from '../watcher/processes.ts';
 import { InstanceMembers, type InstanceScope } from './members.ts';
 import { PodmanMonitors } from './podman.ts';
@@ -76,7 +76,7 @@ export class Sweep {
   /** Resolves when no process is left, or `signal` is aborted. */
   async awaitEnd(signal: AbortSignal): Promise<void> {
     while (!signal.aborted && (await this.#members.remaining()).length > 0)
-      await setTimeout(LOOK_MS);
+      await sleep(SYSTEM_CLOCK, LOOK_MS, signal);
   }
 }
 

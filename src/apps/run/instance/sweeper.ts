@@ -3,9 +3,10 @@
 
 import fs from 'node:fs';
 import { createInterface } from 'node:readline';
-import { setTimeout } from 'node:timers/promises';
 
 import { pauseAfter } from '../../../base/pure/polling.ts';
+import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
+import { sleep } from '../../../base/system/waiting.ts';
 import type { InstanceScope } from './members.ts';
 import { findSocketOwners, type SocketQuestion } from './socket-owners.ts';
 import { Sweep } from './sweep.ts';
@@ -53,7 +54,7 @@ async function killAll(sweep: Sweep): Promise<void> {
     holdsMount &&= mayRun;
     print(found.map(({ pid, name }) => `${pid} (${name})`));
     if (found.length === 0) return;
-    await setTimeout(pauseAfter(round, PAUSES));
+    await sleep(SYSTEM_CLOCK, pauseAfter(round, PAUSES));
   }
 }
 

@@ -1,5 +1,7 @@
 import type { Socket } from 'node:net';
 
+import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
+import { within } from '../../../base/system/waiting.ts';
 import { encodeJobMessage, type JobAccess, type JobEntrance } from './protocol.ts';
 
 /** How long a job may go on after SIGTERM. The next copy waits that long. */
@@ -51,8 +53,9 @@ export class CopyJobs {
 }
 
 async function stop(client: Socket, graceMs: number): Promise<void> {
-  const timer = setTimeout(() => client.destroy(), graceMs + KILL_MS);
+  const closed = new Promise((resolve) => client.once('close', resolve));
   client.write(encodeJobMessage({ kind: 'stop', graceMs }));
-  await new Promise((resolve) => client.once('close', resolve));
-  clearTimeout(timer);
+  await within(SYSTEM_CLOCK, graceMs + KILL_MS, closed);
+  client.destroy();
+  await closed;
 }

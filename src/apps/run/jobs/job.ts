@@ -1,8 +1,9 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { setTimeout } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 
+import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
+import { within } from '../../../base/system/waiting.ts';
 import { type CommandLine, exitCodeOf } from '../instance/command.ts';
 import { processesOf } from '../watcher/processes.ts';
 
@@ -31,7 +32,7 @@ export class Job {
     const known = processesOf(this.#child.pid as number);
     if (graceMs > 0) {
       signalAll(known, 'SIGTERM');
-      await Promise.race([this.exited, setTimeout(graceMs)]);
+      await within(SYSTEM_CLOCK, graceMs, this.exited);
     }
     // A stopped process starts no other while its descendants are looked for.
     const all = new Set(known);

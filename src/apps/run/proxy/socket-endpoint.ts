@@ -101,6 +101,7 @@ export class SocketEndpoint implements Endpoint {
   }
 
   #resetAfter(ms: number): void {
+    // tidy-allow scopes: a scope for each connection would cost more than this timer
     setTimeout(() => this.reset(), ms).unref();
   }
 

@@ -8,6 +8,8 @@ import { must } from '../../../base/pure/assert.ts';
 import type { Address } from '../../../base/pure/ids.ts';
 import { listenError } from '../../../base/pure/listen-error.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
+import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
+import { within } from '../../../base/system/waiting.ts';
 import type { Endpoint } from '../../../cluster/proxy/endpoint.ts';
 import type { ProxyRequest } from '../../../cluster/proxy/stream-codec.ts';
 import { SOCKET_OPTIONS, SocketEndpoint } from './socket-endpoint.ts';
@@ -69,9 +71,10 @@ export async function connectToTarget(
 ): Promise<Endpoint> {
   const socket = connect({ ...SOCKET_OPTIONS, ...hostPortOf(request.target) }).pause();
   const endpoint = new SocketEndpoint(socket, 0);
-  const giveUp = (): void => void socket.destroy(new Error(`${request.target} does not accept`));
-  const timer = setTimeout(giveUp, CONNECT_MS);
-  await once(socket, 'connect').finally(() => clearTimeout(timer));
+  if ((await within(SYSTEM_CLOCK, CONNECT_MS, once(socket, 'connect'))) === undefined) {
+    socket.destroy();
+    throw new Error(`${request.target} does not accept`);
+  }
   // While nothing listens, the kernel can choose the target's port for this very socket.
   if (socket.localPort === socket.remotePort && socket.localAddress === socket.remoteAddress) {
     endpoint.reset();

@@ -218,9 +218,8 @@ export class FolderWatch implements Disposable {
     while (!this.#scope.isStopped) {
       const startedAt = performance.now();
       // `reporting` tells of each failure that will not pass.
-      const hasFailed =
-        (await this.reporting(look).catch(this.#scope.tolerate(isExternal))) === null;
-      await this.#rest(hasFailed ? performance.now() : startedAt);
+      const hasLooked = await this.#scope.succeeds(this.reporting(look), isExternal);
+      await this.#rest(hasLooked ? startedAt : performance.now());
     }
   }
 

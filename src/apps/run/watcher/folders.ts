@@ -1,6 +1,8 @@
 import fs from 'node:fs';
 import path from 'node:path';
 
+import { isSystemError, nullIf } from '../../../base/system/failures.ts';
+
 /** Whether an absolute path must not be touched. */
 export type IsIgnored = (path: string) => boolean;
 
@@ -34,7 +36,7 @@ export async function* foldersUnder(
     const real = withoutLinks(given, isIgnored);
     if (real === null || seen.has(real) || SKIPPED.test(real)) continue;
     seen.add(real);
-    const entries = await entriesOf(real).catch(() => null);
+    const entries = await entriesOf(real).catch(nullIf(isSystemError));
     if (entries === null || isDataDirectory(entries)) continue;
     yield { path: real, given, entries };
     for (const entry of entries) {

@@ -7,10 +7,12 @@
 
 import fs from 'node:fs';
 import path from 'node:path';
-import { setTimeout } from 'node:timers/promises';
 
 import { messageOf } from '../../../base/pure/errors.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
+import { isSystemError, nullIf } from '../../../base/system/failures.ts';
+import { Scope } from '../../../base/system/scope.ts';
+import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
 import type { UnprotectedFiles } from '../../../cluster/application/unprotected.ts';
 import { FILE_HEADER_BYTES, isDatabase } from '../../../sqlite/load/file-header.ts';
 import { FOLDERS_MAX, foldersUnder, type IsIgnored, withoutLinks } from './folders.ts';
@@ -45,7 +47,7 @@ const JOURNAL = /-(?:journal|wal)$/;
 /** One watcher serves all starts of a command, so that a report outlasts a restart. */
 export class SqliteWatcher implements AsyncDisposable {
   readonly #options: SqliteWatcherOptions;
-  readonly #stopping = new AbortController();
+  readonly #scope: Scope;
   readonly #watched = new Map<string, fs.FSWatcher>();
   /** Files that SQLite has used since the last scan. */
   readonly #used = new Set<string>();
@@ -67,6 +69,7 @@ export class SqliteWatcher implements AsyncDisposable {
 
   constructor(options: SqliteWatcherOptions) {
     this.#options = options;
+    this.#scope = new Scope({ clock: SYSTEM_CLOCK, logger: options.logger });
   }
 
   /**
@@ -86,14 +89,17 @@ export class SqliteWatcher implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#stopping.abort();
+    this.#scope.stop();
     await this.#running;
     for (const watcher of this.#watched.values()) watcher.close();
   }
 
   async #run(): Promise<void> {
-    const { signal } = this.#stopping;
-    while (await setTimeout(SCAN_MS, true, { signal }).catch(() => false)) await this.#scan();
+    for (;;) {
+      await this.#scope.sleep(SCAN_MS);
+      if (this.#scope.isStopped) return;
+      await this.#scan();
+    }
   }
 
   async #scan(): Promise<void> {
@@ -171,12 +177,12 @@ export class SqliteWatcher implements AsyncDisposable {
   /** Returns when a SQLite file was last written. Null for any other file, or an ignored one. */
   async #writtenMs(file: string): Promise<number | null> {
     if (withoutLinks(file, this.#options.isIgnored) !== file) return null;
-    const found = await fs.promises.lstat(file).catch(() => null);
+    const found = await fs.promises.lstat(file).catch(nullIf(isSystemError));
     if (found?.isFile() !== true) return null;
-    await using handle = await fs.promises.open(file).catch(() => null);
+    await using handle = await fs.promises.open(file).catch(nullIf(isSystemError));
     const head = await handle?.read(Buffer.alloc(FILE_HEADER_BYTES));
     if (head === undefined || !isDatabase(head.buffer)) return null;
-    const wal = await fs.promises.lstat(`${file}-wal`).catch(() => null);
+    const wal = await fs.promises.lstat(`${file}-wal`).catch(nullIf(isSystemError));
     return wal === null || wal.size === 0 ? found.mtimeMs : Math.max(found.mtimeMs, wal.mtimeMs);
   }
 }

@@ -1,6 +1,6 @@
-import type { Timer } from '../../../base/pure/clock.ts';
 import type { GroupId, NodeId } from '../../../base/pure/ids.ts';
 import { waitUntil } from '../../../base/pure/polling.ts';
+import type { Alarm, Scope } from '../../../base/system/scope.ts';
 import type { Chain } from '../../chain/chain.ts';
 import { idsOf, includes } from '../../chain/layout.ts';
 import { holdsData, wantedLength } from '../../chain/placement.ts';
@@ -54,14 +54,19 @@ export class Chains {
   #catalog: ChainCatalog = { records: new Map(), index: 0, save: () => {} };
   #cluster: { readonly replica: Replica; readonly lease: Lease } | null = null;
   #coordinator: Coordinator | null = null;
-  #timer: Timer | null = null;
+  readonly #round: Alarm;
   #isReportDue = false;
   #stage: 'running' | 'leaving' | 'closed' = 'running';
 
-  constructor(options: NodeHostOptions, ports: NodePorts, host: Host) {
+  constructor(options: NodeHostOptions, ports: NodePorts, host: Host, scope: Scope) {
     this.#options = options;
     this.#ports = ports;
     this.#host = host;
+    this.#round = scope.alarm(() => this.#nextRound());
+    scope.onStop(() => {
+      this.#stage = 'closed';
+      this.#coordinator = null;
+    });
   }
 
   /**
@@ -187,12 +192,6 @@ export class Chains {
     waitUntil({ clock, everyMs: LEAVE_POLL_MS, deadline }, hasLeft, () => done());
   }
 
-  close(): void {
-    this.#stage = 'closed';
-    this.#coordinator = null;
-    this.#timer?.cancel();
-  }
-
   get #leaseMs(): number {
     return LEASE_SHARE * this.#options.electionTimeoutMs;
   }
@@ -227,9 +226,9 @@ export class Chains {
 
   #report(): void {
     if (this.#stage === 'closed' || this.#catalog.records.size === 0) return;
-    const { clock, transport } = this.#ports;
+    const { transport } = this.#ports;
     const roundMs = this.#options.electionTimeoutMs / ROUNDS_PER_TIMEOUT;
-    this.#timer ??= clock.after(roundMs, () => this.#nextRound());
+    this.#round.set(roundMs);
     const reports = new Map<GroupId, ChainReport>();
     for (const [group, { core, stalled }] of this.#running) {
       const report = core.report();
@@ -249,7 +248,6 @@ export class Chains {
   }
 
   #nextRound(): void {
-    this.#timer = null;
     for (const running of this.#running.values()) {
       const { durable, isSettled } = running.core;
       running.stalled = isSettled || durable !== running.durable ? 0 : running.stalled + 1;

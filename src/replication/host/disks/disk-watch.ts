@@ -7,8 +7,8 @@
  */
 
 import type { Disk } from '../../../base/disk/disk.ts';
-import type { Timer } from '../../../base/pure/clock.ts';
 import type { NodeId } from '../../../base/pure/ids.ts';
+import { Scope } from '../../../base/system/scope.ts';
 import { SLOW_SYNC_MS, type SyncTimer } from '../../journal/sync-timer.ts';
 import type { NodeHost } from '../node-host.ts';
 import type { NodePorts } from '../node-ports.ts';
@@ -42,8 +42,8 @@ export class DiskWatch {
   readonly #peers: PeerDisks;
   #verdict = WELL;
   #didHang = false;
-  #timer: Timer | null = null;
-  #isClosed = false;
+  readonly #scope: Scope;
+  #isInRound = false;
 
   constructor(
     parts: DiskWatchParts,
@@ -52,11 +52,12 @@ export class DiskWatch {
     const { calls, clock, disk, journal } = parts;
     const roundMs = Math.max(ROUND_MS_MIN, options.electionTimeoutMs / 2);
     this.#parts = parts;
+    this.#scope = new Scope(parts);
     this.#roundMs = roundMs;
     this.#probe = new DiskProbe(disk, clock, options.directory);
     this.#peers = new PeerDisks({ calls, clock, roundMs, measure: (done) => this.#measure(done) });
     journal.syncTimer.onSlow = (): void => {
-      if (this.#timer === null && !this.#isClosed) this.#beginRound();
+      if (!this.#isInRound && !this.#scope.isStopped) this.#beginRound();
     };
   }
 
@@ -82,8 +83,7 @@ export class DiskWatch {
   }
 
   close(): void {
-    this.#isClosed = true;
-    this.#timer?.cancel();
+    this.#scope.stop();
     this.#probe.close();
   }
 
@@ -96,7 +96,7 @@ export class DiskWatch {
   }
 
   #measure(done: (ms: number | null) => void): void {
-    if (this.#isClosed) done(null);
+    if (this.#scope.isStopped) done(null);
     // The probe's write could block the process on a disk that hangs.
     else if (this.waitedMs >= SLOW_SYNC_MS) done(this.#syncMs);
     else this.#probe.measure((ms) => done(ms === null ? null : Math.max(ms, this.#syncMs)));
@@ -106,7 +106,8 @@ export class DiskWatch {
     const { clock, host, journal, transport } = this.#parts;
     const { isSick } = this.#verdict;
     const startMs = clock.now();
-    this.#timer = clock.after(this.#roundMs, () => this.#endRound(clock.now() - startMs));
+    this.#isInRound = true;
+    this.#scope.after(this.#roundMs, () => this.#endRound(clock.now() - startMs));
     for (const { id } of transport.connected())
       if (isSick || host.config.voters.includes(id)) this.#peers.ask(id, isSick);
     if (this.#verdict.score > 0 && !journal.syncTimer.isPending) this.#probe.measure(() => {});
@@ -124,7 +125,7 @@ export class DiskWatch {
     else if (wasSick && !isSick) logger.info?.('The disk keeps up with the others again', fields);
     else if (comparison.hangs && !this.#didHang) logger.warn?.('A sync of the disk hangs', fields);
     this.#didHang = comparison.hangs;
-    this.#timer = null;
+    this.#isInRound = false;
     if (score > 0 || this.#parts.journal.syncTimer.waitedMs >= SLOW_SYNC_MS) this.#beginRound();
     if (isSick !== wasSick) host.setDiskSick(isSick);
     if (isSick && comparison.hangs) this.onHung();

@@ -1,6 +1,5 @@
 import { assert, must } from '../../../base/pure/assert.ts';
 import { NO_BYTES } from '../../../base/pure/bytes.ts';
-import type { Clock } from '../../../base/pure/clock.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { GroupId, Incarnation, NodeId } from '../../../base/pure/ids.ts';
 import type { Calls } from '../../peer/calls.ts';
@@ -37,8 +36,10 @@ import { WakeQueue, type WakeQueuePort } from './wake-queue.ts';
 import { WitnessMachine } from './witness-machine.ts';
 
 /** The node services that `Groups` uses. */
-export interface GroupsPort extends Pick<WakeQueuePort, 'openMax' | 'isPresent'> {
-  readonly clock: Clock;
+export interface GroupsPort extends Pick<
+  WakeQueuePort,
+  'clock' | 'scope' | 'openMax' | 'isPresent'
+> {
   readonly calls: Calls;
   /** The unique id of this node's data directory. */
   readonly incarnation: Incarnation;
@@ -117,7 +118,6 @@ export class Groups {
   readonly #tombstones = new Map<GroupId, RestoredGroup>();
   /** The furthest reported log end of each group that is only on other nodes. */
   readonly #endsElsewhere = new Map<GroupId, Position>();
-  #closed = false;
 
   constructor(port: GroupsPort) {
     this.#port = port;
@@ -307,7 +307,7 @@ export class Groups {
   /** Makes a group available to local clients, then calls `onAwake`. No-op if already available. */
   wake(group: GroupId): void {
     const hosted = this.#groups.get(group);
-    if (hosted === undefined || this.#closed) return;
+    if (hosted === undefined || this.#port.scope.isStopped) return;
     if (hosted.stage === 'awake') this.#use(hosted);
     else if (hosted.stage === 'asleep') this.wakes.add(hosted);
     else this.#want(hosted);
@@ -367,15 +367,8 @@ export class Groups {
     return hosted === undefined || isJoining(hosted, this.#port.incarnation);
   }
 
-  close(): void {
-    this.#closed = true;
-    this.#idle.close();
-    this.wakes.close();
-    this.repairs.close();
-  }
-
   #wake(hosted: HostedGroup): void {
-    if (hosted.stage !== 'asleep' || hosted.awaitsCopy || this.#closed) return;
+    if (hosted.stage !== 'asleep' || hosted.awaitsCopy || this.#port.scope.isStopped) return;
     const { durable, log, plan } = hosted;
     const { group } = plan;
     this.#awake.add(hosted);
@@ -396,12 +389,12 @@ export class Groups {
   /** Opens a group's state machine, or a stub if this node is a witness (stores only logs). */
   #openMachine(hosted: HostedGroup, index: Index, done: (machine: Machine) => void): void {
     if (this.#port.isWitness) {
-      done(new WitnessMachine(index, this.#port.clock, () => logStartOf(hosted)));
+      done(new WitnessMachine(index, this.#port.scope, () => logStartOf(hosted)));
       return;
     }
     this.#port.openMachine(hosted.plan.group, (error, machine) => {
       if (machine === null) this.#port.fatal(must(error, () => 'Opening the state machine failed'));
-      else if (this.#closed) this.#port.closeMachine(machine, () => {});
+      else if (this.#port.scope.isStopped) this.#port.closeMachine(machine, () => {});
       else done(machine);
     });
   }

@@ -1,7 +1,8 @@
 import { must } from '../../../base/pure/assert.ts';
-import type { Clock, Timer } from '../../../base/pure/clock.ts';
+import type { Clock } from '../../../base/pure/clock.ts';
 import type { GroupId, NodeId } from '../../../base/pure/ids.ts';
 import { waitUntil } from '../../../base/pure/polling.ts';
+import type { Alarm, Scope } from '../../../base/system/scope.ts';
 import type { Calls } from '../../peer/calls.ts';
 import type { Config } from '../../raft/config.ts';
 import type { Position } from '../../raft/entry.ts';
@@ -31,6 +32,7 @@ const CALLED_PER_LOOK = 64;
 /** What `IdleGroups` needs from the owner of the groups. */
 export interface IdleGroupsPort {
   readonly clock: Clock;
+  readonly scope: Scope;
   readonly calls: Calls;
   /** A group that is always open, on which the nodes agree to unload other groups. */
   readonly channel: GroupId;
@@ -57,38 +59,31 @@ export class IdleGroups {
   readonly #agreement: SleepAgreement;
   /** When a group may be offered again that another member has refused to unload. */
   readonly #offerAt = new WeakMap<Replica, number>();
-  #timer: Timer | null = null;
-  #closed = false;
+  readonly #nextLook: Alarm;
 
   constructor(groups: HostedGroups, port: IdleGroupsPort) {
     this.#groups = groups;
     this.#port = port;
+    this.#nextLook = port.scope.alarm(() => this.#look());
     this.#agreement = new SleepAgreement(port.calls, port.channel, {
       settle: (group, done) => this.#settleFor(group, done),
       sleep: (sleeping) => this.#sleepAt(sleeping),
     });
   }
 
-  close(): void {
-    this.#closed = true;
-    this.#timer?.cancel();
-  }
-
   /** Starts the periodic checks, which go on while any group is in memory that may sleep. */
   lookSoon(): void {
-    if (this.#closed) return;
-    this.#timer ??= this.#port.clock.after(CHECK_INTERVAL_MS, () => {
-      this.#timer = null;
-      const awake = [...this.#groups.awake].filter(
-        (one) => one.stage === 'awake' && !one.staysAwake,
-      );
-      if (awake.length > 0) this.lookSoon();
-      this.#callForLeaders(awake);
-      const due = this.#dueOf(awake);
-      const stepMs = CHECK_INTERVAL_MS / Math.max(due.length, KEPT_UP_PER_LOOK);
-      for (const [at, hosted] of due.entries())
-        this.#port.clock.after(at * stepMs, () => this.#keepUp(hosted));
-    });
+    this.#nextLook.set(CHECK_INTERVAL_MS);
+  }
+
+  #look(): void {
+    const awake = [...this.#groups.awake].filter((one) => one.stage === 'awake' && !one.staysAwake);
+    if (awake.length > 0) this.lookSoon();
+    this.#callForLeaders(awake);
+    const due = this.#dueOf(awake);
+    const stepMs = CHECK_INTERVAL_MS / Math.max(due.length, KEPT_UP_PER_LOOK);
+    for (const [at, hosted] of due.entries())
+      this.#port.scope.after(at * stepMs, () => this.#keepUp(hosted));
   }
 
   /** How many groups are in memory beyond the limit. */
@@ -115,7 +110,6 @@ export class IdleGroups {
   }
 
   #keepUp(hosted: HostedGroup): void {
-    if (this.#closed) return;
     // Apply replicated writes in the background, even if no local client needs them.
     if (isBehind(hosted)) this.#port.use(hosted);
     if (this.#mayOffer(hosted)) this.#offer(hosted);
@@ -212,7 +206,7 @@ export class IdleGroups {
       const polling = { clock, everyMs: SETTLE_LOOK_MS, deadline: clock.now() + SETTLE_MS };
       waitUntil(
         polling,
-        () => this.#closed || position() !== null,
+        () => this.#port.scope.isStopped || position() !== null,
         () => done(position()),
       );
     };
@@ -242,7 +236,8 @@ export class IdleGroups {
   }
 
   #canSleepAt(hosted: HostedGroup, at: Position): boolean {
-    if (hosted.stage !== 'awake' || hosted.open === null || this.#closed) return false;
+    if (hosted.stage !== 'awake' || hosted.open === null || this.#port.scope.isStopped)
+      return false;
     if (!this.#isUnused(hosted)) return false;
     const now = this.#sleepPosition(hosted);
     return now?.index === at.index && now.term === at.term;

@@ -1,8 +1,9 @@
 import { isOutOfFiles } from '../../../base/disk/out-of-files.ts';
-import type { Clock, Timer } from '../../../base/pure/clock.ts';
+import type { Clock } from '../../../base/pure/clock.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { GroupId } from '../../../base/pure/ids.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
+import { Scope } from '../../../base/system/scope.ts';
 import type { Machine } from '../../replica/machine.ts';
 import { CLUSTER_GROUP } from '../node-ports.ts';
 
@@ -36,11 +37,11 @@ export class Machines {
   /** The groups whose state machines this process has closed. */
   readonly #settled = new Set<GroupId>();
   readonly #port: MachinesPort;
-  readonly #retries = new Map<GroupId, Timer>();
-  #isClosed = false;
+  readonly #scope: Scope;
 
   constructor(make: MakeMachine, port: MachinesPort) {
     this.#port = port;
+    this.#scope = new Scope(port);
     this.#make = make;
   }
 
@@ -49,7 +50,6 @@ export class Machines {
    * descriptor, it tries again, except for the cluster's group, which opens at the node's start.
    */
   open(group: GroupId, done: OnOpened, failures: number = 0): void {
-    this.#retries.delete(group);
     const opening = this.#make(group, this.#settled.delete(group)).then(
       (machine) => {
         this.#opening.delete(opening);
@@ -67,16 +67,15 @@ export class Machines {
   }
 
   #retry(group: GroupId, done: OnOpened, failures: number): void {
-    if (this.#isClosed) return;
-    const { clock, logger } = this.#port;
+    if (this.#scope.isStopped) return;
+    const { logger } = this.#port;
     const text =
       'Cannot open a database: the node has too many open files. ' +
       'Raise the limit (ulimit -n, LimitNOFILE)';
     if (failures === 1) logger.warn?.(text, { group });
     if (failures % FAILURES_MAX === 0)
       this.#port.refuse(group, new QuorliteError('overloaded', text));
-    const timer = clock.after(RETRY_MS, () => this.open(group, done, failures));
-    this.#retries.set(group, timer);
+    this.#scope.after(RETRY_MS, () => this.open(group, done, failures));
   }
 
   /** Closes a state machine, after which its files can be reopened. */
@@ -89,8 +88,7 @@ export class Machines {
 
   /** Closes all state machines, including those still being opened. */
   async closeAll(): Promise<void> {
-    this.#isClosed = true;
-    for (const timer of this.#retries.values()) timer.cancel();
+    this.#scope.stop();
     await Promise.all(this.#opening);
     await Promise.all([...this.#open.keys()].map((machine) => this.close(machine)));
   }

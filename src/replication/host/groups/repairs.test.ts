@@ -4,7 +4,10 @@ import assert from 'node:assert/strict';
 import { mock, test } from 'node:test';
 
 import type { GroupId, NodeId } from '../../../base/pure/ids.ts';
+import { silentLogger } from '../../../base/pure/logger.ts';
+import { ManualClock } from '../../../base/pure/manual-clock.ts';
 import type { Role } from '../../../base/pure/role.ts';
+import { Scope } from '../../../base/system/scope.ts';
 import { SECOND, TestCluster, type TestNode } from '../cluster.suite.ts';
 import { CLUSTER_GROUP } from '../node-ports.ts';
 import { Repairs, SURVEY_MS } from './repairs.ts';
@@ -232,7 +235,8 @@ test('the repairs of one team do not wait for those of another', () => {
   );
   const woken: GroupId[] = [];
   const port = {
-    clock: { now: () => 0, after: () => null },
+    clock: { now: () => 0 },
+    scope: new Scope({ clock: new ManualClock(), logger: silentLogger }),
     calls: { handle: () => {} },
     wake: ({ plan }) => woken.push(plan.group),
   };
@@ -263,7 +267,8 @@ test('repairs that never end do not fill the memory, and leave places for anothe
   let now = 0;
   const port = {
     awakeMax: 48,
-    clock: { now: () => now, after: () => null },
+    clock: { now: () => now },
+    scope: new Scope({ clock: new ManualClock(), logger: silentLogger }),
     calls: { handle: () => {} },
     wake: ({ plan }) => woken.add(plan.group),
   };

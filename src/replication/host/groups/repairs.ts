@@ -1,5 +1,5 @@
-import type { Timer } from '../../../base/pure/clock.ts';
 import type { GroupId, Incarnation, NodeId } from '../../../base/pure/ids.ts';
+import type { Alarm, Scope } from '../../../base/system/scope.ts';
 import type { Member } from '../../raft/config.ts';
 import {
   type HostedGroup,
@@ -31,6 +31,7 @@ const BEHIND_MAX = 16;
 
 /** What `Repairs` needs from the owner of the groups. */
 export interface RepairsPort extends SurveyPort {
+  readonly scope: Scope;
   /** The unique id of this node's data directory. */
   readonly incarnation: Incarnation;
   /** Beyond this many groups in memory, the least used sleep sooner. */
@@ -57,14 +58,16 @@ export class Repairs {
   #started = new Map<HostedGroup, number>();
   /** For each node that did not answer the latest survey, since when it has answered none. */
   #silent: ReadonlyMap<NodeId, number> = new Map();
-  #surveyTimer: Timer | null = null;
+  readonly #nextSurvey: Alarm;
   #surveyAt = Infinity;
-  #repairTimer: Timer | null = null;
-  #closed = false;
+  #isSurveyRegular = false;
+  readonly #nextRepair: Alarm;
 
   constructor(groups: HostedGroups, port: RepairsPort) {
     this.#groups = groups;
     this.#port = port;
+    this.#nextSurvey = port.scope.alarm(() => this.#onSurveyDue(this.#isSurveyRegular));
+    this.#nextRepair = port.scope.alarm(() => this.#repair());
     this.#survey = new Survey(groups, port, (hosted) => this.#suspects.add(hosted));
   }
 
@@ -80,14 +83,14 @@ export class Repairs {
   onAdded(hosted: HostedGroup): void {
     this.onClosed(hosted);
     // An outdated member list blocks nodes that join or leave, so do not wait for the survey.
-    if (this.members.length > 0 && isOutdated(hosted, this.members)) this.#repairIn(0);
+    if (this.members.length > 0 && isOutdated(hosted, this.members)) this.#nextRepair.reset(0);
     this.#surveyIn(SOON_MS);
   }
 
   /** Looks at a group whose team has changed. */
   onPlaced(hosted: HostedGroup): void {
     this.#suspects.add(hosted);
-    this.#repairIn(0);
+    this.#nextRepair.reset(0);
   }
 
   /** Call it when a group gets a log with which it sleeps. */
@@ -137,34 +140,25 @@ export class Repairs {
       .map(({ plan }) => plan.group);
   }
 
-  close(): void {
-    this.#closed = true;
-    this.#surveyTimer?.cancel();
-    this.#repairTimer?.cancel();
-  }
-
   #surveyIn(delayMs: number): void {
     const { clock } = this.#port;
-    if (this.#closed || this.#surveyAt <= clock.now() + delayMs) return;
+    if (this.#surveyAt <= clock.now() + delayMs) return;
     this.#surveyAt = clock.now() + delayMs;
-    this.#surveyTimer?.cancel();
-    this.#surveyTimer = clock.after(delayMs, () => {
-      this.#surveyAt = Infinity;
-      this.survey(({ led }) => {
-        // Only a survey of the regular interval sees the effect of the previous transfers.
-        if (delayMs === SURVEY_MS) this.#spread(led);
-        this.#surveyIn(SURVEY_MS);
-      });
+    this.#isSurveyRegular = delayMs === SURVEY_MS;
+    this.#nextSurvey.reset(delayMs);
+  }
+
+  #onSurveyDue(isRegular: boolean): void {
+    this.#surveyAt = Infinity;
+    this.survey(({ led }) => {
+      // Only a survey of the regular interval sees the effect of the previous transfers.
+      if (isRegular) this.#spread(led);
+      this.#surveyIn(SURVEY_MS);
     });
   }
 
-  #repairIn(delayMs: number): void {
-    this.#repairTimer?.cancel();
-    this.#repairTimer = this.#port.clock.after(delayMs, () => this.#repair());
-  }
-
   #repair(): void {
-    if (this.#closed || this.members.length === 0) return;
+    if (this.#port.scope.isStopped || this.members.length === 0) return;
     const now = this.#port.clock.now();
     const before = this.#started;
     this.#started = new Map();
@@ -185,7 +179,7 @@ export class Repairs {
       if (isFull || now - since < STUCK_MS) active.set(team, count + 1);
     }
     for (const hosted of this.#started.keys()) this.#port.wake(hosted);
-    if (this.#started.size > 0) this.#repairIn(REPAIR_MS);
+    if (this.#started.size > 0) this.#nextRepair.reset(REPAIR_MS);
   }
 
   #suspectAll(): void {

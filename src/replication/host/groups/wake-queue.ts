@@ -1,6 +1,7 @@
-import type { Clock, Timer } from '../../../base/pure/clock.ts';
+import type { Clock } from '../../../base/pure/clock.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { GroupId, NodeId } from '../../../base/pure/ids.ts';
+import type { Alarm, Scope } from '../../../base/system/scope.ts';
 import { hasQuorum } from '../../raft/quorum.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { HostedGroup, HostedGroups } from './hosted-group.ts';
@@ -28,6 +29,7 @@ const NO_ROOM_MS = 15_000;
 /** What `WakeQueue` needs from the owner of the groups. */
 export interface WakeQueuePort {
   readonly clock: Clock;
+  readonly scope: Scope;
   /** While this many groups are in memory, no request wakes another. */
   readonly openMax: number;
   /** Whether `id` is this node, or is connected to it. */
@@ -51,18 +53,20 @@ export class WakeQueue {
   /** When the queue was last empty, or last started a wake. */
   #movedAt = 0;
   #places = FIRST_PLACES;
-  #timer: Timer | null = null;
+  readonly #nextCheck: Alarm;
 
   constructor(groups: HostedGroups, port: WakeQueuePort) {
     this.#groups = groups;
     this.#port = port;
+    this.#nextCheck = port.scope.alarm(() => this.#advance(true));
+    port.scope.onStop(() => this.#waiting.clear());
   }
 
   /** Wakes a sleeping group now, or when its turn comes. */
   add(hosted: HostedGroup): void {
     if (this.#waiting.size === 0) this.#movedAt = this.#port.clock.now();
     this.#waiting.add(hosted);
-    if (this.#timer === null) this.#advance(false);
+    if (!this.#nextCheck.isSet) this.#advance(false);
   }
 
   /** Call it with the new replica of a group that may sleep, whatever has woken it. */
@@ -75,11 +79,6 @@ export class WakeQueue {
   /** Takes a group out of the queue. Returns whether it was waiting. */
   delete(hosted: HostedGroup): boolean {
     return this.#waiting.delete(hosted);
-  }
-
-  close(): void {
-    this.#waiting.clear();
-    this.#timer?.cancel();
   }
 
   #advance(isPeriodic: boolean): void {
@@ -96,11 +95,7 @@ export class WakeQueue {
       this.#port.wake(hosted);
     }
     if (now - this.#movedAt >= NO_ROOM_MS) this.#refuseAll();
-    if (this.#waiting.size === 0) return;
-    this.#timer ??= clock.after(CHECK_MS, () => {
-      this.#timer = null;
-      this.#advance(true);
-    });
+    if (this.#waiting.size > 0) this.#nextCheck.set(CHECK_MS);
   }
 
   /** Forgets the wakes that have ended. Only a periodic check knows how long they took. */

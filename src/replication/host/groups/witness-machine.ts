@@ -1,5 +1,5 @@
 import { NO_BYTES } from '../../../base/pure/bytes.ts';
-import type { Clock } from '../../../base/pure/clock.ts';
+import type { Scope } from '../../../base/system/scope.ts';
 import type { Entry, Index } from '../../raft/entry.ts';
 import type { Machine, SnapshotOutcome } from '../../replica/machine.ts';
 
@@ -19,14 +19,14 @@ export class WitnessMachine implements Machine {
   readonly hasChanges: boolean = false;
   onFatal: (error: Error) => void = () => {};
   onDamaged: () => void = () => {};
-  readonly #clock: Clock;
+  readonly #scope: Scope;
   readonly #logStart: () => Index;
   #applied: Index;
 
   /** `logStart` returns the index before the first log entry. */
-  constructor(applied: Index, clock: Clock, logStart: () => Index) {
+  constructor(applied: Index, scope: Scope, logStart: () => Index) {
     this.#applied = applied;
-    this.#clock = clock;
+    this.#scope = scope;
     this.#logStart = logStart;
   }
 
@@ -52,7 +52,7 @@ export class WitnessMachine implements Machine {
   }
 
   snapshot(_path: string, done: (outcome: SnapshotOutcome) => void): void {
-    this.#clock.after(REFUSAL_MS, () => {
+    this.#scope.after(REFUSAL_MS, () => {
       const reason =
         'this node is a witness and stores no database, so it cannot create a snapshot; ' +
         'start a node that has an up-to-date copy of the database';

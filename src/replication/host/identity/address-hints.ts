@@ -6,6 +6,7 @@
 import { ByteReader, ByteWriter } from '../../../base/pure/bytes.ts';
 import type { Timer } from '../../../base/pure/clock.ts';
 import type { Address, Incarnation } from '../../../base/pure/ids.ts';
+import type { Alarm, Scope } from '../../../base/system/scope.ts';
 import type { Member } from '../../raft/config.ts';
 import { TOPIC } from '../../replica/topics.ts';
 import { CLUSTER_GROUP, type NodePorts } from '../node-ports.ts';
@@ -17,7 +18,8 @@ const REPEAT_MS = 1000;
 const VALID_MS = 3000;
 
 /** What `AddressHints` needs of its node. */
-export interface AddressHintParts extends Pick<NodePorts, 'calls' | 'clock' | 'transport'> {
+export interface AddressHintParts extends Pick<NodePorts, 'calls' | 'transport'> {
+  readonly scope: Scope;
   readonly members: () => readonly Member[];
   /** Called when `apply` would give another result. */
   readonly onChange: () => void;
@@ -27,10 +29,11 @@ export interface AddressHintParts extends Pick<NodePorts, 'calls' | 'clock' | 't
 export class AddressHints {
   readonly #parts: AddressHintParts;
   readonly #hints = new Map<Incarnation, { readonly address: Address; readonly expiry: Timer }>();
-  #timer: Timer | null = null;
+  readonly #repeat: Alarm;
 
   constructor(parts: AddressHintParts) {
     this.#parts = parts;
+    this.#repeat = parts.scope.alarm(() => this.#sendHints());
   }
 
   start(): void {
@@ -38,11 +41,6 @@ export class AddressHints {
       onNote: (_from, body) => this.#onHint(body),
       onDisconnected: () => {},
     });
-  }
-
-  stop(): void {
-    this.#timer?.cancel();
-    for (const { expiry } of this.#hints.values()) expiry.cancel();
   }
 
   /** Returns `members`, each at the address at which a peer has last seen it. */
@@ -55,23 +53,23 @@ export class AddressHints {
 
   /** Starts to send hints if there are any. Call it when a peer has connected. */
   watch(): void {
-    const { clock, transport } = this.#parts;
-    if (this.#timer !== null || this.#moved().length === 0) return;
-    this.#timer = clock.after(REPEAT_MS, () => {
-      this.#timer = null;
-      for (const moved of this.#moved()) {
-        const body = encodeAddressHint(moved);
-        const note = {
-          kind: 'note',
-          group: CLUSTER_GROUP,
-          topic: TOPIC.addressHint,
-          body,
-        } as const;
-        for (const { id, process } of transport.connected())
-          if (id !== moved.id && process !== undefined) transport.send(id, note);
-      }
-      this.watch();
-    });
+    if (!this.#repeat.isSet && this.#moved().length > 0) this.#repeat.set(REPEAT_MS);
+  }
+
+  #sendHints(): void {
+    const { transport } = this.#parts;
+    for (const moved of this.#moved()) {
+      const body = encodeAddressHint(moved);
+      const note = {
+        kind: 'note',
+        group: CLUSTER_GROUP,
+        topic: TOPIC.addressHint,
+        body,
+      } as const;
+      for (const { id, process } of transport.connected())
+        if (id !== moved.id && process !== undefined) transport.send(id, note);
+    }
+    this.watch();
   }
 
   /** Returns the connected members whose addresses are not recorded. */
@@ -83,14 +81,14 @@ export class AddressHints {
   }
 
   #onHint(body: Uint8Array): void {
-    const { clock, members, onChange } = this.#parts;
+    const { scope, members, onChange } = this.#parts;
     const reader = new ByteReader(body);
     const incarnation = reader.text();
     const address = reader.text();
     if (reader.failed || !members().some((one) => one.incarnation === incarnation)) return;
     const before = this.#hints.get(incarnation);
     before?.expiry.cancel();
-    const expiry = clock.after(VALID_MS, () => {
+    const expiry = scope.after(VALID_MS, () => {
       this.#hints.delete(incarnation);
       onChange();
     });

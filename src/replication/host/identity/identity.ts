@@ -12,6 +12,7 @@ import { must } from '../../../base/pure/assert.ts';
 import type { ErrorText } from '../../../base/pure/error-table.ts';
 import { type ErrorCode, messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import type { Address, ClusterId } from '../../../base/pure/ids.ts';
+import type { Scope } from '../../../base/system/scope.ts';
 import type { StartNotes } from '../../journal/directory.ts';
 import { sameDirectory } from '../../peer/same-node.ts';
 import type { Hello } from '../../peer/transport.ts';
@@ -43,6 +44,7 @@ const FATAL = /^(wrong-incarnation|wrong-version|not-member|wrong-cluster): (.*)
 export interface IdentityParts {
   readonly options: NodeHostOptions;
   readonly ports: NodePorts;
+  readonly scope: Scope;
   readonly contacts: Contacts;
   readonly roster: () => Roster;
   readonly host: {
@@ -75,17 +77,18 @@ export class NodeIdentity {
   #isClone = false;
 
   constructor(parts: IdentityParts) {
-    const { options, ports } = parts;
+    const { options, ports, scope } = parts;
     const { identityProblems } = parts.host.measures;
     this.#parts = parts;
     this.#peers = new PeerProcesses(options.id, ports, identityProblems);
     this.#hints = new AddressHints({
       ...ports,
+      scope,
       members: () => this.#members,
       onChange: () => this.connect(),
     });
     this.#otherClusters = new OtherClusters(ports, identityProblems);
-    this.#newCluster = new NewCluster(ports.clock, () => this.connect());
+    this.#newCluster = new NewCluster(scope, () => this.connect());
     const { directory, clock } = ports;
     const startedAtMs = Math.max(0, Math.round(clock.calendar()));
     const journalPosition = directory?.isIntact === true ? directory.position() : null;
@@ -114,7 +117,7 @@ export class NodeIdentity {
     const recorded = stored.find((member) => member.incarnation === incarnation)?.peerAddress;
     if (recorded !== undefined && recorded !== peerAddress) this.#movedFrom = recorded;
     if (directory !== undefined) {
-      this.#peers.start(directory.position);
+      this.#peers.start(this.#parts.scope, directory.position);
       this.#hints.start();
     }
     const onPassed = (): void => {
@@ -130,6 +133,7 @@ export class NodeIdentity {
     // A cluster of one may be a separated clone, whose former address is that of its original.
     const all = others.length === 0 ? [] : stored.map((one) => one.peerAddress);
     this.#check = new StartCheck({
+      scope: this.#parts.scope,
       ...ports,
       id,
       cluster: host.cluster,
@@ -140,13 +144,6 @@ export class NodeIdentity {
     });
     this.#check.start();
     return this.#required().length === 0 && options.usesDiscovery !== true;
-  }
-
-  stop(): void {
-    this.#check?.stop();
-    this.#peers.stop();
-    this.#hints.stop();
-    this.#newCluster.stop();
   }
 
   /** Connects to the members, and to the addresses where a clone or another cluster would show. */

@@ -5,8 +5,9 @@
  * one that was given up.
  */
 
-import type { Clock, Timer } from '../../../base/pure/clock.ts';
+import type { Clock } from '../../../base/pure/clock.ts';
 import type { Address } from '../../../base/pure/ids.ts';
+import type { Alarm, Scope } from '../../../base/system/scope.ts';
 
 /** A cluster is new for this long. That allows for an election in the other, and some redials. */
 const NEW_MS = 30_000;
@@ -17,15 +18,14 @@ const CALLERS_MAX = 8;
 /** The nodes that a new cluster asks. It asks none until `onCreated` is called. */
 export class NewCluster {
   readonly #clock: Clock;
-  readonly #onChange: () => void;
+  readonly #change: Alarm;
   readonly #callers = new Set<Address>();
   #createdAtMs: number | null = null;
-  #timer: Timer | null = null;
 
   /** `onChange` is called when `asked` has grown. */
-  constructor(clock: Clock, onChange: () => void) {
-    this.#clock = clock;
-    this.#onChange = onChange;
+  constructor(scope: Scope, onChange: () => void) {
+    this.#clock = scope.clock;
+    this.#change = scope.alarm(onChange);
   }
 
   get isNew(): boolean {
@@ -49,12 +49,7 @@ export class NewCluster {
   onDialled(from: Address): void {
     if (!this.isNew || this.#callers.has(from) || this.#callers.size >= CALLERS_MAX) return;
     this.#callers.add(from);
-    this.#timer?.cancel();
     // The transport is in the middle of a handshake.
-    this.#timer = this.#clock.after(0, this.#onChange);
-  }
-
-  stop(): void {
-    this.#timer?.cancel();
+    this.#change.reset(0);
   }
 }

@@ -5,6 +5,7 @@
  */
 
 import type { Address } from '../../../base/pure/ids.ts';
+import { LogLimit } from '../../../base/pure/logger.ts';
 import type { Hello } from '../../peer/transport.ts';
 import type { Member } from '../../raft/config.ts';
 import type { IdentityProblems } from '../../replica/identity-problems.ts';
@@ -20,10 +21,11 @@ export class OtherClusters {
   /** The members that this process has seen at its join addresses. */
   readonly #seeds = new Map<Address, Member>();
   #vacated: readonly Address[] = [];
-  #loggedAtMs = -Infinity;
+  readonly #logLimit: LogLimit;
 
   constructor(ports: Pick<NodePorts, 'clock' | 'logger'>, problems: IdentityProblems) {
     this.#ports = ports;
+    this.#logLimit = new LogLimit(ports.clock, REPEAT_MS);
     this.#problems = problems;
   }
 
@@ -74,9 +76,6 @@ export class OtherClusters {
   }
 
   #log(message: string, fields: Readonly<Record<string, string | null>>): void {
-    const { clock, logger } = this.#ports;
-    if (clock.now() - this.#loggedAtMs < REPEAT_MS) return;
-    this.#loggedAtMs = clock.now();
-    logger.error?.(message, fields);
+    if (this.#logLimit.allows()) this.#ports.logger.error?.(message, fields);
   }
 }

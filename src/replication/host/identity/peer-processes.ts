@@ -10,8 +10,8 @@
  */
 
 import { ByteReader, ByteWriter, NO_BYTES } from '../../../base/pure/bytes.ts';
-import type { Timer } from '../../../base/pure/clock.ts';
 import type { Address, NodeId } from '../../../base/pure/ids.ts';
+import type { Scope } from '../../../base/system/scope.ts';
 import type { Hello } from '../../peer/transport.ts';
 import type { IdentityProblems } from '../../replica/identity-problems.ts';
 import { TOPIC } from '../../replica/topics.ts';
@@ -53,7 +53,6 @@ export class PeerProcesses {
   #startedAtMs: number;
   /** The position that all connected peers were told, or 0. */
   #reported = 0;
-  #timer: Timer | null = null;
 
   constructor(self: NodeId, ports: NodePorts, problems: IdentityProblems) {
     this.#self = self;
@@ -63,17 +62,13 @@ export class PeerProcesses {
   }
 
   /** Starts to exchange reports. `position` returns that of this node's journal. */
-  start(position: () => number): void {
+  start(scope: Scope, position: () => number): void {
     this.#startedAtMs = this.#ports.clock.now();
     this.#ports.calls.listen(TOPIC.journalPosition, {
       onNote: (from, body) => this.#onReport(from, body),
       onDisconnected: (peer) => this.#known.get(peer)?.clones.clear(),
     });
-    this.#reportLater(position);
-  }
-
-  stop(): void {
-    this.#timer?.cancel();
+    scope.every(REPORT_MS, () => this.#report(position()));
   }
 
   /** Returns why `peer` is refused, or null. `recorded` is its address as a member, if any. */
@@ -134,16 +129,12 @@ export class PeerProcesses {
     });
   }
 
-  #reportLater(read: () => number): void {
-    const { clock, transport } = this.#ports;
-    this.#timer = clock.after(REPORT_MS, () => {
-      this.#reportLater(read);
-      const position = read();
-      if (position === this.#reported) return;
-      this.#reported = position;
-      for (const { id, process } of transport.connected())
-        if (process !== undefined) this.#send(id, { position, wentBack: false });
-    });
+  #report(position: number): void {
+    const { transport } = this.#ports;
+    if (position === this.#reported) return;
+    this.#reported = position;
+    for (const { id, process } of transport.connected())
+      if (process !== undefined) this.#send(id, { position, wentBack: false });
   }
 
   #send(to: NodeId, report: PositionReport): void {

@@ -6,9 +6,9 @@
  * This file decides when there has been enough time to object. `identity.ts` handles objections.
  */
 
-import type { Clock, Timer } from '../../../base/pure/clock.ts';
 import type { Address, ClusterId, NodeId } from '../../../base/pure/ids.ts';
-import type { Logger } from '../../../base/pure/logger.ts';
+import { type Logger, LogLimit } from '../../../base/pure/logger.ts';
+import type { Scope } from '../../../base/system/scope.ts';
 import type { Hello, Transport } from '../../peer/transport.ts';
 import { checking, FOREIGN, PENDING, STARTING, UNDECIDED } from './refusals.ts';
 
@@ -24,13 +24,13 @@ const TICKS_SILENT = 30;
 /** All addresses are dialled anew this often, because a transport backs off after a refusal. */
 const TICKS_REDIAL = 20;
 
-const TICKS_REMIND = 100;
+const REMIND_MS = 10_000;
 
 /** What `StartCheck` needs of its node. */
 export interface StartCheckParts {
   readonly id: NodeId;
   readonly cluster: ClusterId | null;
-  readonly clock: Clock;
+  readonly scope: Scope;
   readonly logger: Logger;
   readonly transport: Transport;
   /** The recorded addresses of the other members. */
@@ -54,17 +54,20 @@ export class StartCheck {
   readonly #parts: StartCheckParts;
   readonly #answers = new Map<Address, Answer>();
   #tick = 0;
-  #timer: Timer | null = null;
+  readonly #scope: Scope;
+  readonly #logLimit: LogLimit;
 
   constructor(parts: StartCheckParts) {
     this.#parts = parts;
+    this.#scope = parts.scope.child();
+    this.#logLimit = new LogLimit(parts.scope.clock, REMIND_MS);
   }
 
   start(): void {
-    const { transport, clock } = this.#parts;
+    const { transport } = this.#parts;
     for (const { id } of transport.connected()) transport.disconnect(id, 'this node is starting');
     this.dial();
-    this.#timer = clock.after(TICK_MS, () => this.#onTick());
+    this.#scope.every(TICK_MS, () => this.#onTick());
   }
 
   dial(): void {
@@ -88,13 +91,9 @@ export class StartCheck {
 
   /** Ends the check, and lets the node go on. */
   pass(): void {
-    this.stop();
+    this.#scope.stop();
     this.#parts.transport.connect([]);
     this.#parts.onPassed();
-  }
-
-  stop(): void {
-    this.#timer?.cancel();
   }
 
   #kindOf(reason: string): Answer['kind'] | null {
@@ -105,7 +104,7 @@ export class StartCheck {
   }
 
   #onTick(): void {
-    const { clock, logger, transport, required } = this.#parts;
+    const { logger, transport, required } = this.#parts;
     this.#tick++;
     for (const [address, { last }] of this.#answers)
       if (this.#tick - last > TICKS_SILENT) this.#answers.delete(address);
@@ -114,7 +113,7 @@ export class StartCheck {
       this.pass();
       return;
     }
-    if (!isConfirmed && this.#tick % TICKS_REMIND === TICKS_SILENT) {
+    if (!isConfirmed && this.#tick >= TICKS_SILENT && this.#logLimit.allows()) {
       logger.warn?.('This node has a new address, and waits for a member at its join addresses', {
         join: required(),
         advice:
@@ -126,7 +125,6 @@ export class StartCheck {
       transport.connect([]);
       this.dial();
     }
-    this.#timer = clock.after(TICK_MS, () => this.#onTick());
   }
 
   /** Whether the join addresses lead to this node's cluster. */

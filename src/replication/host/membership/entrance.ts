@@ -1,6 +1,7 @@
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import type { ClusterId } from '../../../base/pure/ids.ts';
 import { hexadecimal, type Random } from '../../../base/pure/prng.ts';
+import type { Scope } from '../../../base/system/scope.ts';
 import type { Member } from '../../raft/config.ts';
 import type { Write } from '../../raft/effects.ts';
 import { TOPIC } from '../../replica/topics.ts';
@@ -22,6 +23,7 @@ import { Joiner } from './joiner.ts';
 export interface EntranceParts {
   readonly options: NodeHostOptions;
   readonly ports: NodePorts;
+  readonly scope: Scope;
   readonly contacts: Contacts;
   readonly self: () => Member;
   /** Records durably that the node belongs to `cluster`. */
@@ -44,7 +46,6 @@ export class Entrance {
   #isNew = false;
   /** If this node just created the first database from existing data: that database's log. */
   #first: RestoredGroup | null = null;
-  #stopped = false;
 
   constructor(parts: EntranceParts) {
     this.#parts = parts;
@@ -76,14 +77,10 @@ export class Entrance {
     this.#first = log;
   }
 
-  stop(): void {
-    this.#stopped = true;
-    this.#joiner?.stop();
-  }
-
   #makeJoiner(): Joiner {
     const { clock, logger, transport, calls } = this.#parts.ports;
     return new Joiner({
+      scope: this.#parts.scope,
       self: this.#parts.self(),
       joinAs: this.#parts.options.joinAs,
       timeoutMs: this.#parts.options.joinTimeoutMs,
@@ -101,7 +98,7 @@ export class Entrance {
         bootstrap: (members) => {
           const { initialData } = this.#parts.options;
           if (initialData === null) this.#bootstrap(foundingWrite(members));
-          else void this.#bootstrapOn(initialData, members);
+          else this.#parts.scope.spawn(this.#bootstrapOn(initialData, members));
         },
         adopt: (cluster, members) => {
           this.#parts.belongTo(cluster);
@@ -128,7 +125,7 @@ export class Entrance {
     try {
       first = await foundingWriteOnCopy(FIRST_GROUP, members, snapshots, write);
     } catch (error) {
-      if (isOptional && !this.#stopped) {
+      if (isOptional && !this.#parts.scope.isStopped) {
         logger.error?.('Cannot load the initial data. The new cluster starts empty', {
           reason: messageOf(error),
         });
@@ -136,7 +133,7 @@ export class Entrance {
       } else this.#parts.fail(QuorliteError.from(error, 'disk'));
       return;
     }
-    if (this.#stopped) return;
+    if (this.#parts.scope.isStopped) return;
     this.#first = foundedGroup(first);
     journal.append(FIRST_GROUP, first, () => {});
     this.#bootstrap(foundingWriteOfOne(this.#parts.self(), members));

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import { silentLogger } from '../../../base/pure/logger.ts';
 import { ManualClock } from '../../../base/pure/manual-clock.ts';
+import { Scope } from '../../../base/system/scope.ts';
 import type { Hello } from '../../peer/transport.ts';
 import { memberOf } from '../../raft/testing/cluster.suite.ts';
 import { planJoin } from './founding.ts';
@@ -22,6 +23,7 @@ function setup(self: string, options: { join: string[]; expect: number }) {
   const warnings: string[] = [];
   const asked: { to: string; done: AskDone }[] = [];
   const joiner = new Joiner({
+    scope: new Scope({ clock, logger: silentLogger }),
     self: memberOf(self),
     joinAs: null,
     timeoutMs: null,

@@ -1,6 +1,7 @@
-import type { Clock, Timer } from '../../../base/pure/clock.ts';
+import type { Clock } from '../../../base/pure/clock.ts';
 import type { ClusterId, NodeId } from '../../../base/pure/ids.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
+import type { Scope } from '../../../base/system/scope.ts';
 import type { Hello } from '../../peer/transport.ts';
 import type { Member } from '../../raft/config.ts';
 import type { JoinPlan } from './join-plan.ts';
@@ -43,6 +44,7 @@ export interface JoinerOptions {
   readonly timeoutMs: number | null;
   readonly plan: JoinPlan;
   readonly clock: Clock;
+  readonly scope: Scope;
   readonly logger: Logger;
   readonly port: JoinerPort;
 }
@@ -59,7 +61,7 @@ export class Joiner {
   readonly #options: JoinerOptions;
   readonly #endsAt: number;
   #plan: JoinPlan;
-  #timer: Timer | null = null;
+  readonly #scope: Scope;
   #asking = false;
   #turn = 0;
   #remindAt: number;
@@ -71,6 +73,7 @@ export class Joiner {
   constructor(options: JoinerOptions) {
     const now = options.clock.now();
     this.#options = options;
+    this.#scope = options.scope.child();
     this.#plan = options.plan;
     this.#endsAt = now + (options.timeoutMs ?? Number.POSITIVE_INFINITY);
     this.#remindAt = now + REMIND_MS;
@@ -86,9 +89,7 @@ export class Joiner {
   }
 
   stop(): void {
-    this.#timer?.cancel();
-    this.#timer = null;
-    this.#asking = true;
+    this.#scope.stop();
   }
 
   #look(): void {
@@ -107,9 +108,7 @@ export class Joiner {
     }
     this.#ask();
     this.#remind();
-    this.#timer = clock.after(CHECK_INTERVAL_MS, () => {
-      this.#look();
-    });
+    this.#scope.after(CHECK_INTERVAL_MS, () => this.#look());
   }
 
   /** Returns the initial members if this node should create the cluster now, otherwise null. */
@@ -138,7 +137,7 @@ export class Joiner {
     if (peer === undefined) return;
     this.#asking = true;
     port.askToJoin(peer.id, encodeJoin(self, joinAs), JOIN_TIMEOUT_MS, (answer) => {
-      if (this.#timer === null) return;
+      if (this.#scope.isStopped) return;
       this.#asking = false;
       if ('body' in answer) {
         this.#onAnswer(answer.body);

@@ -42,6 +42,7 @@ export function leaveCluster(
       host.requests.remove(host.self.id, timeoutMs, (error) => {
         if (error === null) end();
         else if (clock.now() >= deadline) onEnd(error);
+        // tidy-allow scopes: the caller needs its answer, also from a node that has stopped
         else clock.after(RETRY_MS, ask);
       });
     }

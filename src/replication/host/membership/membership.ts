@@ -1,6 +1,7 @@
-import type { Clock, Timer } from '../../../base/pure/clock.ts';
+import type { Clock } from '../../../base/pure/clock.ts';
 import type { NodeId } from '../../../base/pure/ids.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
+import { type Alarm, Scope } from '../../../base/system/scope.ts';
 import type { Config, ConfigChange, ConfigStep, Member } from '../../raft/config.ts';
 import type { Term } from '../../raft/entry.ts';
 import { isJoint } from '../../raft/quorum.ts';
@@ -72,8 +73,8 @@ export class Membership {
   readonly #logger: Logger;
   readonly #port: MembershipPort;
   readonly #rounds: CatchUpRounds;
-  #timer: Timer | null = null;
-  #closed = false;
+  readonly #scope: Scope;
+  readonly #nextLook: Alarm;
   /** The time of the last configuration change or leader change. */
   #changedAt = 0;
   /** The members that this group should have, or null if no such list has been set. */
@@ -99,6 +100,8 @@ export class Membership {
     this.#clock = options.clock;
     this.#logger = options.logger;
     this.#port = options;
+    this.#scope = new Scope(options);
+    this.#nextLook = this.#scope.alarm(() => this.#look());
     this.#rounds = new CatchUpRounds(options);
   }
 
@@ -198,13 +201,12 @@ export class Membership {
   }
 
   close(): void {
-    this.#closed = true;
-    this.#timer?.cancel();
+    this.#scope.stop();
   }
 
   #watch(): void {
     if (this.#replica.isChain) return;
-    if (this.#closed || !this.#replica.isLeader) {
+    if (this.#scope.isStopped || !this.#replica.isLeader) {
       this.#rounds.clear();
       return;
     }
@@ -212,14 +214,14 @@ export class Membership {
     const team = this.#team;
     const isDue = team === null ? hasPendingChanges(config) || this.#hasSpares : this.#isAway(team);
     if (!isDue) return;
-    this.#timer?.cancel();
     const isSoon = team !== null || this.#isWaiting();
-    this.#timer = this.#clock.after(isSoon ? CHECK_INTERVAL_MS : WATCH_MS, () => {
-      this.#timer = null;
-      if (this.#team === null) this.#care();
-      else this.#moveTo(this.#team);
-      this.#watch();
-    });
+    this.#nextLook.reset(isSoon ? CHECK_INTERVAL_MS : WATCH_MS);
+  }
+
+  #look(): void {
+    if (this.#team === null) this.#care();
+    else this.#moveTo(this.#team);
+    this.#watch();
   }
 
   #isAway(team: TeamNodes): boolean {
@@ -263,7 +265,7 @@ export class Membership {
 
   #followAfter(delayMs: number): void {
     this.#isFollowing = true;
-    this.#clock.after(delayMs, () => {
+    this.#scope.after(delayMs, () => {
       this.#isFollowing = false;
       this.#follow();
     });
@@ -277,7 +279,7 @@ export class Membership {
    */
   #follow(joinsFirst = false): void {
     const wanted = this.#wanted;
-    if (wanted === null || this.#closed) return;
+    if (wanted === null || this.#scope.isStopped) return;
     const { members } = this.config;
     const unwanted = members.filter((known) => !wanted.some((member) => isSame(known, member)));
     if (unwanted.length === 0 || this.#team !== null) this.#unwantedSince = null;
@@ -297,13 +299,13 @@ export class Membership {
     const done = (outcome: MembershipOutcome): void => {
       this.#isFollowing = false;
       if (outcome === null) this.#follow();
-      else this.#clock.after(CHECK_INTERVAL_MS, () => this.#follow(!joinsFirst));
+      else this.#scope.after(CHECK_INTERVAL_MS, () => this.#follow(!joinsFirst));
     };
     if (old !== undefined && (next === undefined || !joinsFirst)) {
       this.#confirmLeaving(old, (isConfirmed) => {
         // The leader or the members may have changed during the wait.
         const isPresent = this.config.members.some((known) => isSame(known, old));
-        const isDue = isConfirmed && isPresent && !this.#closed && this.#replica.isLeader;
+        const isDue = isConfirmed && isPresent && !this.#scope.isStopped && this.#replica.isLeader;
         if (isDue && this.#mayRemove(old.id, wanted))
           this.#perform(removal(this.config, old.id, this.#view), done);
         else done(`membership: Cannot confirm that ${old.id} must be removed`);
@@ -456,8 +458,9 @@ export class Membership {
   }
 
   #later(done: (outcome: MembershipOutcome) => void, again: () => void): void {
+    // tidy-allow scopes: the request needs its answer, also from a group that has closed
     this.#clock.after(CHECK_INTERVAL_MS, () => {
-      if (this.#closed) done('stopping: The node is stopping');
+      if (this.#scope.isStopped) done('stopping: The node is stopping');
       else again();
     });
   }

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import type { NodeId } from '../../../base/pure/ids.ts';
 import { silentLogger } from '../../../base/pure/logger.ts';
 import { ManualClock } from '../../../base/pure/manual-clock.ts';
+import { Scope } from '../../../base/system/scope.ts';
 import { EMPTY_CONFIG } from '../../raft/config-codec.ts';
 import { Absence } from './absence.ts';
 import { Reaper } from './reaper.ts';
@@ -39,11 +40,13 @@ function setup() {
       ends.push(() => done(null));
     },
   });
-  return { clock, away, removed, ends, state, reaper };
+  const scope = new Scope({ clock, logger: silentLogger });
+  reaper.start(scope);
+  return { clock, away, removed, ends, state, scope };
 }
 
 test('Reaper removes members that stay unreachable, one at a time', () => {
-  const { clock, away, removed, ends, reaper } = setup();
+  const { clock, away, removed, ends, scope } = setup();
   away.add('b').add('c');
   clock.advance(LIMIT_MS);
   assert.deepEqual(removed, []);
@@ -55,11 +58,11 @@ test('Reaper removes members that stay unreachable, one at a time', () => {
   for (const end of ends) end();
   clock.advance(1000);
   assert.deepEqual(removed, ['b', 'c'], 'downtime of c kept counting while b was being removed');
-  reaper.close();
+  scope.stop();
 });
 
 test('Reaper does not count downtime from periods when this node was not the leader', () => {
-  const { clock, away, removed, state, reaper } = setup();
+  const { clock, away, removed, state, scope } = setup();
   away.add('b');
   clock.advance(2000);
   state.isLeader = false;
@@ -71,12 +74,12 @@ test('Reaper does not count downtime from periods when this node was not the lea
   state.isLeader = true;
   clock.advance(2000);
   assert.deepEqual(removed, []);
-  reaper.close();
+  scope.stop();
 });
 
 test('Absence does not count the time in which its own process was suspended', () => {
-  const { clock, reaper } = setup();
-  reaper.close();
+  const { clock, scope } = setup();
+  scope.stop();
   const absence = new Absence(clock, () => false);
   for (const expected of [0, 1000, 2000]) {
     assert.equal(absence.of('b'), expected);

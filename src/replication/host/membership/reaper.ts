@@ -1,6 +1,7 @@
-import type { Clock, Timer } from '../../../base/pure/clock.ts';
+import type { Clock } from '../../../base/pure/clock.ts';
 import type { NodeId } from '../../../base/pure/ids.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
+import type { Scope } from '../../../base/system/scope.ts';
 import type { Config, Member } from '../../raft/config.ts';
 import type { Absence } from './absence.ts';
 
@@ -29,22 +30,17 @@ export interface ReaperOptions {
 /** Removes members that have been unreachable for too long, one at a time. */
 export class Reaper {
   readonly #options: ReaperOptions;
-  #timer: Timer | null = null;
   #isRemoving = false;
 
   constructor(options: ReaperOptions) {
     this.#options = options;
-    const { voters, replicas } = options.limits;
-    if (voters !== null || replicas !== null) this.#wait();
   }
 
-  close(): void {
-    this.#timer?.cancel();
-  }
-
-  #wait(): void {
-    this.#timer = this.#options.clock.after(CHECK_INTERVAL_MS, () => {
-      this.#wait();
+  /** Looks for such members until `scope` stops. */
+  start(scope: Scope): void {
+    const { voters, replicas } = this.#options.limits;
+    if (voters === null && replicas === null) return;
+    scope.every(CHECK_INTERVAL_MS, () => {
       const [first] = this.#due();
       if (first !== undefined && !this.#isRemoving) this.#remove(first.id);
     });

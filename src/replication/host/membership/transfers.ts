@@ -84,7 +84,7 @@ export class Transfers {
     const answer: Answer = (error) => {
       if (error === null) this.#succeed(request, leader);
       else if (isOwn && NO_LEADER.test(error) && this.#mayWait(request))
-        this.#ports.clock.after(CHECK_INTERVAL_MS, () => this.#route(request));
+        this.#later(() => this.#route(request));
       else request.answer(error, NO_BYTES);
     };
     atLeader(this.#replica, { ...request, answer }, this.#ports, () => this.#start(request));
@@ -110,9 +110,9 @@ export class Transfers {
       // A second transfer could bring the leadership back to this node.
       this.#succeed(request, id);
     } else if (started.reason === 'not-leader' && this.#mayWait(request)) {
-      clock.after(CHECK_INTERVAL_MS, () => this.#route(request));
+      this.#later(() => this.#route(request));
     } else if (this.#mayWait(request) && this.#mayLeadSoon(to)) {
-      clock.after(CHECK_INTERVAL_MS, () => this.#start(request));
+      this.#later(() => this.#start(request));
     } else {
       answer(`membership: Cannot hand leadership over: ${REFUSALS[started.reason]}`, NO_BYTES);
     }
@@ -132,6 +132,11 @@ export class Transfers {
     const until = clock.now() + Math.min(PATIENCE_MS, (deadline - clock.now()) / 2);
     const polling = { clock, everyMs: CHECK_INTERVAL_MS, deadline: until };
     waitUntil(polling, isKnown, () => answer(null, NO_BYTES));
+  }
+
+  #later(again: () => void): void {
+    // tidy-allow scopes: the request needs its answer, also from a group that has closed
+    this.#ports.clock.after(CHECK_INTERVAL_MS, again);
   }
 
   #mayWait({ patientUntil }: TransferRequest): boolean {
