@@ -2,7 +2,7 @@
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Work } from '../../sqlite/request/command.ts';
-import { readTyped, type TypedResult } from '../../sqlite/result/typed-reader.ts';
+import { isFailureOfNode, readTyped, type TypedResult } from '../../sqlite/result/typed-reader.ts';
 import { type Change, workOf } from './ask.ts';
 import { catalogOf, changed, type Tables, type Touched } from './contents.ts';
 import type { Catalog, Row } from './records.ts';
@@ -68,7 +68,8 @@ export class CatalogReader {
     return readTyped(await this.#query(workOf(queries, true)), false).map((result) => {
       if (result.kind === 'done') return rowsOf(result);
       if (result.message.includes('no such table')) return [];
-      throw new QuorliteError('corrupt', `Cannot read the system catalog: ${result.message}`);
+      const code = isFailureOfNode(result) ? 'unavailable' : 'corrupt';
+      throw new QuorliteError(code, `Cannot read the system catalog: ${result.message}`);
     });
   }
 

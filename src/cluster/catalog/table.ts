@@ -4,7 +4,7 @@ import { hexadecimal, type Random } from '../../base/pure/prng.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import { NO_BOUNDS } from '../../database/requests/request.ts';
 import type { RequestKey } from '../../sqlite/request/request-key.ts';
-import { readTyped } from '../../sqlite/result/typed-reader.ts';
+import { isFailureOfNode, readTyped } from '../../sqlite/result/typed-reader.ts';
 import { type Change, workOf } from './ask.ts';
 import { type NameRow, rowsAbout } from './name-rows.ts';
 import { CatalogReader, rowsOf } from './reader.ts';
@@ -102,7 +102,11 @@ export class CatalogTable {
     return this.#catalog.caughtUp(timeoutMs);
   }
 
-  /** Executes statements in one transaction, at most once even if the request is retried. */
+  /**
+   * Executes statements in one transaction, at most once even if the request is retried.
+   *
+   * @throws {QuorliteError} `sql` only if SQLite has refused a statement, as for a constraint
+   */
   async change(changes: readonly Change[], timeoutMs: number): Promise<Changed> {
     const { client, number } = this.#unusedKeys.pop() ?? this.#firstKey();
     const { body } = await this.#catalog.execute({
@@ -115,7 +119,8 @@ export class CatalogTable {
     const result = readTyped(body, false).at(-1);
     if (result?.kind === 'done') return { rowsAffected: result.rowsAffected, rows: rowsOf(result) };
     const reason = result?.message ?? 'no result';
-    throw new QuorliteError('sql', `Cannot change the system catalog: ${reason}`);
+    const code = result !== undefined && isFailureOfNode(result) ? 'unavailable' : 'sql';
+    throw new QuorliteError(code, `Cannot change the system catalog: ${reason}`);
   }
 
   #firstKey(): NextKey {

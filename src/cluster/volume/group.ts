@@ -20,7 +20,7 @@ import type { PinnedPages } from '../../sqlite/pages/versioned-pages.ts';
 import type { Work } from '../../sqlite/request/command.ts';
 import { decodePageOutcome, workOfPages } from '../../sqlite/request/page-change.ts';
 import type { RequestKey } from '../../sqlite/request/request-key.ts';
-import { readTyped } from '../../sqlite/result/typed-reader.ts';
+import { isFailureOfNode, readTyped } from '../../sqlite/result/typed-reader.ts';
 import { type Change, workOf } from '../catalog/ask.ts';
 import { rowsOf } from '../catalog/reader.ts';
 import type { Row } from '../catalog/records.ts';
@@ -227,9 +227,7 @@ export function lastRowsOf(body: Uint8Array): readonly Row[] {
   const result = readTyped(body, false).at(-1);
   if (result === undefined) return [];
   if (result.kind === 'done') return rowsOf(result);
-  // SQLite's own errors stay. The others are of the node: its disk, its memory, or a time limit.
-  const isOfNode = result.code === null || /^SQLITE_(?:IOERR|INTERRUPT|NOMEM)/.test(result.code);
-  throw new QuorliteError(isOfNode ? 'unavailable' : 'sql', result.message);
+  throw new QuorliteError(isFailureOfNode(result) ? 'unavailable' : 'sql', result.message);
 }
 
 function mayPass(error: unknown): boolean {

@@ -52,6 +52,14 @@ export function readTyped(bytes: Uint8Array, bigints: boolean): TypedResult[] {
 }
 
 /**
+ * Whether a statement has failed for its node's disk, memory or time limit, so that another attempt
+ * may succeed. SQLite's other errors stay.
+ */
+export function isFailureOfNode({ code }: Extract<TypedResult, { kind: 'error' }>): boolean {
+  return code === null || /^SQLITE_(?:IOERR|INTERRUPT|NOMEM)/.test(code);
+}
+
+/**
  * Decodes a result that is streamed in pieces. Each call of `read` returns the rows of one piece.
  */
 export class PieceReader {
