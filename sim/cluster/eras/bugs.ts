@@ -189,6 +189,14 @@ export const ERA_BUGS: Readonly<Record<string, Bug>> = {
       ],
     ],
   },
+  'eras: a recovery gives an empty database no time': {
+    story: 'script/empty-survivor',
+    edits: [['cluster/databases/survivor.ts', ' || Math.floor(clock.calendar())', '']],
+  },
+  'eras: history begins with the first file that a power loss has left': {
+    story: 'src/database/history/history-file.test.ts',
+    edits: [['database/history/history-file.ts', ' || block.from.index < first.from.index', '']],
+  },
   'eras: a base has no replies': {
     story: 'script/retry-in-a-new-cluster',
     edits: [['cluster/archive/objects.ts', 'base.hasReplies !== true', 'true']],

@@ -7,7 +7,8 @@ import { TOPIC } from '../../../src/replication/replica/topics.ts';
 import { intercept } from '../intercept.ts';
 import { LIMITED } from '../limits.ts';
 import type { Machine, Running } from '../machine.ts';
-import { append, fileWith, upload } from '../rows.ts';
+import { recover } from '../recover.ts';
+import { append, fileWith, idsIn, upload } from '../rows.ts';
 import { SHARED } from '../sessions.ts';
 import type { ScriptSteps } from './steps.ts';
 
@@ -74,6 +75,24 @@ export async function restartAfterSettings(steps: ScriptSteps): Promise<void> {
   await steps.inject('power', first, 100);
   await steps.insist(first, 'write', ({ db }) => append(db.database(SHARED), 1, false));
   await steps.pause(3000);
+}
+
+/** A database has no entry when its node is recovered. Its empty state must stay in its past. */
+export async function recoverEmptyDatabase(steps: ScriptSteps): Promise<void> {
+  const { cluster, first, world } = steps;
+  await steps.demand(first, 'create', ({ db }) => db.databases.create('empty'));
+  world.hasLostEntries = true;
+  await recover(cluster, first);
+  // A sweep of the history comes meanwhile.
+  await steps.pause(5000);
+  const at = new Date(world.clock.calendar()).toISOString();
+  await steps.pause(100);
+  await steps.insist(first, 'write', ({ db }) => append(db.database('empty'), 1, false));
+  await steps.demand(first, 'fork the empty state', async ({ db }) => {
+    await db.databases.fork('empty', 'forked', { at });
+    const ids = await idsIn(db.database('forked'));
+    if (ids.length > 0) world.violate('moments', `the empty state has the rows ${ids.join()}`);
+  });
 }
 
 /** The leader of a database misses the changes of its settings in the catalog. */

@@ -174,7 +174,7 @@ export async function moveLogEnds(
     });
     try {
       if ((await applyLog(machine, stored, group)) !== null) continue;
-      if (machine.applied < index) await continueAt(machine, index);
+      if (machine.applied < index) await continueAt(machine, index, clock);
       moved.set(group, examineGroup(group, index, stored));
     } finally {
       await machine.close();
@@ -201,8 +201,11 @@ function sortOut({ groups, records }: Surviving): { logs: SurvivingLog[]; lostCo
   return { logs, lostCopies };
 }
 
-async function continueAt(machine: DatabaseMachine, index: Index): Promise<void> {
-  const { digest: base, clockMs, settings } = must(machine.recorder, () => 'No recorder').last;
+async function continueAt(machine: DatabaseMachine, index: Index, clock: Clock): Promise<void> {
+  const { last } = must(machine.recorder, () => 'No recorder');
+  const { digest: base, settings } = last;
+  // An empty database has no time yet. History with the stamp 0 would expire at once.
+  const clockMs = last.clockMs || Math.floor(clock.calendar());
   const empty = {
     begins: true,
     ends: true,

@@ -117,8 +117,10 @@ export class HistoryFile {
 export function* checkpointsIn(blocks: Iterable<BlockHead>): Generator<Checkpoint> {
   let [first, last] = [null as BlockHead | null, -1];
   for (const block of blocks) {
-    if (block.kind === 'entries') first ??= block;
-    else if (first !== null && block.from.index >= Math.max(first.from.index, last + 1)) {
+    if (block.kind === 'entries') {
+      // A power loss can take one file and leave the next. The restart writes both again.
+      if (first === null || block.from.index < first.from.index) first = block;
+    } else if (first !== null && block.from.index >= Math.max(first.from.index, last + 1)) {
       last = block.from.index;
       // The empty state has no time of its own.
       yield { ...block.from, clockMs: block.from.clockMs || first.to.clockMs };
