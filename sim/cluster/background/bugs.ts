@@ -12,6 +12,16 @@ export const BACKGROUND_BUGS: Readonly<Record<string, Bug>> = {
     isRare: true,
     edits: [[QUEUE, 'this.#around.teamOf(group)', "''"]],
   },
+  'background: a step whose failure is tolerated has a bug': {
+    story: 'script/many-databases',
+    edits: [
+      [
+        'cluster/control/agent.ts',
+        '(timeoutMs).catch(',
+        '(timeoutMs).then((no) => no.field).catch(',
+      ],
+    ],
+  },
   'background: a task never frees its place': {
     story: 'background/sinks',
     isRare: true,
