@@ -47,6 +47,8 @@ export class Bucket {
   readonly lost: Map<string, number> = new Map();
   /** How much longer the upload of an object takes while faults last. */
   delayOf: (name: string) => number = () => 0;
+  /** Whether all uploads fail. */
+  isReadOnly = false;
   readonly #world: World;
   readonly #draw: Draw;
   readonly #objects = new Map<string, Uint8Array>();
@@ -154,6 +156,7 @@ export class Bucket {
       lifetime === null ? Promise.resolve(effect()) : this.#ask(lifetime, effect, isLarge);
     const upload = async <T>(name: string, effect: () => T): Promise<T> => {
       const delayMs = this.#world.isWorking ? this.delayOf(name) : 0;
+      if (this.isReadOnly) throw new Error('the bucket is read-only');
       this.#countUpload(name);
       if (lifetime !== null && delayMs > 0) await this.#wait(lifetime, delayMs);
       return ask(effect, name.startsWith('base/'));

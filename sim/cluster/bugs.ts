@@ -12,6 +12,7 @@ import { RENEWAL_BUGS } from './renewal/bugs.ts';
 import { SPACE_BUGS } from './space/bugs.ts';
 import { TEAM_BUGS } from './teams/bugs.ts';
 import { VOLUME_BUGS } from './volume/bugs.ts';
+import { VOLUME_PAST_BUGS } from './volume/past-bugs.ts';
 
 const ACTIONS = 'cluster/catalog/next-actions.ts';
 const AGENT = 'cluster/control/agent.ts';
@@ -50,6 +51,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   ...TEAM_BUGS,
   ...RENEWAL_BUGS,
   ...VOLUME_BUGS,
+  ...VOLUME_PAST_BUGS,
   ...CLONE_BUGS,
   ...APPLICATION_BUGS,
   ...DISK_BUGS,

@@ -33,6 +33,10 @@ test('a volume is restored under random faults', async () => {
   assert.match(await countsOf('volume/restores'), /fault .*volume compared/s);
 });
 
+test('a volume has one past, across gaps and with the databases that a restore keeps', async () => {
+  assert.match(await countsOf('volume/gaps,volume/kept'), /export refused.*volume undo done/s);
+});
+
 test('clones stay out of production, and moved nodes stay in it', async () => {
   await countsOf('clones/');
 });

@@ -49,7 +49,7 @@ export async function tellWork(
 }
 
 /** Waits for the cluster to form, and creates what the workloads need. */
-async function setUp(cluster: Cluster): Promise<void> {
+export async function setUp(cluster: Cluster): Promise<void> {
   const insist = async (
     machine: Machine,
     what: string,

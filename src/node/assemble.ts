@@ -289,4 +289,4 @@ async function leaveCluster(node: RunningNode, logger: NodeOptions['logger']): P
 
 /** Like the archive's own code, this is loaded only when it is needed. */
 const alignVolumes: RestoreSource['alignVolumes'] = async (...given) =>
-  (await import('../cluster/volume/past/from-archive.ts')).alignVolumes(...given);
+  (await import('../cluster/volume/past/align-volumes.ts')).alignVolumes(...given);

@@ -152,6 +152,8 @@ export interface OpenOptions extends Partial<Defaults> {
   readonly restoreFrom?: string;
   /** The time in RFC 3339 to which `restoreFrom` restores. Default: the last state. */
   readonly restoreAt?: string;
+  /** Takes an earlier moment of a volume if the archive lacks a part of `restoreAt`. */
+  readonly restoreEarlier?: boolean;
 
   /**
    * Stores `PRAGMA foreign_keys` in the database `main`, for all clients. By default it stays as it
@@ -240,6 +242,7 @@ const OPEN_OPTIONS: NamesOf<OpenOptions> = {
   archiveRetentionMs: true,
   restoreFrom: true,
   restoreAt: true,
+  restoreEarlier: true,
   foreignKeys: true,
   forward: true,
   signal: true,

@@ -7,7 +7,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { until } from '../cluster/nodes.ts';
 import { Program } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';
-import { IDLE, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';
+import { IDLE, logs, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';
 
 const test = volumeTests(import.meta.filename, 'sqlite3 -version');
 
@@ -186,4 +186,78 @@ test('an export gives an earlier moment, one path, and an archive without a clus
   await nextStart(machines);
   assert.equal(await contentOf(data), before);
   assert.doesNotMatch(restored.stderr, /not of one moment/);
+});
+
+test('a database that outruns the history and the archive decides nothing for the others', async () => {
+  await using machines = await Machines.make(1);
+  const archive = `file://${await sh(machines.root, 'mkdir archive; realpath archive')}`;
+  const node = machines.start(0, [...VOLUME, '--archive', archive, '--history-size', '2MiB'], IDLE);
+  await nextStart(machines);
+  const data = machines.path(0, 'data');
+  const write = (number: number, bytes: number): Promise<string> =>
+    sh(
+      data,
+      `sqlite3 log.db 'CREATE TABLE IF NOT EXISTS t (v); INSERT INTO t VALUES (randomblob(${bytes}))'
+       sqlite3 a.db 'PRAGMA user_version = ${number}'; echo ${number} > note`,
+    );
+  /** Returns the numbers in the exported files, or the refusal. */
+  const exported = async (...flags: string[]): Promise<string> => {
+    await sh(machines.root, 'rm -rf out');
+    const said = await volume(machines, 'export', 'out', ...flags);
+    const script =
+      "! test -e note || cat note; ! test -e a.db || sqlite3 a.db 'PRAGMA user_version'";
+    if (said.startsWith('0')) return await sh(`${machines.root}/out`, script);
+    return /log\.db.*--allow-earlier/.test(said) ? 'needs the option' : said;
+  };
+  const archived = (numbers: string): Promise<boolean> =>
+    until('the archive', async () => (await exported('--from', archive)) === numbers || null);
+  await write(1, 1);
+  await archived('1\n1');
+  await sh(machines.root, 'mv archive away; touch archive');
+  // The object whose upload fails first is repeated as it is.
+  await sh(data, 'touch other');
+  await logs(node, /Cannot write the archive/);
+  await write(2, 1_500_000);
+  await delay(5100);
+  const at = await now();
+  await write(3, 3_000_000);
+  await sh(machines.root, 'rm archive; mv away archive');
+  await archived('3\n3');
+
+  const past = ['--from', archive, '--at', at];
+  const found = [
+    await exported('--at', at, '--path', 'note'),
+    await exported(...past, '--path', 'a.db'),
+    await exported(...past),
+    await exported(...past, '--allow-earlier'),
+  ];
+  await sh(machines.root, 'find archive/base -type f -size +1M -print -delete | grep -q .');
+  found.push(await exported('--from', archive, '--path', 'note'));
+  assert.deepEqual(found, ['2', '2', 'needs the option', '1\n1', '3']);
+  const answer = await fetch(`${machines.url(0)}/volumes/data?path=a.db`);
+  assert((await answer.arrayBuffer()).byteLength < 1_000_000);
+  assert.equal(await exported('--path', 'a.db'), '3');
+});
+
+test('a restore keeps an unchanged database, and the folder gives all databases its window', async () => {
+  await using machines = await Machines.make(1);
+  machines.start(0, VOLUME, IDLE);
+  await nextStart(machines);
+  await using db = machines.client();
+  const data = machines.path(0, 'data');
+  await sh(data, BEFORE);
+  const at = await now();
+  const before = await contentOf(data);
+  const commits = await db.databases.history('b');
+  await sh(data, 'rm key');
+  assert.match(await volume(machines, 'restore', '--at', at), /^0: /);
+  await nextStart(machines);
+  assert.equal(await contentOf(data), before);
+  assert.deepEqual(await db.databases.history('b'), commits);
+
+  const historyMs = 72 * 3_600_000;
+  await db.databases.configure('quorlite-volume-data', { historyMs });
+  await sh(data, "sqlite3 new.db 'CREATE TABLE t (n)'");
+  const longer = (await db.databases.list()).filter((one) => one.settings.historyMs === historyMs);
+  assert.equal(longer.map(({ name }) => name).join(), 'a,b,gone,new,quorlite-volume-data');
 });

@@ -5,6 +5,8 @@ import { drawHabits } from '../../volume/programs.ts';
 import { CLUSTERS, drawFaults, drawPaced, faultAt, voters } from '../draw-plan.ts';
 import { FAULT_KINDS, PHASES, type Plan } from '../plan.ts';
 import { type Story, variant } from '../story.ts';
+import { tellGaps } from '../volume/gaps.ts';
+import { tellKept } from '../volume/kept.ts';
 import { tellWork } from '../work.ts';
 
 const BASE = { plan: drawVolume, script: tellWork };
@@ -39,6 +41,12 @@ export const VOLUME_STORIES: readonly Story[] = [
     restores: { skewMs: 700 },
     isScripted: true,
   }),
+  variant({ ...BASE, script: tellGaps }, 'volume/gaps', ALONE, {
+    hasArchive: true,
+    retentionMs: 3_600_000,
+    historyBytesMax: 800_000,
+  }),
+  variant({ ...BASE, script: tellKept }, 'volume/kept', BRIEF, { restores: { skewMs: 0 } }),
 ];
 
 function drawVolume(seed: number, draw: Draw): Plan {

@@ -38,13 +38,13 @@ const FILES: Readonly<Record<string, string>> = {
 
 /** An application under `quorlite run --volume` on every machine, and a client beside it. */
 export class VolumeApplication implements Workload {
+  readonly operator: VolumeOperator | null;
   readonly #cluster: Cluster;
   readonly #draw: Draw;
   readonly #model = new VolumeModel(firstFolder());
   readonly #habits: SqliteHabits;
   readonly #copies: VolumeCopy[] = [];
   readonly #visitors: ProxyClients | null;
-  readonly #operator: VolumeOperator | null;
   readonly #supervising = new Set<AssembledNode>();
   /** Called before a call whose change would fail if it were committed twice. */
   #onNewName: () => void = () => {};
@@ -54,7 +54,7 @@ export class VolumeApplication implements Workload {
     this.#cluster = cluster;
     this.#draw = cluster.world.drawFor(CLIENT);
     this.#habits = habits;
-    this.#operator = cluster.world.plan.restores ? new VolumeOperator(cluster) : null;
+    this.operator = cluster.world.plan.restores ? new VolumeOperator(cluster) : null;
     this.#visitors = cluster.world.plan.proxy
       ? new ProxyClients(cluster, this.#model, this.#copies)
       : null;
@@ -64,7 +64,7 @@ export class VolumeApplication implements Workload {
     const { world } = this.#cluster;
     void this.#superviseAll();
     this.#visitors?.start();
-    const operating = this.#operator?.run();
+    const operating = this.operator?.run();
     const starving = world.plan.starvesVolume ? this.#starve() : null;
     while (world.isWorking) {
       await world.sleep(this.#draw.below(3000));
@@ -72,18 +72,18 @@ export class VolumeApplication implements Workload {
     }
     await starving;
     await operating;
-    await this.#idleCopy();
+    await this.idleCopy();
   }
 
   /** A new term finds all, can commit, and SQL from outside reads what its files have. */
   async check(): Promise<void> {
     const { world } = this.#cluster;
-    (await this.#idleCopy())?.stop(0);
+    (await this.idleCopy())?.stop(0);
     await world.sleep(100);
-    const copy = await this.#idleCopy();
+    const copy = await this.idleCopy();
     if (copy !== null) await this.#useOnceMore(copy);
     await this.#visitors?.check();
-    await this.#operator?.check(() => this.#runLastJob());
+    await this.operator?.check(() => this.#runLastJob());
     for (const one of this.#copies) one.dispose();
     this.#isOver = true;
   }
@@ -128,7 +128,7 @@ export class VolumeApplication implements Workload {
       start: ({ number: term }) => {
         const store = must(stores[0], () => 'The volume is not open');
         const shared = {
-          model: this.#operator?.model.modelOf(store.folder.id) ?? this.#model,
+          model: this.operator?.model.modelOf(store.folder.id) ?? this.#model,
           onNewName: () => this.#onNewName(),
           habits: this.#habits,
           draw: world.drawFor(`copy ${term}`),
@@ -167,7 +167,8 @@ export class VolumeApplication implements Workload {
     world.starved.clear();
   }
 
-  async #idleCopy(): Promise<VolumeCopy | null> {
+  /** Waits until one copy runs, and its programs have stopped. */
+  async idleCopy(): Promise<VolumeCopy | null> {
     const { world } = this.#cluster;
     const running = (): VolumeCopy[] => this.#copies.filter(({ isRunning }) => isRunning);
     const complaint = await world.eventually(SOON_MS, () => {
@@ -181,7 +182,7 @@ export class VolumeApplication implements Workload {
 
   async #runLastJob(): Promise<void> {
     const cluster = this.#cluster;
-    const copy = await this.#idleCopy();
+    const copy = await this.idleCopy();
     if (copy === null) return;
     const programs = must(copy.idle, () => 'The copy is busy');
     const run = (): Promise<void> => programs.perform(runJob).then(() => copy.drain());

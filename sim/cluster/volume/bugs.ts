@@ -3,6 +3,7 @@
 import type { Bug } from '../bug.ts';
 
 const FINDER = 'volume/core/commit-finder.ts';
+const CUT = 'cluster/volume/past/cut.ts';
 const GATE = 'cluster/volume/gate.ts';
 const BATCH = 'cluster/volume/commit-batch.ts';
 const RETURNED = 'volume/fuse/returned-messages.ts';
@@ -136,7 +137,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: restore leaves out the commits after a position': {
     story: 'volume/restores-alone',
-    edits: [['cluster/volume/past/moment.ts', 'withoutGaps(commits)', '[]']],
+    edits: [[CUT, 'commits.slice(0, count)', '[]']],
   },
   'volume: restore takes commits after its time': {
     story: 'volume/restores-alone',
@@ -173,8 +174,8 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
     edits: [
       [
         'cluster/volume/past/moment.ts',
-        'if (group === undefined) throw',
-        'if (group === undefined) continue; else if (false) throw',
+        'scanned.push({',
+        'if (found.index !== null) scanned.push({',
       ],
     ],
   },

@@ -1,5 +1,6 @@
 import { MemoryDisk } from '../../../src/base/disk/memory-disk.ts';
 import { messageOf, QuorliteError } from '../../../src/base/pure/errors.ts';
+import type { ArchiveSource } from '../../../src/cluster/archive/restore.ts';
 import { folderDatabaseOf } from '../../../src/cluster/catalog/names.ts';
 import { CatalogTable } from '../../../src/cluster/catalog/table.ts';
 import { finish } from '../../../src/cluster/catalog/transitions.ts';
@@ -58,7 +59,7 @@ export class VolumeOperator {
       if (usable.length === 0) continue;
       const timeMs = draw.pick(usable) + draw.pick([-1, 1, 3, 20]);
       if (draw.percent(12))
-        await this.#restore(this.#hasRestored && draw.percent(40) ? null : timeMs);
+        await this.restore(this.#hasRestored && draw.percent(40) ? null : timeMs);
       else if (world.plan.hasArchive && draw.percent(20)) await this.#exportArchive(timeMs);
       else await this.#export(timeMs);
     }
@@ -144,7 +145,7 @@ export class VolumeOperator {
   }
 
   /** Null undoes the last restore. */
-  async #restore(timeMs: number | null): Promise<void> {
+  async restore(timeMs: number | null): Promise<void> {
     const cluster = this.#cluster;
     const { world } = cluster;
     const { model } = this;
@@ -178,7 +179,12 @@ export class VolumeOperator {
 
   async #export(timeMs: number): Promise<void> {
     const cluster = this.#cluster;
-    const request = { volume: VOLUME, at: timeText(timeMs), signal: new AbortController().signal };
+    const request = {
+      volume: VOLUME,
+      at: timeText(timeMs),
+      only: [],
+      signal: new AbortController().signal,
+    };
     const what = `export ${request.at}`;
     let pieces: Uint8Array[] = [];
     const run = async ({ node }: Running): Promise<void> =>
@@ -209,12 +215,13 @@ export class VolumeOperator {
   }
 
   async #readArchive(clockMs: number): Promise<Uint8Array[]> {
-    const { bucket, world } = this.#cluster;
-    const source = {
-      reader: await bucket.read(),
-      makePages: () => new PageFile(new MemoryDisk(), '/pages'),
-    };
-    using moment = await momentFromArchive(source, VOLUME, { ...LATEST, clockMs });
+    const { world } = this.#cluster;
+    const source = await archiveOf(this.#cluster);
+    using moment = await momentFromArchive(source, {
+      volume: VOLUME,
+      moment: { ...LATEST, clockMs },
+      only: [],
+    });
     if (moment.warning !== null) world.count('volume export of the archive is earlier');
     return await collect(piecesOfMoment(moment));
   }
@@ -224,7 +231,13 @@ export class VolumeOperator {
   }
 }
 
-async function collect(pieces: AsyncIterable<Uint8Array>): Promise<Uint8Array[]> {
+/** Opens the archive, to rebuild its states in memory. */
+export async function archiveOf({ bucket }: Cluster): Promise<ArchiveSource> {
+  return { reader: await bucket.read(), makePages: () => new PageFile(new MemoryDisk(), '/pages') };
+}
+
+/** Reads all pieces of an export. */
+export async function collect(pieces: AsyncIterable<Uint8Array>): Promise<Uint8Array[]> {
   const all: Uint8Array[] = [];
   for await (const piece of pieces) all.push(piece);
   return all;

@@ -89,8 +89,16 @@ export function isOfEarlierDatabase(
   return newest !== undefined && newest.lineage !== archived.lineage;
 }
 
-/** Finds the state of every database at a time, or the newest. @throws {QuorliteError} */
-export function chooseAll({ manifest }: Pick<Reader, 'manifest'>, moment: Moment): ClusterChoice {
+/**
+ * Finds the state of every database at a time, or the newest, unless the caller has chosen it.
+ *
+ * @throws {QuorliteError} `not-kept`, `invalid-request`
+ */
+export function chooseAll(
+  { manifest }: Pick<Reader, 'manifest'>,
+  moment: Moment,
+  isChosen: (group: Keyed) => boolean = () => false,
+): ClusterChoice {
   const groups = groupsIn(manifest);
   const timeline = new Timeline(groups);
   const databases = new Map<string, Choice>();
@@ -98,7 +106,7 @@ export function chooseAll({ manifest }: Pick<Reader, 'manifest'>, moment: Moment
   for (const name of timeline.names) {
     try {
       const resolved = timeline.holderAt(name, moment);
-      if (resolved === null) continue;
+      if (resolved === null || isChosen(resolved.holder)) continue;
       const lack = lackOf(timeline, resolved);
       if (lack !== null) {
         warnings.push(`The database ${name} is left out: ${lack}`);
@@ -112,7 +120,7 @@ export function chooseAll({ manifest }: Pick<Reader, 'manifest'>, moment: Moment
       throw new QuorliteError(cause.code, `for ${name}, ${messageOf(cause)}`, { cause });
     }
   }
-  if (databases.size > 0) return { databases, warnings };
+  if (databases.size > 0 || groups.some(isChosen)) return { databases, warnings };
   const firstMs = groups.find(({ spans }) => spans.length > 0)?.sinceMs;
   const begin = firstMs === undefined ? '' : `. It begins at ${timeText(firstMs)}`;
   throw new QuorliteError('not-kept', `the archive has no database at that time${begin}`);

@@ -24,7 +24,7 @@ import { STEP_MS } from '../control/parts.ts';
 import type { ClusterParts } from '../databases/cluster-parts.ts';
 import { makePages } from '../history/local-history.ts';
 import { publish } from '../history/publish.ts';
-import { chooseAll, type ClusterChoice, momentIn } from './choose.ts';
+import { type ClusterChoice, momentIn } from './choose.ts';
 import { lastWritten } from './manifest.ts';
 import type { Reader } from './reader.ts';
 import { type ArchiveSource, explained, openArchive, rebuildFrom } from './restore.ts';
@@ -48,11 +48,13 @@ export interface RestoreSource {
   readonly moment: Moment;
   /** Whether an empty archive means that the cluster starts empty, and is no error. */
   readonly mayBeEmpty: boolean;
-  /** Changes the choice, so that each volume is of one moment. */
+  /** Whether a volume may be much earlier than `moment`. */
+  readonly allowsEarlier: boolean;
+  /** Chooses all databases, so that each volume is of one moment. */
   readonly alignVolumes: (
     source: ArchiveSource,
-    chosen: ClusterChoice,
     moment: Moment,
+    allowsEarlier: boolean,
   ) => Promise<ClusterChoice>;
 }
 
@@ -203,7 +205,7 @@ export class ClusterRestore {
   }
 
   async #read(moment: Moment): Promise<Found> {
-    const { access, mayBeEmpty, alignVolumes } = this.#source;
+    const { access, mayBeEmpty, allowsEarlier, alignVolumes } = this.#source;
     const nothing = { databases: new Map(), warnings: [] };
     const reader = await openArchive(access).catch((error: unknown) => {
       if (mayBeEmpty && error instanceof Error && error.cause instanceof NoArchive) return null;
@@ -218,7 +220,7 @@ export class ClusterRestore {
       );
       if (mayBeEmpty && isEmpty) return { ...nothing, reader };
       const source = { reader, makePages: (bytes: number) => makePages(this.#parts, bytes) };
-      return { ...(await alignVolumes(source, chooseAll(reader, placed), placed)), reader };
+      return { ...(await alignVolumes(source, placed, allowsEarlier)), reader };
     });
   }
 

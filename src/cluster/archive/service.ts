@@ -31,6 +31,8 @@ export interface ArchiveSettings {
   readonly restoreFrom?: string | null;
   /** The time to which it is restored, in RFC 3339. Default: its last state. */
   readonly restoreAt?: string | null;
+  /** Whether a volume may go back further, if the archive lacks a part of that time. */
+  readonly restoreEarlier?: boolean;
   readonly historyBytesMax?: number | null;
   readonly autoRestore?: string | null;
 }
@@ -85,6 +87,7 @@ export class ArchiveService {
         access: { store: source, keys },
         moment,
         mayBeEmpty,
+        allowsEarlier: settings.restoreEarlier === true,
         alignVolumes,
       }).run();
     };

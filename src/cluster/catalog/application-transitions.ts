@@ -70,6 +70,17 @@ export function vacate(term: number): Change[] {
   return [['UPDATE active_copy SET node = NULL WHERE term = ?', BigInt(term)]];
 }
 
+/** Returns a row with the current `term`. */
+export const READ_TERM: readonly Change[] = [...TABLES, ['SELECT term FROM active_copy']];
+
+/** Makes the headers refuse `term`, by a next term that no node has, unless one has begun. */
+export function skipTerm(term: number): Change[] {
+  const headers = `UPDATE databases SET revision = revision + 1
+    WHERE ifnull(generation, id) IN fenced AND (SELECT term FROM active_copy) = ?`;
+  const skip = 'UPDATE active_copy SET term = term + 1, node = NULL WHERE term = ?';
+  return [headers, skip].map((sql) => [sql, BigInt(term)]);
+}
+
 /** Makes the headers of a database, and of all that replace it, name the current term. */
 export function fence(lineage: GroupId): Change[] {
   const headers = `UPDATE databases SET revision = revision + 1

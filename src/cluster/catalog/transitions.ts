@@ -140,7 +140,16 @@ export function configure(record: DatabaseRecord, patch: object, isInHeader: boo
   const earlier = `UPDATE retired
     SET settings = json_patch(settings, json_object('historyMs', ?4 ->> 'historyMs'))
     WHERE ifnull(generation, id) = ?5 AND EXISTS (SELECT 1 FROM databases WHERE ${isSame})`;
+  // A moment of a volume needs all its databases, so none gets a shorter window than the folder's.
+  const ofFiles = (table: string): Change => [
+    `UPDATE ${table} SET settings = json_set(settings, '$.historyMs', ?4 ->> 'historyMs')
+     WHERE instr(settings ->> 'volume', (?3 ->> 'volume') || '/') = 1
+     AND ifnull(settings ->> 'historyMs', 0) < ?4 ->> 'historyMs'
+     AND EXISTS (SELECT 1 FROM databases WHERE ${isSame})`,
+    ...values,
+  ];
   const window: Change[] = [[earlier, ...values, BigInt(record.lineage)]];
+  if (record.settings.volume !== undefined) window.push(ofFiles('databases'), ofFiles('retired'));
   return [
     ...('historyMs' in patch ? window : []),
     [`UPDATE databases SET ${set} WHERE ${successor}`, ...values],
@@ -165,6 +174,8 @@ export interface Beginning {
   readonly isForced: boolean;
   /** The dropped group whose database the operation brings back. */
   readonly revived?: DatabaseRecord | undefined;
+  /** A group that must exist and have no seal: the folder for which a term drops a database. */
+  readonly folder?: GroupId;
   /** The node that makes the new database, the source of its settings, and a patch of them. */
   readonly copy: {
     maker: Incarnation;
@@ -178,7 +189,8 @@ export interface Beginning {
  * Begins an operation, unless another one uses its database or its name. Returns the row of the new
  * database, or any row if there is none. A rename and a drop are decided at once.
  */
-export function begin({ token, kind, old, name, isForced, revived, copy }: Beginning): Change[] {
+export function begin(beginning: Beginning): Change[] {
+  const { token, kind, old, name, isForced, revived, folder = null, copy } = beginning;
   // A lineage has only one last group.
   const isLast = `(?8 IS NULL OR EXISTS (SELECT 1 FROM retired WHERE id = ?8) AND
     NOT EXISTS (SELECT 1 FROM databases WHERE generation = ?9) AND
@@ -187,6 +199,7 @@ export function begin({ token, kind, old, name, isForced, revived, copy }: Begin
     AND NOT EXISTS (SELECT 1 FROM operations WHERE ${ACTIVE} AND old = ?4))`;
   const insert = `INSERT INTO operations(token, kind, phase, old, name, forced)
     SELECT ?1, ?2, ?3, ?4, ?5, ?6 WHERE ${isIdle} AND ${isLast} AND
+    (?10 IS NULL OR EXISTS (SELECT 1 FROM databases WHERE id = ?10 AND NOT sealed)) AND
     (?2 <> 'rename' OR ${isFree('?5')})`;
   const phase = copy === null ? 'decided' : 'staging';
   const values = [integer(old?.id ?? null), name, BigInt(isForced), old?.name ?? null];
@@ -196,7 +209,7 @@ export function begin({ token, kind, old, name, isForced, revived, copy }: Begin
       `DELETE FROM operations WHERE phase IN ('done', 'failed')
        AND id <= ${newest('operations')} - ${KEPT_MAX}`,
     ],
-    [insert, token, kind, phase, ...values, integer(revived?.id ?? null), lineage],
+    [insert, token, kind, phase, ...values, integer(revived?.id ?? null), lineage, integer(folder)],
   ];
   const own = 'FROM operations WHERE token = ?1';
   // A conversion copies the database, so it must stop changing first.

@@ -1,6 +1,7 @@
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Keeping } from '../../database/history/store.ts';
 import type { Catalog } from '../catalog/records.ts';
+import { volumeOf } from '../catalog/volume-rules.ts';
 import type { DatabaseNode } from '../local/database-node.ts';
 
 /** With an archive, every node keeps this much history, for an upload that has fallen behind. */
@@ -25,5 +26,6 @@ function keepingIn(catalog: Catalog, group: GroupId, isArchived: boolean): Keepi
   if (record === undefined) return group > catalog.newestId ? null : gone;
   const isEnding = catalog.operations.some(({ old }) => old === group);
   const windowMs = Math.max(record.settings.historyMs, isArchived ? SPOOL_MS : 0);
-  return { windowMs, endedMs: record.endedMs, isEnding, lineage: record.lineage };
+  const { endedMs, lineage } = record;
+  return { windowMs, endedMs, isEnding, lineage, volume: volumeOf(record) ?? undefined };
 }

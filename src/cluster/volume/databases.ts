@@ -6,6 +6,7 @@
 
 import { must } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
 import { moved } from '../../database/state/failure.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { emptyFirstPage, isFilled } from '../../sqlite/pages/first-page.ts';
@@ -79,14 +80,19 @@ export function checkVolume({ named }: Agent, volume: string): void {
   );
 }
 
-/** Whether a restore may have replaced some databases of a volume, and not yet the others. */
+/** Whether a restore has sealed a volume, or may have replaced only some of its databases. */
 export function isSwitching(catalog: Catalog, volume: string): boolean {
   return catalog.operations.some(
     (one) =>
-      one.phase === 'decided' &&
+      (one.phase === 'decided' || isClosed(catalog, one.old)) &&
       one.kind !== 'rename' &&
       volumeOfOperation(catalog, one) === volume,
   );
+}
+
+/** Whether a group is gone, or is sealed for its replacement. */
+function isClosed({ databases }: Catalog, id: GroupId | null): boolean {
+  return id !== null && databases.get(id)?.header.isSealed !== false;
 }
 
 /** Waits while `isSwitching` holds in this node's catalog. @throws {QuorliteError} `not-ready` */
@@ -110,9 +116,10 @@ export class VolumeDatabases {
     this.#folder = folder;
   }
 
-  /** Whether a group that this term has used is gone. */
-  isReplaced({ databases }: Catalog): boolean {
-    return [this.#folder, ...this.#groups.values()].some(({ id }) => !databases.has(id));
+  /** Whether a group that this term has used is gone, or the folder is about to be. */
+  isReplaced(catalog: Catalog): boolean {
+    if (isClosed(catalog, this.#folder.id)) return true;
+    return this.#groups.values().some(({ id }) => !catalog.databases.has(id));
   }
 
   /** Returns null if the cluster lacks the database. */
@@ -150,7 +157,7 @@ export class VolumeDatabases {
       historyMs: former.historyMs,
       statementTimeoutMs: former.statementTimeoutMs,
     };
-    const settings = { ...VOLUME_SETTINGS, ...kept, volume: `${this.#volume}/${token}` };
+    const settings = { ...this.#newSettings(), ...kept, volume: `${this.#volume}/${token}` };
     const creation = { like: null, settings, timeoutMs: STEP_MS };
     let name = wanted;
     await persist(this.#parts, async () => {
@@ -235,6 +242,14 @@ export class VolumeDatabases {
     }
   }
 
+  /** A new file does not shorten the window that the folder gives the volume. */
+  #newSettings(): Partial<DatabaseSettings> {
+    const folder = this.#parts.agent.catalog.databases.get(this.#folder.id);
+    if (folder === undefined) throw new DatabaseReplaced();
+    const historyMs = Math.max(folder.settings.historyMs, Number(VOLUME_SETTINGS.historyMs));
+    return { ...VOLUME_SETTINGS, historyMs };
+  }
+
   #close(token: DatabaseToken): void {
     const group = this.#groups.get(token);
     if (group === undefined) return;
@@ -267,7 +282,7 @@ export class VolumeDatabases {
     };
     return {
       name: agent.named.has(wanted) ? interimName(token) : wanted,
-      settings: revived === undefined ? { ...VOLUME_SETTINGS, volume } : settingsAnew(revived),
+      settings: revived === undefined ? { ...this.#newSettings(), volume } : settingsAnew(revived),
       check,
       lastIndex: revived === undefined ? 0 : (revived.jumps.at(-1)?.[1] ?? revived.begins),
       operation: { revived },
@@ -296,7 +311,8 @@ export class VolumeDatabases {
         const old = this.#records().get(token);
         if (old === undefined) throw new QuorliteError('moved', 'the database is gone');
         if (name !== null) operations.keepFree(name);
-        return { kind: name === null ? 'drop' : 'rename', old, name, isForced: false, copy: null };
+        const kind = name === null ? 'drop' : 'rename';
+        return { kind, old, name, isForced: false, folder: this.#folder.id, copy: null };
       });
     });
   }
@@ -328,7 +344,7 @@ export class VolumeDatabases {
   #records(): Map<DatabaseToken, DatabaseRecord> {
     const { catalog } = this.#parts.agent;
     // After a restore, the tokens lead to databases that this term must neither write nor drop.
-    if (!catalog.databases.has(this.#folder.id)) throw new DatabaseReplaced();
+    if (isClosed(catalog, this.#folder.id)) throw new DatabaseReplaced();
     return recordsOf(catalog, this.#volume);
   }
 }

@@ -4,6 +4,7 @@
  * meanwhile, so that this succeeds under load; nothing but success depends on that.
  */
 
+import { assert, must } from '../../base/pure/assert.ts';
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
@@ -19,9 +20,11 @@ import { Term } from '../control/term.ts';
 import { Admission } from '../history/admission.ts';
 import { checkVolume, recordsOf, whenSwitched } from './databases.ts';
 import type { VolumeParts } from './group.ts';
+import { filesIn } from './past/folder-files.ts';
 import { momentFromHistory, parsePastTime } from './past/from-history.ts';
 import { piecesOf, piecesOfMoment, type SnapshotDatabase } from './snapshot-bytes.ts';
 import type { VolumeStore } from './store.ts';
+import type { VolumePath } from './volume-path.ts';
 
 /** A volume at one moment. */
 export interface VolumeSnapshot extends Disposable {
@@ -32,6 +35,7 @@ export interface VolumeSnapshot extends Disposable {
 export interface PastRequest {
   readonly volume: string;
   readonly at: string;
+  readonly only: VolumePath;
   readonly signal: AbortSignal;
 }
 
@@ -67,14 +71,14 @@ export class VolumeSnapshots {
   }
 
   /** @throws {QuorliteError} `unknown-database` if there is no such volume; `unavailable` */
-  async take(volume: string): Promise<VolumeSnapshot> {
+  async take(volume: string, only: VolumePath): Promise<VolumeSnapshot> {
     if (this.#parts.node.isWitness) throw noData(null);
     // The first attempt wakes the databases, and is enough for a quiet application.
-    let snapshot = await this.#attempt(volume);
+    let snapshot = await this.#attempt(volume, only);
     for (let attempts = 1; snapshot === null && attempts < ATTEMPTS_MAX; attempts++) {
       await this.#pause({ volume, ms: PAUSE_MS });
       try {
-        snapshot = await this.#attempt(volume);
+        snapshot = await this.#attempt(volume, only);
       } finally {
         await this.#pause({ volume, ms: 0 });
       }
@@ -88,7 +92,7 @@ export class VolumeSnapshots {
 
   /** Passes an earlier moment from this node's history to `use`. @throws {QuorliteError} */
   async withPast(
-    { volume, at, signal }: PastRequest,
+    { volume, at, only, signal }: PastRequest,
     use: (pieces: AsyncIterable<Uint8Array>) => Promise<void>,
   ): Promise<void> {
     const { clock, node } = this.#parts;
@@ -99,12 +103,14 @@ export class VolumeSnapshots {
       throw new QuorliteError(code, `${text}: ${message}`, { cause });
     };
     await this.#admission.run(signal, async () => {
-      using moment = await momentFromHistory({ ...this.#parts, signal }, target).catch(explain);
+      using moment = await momentFromHistory({ ...this.#parts, signal }, target, only).catch(
+        explain,
+      );
       await use(piecesOfMoment(moment));
     });
   }
 
-  async #attempt(volume: string): Promise<VolumeSnapshot | null> {
+  async #attempt(volume: string, only: VolumePath): Promise<VolumeSnapshot | null> {
     const names = await this.#namesOf(volume);
     const term = new Term(this.#parts, 0);
     const pinned = names.map(([token, name]) => ({
@@ -124,7 +130,7 @@ export class VolumeSnapshots {
       if (!isSteady) release();
     }
     return isSteady
-      ? { pieces: piecesOf(pinned.map(databaseOf), true), [Symbol.dispose]: release }
+      ? { pieces: piecesUnder(only, pinned.map(databaseOf)), [Symbol.dispose]: release }
       : null;
   }
 
@@ -164,6 +170,19 @@ async function renew(pinned: readonly Pinned[]): Promise<boolean> {
     isSame &&= content === 'same';
   }
   return isSame;
+}
+
+/** Yields the folder's database, which is the first, and those of the files under a path. */
+function* piecesUnder(only: VolumePath, all: readonly SnapshotDatabase[]): Iterable<Uint8Array> {
+  const { pageCount, read } = must(all[0], () => 'The snapshot lacks the folder');
+  const view = (page: number): Buffer => Buffer.from(read(page, 1));
+  const write = (page: number): void => assert(false, () => `A query has written page ${page}`);
+  const files = only.length === 0 ? null : filesIn({ pageCount, view, write }, only);
+  const unwanted = new Set(files?.filter(({ isWanted }) => !isWanted).map(({ token }) => token));
+  yield* piecesOf(
+    all.filter(({ token }) => !unwanted.has(token)),
+    true,
+  );
 }
 
 function databaseOf({ token, connection, pageCount }: Pinned): SnapshotDatabase {

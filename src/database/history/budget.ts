@@ -4,6 +4,7 @@
  * An *undo* is the last state of a group that is dropped or replaced: its `main.db`, and the files
  * with the entries since that checkpoint. A reserved undo never gives way to the limit. All other
  * bytes belong to their database, with all groups that it has had, and the largest gives way first.
+ * The databases of a volume count as one, because a moment of the volume needs all of them.
  */
 
 import { FREE_BYTES } from '../../base/disk/free-space.ts';
@@ -16,6 +17,9 @@ export const HISTORY_BYTES: number = 8 * 1024 ** 3;
 
 /** Reserved undos leave the rest of a limit to the entries. */
 const UNDO_SHARE = 3 / 4;
+
+/** The quiet databases of a volume keep their history, in at most this part of the volume's. */
+const QUIET_SHARE = 1 / 8;
 
 const MIB = 1_048_576;
 
@@ -79,14 +83,25 @@ export function excessOf(
 export function nextToGo<T extends Holding>(
   all: readonly T[],
   lineageOf: (group: GroupId) => GroupId,
+  volumeOf: (group: GroupId) => string | undefined,
 ): T | null {
   const looseBytesOf = (one: T): number => bytesOf(one) - reservedBytesOf(one);
   const loose = all.filter(
     ({ files: [oldest], undo }) => undo === null || (oldest && !isNeeded(oldest, undo)),
   );
-  const lineages = [...Map.groupBy(loose, ({ group }) => lineageOf(group)).values()];
-  const largest = greatest(lineages, (groups) => sum(groups, looseBytesOf));
-  return greatest(largest ?? [], ({ group }) => -group);
+  const databases = [...Map.groupBy(loose, ({ group }) => lineageOf(group)).values()].map(
+    (groups) => ({
+      first: groups.reduce((a, b) => (a.group < b.group ? a : b)),
+      bytes: sum(groups, looseBytesOf),
+    }),
+  );
+  const owners = Map.groupBy(databases, ({ first }) => volumeOf(first.group) ?? first.group);
+  const totalOf = (own: typeof databases): number => sum(own, ({ bytes }) => bytes);
+  const largest = greatest([...owners.values()], totalOf) ?? [];
+  // Deleting a small history gains little, and an export of its path can still use it.
+  const quietBytes = (totalOf(largest) * QUIET_SHARE) / largest.length;
+  const busy = largest.filter(({ bytes }) => bytes >= quietBytes);
+  return greatest(busy, ({ first }) => -oldestMsOf(first))?.first ?? null;
 }
 
 /** Returns the reserved undo that goes first when the disk is full, or null. */
@@ -116,6 +131,11 @@ export function lackOfRoom(
 function isNeeded(file: HistoryFile, { index }: Undo): boolean {
   if (file.segment !== null) return false;
   return !file.isKnown || file.summary.through >= index;
+}
+
+/** Returns the time up to which history is lost with the oldest file. An unread file is old. */
+function oldestMsOf({ files: [oldest] }: Holding): number {
+  return oldest?.isKnown === true ? oldest.summary.newestMs : 0;
 }
 
 function sizeOf(file: HistoryFile): number {

@@ -144,3 +144,18 @@ test('HistoryStore sweeps many groups in turns, and an erased one first', () => 
   clock.advance(2000);
   assert.equal(store.standingOf(2), 'none');
 });
+
+test('HistoryStore shortens the busy databases of a volume alike, and spares its quiet ones', () => {
+  const { clock, store, append, indexes } = setUp(96_000);
+  const keeping = { windowMs: Infinity, endedMs: null, isEnding: false, volume: 'data' };
+  store.keepingOf = (lineage) => ({ ...keeping, lineage });
+  append(1, 1);
+  for (let second = 1; second <= 100; second++) {
+    clock.advance(1000);
+    append(2, second);
+    for (let count = 0; count < 4; count++) append(3, 4 * second + count);
+  }
+  const seconds = [indexes(2).length, indexes(3).length / 4];
+  assert(Math.min(...seconds) >= 14, `The databases go back ${seconds.join(' and ')} seconds`);
+  assert.deepEqual(indexes(1), [1]);
+});

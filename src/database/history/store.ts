@@ -82,6 +82,8 @@ export interface Keeping {
   readonly isEnding: boolean;
   /** The database that pays for the group. */
   readonly lineage: GroupId;
+  /** The volume that pays for that database, if it belongs to one. */
+  readonly volume?: string | undefined;
 }
 
 /** What a node has of a group that has ended. */
@@ -535,7 +537,11 @@ export class HistoryStore {
     const excess = excessOf([...this.#groups.values()], space);
     for (let freed = 0; freed < excess.bytes;) {
       const all = [...this.#groups.values()].filter(({ group }) => !this.isReplacing(group));
-      const loose = nextToGo(all, (group) => this.#lineageOf(group));
+      const loose = nextToGo(
+        all,
+        (group) => this.#lineageOf(group),
+        (group) => this.keepingOf(group)?.volume,
+      );
       const kept = loose ?? (freed < excess.urgentBytes ? largestOf(all) : null);
       if (kept === null) return;
       if (loose === null) {

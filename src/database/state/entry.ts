@@ -53,6 +53,7 @@ export const FORMAT_OF = {
   orders: 5,
   past: 5,
   usage: 5,
+  keptDatabases: 6,
   xattrs: 6,
 } as const;
 

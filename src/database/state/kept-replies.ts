@@ -62,6 +62,12 @@ export class KeptReplies {
     return this.#clients.values().reduce((last, { at }) => Math.max(last, at), this.#forgotten);
   }
 
+  /** The reply to the request at `lastIndex`, unless that was evicted. */
+  get last(): KeptReply | null {
+    const client = [...this.#clients.values()].at(-1);
+    return [...(client?.replies.values() ?? [])].at(-1) ?? null;
+  }
+
   /** Returns the reply or error for a repeated request, or null if the request is new. */
   find(key: RequestKey): Uint8Array | QuorliteError | null {
     const client = this.#clients.get(key.client);

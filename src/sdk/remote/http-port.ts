@@ -187,13 +187,13 @@ export class HttpPort implements Port, AsyncDisposable {
   /** Returns the bytes of a volume at one moment, which `quorlite volume export` unpacks. */
   async volumeSnapshot(
     volume: string,
-    at: string | null,
+    { at, path }: { readonly at: string | null; readonly path: string | null },
     signal: AbortSignal,
   ): Promise<AsyncIterable<Uint8Array>> {
-    const query = at === null ? '' : `?at=${encodeURIComponent(at)}`;
+    const query = new URLSearchParams({ path: path ?? '', ...(at !== null && { at }) });
     const task = {
       method: 'GET',
-      target: `/volumes/${encodeURIComponent(volume)}${query}`,
+      target: `/volumes/${encodeURIComponent(volume)}?${query.toString()}`,
       body: null,
       signal,
     } as const;

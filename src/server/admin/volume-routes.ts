@@ -6,6 +6,7 @@ import type { Logger } from '../../base/pure/logger.ts';
 import { folderDatabaseOf } from '../../cluster/catalog/names.ts';
 import { cancelled } from '../../cluster/control/staging.ts';
 import type { VolumeRestoreRequest } from '../../cluster/volume/past/restores.ts';
+import { parseVolumePath } from '../../cluster/volume/volume-path.ts';
 import type { Volumes } from '../../cluster/volume/volumes.ts';
 import { checkPermissions } from '../common/gate.ts';
 import { parseObject } from '../http/body-json.ts';
@@ -43,13 +44,14 @@ export function volumeRoutes(
     };
     const { snapshots } = await volumes();
     const { at } = parameters.past;
+    const only = parseVolumePath(parameters.path, 'invalid-request');
     if (at === null) {
-      using snapshot = await snapshots.take(volume);
+      using snapshot = await snapshots.take(volume, only);
       return await send(snapshot.pieces);
     }
     const asking = new AbortController();
     response.onDisconnect(() => asking.abort(cancelled()));
-    await snapshots.withPast({ volume, at, signal: asking.signal }, send);
+    await snapshots.withPast({ volume, at, only, signal: asking.signal }, send);
   };
   const restore: Handler = async (exchange) => {
     const { response, target, parameters } = exchange;

@@ -64,6 +64,8 @@ export interface Parameters {
   readonly allowsOlder: boolean;
   /** quorlite extension: the moment of a fork or a restore, or which commits to list. */
   readonly past: CommitsRequest;
+  /** quorlite extension: the part of a volume to export, or empty for all. */
+  readonly path: string;
   /** quorlite extension: which databases to list. */
   readonly page: PageOptions;
   /** quorlite extension: the kind of databases to list, or empty for all. */
@@ -276,6 +278,7 @@ function complete(values: ReadonlyMap<string, string>): Parameters {
       limit: Number(values.get('limit') ?? 100),
       isSchemaOnly: values.has('schema'),
     },
+    path: values.get('path') ?? '',
     page: {
       match: values.get('match'),
       after: values.get('after'),

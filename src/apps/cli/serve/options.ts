@@ -90,6 +90,7 @@ export interface ServeOptions {
   readonly archiveRetention: number;
   readonly restoreFrom: string | null;
   readonly restoreAt: string | null;
+  readonly restoreEarlier: boolean;
   readonly autoBackup: string | null;
   readonly cdcConfig: string | null;
   readonly autoRestore: string | null;
@@ -336,6 +337,11 @@ export const serveOptions: OptionTable<ServeOptions> = {
     ...atOption('the time to which --restore-from restores (default: the last state)'),
     group: BACKUPS,
   },
+  restoreEarlier: option(flag(), {
+    group: BACKUPS,
+    about: 'take an earlier moment of a volume if the archive lacks a part of --restore-at',
+    default: 'false',
+  }),
   autoBackup: optional(filePath('file'), {
     group: BACKUPS,
     about: "JSON file with the backup target and interval, in rqlite's format; set it on all nodes",

@@ -189,6 +189,7 @@ export function settingsOf(options: ServeOptions, logger: Logger): NodeSettings 
     archiveKey: options.archiveKey,
     restoreFrom: options.restoreFrom,
     restoreAt: options.restoreAt,
+    restoreEarlier: options.restoreEarlier,
     archiveRetentionMs: options.archiveRetention,
     cdcConfig: options.cdcConfig,
     discovery:

@@ -13,6 +13,7 @@ export interface ExportOptions extends AccessOptions, ArchiveOptions {
   readonly at: string | null;
   readonly path: string | null;
   readonly from: string | null;
+  readonly allowEarlier: boolean;
 }
 
 /** Options of `quorlite volume restore`. */
@@ -40,6 +41,10 @@ export function addVolumeCommands(program: Command, onExit: (code: number) => vo
         at: { ...atOption('export the volume as it was then'), placeholder: 'time' },
         path: optional(text('path'), { about: 'only this file or directory of the volume' }),
         from: optional(text('url'), { about: 'read this archive, and no cluster' }),
+        allowEarlier: option(flag(), {
+          about: 'take an earlier moment if the archive lacks a part of --at',
+          default: 'false',
+        }),
         archiveKey: shared(archiveKey),
         ...accessOptions,
       },

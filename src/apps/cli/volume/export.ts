@@ -6,6 +6,7 @@ import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { Input } from '../../../base/system/input.ts';
 import { bytesOfName } from '../../../cluster/volume/folder-schema.ts';
 import { SNAPSHOT_VERSION, type SnapshotManifest } from '../../../cluster/volume/snapshot-bytes.ts';
+import { parseVolumePath } from '../../../cluster/volume/volume-path.ts';
 import { withMode } from '../../../volume/core/acl.ts';
 import { PIECE_BYTES } from '../../../volume/core/protocol.ts';
 import { AccessCopier } from '../../../volume/fuse/copy-access.ts';
@@ -23,12 +24,12 @@ const UNFINISHED = 'QUORLITE-EXPORT-UNFINISHED';
 
 /** `quorlite volume export`: resolves with the exit code. A failure leaves the folder empty. */
 export function exportVolume(options: ExportOptions, directory: string): Promise<number> {
-  const only = options.path === null ? [] : namesIn(options.path);
+  const only = parseVolumePath(options.path ?? '', 'configuration');
   return interruptible(async (signal) => {
     const { from } = options;
     await using source = await (from === null
       ? clusterSource(options, signal)
-      : archiveSource({ ...options, from }, signal));
+      : archiveSource({ ...options, from, only }, signal));
     const volume = options.volume ?? onlyVolume(await source.volumes());
     return await write(source, volume, {
       directory,
@@ -99,14 +100,6 @@ function reportAccess({ directory, access }: UnpackTarget, mayHaveAcl: boolean):
       `quorlite: only its owner can enter ${directory}, because its files may have inherited an ` +
         'ACL there. To prevent that, install the package attr',
     );
-}
-
-/** Splits a path within a volume. */
-function namesIn(given: string): string[] {
-  const names = given.split('/').filter((name) => name !== '' && name !== '.');
-  if (!given.startsWith('/') && !names.includes('..')) return names;
-  const remedy = 'give a path within the volume, such as uploads/logo.png';
-  throw new QuorliteError('configuration', `Cannot export ${given}: ${remedy}`);
 }
 
 function onlyVolume(volumes: readonly string[]): string {

@@ -14,6 +14,7 @@ import { momentFromArchive } from '../../../cluster/volume/past/from-archive.ts'
 import { parsePastTime } from '../../../cluster/volume/past/from-history.ts';
 import type { PastGroup } from '../../../cluster/volume/past/moment.ts';
 import { piecesOfMoment } from '../../../cluster/volume/snapshot-bytes.ts';
+import type { VolumePath } from '../../../cluster/volume/volume-path.ts';
 import { LATEST, momentText, timeText } from '../../../database/history/moment.ts';
 import { PageFile } from '../../../database/history/page-file.ts';
 import { connectTo } from '../connect.ts';
@@ -40,37 +41,39 @@ export async function clusterSource(
   const port = await connectTo(options);
   return {
     volumes: async () => volumesIn(await port.databases.list()),
-    read: (volume) => port.volumeSnapshot(volume, options.at, signal),
+    read: (volume) => port.volumeSnapshot(volume, options, signal),
     [Symbol.asyncDispose]: () => port[Symbol.asyncDispose](),
   };
 }
 
 /** Opens the archive. */
 export async function archiveSource(
-  { from, at, archiveKey }: ExportOptions & { readonly from: string },
+  options: ExportOptions & { readonly from: string; readonly only: VolumePath },
   signal: AbortSignal,
 ): Promise<ExportSource> {
+  const { from, at, archiveKey, only, allowEarlier } = options;
   const asked = at === null ? LATEST : { ...LATEST, clockMs: parsePastTime(at, Date.now()) };
   const reader = await openArchive({ store: openStore(from, signal), keys: parseKeys(archiveKey) });
   const volumes = volumesIn(Object.values(reader.manifest.databases));
   async function* read(volume: string, scratch: string): AsyncIterable<Uint8Array> {
     const makePages = (): PageFile =>
       new PageFile(new NodeDisk(), path.join(scratch, randomUUID()));
-    using moment = await explained(
-      `Cannot read the volume ${volume} as of ${momentText(asked)}`,
-      () => {
-        if (!volumes.includes(volume))
-          throw new QuorliteError(
-            'unknown-database',
-            `the archive has these volumes: ${volumes.join(', ') || 'none'}`,
-          );
-        return momentFromArchive(
-          { reader, makePages },
-          volume,
-          momentIn(reader, asked, Date.now()),
+    const attempt = `Cannot read the volume ${volume} as of ${momentText(asked)}`;
+    using moment = await explained(attempt, () => {
+      if (!volumes.includes(volume))
+        throw new QuorliteError(
+          'unknown-database',
+          `the archive has these volumes: ${volumes.join(', ') || 'none'}`,
         );
-      },
-    );
+      return momentFromArchive(
+        { reader, makePages },
+        { volume, only, moment: momentIn(reader, asked, Date.now()) },
+      );
+    });
+    if (moment.shortfall !== null && !allowEarlier) {
+      const remedy = 'To take that moment, add --allow-earlier. To get other files, give --path';
+      throw new QuorliteError('not-kept', `${attempt}: ${moment.shortfall}. ${remedy}`);
+    }
     console.error(
       `${moment.warning ?? `The volume ${volume} is as of ${timeText(moment.clockMs)}`}.`,
     );

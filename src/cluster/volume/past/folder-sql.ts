@@ -13,11 +13,14 @@ const HEAP_BYTES = 33_554_432;
 
 const NAME = 'folder';
 
+/** A state of a folder's database. */
+export type FolderPages = Pick<PageFile, 'pageCount' | 'view' | 'write'>;
+
 /** Runs a statement. Returns the first value of its first row as a text, or null without a row. */
 export type RunStatement = (...change: Change) => string | null;
 
 /** Calls `use` with a connection to `pages`. Each statement commits by itself. */
-export function withFolderSql<T>(pages: PageFile, use: (run: RunStatement) => T): T {
+export function withFolderSql<T>(pages: FolderPages, use: (run: RunStatement) => T): T {
   const others = new MemoryFiles();
   const sqlite = new Sqlite({
     module: loadModule(),
@@ -45,7 +48,7 @@ export function withFolderSql<T>(pages: PageFile, use: (run: RunStatement) => T)
   }
 }
 
-function fileOf(pages: PageFile, heap: Heap): VirtualFile {
+function fileOf(pages: FolderPages, heap: Heap): VirtualFile {
   return {
     read: (to, length, offset) => {
       const page = Math.floor(offset / PAGE_BYTES) + 1;

@@ -1,167 +1,173 @@
-/** A volume's moments, from an archive. That gets each database by itself, so some may lag. */
+/**
+ * A volume's moments, from an archive. A database may lag there, or have a gap. The search goes
+ * back through the states of the folder, and skips only those that need the same missing state.
+ * So it finds the latest complete moment, and a later time never gives an older one.
+ */
 
 import { must } from '../../../base/pure/assert.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
-import { LATEST, type Moment, timeText } from '../../../database/history/moment.ts';
+import { ABSORBED_MS } from '../../../base/pure/readings.ts';
+import {
+  isWithin,
+  LATEST,
+  type Moment,
+  placeTime,
+  timeText,
+} from '../../../database/history/moment.ts';
 import type { Index } from '../../../replication/raft/entry.ts';
 import { PAGE_BYTES } from '../../../sqlite/pages/base-file.ts';
-import {
-  type Choice,
-  chooseByName,
-  type ClusterChoice,
-  periodsText,
-} from '../../archive/choose.ts';
+import { type Choice, chooseByName } from '../../archive/choose.ts';
 import { groupsIn, type Keyed } from '../../archive/holders.ts';
-import { clusterOf, type Span } from '../../archive/manifest.ts';
-import { readReplies } from '../../archive/objects.ts';
-import type { Reader } from '../../archive/reader.ts';
+import { clusterOf } from '../../archive/manifest.ts';
 import { type ArchiveSource, rebuildFrom } from '../../archive/restore.ts';
 import { folderDatabaseOf } from '../../catalog/names.ts';
-import { volumeOf } from '../../catalog/volume-rules.ts';
-import { interimName } from '../databases.ts';
-import { LabelScan } from './label-scan.ts';
+import type { VolumePath } from '../volume-path.ts';
+import { scanArchive, spanWith } from './archive-scan.ts';
+import { filesIn } from './folder-files.ts';
 import {
   type FileState,
   findMoment,
+  MissingState,
   type PastFiles,
   type RebuiltPages,
   type VolumeMoment,
 } from './moment.ts';
 
-/** `warning` is set if the moment may be earlier than the user expects. */
-export type ArchivedMoment = VolumeMoment<Keyed> & { readonly warning: string | null };
+/** Asks an archive for a volume, or for one path of it. */
+export interface ArchiveRequest {
+  readonly volume: string;
+  readonly moment: Moment;
+  readonly only: VolumePath;
+}
 
-/** The first step back from a moment that the archive has only in part. Each step doubles it. */
-const STEP_BACK_MS = 500;
+/** The latest complete moment up to the one that was asked for. */
+export interface ArchivedMoment extends VolumeMoment<Keyed> {
+  /** Set if the archive lacks a part of what followed. */
+  readonly warning: string | null;
+  /** Set if that makes it more than a few seconds earlier than a given time. The user must agree. */
+  readonly shortfall: string | null;
+}
 
-/**
- * Returns a volume at `moment`, or at an earlier one if the archive lacks a part of that.
- *
- * @throws {QuorliteError} `unknown-database`, `not-kept`, `corrupt`
- */
+/** @throws {QuorliteError} `unknown-database`, `corrupt`; `not-kept` if no moment is complete */
 export async function momentFromArchive(
   source: ArchiveSource,
-  volume: string,
-  moment: Moment,
+  request: ArchiveRequest,
 ): Promise<ArchivedMoment> {
-  const name = folderDatabaseOf(volume);
-  let choice = chooseByName(source.reader, name, moment);
-  let lack: QuorliteError | null = null;
-  let { clockMs } = moment;
-  for (let stepMs = STEP_BACK_MS; ; stepMs *= 2) {
-    const folder = { ...(await rebuild(source, choice)), group: choice.archived };
-    try {
-      const found = await findMoment(folder, filesBeside(source, folder.group), moment);
-      const text =
-        `The volume ${volume} is as of ${timeText(found.clockMs)}, ` +
-        'because the archive lacks a part of what followed';
-      return { ...found, warning: lack === null ? choice.warning : `${text}: ${lack.message}` };
-    } catch (error) {
-      if (!isNotKept(error)) throw error;
-      lack ??= error;
-    }
-    const { point, group } = folder;
-    // A copy is older than its name, and its predecessor was in use until then.
-    const sinceMs = Math.max(point.clockMs, group.namedMs ?? 0);
-    clockMs = Math.min(clockMs, sinceMs) - stepMs;
-    try {
-      choice = chooseByName(source.reader, name, { ...moment, clockMs });
-    } catch (error) {
-      throw isNotKept(error) ? lack : error;
-    }
-  }
+  const { volume, moment } = request;
+  const found = await search(source, request);
+  if (found.lack === null) return { ...found, warning: null, shortfall: null };
+  const time = timeText(found.clockMs);
+  const cause = `because the archive lacks a part of what followed: ${found.lack}`;
+  const isFar = moment.clockMs < Infinity && found.clockMs + ABSORBED_MS < moment.clockMs;
+  const shortfall = `the latest complete moment of the volume ${volume} is ${time}, ${cause}`;
+  return {
+    ...found,
+    warning: `The volume ${volume} is as of ${time}, ${cause}`,
+    shortfall: isFar ? shortfall : null,
+  };
 }
 
-/** Changes the choice for a cluster, so that each of its volumes is of one moment. */
-export async function alignVolumes(
+/** Returns the way to a state that the archive has. */
+export function choiceOf({ group, index }: FileState<Keyed>): Choice {
+  const span = must(spanWith(group, index), () => `No span of ${group.key} has ${index}`);
+  return { archived: group, span, moment: { ...LATEST, index }, warning: null };
+}
+
+/** Whether an error says that a state is not kept. */
+export function isNotKept(error: unknown): error is QuorliteError {
+  return error instanceof QuorliteError && error.code === 'not-kept';
+}
+
+async function search(
   source: ArchiveSource,
-  chosen: ClusterChoice,
-  moment: Moment,
-): Promise<ClusterChoice> {
-  const databases = new Map(chosen.databases);
-  const warnings = new Set(chosen.warnings);
-  for (const [name, { archived }] of chosen.databases) {
-    const volume = volumeOf(archived);
-    if (volume === null || name !== folderDatabaseOf(volume)) continue;
-    try {
-      using found = await momentFromArchive(source, volume, moment);
-      replaceChoices(databases, volume, found);
-      if (found.warning !== null) warnings.add(found.warning);
-    } catch (error) {
-      // The cluster's other databases, and the parts of this volume, are better than nothing.
-      if (!isNotKept(error)) throw error;
-      warnings.add(`The files of the volume ${volume} are not of one moment: ${error.message}`);
-    }
+  request: ArchiveRequest,
+): Promise<VolumeMoment<Keyed>> {
+  const { volume, moment, only } = request;
+  let lack: QuorliteError | null = null;
+  let asked: Choice | null = null;
+  try {
+    asked = chooseByName(source.reader, folderDatabaseOf(volume), moment);
+  } catch (error) {
+    if (!isNotKept(error)) throw error;
+    lack = error;
   }
-  return { databases, warnings: [...warnings] };
+  for (const newest of folderChoices(source, request, asked))
+    for (let choice: Choice | null = newest; choice !== null;) {
+      const folder: VolumeMoment<Keyed>['folder'] = {
+        ...(await rebuild(source, choice)),
+        group: choice.archived,
+      };
+      const past = filesBeside(source, folder.group);
+      try {
+        const found = await findMoment(folder, past, { moment, only, takesLoads: lack === null });
+        return { ...found, lack: lack?.message ?? found.lack ?? choice.warning };
+      } catch (error) {
+        if (!isNotKept(error)) throw error;
+        lack ??= error;
+        const failed: Choice = { ...choice, moment: { ...LATEST, index: folder.point.index } };
+        choice = error instanceof MissingState ? await stepBack(source, failed, error) : null;
+      }
+    }
+  throw must(lack, () => `The search for ${volume} has neither a result nor a reason`);
 }
 
-function replaceChoices(
-  databases: Map<string, Choice>,
-  volume: string,
-  { folder, files }: VolumeMoment<Keyed>,
-): void {
-  const names = new Map<string, string>();
-  for (const [name, { archived }] of databases) {
-    if (volumeOf(archived) !== volume) continue;
-    names.set(archived.key, name);
-    databases.delete(name);
+/** Returns the last state within the moment of each span of the folder, newest first. */
+function folderChoices(
+  { reader }: ArchiveSource,
+  { volume, moment }: ArchiveRequest,
+  asked: Choice | null,
+): Choice[] {
+  const all = groupsIn(reader.manifest)
+    .filter(({ settings }) => settings.volume === volume)
+    .sort((a, b) => a.order - b.order)
+    .flatMap((archived) =>
+      archived.spans.map((span) => ({ archived, span, moment, warning: null })),
+    )
+    .reverse();
+  // A copy is older than its name, and its predecessor was in use until then.
+  const earlier = all
+    .slice(all.findIndex(({ span }) => span === asked?.span) + 1)
+    .filter(({ archived }) => placeTime(archived.namedMs ?? 0, moment) === 'before')
+    .filter(({ span }) => isWithin(span.point, moment));
+  return asked === null ? earlier : [asked, ...earlier];
+}
+
+/** Returns the last state of the span before a file's position has entered a gap, or null. */
+async function stepBack(
+  source: ArchiveSource,
+  failed: Choice,
+  { token, position, isOfLoad }: MissingState,
+): Promise<Choice | null> {
+  if (isOfLoad) return failed;
+  const { archived, span, moment } = failed;
+  const gapAfter = filesBeside(source, archived)
+    .groups.filter(({ settings }) => settings.volume === `${archived.settings.volume}/${token}`)
+    .flatMap(({ spans }) => spans.map(({ end }) => end.index))
+    .reduce((last, end) => (end < position ? Math.max(last, end) : last), -1);
+  const choiceAt = (index: Index): Choice => ({ ...failed, moment: { ...LATEST, index } });
+  const isInGap = async (index: Index): Promise<boolean> => {
+    using pages = (await rebuild(source, choiceAt(index))).pages;
+    return (filesIn(pages, [])?.find((file) => file.token === token)?.position ?? -1) > gapAfter;
+  };
+  let before = span.point.index - 1;
+  let inGap = moment.index;
+  // Most gaps are the last seconds, so the steps begin small, and then halve what is left.
+  for (let step = 1; inGap - before > 1; step *= 4) {
+    const index = Math.max(inGap - step, before + Math.ceil((inGap - before) / 2));
+    if (await isInGap(index)) inGap = index;
+    else before = index;
   }
-  databases.set(
-    folderDatabaseOf(volume),
-    choiceOf({ group: folder.group, index: folder.point.index }),
-  );
-  for (const [token, file] of files) {
-    const name = names.get(file.group.key) ?? file.group.name;
-    databases.set(databases.has(name) ? interimName(token) : name, choiceOf(file));
-  }
+  return before < span.point.index ? null : choiceAt(before);
 }
 
 /** The groups of the folder's own cluster. */
 function filesBeside(source: ArchiveSource, folder: Keyed): PastFiles<Keyed> {
   const { reader } = source;
   return {
-    groups: groupsIn(reader.manifest).filter(
-      ({ key, spans }) => clusterOf(key) === clusterOf(folder.key) && spans.length > 0,
-    ),
-    scan: async (group, position, bounds) => {
-      const index = await storedIndex(reader, group, position);
-      const labels = new LabelScan(index, bounds);
-      for (let span = spanWith(group, index); span !== undefined && !labels.isDone;) {
-        const before = labels.read.index;
-        for await (const block of before < span.end.index ? reader.blocks(group.key, span) : []) {
-          for (const _ of labels.take(block));
-          if (labels.isDone) break;
-        }
-        span = labels.read.index > before ? spanWith(group, labels.read.index) : undefined;
-      }
-      return { index, commits: labels.commits };
-    },
+    groups: groupsIn(reader.manifest).filter(({ key }) => clusterOf(key) === clusterOf(folder.key)),
+    scan: (group, position, bounds) => scanArchive({ reader, group }, position, bounds),
     rebuild: (group, index) => rebuild(source, choiceOf({ group, index })),
   };
-}
-
-/** Returns `position`, or that of the next base if only headers lie between them. */
-async function storedIndex({ store }: Reader, group: Keyed, position: Index): Promise<Index> {
-  const span = spanWith(group, position);
-  if (span !== undefined && span.isDamaged !== true) return position;
-  const next = group.spans.find(
-    ({ point, isDamaged }) => point.index > position && isDamaged !== true,
-  );
-  // Every commit of a volume has an idempotency key, and so leaves a reply.
-  if (next?.hasReplies === true && (await readReplies(store, next)).lastIndex <= position)
-    return next.point.index;
-  if (span !== undefined) return position;
-  throw new QuorliteError('not-kept', `the archive has ${periodsText([group])}`);
-}
-
-function spanWith({ spans }: Keyed, index: Index): Span | undefined {
-  return spans.findLast(({ point, end }) => point.index <= index && index <= end.index);
-}
-
-function choiceOf({ group, index }: FileState<Keyed>): Choice {
-  const span = must(spanWith(group, index), () => `No span of ${group.key} has ${index}`);
-  return { archived: group, span, moment: { ...LATEST, index }, warning: null };
 }
 
 async function rebuild(
@@ -175,8 +181,4 @@ async function rebuild(
     pages[Symbol.dispose]();
     throw error;
   }
-}
-
-function isNotKept(error: unknown): error is QuorliteError {
-  return error instanceof QuorliteError && error.code === 'not-kept';
 }

@@ -23,19 +23,16 @@ import { holdersIn, namesIn, timelineOf } from '../../history/holders.ts';
 import { rebuildIn, withSource } from '../../history/local-history.ts';
 import { AHEAD_MS } from '../../history/time-travel.ts';
 import { whenSwitched } from '../databases.ts';
+import type { VolumePath } from '../volume-path.ts';
+import type { Scanned } from './cut.ts';
+import type { KeptDatabase } from './kept-databases.ts';
 import { LabelScan, type ScanBounds } from './label-scan.ts';
-import {
-  findMoment,
-  type PastFiles,
-  type PastGroup,
-  type Scanned,
-  type VolumeMoment,
-} from './moment.ts';
+import { findMoment, type PastFiles, type PastGroup, type VolumeMoment } from './moment.ts';
 
 /** A moment of a volume: a time, or the end of a folder's group that a restore has replaced. */
 export type VolumeTarget = { readonly volume: string } & (
   | { readonly kind: 'time'; readonly clockMs: number }
-  | { readonly kind: 'undo'; readonly folder: GroupId }
+  | { readonly kind: 'undo'; readonly folder: GroupId; readonly kept?: readonly KeptDatabase[] }
 );
 
 /** A group of this cluster. */
@@ -62,10 +59,11 @@ export function parsePastTime(text: string, nowMs: number): number {
   return clockMs;
 }
 
-/** @throws {QuorliteError} `not-kept` unless this node has the moment of every database */
+/** @throws {QuorliteError} `not-kept` unless this node has all that the path needs */
 export async function momentFromHistory(
   parts: Parts & { readonly signal?: AbortSignal },
   target: VolumeTarget,
+  only: VolumePath,
 ): Promise<VolumeMoment<PastRecord>> {
   const { node, agent } = parts;
   if (node.isWitness) throw noData(null);
@@ -84,11 +82,12 @@ export async function momentFromHistory(
     checkWindow(parts, group, timeMs);
     return await withSource(parts, group, use);
   };
+  const kept = new Map(target.kind === 'undo' ? target.kept : []);
   const past: PastFiles<PastRecord> = {
     groups,
     scan: (group, position, bounds) =>
       read(group, (source) =>
-        target.kind === 'undo' ? endOf(source) : scan(source, position, bounds),
+        target.kind === 'undo' ? endOf(source, kept.get(group.id)) : scan(source, position, bounds),
       ),
     rebuild: (group, index) =>
       read(group, (source) => rebuildIn(parts, source, { ...LATEST, index })),
@@ -96,7 +95,7 @@ export async function momentFromHistory(
   const rebuilt = await read(folder, (source) =>
     rebuildIn(parts, source, { ...moment, floor: folder.begins }),
   );
-  return await findMoment({ ...rebuilt, group: folder }, past, moment);
+  return await findMoment({ ...rebuilt, group: folder }, past, { moment, only, takesLoads: true });
 }
 
 /** Returns the group that had a volume's folder, or null if the catalog has forgotten it. */
@@ -132,11 +131,14 @@ function checkWindow({ node }: Parts, { name, settings }: PastRecord, timeMs: nu
     throw new QuorliteError('not-kept', `the window of ${name} begins at ${begin}`);
 }
 
-/** Nothing has followed the last states, and they are the only ones that an undo reserves. */
-function endOf({ end, saved }: Source): Promise<Scanned> {
+/**
+ * Returns the state of a group at a restore, which has kept it at `keptIndex` or has ended it.
+ * Nothing has followed the last states, and they are the only ones that an undo reserves.
+ */
+function endOf({ end, saved }: Source, keptIndex: Index | undefined): Promise<Scanned> {
   if (end === null) throw new QuorliteError('not-kept', 'the node may lack its last commits');
-  const index = Math.max(end.index, checkpointOf(saved).index);
-  return Promise.resolve({ index, commits: [] });
+  const index = keptIndex ?? Math.max(end.index, checkpointOf(saved).index);
+  return Promise.resolve({ index, startsLate: false, commits: [], lack: null });
 }
 
 async function scan(source: Source, position: Index, bounds: ScanBounds): Promise<Scanned> {
@@ -156,5 +158,5 @@ async function scan(source: Source, position: Index, bounds: ScanBounds): Promis
   const index = Math.max(position, oldest.index);
   const labels = new LabelScan(index, bounds);
   await forward(source, labels);
-  return { index, commits: labels.commits };
+  return { index, startsLate: index > position, commits: labels.commits, lack: null };
 }

@@ -7,7 +7,8 @@ import { LATEST } from '../../../database/history/moment.ts';
 import { encodeEntry, FIRST_DIGEST, NO_BODY } from '../../../database/state/entry.ts';
 import { FIRST_STATE } from '../../../database/state/sequence.ts';
 import { encodePageOutcome } from '../../../sqlite/request/page-change.ts';
-import { type LabelledCommit, LabelScan, withoutGaps } from './label-scan.ts';
+import { latestCut } from './cut.ts';
+import { type LabelledCommit, LabelScan } from './label-scan.ts';
 
 type Commit = readonly [label: string, clockMs: number, failure?: QuorliteError];
 
@@ -33,8 +34,10 @@ function scan(...commits: Commit[]): LabelledCommit[] {
   return labels.commits;
 }
 
-function numbersOf(...databases: LabelledCommit[][]): number[] {
-  return withoutGaps(databases.flat()).map(({ number }) => number);
+function numbersOf(...databases: LabelledCommit[][]): number[] | undefined {
+  const whole = { index: 0, startsLate: false, lack: null, isWanted: true };
+  const cut = latestCut(databases.map((commits) => ({ ...whole, commits })));
+  return cut?.included.map(({ number }) => number);
 }
 
 test('a slow clock brings in no commit that follows a later change of the folder', () => {

@@ -9,6 +9,10 @@ import { type CommitLabel, labelOf } from '../positions.ts';
 export interface LabelledCommit extends CommitLabel {
   readonly index: Index;
   readonly clockMs: number;
+  /** Whether it is the first after the bounds. No later commit of any database is within them. */
+  readonly isBeyond: boolean;
+  /** Whether commits of its database may be missing before it. */
+  readonly followsGap: boolean;
 }
 
 /** Which commits a scan looks for. */
@@ -49,19 +53,10 @@ export class LabelScan {
       this.point = { index, clockMs };
       this.isDone = place === 'after' || (label !== undefined && label.folderIndex > folderIndex);
       yield;
-      if (this.isDone || label === undefined) continue;
-      if (place === 'unknown')
+      if (label === undefined) continue;
+      if (place === 'unknown' && !this.isDone)
         throw new QuorliteError('invalid-request', `${DOUBTFUL}. Give another time`);
-      this.commits.push({ ...label, index, clockMs });
+      this.commits.push({ ...label, index, clockMs, isBeyond: this.isDone, followsGap: false });
     }
   }
-}
-
-/** Returns those of the commits to all databases that no missing commit precedes, in order. */
-export function withoutGaps<T extends CommitLabel>(commits: readonly T[]): T[] {
-  const sorted = commits.toSorted((a, b) => a.folderIndex - b.folderIndex || a.number - b.number);
-  const gap = sorted.findIndex(
-    ({ folderIndex, number }, at) => number !== at || folderIndex !== sorted[0]?.folderIndex,
-  );
-  return gap < 0 ? sorted : sorted.slice(0, gap);
 }

@@ -1,11 +1,13 @@
 /**
  * Finds the states that all databases of a volume had at one moment, in a node's history or in an
  * archive. A state of the folder's database names the others and their positions. The labelled
- * commits after those are added up to the time, or up to the first that is missing. So stamps
+ * commits after those are added up to the time, as far as they are complete (`cut.ts`). So stamps
  * decide only which moment it is, and never whether it is one.
  */
 
+import { must } from '../../../base/pure/assert.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
+import { ABSORBED_MS } from '../../../base/pure/readings.ts';
 import { type Moment, placeTime } from '../../../database/history/moment.ts';
 import type { PageFile } from '../../../database/history/page-file.ts';
 import type { Rebuilt } from '../../../database/history/replay.ts';
@@ -13,9 +15,10 @@ import type { Index } from '../../../replication/raft/entry.ts';
 import type { DatabaseSettings } from '../../../sqlite/request/database-settings.ts';
 import type { DatabaseToken } from '../../../volume/core/protocol.ts';
 import type { Holder } from '../../history/timeline.ts';
-import { FOLDER_FORMAT } from '../folder-schema.ts';
-import { withFolderSql } from './folder-sql.ts';
-import { type LabelledCommit, type ScanBounds, withoutGaps } from './label-scan.ts';
+import type { VolumePath } from '../volume-path.ts';
+import { type Cut, latestCut, type Scanned } from './cut.ts';
+import { filesIn, type FolderFile } from './folder-files.ts';
+import type { ScanBounds } from './label-scan.ts';
 
 /** A group that is or was a database of a volume. */
 export interface PastGroup extends Pick<Holder, 'name' | 'namedMs' | 'endedMs' | 'begins'> {
@@ -26,13 +29,6 @@ export interface PastGroup extends Pick<Holder, 'name' | 'namedMs' | 'endedMs' |
 export interface RebuiltPages {
   readonly pages: PageFile;
   readonly point: Rebuilt;
-}
-
-/** What is kept of a database from a position on. */
-export interface Scanned {
-  /** The position, or a later index with the same content if only that is kept. */
-  readonly index: Index;
-  readonly commits: readonly LabelledCommit[];
 }
 
 /** Where the earlier states of SQLite files are kept. A missing one is `not-kept`. */
@@ -53,18 +49,42 @@ export interface VolumeMoment<G> extends Disposable {
   /** The latest stamp of what it includes. */
   readonly clockMs: number;
   readonly folder: RebuiltPages & { readonly group: G };
+  /** The part of the volume that was asked for. `files` has only the SQLite files in it. */
+  readonly only: VolumePath;
+  /** Why the moment may be earlier than the one that was asked for, or null. */
+  readonly lack: string | null;
   readonly files: ReadonlyMap<DatabaseToken, FileState<G>>;
   rebuild(file: FileState<G>): Promise<RebuiltPages>;
 }
 
-/** A SQLite file, as a state of the folder's database has it. */
-type FileRow = readonly [token: DatabaseToken, hexName: string, position: Index | null];
+/** What is looked for. */
+export interface MomentGoal {
+  readonly moment: Moment;
+  readonly only: VolumePath;
+  /** Whether an operator's loads count although the folder has no position in them yet. */
+  readonly takesLoads: boolean;
+}
 
-/** Leaves out the files whose databases the cluster lacked at the time. */
-const FILES = `SELECT json_group_array(json_array(inode.token,
-    hex((SELECT name FROM entry WHERE entry.ino = inode.ino)), log_index))
-  FROM inode LEFT JOIN position USING (token)
-  WHERE inode.token NOT NULL AND (position.token IS NULL OR log_index NOT NULL)`;
+/** A state of the folder names a state of a SQLite file that is not kept. */
+export class MissingState extends QuorliteError {
+  readonly token: DatabaseToken;
+  readonly position: Index;
+  /** Whether the missing state is that of a later load, and not that at the position. */
+  readonly isOfLoad: boolean;
+
+  constructor({ token, name, position, group, lack }: PastFile<PastGroup>) {
+    super('not-kept', about(name, lack ?? 'a part of its commits is missing'));
+    this.token = token;
+    this.position = position;
+    this.isOfLoad = group !== undefined && group.begins > position;
+  }
+}
+
+/** A SQLite file, and what is kept of it. */
+interface PastFile<G> extends FolderFile, Scanned {
+  readonly position: Index;
+  readonly group: G | undefined;
+}
 
 /**
  * Completes a state of the folder, and takes over its pages.
@@ -74,42 +94,91 @@ const FILES = `SELECT json_group_array(json_array(inode.token,
 export async function findMoment<G extends PastGroup>(
   folder: VolumeMoment<G>['folder'],
   past: PastFiles<G>,
-  moment: Moment,
+  goal: MomentGoal,
 ): Promise<VolumeMoment<G>> {
   const dispose = (): void => folder.pages[Symbol.dispose]();
-  const groups = Map.groupBy(past.groups, ({ settings }) => settings.volume);
-  const bounds = { folderIndex: folder.point.index, moment };
-  const files = new Map<DatabaseToken, FileState<G>>();
-  const commits: (LabelledCommit & { token: DatabaseToken; group: G })[] = [];
   try {
-    for (const [token, hexName, position] of filesIn(folder.pages)) {
-      if (position === null) throw notMovedIn();
-      const group = (groups.get(`${folder.group.settings.volume}/${token}`) ?? [])
-        .toSorted((a, b) => a.begins - b.begins)
-        .findLast((one) => one.begins <= position || wasLoaded(one, folder.group, moment));
-      const about = `for ${JSON.stringify(Buffer.from(hexName, 'hex').toString())}`;
-      if (group === undefined) throw new QuorliteError('not-kept', `${about}, no database is kept`);
-      const scanned = await past
-        .scan(group, Math.max(position, group.begins), bounds)
-        .catch((cause: unknown) => {
-          if (!(cause instanceof QuorliteError)) throw cause;
-          throw new QuorliteError(cause.code, `${about}, ${cause.message}`, { cause });
-        });
-      files.set(token, { group, index: scanned.index });
-      for (const commit of scanned.commits) commits.push({ ...commit, token, group });
+    const scanned = await scanFiles(folder, past, goal);
+    const wanted = scanned.filter(({ isWanted }) => isWanted);
+    const cut = latestCut(scanned);
+    if (cut === null) {
+      const missing = wanted.find(({ index }) => index === null);
+      throw new MissingState(must(missing, () => 'All positions are kept, and no cut is'));
     }
+    const indexes = new Map(cut.included.map(({ file, index }) => [file, index]));
+    const stateOf = (file: PastFile<G>): FileState<G> => ({
+      group: must(file.group, () => `${file.name} has no group`),
+      index: must(indexes.get(file) ?? file.index, () => `${file.name} has no state`),
+    });
+    return {
+      clockMs: cut.included.reduce((ms, one) => Math.max(ms, one.clockMs), folder.point.clockMs),
+      folder,
+      only: goal.only,
+      lack: lackOf(wanted, cut, goal.moment),
+      files: new Map(wanted.map((file) => [file.token, stateOf(file)])),
+      rebuild: ({ group, index }) => past.rebuild(group, index),
+      [Symbol.dispose]: dispose,
+    };
   } catch (error) {
     dispose();
     throw error;
   }
-  let { clockMs } = folder.point;
-  for (const commit of withoutGaps(commits)) {
-    files.set(commit.token, commit);
-    clockMs = Math.max(clockMs, commit.clockMs);
+}
+
+async function scanFiles<G extends PastGroup>(
+  folder: VolumeMoment<G>['folder'],
+  past: PastFiles<G>,
+  { moment, only, takesLoads }: MomentGoal,
+): Promise<PastFile<G>[]> {
+  const files = filesIn(folder.pages, only);
+  if (files === null) throw notMovedIn();
+  const groups = Map.groupBy(past.groups, ({ settings }) => settings.volume);
+  const bounds = { folderIndex: folder.point.index, moment };
+  // The other files' commits only help to put those of several wanted files in order.
+  const scansAll = files.filter(({ isWanted }) => isWanted).length > 1;
+  const isLoaded = (group: G): boolean => takesLoads && wasLoaded(group, folder.group, moment);
+  const scanned: PastFile<G>[] = [];
+  for (const file of files) {
+    const { token, position, isWanted } = file;
+    if (position === null) throw notMovedIn();
+    const group = (groups.get(`${folder.group.settings.volume}/${token}`) ?? [])
+      .toSorted((a, b) => a.begins - b.begins)
+      .findLast((one) => one.begins <= position || isLoaded(one));
+    let found = nothingKept('no database is kept');
+    if (group !== undefined && (isWanted || scansAll))
+      found = await past
+        .scan(group, Math.max(position, group.begins), bounds)
+        .catch((cause: unknown) => afterFailedScan(file, cause));
+    scanned.push({ ...file, ...found, position, group });
   }
-  const rebuild = ({ group, index }: FileState<G>): Promise<RebuiltPages> =>
-    past.rebuild(group, index);
-  return { clockMs, folder, files, rebuild, [Symbol.dispose]: dispose };
+  return scanned;
+}
+
+function afterFailedScan({ name, isWanted }: FolderFile, cause: unknown): Scanned {
+  if (!(cause instanceof QuorliteError)) throw cause;
+  if (!isWanted && ['not-kept', 'corrupt'].includes(cause.code)) return nothingKept(cause.message);
+  throw new QuorliteError(cause.code, about(name, cause.message), { cause });
+}
+
+function nothingKept(lack: string): Scanned {
+  return { index: null, startsLate: false, commits: [], lack };
+}
+
+function lackOf<F extends PastFile<unknown>>(
+  wanted: readonly F[],
+  { omitted }: Cut<F>,
+  moment: Moment,
+): string | null {
+  for (const { name, lack } of wanted) if (lack !== null) return about(name, lack);
+  // The difference of two clocks explains the omission of a commit that is close to the time.
+  const overdue = omitted.find(
+    ({ file, clockMs }) => file.isWanted && placeTime(clockMs + ABSORBED_MS, moment) === 'before',
+  );
+  return overdue === undefined ? null : about(overdue.file.name, 'commits follow a missing change');
+}
+
+function about(name: string, text: string): string {
+  return `for ${JSON.stringify(name)}, ${text}`;
 }
 
 /**
@@ -125,19 +194,6 @@ function wasLoaded(
   if (settings.volumeLoad === begins) return false;
   if (namedMs === null || namedMs >= (folder.endedMs ?? Infinity)) return false;
   return placeTime(namedMs, moment) === 'before';
-}
-
-function filesIn(pages: PageFile): readonly FileRow[] {
-  return withFolderSql(pages, (run) => {
-    const hasTables = run("SELECT name FROM sqlite_schema WHERE name = 'volume'") !== null;
-    const format = hasTables
-      ? run('SELECT CAST(format AS TEXT) FROM volume WHERE id NOT NULL')
-      : null;
-    if (format === null) throw notMovedIn();
-    if (Number(format) > FOLDER_FORMAT)
-      throw new QuorliteError('wrong-version', 'a newer release has written the volume');
-    return JSON.parse(String(run(FILES))) as FileRow[];
-  });
 }
 
 function notMovedIn(): QuorliteError {

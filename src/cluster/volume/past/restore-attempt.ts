@@ -1,8 +1,8 @@
 /**
- * One node's attempt to restore volumes from its history. It stages a copy of each database as a
- * load does, while the application runs. One transaction of the catalog then decides all those
- * loads, and the drops of the databases that came later. Before it, nothing has changed. After it,
- * the reconciler ends the operations, on whichever node leads.
+ * One node's attempt to restore volumes from its history. It stages a copy of each database that
+ * has changed, as a load does, while the application runs. One transaction of the catalog then
+ * decides all those loads, and the drops of the databases that came later. Before it, nothing has
+ * changed. After it, the reconciler ends the operations, on whichever node leads.
  */
 
 import { QuorliteError } from '../../../base/pure/errors.ts';
@@ -11,6 +11,7 @@ import { hexadecimal } from '../../../base/pure/prng.ts';
 import { markHandled } from '../../../base/system/failures.ts';
 import { timeText } from '../../../database/history/moment.ts';
 import { moved } from '../../../database/state/failure.ts';
+import type { Index } from '../../../replication/raft/entry.ts';
 import type { DatabaseToken } from '../../../volume/core/protocol.ts';
 import type { Change } from '../../catalog/ask.ts';
 import { folderDatabaseOf, MAIN } from '../../catalog/names.ts';
@@ -25,11 +26,15 @@ import { interimName, recordsOf } from '../databases.ts';
 import { storePositions } from '../positions.ts';
 import { withFolderSql } from './folder-sql.ts';
 import { momentFromHistory, type PastRecord, type VolumeTarget } from './from-history.ts';
+import { freeze, KeptChanged, type KeptDatabase, keptIndexOf } from './kept-databases.ts';
 import type { RebuiltPages } from './moment.ts';
 import { confirmRestore, type RestoredVolumes, type RestorePlan } from './restore-rows.ts';
 
 /** A decision fails if the application has just made or renamed a database. */
 const DECISIONS_MAX = 5;
+
+/** After so many attempts in which a kept database has changed, all databases are copied. */
+const KEEPING_MAX = 2;
 
 /** Stored journals stay valid for the copy ?3, if they were for the group ?2 that it is from. */
 const KEEP_JOURNALS = 'UPDATE token SET holder = ?3 WHERE token = ?1 AND (?4 OR holder = ?2)';
@@ -37,19 +42,42 @@ const KEEP_JOURNALS = 'UPDATE token SET holder = ?3 WHERE token = ?1 AND (?4 OR 
 /** Where a copy goes. */
 type Destination = Omit<Publication, 'pages' | 'point'>;
 
+/** @throws {QuorliteError} why this node has not decided the restore with that token */
+export async function attemptRestore(
+  parts: LoadParts,
+  token: string,
+  plan: RestorePlan,
+): Promise<void> {
+  for (let attempts = 0; ; attempts++)
+    try {
+      return await new RestoreAttempt(parts, token, {
+        ...plan,
+        mayKeep: attempts < KEEPING_MAX,
+      }).run();
+    } catch (error) {
+      if (!(error instanceof KeptChanged)) throw error;
+    }
+}
+
+type AttemptPlan = RestorePlan & { readonly mayKeep: boolean };
+
 /** Call `run` once. */
-export class RestoreAttempt {
+class RestoreAttempt {
   readonly #parts: LoadParts;
   readonly #token: string;
-  readonly #plan: RestorePlan;
+  readonly #plan: AttemptPlan;
   readonly #staged: StagedOperation[] = [];
   /** The groups that the copies replace. */
   readonly #replaced = new Set<GroupId>();
+  /** The groups that stay as they are. */
+  readonly #kept = new Map<GroupId, Index>();
+  /** The operations that replace the folders. */
+  readonly #folderLoads: string[] = [];
   /** Each settles when its operation has ended, or is aborted. */
   readonly #publishing: Promise<unknown>[] = [];
   readonly #decision = Promise.withResolvers<void>();
 
-  constructor(parts: LoadParts, token: string, plan: RestorePlan) {
+  constructor(parts: LoadParts, token: string, plan: AttemptPlan) {
     this.#parts = parts;
     this.#token = token;
     this.#plan = plan;
@@ -57,11 +85,11 @@ export class RestoreAttempt {
     markHandled(this.#decision.promise);
   }
 
-  /** @throws {QuorliteError} why this node has not decided the restore */
   async run(): Promise<void> {
     try {
       const volumes: RestoredVolumes['volumes'][number][] = [];
       for (const target of this.#plan.targets) volumes.push(await this.#stageVolume(target));
+      await freeze(this.#parts, [...this.#kept], this.#folderLoads);
       for (let left = DECISIONS_MAX; !(await this.#decide(volumes));)
         if (--left === 0) throw moved();
       this.#decision.resolve();
@@ -75,14 +103,23 @@ export class RestoreAttempt {
 
   async #stageVolume(target: VolumeTarget): Promise<RestoredVolumes['volumes'][number]> {
     const { volume } = target;
-    using moment = await momentFromHistory(this.#parts, target);
+    using moment = await momentFromHistory(this.#parts, target, []);
     const { record } = this.#parts.operations.get(folderDatabaseOf(volume));
     if (record.lineage !== moment.folder.group.lineage)
       throw new QuorliteError('not-kept', 'another volume had the name then. Export that instead');
+    const kept: KeptDatabase[] = [];
+    const statements: Change[] = [];
+    for (const [token, file] of this.#plan.mayKeep ? moment.files : []) {
+      const index = await keptIndexOf(this.#parts, [file.group.id, file.index]);
+      if (index === null) continue;
+      this.#kept.set(file.group.id, index);
+      kept.push([file.group.id, index]);
+      statements.push(storePositions([[token, index]]));
+    }
     // Now, so that a refusal comes before the work.
     await this.#reserveUndos(volume);
-    const statements: Change[] = [];
     for (const [token, file] of moment.files) {
+      if (this.#kept.has(file.group.id)) continue;
       const rebuilt = await moment.rebuild(file);
       using _pages = rebuilt.pages;
       const { group } = file;
@@ -96,8 +133,9 @@ export class RestoreAttempt {
     withFolderSql(moment.folder.pages, (run) => {
       for (const statement of statements) run(...statement);
     });
-    await this.#stage(moment.folder, this.#inPlaceOf(record));
-    return { volume, time: timeText(moment.clockMs), replaced: record.id };
+    const load = await this.#stage(moment.folder, this.#inPlaceOf(record));
+    this.#folderLoads.push(load.token);
+    return { volume, time: timeText(moment.clockMs), replaced: record.id, kept };
   }
 
   #inPlaceOf({ id, name }: DatabaseRecord): Destination {
@@ -152,7 +190,7 @@ export class RestoreAttempt {
     await agent.catchUp(STEP_MS);
     for (const { volume } of volumes) {
       for (const old of recordsOf(agent.catalog, volume).values()) {
-        if (this.#replaced.has(old.id) || old.name === MAIN) continue;
+        if (this.#replaced.has(old.id) || this.#kept.has(old.id) || old.name === MAIN) continue;
         const token = hexadecimal(random, 32);
         tokens.push(token);
         changes.push(
@@ -179,6 +217,7 @@ export class RestoreAttempt {
     const folder = operations.get(folderDatabaseOf(volume)).record;
     const warnings: string[] = [];
     for (const record of [folder, ...recordsOf(agent.catalog, volume).values()]) {
+      if (this.#kept.has(record.id)) continue;
       // An undo runs on one node, so the same node must keep all databases.
       const found = await undos.reserveAlsoHere(record);
       if (found.kind === 'reserved') continue;

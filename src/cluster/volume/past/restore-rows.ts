@@ -7,6 +7,7 @@ import type { Change } from '../../catalog/ask.ts';
 import { MAIN } from '../../catalog/names.ts';
 import type { CatalogTable } from '../../catalog/table.ts';
 import type { VolumeTarget } from './from-history.ts';
+import type { KeptDatabase } from './kept-databases.ts';
 
 /** What a restore is to do. */
 export interface RestorePlan {
@@ -23,6 +24,8 @@ export interface RestoredVolumes {
     readonly time: string;
     /** The group that had its folder before. */
     readonly replaced: GroupId;
+    /** Release 0.5 has replaced all databases, and has not written this. */
+    readonly kept?: readonly KeptDatabase[];
   }[];
   /** Why the undo may not be kept. */
   readonly warnings: readonly string[];
@@ -76,7 +79,8 @@ export function failRestore(token: string, error: QuorliteError): Change[] {
 
 /**
  * Ends the transaction that decides the `operations` of a restore. It fails, and with it that
- * transaction, unless the restore is still wanted, all are decided, and they spare no database.
+ * transaction, unless the restore is still wanted, all are decided, and they spare only the kept
+ * databases. No other operation may have taken one of those away.
  */
 export function confirmRestore(
   token: string,
@@ -85,11 +89,15 @@ export function confirmRestore(
 ): Change {
   const sql = `WITH decided AS (SELECT old FROM operations
       WHERE phase = 'decided' AND token IN (SELECT value FROM json_each(?2))),
+    kept AS (SELECT one.value ->> 0 AS id
+      FROM json_each(?3, '$.volumes') AS volume, json_each(volume.value, '$.kept') AS one),
+    lost AS (SELECT id FROM kept EXCEPT SELECT id FROM databases WHERE NOT sealed),
     spared AS (SELECT 1 FROM databases AS d, json_each(?3, '$.volumes')
       WHERE name <> '${MAIN}' AND instr(settings ->> 'volume', (value ->> 'volume') || '/') = 1
-      AND d.id NOT IN (SELECT old FROM decided WHERE old NOT NULL))
+      AND d.id NOT IN kept AND d.id NOT IN (SELECT old FROM decided WHERE old NOT NULL))
     UPDATE volume_restores SET outcome = ?3, phase = iif(phase = 'asked'
       AND (SELECT count(*) FROM decided) = json_array_length(?2)
+      AND NOT EXISTS (SELECT 1 FROM lost)
       AND NOT EXISTS (SELECT 1 FROM spared), 'done', NULL)
     WHERE token = ?1`;
   return [sql, token, JSON.stringify(operations), JSON.stringify(outcome)];

@@ -18,7 +18,7 @@ import { Peers, refuseIfSick } from '../../control/peers.ts';
 import type { ClusterParts } from '../../databases/cluster-parts.ts';
 import { checkVolume, isSwitching } from '../databases.ts';
 import { parsePastTime, type VolumeTarget } from './from-history.ts';
-import { RestoreAttempt } from './restore-attempt.ts';
+import { attemptRestore } from './restore-attempt.ts';
 import {
   askRestore,
   failRestore,
@@ -92,7 +92,12 @@ export class VolumeRestores {
       if (phase !== 'done') continue;
       const targets = (JSON.parse(outcome) as RestoredVolumes).volumes
         .filter(({ volume }) => volumes.includes(volume))
-        .map(({ volume, replaced }): VolumeTarget => ({ kind: 'undo', volume, folder: replaced }));
+        .map(({ volume, replaced, kept = [] }): VolumeTarget => ({
+          kind: 'undo',
+          volume,
+          folder: replaced,
+          kept,
+        }));
       if (targets.length > 0) return { targets, isForced };
     }
     throw new QuorliteError(
@@ -147,7 +152,7 @@ export class VolumeRestores {
     const plan = JSON.parse(row.plan) as RestorePlan;
     const fields = { restore: describe(plan.targets) };
     logger.info?.('Preparing a restore', fields);
-    await new RestoreAttempt(this.#parts, token, plan).run();
+    await attemptRestore(this.#parts, token, plan);
     logger.info?.('Finished a restore', fields);
     return NO_BYTES;
   }

@@ -1,0 +1,59 @@
+/** Deliberate bugs in the past of a volume as a whole. */
+
+import type { Bug } from '../bug.ts';
+
+/** The bugs, by name. */
+export const VOLUME_PAST_BUGS: Readonly<Record<string, Bug>> = {
+  'one past: the search stops at any complete moment': {
+    story: 'volume/gaps',
+    edits: [
+      [
+        'cluster/volume/past/from-archive.ts',
+        'else before = index;',
+        'else return choiceAt(index);',
+      ],
+    ],
+  },
+  'one past: a gap leaves a database as it was': {
+    story: 'volume/gaps',
+    edits: [['cluster/volume/past/cut.ts', 'if (one.isWanted) unknown.add(one);', ';']],
+  },
+  'one past: an expired commit ends the moment': {
+    story: 'volume/gaps',
+    edits: [['cluster/volume/past/cut.ts', 'inGap.size + late.size === 0', 'inGap.size === 0']],
+  },
+  'one past: a path needs all databases': {
+    story: 'volume/gaps',
+    edits: [['cluster/volume/past/folder-files.ts', 'wanted === 1', 'true']],
+  },
+  'one past: going back needs no option': {
+    story: 'volume/gaps',
+    edits: [['cluster/volume/past/from-archive.ts', 'isFar ? shortfall : null', 'null']],
+  },
+  'one past: a restore loads all databases': {
+    story: 'volume/kept',
+    edits: [['cluster/volume/past/restore-attempt.ts', 'attempts < KEEPING_MAX', 'false']],
+  },
+  'one past: a kept database is checked only before the seal': {
+    story: 'volume/kept',
+    edits: [
+      [
+        'cluster/volume/past/kept-databases.ts',
+        'folderLoads);\n  await checkKept(parts, kept);',
+        'folderLoads);',
+      ],
+    ],
+  },
+  'one past: the application can write to a kept database': {
+    story: 'volume/kept',
+    edits: [['cluster/volume/past/kept-databases.ts', 'await shutOut(parts, folderLoads);', '']],
+  },
+  'one past: a late drop takes a kept database': {
+    story: 'volume/kept',
+    edits: [['cluster/volume/databases.ts', 'folder: this.#folder.id, ', '']],
+  },
+  'one past: an undo leaves a kept database alone': {
+    story: 'volume/kept',
+    edits: [['cluster/volume/past/from-history.ts', 'keptIndex ?? ', '']],
+  },
+};

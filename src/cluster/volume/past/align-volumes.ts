@@ -1,0 +1,56 @@
+/** Chooses the databases of the volumes for the restore of a cluster. */
+
+import { QuorliteError } from '../../../base/pure/errors.ts';
+import type { Moment } from '../../../database/history/moment.ts';
+import { type Choice, chooseAll, type ClusterChoice } from '../../archive/choose.ts';
+import { groupsIn, type Keyed } from '../../archive/holders.ts';
+import type { ArchiveSource } from '../../archive/restore.ts';
+import { isFolderDatabase } from '../../catalog/names.ts';
+import { volumeOf } from '../../catalog/volume-rules.ts';
+import { Timeline } from '../../history/timeline.ts';
+import { interimName } from '../databases.ts';
+import { choiceOf, isNotKept, momentFromArchive } from './from-archive.ts';
+
+/**
+ * Like `chooseAll`, but each volume is of one moment.
+ *
+ * @throws {QuorliteError} `not-kept` if that is much earlier than `moment`, unless that is allowed
+ */
+export async function alignVolumes(
+  source: ArchiveSource,
+  moment: Moment,
+  allowsEarlier: boolean,
+): Promise<ClusterChoice> {
+  const timeline = new Timeline(groupsIn(source.reader.manifest));
+  const aligned = new Set<string | null>();
+  const choices: { token: string; choice: Choice }[] = [];
+  const warnings: string[] = [];
+  for (const name of timeline.names.filter(isFolderDatabase)) {
+    const volume = timeline.holderAt(name, moment)?.holder.settings.volume;
+    if (volume === undefined) continue;
+    const request = { volume, moment, only: [] };
+    using found = await momentFromArchive(source, request).catch((error: unknown) => {
+      // The cluster's other databases, and the parts of this volume, are better than nothing.
+      if (!isNotKept(error)) throw error;
+      warnings.push(`The files of the volume ${volume} are not of one moment: ${error.message}`);
+      return null;
+    });
+    if (found === null) continue;
+    if (found.shortfall !== null && !allowsEarlier)
+      throw new QuorliteError('not-kept', `${found.shortfall}. To take it, add --restore-earlier`);
+    if (found.warning !== null) warnings.push(found.warning);
+    const { group, point } = found.folder;
+    aligned.add(volume);
+    choices.push({ token: '', choice: choiceOf({ group, index: point.index }) });
+    for (const [token, file] of found.files) choices.push({ token, choice: choiceOf(file) });
+  }
+  const isAligned = (group: Keyed): boolean => aligned.has(volumeOf(group));
+  const others = chooseAll(source.reader, moment, isAligned);
+  const databases = new Map(others.databases);
+  // The first term gives each database the name of its path.
+  for (const { token, choice } of choices) {
+    const { name } = choice.archived;
+    databases.set(databases.has(name) ? interimName(token) : name, choice);
+  }
+  return { databases, warnings: [...others.warnings, ...warnings] };
+}
