@@ -188,7 +188,7 @@ test('an export gives an earlier moment, one path, and an archive without a clus
   assert.doesNotMatch(restored.stderr, /not of one moment/);
 });
 
-test('a database that outruns the history and the archive decides nothing for the others', async () => {
+test('a gap in the past of one database decides nothing for the other files', async () => {
   await using machines = await Machines.make(1);
   const archive = `file://${await sh(machines.root, 'mkdir archive; realpath archive')}`;
   const node = machines.start(0, [...VOLUME, '--archive', archive, '--history-size', '2MiB'], IDLE);
@@ -197,7 +197,7 @@ test('a database that outruns the history and the archive decides nothing for th
   const write = (number: number, bytes: number): Promise<string> =>
     sh(
       data,
-      `sqlite3 log.db 'CREATE TABLE IF NOT EXISTS t (v); INSERT INTO t VALUES (randomblob(${bytes}))'
+      `sqlite3 log.db 'CREATE TABLE IF NOT EXISTS t(v); INSERT INTO t VALUES(randomblob(${bytes}))'
        sqlite3 a.db 'PRAGMA user_version = ${number}'; echo ${number} > note`,
     );
   /** Returns the numbers in the exported files, or the refusal. */
@@ -239,7 +239,7 @@ test('a database that outruns the history and the archive decides nothing for th
   assert.equal(await exported('--path', 'a.db'), '3');
 });
 
-test('a restore keeps an unchanged database, and the folder gives all databases its window', async () => {
+test('a restore keeps an unchanged database, and the folder sets the window of all', async () => {
   await using machines = await Machines.make(1);
   machines.start(0, VOLUME, IDLE);
   await nextStart(machines);

@@ -145,7 +145,7 @@ test('HistoryStore sweeps many groups in turns, and an erased one first', () => 
   assert.equal(store.standingOf(2), 'none');
 });
 
-test('HistoryStore shortens the busy databases of a volume alike, and spares its quiet ones', () => {
+test('HistoryStore shortens the busy databases of a volume alike, and spares quiet ones', () => {
   const { clock, store, append, indexes } = setUp(96_000);
   const keeping = { windowMs: Infinity, endedMs: null, isEnding: false, volume: 'data' };
   store.keepingOf = (lineage) => ({ ...keeping, lineage });

@@ -44,7 +44,7 @@ export interface ArchiveRequest {
 export interface ArchivedMoment extends VolumeMoment<Keyed> {
   /** Set if the archive lacks a part of what followed. */
   readonly warning: string | null;
-  /** Set if that makes it more than a few seconds earlier than a given time. The user must agree. */
+  /** Set if it is then more than a few seconds earlier than a given time. The user must agree. */
   readonly shortfall: string | null;
 }
 
