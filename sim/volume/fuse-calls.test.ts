@@ -8,6 +8,7 @@ import { ROOT } from '../../src/volume/core/protocol.ts';
 import { Volume } from '../../src/volume/core/volume.ts';
 import { FuseCalls } from '../../src/volume/fuse/calls.ts';
 import { FuseRequest } from '../../src/volume/fuse/messages.ts';
+import { Randomness, STREAM } from '../common/random.ts';
 import { memoryScratch } from './kernel.ts';
 import { MemoryStore } from './memory-store.suite.ts';
 
@@ -100,6 +101,17 @@ class Mount {
     return (await this.call('lookup', ROOT, name)).body.readUInt32LE(0);
   }
 
+  /** Reads the root, with one request for each name. */
+  async *names(): AsyncGenerator<string, void> {
+    for (let offset = 0n; ;) {
+      const { body } = await this.call('readdir', ROOT, 0n, offset, 63);
+      if (body.length === 0) return;
+      assert.equal(body.length, 32);
+      offset = body.readBigInt64LE(8);
+      yield body.toString('utf8', 24, 24 + body.readUInt32LE(16));
+    }
+  }
+
   async stat(ino: number, ...fields: readonly (keyof typeof ATTR)[]): Promise<number[]> {
     const { body } = await this.call('getattr', ino, 0n, 0n);
     return fields.map((field) => body.readInt32LE(ATTR_AT.attr + ATTR[field]));
@@ -189,21 +201,75 @@ test('links name their targets, and a directory with a file stays', async () => 
   assert.equal((await mount.call('rmdir', ROOT, 'folder')).errno, ENOTEMPTY);
 });
 
-test('readdir misses no entry while its reader deletes those that it has seen', async () => {
+test('the kernel caches listings, and opens directories by itself if it can', async () => {
   const mount = new Mount();
-  for (const name of ['a', 'b', 'c']) await mount.create(name);
-  const handle = (await mount.call('opendir', ROOT, 0n)).body.readBigInt64LE(0);
-  const seen: string[] = [];
-  for (let offset = 0n; ;) {
-    const { body } = await mount.call('readdir', ROOT, handle, offset, 63);
-    if (body.length === 0) break;
-    assert.equal(body.length, 32);
-    const name = body.toString('utf8', 24, 24 + body.readUInt32LE(16));
-    if (!name.startsWith('.')) await mount.call('unlink', ROOT, name);
-    seen.push(name);
-    offset = body.readBigInt64LE(8);
+  await mount.call('init', 0, 7, 28, 65_536, 0);
+  assert.equal((await mount.call('opendir', ROOT, 0n)).body.readUInt32LE(8), 0b1010);
+  await mount.call('init', 0, 7, 38, 65_536, 1 << 24);
+  assert.equal((await mount.call('opendir', ROOT, 0n)).errno, ENOSYS);
+});
+
+for (const call of ['unlink', 'rename2'] as const)
+  test(`readdir gives each name once, to a reader that calls ${call} beside another`, async () => {
+    const mount = new Mount();
+    for (const name of ['a', 'b', 'c']) await mount.create(name);
+    const seen: string[] = [];
+    for await (const name of mount.names()) {
+      assert.ok(seen.push(name) <= 5, seen.join());
+      const fields = call === 'unlink' ? [name] : [BigInt(ROOT), 0, 0, name, `${name}2`];
+      if (!name.startsWith('.')) await mount.call(call, ROOT, ...fields);
+      await mount.names().next();
+    }
+    assert.deepEqual(seen.sort(), ['.', '..', 'a', 'b', 'c']);
+  });
+
+test('readers see each lasting name once, while others are made, replaced and deleted', async () => {
+  const mount = new Mount();
+  const draw = new Randomness(1).stream(STREAM.client, 0);
+  const present = new Set(['.', '..']);
+  const newReader = () => ({
+    names: mount.names(),
+    lasting: new Set(present),
+    seen: [] as string[],
+  });
+  const readers = [newReader(), newReader(), newReader()];
+  const change = async (name: string, other: string): Promise<void> => {
+    if (!present.has(name)) return void (await mount.create(name).then(() => present.add(name)));
+    if (name === other || draw.percent(50)) await mount.call('unlink', ROOT, name);
+    else {
+      await mount.call('rename2', ROOT, BigInt(ROOT), 0, 0, name, other);
+      present.add(other);
+    }
+    present.delete(name);
+    for (const { lasting } of readers) lasting.delete(name);
+  };
+  for (let finished = 0; finished < 100;) {
+    if (draw.percent(30)) await change(`f${draw.below(16)}`, `f${draw.below(16)}`);
+    const reader = draw.pick(readers);
+    const { done, value } = await reader.names.next();
+    if (done !== true) {
+      assert.ok(present.has(value), `${value} was deleted`);
+      reader.seen.push(value);
+      continue;
+    }
+    const { seen, lasting } = reader;
+    assert.deepEqual(seen.filter((name) => lasting.has(name)).sort(), [...lasting].sort());
+    Object.assign(reader, newReader());
+    finished++;
   }
-  assert.deepEqual(seen.sort(), ['.', '..', 'a', 'b', 'c']);
+});
+
+test('a file that tar unpacks waits only in its close', async () => {
+  const mount = new Mount();
+  const { ino, handle, write } = await mount.create('file');
+  const calls = [await write(0n, 'hello')];
+  for (const valid of [0b110000, 0b110, 0b1])
+    calls.push(await mount.call('setattr', ino, valid, Buffer.alloc(84)));
+  calls.push(await mount.call('flush', ino, handle, 0n, 0n));
+  assert.deepEqual(
+    calls.map(({ waits }) => waits),
+    [false, false, false, false, true],
+  );
 });
 
 test('forget has no reply, and an unknown call is refused', async () => {

@@ -3,6 +3,7 @@ import { posix } from 'node:path';
 import { assert, must, unreachable } from '../../src/base/pure/assert.ts';
 import type { VolumeStore } from '../../src/cluster/volume/store.ts';
 import { MODE } from '../../src/volume/core/inode.ts';
+import type { ListedEntry } from '../../src/volume/core/listing.ts';
 import type { FileHandle } from '../../src/volume/core/open-files.ts';
 import type { Scratch } from '../../src/volume/core/ports.ts';
 import {
@@ -149,17 +150,27 @@ export class SimulatedKernel {
   }
 
   *#walk(parent: InodeNumber, prefix: string, found: Map<string, Attributes>): Steps {
-    const entries = (yield* this.#volume.list(parent)).slice(2);
+    const entries = (yield* this.#list(parent)).slice(2);
     const { links } = this.#volume.attributes(parent);
-    const directories = entries.filter(([, inode]) => isDirectory(inode)).length;
+    const directories = entries.filter(({ inode }) => isDirectory(inode)).length;
     assert(links === 2 + directories, () => `${prefix} has ${links} links`);
-    for (const [name] of entries) {
+    for (const { name } of entries) {
       const inode = must(
         yield* this.#volume.lookup({ parent, name }),
         () => `${name} is only listed`,
       );
       found.set(prefix + name, inode);
       if (isDirectory(inode)) yield* this.#walk(inode.ino, `${prefix}${name}/`, found);
+    }
+  }
+
+  /** Reads one entry at a time. */
+  *#list(directory: InodeNumber): Steps<ListedEntry[]> {
+    const entries: ListedEntry[] = [];
+    for (;;) {
+      const [next] = yield* this.#volume.list(directory, entries.at(-1)?.offset ?? 0);
+      if (next === undefined) return entries;
+      entries.push(next);
     }
   }
 

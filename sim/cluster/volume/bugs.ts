@@ -8,6 +8,7 @@ const GATE = 'cluster/volume/gate.ts';
 const BATCH = 'cluster/volume/commit-batch.ts';
 const RETURNED = 'volume/fuse/returned-messages.ts';
 const SPLICE = 'cluster/proxy/splice.ts';
+const LISTING = 'volume/core/listing.ts';
 const QUEUE = 'cluster/volume/queue.ts';
 const WAITS = 'volume/core/waits.ts';
 const WAL = 'volume/core/wal-index.ts';
@@ -208,6 +209,13 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   'volume: deleted files that were open stay': {
     story: 'volume/wal',
     edits: [['cluster/volume/folder-table.ts', "['DELETE FROM inode WHERE links = 0'],", '']],
+  },
+  'volume: the offsets of a listing are positions': {
+    story: 'sim/volume/fuse-calls.test.ts',
+    edits: [
+      [LISTING, '=> this.#entries.has(name))', '=> false)'],
+      [LISTING, 'this.#lastOffset += added.length', 'this.#lastOffset = 1000'],
+    ],
   },
   'volume: FUSE replies without waiting': {
     story: 'sim/volume/fuse-calls.test.ts',

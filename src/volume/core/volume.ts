@@ -17,6 +17,7 @@ import type { VolumeContext } from './context.ts';
 import { Conversions } from './conversions.ts';
 import { HostNameCheck } from './host-names.ts';
 import { type Errno, FileError, type Inode, MODE, type Slot } from './inode.ts';
+import { DirectoryListing, type ListedEntry } from './listing.ts';
 import { Mappings } from './mappings.ts';
 import { Names, type RenameMode } from './names.ts';
 import { type FileHandle, type OpenFile, OpenFiles, type ThreadId } from './open-files.ts';
@@ -74,6 +75,7 @@ export class Volume {
   readonly #writes: SqliteWrites;
   readonly #names: Names;
   readonly #mappings = new Mappings();
+  readonly #listings = new WeakMap<Inode, DirectoryListing>();
   /** What the current call is. */
   #call: WaitingCall = OTHER_CALL;
 
@@ -138,11 +140,13 @@ export class Volume {
     return this.#tree.get(ino);
   }
 
-  /** Returns the entries of a directory, with "." and "..". */
-  *list(ino: InodeNumber): Steps<(readonly [string, Pick<Attributes, 'ino' | 'mode'>])[]> {
+  /** See `DirectoryListing.after`. Use the entries before the next call. */
+  *list(ino: InodeNumber, offset: number): Steps<Iterable<ListedEntry>> {
     const directory = this.#tree.get(ino);
-    const parent = directory.slot?.parent ?? directory;
-    return [['.', directory], ['..', parent], ...(yield* this.#tree.entries(directory))];
+    const entries = yield* this.#tree.entries(directory);
+    const listing = this.#listings.get(directory) ?? new DirectoryListing(directory, entries);
+    this.#listings.set(directory, listing);
+    return listing.after(offset);
   }
 
   /** `handle` is that of `ftruncate` or `fallocate`. The kernel gives none for other calls. */

@@ -1,13 +1,13 @@
 /**
  * Translates FUSE's requests into calls of a volume. The kernel keeps the locks, checks the
- * permissions, and caches pages, names and attributes. Its write-back cache stays off, because that
- * would hide commits.
+ * permissions, and caches pages, names, listings and attributes. Its write-back cache stays off,
+ * because that would hide commits.
  */
 
 import { must } from '../../base/pure/assert.ts';
 import { FileError, MODE } from '../core/inode.ts';
 import type { RenameMode } from '../core/names.ts';
-import { type Attributes, PAGE_BYTES, PIECE_BYTES, type Steps } from '../core/protocol.ts';
+import { PAGE_BYTES, PIECE_BYTES, type Steps } from '../core/protocol.ts';
 import { NAME_BYTES_MAX, type NewInode } from '../core/tree.ts';
 import type { AttributeChange, EntryName, Volume } from '../core/volume.ts';
 import { FuseReply, type FuseRequest, type Owner } from './messages.ts';
@@ -65,7 +65,10 @@ const UNANSWERED: ReadonlySet<number> = new Set([
 /** ASYNC_READ, ATOMIC_O_TRUNC, BIG_WRITES, PARALLEL_DIROPS, MAX_PAGES and CACHE_SYMLINKS. */
 const FEATURES = 1 | (1 << 3) | (1 << 5) | (1 << 18) | (1 << 22) | (1 << 23);
 
-const OPENED = { keepCache: 2, noFlush: 32 } as const;
+/** With this feature, the kernel opens directories by itself after one `ENOSYS`. */
+const NO_OPENDIR_SUPPORT = 1 << 24;
+
+const OPENED = { keepCache: 2, cacheDirectory: 8, noFlush: 32 } as const;
 const SET = { mode: 1, uid: 2, gid: 4, size: 8, atime: 16, mtime: 32, handle: 64 } as const;
 
 /** By the flags of renameat2. */
@@ -82,6 +85,7 @@ const CREATE_IN = { mode: 4, umask: 8 } as const;
 const MKDIR_IN = { mode: 0, umask: 4 } as const;
 const MKNOD_IN = { mode: 0, umask: 8 } as const;
 
+const READ_IN = { offset: 8, size: 16 } as const;
 const SETATTR_IN = { valid: 0, handle: 8 } as const;
 
 /** Where the other requests on an open file have its handle. */
@@ -92,16 +96,12 @@ const O_TRUNC = 0o1000;
 const WRITE_FROM_CACHE = 1;
 const KEEP_SIZE = 1;
 
-type Listing = readonly (readonly [string, Pick<Attributes, 'ino' | 'mode'>])[];
-
 /** The calls on one mount. */
 export class FuseCalls {
   readonly #volume: Volume;
   readonly #reply: FuseReply;
   readonly #xattrs: XattrCalls;
-  /** The entries of each open directory, as they were when its reader began. */
-  readonly #listings = new Map<number, Listing>();
-  #lastHandle = 0;
+  #needsOpendir = true;
 
   constructor(volume: Volume, soleOwner: Owner | null) {
     this.#volume = volume;
@@ -128,7 +128,10 @@ export class FuseCalls {
         return yield* this.#write(request);
       case OPCODE.read:
         return reply.raw(
-          yield* volume.read(ino, { position: request.u64(8), length: request.u32(16) }),
+          yield* volume.read(ino, {
+            position: request.u64(READ_IN.offset),
+            length: request.u32(READ_IN.size),
+          }),
         );
       case OPCODE.getattr:
         return reply.attributes(volume.attributes(ino));
@@ -186,11 +189,11 @@ export class FuseCalls {
       case OPCODE.rename2:
         return yield* this.#rename(request);
       case OPCODE.opendir:
-        return reply.u64(++this.#lastHandle).u64(0);
+        return this.#openDirectory();
       case OPCODE.readdir:
         return yield* this.#list(request);
       case OPCODE.releasedir:
-        return this.#listings.delete(request.u64(0));
+        return null;
       default:
         return yield* this.#callOnXattrs(request);
     }
@@ -213,6 +216,7 @@ export class FuseCalls {
 
   #init(request: FuseRequest): void {
     const reply = this.#reply;
+    this.#needsOpendir = (request.u32(12) & NO_OPENDIR_SUPPORT) === 0;
     this.#xattrs.onInit(request.u32(12));
     reply.u32(7).u32(33).u32(request.u32(8));
     reply.u32(request.u32(12) & (FEATURES | XATTR_FEATURES)).u32(0);
@@ -263,19 +267,19 @@ export class FuseCalls {
     yield* this.#volume.rename(from, to, mode);
   }
 
+  #openDirectory(): void {
+    if (!this.#needsOpendir) throw new FileError('ENOSYS');
+    this.#reply.u64(0).u64(OPENED.keepCache | OPENED.cacheDirectory);
+  }
+
   *#list(request: FuseRequest): Steps {
     const reply = this.#reply;
-    const handle = request.u64(0);
-    const start = request.u64(8);
-    const known = start === 0 ? undefined : this.#listings.get(handle);
-    const listing = known ?? (yield* this.#volume.list(request.ino));
-    this.#listings.set(handle, listing);
-    for (let at = start; at < listing.length; at++) {
-      const [name, { ino, mode }] = listing[at] as Listing[number];
+    const entries = yield* this.#volume.list(request.ino, request.u64(READ_IN.offset));
+    for (const { name, offset, inode } of entries) {
       const padding = -name.length & 7;
-      if (reply.length + 24 + name.length + padding > request.u32(16)) return;
-      reply.u64(ino).u64(at + 1);
-      reply.u32(name.length).u32(mode >> 12);
+      if (reply.length + 24 + name.length + padding > request.u32(READ_IN.size)) return;
+      reply.u64(inode.ino).u64(offset);
+      reply.u32(name.length).u32(inode.mode >> 12);
       reply.text(name).zeros(padding);
     }
   }
