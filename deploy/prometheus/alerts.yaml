@@ -151,6 +151,13 @@ groups:
         annotations:
           summary: 'The application on {{ $labels.instance }} has {{ $value }} files that are not protected'
           runbook: docs/runbook/QuorliteFileUnprotected.md
+      - alert: QuorliteVolumeFillsUp
+        expr: max by (job, volume, resource) (max_over_time(quorlite_volume_used[5m]) / quorlite_volume_limit) >= 0.8
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The volume {{ $labels.volume }} is at {{ $value | humanizePercentage }} of its limit on {{ $labels.resource }}'
+          runbook: docs/runbook/QuorliteVolumeFillsUp.md
       - alert: QuorliteCertificateExpires
         expr: >-
           quorlite_certificate_expiry_timestamp_seconds{kind="certificate"} - time() < 14 * 86400

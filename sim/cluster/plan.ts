@@ -149,6 +149,8 @@ export interface Plan {
   readonly hasOperator?: true;
   /** Whether the databases of the volume get no entries for a long time. */
   readonly starvesVolume?: boolean;
+  /** Several threads commit to the volume's databases at the same time. */
+  readonly hasWriters?: true;
   /** Gives the volume clients of the proxy, which holds answers with or without `--gate`. */
   readonly proxy?: 'hold' | 'gate';
   /** If set, an operator restores the volume, and the clocks are off by up to `skewMs`. */

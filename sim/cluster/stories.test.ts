@@ -29,6 +29,10 @@ test('a volume keeps its promises under random faults, also behind the proxy', a
   assert.match(await countsOf('volume,volume/hold,volume/gate'), /fault .*volume compared/s);
 });
 
+test('threads that commit together keep the promises of a volume', async () => {
+  assert.match(await countsOf('volume/writers'), /volume writers/);
+});
+
 test('a volume is restored under random faults', async () => {
   assert.match(await countsOf('volume/restores'), /fault .*volume compared/s);
 });

@@ -223,7 +223,7 @@ for (const call of ['unlink', 'rename2'] as const)
     assert.deepEqual(seen.sort(), ['.', '..', 'a', 'b', 'c']);
   });
 
-test('readers see each lasting name once, while others are made, replaced and deleted', async () => {
+test('readers see each lasting name once, while others come and go', async () => {
   const mount = new Mount();
   const draw = new Randomness(1).stream(STREAM.client, 0);
   const present = new Set(['.', '..']);

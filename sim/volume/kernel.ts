@@ -1,7 +1,9 @@
 import { posix } from 'node:path';
 
 import { assert, must, unreachable } from '../../src/base/pure/assert.ts';
+import { markHandled } from '../../src/base/system/failures.ts';
 import type { VolumeStore } from '../../src/cluster/volume/store.ts';
+import { holdOf } from '../../src/volume/core/holds.ts';
 import { MODE } from '../../src/volume/core/inode.ts';
 import type { ListedEntry } from '../../src/volume/core/listing.ts';
 import type { FileHandle } from '../../src/volume/core/open-files.ts';
@@ -9,6 +11,7 @@ import type { Scratch } from '../../src/volume/core/ports.ts';
 import {
   type Attributes,
   type InodeNumber,
+  type Message,
   PIECE_BYTES,
   ROOT,
   type Steps,
@@ -19,7 +22,7 @@ import { Content, type FileCall, type Folder, madeBy, type ModelInode } from './
 import { modelXattrsOf, xattrChangeOf } from './xattrs.ts';
 
 /** The store of a volume, as a mount uses it. */
-export type StorePort = Pick<VolumeStore, 'handle' | 'durable'>;
+export type StorePort = Pick<VolumeStore, 'handle' | 'holdReply'>;
 
 /** Makes file calls on a volume's core, as the kernel and the mount do. It caches nothing. */
 export class SimulatedKernel {
@@ -39,6 +42,16 @@ export class SimulatedKernel {
     const result = await this.#run(this.#steps(call), thread);
     await this.#run(this.#cleanUp(call), thread);
     return result;
+  }
+
+  /** Makes each call in a thread of its own, in order. Resolves when the last one returns. */
+  async callTogether(calls: readonly FileCall[]): Promise<void> {
+    let last: Promise<void> | null = null;
+    for (const [at, call] of calls.entries()) {
+      last = (await this.#begin(this.#steps(call), 2 + at)).held;
+      if (last !== null) markHandled(last);
+    }
+    await last;
   }
 
   /** Reads the whole volume. */
@@ -61,14 +74,24 @@ export class SimulatedKernel {
   }
 
   async #run<T>(call: Steps<T>, thread = 1): Promise<T> {
+    const { value, held } = await this.#begin(call, thread);
+    if (held !== null) await held;
+    return value;
+  }
+
+  /** Resolves when the mount would take the next call. */
+  async #begin<T>(call: Steps<T>, thread: number) {
     const steps = this.#volume.run(call, thread);
+    let last: Message | null = null;
     let step = steps.next();
-    while (step.done !== true)
+    while (step.done !== true) {
+      if (step.value.kind !== 'question') last = step.value;
       step = steps.next(await this.#store.handle(structuredClone(step.value)));
+    }
     const outcome = step.value;
     assert(outcome.kind === 'done', () => `A valid call was refused: ${JSON.stringify(outcome)}`);
-    if (outcome.mustWait) await this.#store.durable();
-    return outcome.value;
+    const until = holdOf(outcome.mustWait, last);
+    return { value: outcome.value, held: until && this.#store.holdReply(until) };
   }
 
   *#steps(call: FileCall): Steps<unknown> {

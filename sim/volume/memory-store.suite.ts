@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 
 import { volumeLimits } from '../../src/cluster/volume/limits.ts';
 import { toPlain } from '../../src/sqlite/pages/first-page.ts';
+import type { HoldKind } from '../../src/volume/core/holds.ts';
 import { MODE } from '../../src/volume/core/inode.ts';
 import { pageAt } from '../../src/volume/core/page-set.ts';
 import {
@@ -90,6 +91,10 @@ export class MemoryStore {
     this.seen.push(request.kind);
     this.#queue.push(request);
     return Promise.resolve();
+  }
+
+  holdReply(until: HoldKind): Promise<void> {
+    return until === 'pace' ? Promise.resolve() : this.durable();
   }
 
   durable(): Promise<void> {

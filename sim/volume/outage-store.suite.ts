@@ -9,6 +9,7 @@ import { FOLDER_TABLES, storeInode } from '../../src/cluster/volume/folder-schem
 import { FolderTable } from '../../src/cluster/volume/folder-table.ts';
 import { volumeLimits } from '../../src/cluster/volume/limits.ts';
 import { type Shipment, VolumeQueue } from '../../src/cluster/volume/queue.ts';
+import type { HoldKind } from '../../src/volume/core/holds.ts';
 import {
   PAGE_BYTES,
   type Question,
@@ -76,9 +77,9 @@ export class OutageStore {
     return await queue.room();
   }
 
-  durable(): Promise<void> {
-    this.waits++;
-    return this.#queue.durable();
+  holdReply(until: HoldKind): Promise<void> {
+    if (until !== 'pace') this.waits++;
+    return this.#queue.holdReply(until);
   }
 
   /** Resolves when the proxy lets an answer pass that the application gives now. */

@@ -3,7 +3,7 @@ import type { VolumeStart } from '../../src/volume/core/protocol.ts';
 import { HEADER_BYTES, statedBytes } from '../../src/volume/core/sqlite-format.ts';
 import type { Draw } from '../common/random.ts';
 import { FileProgram } from './file-program.ts';
-import { type FileCall, type Folder, inodeAt } from './folder.ts';
+import { after, type FileCall, type Folder, inodeAt } from './folder.ts';
 import { SimulatedKernel, type StorePort } from './kernel.ts';
 import type { VolumeModel } from './model.ts';
 import { type RecordedCall, Recording } from './recording.ts';
@@ -83,6 +83,25 @@ export class Programs {
     const result = program(this.#recording);
     for (const recorded of this.#recording.calls.splice(0)) await this.#call(recorded);
     return result;
+  }
+
+  /**
+   * Makes commits to different files in several threads. Any of those that wait may survive without
+   * the others. When the last one returns, a majority has all.
+   */
+  async commitTogether(commits: readonly FileCall[]): Promise<void> {
+    const { model, term, proxied } = this.#parts;
+    const isGated = proxied?.isGated === true;
+    const possible = [this.folder];
+    for (const commit of commits) {
+      const before = isGated ? [this.folder] : possible;
+      possible.push(...before.map((folder) => after(folder, commit)));
+      this.#recording.folder = after(this.folder, commit);
+    }
+    for (const folder of possible) model.onCall(term, folder);
+    await this.#kernel.callTogether(commits);
+    if (!isGated) check(model.onPromise(term, this.folder));
+    if (proxied !== undefined && !isInsideCommit(this.folder)) proxied.onReturned();
   }
 
   /** Frees SQLite's memory. The volume sees nothing of that. */

@@ -24,6 +24,7 @@ import { writeHistoryMetrics } from '../server/metrics/history-metrics.ts';
 import { writePlacementMetrics } from '../server/metrics/placement-metrics.ts';
 import { writeProxyMetrics } from '../server/metrics/proxy-metrics.ts';
 import { writeSinks } from '../server/metrics/sinks.ts';
+import { writeVolumeMetrics } from '../server/metrics/volume-metrics.ts';
 import { DEFAULT_HTTP_LIMITS, HttpServer, type HttpServerOptions } from '../server/server.ts';
 import { checksUnixUser, openVolumesOf } from './local-users.ts';
 import type { NodeSettings } from './node-settings.ts';
@@ -146,6 +147,7 @@ function reportsOf(
     isActive: (): boolean => application.isActive,
     applicationControl: () => application.control,
     volumes: async () => (await application.share()).volumes,
+    volumeReports: () => application.volumeReports,
     backupCounts: (): BackupCounts | null => backups?.counts ?? null,
     readiness: sidecar?.readiness.bind(sidecar),
     writeMetrics: (out: Exposition): void => {
@@ -156,6 +158,7 @@ function reportsOf(
       writeClockMetrics(out, databases.clock);
       writePlacementMetrics(out, databases.placement.counts());
       writeApplicationMetrics(out, application);
+      writeVolumeMetrics(out, application.volumeReports?.own ?? [], openVolumesOf(settings, users));
       const secrets = clusterSecrets?.current.length ?? Number(clusterSecret !== null);
       writeCredentialMetrics(out, certificates.ends, secrets);
       sidecar?.writeMetrics(out);

@@ -63,6 +63,20 @@ test('the alerts for certificates, disks and identities fire at their limits', (
   );
 });
 
+test('the alert for a volume fires at 80 % of a limit', () => {
+  const labels = '{volume="data",resource="files"}';
+  checkRules(
+    [79, 80].map((used) => ({
+      interval: '1m',
+      input_series: [
+        { series: `quorlite_volume_used${labels}`, values: `${used}x40` },
+        { series: `quorlite_volume_limit${labels}`, values: '100x40' },
+      ],
+      promql_expr_test: expectFiring(used === 80 ? 'VolumeFillsUp' : null),
+    })),
+  );
+});
+
 function expectFiring(alert: string | null): readonly object[] {
   const expr = 'count by (alertname) (ALERTS{alertstate="firing"})';
   const samples = alert === null ? [] : [{ labels: `{alertname="Quorlite${alert}"}`, value: 1 }];

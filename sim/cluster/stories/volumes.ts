@@ -14,6 +14,8 @@ const BASE = { plan: drawVolume, script: tellWork };
 /** Calls that do not wait do more in less time. */
 const GATED: Partial<Plan> = { proxy: 'gate', workMs: 10_000 };
 
+const WRITERS: Partial<Plan> = { hasWriters: true, workMs: 10_000 };
+
 /** Only the faults that the application aims at its own calls. */
 const BRIEF: Partial<Plan> = { roles: voters(3), workMs: 8000, hasArchive: false };
 const ALONE: Partial<Plan> = { ...BRIEF, roles: voters(1), isScripted: true };
@@ -25,6 +27,9 @@ export const VOLUME_STORIES: readonly Story[] = [
   { ...variant(BASE, 'volume/gate', GATED, underFaults), weight: 50 },
   { ...variant(BASE, 'volume/restores', { workMs: 10_000 }, underFaults, restoring), weight: 25 },
   { ...variant(BASE, 'volume/starved', starving), weight: 10 },
+  { ...variant(BASE, 'volume/writers', WRITERS, drawUse, underFaults), weight: 25 },
+  variant(BASE, 'volume/writers-alone', WRITERS, ALONE),
+  variant(BASE, 'volume/writers-gate', WRITERS, GATED, ALONE),
   variant(BASE, 'volume/wal', ALONE, journals('WAL')),
   variant(BASE, 'volume/journals', ALONE, journals('DELETE', 'TRUNCATE', 'PERSIST')),
   variant(BASE, 'volume/no-journal', ALONE, journals('WAL', 'MEMORY', 'OFF')),
@@ -79,9 +84,12 @@ function restoring(draw: Draw): Partial<Plan> {
   };
 }
 
+function drawUse(draw: Draw): Partial<Plan> {
+  return draw.pick<Partial<Plan>>([{}, GATED, { proxy: 'hold' }, { restores: { skewMs: 0 } }]);
+}
+
 function starving(draw: Draw): Partial<Plan> {
-  const use = draw.pick<Partial<Plan>>([{}, GATED, { proxy: 'hold' }, { restores: { skewMs: 0 } }]);
-  return { ...use, ...BRIEF, starvesVolume: true };
+  return { ...drawUse(draw), ...BRIEF, starvesVolume: true };
 }
 
 function journals(...journalModes: string[]): Partial<Plan> {

@@ -19,6 +19,7 @@ import { firstFolder, VOLUME } from './folders.ts';
 import { runJob } from './job.ts';
 import { ProxyClients } from './proxy-clients.ts';
 import { VolumeOperator } from './restores.ts';
+import { WRITERS_FILES } from './writers.ts';
 
 const CLIENT = 'outsider';
 
@@ -34,6 +35,7 @@ const FILES: Readonly<Record<string, string>> = {
   'data-sql-a': 'sql/a.db',
   job: 'job.db',
   last: 'last.db',
+  ...WRITERS_FILES,
 };
 
 /** An application under `quorlite run --volume` on every machine, and a client beside it. */

@@ -210,6 +210,28 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
     story: 'volume/wal',
     edits: [['cluster/volume/folder-table.ts', "['DELETE FROM inode WHERE links = 0'],", '']],
   },
+  'volume: commits overlap under the gate': {
+    story: 'volume/writers-gate',
+    edits: [[BATCH, 'this.#returned + later.#returned === 0', 'true']],
+  },
+  'volume: overlapping commits return out of order': {
+    story: 'volume/writers-alone',
+    edits: [
+      [
+        'cluster/volume/shipper.ts',
+        'queued.isStored = true;',
+        'queued.isStored = true; queued.done.resolve();',
+      ],
+    ],
+  },
+  'volume: overlapping commits overtake an upload': {
+    story: 'src/cluster/volume/queue.test.ts',
+    edits: [[QUEUE, "earlier.kind === 'pages' &&", "earlier.kind === 'folder' ||"]],
+  },
+  'volume: a paced writer pauses in a held update': {
+    story: 'src/cluster/volume/queue.test.ts',
+    edits: [[QUEUE, 'this.#hold === null ? this.#pace', 'true ? this.#pace']],
+  },
   'volume: the offsets of a listing are positions': {
     story: 'sim/volume/fuse-calls.test.ts',
     edits: [

@@ -11,6 +11,7 @@ import type { Machine } from '../machine.ts';
 import type { World } from '../world.ts';
 import { GatedMount } from './gate.ts';
 import { runJob } from './job.ts';
+import { delayCommits, runWriters } from './writers.ts';
 
 /** What a copy runs on. */
 export interface VolumeCopyParts extends Pick<ProgramParts, 'term' | 'model' | 'habits' | 'draw'> {
@@ -87,19 +88,29 @@ export class VolumeCopy implements Copy {
     this.#programs = programs;
     this.mount?.onReturned();
     world.count('volume compared');
-    const hasJobs = world.plan.restores !== undefined && this.parts.habits.handlesFiles;
+    if (world.plan.hasWriters) delayCommits(store, () => sleep(node.clock, draw.pick([0, 0, 40])));
     while (world.isWorking) {
       store.ended.throwIfAborted();
       // The mount's process dies, or a fault hits this machine, in the middle of the next calls.
       if (draw.percent(5)) this.stop(draw.exponential(draw.pick([2, 20])));
       if (draw.percent(15)) world.onLocked(machine.number);
-      const did = await (hasJobs && draw.percent(8) ? programs.perform(runJob) : programs.step());
+      const did = await this.#step(programs);
       world.note(`copy ${term}`, did);
       world.count(`volume ${did}`);
       if (draw.percent(30)) await sleep(node.clock, draw.exponential(world.plan.thinkMs));
     }
     await this.drain();
     this.idle = programs;
+  }
+
+  #step(programs: Programs): Promise<string> {
+    const { world, habits, draw } = this.parts;
+    const hasJobs = world.plan.restores !== undefined && habits.handlesFiles;
+    if (hasJobs && draw.percent(8)) return programs.perform(runJob);
+    if (!world.plan.hasWriters || draw.percent(60)) return programs.step();
+    return runWriters(programs, draw, () => {
+      if (draw.percent(30)) this.stop(draw.below(40));
+    });
   }
 
   /** Lets the mount die during a commit over two files, or between the ends of their journals. */

@@ -5,6 +5,7 @@ import { sleep } from '../../../src/base/system/waiting.ts';
 import type { Endpoint, EndpointEvents } from '../../../src/cluster/proxy/endpoint.ts';
 import type { VolumeStore } from '../../../src/cluster/volume/store.ts';
 import type { AssembledNode } from '../../../src/node/assemble.ts';
+import type { HoldKind } from '../../../src/volume/core/holds.ts';
 import type { StoreRequest } from '../../../src/volume/core/protocol.ts';
 import { ReturnedMessages } from '../../../src/volume/fuse/returned-messages.ts';
 import type { StorePort } from '../../volume/kernel.ts';
@@ -63,11 +64,12 @@ export class GatedMount implements StorePort {
     return this.#socket.length > SOCKET_MESSAGES_MAX ? await this.#socket[0] : undefined;
   }
 
-  async durable(): Promise<void> {
-    if (this.isGated) return;
-    this.#returned.onCall(this.#sent, true);
+  async holdReply(until: HoldKind): Promise<void> {
+    const waits = until !== 'pace';
+    if (waits && this.isGated) return;
+    this.#returned.onCall(this.#sent, waits);
     await this.#socket.at(-1);
-    await this.#parts.store.durable();
+    await this.#parts.store.holdReply(until);
   }
 
   readonly gate = (): Promise<void> | null => this.#parts.store.gate.reach(this.#returned.count);

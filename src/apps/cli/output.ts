@@ -36,3 +36,8 @@ export function bytesText(bytes: number): string {
   const number = unit === 0 ? String(bytes) : (bytes / 1024 ** unit).toFixed(1);
   return `${number} ${BYTE_UNITS[unit]}`;
 }
+
+/** Formats a count for people. Null is a dash. */
+export function countText(count: number | null): string {
+  return count === null ? '-' : count.toLocaleString('en-US');
+}

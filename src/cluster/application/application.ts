@@ -45,6 +45,8 @@ export class Application {
   readonly unprotected: UnprotectedFiles;
   /** The figures of the proxy, if the node has one and is a member. */
   proxyCounts: ProxyCounts | null = null;
+  /** Null until the node is a member. */
+  volumeReports: Volumes['reports'] | null = null;
   readonly #proxy: ProxySettings | null;
   readonly #local: LocalFiles | null;
   readonly #folders: ReadonlyMap<string, LocalFolder> | null;
@@ -119,6 +121,7 @@ export class Application {
     );
     const successors = new Successors(parts, this.#control);
     const proxy = new ApplicationProxy(proxyPartsOf(parts, this, successors), this.#proxy);
+    this.volumeReports = volumes.reports;
     this.proxyCounts = this.#proxy && proxy.counts;
     this.#entered.resolve({ parts, proxy, successors, watch, files, volumes });
     parts.scope.spawn(watch.run());

@@ -11,6 +11,8 @@ export class CommitBatch {
   /** The newest content of each page. */
   readonly #pages = new Map<number, Uint8Array>();
   #isTaken = false;
+  /** How many of its commits may have returned to the application. */
+  #returned = 0;
 
   constructor(token: DatabaseToken) {
     this.token = token;
@@ -21,11 +23,26 @@ export class CommitBatch {
     return token === this.token && this.bytes + bytes <= PIECE_BYTES;
   }
 
+  /**
+   * Whether `later` may survive without this batch. SQLite shows a commit to nobody before its call
+   * returns, so nothing can depend on it. A batch of several parts also changes the folder.
+   */
+  mayOverlap(later: CommitBatch): boolean {
+    const isSmall = Math.max(this.bytes, later.bytes) <= PIECE_BYTES;
+    return this.token !== later.token && isSmall && this.#returned + later.#returned === 0;
+  }
+
+  /** The call of the last commit waits until a majority has the batch. */
+  onCallWaiting(): void {
+    this.#returned--;
+  }
+
   changesAnyOf(numbers: readonly number[]): boolean {
     return this.#isTaken || numbers.some((page) => this.#pages.has(page));
   }
 
   add(pages: readonly NumberedPage[]): void {
+    this.#returned++;
     this.bytes += pages.length * PAGE_BYTES;
     for (const [page, content] of pages) this.#pages.set(page, content);
   }

@@ -68,10 +68,19 @@ export class FolderTable {
     this.#group = group;
   }
 
+  /** Reads what a volume holds, outside any term. */
+  static async readUsage(select: VolumeGroup['select']): Promise<VolumeStart['usage']> {
+    const table = new FolderTable({
+      select,
+      change: () => Promise.reject(new Error('Only a term may write')),
+    });
+    await table.#readFormat();
+    return (await table.summary()).usage;
+  }
+
   /** Deletes what no name leads to. Call it before any change of a term. */
   async clean(): Promise<void> {
-    const [volume] = await this.#group.select('SELECT format FROM volume');
-    this.#format = Number(must(volume, () => 'The volume has no format')['format']);
+    await this.#readFormat();
     const xattrs = this.#hasXattrs ? [LEFTOVER_XATTRS] : [];
     const left = await this.#group.change([...xattrs, ...LEFTOVERS, ...DELETE_CUT]);
     if (left.length > 0) await this.#deleteCut();
@@ -127,6 +136,11 @@ export class FolderTable {
 
   get #hasXattrs(): boolean {
     return this.#format > PLAIN_FOLDER_FORMAT;
+  }
+
+  async #readFormat(): Promise<void> {
+    const [volume] = await this.#group.select('SELECT format FROM volume');
+    this.#format = Number(must(volume, () => 'The volume has no format')['format']);
   }
 
   async #deleteCut(): Promise<void> {

@@ -121,6 +121,10 @@ export class HeldUpdates {
     });
   }
 
+  get bytes(): number {
+    return this.#size.folderBytes + this.#size.commitBytes;
+  }
+
   /** The held changes, in order. */
   get changes(): readonly VolumeChange[] {
     return this.#changes;

@@ -28,7 +28,7 @@ export interface CommitLabel {
 /** A position is null if the cluster lacks the database. */
 export type Position = readonly [token: DatabaseToken, index: Index | null];
 
-/** Commits the transactions of one term. One call may run at a time. */
+/** Commits the transactions of one term. Only commits of one part each may run together. */
 export class Positions {
   readonly #folder: VolumeGroup;
   readonly #databases: VolumeDatabases;
@@ -75,10 +75,10 @@ export class Positions {
 
   /** Commits pages to the database of a file. */
   async commit(token: DatabaseToken, parts: readonly Uint8Array[]): Promise<void> {
+    const number = this.#commits++;
     const folderIndex = await must(this.#folderIndex, () => 'The term has not started');
     this.#changed.add(token);
-    await this.#databases.get(token).commit(parts, `${folderIndex}.${this.#commits}`);
-    this.#commits++;
+    await this.#databases.get(token).commit(parts, `${folderIndex}.${number}`);
     // A commit in several requests has no room for a label.
     if (parts.length > 1) await this.#store();
   }

@@ -9,6 +9,7 @@
 
 import { markHandled } from '../../base/system/failures.ts';
 import type { Alarm, Scope } from '../../base/system/scope.ts';
+import type { HoldKind } from '../../volume/core/holds.ts';
 import { pageAt } from '../../volume/core/page-set.ts';
 import {
   type CommitStamp,
@@ -31,7 +32,8 @@ import {
 } from './held-updates.ts';
 import { volumeLimits } from './limits.ts';
 import type { NumberedPage } from './page-parts.ts';
-import { Shipper } from './shipper.ts';
+import { type Backlog, Shipper } from './shipper.ts';
+import { WriterPace } from './writer-pace.ts';
 
 /** What is sent in one step. */
 export type Shipment =
@@ -72,6 +74,7 @@ export class VolumeQueue {
   readonly gate: VolumeGate<Shipment | Hold>;
   readonly #options: VolumeQueueOptions;
   readonly #shipper: Shipper<Shipment>;
+  readonly #pace: WriterPace;
   /** The pages of the commit whose last part has not arrived. */
   readonly #pages: NumberedPage[] = [];
   /** The stamps of commits that are not stored yet. */
@@ -81,13 +84,19 @@ export class VolumeQueue {
   readonly #tick: Alarm;
   /** Whether the mount waits for an answer or for room. */
   #isBlocking = false;
+  /** The batch of the last message, if that has completed a commit outside any hold. */
+  #lastCommit: CommitBatch | null = null;
 
   constructor(options: VolumeQueueOptions) {
     const { scope } = options;
     const { signal } = scope;
     this.#options = options;
-    this.#shipper = new Shipper(options);
-    this.gate = new VolumeGate((awaited) => this.#ship(awaited), signal);
+    this.#shipper = new Shipper({ ...options, mayOverlap });
+    this.#pace = new WriterPace(this.#shipper, scope.clock);
+    this.gate = new VolumeGate((awaited) => {
+      this.#pace.onWait('majority');
+      return this.#ship(awaited);
+    }, signal);
     this.#stampsDue = scope.alarm(() => this.#storeStamps());
     this.#tick = scope.alarm(() => {
       this.#hold?.updates.advance(TICK_MS);
@@ -105,8 +114,20 @@ export class VolumeQueue {
     return hold === null ? this.#shipper.newest : { shipment: hold, done: hold.done };
   }
 
+  /** What no majority has yet. Held updates count only with their bytes. */
+  get backlog(): Backlog {
+    const { backlog } = this.#shipper;
+    return { ...backlog, bytes: backlog.bytes + (this.#hold?.updates.bytes ?? 0) };
+  }
+
+  /** Whether `room` would wait. */
+  get isFull(): boolean {
+    return this.#shipper.isFull;
+  }
+
   /** Takes the next message, whose bytes it keeps. Call `room` before another one. */
   take(message: Exclude<Message, { kind: 'notice' }>): void {
+    this.#lastCommit = null;
     if (message.kind === 'update') this.#onUpdate(message);
     else if (message.kind === 'commit') this.#onPages(message);
     else this.#add(message);
@@ -121,6 +142,15 @@ export class VolumeQueue {
   /** Returns an answer that includes the effect of all messages so far. */
   answer(question: Question): Promise<unknown> {
     return this.#blocking(this.#answer(question));
+  }
+
+  /** Resolves when the call of the last message may return. */
+  holdReply(until: HoldKind): Promise<void> {
+    // A pause of the writer would end its held update halfway. A hold has limits of its own.
+    if (until === 'pace') return this.#hold === null ? this.#pace.hold() : Promise.resolve();
+    if (until === 'commit') this.#lastCommit?.onCallWaiting();
+    this.#pace.onWait(until);
+    return this.durable();
   }
 
   /** For a call that waits: resolves when a majority has all messages so far. */
@@ -151,7 +181,10 @@ export class VolumeQueue {
 
   #onPages({ token, stamp, numbers, data, isLast }: Extract<Message, { kind: 'commit' }>): void {
     for (const [at, page] of numbers.entries()) this.#pages.push([page, pageAt(data, at)]);
-    if (isLast) this.#add({ kind: 'commit', token, stamp, pages: this.#pages.splice(0) });
+    if (!isLast) return;
+    const commit = { kind: 'commit', token, stamp, pages: this.#pages.splice(0) } as const;
+    if (this.#hold === null) this.#lastCommit = this.#enqueueCommit(commit);
+    else this.#hold.updates.add(commit);
   }
 
   #add(change: VolumeChange): void {
@@ -227,7 +260,7 @@ export class VolumeQueue {
     if (batch.bytes >= EARLY_BYTES) markHandled(this.#shipper.durable());
   }
 
-  #enqueueCommit({ token, stamp, pages }: WholeCommit): void {
+  #enqueueCommit({ token, stamp, pages }: WholeCommit): CommitBatch {
     const { open } = this.#shipper;
     const joins = open?.kind === 'pages' && open.accepts(token, pages.length * PAGE_BYTES);
     const batch = joins ? open : new CommitBatch(token);
@@ -235,6 +268,7 @@ export class VolumeQueue {
     if (!joins) this.#shipper.add(batch);
     this.#stampsDue.set(STAMPS_MS);
     this.#stamps.set(token, stamp);
+    return batch;
   }
 
   #newBatch(): FolderBatch {
@@ -249,6 +283,10 @@ export class VolumeQueue {
     if (this.#stamps.size > 0 && !this.#options.scope.isStopped)
       this.#shipper.add(this.#newBatch());
   }
+}
+
+function mayOverlap(earlier: Shipment, later: Shipment): boolean {
+  return earlier.kind === 'pages' && later.kind === 'pages' && earlier.mayOverlap(later);
 }
 
 function newHold(): Hold {

@@ -19,7 +19,7 @@ function setUp() {
     sending = Promise.withResolvers();
     return sending.promise;
   };
-  const shipper = new Shipper({ scope, send });
+  const shipper = new Shipper({ scope, send, mayOverlap: () => false });
   const add = (name: string, bytes = 1): void => shipper.add({ name, bytes });
   const commit = (): Promise<void> => {
     sending.resolve();
@@ -66,7 +66,7 @@ test('durable() sends shipments one at a time, and waits for the last that matte
 });
 
 test('room() waits while the queue has too many shipments, or too many bytes', async () => {
-  for (const sizes of [Array<number>(16).fill(1), [4 * PIECE_BYTES]]) {
+  for (const sizes of [Array<number>(16).fill(1), [12 * PIECE_BYTES]]) {
     const { shipper, add, commit } = setUp();
     for (const bytes of sizes) add('fits', bytes);
     assert.equal(await isResolved(shipper.room()), true);

@@ -7,13 +7,24 @@ import type { PendingShipment } from './gate.ts';
 /** A change that no call waits for is sent after this long, with those that follow it. */
 const LINGER_MS = 50;
 
-/** With more in the queue, the volume takes no further call. A commit waits behind all of it. */
-const QUEUE_MAX = { bytes: 4 * PIECE_BYTES, shipments: 16 };
+/** With more in the queue, the volume takes no further call. Bulk writers are paced before that. */
+const QUEUE_MAX = { bytes: 12 * PIECE_BYTES, shipments: 16 };
+
+/** What no majority has confirmed yet. */
+export interface Backlog {
+  readonly bytes: number;
+  readonly transactions: number;
+  /** The age of the oldest transaction. */
+  readonly ageMs: number;
+}
 
 /** A transaction in the queue. */
 interface Queued<S> {
   readonly shipment: S;
+  readonly addedAt: number;
   isUrgent: boolean;
+  /** Whether a majority has it. It stays in the queue while an earlier one does. */
+  isStored: boolean;
   readonly done: PromiseWithResolvers<void>;
 }
 
@@ -21,19 +32,22 @@ interface Queued<S> {
 export interface ShipperOptions<S> {
   /** Resolves when a majority has the shipment. */
   readonly send: (shipment: S) => Promise<void>;
+  /** Whether `later` may be sent while `earlier` is on its way, and so survive without it. */
+  readonly mayOverlap: (earlier: S, later: S) => boolean;
   /** Stops with the first failure, from here or elsewhere. Nothing is sent afterwards. */
   readonly scope: Scope;
 }
 
 /**
  * Sends the transactions of a volume one after another, whichever database each is for. So what
- * survives a failure is always a beginning of them.
+ * survives a failure is a beginning of them, except among those that may overlap. These too are
+ * confirmed in their order, because a restore ends at the first commit that it lacks.
  */
 export class Shipper<S extends { readonly bytes: number }> {
   readonly #options: ShipperOptions<S>;
   readonly #queue: Queued<S>[] = [];
-  /** Whether the first of the queue is on its way. */
-  #isSending = false;
+  /** How many of the queue have been sent. */
+  #sent = 0;
   readonly #linger: Alarm;
   /** Ends the pause, if there is one. */
   readonly #pause: Alarm;
@@ -52,7 +66,7 @@ export class Shipper<S extends { readonly bytes: number }> {
 
   /** The last shipment, if it can still be added to. */
   get open(): S | null {
-    return this.#queue.length > Number(this.#isSending) ? this.#last.shipment : null;
+    return this.#queue.length > this.#sent ? this.#last.shipment : null;
   }
 
   /** The end of the queue, or null if a majority has all shipments. */
@@ -60,12 +74,24 @@ export class Shipper<S extends { readonly bytes: number }> {
     return this.#queue.at(-1) ?? null;
   }
 
+  get backlog(): Backlog {
+    const [first] = this.#queue;
+    const ageMs = first === undefined ? 0 : this.#options.scope.clock.now() - first.addedAt;
+    return { bytes: this.#bytes, transactions: this.#queue.length, ageMs };
+  }
+
+  /** Whether the queue is beyond its limits. */
+  get isFull(): boolean {
+    return this.#bytes > QUEUE_MAX.bytes || this.#queue.length > QUEUE_MAX.shipments;
+  }
+
   add(shipment: S): void {
     this.#options.scope.signal.throwIfAborted();
+    const addedAt = this.#options.scope.clock.now();
     const done = Promise.withResolvers<void>();
     // The signal reports a failure for which no call waits.
     markHandled(done.promise);
-    this.#queue.push({ shipment, isUrgent: false, done });
+    this.#queue.push({ shipment, addedAt, isUrgent: false, isStored: false, done });
     this.#linger.set(LINGER_MS);
     this.#sendNext();
   }
@@ -79,20 +105,27 @@ export class Shipper<S extends { readonly bytes: number }> {
 
   /** Resolves when the queue is within its limits. */
   async room(): Promise<void> {
-    for (;;) {
-      const [first] = this.#queue;
-      const bytes = this.#queue.reduce((sum, { shipment }) => sum + shipment.bytes, 0);
-      const hasRoom = bytes <= QUEUE_MAX.bytes && this.#queue.length <= QUEUE_MAX.shipments;
-      if (first === undefined || hasRoom) return;
-      await this.#hurry(first);
-    }
+    while (this.isFull) await this.#hurry(must(this.#queue[0], () => 'The queue is empty'));
+  }
+
+  /** Resolves when at most `bytesMax` are left of the shipments so far. */
+  shorten(bytesMax: number): Promise<void> {
+    let bytes = 0;
+    // `durable` asks from the end of the queue.
+    return this.durable((shipment) => {
+      bytes += shipment.bytes;
+      return bytes > bytesMax;
+    });
   }
 
   /** Begins no shipment for `ms`. Resolves when none is on its way. */
   async pause(ms: number): Promise<void> {
     this.#pause.reset(ms);
-    if (this.#isSending)
-      await Promise.allSettled(this.#queue.slice(0, 1).map(({ done }) => done.promise));
+    await Promise.allSettled(this.#queue.slice(0, this.#sent).map(({ done }) => done.promise));
+  }
+
+  get #bytes(): number {
+    return this.#queue.reduce((sum, { shipment }) => sum + shipment.bytes, 0);
   }
 
   get #last(): Queued<S> {
@@ -106,17 +139,26 @@ export class Shipper<S extends { readonly bytes: number }> {
   }
 
   #sendNext(): void {
-    const { send, scope } = this.#options;
-    const [first, second] = this.#queue;
-    if (this.#isSending || this.#pause.isSet) return;
-    if (first === undefined || (!first.isUrgent && second === undefined)) return;
-    this.#isSending = true;
-    const onSent = (): void => {
-      this.#isSending = false;
-      this.#queue.shift();
-      first.done.resolve();
-      this.#sendNext();
-    };
-    send(first.shipment).then(onSent, (error: unknown) => scope.stop(error));
+    const { send, mayOverlap, scope } = this.#options;
+    while (!this.#pause.isSet) {
+      const next = this.#queue[this.#sent];
+      if (next === undefined || (!next.isUrgent && next === this.#last)) return;
+      const sent = this.#queue.slice(0, this.#sent);
+      if (!sent.every(({ shipment }) => mayOverlap(shipment, next.shipment))) return;
+      this.#sent++;
+      send(next.shipment).then(
+        () => this.#onStored(next),
+        (error: unknown) => scope.stop(error),
+      );
+    }
+  }
+
+  #onStored(queued: Queued<S>): void {
+    queued.isStored = true;
+    while (this.#queue[0]?.isStored === true) {
+      this.#sent--;
+      this.#queue.shift()?.done.resolve();
+    }
+    this.#sendNext();
   }
 }

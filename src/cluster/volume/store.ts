@@ -4,6 +4,7 @@ import { Scope } from '../../base/system/scope.ts';
 import { Serial } from '../../base/system/serial.ts';
 import { FORMAT_OF } from '../../database/state/entry.ts';
 import { deposed } from '../../database/state/failure.ts';
+import type { HoldKind } from '../../volume/core/holds.ts';
 import type {
   DatabaseToken,
   Notice,
@@ -14,6 +15,7 @@ import type {
 import { folderDatabaseOf } from '../catalog/names.ts';
 import type { Catalog } from '../catalog/records.ts';
 import type { Term } from '../control/term.ts';
+import { VolumeActivity } from './activity.ts';
 import { VolumeDatabases } from './databases.ts';
 import type { FolderBatch } from './folder-batch.ts';
 import { FolderTable } from './folder-table.ts';
@@ -38,6 +40,7 @@ export class VolumeStore {
   readonly folder: VolumeGroup;
   readonly databases: VolumeDatabases;
   readonly gate: VolumeQueue['gate'];
+  readonly activity: VolumeActivity;
   /**
    * Aborted, with the reason, when the store fails or is closed. No waiting call may return then.
    */
@@ -75,6 +78,11 @@ export class VolumeStore {
     const read = (question: Question): Promise<unknown> => this.#read(question);
     this.#queue = new VolumeQueue({ scope: this.#scope, send, read });
     this.gate = this.#queue.gate;
+    this.activity = new VolumeActivity({
+      clock: parts.clock,
+      term: term.number,
+      queue: this.#queue,
+    });
     this.#scope.onStop(() => {
       if (this.#filling instanceof Reload) this.#filling[Symbol.dispose]();
     });
@@ -116,7 +124,12 @@ export class VolumeStore {
     return await this.#queue.room();
   }
 
-  /** For a call that waits: resolves when a majority has all messages so far. */
+  /** See `VolumeQueue.holdReply`. */
+  holdReply(until: HoldKind): Promise<void> {
+    return this.#queue.holdReply(until);
+  }
+
+  /** Resolves when a majority has all messages so far. */
   durable(): Promise<void> {
     return this.#queue.durable();
   }

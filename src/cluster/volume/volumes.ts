@@ -14,7 +14,7 @@ import { Serial } from '../../base/system/serial.ts';
 import { NO_BOUNDS } from '../../database/requests/request.ts';
 import { FORMAT_OF } from '../../database/state/entry.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
-import type { Notice } from '../../volume/core/protocol.ts';
+import type { Notice, Usage } from '../../volume/core/protocol.ts';
 import { workOf } from '../catalog/ask.ts';
 import { folderDatabaseOf } from '../catalog/names.ts';
 import type { Row } from '../catalog/records.ts';
@@ -31,10 +31,12 @@ import {
 import { VOLUME_SETTINGS, whenSwitched } from './databases.ts';
 import { chooseFolder, type ChosenFolder, type SurveyedFolder } from './folder-choice.ts';
 import { FOLDER_FORMAT, type VolumeRow } from './folder-schema.ts';
+import { FolderTable } from './folder-table.ts';
 import { lastRowsOf, type VolumeParts } from './group.ts';
 import type { FolderState, LocalFolder } from './local-folder.ts';
 import { MoveIn, type MoveInSource } from './move-in.ts';
 import { VolumeRestores } from './past/restores.ts';
+import { VolumeReports } from './reports.ts';
 import { VolumeSnapshots } from './snapshots.ts';
 import { VolumeStore } from './store.ts';
 
@@ -73,6 +75,7 @@ class MovedInElsewhere extends Error {}
 export class Volumes {
   readonly snapshots: VolumeSnapshots;
   readonly restores: VolumeRestores;
+  readonly reports: VolumeReports;
   readonly #stores = new Map<string, VolumeStore>();
   readonly #parts: VolumeParts;
   readonly #sources: VolumeSources;
@@ -86,6 +89,10 @@ export class Volumes {
     this.#sources = sources;
     this.snapshots = new VolumeSnapshots(parts, this.#stores);
     this.restores = new VolumeRestores(parts);
+    this.reports = new VolumeReports(parts, {
+      stores: this.#stores,
+      readUsage: (volume, timeoutMs) => this.#readUsage(volume, timeoutMs),
+    });
     this.#peers = new Peers(parts.node, TOPIC.volumeFolder, async (name) =>
       encodeText(JSON.stringify(await this.#answer(name))),
     );
@@ -183,7 +190,7 @@ export class Volumes {
     const state = await this.#stateOf(folder);
     if (state.kind === 'own' && (fingerprint === null || state.fingerprint !== fingerprint)) {
       const { node, logger } = this.#parts;
-      const known = await readApplications((sql) => this.#select(name, sql));
+      const known = await readApplications((sql) => this.#select(name, sql, STEP_MS));
       const newcomer = { volume: name, node: node.id, hasFiles: state.fingerprint !== null };
       const verdict = judgeNewcomer({ ...folder.application, ...newcomer }, known);
       if (verdict.kind === 'refused') throw refusal(verdict.reason);
@@ -337,15 +344,22 @@ export class Volumes {
     if (record === undefined) return null;
     if (record.settings.volume !== volume)
       throw refusal(`the database ${name} is no volume. Rename it`);
-    return await readVolumeRow((sql) => this.#select(volume, sql));
+    return await readVolumeRow((sql) => this.#select(volume, sql, STEP_MS));
   }
 
-  async #select(volume: string, sql: string): Promise<readonly Row[]> {
+  /** Returns null until the folder is moved in. */
+  async #readUsage(volume: string, timeoutMs: number): Promise<Usage | null> {
+    const select = (sql: string): Promise<readonly Row[]> => this.#select(volume, sql, timeoutMs);
+    const { id = null } = (await readVolumeRow(select)) ?? {};
+    return id === null ? null : await FolderTable.readUsage(select);
+  }
+
+  async #select(volume: string, sql: string, timeoutMs: number): Promise<readonly Row[]> {
     const database = await this.#parts.databases.find(folderDatabaseOf(volume));
     const request = {
       ...NO_BOUNDS,
       level: 'linearizable',
-      timeoutMs: STEP_MS,
+      timeoutMs,
       forward: true,
     } as const;
     return lastRowsOf((await database.query({ ...request, work: workOf([[sql]], false) })).body);

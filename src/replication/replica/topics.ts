@@ -66,6 +66,8 @@ export const TOPIC = {
   volumeFolder: 50,
   /** Asks the active node to hold back the commits of a volume for a moment. */
   volumePause: 51,
+  /** Asks a node for the figures of its mounts, and for the reach of each volume's history. */
+  volumeReports: 53,
   /** Asks a node what it does for the application, and whether it could start a copy. */
   applicationReport: 52,
   /** Asks a node for its free space, the sizes of its copies, and the progress of moves to it. */

@@ -19,6 +19,8 @@ export interface VolumeRoutesOptions {
   readonly logger: Logger;
   /** Absent on a server that has no volumes. */
   readonly volumes?: () => Promise<Pick<Volumes, 'snapshots' | 'restores'>>;
+  /** Returns null until the node is a member. */
+  readonly volumeReports?: () => Volumes['reports'] | null;
 }
 
 const TOKEN_LENGTH_MAX = 64;
@@ -26,7 +28,7 @@ const TOKEN_LENGTH_MAX = 64;
 /** `GET /volumes/NAME`, which has the application's secrets, and `POST /volumes/restore`. */
 export function volumeRoutes(
   answers: Answers,
-  { logger, volumes }: VolumeRoutesOptions,
+  { logger, volumes, volumeReports }: VolumeRoutesOptions,
 ): Readonly<Record<string, Route>> {
   if (volumes === undefined) return {};
   const read: Handler = async ({ method, response, target, access, parameters }) => {
@@ -63,7 +65,27 @@ export function volumeRoutes(
     const times = restored.volumes.map(({ volume, time }) => ({ volume, time }));
     answers.json(response, { volumes: times, warnings: restored.warnings }, parameters.pretty);
   };
-  return { '/volumes/*': { permissions: ['all'], methods: { GET: read, POST: restore } } };
+  return {
+    ...(volumeReports && { '/volumes': statusRoute(answers, volumeReports) }),
+    '/volumes/*': { permissions: ['all'], methods: { GET: read, POST: restore } },
+  };
+}
+
+/** `GET /volumes`. Names of files are data, so only those who may read a volume get its paths. */
+function statusRoute(answers: Answers, reportsOf: () => Volumes['reports'] | null): Route {
+  const status: Handler = async ({ response, access, parameters }) => {
+    const reports = reportsOf();
+    if (reports === null)
+      throw new QuorliteError('not-ready', 'this node has not joined its cluster yet');
+    const { volumes, unanswered } = await reports.gather();
+    const shown = volumes.map((one) =>
+      access.permits('all', folderDatabaseOf(one.volume))
+        ? one
+        : { ...one, mount: one.mount && { ...one.mount, paths: null } },
+    );
+    answers.json(response, { volumes: shown, unanswered }, parameters.pretty);
+  };
+  return { permissions: ['status'], methods: { GET: status } };
 }
 
 function restoreRequestOf(body: Buffer): VolumeRestoreRequest {

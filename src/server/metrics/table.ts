@@ -1,4 +1,4 @@
-/** All metrics. `/metrics` writes only these, `doctor` reads them, and docs/metrics.md lists them. */
+/** All metrics. `/metrics` writes them, `doctor` reads them, and docs/metrics.md lists them. */
 
 /** The name of a metric of one of the kinds `Kind`. */
 export type MetricName<Kind = 'counter' | 'gauge' | 'histogram'> = {
@@ -205,6 +205,37 @@ export const METRICS = {
   quorlite_application_failures_total: [
     'counter',
     'Crashes, failed starts and failed health checks of the application on this node.',
+  ],
+  quorlite_volume_mounted: [
+    'gauge',
+    '1 on the node that has mounted a volume. Only that node reports its use, backlog and calls.',
+  ],
+  quorlite_volume_used: [
+    'gauge',
+    'What a volume holds, by resource: bytes, files, databases, xattr_bytes.',
+  ],
+  quorlite_volume_limit: ['gauge', 'What a volume may hold, by resource.'],
+  quorlite_volume_backlog_bytes: [
+    'gauge',
+    'Changes of a volume that no majority has confirmed yet.',
+  ],
+  quorlite_volume_backlog_seconds: ['gauge', 'Age of the oldest transaction in that backlog.'],
+  quorlite_volume_calls_total: [
+    'counter',
+    'File calls that the kernel has passed to a volume, by kind.',
+  ],
+  quorlite_volume_waits_total: [
+    'counter',
+    'Times that a call or an answer has waited for the node or a majority, by kind.',
+  ],
+  quorlite_volume_wait_seconds_total: ['counter', 'Duration of those waits, by kind.'],
+  quorlite_volume_history_start_time_seconds: [
+    'gauge',
+    "The oldest moment of a volume in this node's history, in seconds since 1970.",
+  ],
+  quorlite_volume_open_to_all: [
+    'gauge',
+    '1 if every user of this machine can read and change a volume.',
   ],
   quorlite_certificate_expiry_timestamp_seconds: [
     'gauge',

@@ -51,6 +51,11 @@ export class Tree {
     return must(this.#inodes.get(ino), () => `Inode ${ino} is not in memory`);
   }
 
+  /** Returns the path of an inode, or null if the inode is gone. */
+  pathOf(ino: InodeNumber): string | null {
+    return this.#inodes.get(ino)?.path ?? null;
+  }
+
   *entries(directory: Inode): Steps<ReadonlyMap<string, Inode>> {
     if (directory.entries !== null) return directory.entries;
     const { excluded } = this.#context;

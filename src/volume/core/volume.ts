@@ -23,7 +23,7 @@ import { Names, type RenameMode } from './names.ts';
 import { type FileHandle, type OpenFile, OpenFiles, type ThreadId } from './open-files.ts';
 import { Outbox } from './outbox.ts';
 import type { ByteRange, VolumePorts } from './ports.ts';
-import type { Attributes, InodeNumber, Steps, VolumeStart } from './protocol.ts';
+import type { Attributes, InodeNumber, Steps, Usage, VolumeStart } from './protocol.ts';
 import { FileReadAhead } from './read-ahead.ts';
 import { SqliteNames } from './sqlite-names.ts';
 import { SqliteWrites } from './sqlite-writes.ts';
@@ -106,6 +106,10 @@ export class Volume {
     this.#names = new Names(this.#context, this.#tree, sqlite);
   }
 
+  get usage(): Usage {
+    return this.#context.usage;
+  }
+
   /** Runs one call, and sends its changes. After any other error, the term must end. */
   *run<T>(call: Steps<T>, thread: ThreadId): Steps<CallOutcome<T>> {
     const { outbox, files } = this.#context;
@@ -134,6 +138,11 @@ export class Volume {
     const inode = this.#tree.get(ino);
     inode.lookups -= lookups;
     this.#tree.collect(inode);
+  }
+
+  /** See `Tree.pathOf`. */
+  pathOf(ino: InodeNumber): string | null {
+    return this.#tree.pathOf(ino);
   }
 
   attributes(ino: InodeNumber): Attributes {

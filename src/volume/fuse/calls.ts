@@ -11,6 +11,7 @@ import { PAGE_BYTES, PIECE_BYTES, type Steps } from '../core/protocol.ts';
 import { NAME_BYTES_MAX, type NewInode } from '../core/tree.ts';
 import type { AttributeChange, EntryName, Volume } from '../core/volume.ts';
 import { FuseReply, type FuseRequest, type Owner } from './messages.ts';
+import { NAME_AT, OPCODE } from './opcodes.ts';
 import { XATTR_FEATURES, XattrCalls } from './xattr-calls.ts';
 
 /** A reply to the kernel. With `mustWait`, it is sent when a majority has all changes so far. */
@@ -18,42 +19,6 @@ export interface Answered {
   readonly reply: Uint8Array;
   readonly mustWait: boolean;
 }
-
-const OPCODE = {
-  lookup: 1,
-  forget: 2,
-  getattr: 3,
-  setattr: 4,
-  readlink: 5,
-  symlink: 6,
-  mknod: 8,
-  mkdir: 9,
-  unlink: 10,
-  rmdir: 11,
-  rename: 12,
-  link: 13,
-  open: 14,
-  read: 15,
-  write: 16,
-  statfs: 17,
-  release: 18,
-  fsync: 20,
-  setxattr: 21,
-  getxattr: 22,
-  listxattr: 23,
-  removexattr: 24,
-  flush: 25,
-  init: 26,
-  opendir: 27,
-  readdir: 28,
-  releasedir: 29,
-  fsyncdir: 30,
-  create: 35,
-  interrupt: 36,
-  batchForget: 42,
-  fallocate: 43,
-  rename2: 45,
-} as const;
 
 /** A call that waits cannot be interrupted: its change is on its way. */
 const UNANSWERED: ReadonlySet<number> = new Set([
@@ -118,6 +83,14 @@ export class FuseCalls {
     return { reply: this.#reply.finish(request, null), mustWait: outcome.mustWait };
   }
 
+  /** Returns the path that a request concerns. It is empty for the root, and if there is none. */
+  pathOf(request: FuseRequest): string {
+    const own = this.#volume.pathOf(request.ino) ?? '';
+    if (!NAME_AT.has(request.opcode)) return own;
+    const { name } = nameIn(request);
+    return own === '' ? name : `${own}/${name}`;
+  }
+
   *#call(request: FuseRequest): Steps<unknown> {
     const volume = this.#volume;
     const reply = this.#reply;
@@ -167,7 +140,7 @@ export class FuseCalls {
     const reply = this.#reply;
     switch (request.opcode) {
       case OPCODE.lookup:
-        return reply.entry(yield* volume.lookup(nameIn(request, 0)));
+        return reply.entry(yield* volume.lookup(nameIn(request)));
       case OPCODE.forget:
         return volume.forget(request.ino, request.u64(0));
       case OPCODE.batchForget:
@@ -181,10 +154,10 @@ export class FuseCalls {
       case OPCODE.symlink:
         return reply.entry(yield* volume.make(...madeBy(request)));
       case OPCODE.link:
-        return reply.entry(yield* volume.link(request.u64(0), nameIn(request, 8)));
+        return reply.entry(yield* volume.link(request.u64(0), nameIn(request)));
       case OPCODE.unlink:
       case OPCODE.rmdir:
-        return yield* volume.remove(nameIn(request, 0));
+        return yield* volume.remove(nameIn(request));
       case OPCODE.rename:
       case OPCODE.rename2:
         return yield* this.#rename(request);
@@ -237,7 +210,7 @@ export class FuseCalls {
 
   *#create(request: FuseRequest): Steps {
     const given = newInode(request, CREATE_IN);
-    const { inode, handle } = yield* this.#volume.create(nameIn(request, 16), given);
+    const { inode, handle } = yield* this.#volume.create(nameIn(request), given);
     this.#reply.entry(inode).u64(handle).u64(OPENED.keepCache);
   }
 
@@ -261,9 +234,11 @@ export class FuseCalls {
     const hasFlags = request.opcode === OPCODE.rename2;
     const mode = RENAME_MODES[hasFlags ? request.u32(8) : 0];
     if (mode === undefined) throw new FileError('EINVAL');
-    const at = hasFlags ? 16 : 8;
-    const from = nameIn(request, at);
-    const to = { parent: request.u64(0), name: request.text(at + from.name.length + 1) };
+    const from = nameIn(request);
+    const to = {
+      parent: request.u64(0),
+      name: request.text(nameAt(request) + from.name.length + 1),
+    };
     yield* this.#volume.rename(from, to, mode);
   }
 
@@ -309,8 +284,12 @@ function clearsSetIds(request: FuseRequest): boolean {
   return (flags & flag.bit) !== 0;
 }
 
-function nameIn(request: FuseRequest, at: number): EntryName {
-  return { parent: request.ino, name: request.text(at) };
+function nameIn(request: FuseRequest): EntryName {
+  return { parent: request.ino, name: request.text(nameAt(request)) };
+}
+
+function nameAt({ opcode }: FuseRequest): number {
+  return must(NAME_AT.get(opcode), () => `A request with the opcode ${opcode} has no name`);
 }
 
 function newInode(request: FuseRequest, at: Pick<NewInode, 'mode' | 'umask'>): NewInode {
@@ -320,10 +299,10 @@ function newInode(request: FuseRequest, at: Pick<NewInode, 'mode' | 'umask'>): N
 
 /** Reads the arguments of `mkdir`, `mknod` or `symlink`. */
 function madeBy(request: FuseRequest): [EntryName, NewInode] {
-  if (request.opcode === OPCODE.mkdir) return [nameIn(request, 8), newInode(request, MKDIR_IN)];
+  if (request.opcode === OPCODE.mkdir) return [nameIn(request), newInode(request, MKDIR_IN)];
   if (request.opcode === OPCODE.mknod)
-    return [nameIn(request, 16), { ...newInode(request, MKNOD_IN), device: request.u32(4) }];
-  const name = nameIn(request, 0);
+    return [nameIn(request), { ...newInode(request, MKNOD_IN), device: request.u32(4) }];
+  const name = nameIn(request);
   const target = request.text(name.name.length + 1);
   return [name, { ...request.caller, mode: MODE.symlink | 0o777, umask: 0, device: 0, target }];
 }

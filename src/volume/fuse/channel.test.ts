@@ -8,7 +8,12 @@ import { BlockingChannel } from './channel.ts';
 import { decodeFrame, FrameSplitter, type MountRequest } from './frames.ts';
 import { JoinedWrites } from './joined-writes.ts';
 
-const HOLD: MountRequest = { kind: 'hold', reply: Buffer.from('reply') };
+const HOLD: MountRequest = {
+  kind: 'hold',
+  until: 'pace',
+  call: 'close',
+  reply: Buffer.from('reply'),
+};
 
 /** A channel that writes to a file. `expire` does what the main thread's timer does. */
 function channelOf(t: TestContext) {

@@ -4,6 +4,7 @@
  * - On the first, the mount gets a `VolumeStart`, sends requests, and gets the answers to its
  *   questions. It blocks, so a node that reads nothing makes file calls wait.
  * - On the second, it gets back each reply that it has asked the node to hold, and `SEND_JOINED`.
+ *   It sends its `MountFigures` there.
  *
  * Both carry the frames of frames.ts. A reply to the kernel begins with its length too, and so is a
  * frame as it is.
@@ -41,13 +42,21 @@ export interface MountPlan {
   readonly holdsAnswers: boolean;
   /** Whether calls return at once. That needs `holdsAnswers`. */
   readonly isGated: boolean;
+  /** Whether the node logs each call. */
+  readonly logsCalls: boolean;
 }
 
 /** An empty frame, with which the node asks for the joined writes, because an answer waits. */
 export const SEND_JOINED: Uint8Array = Uint8Array.of(LENGTH_BYTES, 0, 0, 0);
 
 /** The requests that are no messages for the store. */
-const UNCOUNTED: ReadonlySet<MountRequest['kind']> = new Set(['question', 'hold', 'after']);
+const UNCOUNTED: ReadonlySet<MountRequest['kind']> = new Set([
+  'question',
+  'hold',
+  'after',
+  'path',
+  'trace',
+]);
 
 /** The argument of a mount process, as JSON. */
 export interface MountTask extends MountPlan {

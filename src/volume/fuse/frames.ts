@@ -7,13 +7,37 @@
 import v8 from 'node:v8';
 
 import { assert } from '../../base/pure/assert.ts';
+import { CALL_KINDS, type CallKind } from '../core/figures.ts';
+import type { HoldKind } from '../core/holds.ts';
 import type { FolderChange, Message, StoredInode, StoreRequest } from '../core/protocol.ts';
 import { viewOf } from '../core/sqlite-format.ts';
 
-/** What a mount sends. The node returns a held reply when all earlier messages are durable. */
+/** A reply to the kernel, which the node sends back when its hold ends. */
+export interface HeldReply {
+  readonly kind: 'hold';
+  readonly until: HoldKind;
+  readonly call: CallKind;
+  readonly reply: Uint8Array;
+}
+
+/** A call for the log. If it `isHeld`, it returns with the last held reply. */
+export interface TracedCall {
+  readonly kind: 'trace';
+  readonly call: CallKind;
+  readonly thread: number;
+  /** The negative number of its error, or 0. */
+  readonly error: number;
+  readonly ms: number;
+  readonly isHeld: boolean;
+}
+
+/** What a mount sends. */
 export type MountRequest =
   | StoreRequest
-  | { readonly kind: 'hold'; readonly reply: Uint8Array }
+  | HeldReply
+  | TracedCall
+  /** What follows comes from calls on this path. */
+  | { readonly kind: 'path'; readonly path: string }
   /** What follows must wait until a majority has `count` messages of another volume. */
   | { readonly kind: 'after'; readonly volume: string; readonly count: number };
 
@@ -30,8 +54,14 @@ export const LENGTH_BYTES = 4;
 /** Where the data begins in the frame of a `PlainWrite`. */
 export const WRITE_DATA_AT = 80;
 
+/** A longer path is cut off in the status and the log. */
+const PATH_BYTES_MAX = 1024;
+
 const BODY_AT = 8;
-const KIND = { value: 0, bytes: 1, hold: 2, commit: 3, write: 4 } as const;
+const KIND = { value: 0, bytes: 1, hold: 2, commit: 3, write: 4, path: 5 } as const;
+
+const HOLD = { until: 8, call: 9, reply: 10 };
+const HOLD_KINDS: readonly HoldKind[] = ['majority', 'commit', 'pace'];
 
 /** Where the fields of a commit are. Its numbers are followed by token, header and data. */
 const COMMIT = { time: 8, count: 16, isLast: 20, tokenBytes: 21, headerBytes: 23, numbers: 24 };
@@ -41,11 +71,8 @@ type CommitMessage = Extract<Message, { kind: 'commit' }>;
 /** Returns the frame of a request, with a copy of its bytes. */
 export function encodeMountRequest(request: MountRequest): Buffer {
   if (request.kind === 'commit') return encodeCommit(request);
-  if (request.kind === 'hold') {
-    const frame = Buffer.allocUnsafe(BODY_AT + request.reply.length);
-    frame.set(request.reply, BODY_AT);
-    return labeled(frame, 'hold');
-  }
+  if (request.kind === 'hold') return encodeHold(request);
+  if (request.kind === 'path') return encodePath(request.path);
   const write = plainWriteIn(request);
   if (write === null) return encodeValue(request);
   const frame = Buffer.allocUnsafe(WRITE_DATA_AT + write.data.length);
@@ -67,8 +94,9 @@ export function decodeFrame(frame: Buffer): unknown {
   const kind = frame.readUInt32LE(LENGTH_BYTES);
   if (kind === KIND.commit) return decodeCommit(frame);
   if (kind === KIND.write) return decodeWrite(frame);
+  if (kind === KIND.hold) return decodeHold(frame);
   const body = frame.subarray(BODY_AT);
-  if (kind === KIND.hold) return { kind: 'hold', reply: body };
+  if (kind === KIND.path) return { kind: 'path', path: body.toString() };
   if (kind === KIND.bytes) return body;
   assert(kind === KIND.value, () => `A frame has the unknown kind ${kind}`);
   return v8.deserialize(body);
@@ -123,6 +151,27 @@ export class FrameSplitter {
     this.#length = rest.length;
     return frames;
   }
+}
+
+function encodeHold({ until, call, reply }: HeldReply): Buffer {
+  const frame = Buffer.allocUnsafe(HOLD.reply + reply.length);
+  frame.writeUInt8(HOLD_KINDS.indexOf(until), HOLD.until);
+  frame.writeUInt8(CALL_KINDS.indexOf(call), HOLD.call);
+  frame.set(reply, HOLD.reply);
+  return labeled(frame, 'hold');
+}
+
+function decodeHold(frame: Buffer): HeldReply {
+  const until = HOLD_KINDS[frame.readUInt8(HOLD.until)] as HoldKind;
+  const call = CALL_KINDS[frame.readUInt8(HOLD.call)] as CallKind;
+  return { kind: 'hold', until, call, reply: frame.subarray(HOLD.reply) };
+}
+
+/** A path of the core has a character for each byte. The node reads those as UTF-8, for people. */
+function encodePath(path: string): Buffer {
+  const frame = Buffer.allocUnsafe(BODY_AT + Math.min(path.length, PATH_BYTES_MAX));
+  frame.write(path, BODY_AT, 'latin1');
+  return labeled(frame, 'path');
 }
 
 function decodeWrite(frame: Buffer): Message {
@@ -182,7 +231,8 @@ function decodeCommit(frame: Buffer): CommitMessage {
   };
 }
 
-function encodeValue(value: unknown): Buffer {
+/** Returns the frame of any value. */
+export function encodeValue(value: unknown): Buffer {
   const serializer = new v8.DefaultSerializer();
   serializer.writeRawBytes(Buffer.alloc(BODY_AT));
   serializer.writeHeader();

@@ -5,7 +5,9 @@ import v8 from 'node:v8';
 import vm from 'node:vm';
 import { parentPort, workerData } from 'node:worker_threads';
 
-import type { Steps, VolumeStart } from '../core/protocol.ts';
+import type { CallKind } from '../core/figures.ts';
+import { holdOf } from '../core/holds.ts';
+import type { Message, VolumeStart } from '../core/protocol.ts';
 import { Volume } from '../core/volume.ts';
 import { type Answered, FuseCalls, isWriteCall } from './calls.ts';
 import { BlockingChannel, type MountedVolume, type MountPlan } from './channel.ts';
@@ -13,8 +15,10 @@ import { readRequest, writeReply } from './device.ts';
 import { ExcludedDirectory } from './excluded-directory.ts';
 import { MountGate } from './gate-counter.ts';
 import { JoinedWrites } from './joined-writes.ts';
-import { BUFFER_BYTES, FuseRequest, type Owner } from './messages.ts';
+import { BUFFER_BYTES, errorInReply, FuseRequest, type Owner } from './messages.ts';
+import { callKindOf } from './opcodes.ts';
 import { ScratchFiles } from './scratch-files.ts';
+import { SharedFigures } from './shared-figures.ts';
 import { WritingContainers } from './writing-containers.ts';
 
 /** What the thread is started with. */
@@ -28,6 +32,8 @@ export interface KernelThreadData {
   readonly held: Int32Array;
   /** The memory of the `JoinedWrites`. */
   readonly joined: SharedArrayBuffer;
+  /** The memory of the `SharedFigures`. */
+  readonly counted: SharedArrayBuffer;
 }
 
 /** Dead buffers are freed after this much traffic. V8 by itself would let 64 MiB pile up. */
@@ -40,7 +46,8 @@ v8.setFlagsFromString('--expose-gc');
 const collect = vm.runInNewContext('gc') as (options: { type: 'minor' }) => void;
 let collectedAt = 0;
 
-const { plan, volume, device, requests, soleOwner, held, joined } = workerData as KernelThreadData;
+const { plan, volume, device, requests, soleOwner, held, joined, counted } =
+  workerData as KernelThreadData;
 const beginTimer = (): void => parentPort?.postMessage(null, []);
 const channel = new BlockingChannel(requests, new JoinedWrites(joined), beginTimer);
 const gate = plan.holdsAnswers ? new MountGate(volume, plan.isGated ? plan.volumes : []) : null;
@@ -49,47 +56,86 @@ const excluded = volume.excluded.length === 0 ? null : new ExcludedDirectory(vol
 const core = new Volume(channel.receive() as VolumeStart, { scratch, excluded, nowNs });
 const calls = new FuseCalls(core, soleOwner);
 const writers = new WritingContainers(volume.scratch);
+const figures = new SharedFigures(counted);
 const buffer = Buffer.alloc(BUFFER_BYTES);
 
-/** Whether a change was sent after the last held reply. */
+/** Whether a change was sent after the last reply that was held for a majority. */
 let hasNewChanges = false;
 
-for (;;) {
-  const request = new FuseRequest(readRequest(device, buffer));
-  // Under the gate, the messages of another volume may wait for this write.
-  const mayJoin = !plan.isGated && isWriteCall(request);
+/** The path that the node was told last. */
+let toldPath = '';
+
+/** The last message of the current call. */
+let lastMessage: Message | null = null;
+
+for (;;) serve(new FuseRequest(readRequest(device, buffer)));
+
+function serve(request: FuseRequest): void {
+  const beganAt = plan.logsCalls ? performance.now() : 0;
   const messagesBefore = channel.messages;
-  const answered = drive(calls.answer(request), mayJoin);
+  const answered = drive(request);
   const isUpdate = isWriteCall(request) || answered?.mustWait === true;
   if (isUpdate && channel.messages > messagesBefore) writers.add(request.thread);
-  if (answered !== null) deliver(answered);
+  const isCommit = answered?.mustWait === true && lastMessage?.kind === 'commit';
+  const call = isCommit ? 'commit' : callKindOf(request.opcode);
+  const isHeld = answered !== null && deliver(request, answered, call);
+  figures.onCall(call, core.usage);
+  if (plan.logsCalls && answered !== null) {
+    const ms = performance.now() - beganAt;
+    const error = errorInReply(answered.reply);
+    tellPath(request);
+    channel.send({ kind: 'trace', call, thread: request.thread, error, ms, isHeld });
+  }
   channel.flush();
 }
 
-function drive<T>(steps: Steps<T>, mayJoin: boolean): T {
-  for (let step = steps.next(); ;) {
-    if (step.done === true) return step.value;
+function drive(request: FuseRequest): Answered | null {
+  const steps = calls.answer(request);
+  // Under the gate, the messages of another volume may wait for this write.
+  const mayJoin = !plan.isGated && isWriteCall(request);
+  lastMessage = null;
+  let step = steps.next();
+  if (step.done !== true) tellPath(request);
+  while (step.done !== true) {
+    const { value } = step;
     if (channel.bytes - collectedAt > GARBAGE_BYTES_MAX) {
       collectedAt = channel.bytes;
       collect({ type: 'minor' });
     }
-    const isQuestion = step.value.kind === 'question';
-    if (!isQuestion) gate?.beforeMessage(channel);
-    if (mayJoin) channel.sendOrJoin(step.value);
-    else channel.send(step.value);
-    hasNewChanges ||= !isQuestion;
+    const isQuestion = value.kind === 'question';
+    if (!isQuestion) {
+      gate?.beforeMessage(channel);
+      lastMessage = value;
+      hasNewChanges = true;
+    }
+    if (mayJoin) channel.sendOrJoin(value);
+    else channel.send(value);
     step = steps.next(isQuestion ? channel.receive() : undefined);
   }
+  return step.value;
 }
 
-function deliver({ reply, mustWait }: Answered): void {
+/** Returns whether the node holds the reply. */
+function deliver(request: FuseRequest, { reply, mustWait }: Answered, call: CallKind): boolean {
   const waits = mustWait && !plan.isGated;
   gate?.publish(channel.messages, waits);
+  const until = holdOf(waits, lastMessage);
   const isDurable = !hasNewChanges && Atomics.load(held, 0) === 0;
-  if (!waits || isDurable) return writeReply(device, reply);
-  hasNewChanges = false;
+  if (until === null || isDurable) {
+    writeReply(device, reply);
+    return false;
+  }
+  if (waits) hasNewChanges = false;
   Atomics.add(held, 0, 1);
-  channel.send({ kind: 'hold', reply });
+  tellPath(request);
+  channel.send({ kind: 'hold', until, call, reply });
+  return true;
+}
+
+function tellPath(request: FuseRequest): void {
+  const path = calls.pathOf(request);
+  if (path !== toldPath) channel.send({ kind: 'path', path });
+  toldPath = path;
 }
 
 function nowNs(): bigint {

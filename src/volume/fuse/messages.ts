@@ -3,6 +3,7 @@
 import { constants } from 'node:os';
 
 import { type Attributes, PAGE_BYTES, PIECE_BYTES, storableTime } from '../core/protocol.ts';
+import { viewOf } from '../core/sqlite-format.ts';
 
 /** A user and a group. */
 export type Owner = Pick<Attributes, 'uid' | 'gid'>;
@@ -150,6 +151,11 @@ export class FuseReply {
     this.u32(inode.mode).u32(inode.links).u32(uid).u32(gid);
     return this.u32(inode.device).u32(PAGE_BYTES).u32(0);
   }
+}
+
+/** Returns the negative number of the error in a reply, or 0. */
+export function errorInReply(reply: Uint8Array): number {
+  return viewOf(reply).getInt32(4, true);
 }
 
 /** The nanoseconds after the last whole second, also before 1970. */

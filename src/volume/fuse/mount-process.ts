@@ -10,9 +10,10 @@ import { Worker } from 'node:worker_threads';
 import { programFile } from '../../base/system/package-files.ts';
 import { descriptorsOf, type MountedVolume, type MountTask, SEND_JOINED } from './channel.ts';
 import { mountArguments, SYSTEM_ENVIRONMENT, writeReply } from './device.ts';
-import { FrameSplitter } from './frames.ts';
+import { encodeValue, FrameSplitter } from './frames.ts';
 import { JOIN_MS, JoinedWrites } from './joined-writes.ts';
 import type { KernelThreadData } from './kernel-thread.ts';
+import { SharedFigures } from './shared-figures.ts';
 
 /**
  * Keeps the mounts alive until the instance is killed. Otherwise the death of this process or of
@@ -24,6 +25,9 @@ const HOLDER = `trap '' TERM HUP INT; read -r _`;
 
 /** Most objects die with their request, so a larger young heap only takes memory. */
 const YOUNG_HEAP_MB = 8;
+
+/** How often the node gets new figures. */
+const FIGURES_MS = 250;
 
 /** After these errors the node has gone, or closes the mounts. */
 const ENDINGS: ReadonlySet<unknown> = new Set(['EPIPE', 'ECONNRESET', 'ENODEV']);
@@ -51,6 +55,7 @@ function serve(volume: MountedVolume, index: number): number {
   const held = new Int32Array(new SharedArrayBuffer(4));
   const soleOwner = plan.isPrivate ? { uid, gid: process.getegid?.() ?? gid } : null;
   const joined = new JoinedWrites(null);
+  const figures = new SharedFigures(null);
   const workerData: KernelThreadData = {
     plan,
     volume,
@@ -59,6 +64,7 @@ function serve(volume: MountedVolume, index: number): number {
     soleOwner,
     held,
     joined: joined.memory,
+    counted: figures.memory,
   };
   const resourceLimits = { maxYoungGenerationSizeMb: YOUNG_HEAP_MB };
   const worker = new Worker(programFile('workers/volume'), { workerData, resourceLimits });
@@ -66,25 +72,29 @@ function serve(volume: MountedVolume, index: number): number {
   const write = (frame: Buffer): Promise<void> => promisify(fs.writeFile)(requests, frame);
   worker.on('message', () => setTimeout(() => void joined.onTimer(write).catch(end), JOIN_MS));
   worker.on('error', end);
-  readFrames(replies, (reply) => {
+  const socket = readFrames(replies, (reply) => {
     if (reply.equals(SEND_JOINED)) return void joined.send(write).catch(end);
     Atomics.sub(held, 0, 1);
     writeReply(device, reply);
   });
+  setInterval(() => {
+    const changed = socket.writableLength === 0 ? figures.take() : null;
+    if (changed !== null) socket.write(encodeValue(changed));
+  }, FIGURES_MS);
   return device;
 }
 
 /** Reads a socket with `onread`, which spares each commit the work of a stream. */
-function readFrames(fd: number, onFrame: (frame: Buffer) => void): void {
+function readFrames(fd: number, onFrame: (frame: Buffer) => void): Socket {
   const splitter = new FrameSplitter();
   const buffer = Buffer.alloc(4096);
   const callback = (length: number): boolean => {
     for (const frame of splitter.add(Buffer.from(buffer.subarray(0, length)))) onFrame(frame);
     return true;
   };
-  const socket = new Socket({ fd, readable: true, writable: false, onread: { buffer, callback } });
+  const socket = new Socket({ fd, readable: true, writable: true, onread: { buffer, callback } });
   socket.on('close', () => end(null));
-  socket.resume();
+  return socket.resume();
 }
 
 /** A normal exit would wait for ever for the threads, which block in `read`. */

@@ -4,7 +4,7 @@ import { REPORTED_MAX } from '../../../database/requests/report.ts';
 import { withPassword } from '../connect.ts';
 import { standbysText } from '../doctor/application.ts';
 import type { Finding } from '../doctor/finding.ts';
-import { bytesText, columnLines, print } from '../output.ts';
+import { bytesText, columnLines, countText, print } from '../output.ts';
 import type { ViewOptions } from './commands.ts';
 import { roleOf } from './members.ts';
 import { type ArchiveSummary, type Summary, summaryOf } from './summary.ts';
@@ -98,8 +98,4 @@ function problemLines(problems: readonly Finding[]): string[] {
     return `${same[0]?.level.padEnd(9)}${nodes === '' ? '' : `${nodes}: `}${text}`;
   });
   return ['', ...lines, '', '`quorlite doctor cluster` says what to do.'];
-}
-
-function countText(count: number | null): string {
-  return count === null ? '-' : count.toLocaleString('en-US');
 }

@@ -2,6 +2,7 @@
 
 import type { MetricName } from '../../../server/metrics/table.ts';
 import { type Finding, judge } from './finding.ts';
+import type { Observation } from './observe.ts';
 
 type Unprefixed<Name> = Name extends `quorlite_${infer Rest}` ? Rest : never;
 
@@ -30,7 +31,9 @@ const CHECKED = [
   'replication_lag_entries',
 ] as const;
 
-type Checked<Kind> = (typeof CHECKED)[number] & Unprefixed<MetricName<Kind>>;
+const OF_VOLUMES = ['volume_limit', 'volume_used'] as const;
+
+type Checked<Kind> = (typeof CHECKED | typeof OF_VOLUMES)[number] & Unprefixed<MetricName<Kind>>;
 
 /** A series that a check may read, without `quorlite_`. */
 export type CheckedSeries =
@@ -56,10 +59,11 @@ export function samplesOf(metrics: string, name: CheckedSeries): readonly Sample
 }
 
 /** Warns if a member of a cluster lacks a metric, because its check then finds no problem. */
-export function judgeMetrics(metrics: string): Finding {
-  const missing = CHECKED.map((name): MetricName => `quorlite_${name}`).filter(
-    (name) => !metrics.includes(`# TYPE ${name} `),
-  );
+export function judgeMetrics({ metrics, status }: Observation): Finding {
+  const expected = [...CHECKED, ...(status.open_volumes === undefined ? [] : OF_VOLUMES)];
+  const missing = expected
+    .map((name): MetricName => `quorlite_${name}`)
+    .filter((name) => !metrics.includes(`# TYPE ${name} `));
   return judge('metrics', `Some checks could not run: the node lacks ${missing.join(', ')}`, [
     missing.length > 0,
     'warning',

@@ -9,6 +9,7 @@ import { type Finding, judge } from './finding.ts';
 import { judgeIdentity } from './identity.ts';
 import { type CheckedSeries, judgeMetrics, samplesOf } from './metrics.ts';
 import type { Observation } from './observe.ts';
+import { judgeVolumes } from './volumes.ts';
 
 /**
  * A warning is shown if a node's clock differs from this machine's by more than this. Replication
@@ -74,7 +75,7 @@ export function judgeNode(observation: Observation): readonly Finding[] {
   const [connected, others] = [one('members_connected'), one('members') - 1];
   const offset = `${Math.round(offsetMs)} ± ${Math.ceil(roundTripMs / 2)} ms`;
   const problems = [
-    judgeMetrics(metrics),
+    judgeMetrics(observation),
     ...judgeIdentity(metrics),
     ...judgeClock(one('clock_offset_seconds'), one('clock_steps_back_total')),
     judgeProgress(one('disk_sick') > 0, one('disk_wait_seconds')),
@@ -126,6 +127,7 @@ export function judgeNode(observation: Observation): readonly Finding[] {
       'Synchronize the clocks of both machines with NTP.',
     ]),
     ...judgeCredentials(metrics),
+    ...judgeVolumes(metrics),
     ...problems.filter(({ level }) => level !== 'ok'),
   ];
 }

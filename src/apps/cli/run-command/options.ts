@@ -1,7 +1,15 @@
 import { constants } from 'node:os';
 
 import { option, optional, type OptionTable } from '../options/table.ts';
-import { count, duration, oneOf, textList, ValueError, type ValueType } from '../options/value.ts';
+import {
+  flag,
+  count,
+  duration,
+  oneOf,
+  textList,
+  ValueError,
+  type ValueType,
+} from '../options/value.ts';
 import { type ServeOptions, serveOptions } from '../serve/options.ts';
 import { type LifecycleOptions, lifecycleOptions } from './lifecycle-options.ts';
 import { type ProxyOptions, proxyOptions } from './proxy-options.ts';
@@ -82,6 +90,7 @@ export interface RunOptions
   readonly file: readonly string[];
   readonly exclude: readonly string[];
   readonly hostname: string | null;
+  readonly logFileCalls: boolean;
 }
 
 /** Option definitions for `run`, which include all options of `serve`. */
@@ -109,6 +118,11 @@ export const runOptions: OptionTable<RunOptions> = {
   hostname: optional(HOSTNAME, {
     group,
     about: 'the host name that the application sees on every machine; needs --volume',
+  }),
+  logFileCalls: option(flag(), {
+    group,
+    about: 'log each call on a volume, with its path and duration',
+    default: 'false',
   }),
   ...lifecycleOptions,
   ...supervisionOptions,

@@ -77,7 +77,13 @@ export async function runOnVolumes(
       logger,
     });
     const holdsAnswers = options.proxy.length > 0 && !options.proxyNoHold;
-    const plan = { volumes: given, ...setup, holdsAnswers, isGated: options.gate };
+    const plan = {
+      volumes: given,
+      ...setup,
+      holdsAnswers,
+      isGated: options.gate,
+      logsCalls: options.logFileCalls,
+    };
     await using launcher = new VolumeLauncher({
       plan,
       instances,

@@ -33,6 +33,7 @@ export async function runCommand(options: RunOptions, words: readonly string[]):
   warnIfInside(options.data, logger);
   if (options.volume.length > 0)
     return await runOnVolumes(options, settingsOf(options, logger), words);
+  if (options.logFileCalls) throw refusal('--log-file-calls needs --volume');
   if (options.hostname !== null) throw refusal('--hostname needs --volume');
   const names = options.file.map(mappingOf);
   const excluded = options.exclude.map((pattern) => path.resolve(pattern));

@@ -1,11 +1,13 @@
 import type { Command } from 'commander';
 
 import { archiveKey, type ArchiveOptions } from '../archive/commands.ts';
-import { addCommand, addGroup } from '../command.ts';
+import { addCommand, addGroup, type CommandSpec } from '../command.ts';
 import { atOption } from '../database/history-commands.ts';
+import { jsonOption } from '../options.ts';
 import { type AccessOptions, accessOptions } from '../options/access.ts';
 import { option, optional, shared } from '../options/table.ts';
 import { flag, text } from '../options/value.ts';
+import type { Format } from '../output.ts';
 
 /** Options of `quorlite volume export`. */
 export interface ExportOptions extends AccessOptions, ArchiveOptions {
@@ -26,9 +28,29 @@ export interface VolumeRestoreOptions extends AccessOptions {
 
 const TIME_NOTES = 'A time is like 2026-01-31T23:59:59Z, or an age such as "10m ago".\n';
 
+/** Options of `quorlite volume status`. */
+export interface VolumeStatusOptions extends AccessOptions, Format {
+  readonly volume: string | null;
+}
+
+const STATUS: CommandSpec<VolumeStatusOptions> = {
+  name: 'status',
+  argument: null,
+  summary: 'Show how full each volume is, how far back it goes, and where calls wait.',
+  notes: 'It needs the permission "status", and "all" to show paths.\n',
+  options: {
+    volume: optional(text('name'), { about: 'only this volume (default: all)' }),
+    json: jsonOption,
+    ...accessOptions,
+  },
+  envPrefix: 'QUORLITE_VOLUME_STATUS_',
+  run: async (options) => (await import('./status.ts')).showVolumes(options),
+};
+
 /** Adds `volume` with its subcommands. */
 export function addVolumeCommands(program: Command, onExit: (code: number) => void): void {
   const group = addGroup(program, 'volume', "Work with an application's volumes.");
+  addCommand(group, STATUS, onExit);
   addCommand<ExportOptions>(
     group,
     {

@@ -71,6 +71,7 @@ export class Mount {
         storeOf: (name) => storeNamed(stores, name),
         requests: this.#socket(requests),
         replies: this.#socket(replies),
+        logger: this.#scope.logger,
       });
       if (this.#plan.holdsAnswers) this.#counters.set(relay, new GateCounter(volume));
       await relay.start();

@@ -1,12 +1,18 @@
 import type { Socket } from 'node:net';
+import { getSystemErrorName } from 'node:util';
 
+import type { Logger } from '../../../base/pure/logger.ts';
 import type { VolumeStore } from '../../../cluster/volume/store.ts';
+import type { MountFigures } from '../../../volume/core/figures.ts';
+import type { Question } from '../../../volume/core/protocol.ts';
 import { SEND_JOINED } from '../../../volume/fuse/channel.ts';
 import {
   decodeFrame,
   encodeMountAnswer,
   FrameSplitter,
+  type HeldReply,
   type MountRequest,
+  type TracedCall,
 } from '../../../volume/fuse/frames.ts';
 
 /** What a `MountRelay` connects. */
@@ -16,6 +22,7 @@ export interface MountRelayParts {
   readonly storeOf: (volume: string) => VolumeStore;
   readonly requests: Socket;
   readonly replies: Socket;
+  readonly logger: Logger;
 }
 
 /** Passes a mount's requests to its store. It reads no further while the store's queue is full. */
@@ -26,6 +33,8 @@ export class MountRelay {
   #frames: Buffer[] = [];
   /** The last message for which the mount was asked. */
   #asked = 0;
+  /** Resolves when the last held reply has returned, or never will. */
+  #lastHeld: Promise<unknown> = Promise.resolve();
 
   constructor(parts: MountRelayParts) {
     this.#parts = parts;
@@ -33,8 +42,15 @@ export class MountRelay {
 
   /** Starts the store, and lets the mount begin. */
   async start(): Promise<void> {
-    const { store, requests } = this.#parts;
-    this.#answer(await store.start());
+    const { store, requests, replies } = this.#parts;
+    const start = await store.start();
+    const splitter = new FrameSplitter();
+    store.activity.figures = { usage: start.usage, calls: {} };
+    this.#answer(start);
+    replies.on('data', (chunk: Buffer) => {
+      for (const frame of splitter.add(chunk))
+        store.activity.figures = decodeFrame(frame) as MountFigures;
+    });
     requests.on('data', (chunk: Buffer) => this.#onData(chunk));
   }
 
@@ -45,7 +61,8 @@ export class MountRelay {
       this.#asked = count;
       replies.write(SEND_JOINED);
     }
-    return store.gate.reach(count);
+    const reached = store.gate.reach(count);
+    return reached && store.activity.timeAnswer(count, reached);
   }
 
   #onData(chunk: Buffer): void {
@@ -61,22 +78,47 @@ export class MountRelay {
     // The loop also visits the frames that arrive while it waits.
     for (const frame of this.#frames) {
       const request = decodeFrame(frame) as MountRequest;
-      if (request.kind === 'hold') this.#hold(request.reply);
+      if (request.kind === 'hold') this.#hold(request);
+      else if (request.kind === 'path') store.activity.onPath(request.path);
+      else if (request.kind === 'trace') void this.#log(request);
       else if (request.kind === 'after') await storeOf(request.volume).gate.reach(request.count);
-      else if (request.kind === 'question') this.#answer(await store.handle(request));
-      else await store.handle(request);
+      else if (request.kind === 'question') await this.#ask(request.question);
+      else await store.activity.timeMessage(store.handle(request));
     }
     this.#frames = [];
     if (requests.isPaused()) requests.resume();
   }
 
   /** If the store fails, the call never returns, and the command is killed. */
-  #hold(reply: Uint8Array): void {
+  #hold({ until, call, reply }: HeldReply): void {
     const { store, replies } = this.#parts;
-    store.durable().then(
-      () => replies.write(reply),
-      () => {},
-    );
+    this.#lastHeld = store.activity
+      .timeCall(call, () => store.holdReply(until))
+      .then(
+        () => replies.write(reply),
+        (error: unknown) => store.close(error),
+      );
+  }
+
+  async #ask(question: Question): Promise<void> {
+    const { store } = this.#parts;
+    const handle = (): Promise<unknown> => store.handle({ kind: 'question', question });
+    this.#answer(await store.activity.timeCall(question.kind === 'list' ? 'list' : 'read', handle));
+  }
+
+  /** Logs a call when it returns. */
+  async #log({ call, thread, error, ms, isHeld }: TracedCall): Promise<void> {
+    const { store, logger } = this.#parts;
+    const fields = { volume: store.name, call, path: store.activity.path, thread };
+    const heldAt = performance.now();
+    if (isHeld) await this.#lastHeld;
+    if (store.ended.aborted) return;
+    logger.info?.('File call', {
+      ...fields,
+      ms: Number((ms + performance.now() - heldAt).toFixed(2)),
+      ...(isHeld && { waited: true }),
+      ...(error !== 0 && { error: getSystemErrorName(error) }),
+    });
   }
 
   #answer(answer: unknown): void {

@@ -1,0 +1,42 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { NodeVolumeReport } from '../../../cluster/volume/reports.ts';
+import { Exposition } from '../../../server/metrics/exposition.ts';
+import { writeVolumeMetrics } from '../../../server/metrics/volume-metrics.ts';
+import type { ResourceAmounts } from '../../../volume/core/figures.ts';
+import { judgeVolumes } from './volumes.ts';
+
+function reportOf(volume: string, used: Partial<ResourceAmounts> | null): NodeVolumeReport {
+  const limits = { bytes: 1000, inodes: 100, databases: 10, xattrBytes: 100 };
+  const usage = { bytes: 0, inodes: 1, databases: 0, xattrBytes: 0, ...used };
+  const backlog = { bytes: 0, transactions: 0, ageMs: 0 };
+  const activity = { usage, backlog, term: 1, mountedMs: 0, calls: {}, waiting: {}, paths: [] };
+  return { volume, node: 'n1', limits, oldestMs: null, activity: used && activity };
+}
+
+test('judgeVolumes() names the nearest limit of each volume that the node has mounted', () => {
+  const uses = {
+    a: { bytes: 799 },
+    b: { bytes: 500, inodes: 80 },
+    c: { bytes: 995 },
+    d: { databases: 10 },
+    e: null,
+  };
+  const out = new Exposition();
+  writeVolumeMetrics(
+    out,
+    Object.entries(uses).map((one) => reportOf(...one)),
+    [{ volume: 'e' }],
+  );
+  assert.deepEqual(
+    judgeVolumes(out.text).map(({ level, message }) => `${level}: ${message}`),
+    [
+      'ok: The volume a is at 79 % of its limit on bytes',
+      'warning: The volume b is at 80 % of its limit on files',
+      'error: The volume c is at 99 % of its limit on bytes',
+      'warning: The volume d is at 100 % of its limit on databases',
+    ],
+  );
+  assert.deepEqual(out.text.match(/(?<=open_to_all)\S+ 1$/gm), ['{volume="e"} 1']);
+});

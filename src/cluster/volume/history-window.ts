@@ -1,0 +1,31 @@
+import { checkpointOf } from '../../database/history/recorder.ts';
+import { folderDatabaseOf } from '../catalog/names.ts';
+import type { DatabaseRecord } from '../catalog/records.ts';
+import { volumeOf } from '../catalog/volume-rules.ts';
+import type { Parts } from '../control/parts.ts';
+import { retiredIn } from '../history/holders.ts';
+import { sinceMsOf } from '../history/local-history.ts';
+
+/**
+ * Returns the time from which this node has the history of all databases of a volume, or null if it
+ * knows of none. It wakes no database, and does not touch a sick disk.
+ */
+export function oldestMomentMs(parts: Parts, volume: string): number | null {
+  const { agent, node } = parts;
+  const { catalog } = agent;
+  const folder = agent.named.get(folderDatabaseOf(volume))?.record;
+  if (folder === undefined || node.isWitness || node.opened.disks.problem !== null) return null;
+  const records = [...catalog.volumes.values()].filter((one) => volumeOf(one) === volume);
+  const windowMs = Math.min(...records.map(({ settings }) => settings.historyMs));
+  const sinceMs = sinceMsOf(parts, [...(retiredIn(catalog).get(folder.lineage) ?? []), folder]);
+  if (windowMs === 0 || sinceMs === null) return null;
+  const cuts = records.map((record) => cutMsOf(parts, record));
+  return Math.max(sinceMs, node.clock.horizonMs(windowMs), ...cuts);
+}
+
+/** Returns where a database's history is cut off, or 0: moments before a new one do not need it. */
+function cutMsOf({ node }: Parts, { id, begins }: DatabaseRecord): number {
+  const recorder = node.machines.get(id)?.recorder ?? null;
+  const oldest = node.history.oldest(id) ?? (recorder && checkpointOf(recorder.main));
+  return oldest !== null && oldest.index > begins ? oldest.clockMs : 0;
+}

@@ -1,0 +1,117 @@
+/** Reports on each volume. Only its holder knows its calls, and each node its own history. */
+
+import { decodeText, encodeText } from '../../base/pure/bytes.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { NodeId } from '../../base/pure/ids.ts';
+import { nullIf } from '../../base/system/failures.ts';
+import { timeText } from '../../database/history/moment.ts';
+import { TOPIC } from '../../replication/replica/topics.ts';
+import type { ResourceAmounts } from '../../volume/core/figures.ts';
+import { folderDatabaseOf } from '../catalog/names.ts';
+import { Peers } from '../control/peers.ts';
+import type { ActivityReport } from './activity.ts';
+import type { VolumeParts } from './group.ts';
+import { oldestMomentMs } from './history-window.ts';
+import { volumeLimits } from './limits.ts';
+import type { VolumeStore } from './store.ts';
+
+/** What one node knows of a volume. */
+export interface NodeVolumeReport {
+  readonly volume: string;
+  readonly node: NodeId;
+  readonly limits: ResourceAmounts;
+  /** See `oldestMomentMs`. */
+  readonly oldestMs: number | null;
+  /** Null unless the node has mounted the volume. */
+  readonly activity: ActivityReport | null;
+}
+
+/** What the cluster knows of a volume. */
+export interface VolumeStatus extends Pick<NodeVolumeReport, 'volume' | 'limits'> {
+  /** Null if the volume is not mounted, and cannot be read now. */
+  readonly usage: ResourceAmounts | null;
+  /** The oldest moment in any node's history. */
+  readonly historyFrom: string | null;
+  readonly mount: (Omit<ActivityReport, 'usage'> & { readonly node: NodeId }) | null;
+}
+
+/** The answer to `GET /volumes`. */
+export interface VolumesStatus {
+  readonly volumes: readonly VolumeStatus[];
+  /** The nodes that are down, or run a release without these reports. */
+  readonly unanswered: readonly NodeId[];
+}
+
+/** Where a node finds the figures of volumes. */
+export interface ReportSources {
+  /** The latest store that this node has opened for each volume. */
+  readonly stores: ReadonlyMap<string, VolumeStore>;
+  readonly readUsage: (volume: string, timeoutMs: number) => Promise<ResourceAmounts | null>;
+}
+
+/** How long a report waits for another node, and for each query. */
+const ANSWER_MS = 3000;
+
+/** Gives this node's reports, and gathers those of the others. */
+export class VolumeReports {
+  readonly #parts: VolumeParts;
+  readonly #sources: ReportSources;
+  readonly #peers: Peers<null>;
+
+  constructor(parts: VolumeParts, sources: ReportSources) {
+    this.#parts = parts;
+    this.#sources = sources;
+    this.#peers = new Peers(parts.node, TOPIC.volumeReports, () =>
+      Promise.resolve(encodeText(JSON.stringify(this.own))),
+    );
+  }
+
+  /** This node's report on each volume of the cluster. */
+  get own(): NodeVolumeReport[] {
+    const { agent, node } = this.#parts;
+    const { fileBytes: _file, commitPages: _commit, ...limits } = volumeLimits();
+    return [...agent.catalog.volumes.values()].flatMap(({ name, settings: { volume } }) => {
+      if (volume === undefined || name !== folderDatabaseOf(volume)) return [];
+      const store = this.#sources.stores.get(volume);
+      const activity = store?.ended.aborted === false ? store.activity.report : null;
+      const oldestMs = oldestMomentMs(this.#parts, volume);
+      return { volume, node: node.id, limits, oldestMs, activity };
+    });
+  }
+
+  /** Asks all nodes with data. It needs no majority. */
+  async gather(): Promise<VolumesStatus> {
+    const { others } = this.#peers;
+    const answers = await Promise.all(others.map((id) => this.#ask(id).catch(nullIf(isRefusal))));
+    const all = [...this.own, ...answers.flatMap((reports) => reports ?? [])];
+    const byVolume = Map.groupBy(all, ({ volume }) => volume);
+    const volumes = await Promise.all(byVolume.values().map((reports) => this.#statusOf(reports)));
+    volumes.sort((a, b) => (a.volume < b.volume ? -1 : 1));
+    return { volumes, unanswered: others.filter((_, at) => answers[at] === null) };
+  }
+
+  async #ask(id: NodeId): Promise<NodeVolumeReport[]> {
+    const answer = await this.#peers.ask(id, null, { timeoutMs: ANSWER_MS });
+    return JSON.parse(decodeText(answer)) as NodeVolumeReport[];
+  }
+
+  async #statusOf(reports: readonly NodeVolumeReport[]): Promise<VolumeStatus> {
+    // A node that is cut off may still have the mount of an earlier term.
+    const { volume, node, limits, activity } = reports.reduce((newest, one) =>
+      (one.activity?.term ?? 0) > (newest.activity?.term ?? 0) ? one : newest,
+    );
+    const times = reports.flatMap(({ oldestMs }) => oldestMs ?? []);
+    const historyFrom = times.length === 0 ? null : timeText(Math.min(...times));
+    if (activity !== null) {
+      const { usage, ...mount } = activity;
+      return { volume, usage, limits, historyFrom, mount: { node, ...mount } };
+    }
+    const usage = await this.#sources.readUsage(volume, ANSWER_MS).catch(nullIf(isRefusal));
+    return { volume, usage, limits, historyFrom, mount: null };
+  }
+}
+
+/** The report shows what it lacks, whatever the reason is. */
+function isRefusal(error: unknown): boolean {
+  return error instanceof QuorliteError;
+}

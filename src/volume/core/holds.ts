@@ -1,0 +1,25 @@
+/** Decides for what the node holds a call's reply. The mount answers other calls meanwhile. */
+
+import type { FolderChange, Message } from './protocol.ts';
+
+/**
+ * - `majority`: until a majority has all messages so far.
+ * - `commit`: the same, and the last message is the call's own commit.
+ * - `pace`: until the backlog is short. It promises nothing.
+ */
+export type HoldKind = 'majority' | 'commit' | 'pace';
+
+/** A write is paced if it reaches a multiple of this in its file, so small files never are. */
+export const PACE_BYTES = 524_288;
+
+/** Returns the hold for a call with the `last` message, or null if the call returns at once. */
+export function holdOf(waits: boolean, last: Message | null): HoldKind | null {
+  if (waits) return last?.kind === 'commit' ? 'commit' : 'majority';
+  return last?.kind === 'changes' && last.changes.some(isPaced) ? 'pace' : null;
+}
+
+function isPaced(change: FolderChange): boolean {
+  return (
+    change.kind === 'write' && (change.position % PACE_BYTES) + change.data.length >= PACE_BYTES
+  );
+}
