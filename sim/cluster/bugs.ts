@@ -371,6 +371,36 @@ export const BUGS: Readonly<Record<string, Bug>> = {
       ],
     ],
   },
+  'snapshot: a returning node gets all pages': {
+    story: 'script/returning-node',
+    edits: [
+      ['replication/host/snapshots/catch-up.ts', 'hashes: answer.hashes', 'hashes: undefined'],
+    ],
+  },
+  'snapshot: a changed basis goes unnoticed': {
+    story: 'script/returning-node',
+    edits: [
+      [
+        'replication/host/snapshots/snapshot-patch.ts',
+        'equalBytes(sha256(chunk), patch.hash)',
+        'true',
+      ],
+    ],
+  },
+  'snapshot: pages beyond the basis are left out': {
+    story: 'script/returning-node',
+    edits: [
+      [
+        'replication/host/snapshots/snapshot-patch.ts',
+        'known.length === 0 ||',
+        'known.length > 0 &&',
+      ],
+    ],
+  },
+  'snapshot: a restore ignores the replaced pages': {
+    story: 'script/returning-node',
+    edits: [['cluster/control/agent.ts', 'databases.get(id)?.replaces ?? null', 'null']],
+  },
   'snapshot: a refused one is offered again at once': {
     story: 'script/refused-snapshots',
     isRare: true,

@@ -313,6 +313,13 @@ export class MachineDisk {
     return `${path} sector ${sector}`;
   }
 
+  /** Flips the lowest bit of one byte of a file. */
+  flip(path: string, position: number): void {
+    const inode = this.#names.get(path);
+    if (inode === undefined) throw new Error(`There is no file ${path}`);
+    inode.flip(position, 1);
+  }
+
   /** Erases everything, as if the disk had been replaced. */
   wipe(): void {
     this.#names.clear();

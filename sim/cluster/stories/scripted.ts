@@ -42,6 +42,7 @@ import {
   useLostIndex,
 } from '../scripted/past.ts';
 import { syncAcrossSnapshot, syncAfterRestore } from '../scripted/replicas.ts';
+import { returnToLarge } from '../scripted/snapshots.ts';
 import {
   drainLeader,
   leaveWhileSpreading,
@@ -126,6 +127,14 @@ export const SCRIPTED_STORIES: readonly Story[] = [
   scripted('script/full-disk', { sleepAfterMs: 10_000 }, fillDisks),
   scripted('script/failing-starts', { roles: ['voter'] }, failEachStart),
   scripted('script/refused-snapshots', {}, refuseSnapshots),
+  scripted(
+    'script/returning-node',
+    (_draw, { seed }) => ({
+      roles: seed % 3 === 2 ? [...voters(3), 'witness'] : voters(3),
+      hasChains: seed % 3 === 0,
+    }),
+    returnToLarge,
+  ),
 ];
 
 function scripted(name: string, changes: PlanChanges, aim?: FaultScript): Story {

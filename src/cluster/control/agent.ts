@@ -238,6 +238,7 @@ export class Agent {
       incarnation === node.incarnation ? [] : readings,
     );
     followHistory(node, catalog);
+    node.opened.snapshots.predecessorOf = (id) => databases.get(id)?.replaces ?? null;
     node.host.limitVoters(catalog.teams.size > 0 ? FEW_VOTERS : Infinity);
     node.history.sweepSoon(catalog.retired.changedSince(this.catalog.retired));
     const { databases, newestId } = catalog;

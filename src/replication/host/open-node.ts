@@ -130,6 +130,7 @@ export interface OpenedNode {
   readonly random: Random;
   readonly transport: Transport;
   readonly storage: NodeStorage;
+  readonly snapshots: SnapshotStore;
   readonly space: SpaceWatch;
   readonly disks: DiskWatch;
   /** Returns the replication groups that have files on this node, including unused groups. */
@@ -217,7 +218,12 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
   space.start();
   const { directory, journal } = storage;
   const plan = joinPlanOf(options, storage);
-  const snapshots = SnapshotStore.open({ disk, clock, directory: directory.snapshotsPath });
+  const snapshots = SnapshotStore.open({
+    disk,
+    clock,
+    directory: directory.snapshotsPath,
+    basisPathOf: (group) => `${directory.databaseLocation(group)}/main.db`,
+  });
   undo.defer(() => snapshots.close());
   const machines = parts.machinesOf(directory);
   const transport = parts.transport({ ...time, ...transportOptions(options, storage, plan) });
@@ -255,6 +261,7 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
     storage,
     space,
     disks,
+    snapshots,
     groupsStored: () => [...storage.groups, ...directory.groups, ...snapshots.groups],
     checkFreeSpace: (bytes) => checkFreeSpace(disk, directory.snapshotsPath, bytes),
     start: () => host.start(options.peerAdvertise ?? transport.address ?? ownAddress(options)),

@@ -35,6 +35,8 @@ export interface SnapshotStoreOptions {
   readonly clock: Clock;
   /** The directory for snapshot files. It is created if it does not exist. */
   readonly directory: string;
+  /** Returns the file that may share pages with a group's snapshots. Default: there is none. */
+  readonly basisPathOf?: (group: GroupId) => string;
 }
 
 /** An unfinished snapshot that this node is creating from its own state. */
@@ -49,6 +51,9 @@ type Describe = (found: FileHash) => SnapshotOffer;
 
 /** The snapshots of a node. */
 export class SnapshotStore {
+  /** A replaceable callback for the group that a new one replaces, or null. */
+  predecessorOf: (group: GroupId) => GroupId | null = () => null;
+  readonly #basisPathOf: SnapshotStoreOptions['basisPathOf'];
   readonly #disk: Disk;
   readonly #clock: Clock;
   readonly #directory: string;
@@ -65,7 +70,8 @@ export class SnapshotStore {
   #temporaries = 0;
 
   /** Internal. Call `SnapshotStore.open` instead. */
-  constructor({ disk, clock, directory }: SnapshotStoreOptions) {
+  constructor({ disk, clock, directory, basisPathOf }: SnapshotStoreOptions) {
+    this.#basisPathOf = basisPathOf;
     this.#disk = disk;
     this.#clock = clock;
     this.#directory = directory;
@@ -169,6 +175,29 @@ export class SnapshotStore {
     this.discardPartials(offer.group, offer.position.index);
     this.discardForeignPartials();
     return { have: null, partial };
+  }
+
+  /** Reads a part of a group's basis, or else its predecessor's. Returns null if it cannot. */
+  readBasis(
+    group: GroupId,
+    { offset, length }: { readonly offset: number; readonly length: number },
+  ): Uint8Array | null {
+    if (this.#basisPathOf === undefined) return null;
+    const paths = [group, this.predecessorOf(group) ?? group].map(this.#basisPathOf);
+    let file: DiskFile | null = null;
+    try {
+      const path = paths.find((one) => this.#disk.exists(one));
+      if (path === undefined) return null;
+      const bytes = Buffer.allocUnsafe(length);
+      file = this.#disk.open(path, 'existing');
+      return bytes.subarray(0, file.read(bytes, offset));
+    } catch (error) {
+      // An unreadable file may be the very reason for the snapshot.
+      if (error instanceof QuorliteError) return null;
+      throw error;
+    } finally {
+      file?.close();
+    }
   }
 
   /**

@@ -1,3 +1,4 @@
+import { NO_BYTES } from '../../../base/pure/bytes.ts';
 import { messageOf } from '../../../base/pure/errors.ts';
 import type { NodeId } from '../../../base/pure/ids.ts';
 import { RetryPauses } from '../../../base/pure/polling.ts';
@@ -5,6 +6,7 @@ import { noteBufferGarbage } from '../../../base/system/memory-watch.ts';
 import type { Scope } from '../../../base/system/scope.ts';
 import type { SnapshotRequest } from '../../raft/effects.ts';
 import type { Index } from '../../raft/entry.ts';
+import { makePatch, PATCHED_BYTES_MAX } from './snapshot-patch.ts';
 import type { OutgoingSnapshot, Provided, TransferEnd } from './snapshot-source.ts';
 import { decodeAnswer, encodePiece, type SnapshotAnswer } from './snapshot-wire.ts';
 
@@ -55,6 +57,8 @@ interface Piece {
   readonly offset: number;
   readonly length: number;
   readonly lost: number;
+  /** Those of the pages that the follower has in the chunk's place, if it has a basis. */
+  readonly hashes?: Uint8Array | undefined;
 }
 
 /** Sends snapshots to followers that need entries which were removed from the log. */
@@ -72,7 +76,7 @@ export class CatchUp {
     readonly pieceBytes: number;
   }) {
     this.#port = options.port;
-    this.#pieceBytes = options.pieceBytes;
+    this.#pieceBytes = Math.min(options.pieceBytes, PATCHED_BYTES_MAX);
     this.#scope = options.scope;
   }
 
@@ -111,7 +115,9 @@ export class CatchUp {
     const isLast = at.offset + bytes.length === size;
     transfer.isSent ||= isLast;
     noteBufferGarbage(bytes.length);
-    const body = encodePiece({ mark, hash, size, offset: at.offset, bytes });
+    const { offset, hashes } = at;
+    const content = hashes ? { bytes: NO_BYTES, patch: makePatch(bytes, hashes) } : { bytes };
+    const body = encodePiece({ mark, hash, size, offset, nextBytes: this.#pieceBytes, ...content });
     const timeoutMs = PIECE_TIMEOUT_MS + (isLast ? Math.floor(size / INSTALLED_BYTES_PER_MS) : 0);
     this.#port.ask(to, body, timeoutMs, (answer) => {
       if ('error' in answer) this.#onLost(transfer, at.lost, answer.error);
@@ -142,7 +148,8 @@ export class CatchUp {
             'interrupted',
             `offset ${answer.offset} is beyond the end of the snapshot`,
           );
-        else this.#send(transfer, { offset: answer.offset, length, lost: 0 });
+        else
+          this.#send(transfer, { offset: answer.offset, length, lost: 0, hashes: answer.hashes });
         return;
       }
       case 'installed':

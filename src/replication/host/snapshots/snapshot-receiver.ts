@@ -1,3 +1,4 @@
+import { NO_BYTES } from '../../../base/pure/bytes.ts';
 import { messageOf } from '../../../base/pure/errors.ts';
 import type { GroupId } from '../../../base/pure/ids.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
@@ -7,6 +8,7 @@ import type { Snapshot, SnapshotOffer } from '../../journal/snapshot-file.ts';
 import type { SnapshotStore } from '../../journal/snapshots.ts';
 import type { SnapshotMark } from '../../raft/effects.ts';
 import type { Index } from '../../raft/entry.ts';
+import { applyPatch, pageHashesOf } from './snapshot-patch.ts';
 import type { SnapshotAnswer, SnapshotPiece } from './snapshot-wire.ts';
 
 /** The replica operations needed to receive a snapshot. */
@@ -91,10 +93,26 @@ export class SnapshotReceiver {
       return;
     }
     const { partial } = received;
-    if (piece.bytes.length > 0) partial.append(piece);
-    noteBufferGarbage(piece.bytes.length);
+    const { offset, patch, nextBytes = 0 } = piece;
+    const basis = patch && this.#store.readBasis(this.#group, { offset, length: patch.length });
+    const bytes = patch ? applyPatch(patch, basis ?? NO_BYTES) : piece.bytes;
+    if (bytes === null) {
+      // Without hashes, the chunk comes whole, however often the basis changes.
+      answer({ kind: 'continue', offset: partial.offset });
+      return;
+    }
+    if (bytes.length > 0) partial.append({ offset, bytes });
+    noteBufferGarbage(bytes.length);
     if (partial.isFull) this.#accept(partial, piece.mark, answer);
-    else partial.whenSynced(() => answer({ kind: 'continue', offset: partial.offset }));
+    else partial.whenSynced(() => answer(this.#askForNext(partial, nextBytes)));
+  }
+
+  #askForNext({ offset }: PartialSnapshot, length: number): SnapshotAnswer {
+    const basis = length === 0 ? null : this.#store.readBasis(this.#group, { offset, length });
+    if (basis === null) return { kind: 'continue', offset };
+    // The basis is read once more for the patch.
+    noteBufferGarbage(2 * length);
+    return { kind: 'continue', offset, hashes: pageHashesOf(basis) };
   }
 
   #offer({ mark, hash, size }: SnapshotPiece): SnapshotOffer {
