@@ -10,7 +10,8 @@ export const FOLDERS: Readonly<Record<string, string>> = {
   replication: 'raft chain journal peer replica host standalone',
   sqlite: 'result request text rows wasm+vector+functions pages execute+load',
   volume: 'core fuse',
-  database: 'state changes history replicas machine requests+pages relay session load workers .',
+  database:
+    'state changes history blobs replicas machine requests+pages relay session load workers .',
   cluster:
     'discovery objects targets clock local catalog control users history background ' +
     'past placement databases sinks backups archive proxy volume application',

@@ -7,7 +7,7 @@ import { drawXattr } from './xattrs.ts';
 /** One is no UTF-8, and some look like the companions of a SQLite file. */
 const NAMES = ['x', 'y', 'z', 'x-wal', 'y-journal', 'z-shm', '\u00ff \n'];
 
-const LENGTHS = [1, 100, 4096, 16_320, 40_000];
+const LENGTHS = [1, 100, 4096, 16_320, 40_000, 140_000];
 const OPEN_MAX = 3;
 
 /** Far enough for a truncation that takes several transactions. */

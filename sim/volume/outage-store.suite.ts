@@ -37,10 +37,14 @@ export class OutageStore {
   #terms = 0;
   readonly #folder = new DatabaseSync(':memory:');
   readonly #databases = new Map<string, Content>();
-  readonly #table = new FolderTable({
-    change: (changes: readonly Change[]) => Promise.resolve(this.#run(changes)),
-    select: (...query: Change) => Promise.resolve(this.#run([query])),
-  });
+  readonly #table = new FolderTable(
+    {
+      change: (changes: readonly Change[]) => Promise.resolve(this.#run(changes)),
+      select: (...query: Change) => Promise.resolve(this.#run([query])),
+      writtenIndex: 0,
+    },
+    null,
+  );
 
   constructor() {
     this.#run([
@@ -106,6 +110,7 @@ export class OutageStore {
 
   async #commit(shipment: Shipment): Promise<void> {
     if (shipment.kind === 'probe') return;
+    if (shipment.kind === 'task') return await shipment.run();
     if (shipment.kind === 'folder') return await this.#table.commit(shipment, []);
     let content = this.#databases.get(shipment.token) ?? new Content();
     // Only a file that was bytes is reloaded here, so nothing reads the old pages.

@@ -96,6 +96,7 @@ export interface OpenDatabaseOptions {
   readonly writeTimeoutMs: number;
   readonly limits: DatabaseMachineOptions['limits'];
   readonly makeRecorder?: DatabaseMachineOptions['makeRecorder'];
+  readonly refusalOfBlobs?: DatabaseMachineOptions['refusalOfBlobs'];
   readonly handOverChanges?: DatabaseMachineOptions['handOverChanges'];
   readonly onSnapshot?: DatabaseMachineOptions['onSnapshot'];
   readonly sqlite: SharedSqlite;
@@ -142,6 +143,7 @@ function machineOn(main: MainFile, options: OpenDatabaseOptions): DatabaseMachin
     writeTimeoutMs,
     limits,
     makeRecorder: options.makeRecorder,
+    refusalOfBlobs: options.refusalOfBlobs,
     handOverChanges: options.handOverChanges,
     onSnapshot: options.onSnapshot,
     freeBytes: () => disk.freeBytes(directory),

@@ -134,7 +134,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   'volume: a truncation leaves a block whole': {
     story: 'volume/wal',
     isRare: true,
-    edits: [['cluster/volume/folder-batch.ts', 'if (kept > 0)', 'if (false)']],
+    edits: [['cluster/volume/block-statements.ts', 'if (kept > 0)', 'if (false)']],
   },
   'volume: restore leaves out the commits after a position': {
     story: 'volume/restores-alone',

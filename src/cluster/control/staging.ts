@@ -58,10 +58,17 @@ export async function stage(parts: Parts, id: GroupId, content: Content): Promis
   current();
   const placement = agent.catalog.databases.get(id)?.placement ?? null;
   const team = placement === null ? undefined : foundersOn(placement.nodes, node.members);
+  let pin = null as Disposable | null;
+  const writeWhole: WriteCopy = async (path) => {
+    begins = await write(path);
+    if (node.blobs.mayHave(id)) pin = await node.blobs.fetchForSnapshot(id, path);
+    return begins;
+  };
   try {
-    await node.host.found(id, async (path) => (begins = await write(path)), team);
+    await node.host.found(id, writeWhole, team);
     await whenReplicated(parts, id, kind === 'convert', current);
   } finally {
+    pin?.[Symbol.dispose]();
     // If the operation was aborted, that is the cause of any failure.
     current();
   }

@@ -116,7 +116,12 @@ export async function rebuildIn(
 
 /** Creates a temporary file for `bytes` of pages. @throws {QuorliteError} `disk-full` */
 export function makePages({ node }: Pick<Parts, 'node'>, bytes: number): PageFile {
+  checkFreeSpace(node.uploads.disk, node.uploads.directory, bytes);
+  return makeSparsePages({ node });
+}
+
+/** Like `makePages`, for pages that are borrowed. It works on a full disk too. */
+export function makeSparsePages({ node }: Pick<Parts, 'node'>): PageFile {
   const { disk, directory, random } = node.uploads;
-  checkFreeSpace(disk, directory, bytes);
   return new PageFile(disk, `${directory}/upload-${hexadecimal(random, 16)}-past.tmp`);
 }

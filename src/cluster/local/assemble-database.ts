@@ -1,5 +1,6 @@
 import type { NodeId } from '../../base/pure/ids.ts';
 import { VERSION } from '../../base/pure/version.ts';
+import type { NodeBlobs } from '../../database/blobs/node-blobs.ts';
 import { LocalPages } from '../../database/pages/local-pages.ts';
 import { pull } from '../../database/replicas/pull.ts';
 import { Abilities } from '../../database/requests/abilities.ts';
@@ -23,6 +24,7 @@ export interface DatabaseHost {
   readonly node: OpenedNode;
   readonly options: NodeOptions;
   readonly machine: DatabaseEngine;
+  readonly blobs: NodeBlobs;
   /** Missing if the database never sleeps. */
   readonly usage?: Usage | undefined;
   readonly status: () => DatabaseStatus;
@@ -34,7 +36,7 @@ export interface DatabaseHost {
 /** Creates the `ReplicatedDatabase` for a loaded group. */
 export function assembleDatabase(
   group: Group,
-  { node, options, machine, usage, status, former, nodeProblem }: DatabaseHost,
+  { node, options, machine, usage, status, former, nodeProblem, blobs }: DatabaseHost,
 ): ReplicatedDatabase {
   const { host, calls, clock, random, transport } = node;
   const { electionTimeoutMs, trailingBytes, transactionLimits: limits } = options;
@@ -44,6 +46,7 @@ export function assembleDatabase(
   const leaderWaitMs = 3 * electionTimeoutMs;
   const self = (): NodeId => host.self.id;
   const common = { self, replica, rpc, clock, random, limits };
+  const verifyBlobs = (): Promise<void> => blobs.verify(group.id, () => machine.pinPages());
   const abilities = new Abilities(host);
   return new ReplicatedDatabase({
     self: () => host.self,
@@ -64,7 +67,7 @@ export function assembleDatabase(
       durations: host.measures.reads,
       leaderContactAgeMs: () => replica.core.leaderContactAge(clock.now()),
     }),
-    verification: new Verification({ self, replica, machine, rpc, clock }),
+    verification: new Verification({ self, replica, machine, rpc, clock, verifyBlobs }),
     changes: new Changes({
       ...common,
       kept: machine.changes,

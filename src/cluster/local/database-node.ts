@@ -1,6 +1,5 @@
 import { finished, type Task } from '../../base/disk/task.ts';
 import { must } from '../../base/pure/assert.ts';
-import { decodeText, encodeText, NO_BYTES } from '../../base/pure/bytes.ts';
 import { WaitingCaller } from '../../base/pure/caller.ts';
 import { decodeError } from '../../base/pure/error-table.ts';
 import type { Address, GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
@@ -8,6 +7,7 @@ import { waitUntil } from '../../base/pure/polling.ts';
 import { VERSION } from '../../base/pure/version.ts';
 import { databaseLimits } from '../../base/system/open-files.ts';
 import { SystemClock } from '../../base/system/system.ts';
+import { NodeBlobs } from '../../database/blobs/node-blobs.ts';
 import { FormerChanges } from '../../database/changes/former-changes.ts';
 import { Recorder } from '../../database/history/recorder.ts';
 import { HistoryStore } from '../../database/history/store.ts';
@@ -41,7 +41,6 @@ import { FIRST_GROUP, CLUSTER_GROUP } from '../../replication/host/node-ports.ts
 import { type OpenedNode, openNode as openHost } from '../../replication/host/open-node.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import type { Index } from '../../replication/raft/entry.ts';
-import { TOPIC } from '../../replication/replica/topics.ts';
 import { declareFunctions } from '../../sqlite/functions/declare.ts';
 import type { MainFile } from '../../sqlite/pages/main-file.ts';
 import {
@@ -51,6 +50,7 @@ import {
 } from '../../sqlite/request/database-settings.ts';
 import { ClusterClock } from '../clock/cluster-clock.ts';
 import { assembleDatabase } from './assemble-database.ts';
+import { askGrpcAddress, tellGrpcAddress } from './grpc-address.ts';
 import { farAbove } from './log-indexes.ts';
 import { type InitialFile, type NodeOptions, REPLACE_AFTER_MS } from './node-options.ts';
 import { databaseStatus } from './node-status.ts';
@@ -76,6 +76,7 @@ export class DatabaseNode {
   /** See `SqlPort.copiedScriptBytes`. */
   readonly copiedScriptBytes: number;
   readonly history: HistoryStore;
+  readonly blobs: NodeBlobs;
   readonly formerChanges: FormerChanges;
   /** A replaceable callback for the nodes with a group's earlier changes. Null if unknown. */
   formerOf: (group: GroupId) => FormerNodes | null = () => null;
@@ -116,6 +117,7 @@ export class DatabaseNode {
     const { logger, historyBytesMax: bytesMax = 0 } = options;
     const paths = { path: `${storage.directory.path}/history`, temporaryPath: place.directory };
     this.history = new HistoryStore({ disk, clock, logger, bytesMax, ...paths });
+    this.blobs = new NodeBlobs(node, options);
     this.formerChanges = new FormerChanges({
       disk,
       clock,
@@ -126,9 +128,7 @@ export class DatabaseNode {
     const logs = storage.groups.filter((group) => endOf(storage.restored(group)).index > 0);
     this.#inherited = new Set([...logs, ...storage.directory.groups]);
     node.host.groups.wakes.onRefused = (id, error) => this.#held.get(id)?.refuseWaiting(error);
-    node.calls.handle(CLUSTER_GROUP, TOPIC.grpcAddress, (_from, _body, answer) => {
-      answer(null, encodeText(options.grpcAddress ?? ''));
-    });
+    tellGrpcAddress(node.calls, options.grpcAddress ?? '');
   }
 
   /**
@@ -169,10 +169,13 @@ export class DatabaseNode {
         };
         await finished(opened().history.reinstate(group, place.directory));
         const past = opened().#pastOf(group, place.directory);
-        const machine = await openDatabase({ ...place, ...common, ...past, limits });
+        const refusalOfBlobs = (field: Uint8Array) => opened().blobs.refusalOf(group, field);
+        const given = { ...place, ...common, ...past, limits, refusalOfBlobs };
+        const machine = await openDatabase(given);
         machines.set(group, machine);
         return machine;
       },
+      attachments: () => opened().blobs,
       beforeRemoval: (group, directory, hasMoved) =>
         hasMoved ? opened().discardPast(group) : opened().history.retire(group, directory),
       events: {
@@ -195,6 +198,7 @@ export class DatabaseNode {
         onStopped: (error) => {
           void late.node?.uploads.work.close();
           late.node?.history.close();
+          late.node?.blobs.close();
           clock.stop();
           events.onStopped(error);
         },
@@ -247,16 +251,7 @@ export class DatabaseNode {
 
   /** Returns another node's gRPC address, or '' if it has none or does not respond. */
   grpcAddressOf(id: NodeId): Promise<Address> {
-    const question = { group: CLUSTER_GROUP, topic: TOPIC.grpcAddress, body: NO_BYTES };
-    return new Promise((resolve) => {
-      this.#node.calls.call(
-        id,
-        { ...question, timeoutMs: this.#options.electionTimeoutMs },
-        (result) => {
-          resolve(result.ok ? decodeText(result.body) : '');
-        },
-      );
-    });
+    return askGrpcAddress(this.#node.calls, id, this.#options.electionTimeoutMs);
   }
 
   /** The nodes of the cluster. */
@@ -317,6 +312,7 @@ export class DatabaseNode {
    */
   configure(group: GroupId, settings: DatabaseSettings, isFenced: boolean): void {
     this.#limits.set(group, settings);
+    this.blobs.configure(group, settings);
     const isPlaced = settings.shardLeader !== '' || this.#options.placesLeaders === true;
     this.host.groups.pin(group, isPlaced || isFenced);
   }
@@ -434,6 +430,7 @@ export class DatabaseNode {
     this.#held.delete(group);
     this.#limits.delete(group);
     this.#inherited.delete(group);
+    this.blobs.remove(group);
   }
 
   /** Returns the status of this node. If `group` is not null, includes its database's status. */
@@ -469,6 +466,7 @@ export class DatabaseNode {
   /** Stops the node, first transferring leadership if it is a leader. */
   async stop(): Promise<void> {
     await this.#node.stop();
+    this.blobs.close();
     this.history.close();
     this.clock.stop();
     await this.uploads.work.close();
@@ -494,6 +492,7 @@ export class DatabaseNode {
     const status = (): DatabaseStatus => this.status(group);
     const former = (): FormerNodes | null => this.formerOf(group.id);
     const nodeProblem = (): string | null => this.problem;
-    return assembleDatabase(group, { nodeProblem, node, options, machine, usage, status, former });
+    const parts = { node, options, machine, usage, blobs: this.blobs };
+    return assembleDatabase(group, { ...parts, nodeProblem, status, former });
   }
 }

@@ -6,6 +6,7 @@ import { within } from '../../base/system/waiting.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import { STEP_MS } from '../control/parts.ts';
 import { refuseIfSick } from '../control/peers.ts';
+import { fetchKeptBlobs } from '../history/kept-blobs.ts';
 import { PastFetch } from './fetch.ts';
 import { PastInventory, type PastParts } from './inventory.ts';
 import { keepersOf, recordIn } from './keepers.ts';
@@ -83,6 +84,7 @@ export class PastReceiver {
     const own = await PastInventory.take(this.#parts, record);
     const fetch = giver === null && own.isWhole ? null : new PastFetch(this.#parts, own);
     const outcome = (await fetch?.run(giver)) ?? { kind: 'complete' };
+    await fetchKeptBlobs(this.#parts, record);
     if (this.#overtaken.has(group)) return OVERTAKEN;
     if (this.#keptRecord(group)?.endedMs !== record.endedMs) return NO_KEEPER;
     if (fetch?.hasOldestChanges !== false) this.#parts.node.formerChanges.setMayLack(group, false);

@@ -9,14 +9,9 @@ import {
 } from '../../volume/core/protocol.ts';
 import { xattrBytesOf } from '../../volume/core/xattrs.ts';
 import type { Change } from '../catalog/ask.ts';
-import {
-  ADD_XATTRS,
-  BLOCK_BYTES,
-  blockAt,
-  bytesOfName,
-  storeInode,
-  storeXattrs,
-} from './folder-schema.ts';
+import { blocksOfCut, BlockStatements } from './block-statements.ts';
+import type { ContentStep, WriteRun } from './content-steps.ts';
+import { ADD_XATTRS, BLOCK_BYTES, bytesOfName, storeInode, storeXattrs } from './folder-schema.ts';
 
 /** The cluster stores the reply to a batch, for a retry, only if it is short. */
 const STATEMENTS_MAX = 500;
@@ -24,21 +19,7 @@ const STATEMENTS_MAX = 500;
 /** One transaction deletes at most about this many blocks. */
 export const DELETED_BLOCKS_MAX = 1024;
 
-const WRITE_PART = `INSERT INTO block VALUES (?1, CAST(zeroblob(?2) || ?3 AS BLOB))
-  ON CONFLICT DO UPDATE SET data = CAST(substr(data, 1, ?2) || zeroblob(?2 - length(data)) || ?3 ||
-  substr(data, ?2 + length(?3) + 1) AS BLOB)`;
-
-const REPLACE_PART = 'REPLACE INTO block VALUES (?1, CAST(zeroblob(?2) || ?3 AS BLOB))';
-
-/** Writes to one block that follow each other. */
-interface BlockWrite {
-  readonly id: bigint;
-  readonly start: number;
-  end: number;
-  /** Whether the block was cut off, but may still be in the table. */
-  readonly isStale: boolean;
-  readonly pieces: Uint8Array[];
-}
+type FileWrite = Omit<Extract<FolderChange, { kind: 'write' }>, 'kind'>;
 
 /** Joins the changes of several file calls into one transaction of the folder's database. */
 export class FolderBatch {
@@ -48,18 +29,20 @@ export class FolderBatch {
   hasCuts = false;
   /** Whether a database may need another name afterwards, or be unused. */
   movesDatabases = false;
-  readonly #steps: (Change | BlockWrite)[] = [];
+  readonly #steps: (Change | ContentStep)[] = [];
   /** The last write to each file whose bytes it changes, or null after a cut. */
-  readonly #writes = new Map<InodeNumber, BlockWrite | null>();
+  readonly #writes = new Map<InodeNumber, WriteRun | null>();
   readonly #inodes = new Map<InodeNumber, StoredInode>();
-  /** The ranges of blocks that are cut off, and too many to delete in this transaction. */
-  #cuts: (readonly [low: bigint, high: bigint])[] = [];
+  /** The run of the last write, and how many steps there were after that write. */
+  #lastWrite: { readonly run: WriteRun; readonly steps: number } | null = null;
   #deletedBlocks = 0;
+  /** A step needs one more statement for each block into which it reaches. */
+  #crossedBlocks = 0;
   #hasXattrs = false;
 
   /** Whether the changes of another call belong into the next batch. */
   get isFull(): boolean {
-    const statements = this.#steps.length + this.#inodes.size;
+    const statements = this.#steps.length + this.#crossedBlocks + this.#inodes.size;
     return this.hasCuts || this.bytes >= PIECE_BYTES || statements >= STATEMENTS_MAX;
   }
 
@@ -90,7 +73,8 @@ export class FolderBatch {
         steps.push(['DELETE FROM entry WHERE parent = ? AND name = ?', ...keyOf(change)]);
         return;
       case 'write':
-        return this.#write(change);
+        this.#write(change);
+        return;
       case 'cut':
         return this.#cut(change);
       case 'release':
@@ -115,61 +99,57 @@ export class FolderBatch {
     ]);
   }
 
-  statements(): Change[] {
-    const steps = this.#steps.map((step) => ('pieces' in step ? statementOf(step) : step));
-    const cuts = this.#cuts.map((range): Change => ['INSERT INTO cut VALUES (?, ?)', ...range]);
-    return [...steps, ...cuts, ...this.#inodes.values().map(storeInode)];
+  /** Adds bytes that a file has already, so that they go to a blob. */
+  move(write: FileWrite): void {
+    this.#write(write).manner = 'moved';
   }
 
-  #write({ ino, position, data }: Extract<FolderChange, { kind: 'write' }>): void {
-    this.bytes += data.length;
-    for (let at = 0; at < data.length;) {
-      const id = blockAt(ino, position + at);
-      const start = (position + at) % BLOCK_BYTES;
-      const piece = data.subarray(at, at + BLOCK_BYTES - start);
-      let write = this.#writes.get(ino);
-      if (write?.id !== id || write.end !== start) {
-        write = { id, start, end: start, isStale: this.#reuse(id), pieces: [] };
-        this.#steps.push(write);
-        this.#writes.set(ino, write);
-      }
-      write.pieces.push(piece);
-      write.end += piece.length;
-      at += piece.length;
+  /** A call waits for the batch. If the last change is a write, the call probably syncs that. */
+  onCallWaiting(): void {
+    if (this.#lastWrite?.steps === this.#steps.length) this.#lastWrite.run.manner = 'synced';
+  }
+
+  /** The changes of bytes, in their order. */
+  get contentSteps(): ContentStep[] {
+    return this.#steps.filter((step) => 'kind' in step);
+  }
+
+  /** The caller stores the bytes of the runs `inBlobs`, and changes the extents. */
+  statements(inBlobs: ReadonlySet<WriteRun> = new Set()): Change[] {
+    const blocks = new BlockStatements();
+    const steps = this.#steps.flatMap((step) => {
+      if (!('kind' in step)) return [step];
+      if (step.kind === 'cut') return blocks.cut(step);
+      return inBlobs.has(step) ? blocks.cover(step) : blocks.write(step);
+    });
+    return [...steps, ...blocks.finish(), ...this.#inodes.values().map(storeInode)];
+  }
+
+  #write({ ino, position, data }: FileWrite): WriteRun {
+    let run = this.#writes.get(ino);
+    if (run?.stop !== position) {
+      run = { kind: 'write', ino, start: position, stop: position, pieces: [], manner: 'plain' };
+      this.#steps.push(run);
+      this.#writes.set(ino, run);
     }
+    if (data.length > 0) run.pieces.push(data);
+    run.stop += data.length;
+    this.bytes += data.length;
+    this.#crossedBlocks += Math.floor(run.stop / BLOCK_BYTES) - Math.floor(position / BLOCK_BYTES);
+    this.#lastWrite = { run, steps: this.#steps.length };
+    return run;
   }
 
-  #cut({ ino, size, oldSize }: Extract<FolderChange, { kind: 'cut' }>): void {
-    const kept = BigInt(size % BLOCK_BYTES);
-    const low = blockAt(ino, size + BLOCK_BYTES - 1);
-    const high = blockAt(ino, oldSize - 1);
-    this.#writes.set(ino, null);
-    if (kept > 0)
-      this.#steps.push(['UPDATE block SET data = substr(data, 1, ?) WHERE id = ?', kept, low - 1n]);
+  #cut(change: Extract<FolderChange, { kind: 'cut' }>): void {
+    const [low, high] = blocksOfCut(change);
+    this.#writes.set(change.ino, null);
+    this.#crossedBlocks += Number(change.size % BLOCK_BYTES > 0);
     this.#deletedBlocks += Number(high - low) + 1;
     this.hasCuts ||= this.#deletedBlocks > DELETED_BLOCKS_MAX;
-    if (this.hasCuts) this.#cuts.push([low, high]);
-    else this.#steps.push(['DELETE FROM block WHERE id BETWEEN ? AND ?', low, high]);
-  }
-
-  /** Takes a block out of the ranges that will be deleted, and returns whether it was in one. */
-  #reuse(id: bigint): boolean {
-    const has = ([low, high]: readonly [bigint, bigint]): boolean => low <= id && id <= high;
-    if (!this.#cuts.some(has)) return false;
-    const divided = this.#cuts.flatMap((range) =>
-      has(range) ? [[range[0], id - 1n] as const, [id + 1n, range[1]] as const] : [range],
-    );
-    this.#cuts = divided.filter(([low, high]) => low <= high);
-    return true;
+    this.#steps.push({ ...change, isDeferred: this.hasCuts });
   }
 }
 
 function keyOf({ parent, name }: { parent: InodeNumber; name: string }): [bigint, Uint8Array] {
   return [BigInt(parent), bytesOfName(name)];
-}
-
-function statementOf({ id, start, isStale, pieces }: BlockWrite): Change {
-  const data = pieces.length === 1 ? (pieces[0] as Uint8Array) : Buffer.concat(pieces);
-  if (data.length === BLOCK_BYTES) return ['REPLACE INTO block VALUES (?, ?)', id, data];
-  return [isStale ? REPLACE_PART : WRITE_PART, id, BigInt(start), data];
 }

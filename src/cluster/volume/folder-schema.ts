@@ -9,11 +9,14 @@ import { decodeXattrs, encodeXattrs, NO_XATTRS, type Xattrs } from '../../volume
 import type { Change } from '../catalog/ask.ts';
 import type { Row } from '../catalog/records.ts';
 
-/** The version of `FOLDER_TABLES`. A volume has it until its first extended attribute. */
+/** The version of `FOLDER_TABLES`. A volume has it until its first extended attribute or blob. */
 export const PLAIN_FOLDER_FORMAT = 1;
 
-/** The newest version, which adds the table `xattr`. Release 0.5 would ignore the ACLs in that. */
-export const FOLDER_FORMAT = 2;
+/** Adds the table `xattr`. Release 0.5 would ignore the ACLs in that. */
+const XATTR_FOLDER_FORMAT = 2;
+
+/** The newest version, which adds the tables of `blobs/extents.ts`. */
+export const FOLDER_FORMAT = 3;
 
 /** A block fills four pages, and is small enough for SQL on the main thread. */
 export const BLOCK_BYTES = 16_320;
@@ -46,7 +49,7 @@ export const FOLDER_TABLES: readonly Change[] = [
 /** Raises a volume to the format with extended attributes, unless it has that. */
 export const ADD_XATTRS: readonly Change[] = [
   ['CREATE TABLE IF NOT EXISTS xattr (ino INTEGER PRIMARY KEY, data BLOB NOT NULL) STRICT'],
-  [`UPDATE volume SET format = ${FOLDER_FORMAT} WHERE format = ${PLAIN_FOLDER_FORMAT}`],
+  [`UPDATE volume SET format = ${XATTR_FOLDER_FORMAT} WHERE format = ${PLAIN_FOLDER_FORMAT}`],
 ];
 
 /** The row of `volume`. The id is null until the folder is moved in, whole. */

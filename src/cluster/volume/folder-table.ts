@@ -1,4 +1,5 @@
-import { must } from '../../base/pure/assert.ts';
+import { assert, must } from '../../base/pure/assert.ts';
+import type { BlobRef } from '../../database/blobs/format.ts';
 import {
   type Answers,
   PIECE_BYTES,
@@ -7,12 +8,24 @@ import {
   type VolumeStart,
 } from '../../volume/core/protocol.ts';
 import type { Change } from '../catalog/ask.ts';
-import { DELETED_BLOCKS_MAX, type FolderBatch } from './folder-batch.ts';
+import type { Row } from '../catalog/records.ts';
+import {
+  ADD_BLOBS,
+  changeExtents,
+  extentOf,
+  EXTENTS,
+  noteDeaths,
+  storeBlobs,
+  UNTIDY_BLOBS,
+} from './blobs/extents.ts';
+import type { BlobPlan, BlobWriter } from './blobs/writer.ts';
+import { DELETED_BLOCKS_MAX, FolderBatch } from './folder-batch.ts';
 import {
   BLOCK_BITS,
   BLOCK_BYTES,
   blockAt,
   bytesOfName,
+  FOLDER_FORMAT,
   inodeOf,
   nameOfBytes,
   PLAIN_FOLDER_FORMAT,
@@ -58,22 +71,53 @@ const DELETE_CUT: readonly Change[] = [
   ['SELECT 1 FROM cut LIMIT 1'],
 ];
 
-/** Reads and changes the names, attributes and bytes of a volume. */
+/** Deletes the extents that the previous term has left. It must precede `LEFTOVERS`. */
+const LEFTOVER_EXTENTS: Change = [
+  `DELETE FROM extent WHERE ino IN
+   (SELECT ino FROM inode WHERE links = 0 UNION ALL SELECT ino FROM inode WHERE token NOT NULL)`,
+];
+
+/** Selects the blocks from ?4 to ?5, in the columns of `EXTENTS`. `sum` has their data. */
+const BLOCKS = `SELECT id % (1 << ${BLOCK_BITS}) * ${BLOCK_BYTES} AS start, NULL, NULL, NULL AS id,
+  NULL, data AS sum FROM block WHERE block.id BETWEEN ?4 AND ?5`;
+
+/** Some bytes of a file. */
+export type FileRange = Omit<Extract<Question, { kind: 'bytes' }>, 'kind'>;
+
+/** A term's access to the blobs of its volume. */
+export interface FolderBlobs {
+  readonly writer: BlobWriter;
+  /** Whether all members run a release that knows blobs. A yes is final. */
+  readonly areKnown: () => boolean;
+  /** Fills `into` with content from `from` on. Returns false if no node can supply that. */
+  readonly read: (ref: BlobRef, from: number, into: Uint8Array) => Promise<boolean>;
+}
+
+type FolderGroup = Pick<VolumeGroup, 'change' | 'select' | 'writtenIndex'>;
+
+/** Reads and changes the names, attributes and bytes of a volume. One change may run at a time. */
 export class FolderTable {
-  readonly #group: Pick<VolumeGroup, 'change' | 'select'>;
-  /** The format at the start of the term. The core has all later attributes in memory. */
+  /** What the last transaction with blobs has left for `BlobUpkeep`. */
+  untidy: { readonly hasDead: boolean; readonly hasSparse: boolean } = untidyIn([]);
+  readonly #group: FolderGroup;
+  readonly #blobs: FolderBlobs | null;
+  /** It need not follow the first extended attribute: the core has all new ones in memory. */
   #format = PLAIN_FOLDER_FORMAT;
 
-  constructor(group: Pick<VolumeGroup, 'change' | 'select'>) {
+  /** Without `blobs`, all bytes go to blocks. */
+  constructor(group: FolderGroup, blobs: FolderBlobs | null) {
     this.#group = group;
+    this.#blobs = blobs;
+  }
+
+  get hasBlobs(): boolean {
+    return this.#format === FOLDER_FORMAT;
   }
 
   /** Reads what a volume holds, outside any term. */
   static async readUsage(select: VolumeGroup['select']): Promise<VolumeStart['usage']> {
-    const table = new FolderTable({
-      select,
-      change: () => Promise.reject(new Error('Only a term may write')),
-    });
+    const change = (): Promise<never> => Promise.reject(new Error('Only a term may write'));
+    const table = new FolderTable({ select, change, writtenIndex: 0 }, null);
     await table.#readFormat();
     return (await table.summary()).usage;
   }
@@ -82,7 +126,12 @@ export class FolderTable {
   async clean(): Promise<void> {
     await this.#readFormat();
     const xattrs = this.#hasXattrs ? [LEFTOVER_XATTRS] : [];
-    const left = await this.#group.change([...xattrs, ...LEFTOVERS, ...DELETE_CUT]);
+    const extents = this.hasBlobs ? [LEFTOVER_EXTENTS] : [];
+    // A use of blobs ends the claims of earlier terms on all nodes.
+    const pieces = this.#blobs?.areKnown() === true || this.hasBlobs ? [] : null;
+    const changes = [...xattrs, ...extents, ...LEFTOVERS, ...DELETE_CUT];
+    const left = await this.#group.change(changes, pieces);
+    if (this.hasBlobs) this.untidy = untidyIn(await this.#group.select(...UNTIDY_BLOBS));
     if (left.length > 0) await this.#deleteCut();
   }
 
@@ -101,8 +150,30 @@ export class FolderTable {
 
   /** Commits a batch in one transaction with `positions`. */
   async commit(batch: FolderBatch, positions: readonly Change[]): Promise<void> {
-    await this.#group.change([...batch.statements(), ...positions]);
+    const plan = this.#planFor(batch);
+    const statements = [...batch.statements(plan?.inBlobs), ...positions];
+    if (plan === null) await this.#group.change(statements);
+    else await this.#commitWithBlobs(statements, plan);
     if (batch.hasCuts) await this.#deleteCut();
+  }
+
+  /** Writes bytes again, into blobs. Returns false, and changes nothing, if some are unreadable. */
+  async moveToBlobs(ranges: readonly FileRange[]): Promise<boolean> {
+    // A read that looks only at blocks may run beside the transaction that raises the format.
+    assert(this.hasBlobs, () => 'The volume has no tables for blobs');
+    const batch = new FolderBatch();
+    for (const range of ranges) {
+      const data = await this.read(range);
+      if (data === null) return false;
+      batch.move({ ...range, data });
+    }
+    await this.commit(batch, []);
+    return true;
+  }
+
+  /** Notes the deaths of blobs in the last transaction. */
+  noteDeaths(): Promise<void> {
+    return this.#commitWithBlobs([], { pieces: [], extents: [] });
   }
 
   async list({ ino, after }: Extract<Question, { kind: 'list' }>): Promise<Answers['list']> {
@@ -120,16 +191,27 @@ export class FolderTable {
     return { entries, hasMore: rows.length === limit };
   }
 
-  async read({ ino, position, length }: Extract<Question, { kind: 'bytes' }>): Promise<Uint8Array> {
-    const sql = 'SELECT id - ?1 AS step, data FROM block WHERE id BETWEEN ?1 AND ?2';
-    const range = [blockAt(ino, position), blockAt(ino, position + length - 1)];
+  /** Returns null if a blob is unreadable. */
+  async read({ ino, position, length }: FileRange): Promise<Uint8Array | null> {
+    const end = position + length;
+    // One statement reads both, because `moveToBlobs` may commit at any time.
+    const rows = await this.#group.select(
+      this.hasBlobs ? `${EXTENTS} UNION ALL ${BLOCKS}` : BLOCKS,
+      ...[ino, position, end].map(BigInt),
+      blockAt(ino, position),
+      blockAt(ino, end - 1),
+    );
     const bytes = new Uint8Array(length);
-    for (const { step, data } of await this.#group.select(sql, ...range)) {
-      const start = Number(step) * BLOCK_BYTES - (position % BLOCK_BYTES);
-      bytes.set(
-        (data as Uint8Array).subarray(Math.max(0, -start), length - start),
-        Math.max(0, start),
-      );
+    for (const row of rows.filter(({ id }) => id === null)) {
+      const start = Number(row['start']) - position;
+      const data = (row['sum'] as Uint8Array).subarray(Math.max(0, -start), length - start);
+      bytes.set(data, Math.max(0, start));
+    }
+    for (const { start, stop, ref, offset } of rows.filter(({ id }) => id !== null).map(extentOf)) {
+      const { read } = must(this.#blobs, () => 'Only a term can read blobs');
+      const first = Math.max(start, position);
+      const into = bytes.subarray(first - position, stop - position);
+      if (!(await read(ref, offset + first - start, into))) return null;
     }
     return bytes;
   }
@@ -143,7 +225,33 @@ export class FolderTable {
     this.#format = Number(must(volume, () => 'The volume has no format')['format']);
   }
 
+  /** Returns null if the batch concerns no blob. */
+  #planFor(batch: FolderBatch): BlobPlan | null {
+    if (this.#blobs === null || !(this.hasBlobs || this.#blobs.areKnown())) return null;
+    const plan = this.#blobs.writer.plan(batch.contentSteps);
+    const matters = this.hasBlobs ? plan.extents.length > 0 : plan.pieces.length > 0;
+    return matters ? plan : null;
+  }
+
+  async #commitWithBlobs(
+    statements: readonly Change[],
+    { pieces, extents }: Omit<BlobPlan, 'inBlobs'>,
+  ): Promise<void> {
+    const { writtenIndex } = this.#group;
+    const blobs = pieces.map(({ ref, ino }) => ({ ...ref, ino }));
+    const changes = this.hasBlobs ? [] : [...ADD_BLOBS];
+    if (this.untidy.hasDead) changes.push(noteDeaths(writtenIndex));
+    if (blobs.length > 0) changes.push(storeBlobs(blobs, writtenIndex));
+    changes.push(...statements, changeExtents(extents), UNTIDY_BLOBS);
+    this.untidy = untidyIn(await this.#group.change(changes, pieces));
+    this.#format = FOLDER_FORMAT;
+  }
+
   async #deleteCut(): Promise<void> {
     while ((await this.#group.change(DELETE_CUT)).length > 0);
   }
+}
+
+function untidyIn([row]: readonly Row[]): FolderTable['untidy'] {
+  return { hasDead: Boolean(row?.['hasDead']), hasSparse: Boolean(row?.['hasSparse']) };
 }

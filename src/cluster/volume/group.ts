@@ -11,6 +11,8 @@ import { hexadecimal } from '../../base/pure/prng.ts';
 import { isTransient } from '../../base/system/failures.ts';
 import { Serial } from '../../base/system/serial.ts';
 import { retry } from '../../base/system/waiting.ts';
+import type { BlobPiece } from '../../database/blobs/format.ts';
+import { encodeBlobUse } from '../../database/blobs/use.ts';
 import { type Bound, WriteLock } from '../../database/pages/write-lock.ts';
 import { NO_BOUNDS } from '../../database/requests/request.ts';
 import { deposed, failureOf, moved } from '../../database/state/failure.ts';
@@ -78,16 +80,25 @@ export class VolumeGroup {
     return this.#floor;
   }
 
-  /** Runs statements in one transaction, and returns the rows of the last. */
-  change(changes: readonly Change[]): Promise<readonly Row[]> {
-    return this.#write(workOf(changes, true), lastRowsOf);
+  /**
+   * Runs statements in one transaction, and returns the rows of the last. A transaction that may
+   * change the table of blobs needs `pieces`: what it appends to them, if anything.
+   */
+  change(
+    changes: readonly Change[],
+    pieces: readonly BlobPiece[] | null = null,
+  ): Promise<readonly Row[]> {
+    return this.#write(workOf(changes, true), lastRowsOf, { label: '', pieces });
   }
 
   /** Commits pages, in the form of `PagePart.pages`. One part takes one request, with `label`. */
   async commit(parts: readonly Uint8Array[], label = ''): Promise<void> {
     const [pages] = parts;
     if (pages !== undefined && parts.length === 1)
-      await this.#write(workOfPages({ kind: 'whole', pages }), decodePageOutcome, label);
+      await this.#write(workOfPages({ kind: 'whole', pages }), decodePageOutcome, {
+        label,
+        pieces: null,
+      });
     else await this.#use((bound) => this.#commitParts(bound, parts));
   }
 
@@ -134,11 +145,17 @@ export class VolumeGroup {
     });
   }
 
-  #write<T>(given: Work, interpret: (body: Uint8Array) => T, label = ''): Promise<T> {
-    const work = { ...given, writer: this.#parts.term.number };
+  #write<T>(
+    given: Work,
+    interpret: (body: Uint8Array) => T,
+    { label, pieces }: { label: string; pieces: readonly BlobPiece[] | null },
+  ): Promise<T> {
+    let work: Work = { ...given, writer: this.#parts.term.number };
     let key: RequestKey | null = null;
     const attempt = async ({ database, epoch }: Bound): Promise<T> => {
+      const isRepeat = key !== null;
       key ??= this.#nextKey(label);
+      if (pieces !== null) work = { ...work, blobs: await this.#storeBlobs(pieces, isRepeat) };
       const reply = await database.execute(
         { work, key, timeoutMs: REQUEST_MS, forward: true },
         epoch,
@@ -149,6 +166,16 @@ export class VolumeGroup {
       return interpret(reply.body);
     };
     return this.#writes.run(() => this.#use(attempt));
+  }
+
+  /** Stores pieces here while they travel to the other nodes. Returns the field that names them. */
+  async #storeBlobs(pieces: readonly BlobPiece[], isRepeat: boolean): Promise<Uint8Array> {
+    const { blobs } = this.#parts.node;
+    const push = { group: this.id, after: this.#floor, pieces };
+    if (!isRepeat) blobs.push(push);
+    await blobs.store(push);
+    const bytes = pieces.reduce((sum, { ref, from }) => sum + ref.length - from, 0);
+    return encodeBlobUse({ after: push.after, bytes, refs: pieces.map(({ ref }) => ref) });
   }
 
   /** A second attempt writes the same pages again, and its lock ends the first. */

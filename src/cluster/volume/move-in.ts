@@ -12,6 +12,7 @@ import { isZero, statedBytes, unstoredHeaderOf } from '../../volume/core/sqlite-
 import { NO_XATTRS, xattrBytesOf } from '../../volume/core/xattrs.ts';
 import type { Change } from '../catalog/ask.ts';
 import { type KnownApplication, storeApplication } from './application-identity.ts';
+import { DROP_BLOBS } from './blobs/extents.ts';
 import { bytesOfName, FOLDER_TABLES, PLAIN_FOLDER_FORMAT } from './folder-schema.ts';
 import { volumeLimits } from './limits.ts';
 import type { LocalFolder, SourceEntry } from './local-folder.ts';
@@ -85,6 +86,7 @@ export class MoveIn {
     await this.#store.folder.change([
       ...FOLDER_TABLES,
       ['DROP TABLE IF EXISTS xattr'],
+      ...DROP_BLOBS,
       ['DELETE FROM volume'],
       ['INSERT INTO volume VALUES (?, NULL, ?)', BigInt(PLAIN_FOLDER_FORMAT), fingerprint],
       ['DELETE FROM entry'],

@@ -40,6 +40,7 @@ export type Shipment =
   | FolderBatch
   | CommitBatch
   | { readonly kind: 'probe'; readonly bytes: 0 }
+  | { readonly kind: 'task'; readonly bytes: 0; readonly run: () => Promise<void> }
   | (Exclude<VolumeChange, { kind: 'changes' | 'commit' }> & { readonly bytes: number });
 
 /** The dependencies of a `VolumeQueue`. */
@@ -155,6 +156,8 @@ export class VolumeQueue {
 
   /** For a call that waits: resolves when a majority has all messages so far. */
   durable(): Promise<void> {
+    const { open } = this.#shipper;
+    if (this.#hold === null && open?.kind === 'folder') open.onCallWaiting();
     if (this.#hold === null) return this.#shipper.durable();
     this.#hold.updates.onCallWaiting();
     return this.#ship(this.#hold);
@@ -165,6 +168,11 @@ export class VolumeQueue {
     if (this.#hold !== null) await this.#ship(this.#hold);
     this.#storeStamps();
     await this.#shipper.durable();
+  }
+
+  /** Runs work of the store between two shipments. It must leave all files as they are. */
+  addTask(run: () => Promise<void>): void {
+    if (!this.#options.scope.isStopped) this.#shipper.add({ kind: 'task', bytes: 0, run });
   }
 
   /** See `Shipper.pause`. */
@@ -238,7 +246,8 @@ export class VolumeQueue {
     }
     if (question.kind !== 'bytes') return await read(question);
     await this.#shipper.durable((one) => one.kind === 'folder' && one.changesBytesOf(question.ino));
-    const bytes = (await read(question)) as Uint8Array;
+    const bytes = (await read(question)) as Uint8Array | null;
+    if (bytes === null) return null;
     for (const held of hold?.updates.changes ?? [])
       if (held.kind === 'changes') for (const one of held.changes) apply(one, question, bytes);
     return bytes;

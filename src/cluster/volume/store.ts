@@ -16,6 +16,10 @@ import { folderDatabaseOf } from '../catalog/names.ts';
 import type { Catalog } from '../catalog/records.ts';
 import type { Term } from '../control/term.ts';
 import { VolumeActivity } from './activity.ts';
+import type { BlobCollector } from './blobs/collector.ts';
+import { blobsOfTerm } from './blobs/term-blobs.ts';
+import { BlobUpkeep } from './blobs/upkeep.ts';
+import type { BlobWriter } from './blobs/writer.ts';
 import { VolumeDatabases } from './databases.ts';
 import type { FolderBatch } from './folder-batch.ts';
 import { FolderTable } from './folder-table.ts';
@@ -30,6 +34,7 @@ import { Reload } from './reload.ts';
 export interface StoreOptions {
   readonly name: string;
   readonly term: Term;
+  readonly collector: BlobCollector;
   readonly hostNames: VolumeStart['hostNames'];
   readonly onNotice: (notice: Notice) => void;
 }
@@ -48,6 +53,8 @@ export class VolumeStore {
   readonly #scope: Scope;
   readonly #parts: TermParts;
   readonly #table: FolderTable;
+  readonly #writer: BlobWriter;
+  readonly #upkeep: BlobUpkeep;
   readonly #positions: Positions;
   readonly #queue: VolumeQueue;
   readonly #hostNames: StoreOptions['hostNames'];
@@ -60,7 +67,7 @@ export class VolumeStore {
   #hasCore = false;
 
   /** The folder's database must exist. */
-  constructor(parts: VolumeParts, { name, term, hostNames, onNotice }: StoreOptions) {
+  constructor(parts: VolumeParts, { name, term, hostNames, onNotice, collector }: StoreOptions) {
     this.name = name;
     this.#scope = new Scope(parts);
     this.ended = this.#scope.signal;
@@ -72,7 +79,17 @@ export class VolumeStore {
       parts.operations.get(folderDatabaseOf(name)).record.id,
     );
     this.databases = new VolumeDatabases(this.#parts, name, this.folder);
-    this.#table = new FolderTable(this.folder);
+    const blobs = blobsOfTerm(this.#parts, name);
+    this.#writer = blobs.writer;
+    this.#table = new FolderTable(this.folder, blobs);
+    this.#upkeep = new BlobUpkeep({
+      scope: this.#scope,
+      folder: this.folder,
+      table: this.#table,
+      writer: blobs.writer,
+      enqueue: (task) => this.#queue.addTask(task),
+      oldestKept: (group) => collector.oldestKept(group),
+    });
     this.#positions = new Positions(this.folder, this.databases);
     const send = (shipment: Shipment): Promise<void> => this.#send(shipment);
     const read = (question: Question): Promise<unknown> => this.#read(question);
@@ -101,8 +118,11 @@ export class VolumeStore {
     await this.databases.discardOldJournals();
     await this.clean();
     this.#hasCore = true;
+    const summary = await this.#table.summary();
+    this.#writer.firstNewIno = summary.nextIno;
+    this.#upkeep.look();
     return {
-      ...(await this.#table.summary()),
+      ...summary,
       hostNames: this.#hostNames,
       limits: volumeLimits(),
       tokenPrefix: this.newToken(),
@@ -173,6 +193,8 @@ export class VolumeStore {
         return await this.#changeFolder(shipment);
       case 'pages':
         return await this.#positions.commit(shipment.token, shipment.takeParts());
+      case 'task':
+        return await shipment.run();
       case 'probe':
         return await this.folder.probe();
       case 'create':
@@ -190,6 +212,7 @@ export class VolumeStore {
 
   async #changeFolder(batch: FolderBatch): Promise<void> {
     await this.#positions.changeFolder((positions) => this.#table.commit(batch, positions));
+    this.#upkeep.look();
     if (!batch.movesDatabases) return;
     // Otherwise a query by name could miss what a call that has returned did to the file.
     await this.#tidying.idle;

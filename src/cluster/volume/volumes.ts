@@ -28,6 +28,7 @@ import {
   readApplications,
   storeApplication,
 } from './application-identity.ts';
+import { BlobCollector } from './blobs/collector.ts';
 import { VOLUME_SETTINGS, whenSwitched } from './databases.ts';
 import { chooseFolder, type ChosenFolder, type SurveyedFolder } from './folder-choice.ts';
 import { FOLDER_FORMAT, type VolumeRow } from './folder-schema.ts';
@@ -79,6 +80,7 @@ export class Volumes {
   readonly #stores = new Map<string, VolumeStore>();
   readonly #parts: VolumeParts;
   readonly #sources: VolumeSources;
+  readonly #collector: BlobCollector;
   readonly #peers: Peers<string>;
   /** The id in each folder's note, once that is known to be its volume's. */
   readonly #settled = new Map<string, string>();
@@ -93,6 +95,7 @@ export class Volumes {
       stores: this.#stores,
       readUsage: (volume, timeoutMs) => this.#readUsage(volume, timeoutMs),
     });
+    this.#collector = new BlobCollector(parts);
     this.#peers = new Peers(parts.node, TOPIC.volumeFolder, async (name) =>
       encodeText(JSON.stringify(await this.#answer(name))),
     );
@@ -143,6 +146,7 @@ export class Volumes {
         const store = new VolumeStore(this.#parts, {
           name,
           term,
+          collector: this.#collector,
           hostNames: folder.hostNames,
           onNotice: (notice) => onNotice(folder, notice),
         });

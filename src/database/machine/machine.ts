@@ -79,6 +79,8 @@ export class DatabaseMachine implements Machine {
   #applied: Index;
   /** Page changes made by a worker thread and not applied yet. Each item is for one log entry. */
   #bodies: PackedBody[] = [];
+  /** The uses of blobs that the entry must name which ends the next transaction. */
+  #blobs: Uint8Array | undefined;
   #holdsNext = false;
   /** If true, no checkpoint is written, because the database has failed or is being replaced. */
   #isBroken = false;
@@ -192,6 +194,8 @@ export class DatabaseMachine implements Machine {
     if (isDeposed(given.writer, this.#header)) return { kind: 'refused', error: deposed() };
     const admitted = this.#admitted(given);
     if (admitted === null) return { kind: 'refused', error: ownedByVolume() };
+    const lack = given.blobs && this.#options.refusalOfBlobs?.(given.blobs);
+    if (lack instanceof QuorliteError) return { kind: 'refused', error: lack };
     if (!continues) this.#abandon();
     const work = onConnection(admitted, 'write', mayStayOpen);
     // A request with an idempotency key must commit atomically, so that it is safe to retry. If its
@@ -208,6 +212,7 @@ export class DatabaseMachine implements Machine {
         this.#settings = packSettings(outcome.settings);
       if (outcome?.kind === 'done') {
         if (key !== null) this.#replies.add(key, outcome.results);
+        this.#useBlobs(work);
         return { kind: 'done', result: outcome.results };
       }
       const mayBeShort = outcome?.isAtBegin === true;
@@ -300,6 +305,7 @@ export class DatabaseMachine implements Machine {
     this.#transactionParts.term++;
     this.#longWork.abandonWrite();
     this.#bodies = [];
+    this.#blobs = undefined;
     this.#holdsNext = false;
     this.#sequence.follow();
     this.#replies.drop();
@@ -477,7 +483,13 @@ export class DatabaseMachine implements Machine {
     const replies = fields.ends ? this.#replies.take() : NO_REPLIES;
     const newHeader = this.#header === this.#sequence.tip.header ? null : this.#header;
     const settings = this.#settings;
-    return this.#sequence.make(body, { ...fields, clockMs, settings, replies, newHeader });
+    const blobs = fields.ends ? this.#blobs : undefined;
+    if (fields.ends) this.#blobs = undefined;
+    return this.#sequence.make(body, { ...fields, clockMs, settings, replies, newHeader, blobs });
+  }
+
+  #useBlobs({ blobs }: Work): void {
+    if (blobs !== undefined) this.#blobs = Buffer.concat([this.#blobs ?? NO_BYTES, blobs]);
   }
 
   #exclusive(request: TransactionRequest, key: RequestKey | null): Exclusive {
@@ -498,6 +510,7 @@ export class DatabaseMachine implements Machine {
     if (settings !== null) this.#settings = settings;
     // Record that the request ran, so that a retry does not repeat its writes.
     if (key !== null && transaction === 'none') this.#replies.add(key, from ? null : result);
+    this.#useBlobs(request.work);
     const entries = this.#makeAll(written);
     if (from === null) return { kind: 'whole', entries, result, transaction, isSettled };
     const mayBeShort = request.mayBeShort && written.bodies === null;

@@ -1,5 +1,6 @@
 import type { Caller } from '../../base/pure/caller.ts';
 import type { Clock, Dating } from '../../base/pure/clock.ts';
+import type { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { MainFile } from '../../sqlite/pages/main-file.ts';
 import type { PageVersions } from '../../sqlite/pages/versions.ts';
@@ -32,6 +33,8 @@ export interface DatabaseMachineOptions {
   readonly makeRecorder?: ((main: MainFile) => Recorder | null) | undefined;
   /** Called when a snapshot has replaced the database. */
   readonly onSnapshot?: (() => void) | undefined;
+  /** Returns why a request with these uses of blobs cannot run yet, or null. */
+  readonly refusalOfBlobs?: ((field: Uint8Array) => QuorliteError | null) | undefined;
   /** See `KeptChangesOptions`. */
   readonly handOverChanges?: (() => void) | undefined;
 }

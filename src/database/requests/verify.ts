@@ -12,6 +12,7 @@ import { DONE, type Executed } from '../../replication/replica/machine.ts';
 import type { CommandOutcome } from '../../replication/replica/outcome.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
+import { failureOf } from '../state/failure.ts';
 import { errorOf, stopping } from './outcome-errors.ts';
 import type { NodeChecksum } from './request.ts';
 import { tryAgain } from './waiting.ts';
@@ -49,6 +50,8 @@ export interface VerificationOptions {
   readonly self: () => NodeId;
   readonly replica: Replica;
   readonly machine: VerifiableMachine;
+  /** Reads and repairs what the database keeps beside its pages. Default: it keeps nothing. */
+  readonly verifyBlobs?: () => Promise<void>;
   readonly rpc: Rpc;
   readonly clock: Clock;
 }
@@ -213,6 +216,16 @@ export class Verification {
     });
   }
 
+  /** The hash covers the list of blobs, and each blob is checked against that. */
+  #hashContent(index: number, settle: Settle<string>): void {
+    const { machine, verifyBlobs } = this.#options;
+    if (verifyBlobs === undefined) return machine.contentHash(index, settle);
+    const reject = (error: unknown): void => settle.reject(failureOf(error));
+    const resolve = (hash: string): void =>
+      void verifyBlobs().then(() => settle.resolve(hash), reject);
+    machine.contentHash(index, { resolve, reject });
+  }
+
   #onAsked(body: Uint8Array, answer: Respond): void {
     const reader = new ByteReader(body);
     const index = reader.u53();
@@ -259,7 +272,7 @@ export class Verification {
         return;
       }
       const digest = full ? null : machine.digestAt(index);
-      if (full) machine.contentHash(index, settle);
+      if (full) this.#hashContent(index, settle);
       else if (digest !== null) settle.resolve(digest);
       else settle.reject(new QuorliteError('not-ready', `Log index ${index} is too old to verify`));
     });

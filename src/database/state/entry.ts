@@ -1,7 +1,8 @@
 /**
  * An entry of the log, little endian:
  *
- *     u8     format                3 if it sets the header, 2 with other optional fields, else 1
+ *     u8     format                4 if it uses blobs, 3 if it sets the header, 2 with other
+ *                                  optional fields, else 1
  *     u8     flags                 bit mask: 1 begins a transaction, 2 ends a transaction,
  *                                  4 nodes take a snapshot here, to compare their databases
  *     u8     compression           0 none, 1 zstd
@@ -13,9 +14,11 @@
  *     16 B   state                 digest of the previous entry
  *     varint header bytes          total length of the optional fields, which are indented below;
  *                                  readers skip any further fields that they do not know
+ *       blobs                      a varint length, then the uses (blobs/use.ts); format 4 only
  *       replies                    stored replies for retries (kept-replies.ts); from format 2 on
  *       varint group               group id of the replacement database; only if `settings >= 4`
- *       header                     a varint length, then the header (header.ts); format 3 only
+ *       header                     a varint length, then the header (header.ts); from format 3 on,
+ *                                  and in format 4 empty if the entry sets none
  *       u8     compression         compression of the changed rows; absent if not recorded
  *       rows                       a varint length, then the changed rows (sqlite/rows/layout.ts)
  *     body                         changed byte ranges (sqlite/pages/ranges.ts), possibly
@@ -36,7 +39,7 @@ import { closedBy, hasCloser, settingsByte, settingsFrom } from './settings.ts';
 import { compress, decompress, looksRandom } from './zstd.ts';
 
 /** The newest log entry format that this version of quorlite can read and write. */
-export const ENTRY_FORMAT = 3;
+export const ENTRY_FORMAT = 4;
 
 /**
  * What this release announces as `Hello.entryFormat`. It is raised by every release that stores
@@ -55,7 +58,11 @@ export const FORMAT_OF = {
   usage: 5,
   keptDatabases: 6,
   xattrs: 6,
+  blobs: 6,
 } as const;
+
+/** The newest format of releases 0.3 to 0.5. It has no blobs. */
+const ENTRY_FORMAT_HEADER = 3;
 
 /** The newest format of release 0.2. It has optional fields, but no header. */
 const ENTRY_FORMAT_FIELDS = 2;
@@ -119,6 +126,8 @@ export interface EntryHeader {
   readonly rows: PackedBody | null;
   /** The database's new header, or null if the entry leaves it as it is. */
   readonly newHeader: Header | null;
+  /** The encoded uses of blobs, if there are any. `blobFieldOf` reads them. */
+  readonly blobs?: Uint8Array | undefined;
 }
 
 /** The changes of an entry in their stored, possibly compressed form. */
@@ -184,12 +193,13 @@ export function* partsOf(
 
 /** Encodes an entry. Small entries are allocated from Node's shared buffer pool. */
 export function encodeEntry(header: EntryHeader, { compression, bytes }: PackedBody): Uint8Array {
-  const { begins, ends, holds, clockMs, settings, base, replies, rows, newHeader } = header;
+  const { begins, ends, holds, clockMs, settings, base, replies, rows } = header;
   const closer = hasCloser(settingsByte(settings)) ? closedBy(settings) : null;
-  const isPlain = replies.length === 0 && closer === null && rows === null && newHeader === null;
+  const format = formatOf(header);
+  const hasNoFields = replies.length === 0 && closer === null && rows === null;
+  const isPlain = hasNoFields && format === ENTRY_FORMAT_FIELDS;
   const fields = isPlain ? NO_FIELDS : fieldsOf(header, closer);
   const entry = Buffer.allocUnsafe(HEADER_AT + fields.length + bytes.length);
-  const format = newHeader === null ? ENTRY_FORMAT_FIELDS : ENTRY_FORMAT;
   entry[0] = isPlain ? ENTRY_FORMAT_LEAST : format;
   entry[1] = (begins ? FLAG.begins : 0) | (ends ? FLAG.ends : 0) | (holds ? FLAG.holds : 0);
   entry[2] = compression;
@@ -203,11 +213,27 @@ export function encodeEntry(header: EntryHeader, { compression, bytes }: PackedB
   return entry;
 }
 
-function fieldsOf({ replies, rows, newHeader }: EntryHeader, closer: GroupId | null): Uint8Array {
+/** Returns the uses of blobs in an encoded entry, or null. It reads nothing else. */
+export function blobFieldOf(data: Uint8Array): Uint8Array | null {
+  if (data[0] !== ENTRY_FORMAT) return null;
+  return new ByteReader(new ByteReader(data, HEADER_AT).blob()).blob();
+}
+
+function formatOf({ blobs, newHeader }: EntryHeader): number {
+  if (blobs !== undefined) return ENTRY_FORMAT;
+  return newHeader === null ? ENTRY_FORMAT_FIELDS : ENTRY_FORMAT_HEADER;
+}
+
+function fieldsOf(
+  { replies, rows, newHeader, blobs }: EntryHeader,
+  closer: GroupId | null,
+): Uint8Array {
   const writer = new ByteWriter(1024);
+  if (blobs !== undefined) writer.blob(blobs);
   writeReplies(writer, replies);
   if (closer !== null) writer.varint(closer);
   if (newHeader !== null) writer.blob(encodeHeader(newHeader));
+  else if (blobs !== undefined) writer.blob(NO_BYTES);
   if (rows !== null) writer.u8(rows.compression).blob(rows.bytes);
   return new ByteWriter(writer.length + 8).blob(writer.view()).view();
 }
@@ -227,10 +253,12 @@ export function decodeEntry(data: Uint8Array): DecodedEntry | 'newer' | null {
   const settings = reader.u8();
   const base = Buffer.from(reader.raw(DIGEST_BYTES)).toString('hex');
   const fields = new ByteReader(reader.blob());
+  if (format > ENTRY_FORMAT_HEADER) fields.blob();
   const replies = format > ENTRY_FORMAT_LEAST ? readReplies(fields) : NO_REPLIES;
   const closer = hasCloser(settings) ? fields.varint() : 0;
   const stored = format > ENTRY_FORMAT_FIELDS ? new ByteReader(fields.blob()) : null;
-  const newHeader = stored === null ? null : readHeader(stored);
+  const isUnset = format > ENTRY_FORMAT_HEADER && stored?.left === 0;
+  const newHeader = stored === null || isUnset ? null : readHeader(stored);
   const rows = fields.left > 0 ? { compression: fields.u8(), bytes: fields.blob() } : null;
   const bytes = reader.raw(reader.left);
   const isMalformed = reader.failed || fields.failed || stored?.failed === true;

@@ -128,10 +128,10 @@ export class Sequence {
   /** Encodes the next log entry. The caller must append it to the log and then call `added`. */
   make(body: PackedBody, fields: Fields): Uint8Array {
     // Here and in `take`, the fields are listed, because spreading them is much slower.
-    const { begins, ends, holds, clockMs, settings, replies, rows, newHeader } = fields;
+    const { begins, ends, holds, clockMs, settings, replies, rows, newHeader, blobs } = fields;
     const base = this.#tip.digest;
     const data = encodeEntry(
-      { begins, ends, holds, clockMs, settings, base, replies, rows, newHeader },
+      { begins, ends, holds, clockMs, settings, base, replies, rows, newHeader, blobs },
       body,
     );
     const isChange = body.bytes.length > 0;

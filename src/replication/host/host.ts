@@ -1,9 +1,11 @@
 import type { Clock, Timer } from '../../base/pure/clock.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
+import type { Logger } from '../../base/pure/logger.ts';
 import type { Hello, Packet, Transport } from '../peer/transport.ts';
 import type { CoreMessage } from '../replica/core.ts';
 import type { Replica } from '../replica/replica.ts';
 import { TOPIC } from '../replica/topics.ts';
+import { type Attachments, HeldAppends } from './attachments.ts';
 import type { BeatPort } from './beats/port.ts';
 import { BeatReceiver } from './beats/receiver.ts';
 import { BeatSender } from './beats/sender.ts';
@@ -58,6 +60,7 @@ export class Host {
   readonly #ticking = new Set<Replica>();
   readonly #sender: BeatSender;
   readonly #receiver: BeatReceiver;
+  readonly #held: HeldAppends | null;
   readonly #beatGroupsMin: number;
   #quietTickAt = 0;
   /** The replicas that have work, each once: those whose `isDirty` is set. */
@@ -75,6 +78,8 @@ export class Host {
       readonly clock: Clock;
       readonly transport: Transport;
       readonly journal: Flushable;
+      readonly logger: Logger;
+      readonly attachments?: (() => Attachments) | undefined;
     },
     options: BeatOptions,
     deliver: (from: NodeId, packet: Packet) => void,
@@ -102,6 +107,12 @@ export class Host {
     };
     this.#sender = new BeatSender(port);
     this.#receiver = new BeatReceiver(port);
+    const { clock, logger, attachments } = ports;
+    const onComplete = (replica: Replica, append: CoreMessage): void =>
+      this.#deliver(replica, append);
+    this.#held = attachments
+      ? new HeldAppends({ clock, logger, attachments, deliver: onComplete })
+      : null;
   }
 
   /** Registers a replica and starts running it. */
@@ -136,8 +147,8 @@ export class Host {
   onMessage(group: GroupId, message: CoreMessage): void {
     const replica = this.#replicas.get(group);
     if (replica === undefined) return;
-    this.#endQuiet(replica);
-    replica.onMessage(message);
+    if (message.kind === 'append' && this.#held !== null) this.#held.take(replica, message);
+    else this.#deliver(replica, message);
   }
 
   /** Handles a Raft message, a beat or its reply. Returns false for any other packet. */
@@ -172,6 +183,7 @@ export class Host {
       replica.core.connectionClosed(peer);
       this.schedule(replica.group);
     }
+    this.#held?.onDisconnected(peer);
     this.#sender.onDisconnected(peer);
     this.#receiver.forget(peer);
   }
@@ -194,6 +206,11 @@ export class Host {
   #onBeatReply(from: NodeId, body: Uint8Array): void {
     const reply = decodeBeatReply(body);
     if (reply !== null) this.#sender.onReply(from, reply);
+  }
+
+  #deliver(replica: Replica, message: CoreMessage): void {
+    this.#endQuiet(replica);
+    replica.onMessage(message);
   }
 
   #endQuiet(replica: Replica): void {

@@ -11,6 +11,7 @@ import type { SnapshotMark, Write } from '../raft/effects.ts';
 import type { Entry, HardState, Index } from '../raft/entry.ts';
 import type { PersistOptions } from '../replica/compaction.ts';
 import type { Machine } from '../replica/machine.ts';
+import type { Attachments } from './attachments.ts';
 import type { InitialData } from './groups/found-on-copy.ts';
 import type { JoinPlan } from './membership/join-plan.ts';
 import type { Participation } from './membership/participation.ts';
@@ -74,6 +75,8 @@ export interface NodePorts {
   /** The same for a group that lives on elsewhere. The journal keeps its `tombstone`. */
   vacateGroup(group: GroupId, tombstone: RestoredGroup, done: () => void): void;
   readonly snapshots: SnapshotStore;
+  /** Absent if no state machine has attachments. It is first called after the node's start. */
+  readonly attachments?: (() => Attachments) | undefined;
   /** Absent in the tests of the core, which clone no directory. */
   readonly directory?: DirectoryPort | undefined;
   /** Remembers, durably, which cluster this data directory belongs to. */

@@ -93,6 +93,7 @@ export interface OpenNodeOptions extends Participation {
   readonly openMachine: (group: GroupId, place: MachinePlace) => Promise<Machine>;
   /** Called before the files of a group are deleted, and may move them elsewhere. */
   readonly beforeRemoval?: (group: GroupId, directory: string, hasMoved: boolean) => Task<void>;
+  readonly attachments?: NodePorts['attachments'];
   readonly events: NodeHostEvents;
   readonly journal?: StorageOptions['journal'] | undefined;
   readonly ports?: Partial<SystemPorts>;
@@ -240,6 +241,7 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
     restored: (group) => storage.restored(group),
     ...removalOf(storage, { snapshots, undo, late }, options),
     snapshots,
+    attachments: options.attachments,
     directory: storage.port,
     rememberCluster: (joined) => rememberCluster(storage, joined),
   };

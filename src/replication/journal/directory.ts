@@ -287,6 +287,9 @@ function clear(disk: Disk, path: string): void {
     'journal',
     'snapshots',
     'history',
+    ...namesIn('blobs').flatMap(namesIn),
+    ...namesIn('blobs'),
+    'blobs',
     ...namesIn('databases'),
     'databases',
   ]) {

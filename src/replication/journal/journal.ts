@@ -129,6 +129,13 @@ export class Journal {
     this.#pending.dones.push(done);
   }
 
+  /** Flushes, and calls `done` once all earlier writes are durable. */
+  whenDurable(done: () => void): void {
+    if (this.#state !== 'open') return;
+    this.#pending.dones.push(done);
+    this.flush();
+  }
+
   /** Records that this node has regained the entries of `group` that it acknowledged but lost. */
   healed(group: GroupId, done: () => void): void {
     this.#appendChange({ kind: 'recovering', group, reason: null }, done);

@@ -68,6 +68,11 @@ export class Compaction {
     this.#pins.set(key, index);
   }
 
+  /** The lowest pinned index, or Infinity. */
+  get oldestPin(): Index {
+    return Math.min(...this.#pins.values());
+  }
+
   unpin(key: string): void {
     this.#pins.delete(key);
   }

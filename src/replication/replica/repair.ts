@@ -31,6 +31,11 @@ export class Repair {
     return this.#damaged;
   }
 
+  /** The index of the oldest snapshot that is being sent to another node, or Infinity. */
+  get oldestSent(): Index {
+    return this.#parts.compaction.oldestPin;
+  }
+
   /** Whether the database is intact, and no snapshot is being installed. */
   get isIdle(): boolean {
     return !this.#damaged && this.#installed === null;

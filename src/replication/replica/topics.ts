@@ -84,6 +84,12 @@ export const TOPIC = {
   archiveSample: 130,
   /** Offers, copies or hands over the past of a database. It uses the channel for bulk data. */
   past: 32_810,
+  /** Sends contents of files ahead of their entry, on the channel that the entry takes too. */
+  blobPush: 32_820,
+  /** Asks a node for a part of a blob. */
+  blobRead: 140,
+  /** Asks a node for the oldest state that it keeps of a volume's folder. */
+  oldestKept: 141,
   /** Carries the application's proxied connections. It uses the channel for bulk data. */
   proxy: 32_800,
   /** A one-way chain replication message that carries no log entries. */

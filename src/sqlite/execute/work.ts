@@ -29,6 +29,7 @@ export function onConnection(
     isScript,
     isPages,
     writer,
+    blobs: work.blobs,
     rights,
     session,
     mode,

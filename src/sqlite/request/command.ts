@@ -45,6 +45,8 @@ export interface Work {
   readonly isPages?: boolean | undefined;
   /** The term of the application's copy that writes. It must equal `Header.writer`. */
   readonly writer?: number | undefined;
+  /** With `writer`: the blobs that the request names (`database/blobs/use.ts`). */
+  readonly blobs?: Uint8Array | undefined;
   /** The format of the results (client protocol and output options), packed into a number. */
   readonly format: number;
   /** The tables that the client may access. Absent if access is unrestricted. */

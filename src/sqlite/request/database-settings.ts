@@ -210,3 +210,8 @@ export function mergeSettings(
 function refusal(reason: string): QuorliteError {
   return new QuorliteError('invalid-request', `Cannot change the settings: ${reason}`);
 }
+
+/** Returns the volume whose folder a database has, or null. */
+export function folderVolumeOf({ volume }: Pick<DatabaseSettings, 'volume'>): string | null {
+  return volume === undefined || volume.includes('/') ? null : volume;
+}

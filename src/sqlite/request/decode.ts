@@ -21,6 +21,7 @@ export function decodeWork(bytes: Uint8Array): Work | null {
   const flags = header.u8();
   const session = flags & FLAG.session ? { session: readSession(header) } : undefined;
   const writer = header.left > 0 ? { writer: header.varint() } : undefined;
+  const blobs = header.left > 0 ? { blobs: header.blob() } : undefined;
   const statements = readStatements(reader);
   if (version > WORK_VERSION_LEAST) readConditions(reader, statements);
   const rights = version === WORK_VERSION ? { rights: readRights(reader) } : undefined;
@@ -33,6 +34,7 @@ export function decodeWork(bytes: Uint8Array): Work | null {
     ...rights,
     ...session,
     ...writer,
+    ...blobs,
     ...(flags & FLAG.controls ? { isInside: (flags & FLAG.inside) !== 0 } : undefined),
   };
   if ((flags & FLAG.script) !== 0) return { ...work, isScript: true };

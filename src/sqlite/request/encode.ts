@@ -51,11 +51,12 @@ export function encodeWork(work: Work): Uint8Array {
 }
 
 /** Encodes the optional fields of the header. */
-function stateOf({ session, writer }: Work): Uint8Array {
+function stateOf({ session, writer, blobs }: Work): Uint8Array {
   if (session === undefined && writer === undefined) return NO_BYTES;
   const state = new ByteWriter(32);
   if (session !== undefined) writeSession(state, session);
   if (writer !== undefined) state.varint(writer);
+  if (writer !== undefined && blobs !== undefined) state.blob(blobs);
   return state.view();
 }
 

@@ -11,6 +11,7 @@
  *                                 128 a change of pages (page-change.ts)
  *       the state of the session  see session-state.ts
  *       varint writer             omitted if the request has none
+ *       blobs                     a varint length, then their uses; omitted if there are none
  *     varint number of SQL texts, each: varint length, UTF-8 bytes
  *     varint number of statements, each:
  *       varint index of its text  (each SQL text is stored once)

@@ -16,6 +16,8 @@ const HEADS_MAX = 1024;
 export class Contents {
   /** The files whose pages are a database. */
   readonly finders: Map<Inode, CommitFinder> = new Map();
+  /** The files of which the store could not read a part. */
+  readonly damaged: WeakSet<Inode> = new WeakSet();
   readonly #context: VolumeContext;
   readonly #heads = new Map<Inode, Uint8Array>();
 
@@ -47,7 +49,11 @@ export class Contents {
     if (range.length <= 0) return NO_BYTES;
     if (finder !== null) return yield* finder.main.read(range);
     if (inode.home !== 'store') return this.#context.scratch.read(inode.ino, range);
-    return yield* ask({ kind: 'bytes', ino: inode.ino, ...range });
+    const bytes = yield* ask({ kind: 'bytes', ino: inode.ino, ...range });
+    if (bytes !== null) return bytes;
+    this.damaged.add(inode);
+    yield* this.#context.outbox.notice(inode, 'damaged');
+    throw new FileError('EIO');
   }
 
   /** Returns the first `HEADER_BYTES` of a file, filled up with zeros. A write changes them. */
@@ -55,11 +61,25 @@ export class Contents {
     const known = this.#heads.get(inode);
     if (known !== undefined) return known;
     const head = new Uint8Array(HEADER_BYTES);
-    head.set(yield* this.read(inode, { position: 0, length: HEADER_BYTES }));
+    const reading = this.read(inode, { position: 0, length: HEADER_BYTES });
+    const stored = yield* this.unlessDamaged(inode, reading);
+    // A damaged file counts as a plain one, so that it can be moved, replaced and deleted.
+    if (stored === null) return head;
+    head.set(stored);
     const [oldest = inode] = this.#heads.keys();
     if (this.#heads.size === HEADS_MAX) this.#heads.delete(oldest);
     this.#heads.set(inode, head);
     return head;
+  }
+
+  /** Returns null if `steps` fail because they cannot read the file. */
+  *unlessDamaged<T>(inode: Inode, steps: Steps<T>): Steps<T | null> {
+    try {
+      return yield* steps;
+    } catch (error) {
+      if (error instanceof FileError && this.damaged.has(inode)) return null;
+      throw error;
+    }
   }
 
   *write(inode: Inode, position: number, data: Uint8Array): Steps {

@@ -78,7 +78,10 @@ export class Conversions {
       usage.databases >= limits.databases
     )
       return yield* outbox.notice(inode, 'kept as bytes');
-    const finder = yield* this.#fill(inode, pageCount);
+    if ([inode, ...companions.values()].some((one) => this.#contents.damaged.has(one))) return;
+    // The next term drops a database that was filled only in part.
+    const finder = yield* this.#contents.unlessDamaged(inode, this.#fill(inode, pageCount));
+    if (finder === null) return;
     for (const [role, companion] of companions) {
       yield* this.#tree.localize(companion);
       this.bind(companion, { finder, role });

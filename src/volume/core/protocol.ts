@@ -140,6 +140,7 @@ export type Message =
 export interface Notice {
   readonly path: string;
   readonly subject:
+    | 'damaged'
     | 'host name'
     | 'kept as bytes'
     | 'mapped'
@@ -169,7 +170,8 @@ export type Question =
 /** The answer to each kind of question. */
 export interface Answers {
   readonly list: { readonly entries: readonly StoredEntry[]; readonly hasMore: boolean };
-  readonly bytes: Uint8Array;
+  /** Null if the bytes are damaged, and no node can supply them. */
+  readonly bytes: Uint8Array | null;
   readonly 'takes xattrs': boolean;
   /** Null if the cluster lacks the database. */
   readonly 'page count': number | null;

@@ -37,6 +37,8 @@ export class FileReadAhead {
       if (start <= last.data.length)
         wanted = Math.max(length, Math.min(2 * last.data.length, PIECE_BYTES));
     }
+    // If the bytes ahead are damaged, the kernel's next attempt reads only what it needs.
+    if (wanted > length) this.#scans.delete(inode);
     const data = yield* this.#contents.read(inode, { position, length: wanted });
     const mayGoOn = data.length >= SCAN_BYTES_LEAST && position + length < inode.size;
     if (inode.home === 'store' && mayGoOn) this.#keep(inode, { position, data });

@@ -61,6 +61,13 @@ const MISSING = {
     'or delete the file',
 };
 
+const DAMAGED = {
+  reason: 'a part of it is damaged on this node, and no other node has supplied that part',
+  remedy:
+    'Start any node that is down. Otherwise replace the file from the archive; see: ' +
+    'quorlite help volume-files.md',
+};
+
 const MAPPED = {
   reason: 'it is written through a shared mapping, which the kernel passes on only now and then',
   remedy: 'Let the application call msync or fsync, or exclude the file',
@@ -186,9 +193,9 @@ export class FolderWatch implements Disposable {
     const { report, logger } = this.#options;
     const file = path.join(folder.path, bytesOfName(name).toString());
     if (subject === 'host name') this.#tiedToHost ??= file;
-    if (subject === 'missing database') {
+    if (subject === 'missing database' || subject === 'damaged') {
       this.#missing.add(file);
-      report.add({ path: file, ...MISSING });
+      report.add({ path: file, ...(subject === 'damaged' ? DAMAGED : MISSING) });
     } else if (subject === 'mapped' || subject === 'mapping saved') {
       this.#forgetMapping(file);
       const add = (): void => report.add({ path: file, ...MAPPED });

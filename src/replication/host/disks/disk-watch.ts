@@ -56,9 +56,12 @@ export class DiskWatch {
     this.#roundMs = roundMs;
     this.#probe = new DiskProbe(disk, clock, options.directory);
     this.#peers = new PeerDisks({ calls, clock, roundMs, measure: (done) => this.#measure(done) });
-    journal.syncTimer.onSlow = (): void => {
-      if (!this.#isInRound && !this.#scope.isStopped) this.#beginRound();
-    };
+    journal.syncTimer.onSlow = (): void => this.suspect();
+  }
+
+  /** Call it when a sync takes long. */
+  suspect(): void {
+    if (!this.#isInRound && !this.#scope.isStopped) this.#beginRound();
   }
 
   /** How long the oldest pending sync has taken. */

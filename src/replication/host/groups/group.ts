@@ -82,6 +82,10 @@ export class Group {
       machine,
       store: ports.snapshots,
       calls: ports.calls,
+      attachments: () => {
+        const all = ports.attachments?.();
+        return all?.mayHave(group) === true ? all : null;
+      },
       clock,
       logger,
       measures,

@@ -155,6 +155,10 @@ export class CatchUp {
       case 'installed':
         this.#end(transfer, 'installed', null);
         return;
+      case 'fetching':
+        transfer.isSent = true;
+        this.#scope.after(RETRY_MS, () => this.#send(transfer, { offset: 0, length: 0, lost: 0 }));
+        return;
       case 'refused':
         this.#end(transfer, transfer.isSent ? 'unusable' : 'interrupted', answer.reason);
     }

@@ -1,13 +1,14 @@
 import { NO_BYTES } from '../../../base/pure/bytes.ts';
 import { messageOf } from '../../../base/pure/errors.ts';
 import type { GroupId } from '../../../base/pure/ids.ts';
-import type { Logger } from '../../../base/pure/logger.ts';
 import { noteBufferGarbage } from '../../../base/system/memory-watch.ts';
+import type { Scope } from '../../../base/system/scope.ts';
 import type { PartialSnapshot } from '../../journal/partial-snapshot.ts';
 import type { Snapshot, SnapshotOffer } from '../../journal/snapshot-file.ts';
 import type { SnapshotStore } from '../../journal/snapshots.ts';
 import type { SnapshotMark } from '../../raft/effects.ts';
 import type { Index } from '../../raft/entry.ts';
+import { type AnswerPiece, AttachmentFetch } from './attachment-fetch.ts';
 import { applyPatch, pageHashesOf } from './snapshot-patch.ts';
 import type { SnapshotAnswer, SnapshotPiece } from './snapshot-wire.ts';
 
@@ -21,6 +22,10 @@ export interface IntakePort {
   applied(): Index;
   /** Requests a newer snapshot, because the offered one is older than the local state. */
   tooOld(): void;
+  /** See `Attachments.fetchForSnapshot`. Returns null if the group has no attachments. */
+  fetchAttachments(path: string): Promise<Disposable> | null;
+  /** Deletes the snapshots that were received. */
+  discard(): void;
   /** Installs the snapshot; calls `done` once the state machine has loaded it. */
   install(mark: SnapshotMark, path: string, done: (outcome: 'installed' | 'ignored') => void): void;
 }
@@ -30,7 +35,8 @@ export class SnapshotReceiver {
   readonly #group: GroupId;
   readonly #store: SnapshotStore;
   readonly #port: IntakePort;
-  readonly #logger: Logger;
+  readonly #scope: Scope;
+  readonly #fetch: AttachmentFetch;
   readonly #isWitness: boolean;
   #finishing = false;
 
@@ -38,7 +44,7 @@ export class SnapshotReceiver {
     readonly group: GroupId;
     readonly store: SnapshotStore;
     readonly port: IntakePort;
-    readonly logger: Logger;
+    readonly scope: Scope;
     /**
      * Whether this node is a witness. A witness stores no snapshot data, and only restarts its log
      * at the snapshot's position.
@@ -48,7 +54,8 @@ export class SnapshotReceiver {
     this.#group = options.group;
     this.#store = options.store;
     this.#port = options.port;
-    this.#logger = options.logger;
+    this.#scope = options.scope;
+    this.#fetch = new AttachmentFetch(options.scope);
     this.#isWitness = options.isWitness;
   }
 
@@ -59,6 +66,8 @@ export class SnapshotReceiver {
 
   /** Handles a snapshot chunk; `answer` is called exactly once. */
   onPiece(piece: SnapshotPiece, answer: (answer: SnapshotAnswer) => void): void {
+    const pending = this.#fetch.takeAnswer();
+    if (pending !== null) return answer(pending);
     if (piece.mark.index <= this.#port.commit() && !this.#port.repairing()) {
       // The local log already covers this snapshot, so the leader can continue with entries.
       answer({ kind: 'installed' });
@@ -124,7 +133,7 @@ export class SnapshotReceiver {
   #verify(snapshot: Snapshot, mark: SnapshotMark, answer: (answer: SnapshotAnswer) => void): void {
     this.#finishing = true;
     this.#store.verify(snapshot, (error) => {
-      if (error === null) this.#install(snapshot.path, mark, answer);
+      if (error === null) this.#complete(snapshot.path, mark, answer);
       else this.#refuse(error.message, answer);
     });
   }
@@ -136,9 +145,24 @@ export class SnapshotReceiver {
   ): void {
     this.#finishing = true;
     this.#store.accept(partial, (error, snapshot) => {
-      if (snapshot !== null) this.#install(snapshot.path, mark, answer);
+      if (snapshot !== null) this.#complete(snapshot.path, mark, answer);
       else this.#refuse(error?.message ?? 'the snapshot could not be stored', answer);
     });
+  }
+
+  /** Installs a snapshot once its attachments are here. */
+  #complete(path: string, mark: SnapshotMark, answer: AnswerPiece): void {
+    const fetching = this.#port.fetchAttachments(path);
+    if (fetching === null) return this.#install(path, mark, answer);
+    const refuse = (reason: string, end: AnswerPiece): void => {
+      this.#port.discard();
+      this.#refuse(reason, end);
+    };
+    const install = (end: AnswerPiece): void => {
+      if (mark.index >= this.#port.applied()) this.#install(path, mark, end);
+      else refuse('the log has passed the snapshot meanwhile', end);
+    };
+    this.#scope.spawn(this.#fetch.run(fetching, { install, refuse }, answer));
   }
 
   #refuse(reason: string, answer: (answer: SnapshotAnswer) => void): void {
@@ -150,7 +174,7 @@ export class SnapshotReceiver {
     this.#port.install(mark, path, (outcome) => {
       this.#finishing = false;
       this.#store.discardPartials(this.#group, mark.index + 1);
-      this.#logger.info?.('Received a snapshot', { index: mark.index, outcome });
+      this.#scope.logger.info?.('Received a snapshot', { index: mark.index, outcome });
       answer({ kind: 'installed' });
     });
   }

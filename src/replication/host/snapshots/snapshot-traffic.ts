@@ -14,6 +14,7 @@ import type { Machine } from '../../replica/machine.ts';
 import type { Measures } from '../../replica/measures.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { TOPIC } from '../../replica/topics.ts';
+import type { Attachments } from '../attachments.ts';
 import { CLUSTER_GROUP, isWitness } from '../node-ports.ts';
 import { CatchUp } from './catch-up.ts';
 import { SnapshotReceiver } from './snapshot-receiver.ts';
@@ -36,6 +37,7 @@ export class SnapshotTraffic {
   readonly #store: SnapshotStore;
   readonly #calls: Calls;
   readonly #scope: Scope;
+  readonly #attachments: () => Attachments | null;
   readonly #logger: Logger;
   readonly #measures: Measures;
   readonly #group: GroupId;
@@ -49,6 +51,8 @@ export class SnapshotTraffic {
     readonly machine: Machine;
     readonly store: SnapshotStore;
     readonly calls: Calls;
+    /** Returns null if the group has no attachments. */
+    readonly attachments: () => Attachments | null;
     readonly clock: Clock;
     readonly logger: Logger;
     readonly measures: Measures;
@@ -67,6 +71,7 @@ export class SnapshotTraffic {
     this.#source = new SnapshotSource({ ...options, scope: this.#scope });
     this.#store = options.store;
     this.#calls = options.calls;
+    this.#attachments = options.attachments;
     this.#logger = options.logger;
     this.#measures = options.measures;
     this.#onUnusable = options.onUnusable;
@@ -215,7 +220,7 @@ export class SnapshotTraffic {
     return new SnapshotReceiver({
       group: this.#group,
       store: this.#store,
-      logger: this.#logger,
+      scope: this.#scope,
       isWitness: this.#isWitness,
       port: {
         commit: () => this.#replica.core.commit,
@@ -227,6 +232,9 @@ export class SnapshotTraffic {
           // or the leader would keep offering the same one.
           this.#askForCopy();
         },
+        fetchAttachments: (path) =>
+          this.#attachments()?.fetchForSnapshot(this.#group, path) ?? null,
+        discard: () => this.#prune(Infinity),
         install: (mark, path, done) => {
           this.#install(mark, path, done);
         },
@@ -256,6 +264,7 @@ export class SnapshotTraffic {
     this.#replica.repair.replaceState(path, (applied) => {
       this.#prune(Infinity);
       this.#source.resume();
+      this.#attachments()?.onReplaced(this.#group);
       done(applied);
     });
   }

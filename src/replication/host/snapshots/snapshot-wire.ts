@@ -30,6 +30,8 @@ export type SnapshotAnswer =
   | { readonly kind: 'continue'; readonly offset: number; readonly hashes?: Uint8Array }
   /** The follower has durably stored everything that the snapshot covers. */
   | { readonly kind: 'installed' }
+  /** The follower has a snapshot, and fetches its attachments. The sender should ask again. */
+  | { readonly kind: 'fetching' }
   /** The follower rejected the snapshot. */
   | { readonly kind: 'refused'; readonly reason: string };
 
@@ -97,6 +99,7 @@ export function decodeAnswer(body: Uint8Array): SnapshotAnswer {
       return { kind: 'continue', offset, hashes: Buffer.from(hashes, 'base64') };
     }
     if (answer['kind'] === 'installed') return { kind: 'installed' };
+    if (answer['kind'] === 'fetching') return { kind: 'fetching' };
     return { kind: 'refused', reason: String(answer['reason']) };
   } catch {
     return { kind: 'refused', reason: 'malformed response' };

@@ -1,0 +1,207 @@
+/**
+ * The contents that lie beside the logs of this node. One rule carries them: a node takes an entry
+ * or a snapshot only after it has synced the blobs that this names. So having an entry means having
+ * its contents, and elections, membership and recovery need to know nothing of blobs.
+ */
+
+import { hash } from 'node:crypto';
+
+import { finished } from '../../base/disk/task.ts';
+import { must } from '../../base/pure/assert.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
+import type { Logger } from '../../base/pure/logger.ts';
+import { isOperational } from '../../base/system/failures.ts';
+import { Scope } from '../../base/system/scope.ts';
+import type { Attachments } from '../../replication/host/attachments.ts';
+import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
+import type { OpenedNode } from '../../replication/host/open-node.ts';
+import { rpcOver } from '../../replication/peer/rpc.ts';
+import type { Entry } from '../../replication/raft/entry.ts';
+import { openCopy } from '../../sqlite/pages/copy.ts';
+import type { PinnedPages } from '../../sqlite/pages/versioned-pages.ts';
+import { type DatabaseSettings, folderVolumeOf } from '../../sqlite/request/database-settings.ts';
+import { Pace } from '../history/pace.ts';
+import { failureOf } from '../state/failure.ts';
+import { blobsPathOf } from './files.ts';
+import type { BlobRef } from './format.ts';
+import { BlobPeers, type BlobPush, isVolumeKey } from './peers.ts';
+import { liveBlobsIn } from './rows.ts';
+import { type BlobUse, blobUsesIn, decodeBlobUses } from './use.ts';
+import { type BlobParts, VolumeBlobs } from './volume-blobs.ts';
+
+/** How many blobs the result of a check names. */
+const NAMED_MAX = 5;
+
+/** The blobs of all volumes. A *folder* here is a group with the folder's database of a volume. */
+export class NodeBlobs implements Attachments {
+  /** How much content a log keeps for a follower that lags. */
+  readonly trailingBytes: number;
+  readonly #node: OpenedNode;
+  readonly #parts: BlobParts & { readonly peers: BlobPeers };
+  readonly #volumes = new Map<string, VolumeBlobs>();
+  readonly #folders = new Map<GroupId, VolumeBlobs>();
+  /** The folders that fetch blobs for a refused request. */
+  readonly #fetching = new Set<GroupId>();
+
+  constructor(
+    node: OpenedNode,
+    { logger, trailingBytes }: { readonly logger: Logger; readonly trailingBytes: number },
+  ) {
+    const { disk, clock, host, disks, calls, storage } = node;
+    const peers = new BlobPeers(rpcOver(calls, CLUSTER_GROUP), {
+      onPush: (push) => this.store(push),
+      onRead: ({ key, id, ...span }) => {
+        if (disks.hangs) throw new QuorliteError('unavailable', 'the disk of this node hangs');
+        const { files } = this.#withKey(key);
+        return { confirmedLength: files.confirmedLength(id), stored: files.read(id, span) };
+      },
+    });
+    this.#node = node;
+    this.trailingBytes = trailingBytes;
+    this.#parts = {
+      disk,
+      peers,
+      scope: new Scope({ clock, logger }),
+      dataPath: storage.directory.path,
+      others: () => host.config.members.map(({ id }) => id).filter((id) => id !== host.self.id),
+      onSyncFailed: (error) => host.fail(error),
+      onSyncSlow: () => disks.suspect(),
+    };
+    const path = blobsPathOf(storage.directory.path);
+    for (const key of disk.exists(path) ? disk.list(path) : [])
+      if (isVolumeKey(key)) this.#withKey(key);
+  }
+
+  /** All volumes that have a folder on this node, or may have blobs here. */
+  get volumes(): Iterable<VolumeBlobs> {
+    return this.#volumes.values();
+  }
+
+  /** All groups that a volume has had share its blobs, so a restore copies none. */
+  ofVolume(name: string): VolumeBlobs {
+    // A file system may take two names for the same.
+    return this.#withKey(hash('sha256', name).slice(0, 32));
+  }
+
+  /** Call it before a group gets any message. */
+  configure(group: GroupId, settings: DatabaseSettings): void {
+    const volume = folderVolumeOf(settings);
+    if (volume !== null) this.#folders.set(group, this.ofVolume(volume));
+  }
+
+  /** Call it for each group that this node removes. */
+  remove(group: GroupId): void {
+    this.onReplaced(group);
+    this.#folders.delete(group);
+  }
+
+  /** Sends the writer's content to all members, ahead of its transaction. */
+  push(push: BlobPush): void {
+    if (push.pieces.length === 0) return;
+    this.#parts.peers.push(this.#parts.others(), push);
+    this.#node.transport.flush();
+  }
+
+  /** Stores content ahead of its transaction. @throws {QuorliteError} */
+  async store({ group, after, pieces }: BlobPush): Promise<void> {
+    const blobs = this.#folders.get(group);
+    if (blobs === undefined) throw new QuorliteError('moved', 'the node lacks the database');
+    blobs.claims.add(group, { after, refs: pieces.map(({ ref }) => ref) });
+    blobs.changes++;
+    await Promise.all(pieces.map((piece) => blobs.put(piece)));
+  }
+
+  /** For a leader: returns why a request with this field must be repeated later, or null. */
+  refusalOf(group: GroupId, field: Uint8Array): QuorliteError | null {
+    const { scope } = this.#parts;
+    try {
+      const missing = this.#claim(group, decodeBlobUses(field));
+      if (missing.length === 0) return null;
+      if (!this.#fetching.has(group)) {
+        this.#fetching.add(group);
+        // The writer repeats its request, which begins another fetch.
+        void this.#blobsOf(group)
+          .fetchAll(missing)
+          .catch(scope.tolerate(isOperational))
+          .finally(() => this.#fetching.delete(group));
+      }
+      return new QuorliteError('not-ready', 'the leader has yet to store the contents of a file');
+    } catch (error) {
+      return QuorliteError.from(error, 'disk');
+    }
+  }
+
+  mayHave(group: GroupId): boolean {
+    return this.#folders.has(group);
+  }
+
+  fetchForEntries(group: GroupId, entries: readonly Entry[]): Promise<void> | null {
+    const missing = this.#claim(group, entries.flatMap(blobUsesIn));
+    return missing.length === 0 ? null : this.#blobsOf(group).fetchAll(missing);
+  }
+
+  async fetchForSnapshot(group: GroupId, path: string): Promise<Disposable> {
+    const { disk, clock } = this.#node;
+    const blobs = this.#blobsOf(group);
+    const pin = blobs.pin();
+    try {
+      const { pages, file } = await finished(openCopy({ disk, clock, path }));
+      await blobs.fetchAll(liveBlobsIn(pages)).finally(() => file.close());
+      return pin;
+    } catch (error) {
+      pin[Symbol.dispose]();
+      throw failureOf(error);
+    }
+  }
+
+  onReplaced(group: GroupId): void {
+    const blobs = this.#folders.get(group);
+    if (blobs === undefined) return;
+    blobs.claims.forget(group);
+    blobs.changes++;
+  }
+
+  /** Reads and repairs the blobs of a folder's files. @throws {QuorliteError} `corrupt` */
+  async verify(group: GroupId, pinPages: () => PinnedPages): Promise<void> {
+    const { clock, signal } = this.#parts.scope;
+    const blobs = this.#folders.get(group);
+    if (blobs === undefined) return;
+    using _pin = blobs.pin();
+    const pace = new Pace(clock, signal);
+    const pages = pinPages();
+    const lost: string[] = [];
+    try {
+      for (const row of liveBlobsIn(pages)) if (!(await blobs.verify(row, pace))) lost.push(row.id);
+    } finally {
+      pages.release();
+    }
+    if (lost.length === 0) return;
+    const more = lost.length > NAMED_MAX ? ` and ${lost.length - NAMED_MAX} more` : '';
+    const text = `these blobs are damaged on all nodes: ${lost.slice(0, NAMED_MAX).join(', ')}`;
+    throw new QuorliteError('corrupt', `${text}${more}. See: quorlite help volume-files.md`);
+  }
+
+  close(): void {
+    this.#parts.scope.stop();
+  }
+
+  /** Keeps the blobs of `uses` until their transactions are decided. Returns the missing ones. */
+  #claim(group: GroupId, uses: readonly BlobUse[]): BlobRef[] {
+    const blobs = this.#blobsOf(group);
+    for (const use of uses) blobs.claims.add(group, use);
+    blobs.changes += uses.length;
+    const longest = new Map(uses.flatMap(({ refs }) => refs).map((ref) => [ref.id, ref]));
+    return [...longest.values()].filter((ref) => !blobs.has(ref));
+  }
+
+  #blobsOf(group: GroupId): VolumeBlobs {
+    return must(this.#folders.get(group), () => `Group ${group} is no folder of a volume`);
+  }
+
+  #withKey(key: string): VolumeBlobs {
+    const blobs = this.#volumes.get(key) ?? new VolumeBlobs(this.#parts, key);
+    this.#volumes.set(key, blobs);
+    return blobs;
+  }
+}

@@ -1,0 +1,272 @@
+/**
+ * This node's copy of the blobs of one volume. What it lacks, or finds damaged, comes from the
+ * other nodes. A chunk that no member has intact is *lost*: reading it fails, but it holds up
+ * neither the log nor a new node.
+ */
+
+import { must } from '../../base/pure/assert.ts';
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import type { NodeId } from '../../base/pure/ids.ts';
+import { LogLimit } from '../../base/pure/logger.ts';
+import { noteBufferGarbage } from '../../base/system/memory-watch.ts';
+import { Serial } from '../../base/system/serial.ts';
+import { Pace } from '../history/pace.ts';
+import { GatheredChunks } from './chunks.ts';
+import { type BlobDisk, BlobFiles } from './files.ts';
+import {
+  type BlobId,
+  type BlobPiece,
+  type BlobRef,
+  type BlobSpan,
+  chunkStartOf,
+} from './format.ts';
+import { BLOB_READ_BYTES, type BlobPeers } from './peers.ts';
+import { BlobClaims } from './reach.ts';
+
+/** What the volumes of a node share. */
+export interface BlobParts extends BlobDisk {
+  readonly peers: Pick<BlobPeers, 'read'>;
+  /** Returns all other members, in the order in which they should be asked. */
+  readonly others: () => readonly NodeId[];
+}
+
+/**
+ * Why chunks are still missing after all members were asked: a member is `silent`, the chunks are
+ * `damaged` wherever they were stored, or the blob is `unknown`, because all have deleted it.
+ */
+type Shortfall = 'silent' | 'damaged' | 'unknown';
+
+/** How many blobs are fetched at a time, so that a sync overlaps a transfer. */
+const FETCHES_MAX = 3;
+
+const LOG_MS = 60_000;
+
+/** Its methods throw a `QuorliteError`. With the code `unavailable`, a later call may succeed. */
+export class VolumeBlobs {
+  readonly key: string;
+  readonly files: BlobFiles;
+  readonly claims: BlobClaims = new BlobClaims();
+  /** The blobs in which this process has found lost chunks. */
+  readonly lost: Set<BlobId> = new Set();
+  /** How many damaged spans this process has replaced. */
+  repairs = 0;
+  /** Grows whenever a blob may have become garbage. */
+  changes = 0;
+  readonly #parts: BlobParts;
+  readonly #logLimit: LogLimit;
+  /** The blobs that are being written. */
+  readonly #writers = new Map<BlobId, Serial>();
+  readonly #pins = { taken: 0, released: 0 };
+  /** The node that has last supplied a chunk, and is asked first. */
+  #supplier: NodeId | null = null;
+
+  constructor(parts: BlobParts, key: string) {
+    this.key = key;
+    this.files = new BlobFiles(parts, key);
+    this.#parts = parts;
+    this.#logLimit = new LogLimit(parts.scope.clock, LOG_MS);
+  }
+
+  /** Whether the content is durable here. */
+  has({ id, length }: BlobRef): boolean {
+    return this.files.confirmedLength(id) >= length;
+  }
+
+  /** Whether a blob must stay although nothing stored names it. */
+  isInUse(id: BlobId): boolean {
+    return this.claims.has(id) || this.#writers.has(id);
+  }
+
+  /** Keeps all blobs of the volume. Take it before reading the state that names them. */
+  pin(): Disposable {
+    let isReleased = false;
+    this.#pins.taken++;
+    const release = (): void => {
+      if (!isReleased) this.#pins.released++;
+      isReleased = true;
+      this.changes++;
+    };
+    return { [Symbol.dispose]: release };
+  }
+
+  /** Returns a function that says whether there has been a pin at any time since this call. */
+  watchPins(): () => boolean {
+    const { released } = this.#pins;
+    return () => this.#pins.taken > released;
+  }
+
+  /** Stores a piece. It is durable afterwards, unless the content before it is missing. */
+  put({ ref, from, stored }: BlobPiece): Promise<void> {
+    return this.#write(ref.id, async () => {
+      const confirmed = this.files.confirmedLength(ref.id);
+      if (confirmed >= ref.length) return;
+      this.files.write(ref.id, from, stored);
+      if (from <= confirmed) await this.files.confirm(ref);
+    });
+  }
+
+  /** Makes `has` true. @throws {QuorliteError} `not-kept` if all members have deleted the blob */
+  fetch(ref: BlobRef): Promise<void> {
+    return this.#write(ref.id, async () => {
+      const from = this.files.confirmedLength(ref.id);
+      if (from >= ref.length) return;
+      for (const span of stepsOf({ from, to: ref.length })) {
+        const chunks = this.#readOwn(ref, span);
+        const shortfall = await this.#askOthers(chunks);
+        if (shortfall === 'damaged') this.#onLost(ref.id);
+        else if (shortfall !== null) throw errorOf(ref.id, shortfall);
+        // Also the node's own chunks are written again: a failed sync may have dropped them.
+        this.#store(chunks);
+      }
+      await this.files.confirm(ref);
+    });
+  }
+
+  /** Fetches several blobs. `onFailure` gets each error, and ends the work if it throws. */
+  async fetchAll(refs: Iterable<BlobRef>, onFailure?: (error: unknown) => void): Promise<void> {
+    const { clock, signal } = this.#parts.scope;
+    const pace = new Pace(clock, signal);
+    // A loop that throws closes the generator, and so ends the others.
+    const queue = (function* (): Generator<BlobRef> {
+      yield* refs;
+    })();
+    const work = async (): Promise<void> => {
+      for (const ref of queue) {
+        await this.fetch(ref).catch(onFailure);
+        if (pace.isDue) await pace.pause();
+      }
+    };
+    const workers = Array.from({ length: FETCHES_MAX }, work);
+    await Promise.allSettled(workers);
+    await Promise.all(workers);
+  }
+
+  /**
+   * Fills `into` with checked content from `from` on, and repairs this node's copy if need be.
+   *
+   * @throws {QuorliteError} `corrupt` if a chunk is lost; `not-kept` as `fetch` does
+   */
+  async read(ref: BlobRef, from: number, into: Uint8Array): Promise<void> {
+    for (const span of stepsOf({ from, to: from + into.length })) {
+      const chunks = this.#readOwn(ref, span);
+      const shortfall = chunks.missing === null ? null : await this.#repair(chunks);
+      if (shortfall !== null) throw errorOf(ref.id, shortfall);
+      chunks.copyContent(into.subarray(span.from - from));
+    }
+  }
+
+  /** Reads and repairs a blob that the present state names. Returns whether nothing is lost. */
+  async verify(ref: BlobRef, pace: Pace): Promise<boolean> {
+    let isWhole = true;
+    for (const span of stepsOf({ from: 0, to: ref.length })) {
+      const chunks = this.#readOwn(ref, span);
+      if (pace.isDue) await pace.pause();
+      if (chunks.missing === null) continue;
+      const shortfall = await this.#askOthers(chunks);
+      if (shortfall === 'silent') throw errorOf(ref.id, shortfall);
+      await this.#replace(chunks);
+      isWhole &&= shortfall === null;
+    }
+    if (isWhole) this.lost.delete(ref.id);
+    else this.#onLost(ref.id);
+    // For a lost chunk, the header tells other nodes that they need not wait for it.
+    if (!this.has(ref)) await this.#write(ref.id, () => this.files.confirm(ref));
+    return isWhole;
+  }
+
+  #readOwn(ref: BlobRef, span: BlobSpan): GatheredChunks {
+    const chunks = new GatheredChunks(ref, span);
+    const whole = must(chunks.missing, () => `A span of ${ref.id} is empty`);
+    const stored = this.files.read(ref.id, whole);
+    noteBufferGarbage(stored.length);
+    chunks.take(stored);
+    return chunks;
+  }
+
+  async #askOthers(chunks: GatheredChunks): Promise<Shortfall | null> {
+    const { peers, others } = this.#parts;
+    const { id } = chunks.ref;
+    const isSupplier = (node: NodeId): number => Number(node === this.#supplier);
+    let isAnySilent = false;
+    let confirmed = this.files.confirmedLength(id);
+    for (const node of others().toSorted((a, b) => isSupplier(b) - isSupplier(a))) {
+      const { missing } = chunks;
+      if (missing === null) break;
+      const answer = await peers.read(node, { key: this.key, id, ...missing });
+      isAnySilent ||= answer === null;
+      if (answer === null) continue;
+      chunks.take(answer.stored);
+      confirmed = Math.max(confirmed, answer.confirmedLength);
+      if (chunks.missing === null) this.#supplier = node;
+    }
+    if (chunks.missing === null) return null;
+    if (isAnySilent) return 'silent';
+    return confirmed >= chunks.missing.to ? 'damaged' : 'unknown';
+  }
+
+  /** The reader gets its bytes even if this node's disk does not take them. */
+  async #repair(chunks: GatheredChunks): Promise<Shortfall | null> {
+    const shortfall = await this.#askOthers(chunks);
+    if (shortfall === 'damaged') this.#onLost(chunks.ref.id);
+    if (shortfall !== null) return shortfall;
+    await this.#replace(chunks).catch((error: unknown) => {
+      if (!(error instanceof QuorliteError)) throw error;
+      this.#log('warn', 'Cannot repair the contents of a file', { reason: messageOf(error) });
+    });
+    return null;
+  }
+
+  #replace(chunks: GatheredChunks): Promise<void> {
+    const { id } = chunks.ref;
+    return this.#write(id, async () => {
+      this.#store(chunks);
+      await this.files.confirm({ id, length: 0 });
+      this.changes++;
+      if (chunks.missing !== null) return;
+      this.repairs++;
+      this.#log('warn', 'Replaced damaged or missing contents of a file from another node', { id });
+    });
+  }
+
+  #store({ ref, found }: GatheredChunks): void {
+    for (const [{ from }, stored] of found) this.files.write(ref.id, from, stored);
+  }
+
+  #onLost(id: BlobId): void {
+    this.lost.add(id);
+    const remedy = 'Run "quorlite verify --full", and see: quorlite help volume-files.md';
+    this.#log('error', `The contents of a file are damaged on all nodes. ${remedy}`, { id });
+  }
+
+  #log(level: 'warn' | 'error', message: string, fields: Record<string, string>): void {
+    if (this.#logLimit.allows(message))
+      this.#parts.scope.logger[level]?.(message, { path: this.files.path, ...fields });
+  }
+
+  async #write(id: BlobId, step: () => Promise<void>): Promise<void> {
+    const serial = this.#writers.get(id) ?? new Serial();
+    this.#writers.set(id, serial);
+    try {
+      await serial.run(step);
+    } finally {
+      if (serial.isIdle) this.#writers.delete(id);
+    }
+  }
+}
+
+/** Divides a span, so that the chunks around each part fit into one answer. */
+function* stepsOf(span: BlobSpan): Generator<BlobSpan> {
+  for (let { from } = span; from < span.to;) {
+    const to = Math.min(span.to, chunkStartOf(from) + BLOB_READ_BYTES);
+    yield { from, to };
+    from = to;
+  }
+}
+
+function errorOf(id: BlobId, shortfall: Shortfall): QuorliteError {
+  const subject = `the contents of a file (blob ${id})`;
+  if (shortfall === 'damaged')
+    return new QuorliteError('corrupt', `${subject} are damaged on all nodes`);
+  if (shortfall === 'unknown') return new QuorliteError('not-kept', `no node keeps ${subject}`);
+  return new QuorliteError('unavailable', `${subject} may be only on a node that does not answer`);
+}
