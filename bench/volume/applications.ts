@@ -1,7 +1,6 @@
 /** The applications of the benchmark and their rows. test/services/volumes/install gets them. */
 
 import { randomBytes, randomUUID } from 'node:crypto';
-import fs from 'node:fs';
 import { type IncomingMessage, request } from 'node:http';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
@@ -53,21 +52,15 @@ export const DJANGO: MeasuredApplication<'django-write'> = {
 };
 
 /** The benchmark's own process uses the folder. SQLite is in WAL mode, and syncs each commit. */
-export const PLAIN: MeasuredApplication<'commit' | 'sync-64k' | 'small-file'> = {
+export const PLAIN: MeasuredApplication<'commit'> = {
   command: () => 'exec sleep 3600',
-  clients: { commit: 1, 'sync-64k': 1, 'small-file': 1 },
-  prepare: ({ name, folder }, stack) => {
+  clients: { commit: 1 },
+  prepare: ({ folder }, stack) => {
     const db = stack.use(new DatabaseSync(`${folder}/app.db`));
     db.exec(`PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;
       CREATE TABLE t (id INTEGER PRIMARY KEY, v)`);
     const insert = db.prepare('INSERT INTO t (v) VALUES (randomblob(100))');
-    const content = randomBytes(65_536);
-    if (name !== 'LiteFS') fs.writeFileSync(`${folder}/small`, content.subarray(0, 200));
-    return Promise.resolve({
-      commit: () => insert.run(),
-      'sync-64k': () => fs.writeFileSync(`${folder}/${randomUUID()}`, content, { flush: true }),
-      'small-file': () => fs.readFileSync(`${folder}/small`),
-    });
+    return Promise.resolve({ commit: () => insert.run() });
   },
 };
 

@@ -5,20 +5,19 @@ import fs from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as delay } from 'node:timers/promises';
 
-import { until } from '../../test/cluster/nodes.ts';
 import { Machines } from '../../test/cluster/run/machines.ts';
-import { IDLE, nextStart, sh, VOLUME } from '../../test/volume/volume-test.ts';
+import { sh } from '../../test/volume/volume-test.ts';
 import { median } from '../statistics.ts';
+import { VolumeCluster } from './cluster.ts';
 
 const [MEGABYTES = 2000, FILES = 100_000] = process.argv.slice(2).map(Number);
 const ROWS = MEGABYTES * 1000;
 const KEYS = 2000;
 const FILES_IN_DIRECTORY = 500;
-const FLAGS = [...VOLUME, '--election-timeout', '1s'];
+const FLAGS = ['--election-timeout', '1s'];
 const TAKEOVERS = 5;
 const ROUNDS = 5;
 const ROUND_MS = 300;
-const LOAD_MS = 3_600_000;
 const UPLOAD = crypto.getRandomValues(Buffer.alloc(65_536));
 
 /** One operation on a folder and its database. `step` counts the operations. */
@@ -43,9 +42,7 @@ const OPERATIONS: Readonly<Record<string, Operation>> = {
 await using machines = await Machines.make(3);
 fill(machines.path(0, 'data'));
 const startedAt = performance.now();
-for (const at of [0, 1, 2]) machines.start(at, FLAGS, IDLE);
-await until('the move', () => machines.programs.find((one) => one?.stdout) ?? null, LOAD_MS);
-let active = await nextStart(machines);
+const cluster = await VolumeCluster.start(machines, FLAGS);
 console.log(
   `moved in ${MEGABYTES} MB and ${FILES} files: ` +
     `${Math.round((performance.now() - startedAt) / 1000)} s`,
@@ -53,12 +50,13 @@ console.log(
 const takeovers: number[] = [];
 while (takeovers.length < TAKEOVERS) takeovers.push(await takeOver());
 console.log(`from kill -9 to the start of the standby's command: ${takeovers.join(', ')} ms`);
-const mounted = machines.path(active, 'data');
+const mounted = cluster.folder;
 await timeOnce('first stat of all files', 'du -s .');
 await timeOnce('first read of the database', 'cat app.db > /dev/null');
 for (const [name, operation] of Object.entries(OPERATIONS)) compare(name, operation);
-const pid = await sh('/', `pgrep -P ${machines.programs[active]?.pid} -f isPrivate`);
-console.log(`the mount's peak memory: ${await sh('/', `grep VmHWM /proc/${pid}/status`)}`);
+console.log(
+  `the mount's peak memory: ${await sh('/', `grep VmHWM /proc/${cluster.mountPid}/status`)}`,
+);
 
 function fill(folder: string): void {
   for (let number = 0; number < FILES; number++) {
@@ -76,22 +74,10 @@ function fileOf(folder: string, number: number): string {
   return `${folder}/${Math.floor(number / FILES_IN_DIRECTORY)}/file-${number}.txt`;
 }
 
-/** Kills the active node, and starts it again. Returns the time until another ran the command. */
 async function takeOver(): Promise<number> {
-  const killed = active;
-  await sh(machines.path(killed, 'data'), "sqlite3 app.db 'INSERT INTO t (v) VALUES (1)'");
+  await sh(cluster.folder, "sqlite3 app.db 'INSERT INTO t (v) VALUES (1)'");
   await delay(3000);
-  const killedAt = performance.now();
-  machines.programs[killed]?.signal('SIGKILL');
-  active = await nextStart(machines);
-  const tookMs = Math.round(performance.now() - killedAt);
-  await machines.kill(killed);
-  machines.start(killed, FLAGS, IDLE);
-  await until(
-    'the restart',
-    async () => (await fetch(`${machines.url(killed)}/readyz?sync`).catch(() => null))?.ok || null,
-  );
-  return tookMs;
+  return Math.round(await cluster.failOver());
 }
 
 async function timeOnce(name: string, command: string): Promise<void> {

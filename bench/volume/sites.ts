@@ -1,7 +1,6 @@
 /** The places in which the benchmark runs an application: a local folder, a volume, and LiteFS. */
 
 import fs from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { findFreePorts } from '../../src/apps/cli/ports.ts';
@@ -9,8 +8,8 @@ import { must } from '../../src/base/pure/assert.ts';
 import { until } from '../../test/cluster/nodes.ts';
 import { Machines } from '../../test/cluster/run/machines.ts';
 import { nextStart, VOLUME } from '../../test/volume/volume-test.ts';
-import { readCpuMicroseconds } from '../cpu.ts';
 import { problemOf, Program } from '../systems/program.ts';
+import { childrenOf, cpuOf, mountProcessOf, sum, temporaryDirectory } from './processes.ts';
 
 /** A running application. */
 export interface Site {
@@ -67,7 +66,7 @@ export async function volumeSite(
     'active node': cpuOf(pid),
     'other nodes': sum(nodes.map((node) => (node.pid === pid ? 0 : cpuOf(node.pid)))),
   });
-  const mountPid = must(childrenOf(pid).find(isMountProcess), () => 'The node has no mount');
+  const mountPid = mountProcessOf(pid);
   return {
     name: 'volume',
     url: urlOf(port),
@@ -114,12 +113,6 @@ function start(stack: AsyncDisposableStack, program: Program): Program {
   return program;
 }
 
-function temporaryDirectory(stack: AsyncDisposableStack): string {
-  const path = fs.mkdtempSync(join(tmpdir(), 'quorlite-bench-'));
-  stack.defer(() => fs.rmSync(path, { recursive: true, force: true }));
-  return path;
-}
-
 async function freePort(): Promise<number> {
   return must((await findFreePorts(1))[0], () => 'No port is free');
 }
@@ -128,23 +121,6 @@ function urlOf(port: number): string {
   return `http://127.0.0.1:${port}`;
 }
 
-function cpuOf(pid: number): number {
-  return must(readCpuMicroseconds(pid), () => `The process ${pid} has ended`);
-}
-
 function cpuOfTree(pid: number): number {
   return cpuOf(pid) + sum(childrenOf(pid).map(cpuOfTree));
-}
-
-function childrenOf(pid: number): number[] {
-  const children = fs.readFileSync(`/proc/${pid}/task/${pid}/children`, 'latin1');
-  return children.split(' ').filter(Boolean).map(Number);
-}
-
-function isMountProcess(pid: number): boolean {
-  return /\/mount(?:-process)?\.[jt]s\0/.test(fs.readFileSync(`/proc/${pid}/cmdline`, 'latin1'));
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
 }

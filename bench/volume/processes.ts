@@ -1,0 +1,63 @@
+/** Starts and measures the processes of a benchmark. */
+
+import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { must } from '../../src/base/pure/assert.ts';
+import { run } from '../../test/fault/isolated.ts';
+import { readCpuMicroseconds } from '../cpu.ts';
+
+const INSIDE = 'QUORLITE_BENCH_ISOLATED';
+
+/**
+ * Runs this program again with its own mounts, network, process ids and temporary folder, which all
+ * end with it. Returns only there.
+ */
+export function isolate(): void {
+  if (INSIDE in process.env) return void run('ip', 'link', 'set', 'lo', 'up');
+  const TMPDIR = fs.mkdtempSync(join(tmpdir(), 'quorlite-bench-'));
+  const env = { ...process.env, TMPDIR, [INSIDE]: '1', QUORLITE_TEST_BUILT: '1' };
+  const flags = ['--net', '--pid', '--mount-proc', '--kill-child'];
+  // The shell collects orphans. Ctrl-C ends the namespace, and this process then cleans up.
+  process.on('SIGINT', () => {});
+  const words = [...flags, 'sh', '-c', '"$@"; exit $?', 'sh', ...process.argv];
+  const { status, error } = spawnSync('unshare', words, { env, stdio: 'inherit' });
+  fs.rmSync(TMPDIR, { recursive: true });
+  if (error !== undefined) throw error;
+  process.exit(status ?? 1);
+}
+
+/** Makes a directory that lasts until `stack` is disposed. */
+export function temporaryDirectory(stack: AsyncDisposableStack): string {
+  return stack.use(fs.mkdtempDisposableSync(join(tmpdir(), 'quorlite-bench-'))).path;
+}
+
+/** Returns the CPU time of a process in microseconds. */
+export function cpuOf(pid: number): number {
+  return must(readCpuMicroseconds(pid), () => `The process ${pid} has ended`);
+}
+
+/** Returns how many bytes a process has caused to be written to disks. */
+export function writtenBytesOf(pid: number): number {
+  return Number(/^write_bytes: (\d+)/m.exec(fs.readFileSync(`/proc/${pid}/io`, 'latin1'))?.[1]);
+}
+
+/** Returns the children of a process's main thread. */
+export function childrenOf(pid: number): number[] {
+  const children = fs.readFileSync(`/proc/${pid}/task/${pid}/children`, 'latin1');
+  return children.split(' ').filter(Boolean).map(Number);
+}
+
+/** Returns the process that has mounted a node's volumes. */
+export function mountProcessOf(node: number): number {
+  const isMount = (pid: number): boolean =>
+    /\/mount(?:-process)?\.[jt]s\0/.test(fs.readFileSync(`/proc/${pid}/cmdline`, 'latin1'));
+  return must(childrenOf(node).find(isMount), () => 'The node has no mount');
+}
+
+/** Adds numbers up. */
+export function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0);
+}
