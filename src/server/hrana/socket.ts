@@ -2,6 +2,7 @@ import type { WebSocket } from 'ws';
 
 import { type Caller, WaitingCaller } from '../../base/pure/caller.ts';
 import { libsqlCodeOf, messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { Serial } from '../../base/system/serial.ts';
 import { waitToParse } from '../http/exchange.ts';
 import { type Answer, answer, done, entriesOf, errorJson, failed, type Json } from './answer.ts';
 import { readBatch } from './batch.ts';
@@ -80,10 +81,10 @@ export class HranaSocket {
   /** The number of pending requests, plus the responses not yet written to the socket. */
   #backlog = 0;
   /**
-   * A promise chain that ensures messages are parsed in order of arrival. Parsing a large message
+   * Ensures that messages are parsed in order of arrival. Parsing a large message
    * is delayed to let other work run, and later messages must not overtake that message.
    */
-  #readyToParse: Promise<unknown> = Promise.resolve();
+  readonly #parsing = new Serial();
   #isGone = false;
 
   constructor(options: HranaSocketOptions) {
@@ -108,9 +109,7 @@ export class HranaSocket {
     if (this.#waiting++ === 0) onBusy(true);
     this.#growBacklog();
     try {
-      const turn = this.#readyToParse.then(() => this.#begin(bytes, isBinary));
-      this.#readyToParse = turn.catch(() => {});
-      const { answered } = await turn;
+      const { answered } = await this.#parsing.run(() => this.#begin(bytes, isBinary));
       await answered;
     } catch (cause) {
       this.#end(cause);

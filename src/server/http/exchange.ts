@@ -3,6 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Caller } from '../../base/pure/caller.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { memoryShare } from '../../base/system/memory.ts';
+import { Serial } from '../../base/system/serial.ts';
 import type { TraceFields } from '../../base/system/tracer.ts';
 import type { Access } from '../../cluster/users/access.ts';
 import type { Permission } from '../../cluster/users/permission.ts';
@@ -132,8 +133,8 @@ function pathStart(url: string): number {
 /** Parsing a body or message of this size noticeably blocks the event loop. */
 const LONG_BODY_BYTES = 262_144;
 
-/** Large request bodies wait in a queue to be parsed. Resolves when the last one gets its turn. */
-let readyToParse: Promise<void> = Promise.resolve();
+/** Large request bodies wait in a queue to be parsed. */
+const parsing = new Serial();
 
 /** Total size of the large request bodies that have fully arrived and are waiting to be parsed. */
 let waitingBytes = 0;
@@ -200,11 +201,10 @@ export function waitToParse(bytes: number): Promise<void> | null {
   // the total, and a body of that size would otherwise never be accepted.
   if (isOverloaded && waitingBytes > 0) throw bodyError({ kind: 'overloaded' });
   waitingBytes += bytes;
-  readyToParse = readyToParse.then(async () => {
+  return parsing.run(async () => {
     await new Promise((resolve) => setImmediate(resolve));
     waitingBytes -= bytes;
   });
-  return readyToParse;
 }
 
 /** Converts a failure to read a body into an error. */
