@@ -32,14 +32,14 @@ const BLOCK = `SELECT hex(data) FROM block WHERE id = (?1 << ${BLOCK_BITS}) + ?2
 
 /** Returns the folder in a snapshot. */
 export function exportedFolder(pieces: readonly Uint8Array[]): Folder {
-  const databases = databasesIn(new ByteReader(Buffer.concat(pieces)));
+  const { databases, contents } = partsIn(new ByteReader(Buffer.concat(pieces)));
   const folder = must(databases.get(''), () => 'The export lacks the folder');
   using pages = new PageFile(new MemoryDisk(), '/pages');
   pages.fill(1, folder);
   pages.pageCount = folder.length / PAGE_BYTES;
   return withFolderSql(pages, (run) => {
     const rows = JSON.parse(String(run(INODES))) as InodeRow[];
-    const hasXattrs = run('SELECT CAST(format AS TEXT) FROM volume') === '2';
+    const hasXattrs = run('SELECT CAST(format AS TEXT) FROM volume') !== '1';
     const inodes = rows.map(([ino, mode, uid, size, hexTarget, token]): ModelInode => {
       const target = hexTarget && nameOf(hexTarget);
       const stored = hasXattrs
@@ -60,6 +60,8 @@ export function exportedFolder(pieces: readonly Uint8Array[]): Folder {
         const hex = run(BLOCK, BigInt(ino), BigInt(at));
         if (hex !== null) content = content.written(at * BLOCK_BYTES, Buffer.from(hex, 'hex'));
       }
+      for (const one of contents)
+        if (one.ino === ino) content = content.written(one.start, one.data);
       return { mode, uid, target, xattrs, content: content.resized(size) };
     });
     const paths = JSON.parse(String(run(PATHS))) as [string, number][];
@@ -70,13 +72,17 @@ export function exportedFolder(pieces: readonly Uint8Array[]): Folder {
   });
 }
 
-function databasesIn(reader: ByteReader): Map<string, Uint8Array> {
+function partsIn(reader: ByteReader) {
+  const contents: { ino: number; start: number; data: Uint8Array }[] = [];
   const databases = new Map<string, Uint8Array>();
   while (reader.left > 0) {
     const manifest = JSON.parse(decodeText(reader.raw(reader.u32()))) as SnapshotManifest;
     for (const { token, bytes } of manifest.databases) databases.set(token, reader.raw(bytes));
+    const { content } = manifest;
+    if (content?.kind === 'lost') throw new Error(`The export lacks a file: ${content.reason}`);
+    if (content !== undefined) contents.push({ ...content, data: reader.raw(content.bytes) });
   }
-  return databases;
+  return { databases, contents };
 }
 
 function nameOf(hex: string): string {

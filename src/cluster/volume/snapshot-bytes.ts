@@ -1,21 +1,43 @@
 /** The bytes in which a volume travels to `quorlite volume export`. */
 
 import { ByteWriter, encodeText } from '../../base/pure/bytes.ts';
+import { hasCode, messageOf } from '../../base/pure/errors.ts';
 import type { PageFile } from '../../database/history/page-file.ts';
 import { isFilled } from '../../sqlite/pages/first-page.ts';
-import { type DatabaseToken, PAGE_BYTES, PIECE_BYTES } from '../../volume/core/protocol.ts';
+import {
+  type DatabaseToken,
+  type InodeNumber,
+  PAGE_BYTES,
+  PIECE_BYTES,
+} from '../../volume/core/protocol.ts';
+import { type BlobReader, contentsOf } from './past/extent-contents.ts';
+import { extentsIn, type FileExtent } from './past/folder-files.ts';
 import type { VolumeMoment } from './past/moment.ts';
 
 /** Begins a part of a snapshot, as JSON after its length. The pages of each database follow. */
 export interface SnapshotManifest {
-  readonly version: typeof SNAPSHOT_VERSION;
+  readonly version: number;
   /** The folder's database has the empty token. */
   readonly databases: readonly { readonly token: DatabaseToken; readonly bytes: number }[];
+  /** Only in parts that follow the folder's database, file by file. */
+  readonly content?: SnapshotContent;
   readonly isLast: boolean;
 }
 
-/** The version of that layout. */
-export const SNAPSHOT_VERSION = 1;
+/** A part of an extent, whose bytes follow, or the reason why a file cannot be read. */
+export type SnapshotContent = { readonly ino: InodeNumber } & (
+  | { readonly kind: 'bytes'; readonly start: number; readonly bytes: number }
+  | { readonly kind: 'lost'; readonly reason: string }
+);
+
+/** The newest version of that layout. Only a part with `content` has it. */
+export const SNAPSHOT_VERSION = 2;
+
+/** The version of the other parts, which release 0.5 reads. */
+const DATABASES_VERSION = 1;
+
+/** The errors that concern one blob. */
+const UNREADABLE = ['corrupt', 'not-kept', 'unavailable'] as const;
 
 /** A database in a snapshot. */
 export interface SnapshotDatabase {
@@ -30,10 +52,8 @@ export function* piecesOf(all: readonly SnapshotDatabase[], isLast: boolean): It
     ({ token, pageCount, read }) => token === '' || (pageCount > 0 && isFilled(read(1, 1))),
   );
   const databases = whole.map(({ token, pageCount }) => ({ token, bytes: pageCount * PAGE_BYTES }));
-  const manifest: SnapshotManifest = { version: SNAPSHOT_VERSION, databases, isLast };
-  const text = encodeText(JSON.stringify(manifest));
   const step = PIECE_BYTES / PAGE_BYTES;
-  yield new ByteWriter().u32(text.length).raw(text).view();
+  yield encodeManifest({ version: DATABASES_VERSION, databases, isLast });
   for (const { read, pageCount } of whole)
     for (let first = 1; first <= pageCount; first += step)
       yield read(first, Math.min(step, pageCount + 1 - first));
@@ -45,7 +65,38 @@ export async function* piecesOfMoment<G>(moment: VolumeMoment<G>): AsyncIterable
     using pages = (await moment.rebuild(file)).pages;
     yield* piecesOf([databaseOf(token, pages)], false);
   }
-  yield* piecesOf([databaseOf('', moment.folder.pages)], true);
+  yield* piecesOf([databaseOf('', moment.folder.pages)], false);
+  yield* piecesOfExtents(extentsIn(moment.folder.pages, moment.only), moment.blobs);
+}
+
+/** Yields the last parts of a snapshot. A file that cannot be read holds up no other. */
+export async function* piecesOfExtents(
+  extents: Iterable<FileExtent>,
+  blobs: BlobReader,
+): AsyncIterable<Uint8Array> {
+  const partOf = (content: SnapshotContent): Uint8Array =>
+    encodeManifest({ version: SNAPSHOT_VERSION, databases: [], content, isLast: false });
+  let lost: InodeNumber | null = null;
+  for (const extent of extents) {
+    const { ino } = extent;
+    if (ino === lost) continue;
+    try {
+      for await (const { start, bytes } of contentsOf(extent, blobs)) {
+        yield partOf({ ino, kind: 'bytes', start, bytes: bytes.length });
+        yield bytes;
+      }
+    } catch (error) {
+      if (!UNREADABLE.some((code) => hasCode(error, code))) throw error;
+      lost = ino;
+      yield partOf({ ino, kind: 'lost', reason: messageOf(error) });
+    }
+  }
+  yield* piecesOf([], true);
+}
+
+function encodeManifest(manifest: SnapshotManifest): Uint8Array {
+  const text = encodeText(JSON.stringify(manifest));
+  return new ByteWriter().u32(text.length).raw(text).view();
 }
 
 function databaseOf(token: DatabaseToken, pages: PageFile): SnapshotDatabase {

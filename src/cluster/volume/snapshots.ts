@@ -20,15 +20,21 @@ import { Term } from '../control/term.ts';
 import { Admission } from '../history/admission.ts';
 import { checkVolume, recordsOf, whenSwitched } from './databases.ts';
 import type { VolumeParts } from './group.ts';
-import { filesIn } from './past/folder-files.ts';
+import type { BlobReader } from './past/extent-contents.ts';
+import { extentsIn, filesIn } from './past/folder-files.ts';
 import { momentFromHistory, parsePastTime } from './past/from-history.ts';
-import { piecesOf, piecesOfMoment, type SnapshotDatabase } from './snapshot-bytes.ts';
+import {
+  piecesOf,
+  piecesOfExtents,
+  piecesOfMoment,
+  type SnapshotDatabase,
+} from './snapshot-bytes.ts';
 import type { VolumeStore } from './store.ts';
 import type { VolumePath } from './volume-path.ts';
 
 /** A volume at one moment. */
 export interface VolumeSnapshot extends Disposable {
-  readonly pieces: Iterable<Uint8Array>;
+  readonly pieces: AsyncIterable<Uint8Array>;
 }
 
 /** Asks for a volume at a time in RFC 3339. */
@@ -118,7 +124,12 @@ export class VolumeSnapshots {
       connection: term.connect(name, () => {}),
       pageCount: 0,
     }));
-    const release = (): void => pinned.forEach(({ connection }) => connection.release());
+    const blobs = this.#parts.node.blobs.ofVolume(volume);
+    const pin = blobs.pin();
+    const release = (): void => {
+      pin[Symbol.dispose]();
+      for (const { connection } of pinned) connection.release();
+    };
     let isSteady = false;
     try {
       await renew(pinned);
@@ -130,7 +141,7 @@ export class VolumeSnapshots {
       if (!isSteady) release();
     }
     return isSteady
-      ? { pieces: piecesUnder(only, pinned.map(databaseOf)), [Symbol.dispose]: release }
+      ? { pieces: piecesUnder(only, pinned, blobs), [Symbol.dispose]: release }
       : null;
   }
 
@@ -172,8 +183,13 @@ async function renew(pinned: readonly Pinned[]): Promise<boolean> {
   return isSame;
 }
 
-/** Yields the folder's database, which is the first, and those of the files under a path. */
-function* piecesUnder(only: VolumePath, all: readonly SnapshotDatabase[]): Iterable<Uint8Array> {
+/** Yields the folder's database, which is the first, and the files under a path. */
+async function* piecesUnder(
+  only: VolumePath,
+  pinned: readonly Pinned[],
+  blobs: BlobReader,
+): AsyncIterable<Uint8Array> {
+  const all = pinned.map(databaseOf);
   const { pageCount, read } = must(all[0], () => 'The snapshot lacks the folder');
   const view = (page: number): Buffer => Buffer.from(read(page, 1));
   const write = (page: number): void => assert(false, () => `A query has written page ${page}`);
@@ -181,8 +197,11 @@ function* piecesUnder(only: VolumePath, all: readonly SnapshotDatabase[]): Itera
   const unwanted = new Set(files?.filter(({ isWanted }) => !isWanted).map(({ token }) => token));
   yield* piecesOf(
     all.filter(({ token }) => !unwanted.has(token)),
-    true,
+    false,
   );
+  // The contents may take hours, and a snapshot keeps old pages.
+  for (const { connection } of pinned.slice(1)) connection.release();
+  yield* piecesOfExtents(extentsIn({ pageCount, view, write }, only), blobs);
 }
 
 function databaseOf({ token, connection, pageCount }: Pinned): SnapshotDatabase {

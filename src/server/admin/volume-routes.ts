@@ -34,9 +34,7 @@ export function volumeRoutes(
   const read: Handler = async ({ method, response, target, access, parameters }) => {
     const volume = decodeName(target.path, '/volumes/');
     checkPermissions(access, ['all'], folderDatabaseOf(volume));
-    const send = async (
-      pieces: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
-    ): Promise<void> => {
+    const send = async (pieces: AsyncIterable<Uint8Array>): Promise<void> => {
       const body = Readable.from(method === 'HEAD' ? [] : pieces, { objectMode: false });
       try {
         await answers.stream(response, { contentType: 'application/octet-stream' }, body);

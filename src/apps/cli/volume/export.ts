@@ -5,10 +5,8 @@ import { syncDirectory } from '../../../base/disk/sync-directory.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { Input } from '../../../base/system/input.ts';
 import { bytesOfName } from '../../../cluster/volume/folder-schema.ts';
-import { SNAPSHOT_VERSION, type SnapshotManifest } from '../../../cluster/volume/snapshot-bytes.ts';
 import { parseVolumePath } from '../../../cluster/volume/volume-path.ts';
 import { withMode } from '../../../volume/core/acl.ts';
-import { PIECE_BYTES } from '../../../volume/core/protocol.ts';
 import { AccessCopier } from '../../../volume/fuse/copy-access.ts';
 import { pathUnder } from '../../../volume/fuse/disk-files.ts';
 import { removeAcls } from '../../../volume/fuse/disk-xattrs.ts';
@@ -16,10 +14,11 @@ import { visible } from '../../shell/cell.ts';
 import { interruptible } from '../interruptible.ts';
 import { Progress } from '../progress.ts';
 import type { ExportOptions } from './commands.ts';
+import { ExportReceiver } from './receive.ts';
 import { archiveSource, clusterSource, type ExportSource } from './sources.ts';
-import { Unpacker, type UnpackTarget } from './unpack.ts';
+import { type Unpacked, Unpacker, type UnpackTarget } from './unpack.ts';
 
-/** Holds the received databases. While it is in the target, the export is not complete. */
+/** Holds what was received. While it is in the target, the export is not complete. */
 const UNFINISHED = 'QUORLITE-EXPORT-UNFINISHED';
 
 /** `quorlite volume export`: resolves with the exit code. A failure leaves the folder empty. */
@@ -48,15 +47,7 @@ async function write(source: ExportSource, volume: string, target: UnpackTarget)
   const progress = new Progress(process.stderr, null);
   try {
     const input = new Input(progress.count(await source.read(volume, received)));
-    let databases: ReadonlyMap<string, string>;
-    try {
-      databases = await receive(input, received, progress);
-    } finally {
-      // This also deletes the source's temporary files.
-      await input.close();
-    }
-    using unpacker = new Unpacker(databases, target);
-    const { root, files, lacking } = await unpacker.run();
+    const { root, files, lacking } = await unpack(input, received, target);
     fs.rmSync(received, { recursive: true });
     syncDirectory(directory);
     await access.add(top, mayHaveAcl ? { ...root, ...withMode(root, root.mode & ~0o77) } : root);
@@ -64,8 +55,8 @@ async function write(source: ExportSource, volume: string, target: UnpackTarget)
     progress.finish(
       `Exported ${files} ${files === 1 ? 'file' : 'files'} of the volume ${volume} to ${directory}`,
     );
-    for (const file of lacking)
-      console.error(`quorlite: ${visible(file)} is left out: the cluster lacks its database`);
+    for (const { file, reason } of lacking)
+      console.error(visible(`quorlite: ${file} is left out: ${reason}`));
     reportAccess(target, mayHaveAcl);
     return lacking.length + access.incomplete === 0 ? 0 : 1;
   } catch (cause) {
@@ -129,36 +120,15 @@ async function prepare(directory: string): Promise<boolean> {
   }
 }
 
-/** Saves each database of a snapshot in `directory`. Returns their files, by token. */
-async function receive(
-  input: Input,
-  directory: string,
-  progress: Progress,
-): Promise<Map<string, string>> {
-  const take = async (length: number): Promise<Buffer> => {
-    const bytes = await input.take(length);
-    if (bytes.length < length) throw new Error('the node has sent only a part of the volume');
-    return bytes;
-  };
-  const files = new Map<string, string>();
-  for (let hasMore = true; hasMore;) {
-    const { version, databases, isLast } = JSON.parse(
-      String(await take((await take(4)).readUInt32LE())),
-    ) as SnapshotManifest;
-    if (version !== SNAPSHOT_VERSION)
-      throw new Error('the node runs a newer release. Upgrade this command');
-    if (isLast && files.size === 0)
-      progress.total = databases.reduce((sum, { bytes }) => sum + bytes, 0);
-    for (const { token, bytes } of databases) {
-      const file = path.join(directory, String(files.size));
-      await using handle = await fs.promises.open(file, 'wx');
-      for (let left = bytes; left > 0; left -= PIECE_BYTES)
-        await handle.writeFile(await take(Math.min(left, PIECE_BYTES)));
-      files.set(token, file);
-    }
-    hasMore = !isLast;
+async function unpack(input: Input, received: string, target: UnpackTarget): Promise<Unpacked> {
+  try {
+    const receiver = new ExportReceiver(input);
+    using unpacker = new Unpacker(await receiver.databases(received), target);
+    return await unpacker.run(receiver.contents());
+  } finally {
+    // This also deletes the source's temporary files.
+    await input.close();
   }
-  return files;
 }
 
 function ownNames(directory: string): string[] {

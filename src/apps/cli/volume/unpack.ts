@@ -34,14 +34,15 @@ import {
 } from '../../../volume/core/sqlite-format.ts';
 import type { AccessCopier, OriginalFile } from '../../../volume/fuse/copy-access.ts';
 import { pathUnder } from '../../../volume/fuse/disk-files.ts';
+import type { ReceivedContent } from './receive.ts';
 
 /** What was written. */
 export interface Unpacked {
   /** The attributes for the target itself. */
   readonly root: OriginalFile;
   readonly files: number;
-  /** The SQLite files whose databases were not there. */
-  readonly lacking: readonly string[];
+  /** The files that are left out, because their contents were not there. */
+  readonly lacking: readonly { readonly file: string; readonly reason: string }[];
 }
 
 /** Where to write, and what. */
@@ -66,7 +67,9 @@ export class Unpacker implements Disposable {
   readonly #written = new Map<InodeNumber, Buffer>();
   /** The directories, each after those in it. They get their owners last. */
   readonly #directories: (readonly [Buffer, OriginalFile])[] = [];
-  readonly #lacking: string[] = [];
+  readonly #lacking: Unpacked['lacking'][number][] = [];
+  /** Why large files could not be read. */
+  readonly #lost = new Map<InodeNumber, string>();
   #files = 0;
   #format = PLAIN_FOLDER_FORMAT;
 
@@ -86,7 +89,7 @@ export class Unpacker implements Disposable {
     );
   }
 
-  async run(): Promise<Unpacked> {
+  async run(contents: AsyncIterable<ReceivedContent> | [] = []): Promise<Unpacked> {
     const [table] = this.#select("SELECT 1 FROM sqlite_schema WHERE name = 'volume'");
     const [volume] =
       table === undefined ? [] : this.#select('SELECT format FROM volume WHERE id NOT NULL');
@@ -94,6 +97,7 @@ export class Unpacker implements Disposable {
     this.#format = Number(volume['format']);
     if (this.#format > FOLDER_FORMAT) throw new Error('a newer release has written the volume');
     this.#checkOnly();
+    await this.#receive(contents);
     await this.#writeEntries(ROOT, '');
     for (const [file, inode] of this.#directories) await this.#access.add(file, inode);
     await this.#access.flush();
@@ -126,6 +130,42 @@ export class Unpacker implements Disposable {
     }
   }
 
+  /** Writes each file with extents beside the databases. Only a whole one gets `#wholePathOf`. */
+  async #receive(contents: AsyncIterable<ReceivedContent> | []): Promise<void> {
+    let current: InodeNumber | null = null;
+    let missingBytes = 0;
+    for await (const content of contents) {
+      const { ino, data } = content;
+      const partial = `${this.#wholePathOf(ino)}.part`;
+      this.#signal.throwIfAborted();
+      if (content.kind === 'lost') {
+        this.#lost.set(ino, content.reason);
+        continue;
+      }
+      await using handle = await fs.promises.open(partial, ino === current ? 'r+' : 'wx', 0o600);
+      if (ino !== current) {
+        current = ino;
+        missingBytes = this.#bytesInExtents(ino);
+        // Extents cover blocks.
+        this.#writeBlocks(ino, handle);
+      }
+      writeAt(handle, data, content.start);
+      missingBytes -= data.length;
+      if (missingBytes === 0) fs.renameSync(partial, this.#wholePathOf(ino));
+    }
+  }
+
+  #wholePathOf(ino: InodeNumber): string {
+    return `${must(this.#databases.get(''), () => 'The folder is missing')}-${ino}`;
+  }
+
+  #bytesInExtents(ino: InodeNumber): number {
+    if (this.#format < FOLDER_FORMAT) return 0;
+    const sql = 'SELECT total(stop - start) AS bytes FROM extent WHERE ino = ?';
+    const [row] = this.#select(sql, BigInt(ino));
+    return Number(row?.['bytes']);
+  }
+
   /** A SQLite file comes with a stored journal or WAL, without which it may be damaged. */
   #isWanted(directory: string, name: string): boolean {
     const depth = directory.split('/').length - 1;
@@ -152,13 +192,16 @@ export class Unpacker implements Disposable {
     const { ino, mode, target, database } = inode;
     const file = pathUnder(this.#target, path);
     const first = this.#written.get(ino);
+    const lacksDatabase = database !== null && !this.#databases.has(database.token);
+    const reason = lacksDatabase ? 'the cluster lacks its database' : this.#lost.get(ino);
+    if (reason !== undefined)
+      return void this.#lacking.push({ file: bytesOfName(path).toString(), reason });
     if (target !== null) fs.symlinkSync(bytesOfName(target), file);
     else if (first !== undefined) fs.linkSync(first, file);
     else if ((mode & MODE.type) === MODE.directory) return await this.#writeDirectory(inode, path);
     else if ((mode & MODE.type) !== MODE.file) return;
-    else if (database === null) await this.#writeBlocks(inode, file);
-    else if (this.#databases.has(database.token)) await this.#writeDatabase(database, file);
-    else return void this.#lacking.push(bytesOfName(path).toString());
+    else if (database === null) await this.#writeFile(inode, file);
+    else await this.#writeDatabase(database, file);
     if (inode.links > 1) this.#written.set(ino, file);
     if (first === undefined || target !== null) await this.#access.add(file, inode);
     this.#files++;
@@ -172,21 +215,19 @@ export class Unpacker implements Disposable {
     this.#directories.push([file, inode]);
   }
 
-  async #writeBlocks({ ino, size }: StoredInode, file: Buffer): Promise<void> {
-    await using handle = await fs.promises.open(file, 'wx+', 0o600);
-    const sql = `SELECT id - ? AS step, data FROM block WHERE id BETWEEN ? AND ?
+  #writeBlocks(ino: InodeNumber, handle: fs.promises.FileHandle): void {
+    const first = blockAt(ino, 0);
+    const sql = `SELECT id - ? AS step, data FROM block WHERE id >= ? AND id < ?
       AND NOT EXISTS (SELECT 1 FROM cut WHERE id BETWEEN low AND high)`;
-    for (const row of this.#select(sql, blockAt(ino, 0), blockAt(ino, 0), blockAt(ino, size))) {
-      const data = row['data'] as Uint8Array;
-      const written = fs.writeSync(
-        handle.fd,
-        data,
-        0,
-        data.length,
-        Number(row['step']) * BLOCK_BYTES,
-      );
-      if (written < data.length) throw new Error('the disk is full');
-    }
+    for (const { step, data } of this.#select(sql, first, first, blockAt(ino + 1, 0)))
+      writeAt(handle, data as Uint8Array, Number(step) * BLOCK_BYTES);
+  }
+
+  async #writeFile({ ino, size }: StoredInode, file: Buffer): Promise<void> {
+    const isReceived = this.#bytesInExtents(ino) > 0;
+    if (isReceived) moveToNew(this.#wholePathOf(ino), file);
+    await using handle = await fs.promises.open(file, isReceived ? 'r+' : 'wx+', 0o600);
+    if (!isReceived) this.#writeBlocks(ino, handle);
     await handle.truncate(size);
     if (file.toString().endsWith('-journal')) await this.#detachJournal(handle, size);
     await handle.sync();
@@ -213,8 +254,7 @@ export class Unpacker implements Disposable {
     restoreHeader(buffer, header);
     await handle.write(buffer, 0, bytesRead, 0);
     await handle.sync();
-    fs.closeSync(fs.openSync(file, 'wx'));
-    fs.renameSync(received, file);
+    moveToNew(received, file);
   }
 
   *#select(sql: string, ...values: (bigint | Uint8Array)[]): Iterable<Row> {
@@ -226,4 +266,14 @@ export class Unpacker implements Disposable {
 
 function originalOf(row: Row): StoredInode & OriginalFile {
   return { ...inodeOf(row), xattrs: xattrsOf(row) };
+}
+
+function writeAt({ fd }: fs.promises.FileHandle, data: Uint8Array, position: number): void {
+  if (fs.writeSync(fd, data, 0, data.length, position) < data.length)
+    throw new Error('the disk is full');
+}
+
+function moveToNew(from: string, to: Buffer): void {
+  fs.closeSync(fs.openSync(to, 'wx'));
+  fs.renameSync(from, to);
 }

@@ -1,11 +1,12 @@
-/** Lists the SQLite files that a state of a folder's database names. */
+/** Lists the SQLite files and the extents that a state of a folder's database names. */
 
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { Index } from '../../../replication/raft/entry.ts';
-import { type DatabaseToken, ROOT } from '../../../volume/core/protocol.ts';
+import { type DatabaseToken, type InodeNumber, ROOT } from '../../../volume/core/protocol.ts';
+import type { Extent } from '../blobs/extents.ts';
 import { FOLDER_FORMAT } from '../folder-schema.ts';
 import type { VolumePath } from '../volume-path.ts';
-import { type FolderPages, withFolderSql } from './folder-sql.ts';
+import { type FolderPages, FolderSql, withFolderSql } from './folder-sql.ts';
 
 /** A SQLite file, as a state of the folder's database has it. */
 export interface FolderFile {
@@ -18,10 +19,20 @@ export interface FolderFile {
   readonly isWanted: boolean;
 }
 
-/** Defines the table `wanted`, with the inodes at and below the `VolumePath` ?1 in JSON. */
-const WITH_WANTED = `WITH RECURSIVE way(depth, ino) AS (SELECT 0, ${ROOT}
+/** An extent of the file `ino`. */
+export interface FileExtent extends Extent {
+  readonly ino: InodeNumber;
+}
+
+/**
+ * Defines the table `wanted`, with the inodes at and below the `VolumePath` ?1 in JSON. A file
+ * comes with its journal and its WAL.
+ */
+const WITH_WANTED = `WITH RECURSIVE suffix(text) AS (VALUES (''), ('-journal'), ('-wal')),
+  way(depth, ino) AS (SELECT 0, ${ROOT}
     UNION ALL SELECT depth + 1, entry.ino FROM way
-    JOIN entry ON parent = way.ino AND name = CAST(?1 ->> depth AS BLOB)),
+    CROSS JOIN suffix ON text = '' OR depth + 1 = json_array_length(?1)
+    CROSS JOIN entry ON parent = way.ino AND name = CAST((?1 ->> depth) || text AS BLOB)),
   wanted(ino) AS (SELECT ino FROM way WHERE depth = json_array_length(?1)
     UNION ALL SELECT entry.ino FROM wanted JOIN entry ON parent = wanted.ino)`;
 
@@ -31,6 +42,14 @@ const FILES = `${WITH_WANTED} SELECT json_group_array(json_array(inode.token,
     CASE ?1 WHEN '[]' THEN 1 ELSE ino IN wanted END))
   FROM inode LEFT JOIN position USING (token)
   WHERE inode.token NOT NULL AND (position.token IS NULL OR log_index NOT NULL)`;
+
+const ALL_EXTENTS = `SELECT json_object('ino', extent.ino, 'start', start, 'stop', stop,
+    'offset', offset, 'ref', json_object('id', id, 'length', length, 'sum', sum))
+  FROM extent CROSS JOIN blob ON id = extent.blob`;
+
+const IN_ORDER = 'ORDER BY extent.ino, start';
+
+const WANTED_EXTENTS = `${WITH_WANTED} ${ALL_EXTENTS} WHERE extent.ino IN wanted ${IN_ORDER}`;
 
 type FileRow = [token: DatabaseToken, hexName: string, position: Index | null, wanted: 0 | 1];
 
@@ -50,4 +69,15 @@ export function filesIn(pages: FolderPages, only: VolumePath): FolderFile[] | nu
       isWanted: wanted === 1,
     }));
   });
+}
+
+/** Yields the extents at and below a path, file by file. */
+export function* extentsIn(pages: FolderPages, only: VolumePath): Generator<FileExtent> {
+  using sql = new FolderSql(pages);
+  if (sql.run("SELECT name FROM sqlite_schema WHERE name = 'extent'") === null) return;
+  const rows =
+    only.length === 0
+      ? sql.rows(`${ALL_EXTENTS} ${IN_ORDER}`)
+      : sql.rows(WANTED_EXTENTS, JSON.stringify(only));
+  for (const row of rows) yield JSON.parse(row) as FileExtent;
 }

@@ -1,4 +1,4 @@
-/** Runs a few small statements on a rebuilt state of a folder's database. */
+/** Runs statements on a rebuilt state of a folder's database. */
 
 import { assert, must } from '../../../base/pure/assert.ts';
 import type { PageFile } from '../../../database/history/page-file.ts';
@@ -21,30 +21,47 @@ export type RunStatement = (...change: Change) => string | null;
 
 /** Calls `use` with a connection to `pages`. Each statement commits by itself. */
 export function withFolderSql<T>(pages: FolderPages, use: (run: RunStatement) => T): T {
-  const others = new MemoryFiles();
-  const sqlite = new Sqlite({
-    module: loadModule(),
-    heapBytesMax: HEAP_BYTES,
-    clock: () => 0,
-    files: {
-      exists: null,
-      remove: (name) => others.remove(name),
-      open: (name, heap) => (name === NAME ? fileOf(pages, heap) : others.open(name, heap)),
-    },
-  });
-  const connection = sqlite.open(NAME, { readOnly: false });
-  try {
-    return use((sql, ...values) => {
-      const statement = must(connection.prepare(sql).statement, () => 'The statement is empty');
-      try {
-        statement.bind(values);
-        return statement.step() ? statement.text(0, 'utf8') : null;
-      } finally {
-        statement.finalize();
-      }
+  using sql = new FolderSql(pages);
+  return use(sql.run);
+}
+
+/** A connection to a state. Its caller can pause between two rows. */
+export class FolderSql implements Disposable {
+  readonly #connection: ReturnType<Sqlite['open']>;
+
+  constructor(pages: FolderPages) {
+    const others = new MemoryFiles();
+    const sqlite = new Sqlite({
+      module: loadModule(),
+      heapBytesMax: HEAP_BYTES,
+      clock: () => 0,
+      files: {
+        exists: null,
+        remove: (name) => others.remove(name),
+        open: (name, heap) => (name === NAME ? fileOf(pages, heap) : others.open(name, heap)),
+      },
     });
-  } finally {
-    connection.close();
+    this.#connection = sqlite.open(NAME, { readOnly: false });
+  }
+
+  readonly run: RunStatement = (...change) => {
+    const [first = null] = this.rows(...change);
+    return first;
+  };
+
+  /** Yields the first value of each row as a text. */
+  *rows(...[sql, ...values]: Change): Generator<string> {
+    const statement = must(this.#connection.prepare(sql).statement, () => 'The statement is empty');
+    try {
+      statement.bind(values);
+      while (statement.step()) yield statement.text(0, 'utf8');
+    } finally {
+      statement.finalize();
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.#connection.close();
   }
 }
 

@@ -25,6 +25,7 @@ import { AHEAD_MS } from '../../history/time-travel.ts';
 import { whenSwitched } from '../databases.ts';
 import type { VolumePath } from '../volume-path.ts';
 import type { Scanned } from './cut.ts';
+import { extentsIn } from './folder-files.ts';
 import type { KeptDatabase } from './kept-databases.ts';
 import { LabelScan, type ScanBounds } from './label-scan.ts';
 import { findMoment, type PastFiles, type PastGroup, type VolumeMoment } from './moment.ts';
@@ -67,6 +68,9 @@ export async function momentFromHistory(
 ): Promise<VolumeMoment<PastRecord>> {
   const { node, agent } = parts;
   if (node.isWitness) throw noData(null);
+  const blobs = node.blobs.ofVolume(target.volume);
+  using stack = new DisposableStack();
+  stack.use(blobs.pin());
   await agent.catchUp(STEP_MS);
   await whenSwitched(parts, target.volume);
   const moment: Moment =
@@ -85,6 +89,7 @@ export async function momentFromHistory(
   const kept = new Map(target.kind === 'undo' ? target.kept : []);
   const past: PastFiles<PastRecord> = {
     groups,
+    blobs,
     scan: (group, position, bounds) =>
       read(group, (source) =>
         target.kind === 'undo' ? endOf(source, kept.get(group.id)) : scan(source, position, bounds),
@@ -95,7 +100,11 @@ export async function momentFromHistory(
   const rebuilt = await read(folder, (source) =>
     rebuildIn(parts, source, { ...moment, floor: folder.begins }),
   );
-  return await findMoment({ ...rebuilt, group: folder }, past, { moment, only, takesLoads: true });
+  const goal = { moment, only, takesLoads: true };
+  const found = stack.use(await findMoment({ ...rebuilt, group: folder }, past, goal));
+  await blobs.fetchAll(extentsIn(rebuilt.pages, only).map(({ ref }) => ref));
+  const held = stack.move();
+  return { ...found, [Symbol.dispose]: () => held.dispose() };
 }
 
 /** Returns the group that had a volume's folder, or null if the catalog has forgotten it. */

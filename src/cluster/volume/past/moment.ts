@@ -17,6 +17,7 @@ import type { DatabaseToken } from '../../../volume/core/protocol.ts';
 import type { Holder } from '../../history/timeline.ts';
 import type { VolumePath } from '../volume-path.ts';
 import { type Cut, latestCut, type Scanned } from './cut.ts';
+import type { BlobReader } from './extent-contents.ts';
 import { filesIn, type FolderFile } from './folder-files.ts';
 import type { ScanBounds } from './label-scan.ts';
 
@@ -34,6 +35,7 @@ export interface RebuiltPages {
 /** Where the earlier states of SQLite files are kept. A missing one is `not-kept`. */
 export interface PastFiles<G extends PastGroup> {
   readonly groups: readonly G[];
+  readonly blobs: BlobReader;
   scan(group: G, position: Index, bounds: ScanBounds): Promise<Scanned>;
   rebuild(group: G, index: Index): Promise<RebuiltPages>;
 }
@@ -54,6 +56,7 @@ export interface VolumeMoment<G> extends Disposable {
   /** Why the moment may be earlier than the one that was asked for, or null. */
   readonly lack: string | null;
   readonly files: ReadonlyMap<DatabaseToken, FileState<G>>;
+  readonly blobs: BlobReader;
   rebuild(file: FileState<G>): Promise<RebuiltPages>;
 }
 
@@ -116,6 +119,7 @@ export async function findMoment<G extends PastGroup>(
       only: goal.only,
       lack: lackOf(wanted, cut, goal.moment),
       files: new Map(wanted.map((file) => [file.token, stateOf(file)])),
+      blobs: past.blobs,
       rebuild: ({ group, index }) => past.rebuild(group, index),
       [Symbol.dispose]: dispose,
     };
