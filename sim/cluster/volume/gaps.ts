@@ -50,7 +50,7 @@ interface Step {
   readonly busy: { readonly fromMs: number; readonly toMs: number };
 }
 
-/** The script of the story. With an even seed, the folder does not change between the commits. */
+/** The script of the story. With an even seed, only the databases are written to. */
 export async function tellGaps(cluster: Cluster): Promise<void> {
   const { world, bucket } = cluster;
   const application = await startIdle(cluster);

@@ -19,7 +19,7 @@ export const VOLUME_PAST_BUGS: Readonly<Record<string, Bug>> = {
     edits: [['cluster/volume/past/cut.ts', 'if (one.isWanted) unknown.add(one);', ';']],
   },
   'one past: an expired commit ends the moment': {
-    story: 'volume/gaps',
+    story: 'src/cluster/volume/past/cut.test.ts',
     edits: [['cluster/volume/past/cut.ts', 'inGap.size + late.size === 0', 'inGap.size === 0']],
   },
   'one past: a path needs all databases': {
