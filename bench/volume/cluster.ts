@@ -101,7 +101,7 @@ export class VolumeCluster {
 
   async #sizesOn(at: number): Promise<string | null> {
     const q = 'SELECT count(*), sum(size) FROM inode WHERE links > 0';
-    const query = new URLSearchParams({ db: FOLDER_DATABASE, level: 'none', q });
+    const query = new URLSearchParams({ db: FOLDER_DATABASE, level: 'none', q }).toString();
     const response = await fetch(`${this.#machines.url(at)}/db/query?${query}`).catch(() => null);
     return /"values":.*?\]\]/.exec((await response?.text()) ?? '')?.[0] ?? null;
   }

@@ -55,7 +55,7 @@ export class FileClients {
     );
   }
 
-  /** Like `run`. The cost includes what the system still does afterwards, as on its slowest node. */
+  /** Like `run`. The cost includes what the system does afterwards, as on its slowest node. */
   async measure(system: FileStorage, ...jobs: readonly ClientJob[]): Promise<JobCost> {
     const pids = [...system.pids, ...this.pids];
     // The kernel also counts a write to a FUSE mount as one to a disk.

@@ -226,7 +226,13 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: overlapping commits overtake an upload': {
     story: 'src/cluster/volume/queue.test.ts',
-    edits: [[QUEUE, "earlier.kind === 'pages' &&", "earlier.kind === 'folder' ||"]],
+    edits: [
+      [
+        QUEUE,
+        "earlier.kind === 'pages' &&",
+        "earlier.kind === 'folder' ? later.kind === 'pages' :",
+      ],
+    ],
   },
   'volume: a paced writer pauses in a held update': {
     story: 'src/cluster/volume/queue.test.ts',

@@ -90,27 +90,7 @@ export function judgeNode(observation: Observation): readonly Finding[] {
       `If no error names the cause, check the firewall. ${runbook('MemberMissing')}`,
     ]),
     ...judgeProtection(status),
-    ...samplesOf(metrics, 'raft_has_leader').map(({ database, value }) =>
-      judge('leader', `The node knows no leader of database ${database}`, [
-        value === 0,
-        'error',
-        `Start a majority of the voters. ${runbook('NoLeader')}`,
-      ]),
-    ),
-    ...samplesOf(metrics, 'database_copy_missing').map(({ database }) =>
-      judge('copy', `The node lacks a current copy of database ${database}`, [
-        true,
-        'warning',
-        `Stop no other node until it has one. ${runbook('CopyMissing')}`,
-      ]),
-    ),
-    ...samplesOf(metrics, 'chain_members_missing').map(({ database, value }) =>
-      judge('chain', `The replication chain of database ${database} is missing ${value} node(s)`, [
-        value > 0,
-        'warning',
-        `Start the missing nodes, or reconfigure the chain. ${runbook('ChainMemberMissing')}`,
-      ]),
-    ),
+    ...judgeDatabases(metrics),
   ];
   return [
     judgeSpace(one('disk_free_bytes')),
@@ -169,6 +149,32 @@ function remedyFor(error: NodeInfo['error']): string {
   if (error.includes('cluster secret')) return 'The node runs. Give all nodes the same secret';
   if (error.includes('certificate')) return 'The node runs. Correct the certificate or the CA';
   return 'A process answers at this address. Correct what the refusal names';
+}
+
+function judgeDatabases(metrics: string): readonly Finding[] {
+  return [
+    ...samplesOf(metrics, 'raft_has_leader').map(({ database, value }) =>
+      judge('leader', `The node knows no leader of database ${database}`, [
+        value === 0,
+        'error',
+        `Start a majority of the voters. ${runbook('NoLeader')}`,
+      ]),
+    ),
+    ...samplesOf(metrics, 'database_copy_missing').map(({ database }) =>
+      judge('copy', `The node lacks a current copy of database ${database}`, [
+        true,
+        'warning',
+        `Stop no other node until it has one. ${runbook('CopyMissing')}`,
+      ]),
+    ),
+    ...samplesOf(metrics, 'chain_members_missing').map(({ database, value }) =>
+      judge('chain', `The replication chain of database ${database} is missing ${value} node(s)`, [
+        value > 0,
+        'warning',
+        `Start the missing nodes, or reconfigure the chain. ${runbook('ChainMemberMissing')}`,
+      ]),
+    ),
+  ];
 }
 
 function judgeProgress(isSick: boolean, waitedS: number): Finding {

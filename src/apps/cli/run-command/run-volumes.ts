@@ -76,14 +76,7 @@ export async function runOnVolumes(
       report,
       logger,
     });
-    const holdsAnswers = options.proxy.length > 0 && !options.proxyNoHold;
-    const plan = {
-      volumes: given,
-      ...setup,
-      holdsAnswers,
-      isGated: options.gate,
-      logsCalls: options.logFileCalls,
-    };
+    const plan = { volumes: given, ...setup, ...callRulesOf(options) };
     await using launcher = new VolumeLauncher({
       plan,
       instances,
@@ -107,6 +100,10 @@ export async function runOnVolumes(
     { options, settings: { ...settings, volumeFolders }, words, volumes: given },
     use,
   );
+}
+
+function callRulesOf({ proxy, proxyNoHold, gate, logFileCalls }: RunOptions) {
+  return { holdsAnswers: proxy.length > 0 && !proxyNoHold, isGated: gate, logsCalls: logFileCalls };
 }
 
 async function volumesOf(options: RunOptions, settings: NodeSettings): Promise<GivenVolume[]> {
