@@ -13,7 +13,7 @@ import type { Random } from '../../base/pure/prng.ts';
 import { Undo } from '../../base/pure/undo.ts';
 import { SystemClock, SystemRandom } from '../../base/system/system.ts';
 import type { DataDirectory } from '../journal/directory.ts';
-import { SnapshotStore } from '../journal/snapshots.ts';
+import { SnapshotStore, type SnapshotStoreOptions } from '../journal/snapshots.ts';
 import { Calls } from '../peer/calls.ts';
 import type { PeerScreen } from '../peer/context.ts';
 import type { Hello, Transport } from '../peer/transport.ts';
@@ -219,13 +219,7 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
   space.start();
   const { directory, journal } = storage;
   const plan = joinPlanOf(options, storage);
-  const snapshots = SnapshotStore.open({
-    disk,
-    clock,
-    directory: directory.snapshotsPath,
-    basisPathOf: (group) => `${directory.databaseLocation(group)}/main.db`,
-  });
-  undo.defer(() => snapshots.close());
+  const snapshots = openSnapshots({ disk, clock }, directory, undo);
   const machines = parts.machinesOf(directory);
   const transport = parts.transport({ ...time, ...transportOptions(options, storage, plan) });
   undo.defer(() => transport.close());
@@ -440,4 +434,18 @@ function transportOptions(
       peerAddress: ownAddress(options),
     },
   };
+}
+
+function openSnapshots(
+  ports: Pick<SnapshotStoreOptions, 'disk' | 'clock'>,
+  directory: NodeStorage['directory'],
+  undo: Undo,
+): SnapshotStore {
+  const snapshots = SnapshotStore.open({
+    ...ports,
+    directory: directory.snapshotsPath,
+    basisPathOf: (group) => `${directory.databaseLocation(group)}/main.db`,
+  });
+  undo.defer(() => snapshots.close());
+  return snapshots;
 }
