@@ -3,14 +3,32 @@ import type { Disk } from './disk.ts';
 
 const MEBIBYTE = 1024 * 1024;
 
+type DiskUser =
+  | 'history'
+  | 'volumeUndos'
+  | 'files'
+  | 'sqliteFiles'
+  | 'conversions'
+  | 'temporary'
+  | 'undos'
+  | 'writes';
+
 /**
  * The users of a disk, in the order in which they give way, with the free space that each leaves.
  * A node stops if its journal cannot grow.
  */
-export const FREE_BYTES: Readonly<Record<'history' | 'temporary' | 'undos' | 'writes', number>> = {
+export const FREE_BYTES: Readonly<Record<DiskUser, number>> = {
   /** History is deleted. Temporary files count as free space here, so they never cause that. */
   history: 256 * MEBIBYTE,
-  /** Uploads, copies and snapshots are refused. */
+  /** The undos of volumes are deleted, among them deleted SQLite files. */
+  volumeUndos: 160 * MEBIBYTE,
+  /** A volume refuses new files, and writes to plain files. */
+  files: 128 * MEBIBYTE,
+  /** A volume refuses SQLite's writes. An application often deletes a row before its file. */
+  sqliteFiles: 96 * MEBIBYTE,
+  /** A volume no longer turns a database or its WAL into plain bytes. */
+  conversions: 72 * MEBIBYTE,
+  /** Uploads, copies, snapshots and blobs are refused. */
   temporary: 64 * MEBIBYTE,
   /** Even the undos that were promised are deleted. */
   undos: 48 * MEBIBYTE,

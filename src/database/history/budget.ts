@@ -5,11 +5,15 @@
  * with the entries since that checkpoint. A reserved undo never gives way to the limit. All other
  * bytes belong to their database, with all groups that it has had, and the largest gives way first.
  * The databases of a volume count as one, because a moment of the volume needs all of them.
+ *
+ * A volume also pays for the blobs that only its history keeps. The default limit counts only those
+ * that were written within the history, so a deletion of any size can be undone.
  */
 
 import { FREE_BYTES } from '../../base/disk/free-space.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Index } from '../../replication/raft/entry.ts';
+import type { HistoryBlobs } from './blob-account.ts';
 import type { HistoryFile } from './history-file.ts';
 
 /** Without a limit, history takes this much, besides the reserved undos. */
@@ -41,6 +45,13 @@ export interface Holding {
   /** The size of its last `main.db`, if it was dropped or replaced. */
   readonly retiredBytes: number | null;
   readonly undo: Undo | null;
+  readonly blobs: () => HistoryBlobs | null;
+}
+
+/** Who pays for a group. */
+export interface Payers {
+  readonly lineageOf: (group: GroupId) => GroupId;
+  readonly volumeOf: (group: GroupId) => string | undefined;
 }
 
 /** The state of a disk. */
@@ -52,9 +63,23 @@ export interface Space {
   readonly temporaryBytes: number;
 }
 
+/** How much history must be deleted. */
+export interface Excess {
+  readonly bytes: number;
+  /** Which reserved undos must go too, when nothing else is left. */
+  readonly undos: 'all' | 'of volumes' | 'none';
+  /** Which blobs count for the choice of what goes. */
+  readonly counted: 'all' | 'recent';
+}
+
 /** Returns the disk space that a group takes. It lacks the files that were not read yet. */
 export function bytesOf({ files, retiredBytes }: Holding): number {
   return sum(files, sizeOf) + (retiredBytes ?? 0);
+}
+
+/** Returns the size of the blobs that only this history keeps. `bytesOf` lacks them. */
+export function blobBytesOf({ blobs }: Holding): number {
+  return blobs()?.bytesBefore(Infinity) ?? 0;
 }
 
 /** Returns how much of `bytesOf` is reserved. */
@@ -63,11 +88,11 @@ export function reservedBytesOf({ files, retiredBytes, undo }: Holding): number 
   return sum(files, (file) => (isNeeded(file, undo) ? sizeOf(file) : 0)) + (retiredBytes ?? 0);
 }
 
-/** Returns how many bytes must be deleted, and how many of them even if they are reserved. */
+/** Returns what must be deleted. */
 export function excessOf(
   all: readonly Holding[],
   { bytesMax, freeBytes, temporaryBytes }: Space,
-): { readonly bytes: number; readonly urgentBytes: number } {
+): Excess {
   const reserved = sum(all, reservedBytesOf);
   // A database that is written to until its end makes its undo larger than it was reserved.
   const allowed =
@@ -76,16 +101,25 @@ export function excessOf(
       : Math.max(bytesMax, reserved + bytesMax * (1 - UNDO_SHARE));
   const urgentBytes = FREE_BYTES.undos - freeBytes;
   const forDatabases = FREE_BYTES.history - freeBytes - temporaryBytes;
-  return { bytes: Math.max(sum(all, bytesOf) - allowed, forDatabases, urgentBytes), urgentBytes };
+  const forDisk = Math.max(forDatabases, urgentBytes);
+  const counted = bytesMax === null ? 'recent' : 'all';
+  const used = sum(all, (one) => bytesOf(one) + looseBlobBytesOf(one, counted));
+  const ofVolumes = freeBytes + temporaryBytes < FREE_BYTES.volumeUndos ? 'of volumes' : 'none';
+  return {
+    bytes: Math.max(used - allowed, forDisk),
+    undos: urgentBytes > 0 ? 'all' : ofVolumes,
+    counted: forDisk > 0 ? 'all' : counted,
+  };
 }
 
 /** Returns the group whose oldest file goes next, or null if all that is left is reserved. */
 export function nextToGo<T extends Holding>(
   all: readonly T[],
-  lineageOf: (group: GroupId) => GroupId,
-  volumeOf: (group: GroupId) => string | undefined,
+  { lineageOf, volumeOf }: Payers,
+  counted: Excess['counted'],
 ): T | null {
-  const looseBytesOf = (one: T): number => bytesOf(one) - reservedBytesOf(one);
+  const looseBytesOf = (one: T): number =>
+    bytesOf(one) - reservedBytesOf(one) + looseBlobBytesOf(one, counted);
   const loose = all.filter(
     ({ files: [oldest], undo }) => undo === null || (oldest && !isNeeded(oldest, undo)),
   );
@@ -106,7 +140,7 @@ export function nextToGo<T extends Holding>(
 
 /** Returns the reserved undo that goes first when the disk is full, or null. */
 export function largestOf<T extends Holding>(all: readonly T[]): T | null {
-  return greatest(all, bytesOf);
+  return greatest(all, (one) => bytesOf(one) + blobBytesOf(one));
 }
 
 /** Says why the undo of `wanted` does not fit beside those of `others`, or returns null. */
@@ -126,6 +160,13 @@ export function lackOfRoom(
   const byDisk = freeBytes + temporaryBytes - FREE_BYTES.temporary;
   if (own + taken > byDisk) return `${text}, and the free disk space allows ${sizeText(byDisk)}`;
   return null;
+}
+
+function looseBlobBytesOf(holding: Holding, counted: Excess['counted']): number {
+  const blobs = holding.blobs();
+  if (blobs === null) return 0;
+  const bytes = blobs.bytesBefore(holding.undo?.index ?? Infinity);
+  return counted === 'all' ? bytes : Math.min(bytes, blobs.recentBytes);
 }
 
 function isNeeded(file: HistoryFile, { index }: Undo): boolean {

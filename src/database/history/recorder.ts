@@ -96,6 +96,7 @@ export class Recorder {
     if (!this.#store.records(this.group)) return;
     try {
       yield* this.#saveUndo(change);
+      this.#store.onCheckpoint(this.group);
       yield* this.#sync();
     } catch (error) {
       this.#store.giveUp(this.group, error);

@@ -159,3 +159,53 @@ test('HistoryStore shortens the busy databases of a volume alike, and spares qui
   assert(Math.min(...seconds) >= 14, `The databases go back ${seconds.join(' and ')} seconds`);
   assert.deepEqual(indexes(1), [1]);
 });
+
+const GIB = 2 ** 30;
+
+/** Gives a volume a file for each index from 11 to 20, in which a blob of 2 GiB dies. */
+function setUpBlobs(bytesMax: number | null, bornOf: (died: number) => number) {
+  const parts = setUp(bytesMax);
+  const { store, append } = parts;
+  const keeping = { windowMs: Infinity, endedMs: null, isEnding: false, volume: 'data' };
+  store.keepingOf = (lineage) => ({ ...keeping, lineage });
+  const tally = store.blobs.begin('key');
+  for (let died = 11; died <= 20; died++) {
+    const row = { id: '', length: 2 * GIB, sum: 0, live: 0, born: bornOf(died), died };
+    tally.add(1, row, { oldest: 10, newest: 20 });
+    append(1, died);
+    store.divide(1, { index: died, bytes: row.length });
+    store.onCheckpoint(1);
+  }
+  store.blobs.finish('key', tally);
+  return parts;
+}
+
+test('HistoryStore counts all dead blobs in a set limit, and by default only recent ones', () => {
+  const oldest = [
+    setUpBlobs(5 * GIB, () => 1),
+    setUpBlobs(null, () => 1),
+    setUpBlobs(null, (died) => died - 1),
+  ].map(({ clock, store, indexes }) => {
+    clock.advance(5000);
+    return `${indexes(1)[0]}: ${Math.floor(store.bytes / GIB)} GiB`;
+  });
+  assert.deepEqual(oldest, ['19: 4 GiB', '11: 20 GiB', '18: 6 GiB']);
+});
+
+test('HistoryStore waits for the collector before more history gives way to the disk', () => {
+  const { clock, space, indexes } = setUpBlobs(null, () => 1);
+  space.free = FREE_BYTES.files;
+  clock.advance(MINUTE_MS);
+  assert.equal(indexes(1)[0], 12);
+});
+
+test("HistoryStore keeps a volume's undo with its blobs, until the files need the space", () => {
+  const { clock, space, store, indexes } = setUpBlobs(GIB, () => 1);
+  store.reserve(1, { kind: 'undo', index: 10, bytes: 1000 });
+  space.free = FREE_BYTES.volumeUndos;
+  clock.advance(5000);
+  assert.deepEqual([store.standingOf(1), indexes(1).length], ['reserved', 10]);
+  space.free--;
+  clock.advance(5000);
+  assert.equal(store.standingOf(1), 'none');
+});

@@ -16,8 +16,10 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import { type Logger, LogLimit } from '../../base/pure/logger.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { moved } from '../state/failure.ts';
+import { BlobAccount } from './blob-account.ts';
 import type { Checkpoint } from './block.ts';
 import {
+  blobBytesOf,
   bytesOf,
   excessOf,
   HISTORY_BYTES,
@@ -25,6 +27,8 @@ import {
   lackOfRoom,
   largestOf,
   nextToGo,
+  type Payers,
+  reservedBytesOf,
   type Space,
   type Undo,
 } from './budget.ts';
@@ -44,6 +48,9 @@ const FILE_BYTES = 4_194_304;
 
 /** A file covers at most this part of the window, so that old data leaves the disk in time. */
 const FILES_PER_WINDOW = 24;
+
+/** Entries are tiny beside their blobs, so a file also ends at this part of the limit in blobs. */
+const BLOB_SHARE = 1 / 64;
 
 /** A moment needs the entries since the checkpoint before it, which is at most this much older. */
 const CHECKPOINT_MS = 180_000;
@@ -120,6 +127,8 @@ interface Kept extends Holding {
   reservedAt: number;
   /** The cached result of `oldest`. */
   oldest: Checkpoint | null;
+  /** Where blobs have last asked for a new file, and whether that still awaits its checkpoint. */
+  divided: { readonly index: Index; isDue: boolean };
 }
 
 /** The files of all histories, and their limits. */
@@ -133,6 +142,11 @@ export class HistoryStore {
   readonly options: HistoryStoreOptions;
   /** Held while the files of a removed database are opened, which may complete a checkpoint. */
   readonly opening: TaskMutex;
+  readonly blobs: BlobAccount = new BlobAccount();
+  readonly #payers: Payers = {
+    lineageOf: (group) => this.#lineageOf(group),
+    volumeOf: (group) => this.keepingOf(group)?.volume,
+  };
   readonly #dirty: DirtyDirectories;
   readonly #groups = new Map<GroupId, Kept>();
   /** The groups that the present round of sweeps has yet to visit. */
@@ -174,10 +188,52 @@ export class HistoryStore {
 
   /** The disk space in use. Just after a start, it lacks the files that were not read yet. */
   get bytes(): number {
-    return [...this.#groups.values()].reduce((sum, kept) => sum + bytesOf(kept), 0);
+    return [...this.#groups.values()].reduce(
+      (sum, kept) => sum + bytesOf(kept) + blobBytesOf(kept),
+      0,
+    );
   }
 
-  /** The part of `bytes` that one group uses. */
+  /** How much would be deleted before a volume refuses a write. */
+  get reclaimableBytes(): number {
+    const staying = this.#groups
+      .values()
+      .filter(({ group, undo }) => undo !== null && this.#payers.volumeOf(group) === undefined)
+      .reduce((sum, kept) => sum + reservedBytesOf(kept), 0);
+    return this.bytes - staying + this.blobs.releasedBytes;
+  }
+
+  /** Deletes history now, as if `bytes` had been written. @throws {QuorliteError} `disk` */
+  makeRoomFor(bytes: number): void {
+    if (!this.#isClosed) this.#makeRoom(bytes);
+  }
+
+  /** Returns the log index of the last `divide` that has asked for a checkpoint. */
+  dividedAt(group: GroupId): Index {
+    return this.#groups.get(group)?.divided.index ?? 0;
+  }
+
+  /**
+   * Takes the size of the blobs that were born or have died from `dividedAt` up to `index`. Returns
+   * whether the group needs a checkpoint, after which a new file begins.
+   */
+  divide(group: GroupId, { index, bytes }: { index: Index; bytes: number }): boolean {
+    const kept = this.#groups.get(group);
+    const share = (this.options.bytesMax ?? HISTORY_BYTES) * BLOB_SHARE;
+    if (kept === undefined || bytes < Math.max(FILE_BYTES, share)) return false;
+    kept.divided = { index, isDue: true };
+    return true;
+  }
+
+  /** Call it after the last block of a checkpoint. */
+  onCheckpoint(group: GroupId): void {
+    const kept = this.#groups.get(group);
+    if (kept?.divided.isDue !== true) return;
+    kept.divided.isDue = false;
+    kept.open = null;
+  }
+
+  /** The part of `bytes` that one group uses, without blobs. */
   bytesOf(group: GroupId): number {
     const kept = this.#groups.get(group);
     return kept === undefined ? 0 : bytesOf(kept);
@@ -217,8 +273,8 @@ export class HistoryStore {
     if (!this.records(group)) return false;
     if (!this.options.disk.exists(this.options.path)) this.#makeFolder();
     const others = [...this.#groups.values()].filter((one) => one.group !== group);
-    const wanted = { group, files: [], retiredBytes: bytes, undo };
-    if (undo !== null) return lackOfRoom(wanted, others, this.#space()) === null;
+    const wanted = { group, files: [], retiredBytes: bytes, undo, blobs: () => null };
+    if (undo !== null) return lackOfRoom(wanted, others, this.#spaceForUndo(group)) === null;
     return !this.#evicted.has(group) && excessOf(others, this.#space()).bytes + bytes <= 0;
   }
 
@@ -361,7 +417,8 @@ export class HistoryStore {
     const isReplaced = (one: Kept): boolean =>
       undo.kind === 'load' && one.undo?.kind === 'load' && this.#lineageOf(one.group) === lineage;
     const others = [...this.#groups.values()].filter((one) => one !== kept && !isReplaced(one));
-    const lack = undo.bytes === 0 ? null : lackOfRoom({ ...kept, undo }, others, this.#space());
+    const lack =
+      undo.bytes === 0 ? null : lackOfRoom({ ...kept, undo }, others, this.#spaceForUndo(group));
     if (lack !== null) return lack;
     const marker = this.#markerOf(group, undo);
     const earlier = kept.undo && this.#markerOf(group, kept.undo);
@@ -462,6 +519,8 @@ export class HistoryStore {
       undo: null,
       reservedAt: this.options.clock.now(),
       oldest: null,
+      blobs: () => this.blobs.of(group),
+      divided: { index: 0, isDue: false },
     };
     this.#groups.set(group, kept);
     this.#sweepLater();
@@ -530,19 +589,25 @@ export class HistoryStore {
   }
 
   /** Deletes history until the limit holds, and the databases have the space that they need. */
-  #makeRoom(): void {
+  #makeRoom(wantedBytes = 0): void {
     const { disk, logger, path } = this.options;
     if (this.#groups.size === 0 || !disk.exists(path)) return;
     const space = this.#space();
-    const excess = excessOf([...this.#groups.values()], space);
-    for (let freed = 0; freed < excess.bytes;) {
+    const { volumeOf } = this.#payers;
+    const releasedBefore = this.blobs.releasedBytes;
+    for (let freed = 0; ;) {
+      const excess = excessOf([...this.#groups.values()], {
+        ...space,
+        freeBytes: space.freeBytes + freed,
+        temporaryBytes:
+          space.temporaryBytes + this.blobs.releasedBytes - releasedBefore - wantedBytes,
+      });
+      if (excess.bytes <= 0) return;
       const all = [...this.#groups.values()].filter(({ group }) => !this.isReplacing(group));
-      const loose = nextToGo(
-        all,
-        (group) => this.#lineageOf(group),
-        (group) => this.keepingOf(group)?.volume,
-      );
-      const kept = loose ?? (freed < excess.urgentBytes ? largestOf(all) : null);
+      const loose = nextToGo(all, this.#payers, excess.counted);
+      const mustGo = ({ group }: Kept): boolean =>
+        excess.undos === 'all' || (excess.undos === 'of volumes' && volumeOf(group) !== undefined);
+      const kept = loose ?? largestOf(all.filter(mustGo));
       if (kept === null) return;
       if (loose === null) {
         const fields = { group: kept.group, freeBytes: space.freeBytes };
@@ -557,6 +622,9 @@ export class HistoryStore {
       const through = oldest?.isKnown === true ? oldest.summary.through : 0;
       this.#evicted.set(kept.group, Math.max(through, this.#evicted.get(kept.group) ?? 0));
       this.#removeOldest(kept);
+      // The entries up to the next checkpoint are of no use now.
+      if (kept.blobs() !== null)
+        this.blobs.release(kept.group, this.oldest(kept.group)?.index ?? 0);
       freed += before - bytesOf(kept);
       this.givenUp++;
     }
@@ -569,7 +637,14 @@ export class HistoryStore {
     const temporaryBytes = (matters ? disk.list(temporaryPath) : [])
       .filter((name) => name.includes('.tmp'))
       .reduce((sum, name) => sum + this.#sizeOf(`${temporaryPath}/${name}`), 0);
-    return { bytesMax, freeBytes, temporaryBytes };
+    return { bytesMax, freeBytes, temporaryBytes: temporaryBytes + this.blobs.releasedBytes };
+  }
+
+  /** The undo of a volume gives way earlier than others, so less is promised. */
+  #spaceForUndo(group: GroupId): Space {
+    const space = this.#space();
+    if (this.#payers.volumeOf(group) === undefined) return space;
+    return { ...space, freeBytes: space.freeBytes - FREE_BYTES.volumeUndos + FREE_BYTES.undos };
   }
 
   #lineageOf(group: GroupId): GroupId {
@@ -615,7 +690,9 @@ export class HistoryStore {
     const { group } = kept;
     const [file] = kept.files;
     if (file !== undefined) this.#drop(kept, file);
+    if (file?.isKnown === true) this.blobs.release(group, file.summary.through);
     if (kept.files.length > 0 || kept.undo !== null) return;
+    this.blobs.release(group, Infinity);
     for (const kind of RETIRED_KINDS) this.#remove(`${this.options.path}/${group}.${kind}`);
     kept.retiredBytes = null;
     this.#groups.delete(group);

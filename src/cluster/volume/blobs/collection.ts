@@ -25,6 +25,7 @@ import {
   readEndedStates,
   readLivingStates,
 } from '../../history/kept-blobs.ts';
+import { HistoryCount } from './history-count.ts';
 
 /** What a round works on. */
 export interface CollectionParts extends Parts {
@@ -46,6 +47,7 @@ export class BlobCollection {
   readonly oldest: Map<GroupId, Index> = new Map();
   readonly #parts: CollectionParts;
   readonly #pace: Pace;
+  readonly #count: HistoryCount;
   readonly #onDisk = new BlobSet();
   readonly #inStates = new BlobSet();
   readonly #inLogs = new BlobSet();
@@ -54,6 +56,7 @@ export class BlobCollection {
 
   constructor(parts: CollectionParts) {
     this.#parts = parts;
+    this.#count = new HistoryCount(parts.node.history, parts.blobs.key);
     this.#pace = new Pace(parts.clock, parts.scope.signal);
   }
 
@@ -67,15 +70,18 @@ export class BlobCollection {
     // A group that is being made has no state yet.
     if (records.some(({ name, endedMs }) => name === null && endedMs === null)) throw moved();
     await this.#list();
-    for (const record of records) {
+    // The newest group that names a blob pays for it, because its history goes last.
+    for (const record of records.toSorted((a, b) => b.id - a.id)) {
       if (record.endedMs === null) await this.#markLiving(record.id);
-      else if (!node.isWitness) await readEndedStates(this.#parts, record, this.#markStates);
+      else if (!node.isWitness)
+        await readEndedStates(this.#parts, record, this.#markerOf(record.id));
     }
     // After a crash, the journal must not bring back an entry whose blobs are gone.
     await this.#pace.pause();
     await new Promise<void>((resolve) => node.opened.storage.journal.whenDurable(resolve));
     await this.#sweep(wasPinned);
     for (const [replica, uses] of this.#logs) this.#shorten(replica, uses);
+    this.#count.finish(this.#logs.keys());
     for (const ref of this.#missing) await blobs.verify(ref, this.#pace);
     this.isUnfinished ||= this.#missing.length === MISSING_MAX;
   }
@@ -108,6 +114,8 @@ export class BlobCollection {
         this.oldest.set(group, oldest);
         for (const row of blobRowsIn(pages)) {
           if (isNamedBy(row, { oldest, newest: states.newest })) this.#inStates.add(row.id);
+          else if (this.#inLogs.has(row.id)) this.#count.addLogged(row);
+          if (this.#onDisk.has(row.id)) this.#count.addLiving(group, row, states);
           if (row.live > 0) this.#checkPresent(row);
           if (this.#isPauseDue()) await this.#pace.pause();
         }
@@ -141,12 +149,16 @@ export class BlobCollection {
     this.#logs.set(replica, uses);
   }
 
-  readonly #markStates: KeptStatesReader = async (pages, states) => {
-    for (const row of blobRowsIn(pages)) {
-      if (isNamedBy(row, states)) this.#inStates.add(row.id);
-      if (this.#isPauseDue()) await this.#pace.pause();
-    }
-  };
+  readonly #markerOf =
+    (group: GroupId): KeptStatesReader =>
+    async (pages, states) => {
+      for (const row of blobRowsIn(pages)) {
+        const isUnpaid = this.#onDisk.has(row.id) && !this.#inStates.has(row.id);
+        if (isUnpaid && isNamedBy(row, states)) this.#count.addEnded(group, row, states);
+        if (isNamedBy(row, states)) this.#inStates.add(row.id);
+        if (this.#isPauseDue()) await this.#pace.pause();
+      }
+    };
 
   #checkPresent(ref: BlobRef): void {
     if (this.#onDisk.has(ref.id) || this.#missing.length === MISSING_MAX) return;
@@ -172,8 +184,11 @@ export class BlobCollection {
   #shorten(replica: Replica, uses: readonly LoggedUse[]): void {
     const { core } = replica;
     const isKeptAnyway = (id: BlobId): boolean => this.#inStates.has(id);
-    const point = compactionPointOf(uses, isKeptAnyway, this.#parts.node.blobs.trailingBytes);
+    const { blobs, isWitness, opened } = this.#parts.node;
+    const isShort = !isWitness && opened.space.freeBytes < FREE_BYTES.volumeUndos;
+    const point = compactionPointOf(uses, isKeptAnyway, isShort ? 0 : blobs.trailingBytes);
     if (point === null) return;
+    this.#count.onCompacting();
     this.isUnfinished = true;
     if (!replica.isClosed && core.first <= point && point <= core.last)
       replica.compact(core.logBytes(point), () => {});

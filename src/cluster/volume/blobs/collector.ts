@@ -92,7 +92,7 @@ export class BlobCollector {
 
   async #collect(blobs: VolumeBlobs, standing: Standing): Promise<void> {
     const names = this.#describeNames(blobs, standing);
-    if (names === standing.seen) return;
+    if (names === standing.seen && !this.#parts.node.history.blobs.isOutdated(blobs.key)) return;
     const folders = (): readonly DatabaseRecord[] => this.#foldersOf(blobs);
     const round = new BlobCollection({ ...this.#parts, blobs, folders });
     try {

@@ -1,0 +1,116 @@
+/**
+ * The space of the blobs that only the history keeps. The collector counts them in each round, and
+ * deletes them a little after their history. This account only steers which history gives way, so
+ * an error in it cannot delete a blob that a state needs.
+ */
+
+import type { GroupId } from '../../base/pure/ids.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+import type { KeptStates } from '../blobs/reach.ts';
+import type { BlobRow } from '../blobs/rows.ts';
+
+/** Log indexes are rounded down to so many steps, so that a million blobs take little memory. */
+const STEPS_MAX = 4096;
+
+/** The blobs that only the history of one group keeps. */
+export class HistoryBlobs {
+  /** Bytes by log index. The blobs in the last state of an ended group die at Infinity. */
+  readonly #deaths = new Map<Index, number>();
+  readonly #births = new Map<Index, number>();
+
+  /** The size of those that were also written within the history. */
+  get recentBytes(): number {
+    return sumThrough(this.#births, Infinity);
+  }
+
+  /** The size of those that no state from `index` on needs. */
+  bytesBefore(index: Index): number {
+    return sumThrough(this.#deaths, index);
+  }
+
+  add({ length, live, born, died }: BlobRow, { oldest, newest }: KeptStates): void {
+    const step = Math.ceil((newest - oldest + 1) / STEPS_MAX);
+    const rounded = (index: Index): Index => index - ((index - oldest) % step);
+    addAt(this.#deaths, live > 0 ? Infinity : rounded(died ?? newest), length);
+    if (born >= oldest) addAt(this.#births, rounded(born + 1), length);
+  }
+
+  /** The history now begins at `index`. Returns the size of the blobs that it no longer keeps. */
+  release(index: Index): number {
+    const bytes = this.bytesBefore(index);
+    for (const sizes of [this.#deaths, this.#births])
+      for (const key of sizes.keys()) if (key <= index) sizes.delete(key);
+    return bytes;
+  }
+}
+
+/** What one round of the collector finds for one volume. */
+export class BlobTally {
+  readonly groups: Map<GroupId, HistoryBlobs> = new Map();
+  /** The size of the blobs that a later round will delete. */
+  releasedBytes = 0;
+  /** Up to where histories have given way during the round. */
+  readonly releases: Map<GroupId, Index> = new Map();
+
+  add(group: GroupId, row: BlobRow, states: KeptStates): void {
+    const blobs = this.groups.get(group) ?? new HistoryBlobs();
+    this.groups.set(group, blobs);
+    blobs.add(row, states);
+  }
+
+  release(group: GroupId, index: Index): void {
+    this.releasedBytes += this.groups.get(group)?.release(index) ?? 0;
+  }
+}
+
+/** The latest tally of each volume, by the key of its blobs. */
+export class BlobAccount {
+  readonly #finished = new Map<string, BlobTally>();
+  readonly #running = new Map<string, BlobTally>();
+
+  /** The size of the blobs that the collector has yet to delete. */
+  get releasedBytes(): number {
+    return this.#finished.values().reduce((sum, { releasedBytes }) => sum + releasedBytes, 0);
+  }
+
+  /** Whether the account of a volume waits for another round. */
+  isOutdated(key: string): boolean {
+    return (this.#finished.get(key)?.releasedBytes ?? 0) > 0;
+  }
+
+  of(group: GroupId): HistoryBlobs | null {
+    for (const { groups } of this.#finished.values()) {
+      const blobs = groups.get(group);
+      if (blobs !== undefined) return blobs;
+    }
+    return null;
+  }
+
+  /** Call it before a round reads any history. A round that fails need not finish. */
+  begin(key: string): BlobTally {
+    const tally = new BlobTally();
+    this.#running.set(key, tally);
+    return tally;
+  }
+
+  finish(key: string, tally: BlobTally): void {
+    for (const [group, index] of tally.releases) tally.release(group, index);
+    this.#running.delete(key);
+    this.#finished.set(key, tally);
+  }
+
+  /** The history of a group now begins at `index` or later. */
+  release(group: GroupId, index: Index): void {
+    for (const tally of this.#finished.values()) tally.release(group, index);
+    for (const { releases } of this.#running.values())
+      releases.set(group, Math.max(index, releases.get(group) ?? 0));
+  }
+}
+
+function addAt(sizes: Map<Index, number>, index: Index, bytes: number): void {
+  sizes.set(index, (sizes.get(index) ?? 0) + bytes);
+}
+
+function sumThrough(sizes: ReadonlyMap<Index, number>, last: Index): number {
+  return sizes.entries().reduce((sum, [index, bytes]) => sum + (index <= last ? bytes : 0), 0);
+}
