@@ -9,7 +9,7 @@ export const FOLDERS: Readonly<Record<string, string>> = {
   base: 'pure disk+system net',
   replication: 'raft chain journal peer replica host standalone',
   sqlite: 'result request text rows wasm+vector+functions pages execute+load',
-  volume: 'core fuse',
+  volume: 'core blobs fuse',
   database:
     'state changes history blobs replicas machine requests+pages relay session load workers .',
   cluster:

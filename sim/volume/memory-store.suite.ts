@@ -104,6 +104,7 @@ export class MemoryStore {
 
   #answer(question: Question): unknown {
     if (question.kind === 'takes xattrs') return this.takesXattrs;
+    if (question.kind === 'extent') return null;
     if (question.kind === 'list') {
       const prefix = `${question.ino}/`;
       const own = [...this.#entries].filter(([key]) => key.startsWith(prefix));

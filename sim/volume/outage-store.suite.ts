@@ -129,6 +129,7 @@ export class OutageStore {
 
   async #read(question: Question): Promise<unknown> {
     if (question.kind === 'takes xattrs') return true;
+    if (question.kind === 'extent') return null;
     if (question.kind === 'list') return await this.#table.list(question);
     if (question.kind === 'bytes') return await this.#table.read(question);
     const content = this.#databases.get(question.token) as Content;

@@ -6,7 +6,8 @@
 
 import { Socket } from 'node:net';
 
-const READ_BUFFER = Buffer.allocUnsafeSlow(65_536);
+const BULK_BUFFER = Buffer.allocUnsafeSlow(524_288);
+const READ_BUFFER = BULK_BUFFER.subarray(0, 65_536);
 
 /** Small chunks share a buffer of this size, which lives as long as any of them. */
 const SLAB_BYTES = 16_384;
@@ -24,8 +25,12 @@ interface Inside {
  * Makes reading from a new socket cheaper. It emits the same `data` events, but a chunk that is
  * kept can keep 16 KiB alive. Returns false, and changes nothing, for a TLS socket or if this
  * version of Node lacks the fields.
+ *
+ * With `copiedBytes`, the reads are larger. It says how many of the next bytes the listener will
+ * copy at once, and a chunk within those is valid only during its event.
  */
-export function shareReads(socket: Socket): boolean {
+export function shareReads(socket: Socket, copiedBytes?: () => number): boolean {
+  const shared = copiedBytes === undefined ? READ_BUFFER : BULK_BUFFER;
   const inside = socket as unknown as Inside;
   const fields = Object.getOwnPropertySymbols(socket);
   const [buffer, callback] = ['kBuffer', 'kBufferCb'].map((name) =>
@@ -33,14 +38,16 @@ export function shareReads(socket: Socket): boolean {
   );
   if (Object.getPrototypeOf(socket) !== Socket.prototype) return false;
   if (!buffer || !callback || inside._handle?.useUserBuffer === undefined) return false;
-  inside[buffer] = READ_BUFFER;
+  inside[buffer] = shared;
   inside[callback] = (length: number): boolean => {
-    const chunk = allocate(length);
-    READ_BUFFER.copy(chunk, 0, 0, length);
     const isFlowing = socket.readableFlowing === true && socket.readableLength === 0;
+    const isLent = isFlowing && copiedBytes !== undefined && length <= copiedBytes();
+    if (isLent && socket.emit('data', shared.subarray(0, length))) return true;
+    const chunk = allocate(length);
+    shared.copy(chunk, 0, 0, length);
     return (isFlowing && socket.emit('data', chunk)) || socket.push(chunk);
   };
-  inside._handle.useUserBuffer(READ_BUFFER);
+  inside._handle.useUserBuffer(shared);
   return true;
 }
 

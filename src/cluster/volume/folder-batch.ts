@@ -9,12 +9,16 @@ import {
 } from '../../volume/core/protocol.ts';
 import { xattrBytesOf } from '../../volume/core/xattrs.ts';
 import type { Change } from '../catalog/ask.ts';
+import { STREAM_BYTES_MIN } from './blobs/writer.ts';
 import { blocksOfCut, BlockStatements } from './block-statements.ts';
 import type { ContentStep, WriteRun } from './content-steps.ts';
 import { ADD_XATTRS, BLOCK_BYTES, bytesOfName, storeInode, storeXattrs } from './folder-schema.ts';
 
 /** The cluster stores the reply to a batch, for a retry, only if it is short. */
 const STATEMENTS_MAX = 500;
+
+/** A round costs more than a MiB of content. But other databases' entries wait behind a push. */
+const BYTES_MAX = 4 * PIECE_BYTES;
 
 /** One transaction deletes at most about this many blocks. */
 export const DELETED_BLOCKS_MAX = 1024;
@@ -36,6 +40,8 @@ export class FolderBatch {
   /** The run of the last write, and how many steps there were after that write. */
   #lastWrite: { readonly run: WriteRun; readonly steps: number } | null = null;
   #deletedBlocks = 0;
+  /** The part of `bytes` that is in long runs, and so goes to blobs. */
+  #streamBytes = 0;
   /** A step needs one more statement for each block into which it reaches. */
   #crossedBlocks = 0;
   #hasXattrs = false;
@@ -43,7 +49,8 @@ export class FolderBatch {
   /** Whether the changes of another call belong into the next batch. */
   get isFull(): boolean {
     const statements = this.#steps.length + this.#crossedBlocks + this.#inodes.size;
-    return this.hasCuts || this.bytes >= PIECE_BYTES || statements >= STATEMENTS_MAX;
+    const hasAllBytes = this.bytes >= BYTES_MAX || this.bytes - this.#streamBytes >= PIECE_BYTES;
+    return this.hasCuts || hasAllBytes || statements >= STATEMENTS_MAX;
   }
 
   changesBytesOf(ino: InodeNumber): boolean {
@@ -135,6 +142,7 @@ export class FolderBatch {
     if (data.length > 0) run.pieces.push(data);
     run.stop += data.length;
     this.bytes += data.length;
+    if (run.stop - run.start >= STREAM_BYTES_MIN) this.#streamBytes += data.length;
     this.#crossedBlocks += Math.floor(run.stop / BLOCK_BYTES) - Math.floor(position / BLOCK_BYTES);
     this.#lastWrite = { run, steps: this.#steps.length };
     return run;

@@ -1,7 +1,8 @@
 import { assert, must } from '../../base/pure/assert.ts';
-import type { BlobRef } from '../../database/blobs/format.ts';
+import type { BlobRef } from '../../volume/blobs/format.ts';
 import {
   type Answers,
+  type Extent,
   PIECE_BYTES,
   type Question,
   ROOT,
@@ -189,6 +190,13 @@ export class FolderTable {
       xattrs: xattrsOf(row),
     }));
     return { entries, hasMore: rows.length === limit };
+  }
+
+  /** Returns the extent that has a byte of a file, or null. */
+  async extentAt({ ino, position }: Omit<FileRange, 'length'>): Promise<Extent | null> {
+    if (!this.hasBlobs) return null;
+    const [row] = await this.#group.select(EXTENTS, ...[ino, position, position + 1].map(BigInt));
+    return row === undefined ? null : extentOf(row);
   }
 
   /** Returns null if a blob is unreadable. */

@@ -47,8 +47,8 @@ interface Patience {
   readonly folderBytes: number;
 }
 
-/** A batch of this size does not linger, so an upload is replicated while it is written. */
-export const EARLY_BYTES = 262_144;
+/** A longer new file is not held, so an upload is replicated while it is written. */
+const EARLY_BYTES = 262_144;
 
 /** With one more write, a request stays below what a node with the least memory accepts. */
 const FOLDER_BYTES_MAX = 8 * PIECE_BYTES;
@@ -128,6 +128,11 @@ export class HeldUpdates {
   /** The held changes, in order. */
   get changes(): readonly VolumeChange[] {
     return this.#changes;
+  }
+
+  /** Whether a held change is of a file. */
+  concerns(ino: InodeNumber): boolean {
+    return this.#changes.some((change) => concerns(change, { ino, token: null }));
   }
 
   onUpdate({ ino, state, token }: UpdateMessage): void {
@@ -245,7 +250,10 @@ function isPartOf(change: VolumeChange, { ino, token }: OpenUpdate): boolean {
   return keepsDatabases(change) && change.changes.every((one) => inoOf(one) === ino);
 }
 
-function concerns(change: VolumeChange, { ino, token }: OpenUpdate): boolean {
+function concerns(
+  change: VolumeChange,
+  { ino, token }: Pick<OpenUpdate, 'ino' | 'token'>,
+): boolean {
   if (change.kind === 'changes') return change.changes.some((one) => inoOf(one) === ino);
   return change.token === token;
 }

@@ -17,19 +17,14 @@ import {
   type FolderChange,
   type Message,
   PAGE_BYTES,
+  PIECE_BYTES,
   type Question,
   type UpdateMessage,
 } from '../../volume/core/protocol.ts';
 import { CommitBatch } from './commit-batch.ts';
 import { FolderBatch } from './folder-batch.ts';
 import { type PendingShipment, VolumeGate } from './gate.ts';
-import {
-  bytesOfChange,
-  EARLY_BYTES,
-  HeldUpdates,
-  type VolumeChange,
-  type WholeCommit,
-} from './held-updates.ts';
+import { bytesOfChange, HeldUpdates, type VolumeChange, type WholeCommit } from './held-updates.ts';
 import { volumeLimits } from './limits.ts';
 import type { NumberedPage } from './page-parts.ts';
 import { type Backlog, Shipper } from './shipper.ts';
@@ -67,8 +62,9 @@ const STAMPS_MS = 1000;
 /** A hold counts such ticks, and so no time in which the machine stalls or the mount waits. */
 const TICK_MS = 5;
 
-/** More changes, or more bytes than `EARLY_BYTES`, could make a batch too large by joining it. */
+/** More changes, or more bytes, could make a batch too large by joining it. */
 const JOINED_CHANGES_MAX = 64;
+const JOINED_BYTES_MAX = PIECE_BYTES;
 
 /** The transactions of one volume that no majority has yet. */
 export class VolumeQueue {
@@ -244,8 +240,10 @@ export class VolumeQueue {
         this.#release(hold);
       await this.#shipper.durable((one) => changesPages(one, question));
     }
-    if (question.kind !== 'bytes') return await read(question);
+    if (question.kind !== 'bytes' && question.kind !== 'extent') return await read(question);
     await this.#shipper.durable((one) => one.kind === 'folder' && one.changesBytesOf(question.ino));
+    if (question.kind === 'extent')
+      return hold?.updates.concerns(question.ino) === true ? null : await read(question);
     const bytes = (await read(question)) as Uint8Array | null;
     if (bytes === null) return null;
     for (const held of hold?.updates.changes ?? [])
@@ -266,7 +264,7 @@ export class VolumeQueue {
     for (const change of changes) batch.add(change);
     if (!joins) this.#shipper.add(batch);
     // The signal reports a failure.
-    if (batch.bytes >= EARLY_BYTES) markHandled(this.#shipper.durable());
+    if (batch.isFull) markHandled(this.#shipper.durable());
   }
 
   #enqueueCommit({ token, stamp, pages }: WholeCommit): CommitBatch {
@@ -309,7 +307,7 @@ function newHold(): Hold {
 
 function isSmall(changes: readonly FolderChange[]): boolean {
   const bytes = changes.reduce((sum, one) => sum + bytesOfChange(one), 0);
-  return changes.length <= JOINED_CHANGES_MAX && bytes <= EARLY_BYTES;
+  return changes.length <= JOINED_CHANGES_MAX && bytes <= JOINED_BYTES_MAX;
 }
 
 function changesPages(

@@ -1,3 +1,5 @@
+import { resolve } from 'node:path';
+
 import { unreachable } from '../../base/pure/assert.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
 import { Scope } from '../../base/system/scope.ts';
@@ -7,6 +9,8 @@ import { deposed } from '../../database/state/failure.ts';
 import type { HoldKind } from '../../volume/core/holds.ts';
 import type {
   DatabaseToken,
+  Extent,
+  LocalExtent,
   Notice,
   Question,
   StoreRequest,
@@ -178,6 +182,8 @@ export class VolumeStore {
         return Promise.resolve(this.#parts.agent.catalog.format >= FORMAT_OF.xattrs);
       case 'page count':
         return this.databases.pageCountOf(question.token);
+      case 'extent':
+        return this.#table.extentAt(question).then((extent) => extent && this.#located(extent));
       case 'bytes':
         return this.#table.read(question);
       case 'pages':
@@ -185,6 +191,11 @@ export class VolumeStore {
       default:
         return unreachable(question);
     }
+  }
+
+  #located(extent: Extent): LocalExtent {
+    const { files } = this.#parts.node.blobs.ofVolume(this.name);
+    return { ...extent, path: resolve(files.pathOf(extent.ref.id)) };
   }
 
   async #send(shipment: Shipment): Promise<void> {

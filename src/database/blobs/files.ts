@@ -13,7 +13,6 @@ import { finished } from '../../base/disk/task.ts';
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Scope } from '../../base/system/scope.ts';
-import { shardOf } from './blob-set.ts';
 import {
   BLOB_HEADER_BYTES,
   type BlobId,
@@ -24,7 +23,8 @@ import {
   isBlobId,
   storedAt,
   storedBytesOf,
-} from './format.ts';
+} from '../../volume/blobs/format.ts';
+import { shardOf } from './blob-set.ts';
 
 /** Where the blobs of all volumes are. */
 export interface BlobDisk {
@@ -57,6 +57,11 @@ export class BlobFiles {
     this.path = `${blobsPathOf(place.dataPath)}/${key}`;
     this.#place = place;
     this.#dirty = new DirtyDirectories(place.disk, place.scope.clock);
+  }
+
+  pathOf(id: BlobId): string {
+    const shard = shardOf(id);
+    return `${this.path}/${shard}/${id.slice(shard.length)}`;
   }
 
   /** Returns how much of a blob's content is known to be durable here. */
@@ -108,7 +113,7 @@ export class BlobFiles {
 
   /** Deletes a blob. After a power failure it may be back, and is then deleted again. */
   remove(id: BlobId): void {
-    this.#disk.remove(this.#pathOf(id));
+    this.#disk.remove(this.pathOf(id));
   }
 
   /** Deletes a shard's folder if it is empty, and then the volume's. */
@@ -127,7 +132,7 @@ export class BlobFiles {
   }
 
   #read(id: BlobId, { position, length }: { position: number; length: number }): Uint8Array {
-    const path = this.#pathOf(id);
+    const path = this.pathOf(id);
     if (!this.#disk.exists(path)) return NO_BYTES;
     const file = this.#disk.open(path, 'existing');
     try {
@@ -143,14 +148,22 @@ export class BlobFiles {
   }
 
   #openOrCreate(id: BlobId): DiskFile {
-    const path = this.#pathOf(id);
+    const path = this.pathOf(id);
     if (this.#disk.exists(path)) return this.#disk.open(path, 'existing');
     const shard = shardOf(id);
     if (!this.#disk.exists(`${this.path}/${shard}`)) {
       this.#knownShards.delete(shard);
       this.#disk.makeDirectory(`${this.path}/${shard}`);
     }
-    return this.#disk.open(path, 'create');
+    const file = this.#disk.open(path, 'create');
+    try {
+      // The header then has a small page of its own in the cache, and is cheap to write again.
+      file.write(encodeBlobHeader({ id, length: 0 }), 0);
+      return file;
+    } catch (error) {
+      file.close();
+      throw error;
+    }
   }
 
   #noteNewName(shard: string): void {
@@ -174,10 +187,5 @@ export class BlobFiles {
     });
     await Promise.all([content, finished(this.#dirty.sync())]);
     scope.signal.throwIfAborted();
-  }
-
-  #pathOf(id: BlobId): string {
-    const shard = shardOf(id);
-    return `${this.path}/${shard}/${id.slice(shard.length)}`;
   }
 }

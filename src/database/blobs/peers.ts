@@ -8,8 +8,14 @@ import { noteBufferGarbage } from '../../base/system/memory-watch.ts';
 import type { Rpc } from '../../replication/peer/rpc.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
+import {
+  type BlobId,
+  type BlobPiece,
+  type BlobSpan,
+  isBlobId,
+  storedBytesOf,
+} from '../../volume/blobs/format.ts';
 import { packBody, unpackBody } from '../state/entry.ts';
-import { type BlobId, type BlobPiece, type BlobSpan, isBlobId, storedBytesOf } from './format.ts';
 import { readBlobRef, writeBlobRef } from './use.ts';
 
 /** Content that is sent ahead of the transaction that names it; see `BlobUse.after`. */
@@ -41,7 +47,7 @@ export interface BlobHandlers {
 export const BLOB_READ_BYTES = 1_048_576;
 
 /** A node that has yet to store this much gets no push, and fetches at its own pace instead. */
-const UNANSWERED_BYTES_MAX = 4_194_304;
+const UNANSWERED_BYTES_MAX = 8_388_608;
 
 const TIMEOUT_MS = 20_000;
 

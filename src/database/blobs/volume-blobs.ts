@@ -10,16 +10,16 @@ import type { NodeId } from '../../base/pure/ids.ts';
 import { LogLimit } from '../../base/pure/logger.ts';
 import { noteBufferGarbage } from '../../base/system/memory-watch.ts';
 import { Serial } from '../../base/system/serial.ts';
-import { Pace } from '../history/pace.ts';
-import { GatheredChunks } from './chunks.ts';
-import { type BlobDisk, BlobFiles } from './files.ts';
+import { GatheredChunks } from '../../volume/blobs/chunks.ts';
 import {
   type BlobId,
   type BlobPiece,
   type BlobRef,
   type BlobSpan,
   chunkStartOf,
-} from './format.ts';
+} from '../../volume/blobs/format.ts';
+import { Pace } from '../history/pace.ts';
+import { type BlobDisk, BlobFiles } from './files.ts';
 import { BLOB_READ_BYTES, type BlobPeers } from './peers.ts';
 import { BlobClaims } from './reach.ts';
 

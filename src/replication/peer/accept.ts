@@ -233,7 +233,7 @@ class IncomingHandshake implements ConnectionOwner {
     this.#remote = `${socket.remoteAddress}:${socket.remotePort}`;
     const { limits } = context;
     socket.setNoDelay(true);
-    if (tunnel === null) shareReads(socket);
+    if (tunnel === null) shareReads(socket, () => this.#connection.copiedBytes);
     const stream = tunnel && new TunnelStream(socket);
     this.#connection = new Connection({
       socket: stream ?? socket,

@@ -1,5 +1,5 @@
 import { assert } from '../../base/pure/assert.ts';
-import { ByteReader, type ByteWriter } from '../../base/pure/bytes.ts';
+import { ByteReader, ByteWriter } from '../../base/pure/bytes.ts';
 import { type Frame, beginFrame, endFrame } from './frame.ts';
 import { type Ends, MESSAGE_KINDS, decodeMessage, encodeMessage } from './message-codec.ts';
 import type { Channel, Packet } from './transport.ts';
@@ -48,6 +48,21 @@ export function encodePacket(writer: ByteWriter, packet: Packet): void {
       });
       break;
   }
+}
+
+/** Returns the frame of a call in two parts, of which the second is its body, without a copy. */
+export function partsOfCall({
+  callId,
+  group,
+  topic,
+  body,
+}: Extract<Packet, { kind: 'call' }>): Uint8Array[] {
+  assertCallId(callId);
+  const writer = new ByteWriter(64);
+  const at = beginFrame(writer);
+  writer.varint(callId).u16(topic);
+  endFrame(writer, at, { kind: PACKET_KINDS.call, flags: 0, group, tail: body });
+  return [writer.view(), body];
 }
 
 /**

@@ -82,6 +82,11 @@ export class Connection {
     return this.#ended;
   }
 
+  /** See `FrameReader.copiedBytes`. */
+  get copiedBytes(): number {
+    return this.#reader.copiedBytes;
+  }
+
   /** Queues a short message after any pending data and flushes immediately. */
   say(bytes: Uint8Array): void {
     this.outbox.reserve(bytes.length)?.raw(bytes);
@@ -141,7 +146,7 @@ export class Connection {
     if (this.#ended) return;
     this.#heard = true;
     // View the chunk as a Uint8Array, which is cheaper to slice than a Buffer. No copy is needed,
-    // because Node.js does not reuse the chunk's memory.
+    // because the chunk's memory is not reused, except within `copiedBytes`.
     const bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
     const rest = this.#preamble === null ? bytes : this.#takePreamble(bytes, this.#preamble);
     if (rest.length === 0 || this.#ended) return;

@@ -38,19 +38,21 @@ export function beginFrame(writer: ByteWriter): number {
   return at;
 }
 
-/** Fills in the header at offset `at` after the payload has been written. */
+/** Fills in the header at offset `at` after the payload, except for its `tail`, was written. */
 export function endFrame(
   writer: ByteWriter,
   at: number,
-  head: Pick<Frame, 'kind' | 'flags' | 'group'>,
+  head: Pick<Frame, 'kind' | 'flags' | 'group'> & { readonly tail?: Uint8Array },
 ): void {
-  const length = writer.length - at - FRAME_HEADER_BYTES;
+  const { tail } = head;
+  const length = writer.length - at - FRAME_HEADER_BYTES + (tail?.length ?? 0);
   const kindAndFlags = head.kind | (head.flags << 8);
   const check = fold(length, kindAndFlags, head.group);
   writer.patchU32(at + 4, length);
   writer.patchU32(at + 8, (kindAndFlags | (check << 16)) >>> 0);
   writer.patchU32(at + 12, head.group);
-  writer.patchU32(at, crc32(writer.view(at + 4)));
+  const sum = crc32(writer.view(at + 4));
+  writer.patchU32(at, tail === undefined ? sum : crc32(tail, sum));
 }
 
 /** Splits a byte stream into frames, regardless of chunk boundaries. Never throws. */
@@ -67,6 +69,11 @@ export class FrameReader {
 
   constructor(frameBytesMax: number) {
     this.#frameBytesMax = frameBytesMax;
+  }
+
+  /** How many of the next bytes belong to a frame that has begun. `push` copies those. */
+  get copiedBytes(): number {
+    return this.#whole === null ? 0 : this.#whole.length - this.#have;
   }
 
   /** Changes the maximum frame size. Called after the handshake. */

@@ -1,5 +1,6 @@
 import type { Writable } from 'node:stream';
 
+import { must } from '../../base/pure/assert.ts';
 import { ByteWriter, NO_BYTES } from '../../base/pure/bytes.ts';
 
 /** A buffer that has grown beyond this size is released after a flush instead of reused. */
@@ -23,6 +24,9 @@ export class Outbox {
   #capacity = FIRST_BYTES;
   /** Bytes that `flush` has taken from `#writer` but has not yet written to the socket. */
   #rest: Uint8Array = NO_BYTES;
+  /** What follows `#rest`, and precedes the bytes in `#writer`. */
+  readonly #parts: Uint8Array[] = [];
+  #partsBytes = 0;
   /** Whether a write waits for room in the socket's buffer. */
   #isBlocked = false;
 
@@ -33,7 +37,7 @@ export class Outbox {
 
   /** Bytes not yet passed to the kernel. A partially completed write counts in full. */
   get pendingBytes(): number {
-    return this.#writer.length + this.#rest.length + this.#socket.writableLength;
+    return this.#writer.length + this.#rest.length + this.#partsBytes + this.#socket.writableLength;
   }
 
   /**
@@ -41,16 +45,29 @@ export class Outbox {
    * queue accepts a frame of any size.
    */
   reserve(bytes: number): ByteWriter | null {
-    const pending = this.pendingBytes;
-    if (pending > 0 && pending + bytes > this.#bytesMax) return null;
+    if (!this.#hasRoom(bytes)) return null;
     if (this.#writer.length === 0 && bytes > this.#capacity) this.#renew(bytes);
     return this.#writer;
+  }
+
+  /** Queues the parts of a frame without a copy. Returns false if the queue is too full. */
+  attach(parts: readonly Uint8Array[]): boolean {
+    const bytes = parts.reduce((sum, { length }) => sum + length, 0);
+    if (!this.#hasRoom(bytes)) return false;
+    this.#partsBytes += this.#writer.length + bytes;
+    if (this.#writer.length > 0) {
+      this.#parts.push(this.#writer.view());
+      this.#renew(FIRST_BYTES);
+    }
+    this.#parts.push(...parts);
+    return true;
   }
 
   /** Writes queued bytes to the socket until the kernel's buffer is full. */
   flush(): void {
     if (this.#isBlocked || this.#socket.destroyed) return;
-    while (this.#rest.length > 0 || this.#writer.length > 0) {
+    while (this.#rest.length + this.#partsBytes + this.#writer.length > 0) {
+      if (this.#rest.length === 0 && this.#partsBytes > 0) this.#takePart();
       const fresh = this.#rest.length === 0;
       if (fresh) this.#rest = this.#writer.view();
       const isLast = this.#rest.length <= WRITE_BYTES_MAX;
@@ -72,6 +89,16 @@ export class Outbox {
     this.#isBlocked = false;
     this.flush();
   };
+
+  #hasRoom(bytes: number): boolean {
+    const pending = this.pendingBytes;
+    return pending === 0 || pending + bytes <= this.#bytesMax;
+  }
+
+  #takePart(): void {
+    this.#rest = must(this.#parts.shift(), () => `${this.#partsBytes} queued bytes are missing`);
+    this.#partsBytes -= this.#rest.length;
+  }
 
   #reuse(): void {
     this.#capacity = Math.max(this.#capacity, this.#writer.length);

@@ -9,7 +9,7 @@ import type { Address, NodeId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { Random } from '../../base/pure/prng.ts';
 import { Acceptor, type OnHttp2 } from './accept.ts';
-import { channelOf, encodePacket, payloadBytesMax } from './codec.ts';
+import { channelOf, encodePacket, partsOfCall, payloadBytesMax } from './codec.ts';
 import type { Connection } from './connection.ts';
 import type { PeerContext } from './context.ts';
 import { Link, type LinkEvents } from './dial.ts';
@@ -20,6 +20,9 @@ import type { Outbox } from './outbox.ts';
 import { Peer, type PeerEvents } from './peer.ts';
 import type { Hello, Packet, Transport, TransportEvents } from './transport.ts';
 import type { Tunnel } from './tunnel.ts';
+
+/** A larger call is sent from its own memory. */
+const COPIED_BYTES_MAX = 262_144;
 
 /** Options of `TcpTransport`. */
 export interface TcpOptions {
@@ -144,9 +147,7 @@ export class TcpTransport implements Transport {
       this.#context.logger.error?.('packet exceeds the frame size limit', { to, bytes });
       return false;
     }
-    const writer = outbox.reserve(bytes + FRAME_HEADER_BYTES);
-    if (writer === null) return false;
-    encodePacket(writer, packet);
+    if (!enqueue(outbox, packet, bytes + FRAME_HEADER_BYTES)) return false;
     if (!this.#unflushed.includes(outbox)) this.#unflushed.push(outbox);
     if (!this.#flushSoon) {
       // Schedule a flush in case the caller does not call `flush` itself.
@@ -350,4 +351,12 @@ export class TcpTransport implements Transport {
     }
     this.#watchLater();
   }
+}
+
+/** Returns false if the queue has no room for a frame of up to `bytes`. */
+function enqueue(outbox: Outbox, packet: Packet, bytes: number): boolean {
+  if (packet.kind === 'call' && bytes > COPIED_BYTES_MAX) return outbox.attach(partsOfCall(packet));
+  const writer = outbox.reserve(bytes);
+  if (writer !== null) encodePacket(writer, packet);
+  return writer !== null;
 }

@@ -162,16 +162,33 @@ export type Question =
       readonly position: number;
       readonly length: number;
     }
+  /** Where a blob on this machine has a byte. The core never asks this, only its mount. */
+  | { readonly kind: 'extent'; readonly ino: InodeNumber; readonly position: number }
   /** Whether all members run a release that knows extended attributes. A yes is final. */
   | { readonly kind: 'takes xattrs' }
   | { readonly kind: 'page count'; readonly token: DatabaseToken }
   | { readonly kind: 'pages'; readonly token: DatabaseToken; readonly numbers: readonly number[] };
+
+/** The bytes of a file from `start` up to `stop`, which a blob has from `offset` on. */
+export interface Extent {
+  readonly start: number;
+  readonly stop: number;
+  readonly ref: { readonly id: string; readonly length: number; readonly sum: number };
+  readonly offset: number;
+}
+
+/** An extent, with the file of its blob. */
+export interface LocalExtent extends Extent {
+  readonly path: string;
+}
 
 /** The answer to each kind of question. */
 export interface Answers {
   readonly list: { readonly entries: readonly StoredEntry[]; readonly hasMore: boolean };
   /** Null if the bytes are damaged, and no node can supply them. */
   readonly bytes: Uint8Array | null;
+  /** Null if the byte is not in a blob, or is about to change. */
+  readonly extent: LocalExtent | null;
   readonly 'takes xattrs': boolean;
   /** Null if the cluster lacks the database. */
   readonly 'page count': number | null;

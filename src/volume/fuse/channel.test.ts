@@ -81,7 +81,7 @@ test('only writes that continue each other are joined, and nothing overtakes the
   const others = [
     write(3, 'x'),
     write(4, 'y', 9),
-    write(5, 'z'.repeat(40_000), 9),
+    write(5, 'z'.repeat(140_000), 9),
     write(0, 'a'),
     HOLD,
   ];
@@ -105,16 +105,16 @@ test('the count of messages is that of the store, whenever joined writes are sen
   assert.equal(channel.messages, 1);
   await Promise.all([hurry(), expire(), hurry()]);
   assert.deepEqual(received(), [write(0, 'ab')]);
-  const later = [write(2, 'c'), write(9, 'z'.repeat(40_000)), HOLD];
+  const later = [write(2, 'c'), write(9, 'z'.repeat(140_000)), HOLD];
   for (const request of later) channel.sendOrJoin(request);
   assert.deepEqual(received(), [write(0, 'ab'), ...later]);
   assert.equal(channel.messages, 3);
 });
 
-test('an upload of 1 MiB in pieces of 4 KiB takes eight frames', (t) => {
+test('an upload of 1 MiB in pieces of 4 KiB takes two frames', (t) => {
   const { channel, received } = channelOf(t);
   const pieces = (length: number) =>
     Array.from({ length: 2 ** 20 / length }, (_, at) => write(at * length, 'x'.repeat(length)));
   for (const request of [...pieces(4096), HOLD]) channel.sendOrJoin(request);
-  assert.deepEqual(received(), [...pieces(131_072), HOLD]);
+  assert.deepEqual(received(), [...pieces(524_288), HOLD]);
 });

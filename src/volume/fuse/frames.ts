@@ -130,25 +130,38 @@ export function describeWrite(frame: Buffer, { inode, position }: Omit<PlainWrit
 
 /** Divides a stream into frames. */
 export class FrameSplitter {
-  #chunks: Buffer[] = [];
-  #length = 0;
-  #needed = LENGTH_BYTES;
+  /** The beginning of the next frame's length. */
+  #head: Buffer | null = null;
+  /** The frame that has begun, and how much of it has arrived. */
+  #partial: { readonly frame: Buffer; length: number } | null = null;
+
+  /** How many of the next bytes belong to a frame that has begun. `add` copies those. */
+  get copiedBytes(): number {
+    return this.#partial === null ? 0 : this.#partial.frame.length - this.#partial.length;
+  }
 
   /** Returns the frames that `chunk` completes. */
   add(chunk: Buffer): Buffer[] {
-    this.#chunks.push(chunk);
-    this.#length += chunk.length;
-    if (this.#length < this.#needed) return [];
     const frames: Buffer[] = [];
-    let rest = this.#chunks.length === 1 ? chunk : Buffer.concat(this.#chunks);
-    for (;;) {
-      this.#needed = rest.length < LENGTH_BYTES ? LENGTH_BYTES : rest.readUInt32LE();
-      if (rest.length < this.#needed) break;
-      frames.push(rest.subarray(0, this.#needed));
-      rest = rest.subarray(this.#needed);
+    let rest = this.#head === null ? chunk : Buffer.concat([this.#head, chunk]);
+    if (this.#partial !== null) {
+      const copied = rest.copy(this.#partial.frame, this.#partial.length);
+      this.#partial.length += copied;
+      if (this.copiedBytes > 0) return frames;
+      frames.push(this.#partial.frame);
+      this.#partial = null;
+      rest = rest.subarray(copied);
     }
-    this.#chunks = rest.length === 0 ? [] : [rest];
-    this.#length = rest.length;
+    while (rest.length >= LENGTH_BYTES) {
+      const length = rest.readUInt32LE();
+      if (length <= rest.length) frames.push(rest.subarray(0, length));
+      else {
+        const frame = Buffer.allocUnsafe(length);
+        this.#partial = { frame, length: rest.copy(frame) };
+      }
+      rest = rest.subarray(length);
+    }
+    this.#head = rest.length === 0 ? null : rest;
     return frames;
   }
 }

@@ -6,13 +6,14 @@
  * anything else, which waits for that. So the socket has one writer at a time, and keeps the order.
  */
 
+import { PACE_BYTES } from '../core/holds.ts';
 import { describeWrite, type PlainWrite, WRITE_DATA_AT } from './frames.ts';
 
 /** How long the main thread lets writes gather. */
 export const JOIN_MS = 10;
 
-/** A frame of this size fits into the socket's buffer. */
-const DATA_BYTES_MAX = 131_072;
+/** A bulk writer is paced after so much, which sends the frame anyway. */
+const DATA_BYTES_MAX = PACE_BYTES;
 
 /** A larger write is worth a frame of its own. */
 const WRITE_BYTES_MAX = DATA_BYTES_MAX / 4;

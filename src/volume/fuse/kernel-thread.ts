@@ -7,11 +7,12 @@ import { parentPort, workerData } from 'node:worker_threads';
 
 import type { CallKind } from '../core/figures.ts';
 import { holdOf } from '../core/holds.ts';
-import type { Message, VolumeStart } from '../core/protocol.ts';
+import type { Answers, Message, Question, VolumeStart } from '../core/protocol.ts';
 import { Volume } from '../core/volume.ts';
 import { type Answered, FuseCalls, isWriteCall } from './calls.ts';
 import { BlockingChannel, type MountedVolume, type MountPlan } from './channel.ts';
 import { readRequest, writeReply } from './device.ts';
+import { DirectReads } from './direct-reads.ts';
 import { ExcludedDirectory } from './excluded-directory.ts';
 import { MountGate } from './gate-counter.ts';
 import { JoinedWrites } from './joined-writes.ts';
@@ -56,6 +57,7 @@ const excluded = volume.excluded.length === 0 ? null : new ExcludedDirectory(vol
 const core = new Volume(channel.receive() as VolumeStart, { scratch, excluded, nowNs });
 const calls = new FuseCalls(core, soleOwner);
 const writers = new WritingContainers(volume.scratch);
+const direct = new DirectReads((question) => askNode(question) as Answers['extent']);
 const figures = new SharedFigures(counted);
 const buffer = Buffer.alloc(BUFFER_BYTES);
 
@@ -102,17 +104,31 @@ function drive(request: FuseRequest): Answered | null {
       collectedAt = channel.bytes;
       collect({ type: 'minor' });
     }
-    const isQuestion = value.kind === 'question';
-    if (!isQuestion) {
-      gate?.beforeMessage(channel);
-      lastMessage = value;
-      hasNewChanges = true;
+    if (value.kind === 'question') {
+      step = steps.next(answer(value.question));
+      continue;
     }
+    gate?.beforeMessage(channel);
+    direct.onMessage(value);
+    lastMessage = value;
+    hasNewChanges = true;
     if (mayJoin) channel.sendOrJoin(value);
     else channel.send(value);
-    step = steps.next(isQuestion ? channel.receive() : undefined);
+    step = steps.next();
   }
   return step.value;
+}
+
+function answer(question: Question): unknown {
+  const bytes = direct.answer(question);
+  if (bytes === null) return askNode(question);
+  channel.bytes += bytes.length;
+  return bytes;
+}
+
+function askNode(question: Question): unknown {
+  channel.send({ kind: 'question', question });
+  return channel.receive();
 }
 
 /** Returns whether the node holds the reply. */

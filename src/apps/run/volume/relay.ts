@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import { getSystemErrorName } from 'node:util';
 
+import { shareReads } from '../../../base/net/shared-reads.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
 import type { VolumeStore } from '../../../cluster/volume/store.ts';
 import type { MountFigures } from '../../../volume/core/figures.ts';
@@ -51,6 +52,7 @@ export class MountRelay {
       for (const frame of splitter.add(chunk))
         store.activity.figures = decodeFrame(frame) as MountFigures;
     });
+    shareReads(requests, () => this.#splitter.copiedBytes);
     requests.on('data', (chunk: Buffer) => this.#onData(chunk));
   }
 

@@ -9,7 +9,6 @@
 import { FREE_BYTES } from '../../../base/disk/free-space.ts';
 import type { GroupId } from '../../../base/pure/ids.ts';
 import { BlobSet } from '../../../database/blobs/blob-set.ts';
-import type { BlobId, BlobRef } from '../../../database/blobs/format.ts';
 import { compactionPointOf, isNamedBy, type LoggedUse } from '../../../database/blobs/reach.ts';
 import { blobRowsIn } from '../../../database/blobs/rows.ts';
 import { blobUsesIn } from '../../../database/blobs/use.ts';
@@ -18,6 +17,7 @@ import { Pace } from '../../../database/history/pace.ts';
 import { moved } from '../../../database/state/failure.ts';
 import type { Index } from '../../../replication/raft/entry.ts';
 import type { Replica } from '../../../replication/replica/replica.ts';
+import type { BlobId, BlobRef } from '../../../volume/blobs/format.ts';
 import type { DatabaseRecord } from '../../catalog/records.ts';
 import { type Parts, STEP_MS } from '../../control/parts.ts';
 import {

@@ -3,20 +3,12 @@
  * it, and any later write or cut first takes its range out of the extents.
  */
 
-import type { BlobId, BlobRef } from '../../../database/blobs/format.ts';
 import type { Index } from '../../../replication/raft/entry.ts';
-import type { InodeNumber } from '../../../volume/core/protocol.ts';
+import type { BlobId, BlobRef } from '../../../volume/blobs/format.ts';
+import type { Extent, InodeNumber } from '../../../volume/core/protocol.ts';
 import type { Change } from '../../catalog/ask.ts';
 import type { Row } from '../../catalog/records.ts';
 import { ADD_XATTRS, FOLDER_FORMAT } from '../folder-schema.ts';
-
-/** The bytes of a file from `start` up to `stop`, which a blob has from `offset` on. */
-export interface Extent {
-  readonly start: number;
-  readonly stop: number;
-  readonly ref: BlobRef;
-  readonly offset: number;
-}
 
 /** Puts a range of a file into a blob. Without a blob, it only takes the range out of others. */
 export type ExtentChange = readonly [

@@ -14,7 +14,7 @@ import {
   type BlobRef,
   emptyBlob,
   pieceAfter,
-} from '../../../database/blobs/format.ts';
+} from '../../../volume/blobs/format.ts';
 import type { InodeNumber } from '../../../volume/core/protocol.ts';
 import type { ContentStep, WriteRun } from '../content-steps.ts';
 import type { ExtentChange } from './extents.ts';

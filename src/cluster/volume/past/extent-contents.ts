@@ -1,6 +1,5 @@
 import type { VolumeBlobs } from '../../../database/blobs/volume-blobs.ts';
-import { PIECE_BYTES } from '../../../volume/core/protocol.ts';
-import type { Extent } from '../blobs/extents.ts';
+import { type Extent, PIECE_BYTES } from '../../../volume/core/protocol.ts';
 
 /** The blobs of a volume, on a node or in an archive. */
 export type BlobReader = Pick<VolumeBlobs, 'read'>;

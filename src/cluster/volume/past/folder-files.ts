@@ -2,8 +2,12 @@
 
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { Index } from '../../../replication/raft/entry.ts';
-import { type DatabaseToken, type InodeNumber, ROOT } from '../../../volume/core/protocol.ts';
-import type { Extent } from '../blobs/extents.ts';
+import {
+  type DatabaseToken,
+  type Extent,
+  type InodeNumber,
+  ROOT,
+} from '../../../volume/core/protocol.ts';
 import { FOLDER_FORMAT } from '../folder-schema.ts';
 import type { VolumePath } from '../volume-path.ts';
 import { type FolderPages, FolderSql, withFolderSql } from './folder-sql.ts';
