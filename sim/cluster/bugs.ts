@@ -2,6 +2,7 @@
 
 import { APPLICATION_BUGS } from './application-bugs.ts';
 import { BACKGROUND_BUGS } from './background/bugs.ts';
+import { BLOB_BUGS } from './blobs/bugs.ts';
 import type { Bug } from './bug.ts';
 import { CLONE_BUGS } from './clones/bugs.ts';
 import { DISK_BUGS } from './disks/bugs.ts';
@@ -52,6 +53,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   ...RENEWAL_BUGS,
   ...VOLUME_BUGS,
   ...VOLUME_PAST_BUGS,
+  ...BLOB_BUGS,
   ...CLONE_BUGS,
   ...APPLICATION_BUGS,
   ...DISK_BUGS,

@@ -149,6 +149,8 @@ export interface Plan {
   readonly hasOperator?: true;
   /** Whether the databases of the volume get no entries for a long time. */
   readonly starvesVolume?: boolean;
+  /** If set, the application on the volume makes only the calls of the story's script. */
+  readonly hasScriptedCalls?: true;
   /** Several threads commit to the volume's databases at the same time. */
   readonly hasWriters?: true;
   /** Gives the volume clients of the proxy, which holds answers with or without `--gate`. */

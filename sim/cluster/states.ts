@@ -50,7 +50,8 @@ export function momentsOf(states: readonly Seen[], draw: Draw): Moment[] {
   ];
 }
 
-function hasHappened({ reached }: Seen): boolean {
+/** Whether no crash has undone a state. */
+export function hasHappened({ reached }: Seen): boolean {
   return reached.some((survives) => survives());
 }
 
@@ -70,6 +71,8 @@ function sumsOf(pages: BaseFile): Pick<Seen, 'sum' | 'plainSum'> {
 
 /** The states of all groups, as the first node that reached each one had it. */
 export class States {
+  /** Called when the first node has reached a state. */
+  onNew: (group: number, state: Seen, pages: BaseFile) => void = () => {};
   #groups = new Map<number, Map<number, Seen>>();
   /** The states of the clusters that have ended, by the beginning of their ids. */
   readonly #past = new Map<string, States>();
@@ -199,7 +202,9 @@ export class States {
           reachedBy,
           ...sumsOf(pages),
         });
-      for (const clock of reachedBy) states.get(index)?.reachedBy.add(clock);
+      const seen = states.get(index) as Seen;
+      if (seen !== known) this.onNew(group, seen, pages);
+      for (const clock of reachedBy) seen.reachedBy.add(clock);
     } catch (error) {
       // Another node records the state.
       if (!(error instanceof DamagedPage)) throw error;

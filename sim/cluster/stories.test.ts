@@ -41,6 +41,10 @@ test('a volume has one past, across gaps and with the databases that a restore k
   assert.match(await countsOf('volume/gaps,volume/kept'), /export refused.*volume undo done/s);
 });
 
+test('each node has the blobs that it needs, and deletes the others', async () => {
+  assert.match(await countsOf('blobs/'), /blobs: damage.*blobs: freed.*volume undo done/s);
+});
+
 test('clones stay out of production, and moved nodes stay in it', async () => {
   await countsOf('clones/');
 });

@@ -24,6 +24,7 @@ export type Invariant =
   | 'archive'
   | 'available'
   | 'backup'
+  | 'blobs'
   | 'calm'
   | 'clock'
   | 'connection'

@@ -125,6 +125,13 @@ export class MachineDisk {
     return this.#names.get(path);
   }
 
+  /** Returns a file if a power loss cannot take its name. */
+  findDurable(path: string): Inode | undefined {
+    this.settle(this.events.now);
+    const inode = this.#names.get(path);
+    return inode === this.#durableNames.get(path) ? inode : undefined;
+  }
+
   hasDirectory(path: string): boolean {
     return this.#directories.has(path);
   }

@@ -20,6 +20,8 @@ export interface ProgramParts {
   readonly nowNs: () => bigint;
   /** Called before each call, so that a fault can aim at it. */
   readonly beforeCall?: (call: FileCall, isPromise: boolean) => void;
+  /** Resolves when a crash can no longer undo a call's return; see `Events.survival`. */
+  readonly whenReturned?: () => Promise<void> | null;
   /** Behind the proxy, this hears of each call that returns. A gated call promises nothing. */
   readonly proxied?: { readonly isGated: boolean; onReturned(): void };
 }
@@ -114,7 +116,10 @@ export class Programs {
     this.#parts.beforeCall?.(call, isPromise);
     model.onCall(term, folder);
     const result = await this.#kernel.call(call);
-    if (isPromise && proxied?.isGated !== true) check(model.onPromise(term, folder));
+    if (isPromise && proxied?.isGated !== true) {
+      await this.#parts.whenReturned?.();
+      check(model.onPromise(term, folder));
+    }
     if (proxied !== undefined && !isInsideCommit(folder)) proxied.onReturned();
     if (call.kind !== 'read') return;
     const expected = inodeAt(folder, call.handle).content.read(call.position, call.length);

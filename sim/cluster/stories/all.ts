@@ -1,4 +1,5 @@
 import { BACKGROUND_STORIES } from '../background/story.ts';
+import { BLOB_STORIES } from '../blobs/stories.ts';
 import { CLONE_STORIES } from '../clones/story.ts';
 import { CROWDED_STORIES } from '../crowded/story.ts';
 import { DISK_STORIES } from '../disks/story.ts';
@@ -18,6 +19,7 @@ export const STORIES: readonly Story[] = [
   ...CLIENT_STORIES,
   ...APPLICATION_STORIES,
   ...VOLUME_STORIES,
+  ...BLOB_STORIES,
   ...ERA_STORIES,
   ...TEAM_STORIES,
   ...SCRIPTED_STORIES,

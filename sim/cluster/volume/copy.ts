@@ -84,12 +84,15 @@ export class VolumeCopy implements Copy {
       this.#aimAt(call);
     };
     const proxied = this.mount && { store: this.mount, proxied: this.mount };
-    const programs = await Programs.start({ ...this.parts, ...proxied, start, nowNs, beforeCall });
+    const whenReturned = (): Promise<void> | null =>
+      machine.lifetime?.time === world.now ? null : sleep(node.clock, 0);
+    const hooks = { nowNs, beforeCall, whenReturned };
+    const programs = await Programs.start({ ...this.parts, ...proxied, ...hooks, start });
     this.#programs = programs;
     this.mount?.onReturned();
     world.count('volume compared');
     if (world.plan.hasWriters) delayCommits(store, () => sleep(node.clock, draw.pick([0, 0, 40])));
-    while (world.isWorking) {
+    while (world.isWorking && !world.plan.hasScriptedCalls) {
       store.ended.throwIfAborted();
       // The mount's process dies, or a fault hits this machine, in the middle of the next calls.
       if (draw.percent(5)) this.stop(draw.exponential(draw.pick([2, 20])));

@@ -53,8 +53,7 @@ export class NodeBlobs implements Attachments {
       onPush: (push) => this.store(push),
       onRead: ({ key, id, ...span }) => {
         if (disks.hangs) throw new QuorliteError('unavailable', 'the disk of this node hangs');
-        const { files } = this.#withKey(key);
-        return { confirmedLength: files.confirmedLength(id), stored: files.read(id, span) };
+        return this.#withKey(key).answer(id, span);
       },
     });
     this.#node = node;
@@ -155,11 +154,21 @@ export class NodeBlobs implements Attachments {
     }
   }
 
+  onCompacted(group: GroupId, entries: readonly Entry[]): void {
+    const blobs = this.#blobsOf(group);
+    const uses = entries.flatMap(blobUsesIn);
+    blobs.claims.noteApplied(group, uses);
+    blobs.changes += uses.length;
+    // No round relies on the claims during a pin, which can last for hours of writing.
+    if (blobs.isPinned) blobs.claims.settle(group);
+  }
+
   onReplaced(group: GroupId): void {
     const blobs = this.#folders.get(group);
     if (blobs === undefined) return;
+    // The pin ends a round that relies on these claims, and begins another.
+    using _pin = blobs.pin();
     blobs.claims.forget(group);
-    blobs.changes++;
   }
 
   /** Reads and repairs the blobs of a folder's files. @throws {QuorliteError} `corrupt` */

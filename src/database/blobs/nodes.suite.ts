@@ -18,9 +18,9 @@ export function makeBlobNodes(): Record<'a' | 'b' | 'c', BlobNode> {
   const read: BlobParts['peers']['read'] = (name, { id, ...span }) => {
     const node = nodes[name as keyof typeof nodes];
     if (node.isDown) return Promise.resolve(null);
-    const stored = node.blobs.files.read(id, span);
-    node.sentBytes += stored.length;
-    return Promise.resolve({ confirmedLength: node.blobs.files.confirmedLength(id), stored });
+    const answer = node.blobs.answer(id, span);
+    node.sentBytes += answer.stored.length;
+    return Promise.resolve(answer);
   };
   const make = (...others: string[]): BlobNode => {
     const disk = new MemoryDisk();

@@ -66,14 +66,17 @@ export class BlobClaims {
       if (after >= (this.#claims.get(id)?.after ?? 0)) this.#claims.set(id, { group, after });
   }
 
+  noteApplied(group: GroupId, uses: readonly Pick<BlobUse, 'after'>[]): void {
+    for (const { after } of uses)
+      if (after > (this.#applied.get(group) ?? -1)) this.#applied.set(group, after);
+  }
+
   /**
    * Ends the claims whose transactions are applied, or have been overtaken. Each term begins with a
    * use, which overtakes those of earlier terms. Call it in the turn in which the log is read.
    */
-  settle(group: GroupId, applied: readonly Pick<BlobUse, 'after'>[]): void {
-    const known = this.#applied.get(group) ?? -1;
-    const highest = applied.reduce((most, { after }) => Math.max(most, after), known);
-    this.#applied.set(group, highest);
+  settle(group: GroupId): void {
+    const highest = this.#applied.get(group) ?? -1;
     for (const [id, claim] of this.#claims)
       if (claim.group === group && claim.after <= highest) this.#claims.delete(id);
   }

@@ -20,7 +20,7 @@ import {
 } from '../../volume/blobs/format.ts';
 import { Pace } from '../history/pace.ts';
 import { type BlobDisk, BlobFiles } from './files.ts';
-import { BLOB_READ_BYTES, type BlobPeers } from './peers.ts';
+import { BLOB_READ_BYTES, type BlobAnswer, type BlobPeers } from './peers.ts';
 import { BlobClaims } from './reach.ts';
 
 /** What the volumes of a node share. */
@@ -39,6 +39,9 @@ type Shortfall = 'silent' | 'damaged' | 'unknown';
 /** How many blobs are fetched at a time, so that a sync overlaps a transfer. */
 const FETCHES_MAX = 3;
 
+/** A node that still lacks any further blob asks again. */
+const DOUBTED_MAX = 1000;
+
 const LOG_MS = 60_000;
 
 /** Its methods throw a `QuorliteError`. With the code `unavailable`, a later call may succeed. */
@@ -48,6 +51,8 @@ export class VolumeBlobs {
   readonly claims: BlobClaims = new BlobClaims();
   /** The blobs in which this process has found lost chunks. */
   readonly lost: Set<BlobId> = new Set();
+  /** The blobs that a reader has not found whole here. The next collection checks them. */
+  readonly doubted: Set<BlobId> = new Set();
   /** How many damaged spans this process has replaced. */
   repairs = 0;
   /** Grows whenever a blob may have become garbage. */
@@ -89,10 +94,21 @@ export class VolumeBlobs {
     return { [Symbol.dispose]: release };
   }
 
+  get isPinned(): boolean {
+    return this.#pins.taken > this.#pins.released;
+  }
+
   /** Returns a function that says whether there has been a pin at any time since this call. */
   watchPins(): () => boolean {
     const { released } = this.#pins;
     return () => this.#pins.taken > released;
+  }
+
+  /** Returns what this node has of a span, for another node. */
+  answer(id: BlobId, span: BlobSpan): BlobAnswer {
+    const confirmedLength = this.files.confirmedLength(id);
+    if (confirmedLength < span.to) this.#doubt(id);
+    return { confirmedLength, stored: this.files.read(id, span) };
   }
 
   /** Stores a piece. It is durable afterwards, unless the content before it is missing. */
@@ -213,7 +229,14 @@ export class VolumeBlobs {
       if (!(error instanceof QuorliteError)) throw error;
       this.#log('warn', 'Cannot repair the contents of a file', { reason: messageOf(error) });
     });
+    // If the file had disappeared, it now has only the part that was read.
+    if (!this.has(chunks.ref)) this.#doubt(chunks.ref.id);
     return null;
+  }
+
+  #doubt(id: BlobId): void {
+    if (this.doubted.size < DOUBTED_MAX) this.doubted.add(id);
+    this.changes++;
   }
 
   #replace(chunks: GatheredChunks): Promise<void> {

@@ -22,6 +22,8 @@ export interface Attachments {
   fetchForEntries(group: GroupId, entries: readonly Entry[]): Promise<void> | null;
   /** Stores the attachments of a snapshot file, and keeps them until the result is disposed. */
   fetchForSnapshot(group: GroupId, path: string): Promise<Disposable>;
+  /** Called with the applied entries that are about to leave the log. */
+  onCompacted(group: GroupId, entries: readonly Entry[]): void;
   /** Called when a snapshot has replaced the log of a group. */
   onReplaced(group: GroupId): void;
 }

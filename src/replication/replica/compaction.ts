@@ -31,6 +31,8 @@ export interface CompactionOptions {
   /** Returns the index of the last applied entry. */
   readonly applied: () => Index;
   readonly schedule: () => void;
+  /** Called just before the entries up to `index` leave the log. */
+  readonly beforeCompaction?: (index: Index) => void;
 }
 
 /**
@@ -123,6 +125,7 @@ export class Compaction {
       const compacted = point >= core.first;
       if (compacted) {
         measures.compactions++;
+        this.#options.beforeCompaction?.(point);
         core.compact(point);
         schedule();
       }

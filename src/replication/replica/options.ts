@@ -2,7 +2,7 @@ import type { Clock } from '../../base/pure/clock.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
 import type { Config } from '../raft/config.ts';
 import type { Leadership, SnapshotRequest, Write } from '../raft/effects.ts';
-import type { PersistOptions } from './compaction.ts';
+import type { CompactionOptions, PersistOptions } from './compaction.ts';
 import type { Core, CoreMessage } from './core.ts';
 import type { Machine } from './machine.ts';
 import type { Measures } from './measures.ts';
@@ -39,7 +39,7 @@ export interface ReplicaPort {
 }
 
 /** The dependencies and settings of a replica. */
-export interface ReplicaOptions {
+export interface ReplicaOptions extends Pick<CompactionOptions, 'beforeCompaction'> {
   readonly group: GroupId;
   readonly core: Core;
   readonly machine: Machine;

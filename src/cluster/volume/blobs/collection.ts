@@ -34,7 +34,7 @@ export interface CollectionParts extends Parts {
   readonly folders: () => readonly DatabaseRecord[];
 }
 
-/** One round fetches at most so many live blobs whose files have disappeared. */
+/** One round fetches at most so many blobs whose files have disappeared. */
 const MISSING_MAX = 1000;
 
 /** Call `run` once. */
@@ -52,10 +52,12 @@ export class BlobCollection {
   readonly #inStates = new BlobSet();
   readonly #inLogs = new BlobSet();
   readonly #logs = new Map<Replica, readonly LoggedUse[]>();
-  readonly #missing: BlobRef[] = [];
+  readonly #doubted: ReadonlySet<BlobId>;
+  readonly #missing = new Map<BlobId, BlobRef>();
 
   constructor(parts: CollectionParts) {
     this.#parts = parts;
+    this.#doubted = new Set(parts.blobs.doubted);
     this.#count = new HistoryCount(parts.node.history, parts.blobs.key);
     this.#pace = new Pace(parts.clock, parts.scope.signal);
   }
@@ -82,8 +84,9 @@ export class BlobCollection {
     await this.#sweep(wasPinned);
     for (const [replica, uses] of this.#logs) this.#shorten(replica, uses);
     this.#count.finish(this.#logs.keys());
-    for (const ref of this.#missing) await blobs.verify(ref, this.#pace);
-    this.isUnfinished ||= this.#missing.length === MISSING_MAX;
+    for (const ref of this.#missing.values()) await blobs.verify(ref, this.#pace);
+    for (const id of this.#doubted) blobs.doubted.delete(id);
+    this.isUnfinished ||= this.#missing.size === MISSING_MAX;
   }
 
   async #list(): Promise<void> {
@@ -141,9 +144,14 @@ export class BlobCollection {
     const uses = core
       .entries(core.first - 1, core.last)
       .flatMap((entry) => blobUsesIn(entry).map((use) => ({ ...use, index: entry.index })));
-    for (const { refs } of uses) for (const { id } of refs) this.#inLogs.add(id);
+    for (const ref of uses.flatMap(({ refs }) => refs)) {
+      this.#inLogs.add(ref.id);
+      // A follower waits for this blob until some node has it, or declares it lost.
+      if (this.#doubted.has(ref.id)) this.#checkPresent(ref);
+    }
     const decided = uses.filter(({ index }) => index <= applied);
-    this.#parts.blobs.claims.settle(group, decided);
+    this.#parts.blobs.claims.noteApplied(group, decided);
+    this.#parts.blobs.claims.settle(group);
     this.isUnfinished ||= decided.length < uses.length || replica.isBusy;
     this.work += uses.length;
     this.#logs.set(replica, uses);
@@ -161,9 +169,11 @@ export class BlobCollection {
     };
 
   #checkPresent(ref: BlobRef): void {
-    if (this.#onDisk.has(ref.id) || this.#missing.length === MISSING_MAX) return;
+    const seemsPresent = this.#onDisk.has(ref.id) && !this.#doubted.has(ref.id);
+    if (seemsPresent || this.#missing.size === MISSING_MAX) return;
+    if (ref.length <= (this.#missing.get(ref.id)?.length ?? 0)) return;
     // The blob may have arrived after the listing.
-    if (!this.#parts.blobs.has(ref)) this.#missing.push(ref);
+    if (!this.#parts.blobs.has(ref)) this.#missing.set(ref.id, ref);
   }
 
   async #sweep(wasPinned: () => boolean): Promise<void> {

@@ -20,6 +20,7 @@ import type { Chains } from '../chains/chains.ts';
 import type { Host } from '../host.ts';
 import { adviceOnLostWrites, holderOfLostWrites } from '../identity/lost-state.ts';
 import {
+  CLUSTER_GROUP,
   isWitness,
   type NodeHostOptions,
   type NodePorts,
@@ -88,6 +89,7 @@ export function makeReplica(parts: ReplicaParts): MadeReplica {
     persist: options.persist ?? PERSIST_DEFAULT,
     trailingBytes: options.trailingBytes,
     isWitness: isWitness(options, group),
+    beforeCompaction: (index) => reportCompaction(parts, core, index),
     port: {
       send: (message) => {
         if (message.kind === 'version-query') measures.versionQueries++;
@@ -115,6 +117,13 @@ export function makeReplica(parts: ReplicaParts): MadeReplica {
     },
   });
   return { replica, unfinished: start.unfinished };
+}
+
+function reportCompaction({ group, ports }: ReplicaParts, core: Core, index: Index): void {
+  // The catalog runs before the store of attachments exists.
+  const attachments = group === CLUSTER_GROUP ? undefined : ports.attachments?.();
+  if (attachments?.mayHave(group))
+    attachments.onCompacted(group, core.entries(core.first - 1, index));
 }
 
 function makeCore({ group, options, ports, chains }: ReplicaParts, restored: Restored): Core {

@@ -1,0 +1,82 @@
+/** The stories of large files on a volume. */
+
+import type { Draw } from '../../common/random.ts';
+import { CLUSTERS, drawFaults, drawQuiet, MILD_FAULTS, voters } from '../draw-plan.ts';
+import type { Plan } from '../plan.ts';
+import { type PlanChanges, type Story, variant } from '../story.ts';
+import { UPLOAD_BYTES } from './programs.ts';
+import { workWithoutPast, workWithPast } from './random.ts';
+import { BlobScene } from './scene.ts';
+import {
+  compactEarly,
+  deleteDuringSnapshot,
+  dropAndErase,
+  expire,
+  exportSlowly,
+  freeAndRest,
+  loseEverywhere,
+  losePushes,
+  passOnByWitness,
+  regrow,
+  repair,
+  replaceAll,
+  restoreAndUndo,
+  returnSlowly,
+} from './scripts.ts';
+
+const USUAL: Partial<Plan> = {
+  volume: { journalModes: [], handlesFiles: false },
+  restores: { skewMs: 0 },
+  hasScriptedCalls: true,
+  skipsViews: true,
+  trailingBytes: 0,
+};
+
+const ALONE: Partial<Plan> = { roles: voters(1) };
+const WITNESSED: Partial<Plan> = { roles: ['voter', 'voter', 'witness'] };
+
+/** The log keeps the last two uploads. */
+const TRAILING: Partial<Plan> = { trailingBytes: 2 * UPLOAD_BYTES, sleepAfterMs: 600_000 };
+
+/** Two stories with random faults, and the scripted ones. */
+export const BLOB_STORIES: readonly Story[] = [
+  { ...storyOf('blobs', workWithoutPast, underFaults), weight: 25 },
+  { ...storyOf('blobs/past', workWithPast, underFaults), weight: 25 },
+  storyOf('blobs/pushes', losePushes),
+  storyOf('blobs/regrown', regrow, ALONE, TRAILING),
+  storyOf('blobs/idle', freeAndRest, WITNESSED),
+  storyOf('blobs/compacted', compactEarly, WITNESSED),
+  storyOf('blobs/expiry', expire, ALONE),
+  storyOf('blobs/undo', restoreAndUndo),
+  storyOf('blobs/export', exportSlowly, ALONE),
+  storyOf('blobs/erased', dropAndErase, WITNESSED),
+  storyOf('blobs/witness', passOnByWitness, WITNESSED, TRAILING),
+  storyOf('blobs/return', returnSlowly),
+  storyOf('blobs/snapshot', deleteDuringSnapshot),
+  storyOf('blobs/renewal', replaceAll),
+  storyOf('blobs/repair', repair),
+  storyOf('blobs/lost-in-log', loseEverywhere, TRAILING),
+  storyOf('blobs/lost-in-snapshot', loseEverywhere),
+];
+
+function storyOf(
+  name: string,
+  tell: (scene: BlobScene) => Promise<void>,
+  ...changes: readonly PlanChanges[]
+): Story {
+  const script: Story['script'] = async (cluster, states) =>
+    tell(await BlobScene.start(cluster, states));
+  return variant({ plan: drawQuiet, script }, name, USUAL, ...changes);
+}
+
+function underFaults(draw: Draw): Partial<Plan> {
+  const workMs = 10_000;
+  const kinds = [...MILD_FAULTS, 'slow-disk'] as const;
+  return {
+    workMs,
+    roles: draw.pick(CLUSTERS),
+    sleepAfterMs: draw.pick([2000, 600_000]),
+    trailingBytes: draw.pick([0, 2 * UPLOAD_BYTES]),
+    faults: drawFaults(draw, kinds, { count: draw.below(5), untilMs: workMs, longestMs: 5000 }),
+  };
+}
