@@ -141,7 +141,7 @@ export const BLOB_BUGS: Readonly<Record<string, Bug>> = {
   },
   'blobs: an idle volume is collected': {
     story: 'blobs/idle',
-    edits: [['cluster/volume/blobs/collector.ts', 'if (names === standing.seen) return;', '']],
+    edits: [['cluster/volume/blobs/collector.ts', 'names === standing.seen', 'false']],
   },
   'blobs: dead ones do not travel with the past': {
     story: 'blobs/renewal',
