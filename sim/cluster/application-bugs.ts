@@ -10,76 +10,62 @@ const TERM = 'cluster/control/term.ts';
 export const APPLICATION_BUGS: Readonly<Record<string, Bug>> = {
   'application: the leader ignores the term': {
     story: 'script/late-fence',
-    isRare: true,
     edits: [['database/machine/page-transaction.ts', 'writer !== 0 &&', 'writer < 0 &&']],
   },
   'application: takes a lost lock for a commit': {
     story: 'application/one',
-    isRare: true,
     edits: [['database/machine/page-transaction.ts', ', results: NO_BYTES }', ' }']],
   },
   'application: fences only the database in use': {
     story: 'script/late-fence',
-    isRare: true,
     edits: [[TERM, 'this.#fenced.size === 0', 'false']],
   },
   'application: reads before it has caught up': {
     story: 'script/lagging-successor',
-    isRare: true,
     edits: [[TERM, 'await named.held.use((database) => database.caughtUp(timeoutMs));', '']],
   },
   'application: commits on an outdated snapshot': {
     story: 'application/all',
-    isRare: true,
     edits: [[CONNECTION, 'this.#lock.lastWrite <= snapshot.pages.version', 'true']],
   },
   'application: repeats a commit on other data': {
     story: 'application/all',
-    isRare: true,
     edits: [
       [CONNECTION, '(await this.lock(timeoutMs))', '((await this.lock(timeoutMs)) || this.#lock)'],
     ],
   },
   'application: takes an unknown outcome for a rollback': {
     story: 'script/unanswered-commit',
-    isRare: true,
     edits: [[CONNECTION, 'if (isOutcomeUnknown(error)) return !isLast;', '']],
   },
   'application: copies side by side read old data': {
     story: 'application/all',
-    isRare: true,
     edits: [[CONNECTION, 'writer === 0 && this.#lock === null', 'false']],
   },
   'application: a deposed copy goes on': {
     story: 'script/lost-host',
-    isRare: true,
     edits: [[SUPERVISOR, '=> term.isOver(now);', '=> false;']],
   },
   'application: nobody vacates a lost term': {
     story: 'script/lost-host',
-    isRare: true,
     edits: [
       ['cluster/application/watch.ts', 'await table.change(vacate(term), STEP_MS);', 'throw 0;'],
     ],
   },
   'application: starts empty while a node is away': {
     story: 'script/absent-owner',
-    isRare: true,
     edits: [['cluster/application/files.ts', 'if (mayLack || ', 'if (true || ']],
   },
   'application: a removed file keeps its database': {
     story: 'application/one',
-    isRare: true,
     edits: [['cluster/application/file-changes.ts', 'await databases.drop(record);', '']],
   },
   'application: a replica asks for the leadership': {
     story: 'script/replica-host',
-    isRare: true,
     edits: [[TERM, 'held.inside?.isVoter === true', 'held.inside !== null']],
   },
   'application: a failed start is repeated at once': {
     story: 'script/failing-starts',
-    isRare: true,
     edits: [[SUPERVISOR, 'Math.max(lookMs, backoffMs)', 'lookMs']],
   },
 };

@@ -6,6 +6,4 @@ export interface Bug {
   /** The name of the story that finds it, or the path of a unit test that does. */
   readonly story: string;
   readonly edits: readonly Edit[];
-  /** Set until a few seeds of the story are known to find it. CI leaves such a bug out. */
-  readonly isRare?: true;
 }

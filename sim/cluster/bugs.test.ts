@@ -6,7 +6,7 @@ import { test } from 'node:test';
 
 import { simulate } from './search/simulate.ts';
 
-/** So many commits in a row search for all bugs that are not rare. */
+/** So many commits in a row search for all bugs. A turn takes about a minute of CPU. */
 const TURNS = 20;
 
 test('the deliberate bugs of this commit are found', async () => {
@@ -14,8 +14,8 @@ test('the deliberate bugs of this commit are found', async () => {
     cwd: import.meta.dirname,
     encoding: 'utf8',
   });
-  const args = ['--bugs', '--skip-rare', '--turn', `${(Number(commits) % TURNS) + 1}/${TURNS}`];
+  const args = ['--bugs', '--turn', `${(Number(commits) % TURNS) + 1}/${TURNS}`];
   const output = await simulate(args);
   const message = `npm run sim:cluster -- ${args.join(' ')}\n${output}`;
-  assert.match(output, /^(\d+) of \1 deliberate bugs found$/m, message);
+  assert.match(output, /^(\d+) of \1 deliberate bugs found in /m, message);
 });

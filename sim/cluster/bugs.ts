@@ -60,7 +60,6 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   ...LIFECYCLE_BUGS,
   'reconciler: every node judges the maker': {
     story: 'script/slow-copy',
-    isRare: true,
     edits: [
       [
         RECONCILER,
@@ -76,27 +75,22 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   'reconciler: an abort leaves the seal': {
     story: 'script/aborted-conversion',
-    isRare: true,
     edits: [[SQL, 'SET sealed = 0,', 'SET sealed = 1,']],
   },
   'reconciler: converts before the seal': {
     story: 'clients/conversions',
-    isRare: true,
     edits: [[SQL, "copy === null || kind === 'convert'", 'copy === null']],
   },
   'script: its copy replaces a database that has changed': {
     story: 'script/busy-scripts',
-    isRare: true,
     edits: [['cluster/databases/loads.ts', 'database.lastWrite <= index && ', '']],
   },
   'reconciler: never notes a departure': {
     story: 'sleep/removal',
-    isRare: true,
     edits: [[ACTIONS, "role === 'leaving' &&", 'false &&']],
   },
   'reconciler: writes no header to a named database': {
     story: 'clients/limits',
-    isRare: true,
     edits: [
       [ACTIONS, 'maker === null && !isAligned', 'maker === null && !record.name && !isAligned'],
     ],
@@ -111,7 +105,6 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   'catalog: reads all rows after each change': {
     story: 'script/many-databases',
-    isRare: true,
     edits: [
       [
         'cluster/catalog/reader.ts',
@@ -122,7 +115,6 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   'survey: leaves out groups that have gone to sleep': {
     story: 'script/silent-node',
-    isRare: true,
     edits: [
       [
         'replication/host/groups/groups.ts',
@@ -133,22 +125,18 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   'agent: lets others wake a copy that it still writes': {
     story: 'script/slow-copy',
-    isRare: true,
     edits: [[AGENT, ' awaitsCopy, team }', ' team }']],
   },
   'header: ignores the seal': {
     story: 'clients/conversions',
-    isRare: true,
     edits: [[MACHINE, ' && !this.isSealed;', ';']],
   },
   'header: ignores the epoch': {
     story: 'clients/stale-catalogs',
-    isRare: true,
     edits: [[MACHINE, 'epoch === own && ', '']],
   },
   'header: a forwarded write has no epoch': {
     story: 'clients/stale-catalogs',
-    isRare: true,
     edits: [
       [
         'database/requests/write.ts',
@@ -163,32 +151,26 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   'header: its log entry has no seal': {
     story: 'clients/conversions',
-    isRare: true,
     edits: [['database/state/header.ts', '(isSealed ? FLAG.sealed : 0)', '0']],
   },
   'header: its limits are not used': {
     story: 'script/deaf-leader',
-    isRare: true,
     edits: [[MACHINE, 'this.#header?.limits ?? null', 'null']],
   },
   'header: a change of settings does not wait': {
     story: 'clients/limits',
-    isRare: true,
     edits: [[CONFIGURE, 'if (isAsked) await', 'if (false) await']],
   },
   'header: a change of settings outlasts its timeout': {
     story: 'clients/limits',
-    isRare: true,
     edits: [[CONFIGURE, 'until(isInForce, timeoutMs)', 'until(isInForce, 90_000)']],
   },
   'sleep: nobody compares logs': {
     story: 'sleep/blackout',
-    isRare: true,
     edits: [[REPAIRS, 'isLagging(hosted) || isOutdated', 'isOutdated']],
   },
   'sleep: a replica wakes no voters': {
     story: 'sleep/replica',
-    isRare: true,
     edits: [
       ['replication/host/groups/idle-groups.ts', 'this.#callForLeaders(awake);', ''],
       ['replication/host/groups/groups.ts', '&& isAlone)', '&& false)'],
@@ -196,7 +178,6 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   'sleep: forgets the term': {
     story: 'sleep/standby',
-    isRare: true,
     edits: [
       [
         'replication/host/groups/sleep.ts',
@@ -207,7 +188,6 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   'sleep: a standby prevents it': {
     story: 'sleep/standby',
-    isRare: true,
     edits: [
       [
         'replication/host/groups/sleep.ts',
@@ -218,79 +198,64 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   'cursor: ignores the generation': {
     story: 'clients/streams',
-    isRare: true,
     edits: [[GATE, '(request.generation || generation) !== generation', 'false']],
   },
   'session: shares cached statements': {
     story: 'clients/sessions',
-    isRare: true,
     edits: [[STATE, '!isWrite || !this.#isCacheMixed', 'true']],
   },
   'session: a forwarded request has none': {
     story: 'clients/sessions',
-    isRare: true,
     edits: [['sqlite/request/decode.ts', '    ...session,\n', '']],
   },
   'session: forgets a lost transaction': {
     story: 'script/busy-connection',
-    isRare: true,
     edits: [[SESSION, 'if (levels.length > 0)\n', 'if (false)\n']],
   },
   'session: a lost transaction outlasts its RELEASE': {
     story: 'script/busy-connection',
-    isRare: true,
     edits: [[SESSION, 'levels.length === 0 || levels.join()', 'true || levels.join()']],
   },
   'transaction: shows uncommitted rows': {
     story: 'clients/sessions',
-    isRare: true,
     edits: [[SHORT, 'same !== null && Buffer.compare(same, results) === 0', 'isOpen']],
   },
   'transaction: moves without its requests': {
     story: 'clients/sessions',
-    isRare: true,
     edits: [[SHORT, 'continues, earlier }', 'continues, earlier: earlier.slice(0, 1) }']],
   },
   'transaction: is repeated at another time': {
     story: 'clients/sessions',
-    isRare: true,
     edits: [
       ['database/state/long-runner.ts', '[request.clockMs, true]', '[request.clockMs, false]'],
     ],
   },
   'migrate: runs a file that has a record': {
     story: 'clients/migrations',
-    isRare: true,
     edits: [['sdk/api/migrate.ts', 'sql`INSERT INTO quorlite', 'sql`REPLACE INTO quorlite']],
   },
   'keys: an expired one ends its transaction': {
     story: 'script/expired-keys',
-    isRare: true,
     edits: [['database/requests/write.ts', 'expiry !== null && this.#open.awaits(token)', 'false']],
   },
   'gate: a streamed read does not wait': {
     story: 'clients/conversions',
-    isRare: true,
     edits: [[GATE, ' && !isUnused(channel)', '']],
   },
   'replica: ignores the pages of checkpoints': {
     story: 'replicas/staying',
-    isRare: true,
     edits: [[PAGES, 'if (index < versions.saved)', 'if (false)']],
   },
   'replica: may be older than the marks': {
     story: 'replicas/moving',
-    isRare: true,
     edits: [[PAGES, 'index < this.#marks.since', 'false']],
   },
   'replica: keeps the marks across a snapshot': {
     story: 'script/replaced-marks',
-    isRare: true,
     edits: [[MACHINE, 'this.#pageSource?.restart();', '']],
   },
   'replica: takes the marks of another checkpoint': {
     story: 'replicas/staying',
-    isRare: true,
     edits: [
       [
         'database/replicas/page-marks.ts',
@@ -301,19 +266,16 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   'replica: reads the newest pages': {
     story: 'replicas/staying',
-    isRare: true,
     edits: [
       [PAGES, 'readPage(page, state.version,', 'readPage(page, this.#options.versions.committed,'],
     ],
   },
   'replica: trusts the revision of another database': {
     story: 'replicas/staying',
-    isRare: true,
     edits: [[PAGES, ' || revisionOf(origin, digest, claimed) !== text', '']],
   },
   'replica: syncs from a node that lags': {
     story: 'replicas/moving',
-    isRare: true,
     edits: [
       [
         'database/requests/replicated-database.ts',
@@ -324,7 +286,6 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   'replica: copies get the same frame number': {
     story: 'replicas/staying',
-    isRare: true,
     edits: [
       [POSITIONS, 'max(?3, frame + 1)', '?3'],
       [
@@ -336,17 +297,14 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   'replica: copies share the start of a generation': {
     story: 'replicas/staying',
-    isRare: true,
     edits: [[POSITIONS, "iif(revision = ?3, ?3, '')", '?3']],
   },
   'replica: trusts restored positions': {
     story: 'script/restored-positions',
-    isRare: true,
     edits: [[POSITIONS, ' ${group}`', '`']],
   },
   'recorder: keeps the rows when a read rolls back': {
     story: 'clients/streams',
-    isRare: true,
     edits: [
       [
         STATE,
@@ -364,7 +322,6 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   'cursor: skips an entry': {
     story: 'clients/streams',
-    isRare: true,
     edits: [
       [
         'database/changes/cursor.ts',
@@ -405,7 +362,6 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   },
   'snapshot: a refused one is offered again at once': {
     story: 'script/refused-snapshots',
-    isRare: true,
     edits: [['replication/host/snapshots/catch-up.ts', 'pauses.next()', '0']],
   },
 };

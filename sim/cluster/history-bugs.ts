@@ -46,7 +46,6 @@ export const HISTORY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'archive: a writer ignores that another was first': {
     story: 'script/late-upload',
-    isRare: true,
     edits: [[SEALED, "bytes)) === 'created'", "bytes)) !== 'unsupported'"]],
   },
   'archive: a takeover calls a group whole that has ended': {
@@ -75,27 +74,22 @@ export const HISTORY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'archive: a new base skips the entries of its upload': {
     story: 'script/short-retention',
-    isRare: true,
     edits: [[BACKLOG, 'first: renews.number + 1', 'first: log.last + 1']],
   },
   'archive: deletes entries that it needs': {
     story: 'script/short-retention',
-    isRare: true,
     edits: [[LOG, 'log?.first ?? first', 'log?.last ?? first']],
   },
   'archive: deletes the base of an idle database': {
     story: 'script/short-retention',
-    isRare: true,
     edits: [[INVENTORY, '!used.has(id) && ', '']],
   },
   'archive: a span expires too early': {
     story: 'script/short-retention',
-    isRare: true,
     edits: [['cluster/archive/manifest.ts', 'isOld(addedMs)', 'addedMs > 0']],
   },
   'archive: deletes no log objects': {
     story: 'script/short-retention',
-    isRare: true,
     edits: [[UPKEEP, "inventory.below('log', needed),", '']],
   },
   'archive: a new key loses the earlier data keys': {
@@ -126,7 +120,6 @@ export const HISTORY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'archive: trusts a store that ignores conditions': {
     story: 'script/late-overwrite',
-    isRare: true,
     edits: [[TAKE_OVER, "first) === 'exists'", "first) !== 'unsupported'"]],
   },
   'archive: insists on conditions': {
@@ -135,54 +128,44 @@ export const HISTORY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'archive: a recovered node replaces newer data': {
     story: 'script/newer-archive',
-    isRare: true,
     edits: [['cluster/archive/owner.ts', 'checkNothingIsLost(manifest, notes);', '']],
   },
   'archive: a second recovery forgets the first': {
     story: 'script/newer-archive',
-    isRare: true,
     edits: [['cluster/databases/surviving-data.ts', 'if (earlier) return earlier;', '']],
   },
   'archive: waits for ever for the store': {
     story: 'script/hung-store',
-    isRare: true,
     edits: [
       ['cluster/archive/store.ts', 'withTimeout({ clock, timeoutMs }, request)', 'request()'],
     ],
   },
   'archive: after a loss, overlooks a base': {
     story: 'script/lost-base',
-    isRare: true,
     edits: [[UPKEEP, '(await inventory.missingOfBase(span)) ?? ', '']],
   },
   'archive: after a loss, overlooks its keys': {
     story: 'script/lost-keys',
-    isRare: true,
     edits: [[UPKEEP, 'missingHead = store.keys.name;', '{}']],
   },
   'archive: after a loss, makes no new base': {
     story: 'script/lost-base',
-    isRare: true,
     edits: [[BACKLOG, ' || span.isDamaged === true', '']],
   },
   'archive: after a loss, goes on in a damaged log': {
     story: 'script/lost-log',
-    isRare: true,
     edits: [[TAKE_OVER, ' || reader.damage !== null || isInUse', ' || isInUse']],
   },
   'archive: a restore leaves out the users': {
     story: 'script/archived-names',
-    isRare: true,
     edits: [[RESTORE, '...added, ', '']],
   },
   'archive: an interrupted restore counts as done': {
     story: 'script/archived-names',
-    isRare: true,
     edits: [[RESTORE, "'planned', NULL)\n   FROM", "'done', NULL)\n   FROM"]],
   },
   'archive: a restore to a time misses a new fork': {
     story: 'script/late-fork',
-    isRare: true,
     edits: [
       [
         'cluster/archive/holders.ts',

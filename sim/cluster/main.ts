@@ -6,8 +6,8 @@ import { parseArgs } from 'node:util';
 import type { Plan } from './plan.ts';
 import { planOf, type Story } from './story.ts';
 
-/** A bug that every fourth seed finds escapes this many once in 30 million searches. */
-const BUG_SEEDS = 60;
+/** A bug that every tenth seed finds escapes this many once in 37,000 searches. */
+const BUG_SEEDS = 100;
 
 const USAGE = `npm run sim:cluster -- [options]
   --story A,B     run only these stories; "volume/" is a whole family
@@ -26,7 +26,6 @@ npm run sim:cluster -- --bugs [TEXT] [options]
   Searches for each deliberate bug whose name has the text, in the story that it names.
   --from N        the first seed (default: 1)
   --seeds N       give a bug up after this many seeds (default: ${BUG_SEEDS})
-  --skip-rare     leave out the bugs that are marked as rare
   --turn I/N      take only the Ith of N parts of the bugs
   --list          print the bugs and their stories`;
 
@@ -45,7 +44,6 @@ const { values, positionals } = parseArgs({
     replay: { type: 'string' },
     verbose: { type: 'boolean', default: false },
     bugs: { type: 'boolean', default: false },
-    'skip-rare': { type: 'boolean', default: false },
     turn: { type: 'string', default: '1/1' },
     help: { type: 'boolean', default: false },
   },
@@ -65,12 +63,11 @@ async function findBugs(): Promise<boolean> {
   const [turn = 0, turns = 0] = /^(\d+)\/(\d+)$/.exec(values.turn)?.slice(1).map(Number) ?? [];
   if (turn < 1 || turn > turns) throw new RangeError('--turn needs a part, such as 2/5.');
   const text = positionals.join(' ');
-  const bugs = selectBugs({ text, skipsRare: values['skip-rare'], turn, turns });
+  const bugs = selectBugs({ text, turn, turns });
   if (bugs.size === 0) throw new RangeError('No deliberate bug matches. See --bugs --list.');
   if (!values.list)
     return searchBugs(bugs, { from: numberOf('from') ?? 1, seeds: numberOf('seeds') ?? BUG_SEEDS });
-  for (const [name, { story, isRare }] of bugs)
-    console.log(`${name.padEnd(64)} ${story}${isRare ? ' (rare)' : ''}`);
+  for (const [name, { story }] of bugs) console.log(`${name.padEnd(64)} ${story}`);
   return true;
 }
 

@@ -10,12 +10,10 @@ const WITHDRAW = 'apps/sidecar/active/withdraw.ts';
 export const SIDECAR_BUGS: Readonly<Record<string, Bug>> = {
   'sidecar: the shard ignores the term': {
     story: 'sidecar/one',
-    isRare: true,
     edits: [['database/machine/machine.ts', 'isDeposed(given.writer, this.#header)', 'false']],
   },
   'sidecar: a standby takes over before it has caught up': {
     story: 'sidecar/one',
-    isRare: true,
     edits: [
       [SUCCESSION, "this.hasCaughtUp &&= request.kind === 'check';", ''],
       [SUCCESSION, 'await this.#level(true);', ''],
@@ -23,42 +21,34 @@ export const SIDECAR_BUGS: Readonly<Record<string, Bug>> = {
   },
   'sidecar: a standby takes over within a transaction': {
     story: 'sidecar/one',
-    isRare: true,
     edits: [[SUCCESSION, '!isWhole && (await', 'false && (await']],
   },
   'sidecar: a migration is sent before its rows': {
     story: 'sidecar/one',
-    isRare: true,
     edits: [[REPLICA, "role !== 'writer' || !this.#isUnscanned", 'true']],
   },
   'sidecar: the term ends before all is sent': {
     story: 'sidecar/one',
-    isRare: true,
     edits: [[SUCCESSION, 'if (this.term === null) return true;', 'return true;']],
   },
   'sidecar: unsent rows stay in the file': {
     story: 'sidecar/one',
-    isRare: true,
     edits: [[WITHDRAW, 'table.delete(key);', '']],
   },
   'sidecar: unsent rows of the log are not saved': {
     story: 'sidecar/one',
-    isRare: true,
     edits: [[WITHDRAW, 'wasSent === 1n', 'true']],
   },
   'sidecar: a restored file continues its tenure': {
     story: 'sidecar/one',
-    isRare: true,
     edits: [[SUCCESSION, 'reached >= sent.position', 'true']],
   },
   'sidecar: the counters of keys stay behind': {
     story: 'sidecar/one',
-    isRare: true,
     edits: [[SUCCESSION, 'table?.hasCounter === true', 'false']],
   },
   'sidecar: a row keeps the key of a parent that has lost it': {
     story: 'sidecar/all',
-    isRare: true,
     edits: [['apps/sidecar/rows/merge.ts', 'if (isLost)', 'if (false)']],
   },
 };

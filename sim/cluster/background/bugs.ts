@@ -9,7 +9,6 @@ const SINKS = 'cluster/sinks/database-sinks.ts';
 export const BACKGROUND_BUGS: Readonly<Record<string, Bug>> = {
   'background: all teams share one queue': {
     story: 'background/cut',
-    isRare: true,
     edits: [[QUEUE, 'this.#around.teamOf(group)', "''"]],
   },
   'background: a step whose failure is tolerated has a bug': {
@@ -24,29 +23,24 @@ export const BACKGROUND_BUGS: Readonly<Record<string, Bug>> = {
   },
   'background: a task never frees its place': {
     story: 'background/sinks',
-    isRare: true,
     edits: [[QUEUE, 'lane.running--;', '']],
   },
   'background: no database is woken for its sink': {
     story: 'background/sinks',
-    isRare: true,
     edits: [[SINKS, 'this.#mayWake(rank))', 'false)']],
   },
   'background: a sink without a leader is not reported': {
     story: 'background/kill',
-    isRare: true,
     edits: [
       [SINKS, "this.#role === 'bystander') return null", "this.#role !== 'leader') return null"],
     ],
   },
   'background: a wake leads to no check': {
     story: 'background/alone',
-    isRare: true,
     edits: [['cluster/background/scheduler.ts', 'if (name !== null) for', 'if (false) for']],
   },
   'background: a sink stops before the entry of an election': {
     story: 'background/sinks',
-    isRare: true,
     edits: [['cluster/sinks/feed.ts', 'machine.changes.startAfter(replica.applied)', '0']],
   },
 };

@@ -9,52 +9,42 @@ const PEERS = 'replication/host/identity/peer-processes.ts';
 export const CLONE_BUGS: Readonly<Record<string, Bug>> = {
   'clones: the newest process wins': {
     story: 'clones/clone',
-    isRare: true,
     edits: [[PEERS, 'if (peerAddress === peer.peerAddress) return null;', 'return null;']],
   },
   'clones: a lingering connection counts as alive': {
     story: 'clones/move',
-    isRare: true,
     edits: [[PEERS, 'if (known.clones.has(keyOf(peer))) return', 'return']],
   },
   'clones: an old image may move': {
     story: 'clones/clone',
-    isRare: true,
     edits: [[PEERS, '!isElsewhere || !wentBack(known, peer)', 'true']],
   },
   'clones: no check at the start': {
     story: 'clones/clone',
-    isRare: true,
     edits: [[IDENTITY, 'if (!this.#needsCheck())', 'if (true)']],
   },
   'clones: a clone forgets what it is': {
     story: 'clones/clone',
-    isRare: true,
     edits: [[IDENTITY, 'this.#note({ clone: { original, evidence } })', 'void 0']],
   },
   'clones: a move never ends': {
     story: 'clones/old-directory',
-    isRare: true,
     edits: [[IDENTITY, 'if (isAccepted || unmoved.length === 0)', 'if (false)']],
   },
   'clones: a second cluster forgets what it is': {
     story: 'clones/founder',
-    isRare: true,
     edits: [[IDENTITY, 'this.#note({ formerCluster: address })', 'void 0']],
   },
   'clones: equal ids hide different clusters': {
     story: 'clones/loners',
-    isRare: true,
     edits: [['replication/peer/same-node.ts', 'isForeign ? admit', 'false ? admit']],
   },
   'clones: separate keeps the sinks': {
     story: 'clones/separate',
-    isRare: true,
     edits: [['cluster/catalog/origin.ts', "removeSinks('databases'),", '']],
   },
   'clones: separate keeps the archive': {
     story: 'clones/separate',
-    isRare: true,
     edits: [['cluster/catalog/origin.ts', "IN ('cluster', ", 'IN (']],
   },
 };

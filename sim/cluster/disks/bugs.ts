@@ -8,32 +8,26 @@ const VERDICT = 'replication/host/disks/verdict.ts';
 export const DISK_BUGS: Readonly<Record<string, Bug>> = {
   'disks: only a hang counts': {
     story: 'disks/crawl-leader',
-    isRare: true,
     edits: [[VERDICT, ': score === SICK_SCORE', ': false']],
   },
   'disks: the peers are not compared': {
     story: 'disks/crawl-all',
-    isRare: true,
     edits: [[VERDICT, 'FAR_SLOWER * ms <= ownMs', 'true']],
   },
   'disks: a node stays sick': {
     story: 'disks/hang-application',
-    isRare: true,
     edits: [[VERDICT, '? score > 0 :', '? true :']],
   },
   'disks: the application stays': {
     story: 'disks/hang-application',
-    isRare: true,
     edits: [['cluster/application/successors.ts', 'obstacle === null &&', 'false &&']],
   },
   'disks: an unfit node offers to take over': {
     story: 'disks/hang-application',
-    isRare: true,
     edits: [['cluster/application/installation.ts', 'this.#parts.node.problem', 'null']],
   },
   'disks: a sick node works for its peers': {
     story: 'disks/hang-application',
-    isRare: true,
     edits: [['cluster/control/peers.ts', 'problem !== null', 'false']],
   },
   'disks: the sync of a directory blocks': {
@@ -48,7 +42,6 @@ export const DISK_BUGS: Readonly<Record<string, Bug>> = {
   },
   'disks: a read waits for the sick disk': {
     story: 'disks/hang-application',
-    isRare: true,
     edits: [
       [
         'replication/replica/replica.ts',

@@ -60,7 +60,6 @@ export const ERA_BUGS: Readonly<Record<string, Bug>> = {
   },
   'eras: an abandoned operation throws': {
     story: 'script/abandoned-load',
-    isRare: true,
     edits: [[SQL, "return fail(made, 'decided');", "throw new Error('abandon');"]],
   },
   'eras: a database that comes back begins a new history': {
@@ -69,7 +68,6 @@ export const ERA_BUGS: Readonly<Record<string, Bug>> = {
   },
   'eras: a node trusts its own clock': {
     story: 'eras/wrong-clock',
-    isRare: true,
     edits: [[CLOCK, 'ownMs + this.#agreement.correctionMs', 'ownMs']],
   },
   'eras: the time never steps back': {
@@ -102,7 +100,6 @@ export const ERA_BUGS: Readonly<Record<string, Bug>> = {
   },
   'eras: the lag begins when the writer gets to a database': {
     story: 'script/slow-log',
-    isRare: true,
     edits: [
       ['cluster/archive/backlogs.ts', 'followed.behindSince ??= changedAt;', ''],
       ['cluster/archive/backlogs.ts', '?? this.#turnedAt', '?? now'],
@@ -110,17 +107,14 @@ export const ERA_BUGS: Readonly<Record<string, Bug>> = {
   },
   'eras: a stamp tells which cluster made a name': {
     story: 'eras/jump-back',
-    isRare: true,
     edits: [['cluster/archive/catalog-changes.ts', 'start.lastRow === Infinity ?', 'true ?']],
   },
   'eras: clients may use a cluster before its plan': {
     story: 'eras/restore',
-    isRare: true,
     edits: [['node/assemble.ts', 'releases = archive?.mayRestore', 'releases = false']],
   },
   'eras: a planned name is free': {
     story: 'eras/restore',
-    isRare: true,
     edits: [
       [SQL, `phases = "'planned', 'decided'"`, `phases = "'decided'"`],
       ['cluster/control/operations.ts', 'this.#parts.agent.catalog.planned.has(name)', 'false'],
@@ -150,7 +144,6 @@ export const ERA_BUGS: Readonly<Record<string, Bug>> = {
   },
   'eras: a load forgets the replies': {
     story: 'script/retry-after-a-restore',
-    isRare: true,
     edits: [['cluster/history/publish.ts', 'database.pragmas, replies }', 'database.pragmas }']],
   },
   'eras: a replaced group forgets its lost indexes': {

@@ -12,67 +12,54 @@ const TRANSITIONS = 'cluster/catalog/application-transitions.ts';
 export const LIFECYCLE_BUGS: Readonly<Record<string, Bug>> = {
   'lifecycle: an older version may start': {
     story: 'lifecycle/calm',
-    isRare: true,
     edits: [[CANDIDACY, 'obstacleOf(installed, orders.version)', 'obstacleOf(installed, null)']],
   },
   'lifecycle: versions are compared as text': {
     story: 'lifecycle/calm',
-    isRare: true,
     edits: [['cluster/application/versions.ts', 'areNumbers ?', 'false ?']],
   },
   'lifecycle: a claim ignores newer orders': {
     story: 'lifecycle',
-    isRare: true,
     edits: [[TRANSITIONS, "'revision = ?1 AND version IS ?2'", "'true'"]],
   },
   'lifecycle: misses a deployment before the start': {
     story: 'lifecycle/calm',
-    isRare: true,
     edits: [[SUPERVISOR, ' || installed.version !== version', '']],
   },
   'lifecycle: a move ends a stop': {
     story: 'lifecycle/calm',
-    isRare: true,
     edits: [[ORDERS, "kind === 'move' && orders.isStopped", 'false']],
   },
   'lifecycle: a move ignores its target': {
     story: 'lifecycle/calm',
-    isRare: true,
     edits: [[CANDIDACY, '(orders.target ?? node.id) !== node.id', 'false']],
   },
   'lifecycle: a move goes to a blocked node': {
     story: 'lifecycle/calm',
-    isRare: true,
     edits: [[ORDERS, "(request.allowsOlder && obstacle.kind === 'version')", 'true']],
   },
   'lifecycle: the old copy counts as restarted': {
     story: 'lifecycle/calm',
-    isRare: true,
     edits: [[ORDERS, 'revision === orders.revision && state', 'state']],
   },
   'lifecycle: a standby looks only when asked': {
     story: 'lifecycle/calm',
-    isRare: true,
     edits: [[SUPERVISOR, 'watching.spawn(this.installation.watch(watching.signal));', '']],
   },
   'lifecycle: a started copy is active': {
     story: 'lifecycle/calm',
-    isRare: true,
     edits: [[HEALTH, "check === null ? 'serving' : 'starting'", "'serving'"]],
   },
   'lifecycle: a copy that ends is active': {
     story: 'lifecycle/calm',
-    isRare: true,
     edits: [[SUPERVISOR, "this.#activity = { kind: 'stopping' };", '']],
   },
   'lifecycle: a long start counts as serving': {
     story: 'lifecycle/calm',
-    isRare: true,
     edits: [[HEALTH, 'this.#check === null ?', 'true ?']],
   },
   'lifecycle: blames the copy for a lost majority': {
     story: 'lifecycle',
-    isRare: true,
     edits: [[SUPERVISOR, 'this.#activity.health.excuse()', 'void 0']],
   },
 };

@@ -13,7 +13,6 @@ const PAST = 'database/history/past.ts';
 export const RENEWAL_BUGS: Readonly<Record<string, Bug>> = {
   'past: a former node hands nothing over': {
     story: 'renewal/moves',
-    isRare: true,
     edits: [
       [MOVER, 'await this.#past.awaitArrival(record);', ''],
       [MOVER, 'await this.#past.give(id);', 'await null;'],
@@ -21,44 +20,36 @@ export const RENEWAL_BUGS: Readonly<Record<string, Bug>> = {
   },
   'past: changed rows do not move': {
     story: 'renewal/moves',
-    isRare: true,
     edits: [[FETCH, 'await this.#fetchChanges();', '']],
   },
   'past: a removal does not wait': {
     story: 'renewal/removals',
-    isRare: true,
     edits: [['cluster/databases/member.ts', 'exchange.departures.mayLeave(id)', 'true']],
   },
   'past: a dropped database gets no new keeper': {
     story: 'renewal/losses',
-    isRare: true,
     edits: [[EXCHANGE, 'await this.handOver.spread(record, keepers);', '{}']],
   },
   'past: a snapshot starts no fetch': {
     story: 'renewal/losses',
-    isRare: true,
     edits: [[EXCHANGE, '(group);\n    this.#submit([group]);', '(group);']],
   },
   'past: an undo arrives without its reservation': {
     story: 'renewal/moves',
-    isRare: true,
     edits: [['cluster/past/inventory.ts', 'store.undoOf(group)?.kind ?? null', 'null']],
   },
   'past: restart: a new leader does not wait': {
     story: 'past/restart',
-    isRare: true,
     edits: [[DEPARTURES, 'this.#dead.has(incarnation)', 'true']],
   },
   'past: silence: it counts as a hand-over': {
     story: 'past/silence',
-    isRare: true,
     edits: [
       [DEPARTURES, 'catch (error) {', 'catch (error) { return void (departure.remaining = null);'],
     ],
   },
   'past: absent keeper: it counts as having declined': {
     story: 'past/absent-keeper',
-    isRare: true,
     edits: [
       [HAND_OVER, '...silenceOf(keepers, present)', ''],
       [HAND_OVER, 'link.ask(id, notice)', 'id'],
@@ -66,32 +57,26 @@ export const RENEWAL_BUGS: Readonly<Record<string, Bug>> = {
   },
   'past: no room: nobody reports it': {
     story: 'past/no-room',
-    isRare: true,
     edits: [[EXCHANGE, 'this.report.onUnkept(question);', '']],
   },
   'past: damage: it ends the fetch': {
     story: 'past/damage',
-    isRare: true,
     edits: [[FETCH, '&& !lacksRoom', '&& !lacksPart']],
   },
   'past: disk error: lost entries count as kept': {
     story: 'past/disk-error',
-    isRare: true,
     edits: [['cluster/past/inventory.ts', 'from: this.end,', 'from: tail.from,']],
   },
   'past: silent spare: it is not asked again': {
     story: 'past/silent-spare',
-    isRare: true,
     edits: [[HAND_OVER, 'silent.length > 0', 'false']],
   },
   'past: short absence: the fetch waits forever': {
     story: 'past/short-absence',
-    isRare: true,
     edits: [[EXCHANGE, "this.#presenceOf(one) === 'present'", 'false']],
   },
   'past: return: a database that returns leaves its old file behind': {
     story: 'past/return',
-    isRare: true,
     edits: [
       [
         'cluster/local/database-node.ts',
@@ -102,27 +87,22 @@ export const RENEWAL_BUGS: Readonly<Record<string, Bug>> = {
   },
   'past: drop: only the leader applies the seal': {
     story: 'past/drop',
-    isRare: true,
     edits: [['database/requests/headers.ts', 'isSeal ? await', 'false ? await']],
   },
   'past: leftovers: they are deleted unasked': {
     story: 'past/leftovers',
-    isRare: true,
     edits: [[EXCHANGE, '(await this.handOver.give(group)) &&', '']],
   },
   'past: gap: a gap ends a replay without an error': {
     story: 'past/gap',
-    isRare: true,
     edits: [[PAST, '  if (isAtEnd()) return;\n  throw', '  return;\n  throw']],
   },
   'past: gap: checkpoints are undone oldest first': {
     story: 'past/gap',
-    isRare: true,
     edits: [[PAST, 'blocks.toReversed()) {\n    // A crash', 'blocks) {\n    // A crash']],
   },
   'past: gap: a node lists only its own commits': {
     story: 'past/gap',
-    isRare: true,
     edits: [['cluster/history/time-travel.ts', 'return isAll;', 'return true;']],
   },
   'past: blackout: the last entries before a drop are not synced': {
@@ -131,14 +111,12 @@ export const RENEWAL_BUGS: Readonly<Record<string, Bug>> = {
   },
   'past: loads: each load pays for itself alone': {
     story: 'past/loads',
-    isRare: true,
     edits: [
       ['database/history/budget.ts', '({ group }) => lineageOf(group)', '({ group }) => group'],
     ],
   },
   'past: a fetch that makes a gap repeats at once': {
     story: 'script/full-disk',
-    isRare: true,
     edits: [
       ['cluster/past/receiver.ts', 'return OVERTAKEN;', 'return this.#attempt(group, giver);'],
     ],

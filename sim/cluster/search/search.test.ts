@@ -8,7 +8,7 @@ import { SwitchedSource } from './switches.ts';
 
 test('selectBugs() puts each bug into exactly one turn', () => {
   const names = [1, 2, 3, 4, 5, 6, 7].flatMap((turn) => [
-    ...selectBugs({ text: '', skipsRare: false, turn, turns: 7 }).keys(),
+    ...selectBugs({ text: '', turn, turns: 7 }).keys(),
   ]);
   assert.deepEqual(names.sort(), Object.keys(ALL_BUGS).sort());
 });

@@ -9,22 +9,14 @@ import type { Failure, Trial } from './trials.ts';
 export interface BugSelection {
   /** A part of their names. */
   readonly text: string;
-  readonly skipsRare: boolean;
   /** The bugs are divided into `turns` parts, and `turn` counts from 1. */
   readonly turn: number;
   readonly turns: number;
 }
 
 /** Returns bugs by name. Those of one story are neighbors, and so share its runs without a bug. */
-export function selectBugs({
-  text,
-  skipsRare,
-  turn,
-  turns,
-}: BugSelection): ReadonlyMap<string, Bug> {
-  const all = Object.entries(ALL_BUGS).filter(
-    ([name, { isRare }]) => name.includes(text) && !(skipsRare && isRare),
-  );
+export function selectBugs({ text, turn, turns }: BugSelection): ReadonlyMap<string, Bug> {
+  const all = Object.entries(ALL_BUGS).filter(([name]) => name.includes(text));
   const sorted = [...Map.groupBy(all, ([, { story }]) => story).values()].flat();
   return new Map(sorted.filter((_, at) => Math.floor((at * turns) / all.length) === turn - 1));
 }
@@ -41,15 +33,17 @@ export async function searchBugs(
   const { firstFailure } = await import('./trials.ts');
   const finder = new BugFinder((trial) => firstFailure(trial, switched));
   let found = 0;
-  for (const [bug, { story, isRare }] of bugs) {
+  for (const [bug, { story }] of bugs) {
+    const startedMs = performance.now();
     const failure = await finder.find({ ...range, story, bug });
     if (failure !== null) found++;
     const result = failure === null ? `MISSED by ${range.seeds} seeds` : describe(failure);
-    console.log(`${bug.padEnd(64)} ${story}${isRare ? ' (rare)' : ''}, ${result}`);
+    const seconds = ((performance.now() - startedMs) / 1000).toFixed(1);
+    console.log(`${bug.padEnd(64)} ${seconds.padStart(5)} s  ${story}, ${result}`);
   }
   for (const [run, failure] of finder.controls)
     if (failure !== null) console.log(`${run} fails without a bug: ${failure.message}`);
-  console.log(`${found} of ${bugs.size} deliberate bugs found`);
+  console.log(`${found} of ${bugs.size} deliberate bugs found in ${Math.round(process.uptime())} s`);
   return found === bugs.size;
 }
 

@@ -64,7 +64,6 @@ export const TEAM_BUGS: Readonly<Record<string, Bug>> = {
   },
   'teams: a drained node keeps its copies': {
     story: 'script/drained-leader',
-    isRare: true,
     edits: [
       [TEAMS, 'catalog.drains.has(node)', 'false'],
       ['cluster/placement/commands.ts', 'if (!undo) checkDrain', 'if (false) checkDrain'],
@@ -72,37 +71,30 @@ export const TEAM_BUGS: Readonly<Record<string, Bug>> = {
   },
   'teams: zones are ignored': {
     story: 'teams/zones',
-    isRare: true,
     edits: [[TEAMS, 'one.zone === zone', 'false']],
   },
   'teams: crowded, drains: the check is outside the write': {
     story: 'crowded/drains',
-    isRare: true,
     edits: [[`${PLACEMENT}/check.ts`, '[GUARD, ', "['SELECT ?3', "]],
   },
   'teams: crowded, drains: a team does without drained nodes': {
     story: 'crowded/drains',
-    isRare: true,
     edits: [[TEAMS, 'suited.length + demoted.length', 'landscape.eligible.length']],
   },
   'teams: crowded, full disk: free space is ignored': {
     story: 'crowded/full-disk',
-    isRare: true,
     edits: [[`${PLACEMENT}/landscape.ts`, 'this.presence.freeBytes.get(node) ?? ', '']],
   },
   'teams: crowded, no room: sizes are ignored': {
     story: 'crowded/no-room',
-    isRare: true,
     edits: [[`${PLACEMENT}/landscape.ts`, 'this.presence.sizes.get(id) ?? ', '']],
   },
   'teams: crowded, stall: a stuck move keeps its target': {
     story: 'crowded/stall',
-    isRare: true,
     edits: [[TEAMS, 'landscape.isAvoided(node, need)', 'false']],
   },
   'teams: crowded, crashes: absences do not add up': {
     story: 'crowded/crashes',
-    isRare: true,
     edits: [[`${PLACEMENT}/downtime.ts`, 'episode.absences >= ABSENCES_MIN', 'false']],
   },
   'teams: all nodes vote in the catalog': {
@@ -113,12 +105,10 @@ export const TEAM_BUGS: Readonly<Record<string, Bug>> = {
   },
   'teams: the oldest changes may end at a gap': {
     story: 'teams',
-    isRare: true,
     edits: [['database/changes/former-changes.ts', '(through ?? 0) >= reach', 'true']],
   },
   'teams: a copy is read before it arrives': {
     story: 'script/arriving-copy',
-    isRare: true,
     edits: [
       [
         'database/requests/replicated-database.ts',
@@ -129,7 +119,6 @@ export const TEAM_BUGS: Readonly<Record<string, Bug>> = {
   },
   'teams: no database sleeps while a standby votes': {
     story: 'script/lost-voter',
-    isRare: true,
     edits: [
       ['replication/host/groups/sleep.ts', 'isSettled(config, excused)', 'isSettled(config, [])'],
     ],
@@ -140,7 +129,6 @@ export const TEAM_BUGS: Readonly<Record<string, Bug>> = {
   },
   'teams: a relayed read is never linearizable': {
     story: 'script/old-leader',
-    isRare: true,
     edits: [
       [
         'database/relay/errands.ts',

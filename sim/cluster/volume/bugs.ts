@@ -21,7 +21,6 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: pages that a WAL commit cut off stay away': {
     story: 'volume/wal',
-    isRare: true,
     edits: [
       [FINDER, 'changed.addAll(pagesAfter({ after: this.#pageCount, last: pageCount }));', ''],
     ],
@@ -32,17 +31,14 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: a WAL commit changes the main file': {
     story: 'volume/wal',
-    isRare: true,
     edits: [[FINDER, 'yield* this.main.preserve(changed);', '']],
   },
   'volume: close does not wait': {
     story: 'script/cut-off-close',
-    isRare: true,
     edits: [[WAITS, 'closeWaits(call)', 'false']],
   },
   'volume: rename does not wait': {
     story: 'script/cut-off-rename',
-    isRare: true,
     edits: [['volume/core/volume.ts', 'mode);\n    this.#call = NAME_CALL;', 'mode);']],
   },
   'volume: a commit does not wait': {
@@ -133,7 +129,6 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: a truncation leaves a block whole': {
     story: 'volume/wal',
-    isRare: true,
     edits: [['cluster/volume/block-statements.ts', 'if (kept > 0)', 'if (false)']],
   },
   'volume: restore leaves out the commits after a position': {
@@ -150,7 +145,6 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: restore keeps the databases that came later': {
     story: 'volume/restores-alone',
-    isRare: true,
     edits: [
       ['cluster/volume/past/restore-attempt.ts', 'this.#replaced.has(old.id) ||', 'true ||'],
       ['cluster/volume/past/restore-rows.ts', 'NOT EXISTS (SELECT 1 FROM spared)', 'true'],
@@ -158,7 +152,6 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: restore lets a copy start before all databases are replaced': {
     story: 'volume/restores-skewed',
-    isRare: true,
     edits: [['cluster/volume/volumes.ts', 'await whenSwitched(this.#parts, name);', '']],
   },
   'volume: restore is undone with the restored files': {
@@ -171,7 +164,6 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: restore takes what the archive has of each database': {
     story: 'volume/restores-archive',
-    isRare: true,
     edits: [
       [
         'cluster/volume/past/moment.ts',
@@ -182,7 +174,6 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: a retry has a new key': {
     story: 'volume/starved',
-    isRare: true,
     edits: [['cluster/volume/group.ts', 'key ??= this', 'key = this']],
   },
   'volume: SQL from outside may write': {
@@ -191,19 +182,16 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: begins empty although a node has files': {
     story: 'script/late-owner',
-    isRare: true,
     edits: [
       ['cluster/volume/folder-choice.ts', 'fingerprint === null && owners.length > 0', 'false'],
     ],
   },
   'volume: extended attributes are not moved in': {
     story: 'volume/wal',
-    isRare: true,
     edits: [['cluster/volume/move-in.ts', 'if (xattrs.size > 0)', 'if (false)']],
   },
   'volume: extended attributes of a new file are not stored': {
     story: 'volume/wal',
-    isRare: true,
     edits: [['volume/core/tree.ts', 'if (xattrs.size > 0)', 'if (false)']],
   },
   'volume: deleted files that were open stay': {
