@@ -10,6 +10,7 @@ import { rebuildFrom } from '../../src/cluster/archive/restore.ts';
 import { LATEST, momentText } from '../../src/database/history/moment.ts';
 import { PageFile } from '../../src/database/history/page-file.ts';
 import type { Draw } from '../common/random.ts';
+import { isOfLog } from './bucket.ts';
 import type { Cluster } from './cluster.ts';
 import { Health } from './health.ts';
 import { checkEndedGroups } from './lacks.ts';
@@ -103,7 +104,7 @@ export class Audit implements Workload {
    */
   #lookToKeep({ skipped = [] }: Manifest): Look | undefined {
     const { world, bucket } = this.#cluster;
-    const lossAt = bucket.lastLossAt((name) => !name.startsWith('base/'));
+    const lossAt = bucket.lastLossAt(isOfLog);
     const look = this.#looks.findLast(
       ({ number, atMs }) =>
         atMs > lossAt && !skipped.some(({ after, through }) => after < number && number < through),

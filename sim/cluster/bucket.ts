@@ -47,6 +47,10 @@ export class Bucket {
   readonly lost: Map<string, number> = new Map();
   /** How much longer the upload of an object takes while faults last. */
   delayOf: (name: string) => number = () => 0;
+  /** How much longer the upload of a blob's range takes, also without faults. */
+  blobDelayMs = 0;
+  /** The name of each range of a blob that has arrived, with repetitions. */
+  readonly blobUploads: string[] = [];
   /** Whether all uploads fail. */
   isReadOnly = false;
   readonly #world: World;
@@ -130,7 +134,7 @@ export class Bucket {
   explains(message: string): boolean {
     const [, name = ''] = /the object (\S+) is missing/.exec(message) ?? [];
     // Without its summary or its keys, the rest of the log can seem to have holes, or be foreign.
-    const isHeadLost = this.lastLossAt((one) => !one.startsWith('base/')) > -Infinity;
+    const isHeadLost = this.lastLossAt(isOfLog) > -Infinity;
     const isOfHead = /keys\/|no archive|(log|index)\/\d+ is|two writers/.test(message);
     const isExplained = this.lost.has(name) || (isHeadLost && isOfHead);
     if (isExplained) this.#world.count('archive reads refused for a loss');
@@ -156,6 +160,8 @@ export class Bucket {
       lifetime === null ? Promise.resolve(effect()) : this.#ask(lifetime, effect, isLarge);
     const upload = async <T>(name: string, effect: () => T): Promise<T> => {
       const delayMs = this.#world.isWorking ? this.delayOf(name) : 0;
+      if (lifetime !== null && name.startsWith('blob/'))
+        await this.#wait(lifetime, this.blobDelayMs);
       if (this.isReadOnly) throw new Error('the bucket is read-only');
       this.#countUpload(name);
       if (lifetime !== null && delayMs > 0) await this.#wait(lifetime, delayMs);
@@ -204,8 +210,11 @@ export class Bucket {
 
   #put(name: string, bytes: Uint8Array): void {
     const old = this.#objects.get(name);
-    // A summary that is uploaded again says the same, but has another nonce.
-    if (old !== undefined && !equalBytes(old, bytes) && !name.startsWith('index/'))
+    // A summary or a range that is uploaded again says the same, but has another nonce.
+    const isRepeated =
+      name.startsWith('index/') || (name.startsWith('blob/') && old?.length === bytes.length);
+    if (name.startsWith('blob/')) this.blobUploads.push(name);
+    if (old !== undefined && !equalBytes(old, bytes) && !isRepeated)
       this.#world.violate('archive', `${name} was overwritten`);
     this.#objects.set(name, new Uint8Array(bytes));
   }
@@ -259,4 +268,9 @@ export class Bucket {
       });
     });
   }
+}
+
+/** Whether an object belongs to neither a base nor a blob. */
+export function isOfLog(name: string): boolean {
+  return !name.startsWith('base/') && !name.startsWith('blob/');
 }

@@ -14,6 +14,7 @@ import { SPACE_BUGS } from './space/bugs.ts';
 import { TEAM_BUGS } from './teams/bugs.ts';
 import { VOLUME_BUGS } from './volume/bugs.ts';
 import { VOLUME_PAST_BUGS } from './volume/past-bugs.ts';
+import { WHOLE_COPY_BUGS } from './volume/whole-bugs.ts';
 
 const ACTIONS = 'cluster/catalog/next-actions.ts';
 const AGENT = 'cluster/control/agent.ts';
@@ -54,6 +55,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   ...VOLUME_BUGS,
   ...VOLUME_PAST_BUGS,
   ...BLOB_BUGS,
+  ...WHOLE_COPY_BUGS,
   ...CLONE_BUGS,
   ...APPLICATION_BUGS,
   ...DISK_BUGS,

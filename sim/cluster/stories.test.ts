@@ -45,6 +45,10 @@ test('each node has the blobs that it needs, and deletes the others', async () =
   assert.match(await countsOf('blobs/'), /blobs: damage.*blobs: freed.*volume undo done/s);
 });
 
+test('the archive, backups and forks have the large files of a volume', async () => {
+  assert.match(await countsOf('volume/whole'), /clusters restored/);
+});
+
 test('clones stay out of production, and moved nodes stay in it', async () => {
   await countsOf('clones/');
 });

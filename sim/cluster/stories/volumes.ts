@@ -7,6 +7,7 @@ import { FAULT_KINDS, PHASES, type Plan } from '../plan.ts';
 import { type Story, variant } from '../story.ts';
 import { tellGaps } from '../volume/gaps.ts';
 import { tellKept } from '../volume/kept.ts';
+import { tellWhole } from '../volume/whole.ts';
 import { tellWork } from '../work.ts';
 
 const BASE = { plan: drawVolume, script: tellWork };
@@ -50,6 +51,11 @@ export const VOLUME_STORIES: readonly Story[] = [
     hasArchive: true,
     retentionMs: 3_600_000,
     historyBytesMax: 800_000,
+  }),
+  variant({ ...BASE, script: tellWhole }, 'volume/whole', BRIEF, {
+    restores: { skewMs: 0 },
+    hasArchive: true,
+    retentionMs: 20_000,
   }),
   variant({ ...BASE, script: tellKept }, 'volume/kept', BRIEF, { restores: { skewMs: 0 } }),
 ];

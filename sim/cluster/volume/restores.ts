@@ -4,6 +4,7 @@ import type { ArchiveSource } from '../../../src/cluster/archive/restore.ts';
 import { folderDatabaseOf } from '../../../src/cluster/catalog/names.ts';
 import { CatalogTable } from '../../../src/cluster/catalog/table.ts';
 import { finish } from '../../../src/cluster/catalog/transitions.ts';
+import type { BlobReader } from '../../../src/cluster/volume/past/extent-contents.ts';
 import { momentFromArchive } from '../../../src/cluster/volume/past/from-archive.ts';
 import { piecesOfMoment } from '../../../src/cluster/volume/snapshot-bytes.ts';
 import { LATEST, timeText } from '../../../src/database/history/moment.ts';
@@ -215,7 +216,7 @@ export class VolumeOperator {
   }
 
   async #readArchive(clockMs: number): Promise<Uint8Array[]> {
-    const { world } = this.#cluster;
+    const { world, bucket } = this.#cluster;
     const source = await archiveOf(this.#cluster);
     using moment = await momentFromArchive(source, {
       volume: VOLUME,
@@ -223,7 +224,13 @@ export class VolumeOperator {
       only: [],
     });
     if (moment.warning !== null) world.count('volume export of the archive is earlier');
-    return await collect(piecesOfMoment(moment));
+    const read: BlobReader['read'] = (ref, from, into) =>
+      moment.blobs.read(ref, from, into).catch((error: unknown) => {
+        // A loss ends the export. After any other failure, the export lacks a file, and so fails.
+        const isLost = bucket.lastLossAt((name) => name.includes(ref.id)) > -Infinity;
+        throw isLost ? new QuorliteError('disk', messageOf(error)) : error;
+      });
+    return await collect(piecesOfMoment({ ...moment, blobs: { read } }));
   }
 
   #violate(what: string, violation: string | null): void {

@@ -14,6 +14,8 @@ import type { Scheduler } from '../background/scheduler.ts';
 import { readNotes, startIn } from '../catalog/archive-notes.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import type { Shared } from './backlogs.ts';
+import { NeedsBlobFormat } from './blobs/keeper.ts';
+import { ARCHIVE_FORMAT } from './keys.ts';
 import { Outdated } from './log-writer.ts';
 import type { Compress, Output } from './objects.ts';
 import { type Access, SealedStore } from './sealed-store.ts';
@@ -92,6 +94,7 @@ export class Archiver {
   #queues: Shared['queues'] | null = null;
   /** The term of the catalog in which `#writer` has read the archive. */
   #term = 0;
+  #format: number = ARCHIVE_FORMAT.plain;
   /** When the next log object may be written. */
   #writeAt = 0;
   /** Since when this node should have been writing, but has failed to; or Infinity. */
@@ -211,7 +214,12 @@ export class Archiver {
     this.#writer = writer;
     // Reading the archive may have taken long.
     if (!node.isLeader) return 'idle';
-    const outcome = await writer.turn(mayWrite);
+    const outcome = await writer.turn(mayWrite).catch((error: unknown): Outcome => {
+      if (!(error instanceof NeedsBlobFormat)) throw error;
+      this.#format = ARCHIVE_FORMAT.blobs;
+      this.#dropWriter();
+      return 'full';
+    });
     this.#stuckSince = Infinity;
     if (writer.isWhole) this.#loss = null;
     return outcome;
@@ -224,12 +232,21 @@ export class Archiver {
     const { term } = catalog.status();
     const isLeading = (): boolean => node.isLeader && catalog.status().term === term;
     const store = withDeadlines(this.#options.store, clock);
-    const log = await takeOver(parts, { ...this.#options, store, cluster, isLeading, onLoss });
+    const format = this.#format;
+    const log = await takeOver(parts, {
+      ...this.#options,
+      format,
+      store,
+      cluster,
+      isLeading,
+      onLoss,
+    });
     const start = startIn(await readNotes(parts.table));
     return new ArchiveWriter(shared, log, { ...this.#options, cluster, start });
   }
 
   #dropWriter(): void {
+    this.#writer?.close();
     this.#writer = null;
     this.#queues?.ask.clear();
     this.#queues?.copy.clear();

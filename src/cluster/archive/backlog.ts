@@ -21,8 +21,10 @@ export type EntriesState =
   | { readonly kind: 'unchecked'; readonly askAt: number }
   /** It has. Up to `sameThrough`, this node's log has no entry that the archive lacks. */
   | { readonly kind: 'checked'; readonly askAt: number; readonly sameThrough: Index | null }
+  /** They are being asked for, or their blobs are being uploaded. */
   | { readonly kind: 'asking' }
-  | { readonly kind: 'fetched'; readonly entries: Entries }
+  /** `readAt` is when they were read, if they have waited for their blobs since. */
+  | { readonly kind: 'fetched'; readonly entries: Entries; readonly readAt?: number }
   /** No node has them, so a new base must follow. */
   | { readonly kind: 'gap' };
 

@@ -4,10 +4,11 @@
  */
 
 import { assert, must, unreachable } from '../../base/pure/assert.ts';
-import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { hasCode, messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { momentText } from '../../database/history/moment.ts';
 import type { Index } from '../../replication/raft/entry.ts';
+import { folderVolumeOf } from '../../sqlite/request/database-settings.ts';
 import type { WorkState } from '../background/reports.ts';
 import type { TaskQueue } from '../background/task-queue.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
@@ -21,6 +22,8 @@ import {
   spanOf,
   type Work,
 } from './backlog.ts';
+import { withNamedBlobs } from './blobs/entry-blobs.ts';
+import { type BlobKeeper, NeedsBlobFormat } from './blobs/keeper.ts';
 import { type Archived, type End, groupOf, lastSpanOf, type Manifest } from './manifest.ts';
 import { type BaseAt, type Entries, entriesAfter, type Sources } from './sources.ts';
 
@@ -73,10 +76,11 @@ interface Followed {
 
 /** The backlogs of all groups, for as long as this node writes the archive. */
 export class Backlogs {
-  /** Set if the archive has entries that this cluster never had. Nothing may be written then. */
+  /** Set if the archive has foreign entries, or too old a format. Nothing may be written then. */
   refusal: QuorliteError | null = null;
   readonly #shared: Shared;
   readonly #manifest: Manifest;
+  readonly #blobs: BlobKeeper;
   readonly #all = new Map<string, Followed>();
   /** The groups that the next turn visits. */
   readonly #active = new Set<Followed>();
@@ -87,7 +91,8 @@ export class Backlogs {
   /** `Situation.wornMs` at that turn. */
   #wornMs = 0;
 
-  constructor(shared: Shared, manifest: Manifest) {
+  constructor(shared: Shared, manifest: Manifest, blobs: BlobKeeper) {
+    this.#blobs = blobs;
     this.#shared = shared;
     this.#manifest = manifest;
     this.#turnedAt = shared.parts.clock.now();
@@ -139,6 +144,14 @@ export class Backlogs {
   /** Whether the archive has caught up with every group since `doubt` was called for it. */
   get isWhole(): boolean {
     return this.#doubted.size === 0;
+  }
+
+  /** Whether a folder may yet name blobs that an earlier writer or attempt has uploaded. */
+  get mayAdoptBlobs(): boolean {
+    return this.#active.values().some(({ key, succeededAt, entries, error }) => {
+      const isUnsettled = succeededAt === null || entries.kind === 'gap' || error !== null;
+      return isUnsettled && this.#isFolder(key);
+    });
   }
 
   /** Does what `visit` does, and makes `isWhole` wait for the group. */
@@ -233,29 +246,92 @@ export class Backlogs {
   }
 
   async #ask(followed: Followed, database: string, after: End): Promise<void> {
-    const { parts, sources, onGap } = this.#shared;
-    const { clock, logger } = parts;
+    const { parts, sources } = this.#shared;
+    const { clock } = parts;
     const askedAt = clock.now();
     followed.entries = { kind: 'asking' };
     try {
       const applied = await this.#appliedElsewhere(followed.group);
       const entries = await sources.entries(followed.group, after);
-      if (entries.rest === 'gap') {
-        followed.entries = { kind: 'gap' };
-        onGap();
-        const text = 'The archive has a gap: no node has the next entries. It gets a new copy';
-        logger.warn?.(text, { database, after: momentText(after) });
-      } else if (entries.blocks.length === 0 && entries.rest === 'none') {
+      if (entries.rest === 'gap') this.#noteGap(followed, database, after);
+      else if (entries.blocks.length === 0 && entries.rest === 'none') {
         const local = this.#localLog(followed.group);
         const isSame = local.kind === 'awake' && local.last.digest === after.digest;
         const sameThrough = isSame ? local.applied : applied;
         followed.entries = { kind: 'checked', askAt: clock.now() + POLL_MS, sameThrough };
         this.#caughtUp(followed, askedAt);
-      } else followed.entries = { kind: 'fetched', entries };
+      } else if (!this.#awaitsBlobs(followed, database, entries))
+        followed.entries = { kind: 'fetched', entries };
     } catch (error) {
       followed.entries = { kind: 'unchecked', askAt: clock.now() + ASK_AGAIN_MS };
       throw error;
     }
+  }
+
+  #noteGap(followed: Followed, database: string, after: End): void {
+    const { parts, onGap } = this.#shared;
+    followed.entries = { kind: 'gap' };
+    onGap();
+    const text = 'The archive has a gap: no node has the next entries. It gets a new copy';
+    parts.logger.warn?.(text, { database, after: momentText(after) });
+  }
+
+  #isFolder(key: string): boolean {
+    const archived = this.#manifest.databases[key];
+    return archived !== undefined && folderVolumeOf(archived.settings) !== null;
+  }
+
+  /** Returns whether entries name blobs. If so, they are `fetched` once the archive has those. */
+  #awaitsBlobs(followed: Followed, database: string, found: Entries): boolean {
+    const { clock } = this.#shared.parts;
+    const entries = this.#isFolder(followed.key) ? withNamedBlobs(found) : found;
+    const { blobs } = entries;
+    if (blobs === undefined) return false;
+    const readAt = clock.now();
+    followed.entries = { kind: 'asking' };
+    this.#detach(followed, async () => {
+      try {
+        await this.#blobs.storeEntries(followed.key, blobs);
+        followed.entries = { kind: 'fetched', entries, readAt };
+      } catch (error) {
+        if (hasCode(error, 'not-kept')) return this.#noteGap(followed, database, entries.after);
+        followed.entries = { kind: 'unchecked', askAt: clock.now() + ASK_AGAIN_MS };
+        throw error;
+      }
+    });
+    return true;
+  }
+
+  /** Lets a base count as `uploaded` once the archive has its blobs. */
+  #completeBase(followed: Followed, uploaded: BaseState & { kind: 'uploaded' }, at: BaseAt): void {
+    const { clock } = this.#shared.parts;
+    if (uploaded.base.hasBlobs !== true) {
+      followed.base = uploaded;
+      return;
+    }
+    this.#detach(followed, async () => {
+      const archived = this.#manifest.databases[followed.key];
+      if (archived === undefined) return;
+      try {
+        await this.#blobs.storeBase(followed.key, uploaded.base);
+        followed.base = uploaded;
+      } catch (error) {
+        followed.base = { kind: 'none', copyAt: clock.now() + COPY_AGAIN_MS, renewAt: 0 };
+        // The nodes have deleted a file of that state meanwhile.
+        if (!hasCode(error, 'not-kept')) throw error;
+        if (at === 'first') await this.#copy(followed, archived, 'latest');
+        else if (at === 'latest' && archived.endedMs !== null) this.#giveUp(followed, archived);
+        else throw error;
+      }
+    });
+  }
+
+  /** An upload of blobs may take hours, so it holds no place in the queues of all databases. */
+  #detach(followed: Followed, upload: () => Promise<void>): void {
+    upload().catch((error: unknown) => {
+      followed.error = messageOf(error);
+      if (!this.#blobs.scope.isStopped) this.#fail(error);
+    });
   }
 
   /** Returns how far a group on other nodes is applied, with the entries that change nothing. */
@@ -276,8 +352,10 @@ export class Backlogs {
     const renews = typeof at === 'string' ? null : { number, bytes: lastSpanOf(archived).bytes };
     followed.base = { kind: 'uploading', begunMs };
     try {
+      this.#blobs.beginBase(followed.key);
       const base = await sources.base(followed.group, at);
-      if (base !== null) followed.base = { kind: 'uploaded', begunMs, base, renews };
+      if (base !== null)
+        this.#completeBase(followed, { kind: 'uploaded', begunMs, base, renews }, at);
       else if (renews !== null)
         followed.base = { kind: 'none', copyAt: 0, renewAt: clock.now() + RENEW_AGAIN_MS };
       else if (agent.catalog.databases.has(followed.group))
@@ -310,17 +388,20 @@ export class Backlogs {
 
   #fail(error: unknown): void {
     if (error instanceof QuorliteError && error.code === 'wrong-cluster') this.refusal = error;
+    else if (error instanceof NeedsBlobFormat) this.refusal ??= error;
     else this.#shared.onFailure(error);
   }
 
   #take(followed: Followed, what: 'base' | 'fetched' | 'local', archived: Archived): Addition {
     if (what === 'base') return this.#takeBase(followed, archived);
-    const takenAt = this.#shared.parts.clock.now();
     const { entries: state } = followed;
+    const readAt = state.kind === 'fetched' ? state.readAt : undefined;
+    const takenAt = readAt ?? this.#shared.parts.clock.now();
     const entries = state.kind === 'fetched' ? state.entries : this.#readLocal(followed, archived);
     const confirm = (): void => {
       if (state.kind === 'fetched')
         followed.entries = { kind: 'checked', askAt: 0, sameThrough: null };
+      if (entries?.blobs !== undefined) this.#blobs.onEntriesAdded(followed.key, entries.blobs);
       if (entries?.rest === 'none') this.#caughtUp(followed, takenAt);
       if (entries?.rest === 'ended') followed.behindSince = null;
     };
@@ -338,13 +419,14 @@ export class Backlogs {
     const entries = entriesAfter(history, group, lastSpanOf(archived).end, recorder.last);
     if (entries.rest === 'gap' || entries.rest === 'other')
       followed.entries = { kind: 'unchecked', askAt: 0 };
-    return entries;
+    return this.#awaitsBlobs(followed, archived.name, entries) ? null : entries;
   }
 
   #takeBase(followed: Followed, archived: Archived): Addition {
     const { base } = followed;
     const confirm = (): void => {
       followed.base = NO_BASE;
+      if (base.kind === 'uploaded') this.#blobs.onBaseAdded(followed.key, base.base);
       if (base.kind === 'lost') followed.behindSince = null;
       if (followed.entries.kind === 'gap') followed.entries = NEW_BACKLOG.entries;
     };

@@ -1,11 +1,17 @@
 /** Compares what the store of an archive has with what its manifest needs. */
 
+import { listRanges } from './blobs/range-objects.ts';
+import { BlobRanges } from './blobs/ranges.ts';
+import { ARCHIVE_FORMAT } from './keys.ts';
 import { type Manifest, type Span, unskipped } from './manifest.ts';
 import { namesOf } from './objects.ts';
 import { numbered, numberOf, type SealedStore } from './sealed-store.ts';
 
 /** The name of an object of a base, with the base's id and the time at which it was begun. */
 const BASE = /^base\/((\d+)-\w+)-\d+$/;
+
+/** Later checks delete the other strays. */
+const STRAYS_MAX = 10_000;
 
 /** Whether a stamp is so old that what has it may be deleted. */
 export type IsOld = (stampMs: number) => boolean;
@@ -17,6 +23,9 @@ type Folder = 'keys' | 'index' | 'log';
 export class Inventory {
   /** How many objects there are. */
   count = 0;
+  blobs: BlobRanges = new BlobRanges();
+  /** Some ranges of an archive that was in this place before, and has lost its keys. */
+  readonly strays: string[] = [];
   readonly #store: SealedStore;
   readonly #bases = new Set<string>();
   readonly #numbers = { keys: new Runs(), index: new Runs(), log: new Runs() };
@@ -30,9 +39,14 @@ export class Inventory {
   /** Lists all objects. @throws {QuorliteError} `disk` */
   static async take(store: SealedStore): Promise<Inventory> {
     const inventory = new Inventory(store);
+    // Before the log, which then shows whether a later writer may have uploaded some of them.
+    if (store.keys.format >= ARCHIVE_FORMAT.blobs)
+      inventory.blobs = await listRanges(store, (name) => {
+        if (inventory.strays.length < STRAYS_MAX) inventory.strays.push(name);
+      });
     for await (const names of store.list('base'))
       for (const name of names) if (BASE.test(name)) inventory.#bases.add(name);
-    inventory.count = inventory.#bases.size;
+    inventory.count = inventory.#bases.size + inventory.blobs.size;
     for (const folder of ['keys', 'index', 'log'] as const)
       for await (const numbers of store.numberPages(folder)) {
         for (const number of numbers) inventory.#numbers[folder].add(number);

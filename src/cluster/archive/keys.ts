@@ -6,7 +6,9 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import { hexadecimal, type Random } from '../../base/pure/prng.ts';
 import { decrypt, encrypt } from './cipher.ts';
 
-const FORMAT = 1;
+/** An archive gets the second format before its first blob. Release 0.5 then refuses it. */
+export const ARCHIVE_FORMAT = { plain: 1, blobs: 2 } as const;
+
 const KEY_BYTES = 32;
 
 /** The content of an object `keys/N`. */
@@ -22,6 +24,7 @@ interface KeysObject {
 export interface Keys {
   readonly name: string;
   readonly number: number;
+  readonly format: number;
   readonly text: string;
   readonly id: string;
   readonly dataKeys: readonly Uint8Array[];
@@ -35,8 +38,8 @@ export interface Keys {
  * @throws {QuorliteError} `configuration` for a wrong key; `corrupt`, `wrong-version`
  */
 export function openKeys(name: string, text: string, given: readonly string[]): Keys {
-  const { id, keys } = parseKeysObject(name, text);
-  const found = { name, number: Number(name.slice('keys/'.length)), text, id };
+  const { format, id, keys } = parseKeysObject(name, text);
+  const found = { name, number: Number(name.slice('keys/'.length)), format, text, id };
   if (keys === null && given.length === 0) return { ...found, dataKeys: [], isFirst: true };
   if (keys === null) throw refusal('it is not encrypted. Give no key, or use a new URL');
   if (given.length === 0) throw refusal('it is encrypted. Give its key with --archive-key');
@@ -52,15 +55,21 @@ export function openKeys(name: string, text: string, given: readonly string[]): 
 }
 
 /** Returns the text that follows `old`, or begins an archive. A new key adds a new data key. */
-export function nextKeys(old: Keys | null, given: readonly string[], random: Random): string {
-  if (old?.isFirst === true) return old.text;
+export function nextKeys(
+  old: Keys | null,
+  wanted: { readonly keys: readonly string[]; readonly format: number },
+  random: Random,
+): string {
+  const format = Math.max(wanted.format, old?.format ?? 0);
+  if (old?.isFirst === true)
+    return JSON.stringify({ ...parseKeysObject(old.name, old.text), format });
   const id = old?.id ?? hexadecimal(random, 32);
   const added = Buffer.from(hexadecimal(random, 2 * KEY_BYTES), 'hex');
   const all = Buffer.concat([...(old?.dataKeys ?? []), added]);
-  const [key] = given;
+  const [key] = wanted.keys;
   const sealed = key === undefined ? null : encrypt(derive(key, id), [all], id, random);
   const keys = sealed && Buffer.concat(sealed).toString('base64');
-  return JSON.stringify({ format: FORMAT, id, keys } satisfies KeysObject);
+  return JSON.stringify({ format, id, keys } satisfies KeysObject);
 }
 
 /** Returns the id in an object. @throws {QuorliteError} `corrupt`, `wrong-version` */
@@ -70,9 +79,9 @@ export function idOf(name: string, text: string): string {
 
 function parseKeysObject(name: string, text: string): KeysObject {
   const [, format] = /^\{"format":(\d+),/.exec(text) ?? [];
-  if (Number(format) > FORMAT)
+  if (Number(format) > ARCHIVE_FORMAT.blobs)
     throw new QuorliteError('wrong-version', 'a newer quorlite has written it');
-  if (/^\{"format":1,"id":"[\da-f]{32}","keys":(?:null|"[\w+/=]+")\}$/.test(text))
+  if (/^\{"format":[12],"id":"[\da-f]{32}","keys":(?:null|"[\w+/=]+")\}$/.test(text))
     return JSON.parse(text) as KeysObject;
   throw new QuorliteError('corrupt', `the object ${name} is truncated or altered`);
 }

@@ -85,7 +85,7 @@ export class LogWriter {
       const range = { key, after: some.after.index, end: some.end };
       const sealed = store.seal(some.blocks, labelOf(range), random);
       const bytes = sealed.reduce((sum, { length }) => sum + length, 0);
-      parts.push({ ...range, offset, bytes });
+      parts.push({ ...range, ...(some.blobs && { blobs: some.blobs }), offset, bytes });
       bodies.push(sealed);
       offset += bytes;
     }

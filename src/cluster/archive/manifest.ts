@@ -9,6 +9,7 @@ import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import type { Readings } from '../../base/pure/readings.ts';
 import type { Point } from '../../database/history/block.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
+import type { BlobRef } from '../../volume/blobs/format.ts';
 import type { Holder } from '../history/timeline.ts';
 
 /** The last entry of a run of entries. */
@@ -21,6 +22,8 @@ export interface Base {
   readonly pageCount: number;
   /** Whether one more object follows the pages, with the replies to requests with a key. */
   readonly hasReplies?: true;
+  /** Whether a further object lists the blobs in which a volume's folder has extents. */
+  readonly hasBlobs?: true;
 }
 
 /** A base, and the entries that follow it without a gap. */
@@ -85,6 +88,8 @@ export interface Part {
   /** The log index that the archive had reached before. */
   readonly after: number;
   readonly end: End;
+  /** The blobs to which the entries append, if any. */
+  readonly blobs?: readonly BlobRef[];
   /** The place in the object, counted from the end of its header. */
   readonly offset: number;
   readonly bytes: number;

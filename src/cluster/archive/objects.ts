@@ -146,6 +146,12 @@ export async function* ahead<T, R>(
 export function* namesOf(base: Base): Generator<string> {
   for (const { name } of chunksOf(base)) yield name;
   if (base.hasReplies === true) yield repliesNameOf(base);
+  if (base.hasBlobs === true) yield blobListNameOf(base);
+}
+
+/** Returns the name of the object that lists the blobs of a base. */
+export function blobListNameOf({ id, pageCount }: Base): string {
+  return `base/${id}-${Math.ceil(pageCount / CHUNK_PAGES) + 1}`;
 }
 
 function repliesNameOf({ id, pageCount }: Base): string {

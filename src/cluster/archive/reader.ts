@@ -1,5 +1,8 @@
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { decodeHead } from '../../database/history/block.ts';
+import type { BlobRef } from '../../volume/blobs/format.ts';
+import { ArchivedBlobs } from './blobs/archived-blobs.ts';
+import { readBlobList } from './blobs/base-blobs.ts';
 import {
   advance,
   emptyManifest,
@@ -21,6 +24,7 @@ const HEADERS_AHEAD = 32;
 /** The newest state of an archive, and the way to its entries. */
 export class Reader {
   readonly store: SealedStore;
+  readonly blobs: ArchivedBlobs;
   manifest: Manifest = emptyManifest();
   /** The log object of the summary from which `manifest` was read, or 0. */
   summarized = 0;
@@ -36,6 +40,7 @@ export class Reader {
 
   constructor(store: SealedStore) {
     this.store = store;
+    this.blobs = new ArchivedBlobs(store);
   }
 
   /** Reads the newest summary and the log objects after it. @throws {QuorliteError} `disk` */
@@ -66,6 +71,12 @@ export class Reader {
   async *blocks(key: string, span: Span): AsyncGenerator<Uint8Array> {
     for await (const blocks of ahead(this.#parts(key, span), (part) => this.#read(part)))
       yield* splitBlocks(blocks);
+  }
+
+  /** Yields what the states of a span need of blobs. @throws {QuorliteError} `corrupt`, `disk` */
+  async *blobsOf(key: string, span: Span): AsyncGenerator<BlobRef> {
+    yield* readBlobList(this.store, span);
+    for await (const { blobs = [] } of this.#parts(key, span)) yield* blobs;
   }
 
   /** Returns how far the entries of a span exist, and why they end early. It reads only headers. */

@@ -5,14 +5,17 @@
  */
 
 import { isOutcomeUnknown, isWorthRetry } from '../../base/pure/error-table.ts';
-import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { hasCode, messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { below, type Random } from '../../base/pure/prng.ts';
+import { liveBlobsIn } from '../../database/blobs/rows.ts';
+import type { VolumeBlobs } from '../../database/blobs/volume-blobs.ts';
 import { LATEST, type Moment, momentText } from '../../database/history/moment.ts';
+import { Pace } from '../../database/history/pace.ts';
 import { NO_BOUNDS } from '../../database/requests/request.ts';
 import { moved } from '../../database/state/failure.ts';
 import { FIRST_GROUP } from '../../replication/host/node-ports.ts';
-import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
-import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
+import { type BaseFile, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
+import { type DatabaseSettings, folderVolumeOf } from '../../sqlite/request/database-settings.ts';
 import { readTyped } from '../../sqlite/result/typed-reader.ts';
 import { noted, notedStart, type Notes, readNotes } from '../catalog/archive-notes.ts';
 import { type Change, workOf } from '../catalog/ask.ts';
@@ -85,7 +88,14 @@ export class ClusterRestore {
   async run(): Promise<void> {
     const { agent, clock, logger, scope } = this.#parts;
     let tellAt = clock.now() + PATIENCE_MS;
+    using pins = new DisposableStack();
+    const pinned = new Set<VolumeBlobs>();
     for (; !agent.isStopped; await scope.sleep(LOOK_MS)) {
+      // No database names the blobs of an interrupted attempt, but the next attempt needs them.
+      for (const blobs of this.#parts.node.blobs.volumes) {
+        if (!pinned.has(blobs)) pins.use(blobs.pin());
+        pinned.add(blobs);
+      }
       if (this.#failure !== null) {
         logger.warn?.(
           'The cluster lacks databases until a start with --restore-from has succeeded',
@@ -235,6 +245,9 @@ export class ClusterRestore {
         throw refusalOf(name, 'the archive no longer has it');
       using pages = makePages(parts, 2 * choice.span.pageCount * PAGE_BYTES);
       const point = await rebuildFrom(reader, choice, pages);
+      const volume = folderVolumeOf(choice.archived.settings);
+      using _pin = volume === null ? null : node.blobs.ofVolume(volume).pin();
+      if (volume !== null) await this.#fetchBlobs(reader, volume, pages);
       const check = (): void => {
         if (!agent.catalog.planned.has(name)) throw moved();
       };
@@ -254,6 +267,21 @@ export class ClusterRestore {
       });
       logger.info?.('Restored a database', { database: name, state: momentText(point) });
     });
+  }
+
+  /** The other nodes then fetch the blobs from this one, with the copy of the folder. */
+  async #fetchBlobs(reader: Reader, volume: string, pages: BaseFile): Promise<void> {
+    const { node, clock, scope, logger } = this.#parts;
+    const pace = new Pace(clock, scope.signal);
+    const damaged = await reader.blobs
+      .copyTo(node.blobs.ofVolume(volume), liveBlobsIn(pages), pace)
+      .catch((cause: unknown) => {
+        if (!hasCode(cause, 'corrupt')) throw cause;
+        const remedy = '"quorlite volume export --from" names that file, and gives all others';
+        throw new QuorliteError('corrupt', `${messageOf(cause)}. ${remedy}`, { cause });
+      });
+    const text = 'A file was damaged before it was archived. See: quorlite help volume-files.md';
+    for (const id of damaged) logger.error?.(text, { volume, id });
   }
 
   /** A node without the option may have accepted a write before it heard of the plan. */

@@ -8,16 +8,20 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
 import { decodeHead, entriesOf } from '../../database/history/block.ts';
 import { LATEST } from '../../database/history/moment.ts';
+import { Pace } from '../../database/history/pace.ts';
 import type { Source } from '../../database/history/past.ts';
 import type { HistoryStore } from '../../database/history/store.ts';
 import { digestOf } from '../../database/state/entry.ts';
 import { moved } from '../../database/state/failure.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
+import { folderVolumeOf } from '../../sqlite/request/database-settings.ts';
+import type { BlobRef } from '../../volume/blobs/format.ts';
 import { holdersFirst, mayHave } from '../catalog/placement/placement.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import { Peers, refuseIfSick } from '../control/peers.ts';
 import { checkpoint, rebuildIn, withSource } from '../history/local-history.ts';
+import { writeBlobList } from './blobs/base-blobs.ts';
 import type { Base, End } from './manifest.ts';
 import { writeBase, writeReplies, type Output } from './objects.ts';
 import { splitBlocks } from './reader.ts';
@@ -43,6 +47,8 @@ export interface Entries {
   readonly blocks: readonly Uint8Array[];
   readonly end: End;
   readonly rest: (typeof RESTS)[number];
+  /** The blobs that they name, once the writer has looked. */
+  readonly blobs?: readonly BlobRef[];
 }
 
 /** The state that a base should have. `first` falls back on `latest`. */
@@ -214,7 +220,10 @@ export class Sources {
     const base = { id, point, pageCount: pages.pageCount };
     if (point.index === 0) return base;
     await writeReplies(await this.#output(), base, replies);
-    return { ...base, hasReplies: true };
+    const whole: Base = { ...base, hasReplies: true };
+    if (folderVolumeOf(record.settings) === null) return whole;
+    const pace = new Pace(clock, this.#parts.scope.signal);
+    return await writeBlobList(await this.#output(), whole, { pages, pace });
   }
 }
 

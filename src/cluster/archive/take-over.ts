@@ -30,6 +30,8 @@ const PROBE = 'probe/conditional';
 export interface TakeOver extends Access {
   readonly cluster: ClusterId;
   readonly compress: Compress;
+  /** The least format that the archive must have. */
+  readonly format: number;
   /** Whether this node has led the catalog without a break since the call. */
   readonly isLeading: () => boolean;
   readonly onLoss: (reason: string) => void;
@@ -61,9 +63,9 @@ export async function takeOver(parts: Parts, options: TakeOver): Promise<LogWrit
   // Only now, because a node that was replaced may have read the log while that was restarted.
   if (reader.damage !== null) onLoss(reader.damage);
   let keys = old;
-  if (keys === null || !keys.isFirst || restarts) {
+  if (keys === null || !keys.isFirst || keys.format < options.format || restarts) {
     const name = numbered('keys', restarts ? start : (old?.number ?? 0) + 1);
-    keys = openKeys(name, nextKeys(old, options.keys, random), options.keys);
+    keys = openKeys(name, nextKeys(old, options, random), options.keys);
     if (!(await plain.add(name, encodeText(keys.text), isConditional))) throw Outdated.by(name);
   }
   const own: KeysCopy = { place: options.store.place, name: keys.name, text: keys.text };

@@ -7,6 +7,7 @@ import type { Catalog } from '../catalog/records.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import { isWorn, WORN_MS_MAX } from './backlog.ts';
 import { type Addition, Backlogs, type Ready, type Shared } from './backlogs.ts';
+import { BlobKeeper } from './blobs/keeper.ts';
 import {
   type CatalogChange,
   changeTo,
@@ -54,6 +55,7 @@ export class ArchiveWriter {
   readonly #shared: Shared;
   readonly #log: LogWriter;
   readonly #backlogs: Backlogs;
+  readonly #blobs: BlobKeeper;
   readonly #checks: Checks;
   readonly #cluster: ClusterId;
   readonly #retentionMs: number;
@@ -72,7 +74,8 @@ export class ArchiveWriter {
     this.#parts = shared.parts;
     this.#shared = shared;
     this.#log = log;
-    this.#backlogs = new Backlogs(shared, log.manifest);
+    this.#blobs = new BlobKeeper(shared, log);
+    this.#backlogs = new Backlogs(shared, log.manifest, this.#blobs);
     this.#checks = new Checks(shared, log, checkMs);
     this.#cluster = cluster;
     this.#retentionMs = retentionMs;
@@ -105,7 +108,7 @@ export class ArchiveWriter {
 
   /** Whether a check has ended, and the archive has since had all that it found missing. */
   get isWhole(): boolean {
-    return this.#checks.hasEnded && this.#backlogs.isWhole;
+    return this.#checks.hasEnded && this.#backlogs.isWhole && this.#blobs.isWhole;
   }
 
   /** Call it when a group wakes, because only then its log can grow. */
@@ -128,6 +131,11 @@ export class ArchiveWriter {
     if (clock.now() >= this.#expireAt) await this.#expire(timeMs);
     await this.#checks.turn((findings) => this.#mend(findings, timeMs));
     return outcome;
+  }
+
+  /** Ends the uploads and deletions of blobs. */
+  close(): void {
+    this.#blobs.scope.stop();
   }
 
   get #wornMs(): number {
@@ -275,7 +283,9 @@ export class ArchiveWriter {
       });
     }
     // What a damaged log no longer reaches may be of use to an operator, so it gets its retention.
-    if (manifest.repairedMs !== undefined && !this.#isOld(manifest.repairedMs)) return null;
+    const keepsAll = manifest.repairedMs !== undefined && !this.#isOld(manifest.repairedMs);
+    this.#blobs.check(findings.inventory.blobs, !keepsAll && !this.#backlogs.mayAdoptBlobs);
+    if (keepsAll) return null;
     // A base that is being uploaded, or waits for its log object, is not in the manifest yet.
     const beforeMs = this.#backlogs.baseBegunMs - CLEAN_MS;
     return (begunMs) => begunMs < beforeMs && this.#isOld(begunMs);

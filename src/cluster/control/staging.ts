@@ -5,9 +5,11 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { isTransient } from '../../base/system/failures.ts';
 import { sleep } from '../../base/system/waiting.ts';
+import type { VolumeBlobs } from '../../database/blobs/volume-blobs.ts';
 import type { HeldDatabase } from '../../database/requests/held-database.ts';
 import type { WriteCopy } from '../../replication/host/groups/found-on-copy.ts';
 import type { Index } from '../../replication/raft/entry.ts';
+import { folderVolumeOf } from '../../sqlite/request/database-settings.ts';
 import { foundersOn } from '../catalog/placement/placement.ts';
 import type { OperationKind } from '../catalog/records.ts';
 import { type Parts, STEP_MS } from './parts.ts';
@@ -60,7 +62,10 @@ export async function stage(parts: Parts, id: GroupId, content: Content): Promis
   const team = placement === null ? undefined : foundersOn(placement.nodes, node.members);
   let pin = null as Disposable | null;
   const writeWhole: WriteCopy = async (path) => {
+    const original = originalBlobsOf(parts, id);
+    using _pin = original?.pin();
     begins = await write(path);
+    if (original !== null) await node.wholeCopies.rewrite(original, path, parts.scope.signal);
     if (node.blobs.mayHave(id)) pin = await node.blobs.fetchForSnapshot(id, path);
     return begins;
   };
@@ -84,6 +89,13 @@ export function cancelled(): QuorliteError {
 export function aborted(): QuorliteError {
   const text = 'the cluster lost contact with this node and aborted the operation: try again';
   return new QuorliteError('moved', text);
+}
+
+/** For a copy of a volume's folder that is no folder itself: returns that volume's blobs. */
+function originalBlobsOf({ agent, node }: Parts, id: GroupId): VolumeBlobs | null {
+  const copyOf = agent.catalog.databases.get(id)?.settings.copyOf;
+  const volume = copyOf === undefined ? null : folderVolumeOf({ volume: copyOf });
+  return volume === null || node.blobs.mayHave(id) ? null : node.blobs.ofVolume(volume);
 }
 
 /** Waits until a new database is replicated. Only its leader can tell, so this node stays that. */

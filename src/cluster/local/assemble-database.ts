@@ -2,7 +2,7 @@ import type { NodeId } from '../../base/pure/ids.ts';
 import { VERSION } from '../../base/pure/version.ts';
 import type { NodeBlobs } from '../../database/blobs/node-blobs.ts';
 import { LocalPages } from '../../database/pages/local-pages.ts';
-import { pull } from '../../database/replicas/pull.ts';
+import { pull, type PullRequest } from '../../database/replicas/pull.ts';
 import { Abilities } from '../../database/requests/abilities.ts';
 import { Changes, type FormerNodes } from '../../database/requests/changes.ts';
 import { Headers } from '../../database/requests/headers.ts';
@@ -18,13 +18,13 @@ import type { OpenedNode } from '../../replication/host/open-node.ts';
 import { rpcOver } from '../../replication/peer/rpc.ts';
 import { readsByText } from '../../sqlite/execute/reads-by-text.ts';
 import type { NodeOptions } from './node-options.ts';
+import type { WholeCopies } from './whole-copies.ts';
 
 /** What a database needs from its node. */
 export interface DatabaseHost {
   readonly node: OpenedNode;
   readonly options: NodeOptions;
   readonly machine: DatabaseEngine;
-  readonly blobs: NodeBlobs;
   /** Missing if the database never sleeps. */
   readonly usage?: Usage | undefined;
   readonly status: () => DatabaseStatus;
@@ -36,7 +36,8 @@ export interface DatabaseHost {
 /** Creates the `ReplicatedDatabase` for a loaded group. */
 export function assembleDatabase(
   group: Group,
-  { node, options, machine, usage, status, former, nodeProblem, blobs }: DatabaseHost,
+  { node, options, machine, usage, status, former, nodeProblem }: DatabaseHost,
+  { blobs, wholeCopies }: { readonly blobs: NodeBlobs; readonly wholeCopies: WholeCopies },
 ): ReplicatedDatabase {
   const { host, calls, clock, random, transport } = node;
   const { electionTimeoutMs, trailingBytes, transactionLimits: limits } = options;
@@ -84,10 +85,16 @@ export function assembleDatabase(
     clock,
     leaderWaitMs,
     trailingBytes,
-    backup: (content) => machine.backup(content),
+    backup: (content) => {
+      const own = blobs.ofFolder(group.id);
+      return own === null ? machine.backup(content) : wholeCopies.backup(own, machine, content);
+    },
     pull: (request, epoch) => {
       const origin = (): string => `${host.cluster} ${group.id}`;
-      return pull({ replica, clock, origin, machine }, request, epoch);
+      const answer = (asked: PullRequest) =>
+        pull({ replica, clock, origin, machine }, asked, epoch);
+      const own = blobs.ofFolder(group.id);
+      return own === null ? answer(request) : wholeCopies.pull(own, request, answer);
     },
     machine,
     pages: new LocalPages({ replica, machine, clock, random, idleMs: limits.idleMs }),

@@ -54,6 +54,7 @@ import { askGrpcAddress, tellGrpcAddress } from './grpc-address.ts';
 import { farAbove } from './log-indexes.ts';
 import { type InitialFile, type NodeOptions, REPLACE_AFTER_MS } from './node-options.ts';
 import { databaseStatus } from './node-status.ts';
+import { WholeCopies } from './whole-copies.ts';
 
 /** Events that a node reports to its owner. */
 export interface DatabaseNodeEvents {
@@ -73,6 +74,7 @@ export interface DatabaseNodeEvents {
 export class DatabaseNode {
   readonly clock: ClusterClock;
   readonly uploads: UploadParts;
+  readonly wholeCopies: WholeCopies;
   /** See `SqlPort.copiedScriptBytes`. */
   readonly copiedScriptBytes: number;
   readonly history: HistoryStore;
@@ -113,6 +115,7 @@ export class DatabaseNode {
     const { disk, random, storage } = node;
     const place = { disk, clock, directory: storage.directory.snapshotsPath };
     this.uploads = { ...place, random, work: fileWorkOf(pool, place.directory) };
+    this.wholeCopies = new WholeCopies(this.uploads, options.inlineExtents);
     this.copiedScriptBytes = (options.ports?.sql ?? THREADED_SQL).copiedScriptBytes;
     const { logger, historyBytesMax: bytesMax = 0 } = options;
     const paths = { path: `${storage.directory.path}/history`, temporaryPath: place.directory };
@@ -486,13 +489,12 @@ export class DatabaseNode {
   }
 
   #assemble(group: Group): ReplicatedDatabase {
-    const [node, options] = [this.#node, this.#options];
     const machine = this.#machines.get(group.id) ?? NO_DATA;
     const usage = this.#held.get(group.id)?.usage ?? undefined;
     const status = (): DatabaseStatus => this.status(group);
     const former = (): FormerNodes | null => this.formerOf(group.id);
     const nodeProblem = (): string | null => this.problem;
-    const parts = { node, options, machine, usage, blobs: this.blobs };
-    return assembleDatabase(group, { ...parts, nodeProblem, status, former });
+    const parts = { node: this.#node, options: this.#options, machine, usage, status, former };
+    return assembleDatabase(group, { ...parts, nodeProblem }, this);
   }
 }

@@ -15,6 +15,7 @@ import type { TransportFactory, TransportName } from '../../replication/peer/tra
 import type { PersistOptions } from '../../replication/replica/compaction.ts';
 import type { OpenTarget } from '../targets/target.ts';
 import type { DatabaseRegistry } from './registry.ts';
+import type { InlineExtents } from './whole-copies.ts';
 
 /** A restart or an update of a machine takes less, and so copies nothing. */
 export const REPLACE_AFTER_MS = 600_000;
@@ -94,6 +95,8 @@ export interface NodeOptions extends Participation {
   readonly replaceAfterMs?: number;
   /** Whether the cluster has an archive, which is fed from the history. Default: no. */
   readonly isArchived?: boolean;
+  /** Every node that may have volumes needs it. */
+  readonly inlineExtents?: InlineExtents;
   /** For development only. Adds a delay to every disk sync, to simulate a slower disk. */
   readonly syncDelayMs: number;
   readonly logger: Logger;

@@ -26,7 +26,7 @@ export class BlockStatements {
   /** The ranges of blocks that are cut off, and too many to delete in this transaction. */
   #cuts: (readonly [low: bigint, high: bigint])[] = [];
 
-  write({ ino, start, pieces }: WriteRun): Change[] {
+  write({ ino, start, pieces }: Pick<WriteRun, 'ino' | 'start' | 'pieces'>): Change[] {
     const data = pieces.length === 1 ? (pieces[0] as Uint8Array) : Buffer.concat(pieces);
     const statements: Change[] = [];
     for (let at = 0; at < data.length;) {

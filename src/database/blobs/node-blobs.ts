@@ -83,6 +83,11 @@ export class NodeBlobs implements Attachments {
     return this.#withKey(hash('sha256', name).slice(0, 32));
   }
 
+  /** Returns null unless the group is a folder. */
+  ofFolder(group: GroupId): VolumeBlobs | null {
+    return this.#folders.get(group) ?? null;
+  }
+
   /** Call it before a group gets any message. */
   configure(group: GroupId, settings: DatabaseSettings): void {
     const volume = folderVolumeOf(settings);

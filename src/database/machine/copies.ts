@@ -120,8 +120,9 @@ export class Copies {
    *
    * @throws {QuorliteError} `overloaded` if too many states are kept
    */
-  backup(content: BackupContent): BegunBackup {
+  backup(content: BackupContent, file?: LongBackup['file']): BegunBackup {
     const state = this.#options.versions.keep();
+    if (file !== undefined) return this.#backUpOnWorker(state, content, file);
     // Reading pages costs the main thread no more than receiving them from a worker. Further
     // backups use the workers all the same, because those limit how many run at a time.
     if (needsSqlite(content, state) || content.compress || this.#backedUp !== null)
@@ -162,10 +163,14 @@ export class Copies {
     return main.inOrder({ pageCount: state.pageCount, read });
   }
 
-  #backUpOnWorker(state: KeptState, content: BackupContent): BegunBackup {
+  #backUpOnWorker(
+    state: KeptState,
+    content: BackupContent,
+    file?: LongBackup['file'],
+  ): BegunBackup {
     const channel = makeChannel();
     const settle = Promise.withResolvers<Uint8Array>();
-    const job: LongBackup = { kind: 'backup', at: plainState(state), content, channel };
+    const job: LongBackup = { kind: 'backup', at: plainState(state), file, content, channel };
     const end = this.#options.longWork.backup(job, {
       resolve: (last) => {
         // The snapshot may have been discarded without the worker noticing. If so, fail the backup.

@@ -351,8 +351,8 @@ export class DatabaseMachine implements Machine {
   }
 
   /** See `Copies.backup`. */
-  backup(content: LongBackup['content']): BegunBackup {
-    return this.#copies.backup(content);
+  backup(content: LongBackup['content'], file?: LongBackup['file']): BegunBackup {
+    return this.#copies.backup(content, file);
   }
 
   restore(path: string, done: (applied: Index) => void): void {

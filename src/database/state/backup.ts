@@ -28,7 +28,7 @@ export class VacuumedFile extends TemporaryFile {
 /** The inputs of a backup. */
 export interface BackupSource {
   /** Reads the database pages, from one snapshot that must not change until the backup ends. */
-  readonly reader: PageReader;
+  readonly reader: Pick<PageReader, 'pageCount' | 'read'>;
   /** Connects to the snapshot being backed up. The connection must allow `VACUUM INTO`. */
   readonly connect: () => Connection;
   readonly vacuumed: () => VacuumedFile | null;
@@ -70,7 +70,10 @@ export function needsSqlite(
 }
 
 /** Yields `pages` as an ordinary SQLite file. Each piece has its own memory. */
-export function* filePieces(pages: BaseFile, { format }: BackupContent): Generator<Uint8Array> {
+export function* filePieces(
+  pages: BaseFile,
+  { format }: Pick<BackupContent, 'format'>,
+): Generator<Uint8Array> {
   for (let first = 0; first < pages.pageCount; first += PIECE_PAGES) {
     const count = Math.min(PIECE_PAGES, pages.pageCount - first);
     noteBufferGarbage(count * PAGE_BYTES);

@@ -15,6 +15,7 @@ import {
 import type { BaseFile } from '../../sqlite/pages/base-file.ts';
 import { DetachedWriter } from '../../sqlite/pages/detached-writer.ts';
 import { PageReader } from '../../sqlite/pages/page-reader.ts';
+import { type PageSource, ReaderFile } from '../../sqlite/pages/reader-file.ts';
 import { DETACHED_SETTINGS, READER_SETTINGS } from '../../sqlite/pages/settings.ts';
 import type { SharedPages } from '../../sqlite/pages/versions.ts';
 import { decodeWork } from '../../sqlite/request/decode.ts';
@@ -152,13 +153,18 @@ export class LongRunner {
   }
 
   /**
-   * Streams a backup of the snapshot `at`. All data goes to `send`, so the returned array is always
-   * empty.
+   * Streams a backup of the snapshot `at`, or of `substitute`. All data goes to `send`, so the
+   * returned array is always empty.
    */
-  backup({ at, content, channel }: LongBackup, send: SendPiece = sendTo(channel)): Uint8Array {
+  backup(
+    { at, content, channel }: LongBackup,
+    send: SendPiece = sendTo(channel),
+    substitute: PageSource | null = null,
+  ): Uint8Array {
     const sqlite = this.#thread.sqliteFor(this.#user);
     this.#thread.dropCache();
     this.#reader.begin(at);
+    this.#files.substitute = substitute;
     const connect = (): Connection => {
       const connection = sqlite.open(READER, { readOnly: true });
       connection.exec(READER_SETTINGS.text + PRAGMAS);
@@ -167,7 +173,7 @@ export class LongRunner {
     try {
       writeBackup(
         content,
-        { reader: this.#reader, connect, vacuumed: () => this.#files.vacuumed },
+        { reader: substitute ?? this.#reader, connect, vacuumed: () => this.#files.vacuumed },
         // Each piece can be compressed separately, as concatenated gzip streams are valid gzip.
         content.compress ? (piece) => send(gzipSync(piece)) : send,
       );
@@ -177,6 +183,7 @@ export class LongRunner {
     } finally {
       this.#files.vacuumed?.drop();
       this.#files.vacuumed = null;
+      this.#files.substitute = null;
       this.#reader.end();
     }
   }
@@ -351,6 +358,8 @@ function pack(
 class Files {
   writer: DetachedWriter | null = null;
   vacuumed: VacuumedFile | null = null;
+  /** What `READER` opens during a backup of another file. */
+  substitute: PageSource | null = null;
   readonly #reader: PageReader;
   readonly #directory: string;
 
@@ -360,6 +369,8 @@ class Files {
   }
 
   open(name: string | null, heap: Heap): VirtualFile | null {
+    if (name === READER && this.substitute !== null)
+      return new ReaderFile(heap, this.substitute, false);
     if (name === READER) return this.#reader.open(heap);
     if (name === WRITER) return this.writer?.open(heap) ?? null;
     if (name === VACUUMED) {

@@ -67,6 +67,8 @@ export interface EarlierRequest {
 export interface LongBackup {
   readonly kind: 'backup';
   readonly at: State;
+  /** A temporary database that is backed up in place of the snapshot. */
+  readonly file?: { readonly path: string; readonly bytes: number } | undefined;
   readonly content: BackupContent;
   /** The channel that receives the whole backup (piece-channel.ts). */
   readonly channel: SharedArrayBuffer;

@@ -1,8 +1,11 @@
 import type { Disk } from '../../base/disk/disk.ts';
 import { must } from '../../base/pure/assert.ts';
-import type { BaseFile } from '../../sqlite/pages/base-file.ts';
+import { type BaseFile, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
+import type { PageSource } from '../../sqlite/pages/reader-file.ts';
 import type { SendPiece } from '../../sqlite/result/rows-writer.ts';
+import { BlockReader } from '../load/block-reader.ts';
 import { runFileJob } from '../load/file-job.ts';
+import type { StagedDatabase } from '../load/staged-file.ts';
 import { failureOf } from '../state/failure.ts';
 import { LongRunner } from '../state/long-runner.ts';
 import type { RunnerThread } from '../state/runner-thread.ts';
@@ -67,8 +70,27 @@ export class Orders<Main> {
         return runner.read(job, timeoutMs);
       case 'write':
         return runner.write(job, timeoutMs, () => report({ kind: 'nearly done' }));
-      case 'backup':
-        return runner.backup(job, send);
+      case 'backup': {
+        using substitute = job.file === undefined ? null : openPages(disk, job.file);
+        return runner.backup(job, send, substitute);
+      }
     }
   }
+}
+
+function openPages(disk: Disk, { path, bytes }: StagedDatabase): PageSource & Disposable {
+  const file = disk.open(path, 'existing');
+  const reader = new BlockReader(file);
+  return {
+    version: 0,
+    pageCount: bytes / PAGE_BYTES,
+    read: (offset, length, into, at) => {
+      const target = into.subarray(at, at + length);
+      target.fill(0, reader.read(target, offset));
+    },
+    // The file never changes.
+    begin: () => 0,
+    end: () => {},
+    [Symbol.dispose]: () => file.close(),
+  };
 }

@@ -5,9 +5,12 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 
 import { NodeDisk } from '../../../base/disk/node-disk.ts';
-import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
+import { hasCode, messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { nodeSqlite } from '../../../base/system/originals.ts';
 import { checkNoJournal, putInPlace } from '../../../base/system/save-file.ts';
+import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
+import { nameOfRange } from '../../../cluster/archive/blobs/range-objects.ts';
+import { BlobRefSet } from '../../../cluster/archive/blobs/ref-set.ts';
 import {
   type Choice,
   chooseByName,
@@ -18,11 +21,14 @@ import {
 import { groupsIn, type Keyed } from '../../../cluster/archive/holders.ts';
 import { Inventory } from '../../../cluster/archive/inventory.ts';
 import type { Span } from '../../../cluster/archive/manifest.ts';
+import { ahead } from '../../../cluster/archive/objects.ts';
 import { openStore } from '../../../cluster/archive/open-store.ts';
 import type { Reader } from '../../../cluster/archive/reader.ts';
 import { explained, openArchive, rebuildFrom } from '../../../cluster/archive/restore.ts';
 import { parseKeys } from '../../../cluster/archive/sealed-store.ts';
 import { checkFilled } from '../../../cluster/catalog/volume-rules.ts';
+import { mayHaveExtents } from '../../../cluster/local/whole-copies.ts';
+import { inlineExtents } from '../../../cluster/volume/past/inline.ts';
 import type { Point } from '../../../database/history/block.ts';
 import {
   LATEST,
@@ -31,10 +37,12 @@ import {
   parseMoment,
   timeText,
 } from '../../../database/history/moment.ts';
+import { Pace } from '../../../database/history/pace.ts';
 import { PageFile } from '../../../database/history/page-file.ts';
 import { firstDamage } from '../../../sqlite/load/findings.ts';
 import { PAGE_BYTES } from '../../../sqlite/pages/base-file.ts';
 import { toPlain } from '../../../sqlite/pages/first-page.ts';
+import { folderVolumeOf } from '../../../sqlite/request/database-settings.ts';
 import { interruptible } from '../interruptible.ts';
 import type { Format } from '../output.ts';
 import type { ArchiveOptions, RestoreOptions } from './commands.ts';
@@ -59,7 +67,7 @@ export function restore(
       if (isOfEarlierDatabase(reader, db, choice))
         process.stderr.write(`This is an earlier database named ${db}, not the newest.\n`);
       if (choice.warning !== null) process.stderr.write(`${choice.warning}.\n`);
-      const point = await writeFile(reader, choice, file);
+      const point = await writeFile(reader, choice, { file, inlines: true });
       process.stdout.write(`Restored ${db} as of ${momentText(point)} to ${file}.\n`);
       return 0;
     }),
@@ -76,6 +84,10 @@ export function list(options: ArchiveOptions & Format, url: string): Promise<num
       const problems = new Set<string>();
       const left: Keyed[] = [];
       for (const group of lineage) left.push(await whatIsLeft(reader, inventory, group, problems));
+      for (const ref of await blobsIn(reader, lineage, problems)) {
+        const gap = inventory.blobs.gapOf(ref);
+        if (gap !== null) problems.add(`the object ${nameOfRange(reader.store, gap)} is missing`);
+      }
       failures += problems.size;
       if (options.json) {
         databases.push({ ...documentOf(left), problems: [...problems] });
@@ -127,13 +139,15 @@ function withReader(
 async function writeFile(
   reader: Reader,
   choice: Omit<Choice, 'warning'>,
-  file: string,
+  { file, inlines }: { readonly file: string; readonly inlines: boolean },
 ): Promise<Point> {
   using pages = new PageFile(new NodeDisk(), `${file}.${randomUUID()}.tmp`);
   await using handle = await open(pages.path, 'r+');
   await handle.chmod(0o600);
   const point = await rebuildFrom(reader, choice, pages);
   checkFilled(choice.archived.settings, pages);
+  if (inlines && folderVolumeOf(choice.archived.settings) !== null && mayHaveExtents(pages))
+    await inlineExtents(pages, { blobs: reader.blobs, pace: new Pace(SYSTEM_CLOCK, null) });
   pages.flush();
   const first = Buffer.from(pages.view(1));
   toPlain(first, false);
@@ -177,17 +191,46 @@ async function problemsOf(
   for (const archived of lineage)
     for (const span of archived.spans) {
       try {
-        await writeFile(reader, { archived, span, moment: LATEST }, file);
+        await writeFile(reader, { archived, span, moment: LATEST }, { file, inlines: false });
         problems.push(...checkFile(file));
       } catch (error) {
         if (!(error instanceof QuorliteError) || error.code !== 'corrupt') throw error;
         problems.push(error.message);
       }
     }
+  const ofBlobs = new Set<string>();
+  const reads = ahead(await blobsIn(reader, lineage, ofBlobs), (ref) =>
+    noteDamage(ofBlobs, () => reader.blobs.read(ref, 0, Buffer.allocUnsafe(ref.length))),
+  );
+  for await (const _ of reads);
   const newest = lineage.at(-1);
   if (newest?.endedMs === null && newest.spans.length === 0)
     problems.push('no copy of its present content has reached the archive yet');
-  return problems;
+  return [...problems, ...ofBlobs];
+}
+
+/** Returns the blobs that any state of a database names. */
+async function blobsIn(
+  reader: Reader,
+  lineage: readonly Keyed[],
+  problems: Set<string>,
+): Promise<BlobRefSet> {
+  const refs = new BlobRefSet();
+  for (const { key, spans, settings } of lineage)
+    for (const span of folderVolumeOf(settings) === null ? [] : spans)
+      await noteDamage(problems, async () => {
+        for await (const ref of reader.blobsOf(key, span)) refs.add(ref);
+      });
+  return refs;
+}
+
+async function noteDamage(problems: Set<string>, read: () => Promise<void>): Promise<void> {
+  try {
+    await read();
+  } catch (error) {
+    if (!hasCode(error, 'corrupt')) throw error;
+    problems.add(messageOf(error));
+  }
 }
 
 function checkFile(file: string): string[] {

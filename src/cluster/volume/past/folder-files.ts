@@ -47,7 +47,8 @@ const FILES = `${WITH_WANTED} SELECT json_group_array(json_array(inode.token,
   FROM inode LEFT JOIN position USING (token)
   WHERE inode.token NOT NULL AND (position.token IS NULL OR log_index NOT NULL)`;
 
-const ALL_EXTENTS = `SELECT json_object('ino', extent.ino, 'start', start, 'stop', stop,
+/** Selects each `FileExtent` as JSON. */
+export const ALL_EXTENTS = `SELECT json_object('ino', extent.ino, 'start', start, 'stop', stop,
     'offset', offset, 'ref', json_object('id', id, 'length', length, 'sum', sum))
   FROM extent CROSS JOIN blob ON id = extent.blob`;
 

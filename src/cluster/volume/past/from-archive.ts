@@ -165,7 +165,7 @@ function filesBeside(source: ArchiveSource, folder: Keyed): PastFiles<Keyed> {
   const { reader } = source;
   return {
     groups: groupsIn(reader.manifest).filter(({ key }) => clusterOf(key) === clusterOf(folder.key)),
-    blobs: { read: () => Promise.reject(new QuorliteError('not-kept', 'it is not archived')) },
+    blobs: reader.blobs,
     scan: (group, position, bounds) => scanArchive({ reader, group }, position, bounds),
     rebuild: (group, index) => rebuild(source, choiceOf({ group, index })),
   };
