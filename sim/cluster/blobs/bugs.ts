@@ -98,7 +98,7 @@ export const BLOB_BUGS: Readonly<Record<string, Bug>> = {
     edits: [[BLOBS, 'this.#pins.taken++;', '']],
   },
   'blobs: a round ignores a pin that begins after it': {
-    story: 'blobs/export',
+    story: 'blobs/overtaken',
     edits: [[COLLECTION, 'if (wasPinned()) throw moved();', '']],
   },
   'blobs: a death is noted too early': {
@@ -154,6 +154,14 @@ export const BLOB_BUGS: Readonly<Record<string, Bug>> = {
   'blobs: a lost one holds up a snapshot': {
     story: 'blobs/lost-in-snapshot',
     edits: [[BLOBS, 'if (confirmedLength < span.to) this.#doubt(id);', '']],
+  },
+  'blobs: a read does not follow a rewrite': {
+    story: 'blobs/slow-read',
+    edits: [['cluster/volume/folder-table.ts', 'present?.ref.id === ref.id', 'true']],
+  },
+  'blobs: pruning wakes an idle volume': {
+    story: 'blobs/idle',
+    edits: [[UPKEEP, ' && writtenIndex !== this.#firstDeath.writtenIndex', '']],
   },
   'blobs: verify repairs nothing': {
     story: 'blobs/repair',

@@ -35,8 +35,8 @@ export class BlobModel {
   readonly #lengths = new Map<BlobId, number>();
   /** What each transaction has appended, oldest first. */
   readonly #appends: { state: Seen; ids: readonly BlobId[]; bytes: number }[] = [];
-  /** How much of a file was found durable and intact. */
-  #checked = new WeakMap<Inode, number>();
+  /** The references for which a file was found durable and intact. */
+  #checked = new WeakMap<Inode, Set<string>>();
   readonly #damaged = new Map<Machine, Set<BlobId>>();
 
   onState(group: GroupId, state: Seen, pages: BaseFile): void {
@@ -138,10 +138,12 @@ export class BlobModel {
 
   #isIntact(inode: Inode | undefined, ref: BlobRef): boolean {
     if (inode === undefined) return false;
-    if (ref.length <= (this.#checked.get(inode) ?? 0)) return true;
+    const checked = this.#checked.get(inode) ?? new Set();
+    const key = `${ref.length} ${ref.sum}`;
+    if (checked.has(key)) return true;
     const chunks = new GatheredChunks(ref, { from: 0, to: ref.length });
     chunks.take(inode.durableContents().subarray(storedAt(0)));
-    if (chunks.missing === null) this.#checked.set(inode, ref.length);
+    if (chunks.missing === null) this.#checked.set(inode, checked.add(key));
     return chunks.missing === null;
   }
 

@@ -1,5 +1,7 @@
 /** The scripts that each aim at one promise of docs/volume-files.md. */
 
+import { NodeBlobs } from '../../../src/database/blobs/node-blobs.ts';
+import { intercept } from '../intercept.ts';
 import { DATA, type Machine } from '../machine.ts';
 import { awaitMember, remove } from '../renewal/story.ts';
 import { append, type Program, resize, unlink, upload, UPLOAD_BYTES } from './programs.ts';
@@ -8,13 +10,15 @@ import { type BlobScene, FOLDER } from './scene.ts';
 /** The deaths are noted in this time, and each collector has had a round. */
 const COLLECTED_MS = 5000;
 
+const SLOW_ROUND_MS = 12_000;
+
 /** Content takes the slow way to a leader on another node, while the collectors are slow too. */
 export async function losePushes(scene: BlobScene): Promise<void> {
   const { watch } = scene;
   await scene.setHistory(0);
-  await scene.lead(await scene.passive());
   watch.markMs = 700;
   for (const program of [...uploads(3), ...uploads(3), append('0', 70_000)]) {
+    await scene.lead(await scene.passive());
     await scene.run(program);
     await scene.pause(300);
     watch.pushLossPercent = 100 - watch.pushLossPercent;
@@ -56,10 +60,7 @@ export async function freeAndRest(scene: BlobScene): Promise<void> {
 /** The log is compacted before any collector has seen its entries. */
 export async function compactEarly(scene: BlobScene): Promise<void> {
   await scene.setHistory(0);
-  scene.watch.markMs = 10_000;
-  await scene.run(upload('first'));
-  await scene.pause(1500);
-  scene.watch.markMs = 0;
+  await beginSlowRounds(scene);
   await scene.run(upload('second'), unlink('second'));
   await scene.pause(3000);
   await scene.compact();
@@ -73,7 +74,7 @@ export async function expire(scene: BlobScene): Promise<void> {
   await scene.pause(COLLECTED_MS);
   await scene.setHistory(90_000);
   await scene.compact();
-  await scene.run(unlink('old'));
+  await scene.run(resize('old', 0));
   await scene.world.sleep(65_000);
   await scene.run(upload('new'));
   await scene.pause(COLLECTED_MS);
@@ -89,11 +90,12 @@ export async function restoreAndUndo(scene: BlobScene): Promise<void> {
   await scene.run(upload('old'));
   await scene.reread();
   const timeMs = await scene.moment();
-  await scene.run(unlink('old'), upload('new'));
+  await scene.run(unlink('old'), upload('new'), upload('new'));
   await scene.pause(COLLECTED_MS);
   const { fetchedBytes } = watch;
   await operator.restore(timeMs);
   await scene.run(upload('other'));
+  await scene.reread();
   await scene.pause(COLLECTED_MS);
   await operator.restore(null);
   await scene.expectKept();
@@ -114,14 +116,11 @@ export async function exportSlowly(scene: BlobScene): Promise<void> {
 
 /** A volume is dropped during a round. Its last files stay, until it is erased. */
 export async function dropAndErase(scene: BlobScene): Promise<void> {
-  const { watch, model, first } = scene;
-  watch.markMs = COLLECTED_MS;
-  await scene.run(upload('early'));
-  await scene.pause(1200);
-  watch.markMs = 0;
+  const { model, first } = scene;
+  await beginSlowRounds(scene);
   await scene.run(upload('late'));
   await scene.insist(first, 'drop', ({ db }) => db.databases.drop(FOLDER, { force: true }));
-  await scene.pause(2 * COLLECTED_MS);
+  await scene.pause(SLOW_ROUND_MS);
   await scene.expectOfAll((node) => model.checkKept(node, null));
   await scene.insist(first, 'erase', ({ db }) => db.databases.erase(FOLDER));
   await scene.expectOfAll(({ machine }) => {
@@ -155,7 +154,8 @@ export async function returnSlowly(scene: BlobScene): Promise<void> {
   await scene.expect(() => (watch.fetchedBytes > 4 * UPLOAD_BYTES ? null : 'nothing is fetched'));
   await scene.pause(100);
   if (world.plan.seed % 3 === 0) await scene.inject('kill', await scene.active(), 3000);
-  else await scene.inject(world.plan.seed % 3 === 1 ? 'power' : 'kill', absent, 500);
+  else await scene.inject(world.plan.seed % 3 === 1 ? 'power' : 'kill', absent, 3000);
+  await scene.inject('starve', absent, 3000);
   await scene.expectKept();
   if (watch.fetchedBytes > 13 * UPLOAD_BYTES)
     world.violate('blobs', `${watch.fetchedBytes} bytes were fetched for 12 files`);
@@ -164,16 +164,46 @@ export async function returnSlowly(scene: BlobScene): Promise<void> {
 
 /** The files of a snapshot are deleted while a node fetches them. It needs no second snapshot. */
 export async function deleteDuringSnapshot(scene: BlobScene): Promise<void> {
-  const { watch, world, cluster } = scene;
+  const { watch, world } = scene;
   const absent = await missUploads(scene, 15);
+  let snapshots = 0;
+  using _count = intercept(NodeBlobs.prototype, 'fetchForSnapshot', (fetch) => {
+    return function (this: NodeBlobs, ...args): Promise<Disposable> {
+      snapshots++;
+      return fetch.apply(this, args);
+    };
+  });
   watch.fetchedBytes = 0;
   absent.start();
   await scene.expect(() => (watch.fetchedBytes > 0 ? null : 'nothing is fetched'));
   await scene.run(unlink('14'), upload('13'));
   await scene.expectKept();
   await scene.expectFreed();
-  const lines = cluster.machines.flatMap((machine) => machine.lines);
-  world.violate('blobs', lines.find((line) => line.includes('no node keeps')) ?? null);
+  if (snapshots !== 1) world.violate('blobs', `${absent.id} has needed ${snapshots} snapshots`);
+}
+
+/** A node installs a snapshot while its collector is between marking and deleting. */
+export async function overtakeRound(scene: BlobScene): Promise<void> {
+  const absent = await scene.passive();
+  await beginSlowRounds(scene);
+  const away = scene.inject('isolate', absent, 2000);
+  await scene.run(...uploads(2));
+  await scene.compact();
+  await away;
+  await scene.pause(SLOW_ROUND_MS);
+  await scene.expectKept();
+}
+
+/** While a read waits for the repair of one blob, its next blob is rewritten and deleted. */
+export async function rewriteDuringRead(scene: BlobScene): Promise<void> {
+  await scene.setHistory(0);
+  await scene.run(upload('file'));
+  const first = scene.model.liveIn(await scene.group());
+  await scene.reread();
+  await scene.run(append('file', UPLOAD_BYTES), resize('file', UPLOAD_BYTES + 1000));
+  for (const ref of first) scene.damage(await scene.active(), ref, 'content');
+  scene.watch.fetchMs = 2 * COLLECTED_MS;
+  await scene.reread();
 }
 
 /** Every node is replaced. A deleted file and the undo of a restore still come back. */
@@ -233,6 +263,14 @@ export async function loseEverywhere(scene: BlobScene): Promise<void> {
   absent.start();
   await scene.catchUp(absent);
   await scene.expectKept();
+}
+
+/** Resolves when each collector has marked its blobs, and is long before deleting the others. */
+async function beginSlowRounds(scene: BlobScene): Promise<void> {
+  scene.watch.markMs = SLOW_ROUND_MS;
+  await scene.run(upload('first'));
+  await scene.pause(1200);
+  scene.watch.markMs = 0;
 }
 
 /** Returns a machine that is down, and needs a slow snapshot with `count` new files. */

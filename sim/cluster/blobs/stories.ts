@@ -16,12 +16,14 @@ import {
   freeAndRest,
   loseEverywhere,
   losePushes,
+  overtakeRound,
   passOnByWitness,
   regrow,
   repair,
   replaceAll,
   restoreAndUndo,
   returnSlowly,
+  rewriteDuringRead,
 } from './scripts.ts';
 
 const USUAL: Partial<Plan> = {
@@ -32,11 +34,12 @@ const USUAL: Partial<Plan> = {
   trailingBytes: 0,
 };
 
+const AWAKE: Partial<Plan> = { sleepAfterMs: 600_000 };
 const ALONE: Partial<Plan> = { roles: voters(1) };
 const WITNESSED: Partial<Plan> = { roles: ['voter', 'voter', 'witness'] };
 
 /** The log keeps the last two uploads. */
-const TRAILING: Partial<Plan> = { trailingBytes: 2 * UPLOAD_BYTES, sleepAfterMs: 600_000 };
+const TRAILING: Partial<Plan> = { trailingBytes: 2 * UPLOAD_BYTES, ...AWAKE };
 
 /** Two stories with random faults, and the scripted ones. */
 export const BLOB_STORIES: readonly Story[] = [
@@ -46,13 +49,15 @@ export const BLOB_STORIES: readonly Story[] = [
   storyOf('blobs/regrown', regrow, ALONE, TRAILING),
   storyOf('blobs/idle', freeAndRest, WITNESSED),
   storyOf('blobs/compacted', compactEarly, WITNESSED),
-  storyOf('blobs/expiry', expire, ALONE),
+  storyOf('blobs/expiry', expire, ALONE, AWAKE),
   storyOf('blobs/undo', restoreAndUndo),
   storyOf('blobs/export', exportSlowly, ALONE),
   storyOf('blobs/erased', dropAndErase, WITNESSED),
   storyOf('blobs/witness', passOnByWitness, WITNESSED, TRAILING),
   storyOf('blobs/return', returnSlowly),
   storyOf('blobs/snapshot', deleteDuringSnapshot),
+  storyOf('blobs/overtaken', overtakeRound, AWAKE),
+  storyOf('blobs/slow-read', rewriteDuringRead),
   storyOf('blobs/renewal', replaceAll),
   storyOf('blobs/repair', repair),
   storyOf('blobs/lost-in-log', loseEverywhere, TRAILING),

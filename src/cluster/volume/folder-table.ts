@@ -219,7 +219,10 @@ export class FolderTable {
       const { read } = must(this.#blobs, () => 'Only a term can read blobs');
       const first = Math.max(start, position);
       const into = bytes.subarray(first - position, stop - position);
-      if (!(await read(ref, offset + first - start, into))) return null;
+      if (await read(ref, offset + first - start, into)) continue;
+      // While this read has waited, the bytes may have moved, and their old blob may be gone.
+      const present = await this.extentAt({ ino, position: first });
+      return present?.ref.id === ref.id ? null : await this.read({ ino, position, length });
     }
     return bytes;
   }

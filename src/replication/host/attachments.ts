@@ -32,7 +32,7 @@ export interface Attachments {
 export interface HeldAppendsParts {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly attachments: () => Attachments;
+  readonly attachments: () => Pick<Attachments, 'mayHave' | 'fetchForEntries'>;
   readonly deliver: (replica: Replica, append: Append) => void;
 }
 

@@ -21,8 +21,6 @@ interface Standing {
   /** The earliest time for the next round, unless the disk is nearly full. */
   dueAt: number;
   isRunning: boolean;
-  /** Where each log has begun when it was last in memory. */
-  logStarts: ReadonlyMap<GroupId, Index>;
   oldest: ReadonlyMap<GroupId, Index>;
 }
 
@@ -77,7 +75,6 @@ export class BlobCollector {
       seen: '',
       dueAt: 0,
       isRunning: false,
-      logStarts: new Map(),
       oldest: new Map(),
     };
     this.#standings.set(blobs, standing);
@@ -91,7 +88,7 @@ export class BlobCollector {
   }
 
   async #collect(blobs: VolumeBlobs, standing: Standing): Promise<void> {
-    const names = this.#describeNames(blobs, standing);
+    const names = this.#describeNames(blobs);
     if (names === standing.seen && !this.#parts.node.history.blobs.isOutdated(blobs.key)) return;
     const folders = (): readonly DatabaseRecord[] => this.#foldersOf(blobs);
     const round = new BlobCollection({ ...this.#parts, blobs, folders });
@@ -105,14 +102,10 @@ export class BlobCollector {
   }
 
   /** Returns a text that changes whenever a blob may have lost its last name. It wakes nothing. */
-  #describeNames(blobs: VolumeBlobs, standing: Standing): string {
-    const { history, host } = this.#parts.node;
-    const records = this.#foldersOf(blobs);
-    const logStartOf = (id: GroupId): Index =>
-      host.groups.replica(id)?.core.first ?? standing.logStarts.get(id) ?? 0;
-    standing.logStarts = new Map(records.map(({ id }) => [id, logStartOf(id)]));
-    const groups = records.map(({ id, endedMs }) => [
-      [id, endedMs, logStartOf(id)],
+  #describeNames(blobs: VolumeBlobs): string {
+    const { history } = this.#parts.node;
+    const groups = this.#foldersOf(blobs).map(({ id, endedMs }) => [
+      [id, endedMs],
       [history.records(id), history.standingOf(id), history.oldest(id)?.index],
     ]);
     return JSON.stringify([blobs.changes, groups]);

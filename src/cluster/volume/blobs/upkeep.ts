@@ -16,7 +16,7 @@ import type { BlobWriter } from './writer.ts';
 /** The dependencies of `BlobUpkeep`. */
 export interface BlobUpkeepParts {
   readonly scope: Scope;
-  readonly folder: Pick<VolumeGroup, 'id' | 'select' | 'change'>;
+  readonly folder: Pick<VolumeGroup, 'id' | 'select' | 'change' | 'writtenIndex'>;
   readonly table: FolderTable;
   readonly writer: Pick<BlobWriter, 'close'>;
   /** Runs a task between two transactions of the application. Its failure ends the term. */
@@ -42,7 +42,10 @@ const SPARSE_EXTENTS = `SELECT id, ino, start, stop
   FROM (SELECT id, ino FROM blob WHERE ${IS_SPARSE} AND id > ?1 ORDER BY id LIMIT 1)
   CROSS JOIN extent USING (ino) WHERE blob = id LIMIT ${EXTENTS_MAX}`;
 
-const UNNEEDED = 'SELECT rowid FROM blob WHERE live = 0 AND died <= ?';
+const FIRST_DEATH = 'SELECT min(died) AS died FROM blob WHERE live = 0';
+
+const PRUNE = `DELETE FROM blob WHERE rowid IN
+  (SELECT rowid FROM blob WHERE live = 0 AND died <= ? LIMIT ${PRUNED_MAX})`;
 
 /** Lasts for one term. */
 export class BlobUpkeep {
@@ -50,15 +53,18 @@ export class BlobUpkeep {
   readonly #alarm: Alarm;
   /** The present pass skips the blobs up to this id, because it could not read that one. */
   #skipped = '';
-  /** No row has died up to this log index, so an idle database need not be woken to look. */
-  #pruned = 0n;
+  readonly #pruning: Alarm;
+  /** The oldest death in the table after a write, so that an idle database need not be woken. */
+  #firstDeath = { died: Infinity, writtenIndex: 0 };
 
   constructor(parts: BlobUpkeepParts) {
     const { scope, enqueue } = parts;
     this.#parts = parts;
     this.#alarm = scope.alarm(() => enqueue(() => this.#step()));
     // A request of the folder fails only with the term.
-    scope.every(PRUNE_MS, () => void this.#prune().catch((error: unknown) => scope.stop(error)));
+    const stop = (error: unknown): void => scope.stop(error);
+    this.#pruning = scope.alarm(() => void this.#prune().catch(stop));
+    this.#pruning.set(PRUNE_MS);
   }
 
   /** Call it after each transaction of the folder. */
@@ -92,14 +98,17 @@ export class BlobUpkeep {
 
   async #prune(): Promise<void> {
     const { folder, table, enqueue, oldestKept } = this.#parts;
-    if (!table.hasBlobs) return;
-    const oldest = BigInt(await oldestKept(folder.id));
-    if (oldest === this.#pruned) return;
-    if ((await folder.select(`${UNNEEDED} LIMIT 1`, oldest)).length === 0) {
-      this.#pruned = oldest;
-      return;
+    const { writtenIndex } = folder;
+    if (table.hasBlobs && writtenIndex !== this.#firstDeath.writtenIndex) {
+      const [row] = await folder.select(FIRST_DEATH);
+      this.#firstDeath = { died: Number(row?.['died'] ?? Infinity), writtenIndex };
     }
-    const sql = `DELETE FROM blob WHERE rowid IN (${UNNEEDED} LIMIT ${PRUNED_MAX})`;
-    enqueue(async () => void (await folder.change([[sql, oldest]])));
+    const { died } = this.#firstDeath;
+    const oldest = died === Infinity ? 0 : await oldestKept(folder.id);
+    if (oldest < died) return this.#pruning.set(PRUNE_MS);
+    enqueue(async () => {
+      await folder.change([[PRUNE, BigInt(oldest)]]);
+      this.#pruning.set(PAUSE_MS);
+    });
   }
 }

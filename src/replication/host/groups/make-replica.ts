@@ -20,7 +20,6 @@ import type { Chains } from '../chains/chains.ts';
 import type { Host } from '../host.ts';
 import { adviceOnLostWrites, holderOfLostWrites } from '../identity/lost-state.ts';
 import {
-  CLUSTER_GROUP,
   isWitness,
   type NodeHostOptions,
   type NodePorts,
@@ -120,8 +119,7 @@ export function makeReplica(parts: ReplicaParts): MadeReplica {
 }
 
 function reportCompaction({ group, ports }: ReplicaParts, core: Core, index: Index): void {
-  // The catalog runs before the store of attachments exists.
-  const attachments = group === CLUSTER_GROUP ? undefined : ports.attachments?.();
+  const attachments = ports.attachments?.();
   if (attachments?.mayHave(group))
     attachments.onCompacted(group, core.entries(core.first - 1, index));
 }
