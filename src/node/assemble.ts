@@ -25,7 +25,6 @@ import { SignedTokens } from '../cluster/users/signed-tokens.ts';
 import { readTokenKeys } from '../cluster/users/token-keys.ts';
 import { Users } from '../cluster/users/users.ts';
 import { VolumeAccess } from '../cluster/users/volume-access.ts';
-import { inlineExtents } from '../cluster/volume/past/inline.ts';
 import { RemovedError } from '../replication/host/membership/admission.ts';
 import { PLAIN_PARTICIPATION } from '../replication/host/membership/participation.ts';
 import { authenticatesPeers } from './check.ts';
@@ -115,7 +114,6 @@ export async function assembleNode(
       authenticatesPeers: authenticatesPeers(settings),
       usesDiscovery: discovery !== null,
       isArchived: (settings.archive ?? null) !== null,
-      inlineExtents,
       onEntered: async (entered: ClusterParts): Promise<void> => {
         server.enter(entered.node);
         application.enter(entered, databases);

@@ -6,6 +6,7 @@ import { NodeDatabases } from '../cluster/databases/databases.ts';
 import { DatabaseNode } from '../cluster/local/database-node.ts';
 import type { NodeOptions, RunningNode } from '../cluster/local/node-options.ts';
 import { Users } from '../cluster/users/users.ts';
+import { inlineExtents } from '../cluster/volume/past/inline.ts';
 import { beginUpgrade } from './upgrade/index.ts';
 
 /**
@@ -34,7 +35,8 @@ export async function openNode(
     stopping.abort();
     databases.leave(new QuorliteError('stopping', `This node has stopped: ${reason}`));
   };
-  const node: DatabaseNode = await DatabaseNode.open(options, {
+  const complete = { ...options, inlineExtents };
+  const node: DatabaseNode = await DatabaseNode.open(complete, {
     onEntered: (catalog) => {
       const enter = (): Promise<void> => {
         const parts = databases.enter(node, catalog);

@@ -75,6 +75,10 @@ test('exports, backups, forks, replicas and loads have the large files', async (
   assert.ok(fs.statSync(`${root}/part`).size < 2_000_000);
 
   await db.databases.fork(FOLDER, 'present');
+  const sync = `/sync/${2 ** 20}/1/9?db=${FOLDER}`;
+  await sh(data, 'touch small');
+  await download('frames', sync);
+  assert.ok(fs.statSync(`${root}/frames`).size > 5_000_000);
   await sh(data, 'rm big docs/link');
   await db.databases.fork(FOLDER, 'past', { at });
   for (const name of ['present', 'past']) {
@@ -96,7 +100,7 @@ test('exports, backups, forks, replicas and loads have the large files', async (
   assert.equal(await sums(data), before);
 });
 
-test('the archive alone has the large files, and says which one it has lost', async () => {
+test('the large files pass through an archive, a recovery and an automatic backup', async () => {
   await using machines = await Machines.make(1);
   const { root } = machines;
   const archive = `file://${await sh(root, 'mkdir archive; realpath archive')}`;
@@ -118,6 +122,16 @@ test('the archive alone has the large files, and says which one it has lost', as
   machines.start(0, [...VOLUME, '--data', 'new', '--restore-from', archive, ...key], IDLE);
   await nextStart(machines);
   assert.equal(await sums(data), before);
+
+  await machines.kill(0);
+  assert.match(await quorlite(machines, 'recover', '--data', 'm0/new', '--yes'), /^0: /);
+  const sub = { dir: root, name: 'auto' };
+  const plan = { version: 1, type: 'file', interval: '1s', databases: '*', no_compress: true, sub };
+  fs.writeFileSync(`${root}/plan.json`, JSON.stringify(plan));
+  machines.start(0, [...VOLUME, '--data', 'new', '--auto-backup', `${root}/plan.json`], IDLE);
+  await until('the backup', () => fs.existsSync(`${root}/${FOLDER}_auto`) || null);
+  await machines.kill(0);
+  await checkDatabase(`${FOLDER}_auto`);
 
   await sh(root, 'rm $(ls -S archive/blob/* | head -1)');
   for (const verb of ['list', 'verify'])

@@ -57,6 +57,11 @@ class WholeStory {
     this.#compare('a fork', await this.#backUp('fork'));
     await this.#watch(5000);
     await this.#uploadSlowly();
+    // The next writer finds no base due, so only the spans of this writer name the files.
+    await this.#watch(12_000);
+    for (const machine of machines) machine.crash('power');
+    for (const machine of machines) machine.start();
+    await this.#watch(15_000);
 
     const operator = must(this.#application.operator, () => 'The plan has no restores');
     await operator.restore(world.clock.calendar() - 50);
@@ -66,13 +71,7 @@ class WholeStory {
     const before = this.#ranges;
     await this.#watch(EXPIRY_MS);
     this.#expect(this.#ranges.length < before.length, 'it keeps a file that has expired');
-    const kept = this.#ranges;
-
-    for (const machine of machines) machine.crash('power');
-    for (const machine of machines) machine.start();
-    await this.#watch(20_000);
-    const uploads = bucket.blobUploads.filter((one) => kept.includes(one) || !before.includes(one));
-    this.#expect(uploads.length === kept.length, 'it got an unchanged file again');
+    this.#expect(bucket.blobUploads.length === before.length, 'it got an unchanged file again');
 
     for (const name of this.#ranges) bucket.lose(name);
     await world.sleep(3 * CHECK_MS);

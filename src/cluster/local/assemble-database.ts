@@ -2,13 +2,16 @@ import type { NodeId } from '../../base/pure/ids.ts';
 import { VERSION } from '../../base/pure/version.ts';
 import type { NodeBlobs } from '../../database/blobs/node-blobs.ts';
 import { LocalPages } from '../../database/pages/local-pages.ts';
-import { pull, type PullRequest } from '../../database/replicas/pull.ts';
+import { pull } from '../../database/replicas/pull.ts';
 import { Abilities } from '../../database/requests/abilities.ts';
 import { Changes, type FormerNodes } from '../../database/requests/changes.ts';
 import { Headers } from '../../database/requests/headers.ts';
 import { type DatabaseEngine } from '../../database/requests/no-data.ts';
 import { ReadService } from '../../database/requests/read.ts';
-import { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
+import {
+  type DatabaseParts,
+  ReplicatedDatabase,
+} from '../../database/requests/replicated-database.ts';
 import type { DatabaseStatus } from '../../database/requests/request.ts';
 import { Verification } from '../../database/requests/verify.ts';
 import { WriteService } from '../../database/requests/write.ts';
@@ -33,11 +36,17 @@ export interface DatabaseHost {
   readonly former: () => FormerNodes | null;
 }
 
+/** What a node has for the contents beside its logs. */
+export interface NodeContents {
+  readonly blobs: NodeBlobs;
+  readonly wholeCopies: WholeCopies;
+}
+
 /** Creates the `ReplicatedDatabase` for a loaded group. */
 export function assembleDatabase(
   group: Group,
   { node, options, machine, usage, status, former, nodeProblem }: DatabaseHost,
-  { blobs, wholeCopies }: { readonly blobs: NodeBlobs; readonly wholeCopies: WholeCopies },
+  contents: NodeContents,
 ): ReplicatedDatabase {
   const { host, calls, clock, random, transport } = node;
   const { electionTimeoutMs, trailingBytes, transactionLimits: limits } = options;
@@ -47,7 +56,8 @@ export function assembleDatabase(
   const leaderWaitMs = 3 * electionTimeoutMs;
   const self = (): NodeId => host.self.id;
   const common = { self, replica, rpc, clock, random, limits };
-  const verifyBlobs = (): Promise<void> => blobs.verify(group.id, () => machine.pinPages());
+  const verifyBlobs = (): Promise<void> =>
+    contents.blobs.verify(group.id, () => machine.pinPages());
   const abilities = new Abilities(host);
   return new ReplicatedDatabase({
     self: () => host.self,
@@ -85,17 +95,7 @@ export function assembleDatabase(
     clock,
     leaderWaitMs,
     trailingBytes,
-    backup: (content) => {
-      const own = blobs.ofFolder(group.id);
-      return own === null ? machine.backup(content) : wholeCopies.backup(own, machine, content);
-    },
-    pull: (request, epoch) => {
-      const origin = (): string => `${host.cluster} ${group.id}`;
-      const answer = (asked: PullRequest) =>
-        pull({ replica, clock, origin, machine }, asked, epoch);
-      const own = blobs.ofFolder(group.id);
-      return own === null ? answer(request) : wholeCopies.pull(own, request, answer);
-    },
+    ...copiesOf(group, { node, machine }, contents),
     machine,
     pages: new LocalPages({ replica, machine, clock, random, idleMs: limits.idleMs }),
     headers: new Headers({ replica, machine, rpc, clock }),
@@ -110,4 +110,24 @@ export function assembleDatabase(
     nodeProblem,
     status,
   });
+}
+
+/** The ways by which a client gets the pages. Those of a volume's folder come with its blobs. */
+function copiesOf(
+  { id, replica }: Group,
+  { node, machine }: Pick<DatabaseHost, 'node' | 'machine'>,
+  { blobs, wholeCopies }: NodeContents,
+): Pick<DatabaseParts, 'backup' | 'pull'> {
+  const parts = { replica, clock: node.clock, machine, origin: () => `${node.host.cluster} ${id}` };
+  return {
+    backup: (content) => {
+      const own = blobs.ofFolder(id);
+      return own === null ? machine.backup(content) : wholeCopies.backup(own, machine, content);
+    },
+    pull: (request, epoch) => {
+      const own = blobs.ofFolder(id);
+      if (own === null) return pull(parts, request, epoch);
+      return wholeCopies.pull(own, request, (asked) => pull(parts, asked, epoch));
+    },
+  };
 }

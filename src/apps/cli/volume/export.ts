@@ -47,7 +47,11 @@ async function write(source: ExportSource, volume: string, target: UnpackTarget)
   const progress = new Progress(process.stderr, null);
   try {
     const input = new Input(progress.count(await source.read(volume, received)));
-    const { root, files, lacking } = await unpack(input, received, target);
+    const { root, files, lacking } = await unpack(
+      new ExportReceiver(input, progress),
+      received,
+      target,
+    );
     fs.rmSync(received, { recursive: true });
     syncDirectory(directory);
     await access.add(top, mayHaveAcl ? { ...root, ...withMode(root, root.mode & ~0o77) } : root);
@@ -120,15 +124,14 @@ async function prepare(directory: string): Promise<boolean> {
   }
 }
 
-async function unpack(input: Input, received: string, target: UnpackTarget): Promise<Unpacked> {
-  try {
-    const receiver = new ExportReceiver(input);
-    using unpacker = new Unpacker(await receiver.databases(received), target);
-    return await unpacker.run(receiver.contents());
-  } finally {
-    // This also deletes the source's temporary files.
-    await input.close();
-  }
+async function unpack(
+  given: ExportReceiver,
+  received: string,
+  target: UnpackTarget,
+): Promise<Unpacked> {
+  await using receiver = given;
+  using unpacker = new Unpacker(await receiver.databases(received), target);
+  return await unpacker.run(receiver.contents());
 }
 
 function ownNames(directory: string): string[] {
