@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
+import { crc32 } from 'node:zlib';
 import { type IncomingMessage, request } from 'node:http';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
@@ -16,8 +17,8 @@ export const WORK = '/run/netns/work';
 export const EMAIL = 'tester@example.com';
 export const PASSWORD = 'Only-for-this-test-1';
 
-/** An upload spans several blocks of a volume, and ends inside one. */
-const UPLOAD_BYTES = 70_001;
+/** A small upload spans several blocks of a volume, and a large one goes to a blob. */
+const UPLOAD_BYTES = { small: 70_001, large: 300_001 };
 
 /** Ends only requests that hang. */
 export const REQUEST_MS = 120_000;
@@ -113,7 +114,8 @@ export class HttpApi {
 
 /** Returns the bytes of the upload `name`. */
 export function contentOf(name: string): Buffer<ArrayBuffer> {
-  return Buffer.from(createHash('shake128', { outputLength: UPLOAD_BYTES }).update(name).digest());
+  const outputLength = UPLOAD_BYTES[crc32(name) % 2 === 0 ? 'small' : 'large'];
+  return Buffer.from(createHash('shake128', { outputLength }).update(name).digest());
 }
 
 /** Returns a form with the upload `name` in `field`. */

@@ -94,6 +94,21 @@ export class VolumeHosts implements AsyncDisposable {
     await this.cluster.restart(...ALL);
   }
 
+  /** Replaces a machine by an empty one, and moves the application there. */
+  async replace(at: number): Promise<void> {
+    const { spec } = this.cluster.node(at);
+    await this.cluster.kill(at);
+    const other = await this.serving(at);
+    await this.#command(other, 'cluster', 'remove', '--yes', spec.id);
+    for (const path of [spec.directory, workOf(spec)]) rmSync(path, { recursive: true });
+    mkdirSync(workOf(spec));
+    this.#application.deploy?.(workOf(spec));
+    run('sync', '--file-system', this.#disk.at);
+    await this.cluster.restart(at);
+    await this.#command(other, 'app', 'move', spec.id);
+    await this.serving(...this.cluster.others(at));
+  }
+
   /** Kills all machines, discards what they have not synced, and starts them. */
   async losePower(): Promise<void> {
     const canary = join(this.#disk.at, 'canary');
@@ -126,15 +141,7 @@ export class VolumeHosts implements AsyncDisposable {
     const starts = (): number =>
       this.cluster.lines.filter(({ text }) => text.includes('Started the application')).length;
     const before = starts();
-    await using program = new Program([
-      'volume',
-      'restore',
-      '--url',
-      this.cluster.url(0),
-      ...flags,
-    ]);
-    const { code, stderr } = await program.ended();
-    assert.equal(code, 0, stderr);
+    await this.#command(0, 'volume', 'restore', ...flags);
     await until('the next start', () => starts() > before || null, START_MS);
     return await this.serving();
   }
@@ -148,6 +155,12 @@ export class VolumeHosts implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#killAll();
     await this.cluster[Symbol.asyncDispose]();
+  }
+
+  async #command(at: number, ...words: string[]): Promise<void> {
+    await using program = new Program([...words, '--url', this.cluster.url(at)]);
+    const { code, stderr } = await program.ended();
+    assert.equal(code, 0, stderr);
   }
 
   /** A machine's mounts keep the disk in use, until the keeper has ended the application. */

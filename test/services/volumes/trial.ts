@@ -1,4 +1,4 @@
-/** Takes an application on volumes through kills, partitions, a power failure and a restore. */
+/** Takes an application on volumes through failovers, a new machine, a power loss and a restore. */
 
 import assert from 'node:assert/strict';
 import { existsSync, writeFileSync } from 'node:fs';
@@ -22,7 +22,7 @@ export function volumeTest(file: string, application: Application): void {
   const { name } = application;
   hostsTest(application, {
     file,
-    name: `${name} loses nothing in kills, partitions, a power failure and a restore`,
+    name: `${name} loses nothing in failovers, a new machine, a power failure and a restore`,
     scenario: async (hosts) => {
       const figures = await runFaults(application, hosts);
       writeFileSync(installed(name, 'figures.json'), JSON.stringify(figures));
@@ -91,6 +91,9 @@ async function runFaults(application: Application, hosts: VolumeHosts): Promise<
     await hosts.repair();
   }
   await checkAll('failovers');
+
+  await hosts.replace(at);
+  await checkAll('replacement');
 
   await clients.during(hosts.url(at), () => hosts.losePower());
   at = await hosts.serving();
