@@ -4,11 +4,12 @@ import { assert, must, unreachable } from '../../src/base/pure/assert.ts';
 import { markHandled } from '../../src/base/system/failures.ts';
 import type { VolumeStore } from '../../src/cluster/volume/store.ts';
 import { holdOf } from '../../src/volume/core/holds.ts';
-import { MODE } from '../../src/volume/core/inode.ts';
+import { FileError, MODE } from '../../src/volume/core/inode.ts';
 import type { ListedEntry } from '../../src/volume/core/listing.ts';
 import type { FileHandle } from '../../src/volume/core/open-files.ts';
 import type { Scratch } from '../../src/volume/core/ports.ts';
 import {
+  type Answers,
   type Attributes,
   type InodeNumber,
   type Message,
@@ -24,8 +25,23 @@ import { modelXattrsOf, xattrChangeOf } from './xattrs.ts';
 /** The store of a volume, as a mount uses it. */
 export type StorePort = Pick<VolumeStore, 'handle' | 'holdReply'>;
 
+/** The answers of a store whose disks never fill. */
+export const AMPLE: Pick<Answers, 'room' | 'space'> = {
+  room: {
+    files: 1e15,
+    local: 1e15,
+    sqliteFiles: 1e15,
+    conversions: 1e15,
+    changes: 1e15,
+    bytesMax: 0,
+  },
+  space: { databaseBytes: 0, freeBytes: 1e15 },
+};
+
 /** Makes file calls on a volume's core, as the kernel and the mount do. It caches nothing. */
 export class SimulatedKernel {
+  /** If set, a call that gets `ENOSPC` is repeated when this resolves. */
+  onNoSpace: (() => Promise<void>) | null = null;
   readonly #volume: Volume;
   readonly #store: StorePort;
   readonly #handles = new Map<number, { ino: InodeNumber; handle: FileHandle }>();
@@ -39,7 +55,8 @@ export class SimulatedKernel {
 
   /** Resolves when the call returns, with the bytes of a read. */
   async call(call: FileCall, thread = 1): Promise<unknown> {
-    const result = await this.#run(this.#steps(call), thread);
+    const { value: result, held } = await this.#insist(call, thread);
+    if (held !== null) await held;
     await this.#run(this.#cleanUp(call), thread);
     return result;
   }
@@ -48,7 +65,7 @@ export class SimulatedKernel {
   async callTogether(calls: readonly FileCall[]): Promise<void> {
     let last: Promise<void> | null = null;
     for (const [at, call] of calls.entries()) {
-      last = (await this.#begin(this.#steps(call), 2 + at)).held;
+      last = (await this.#insist(call, 2 + at)).held;
       if (last !== null) markHandled(last);
     }
     await last;
@@ -67,10 +84,21 @@ export class SimulatedKernel {
       const xattrs = modelXattrsOf(this.#volume.xattrs(inode.ino));
       inodes.push({ mode, uid, target, xattrs, content: await this.#run(this.#contentOf(inode)) });
     }
-    const { usedInodes } = this.#volume.space();
+    const { usedInodes } = await this.#run(this.#volume.space());
     assert(usedInodes === distinct.length + 1, () => `The store has ${usedInodes} inodes`);
     const names = new Map([...found].map(([path, inode]) => [path, distinct.indexOf(inode)]));
     return { names, inodes, handles: new Map() };
+  }
+
+  async #insist(call: FileCall, thread: number) {
+    for (;;) {
+      try {
+        return await this.#begin(this.#steps(call), thread);
+      } catch (error) {
+        if (!(error instanceof FileError) || this.onNoSpace === null) throw error;
+        await this.onNoSpace();
+      }
+    }
   }
 
   async #run<T>(call: Steps<T>, thread = 1): Promise<T> {
@@ -89,6 +117,7 @@ export class SimulatedKernel {
       step = steps.next(await this.#store.handle(structuredClone(step.value)));
     }
     const outcome = step.value;
+    if (outcome.kind === 'refused' && outcome.errno === 'ENOSPC') throw new FileError('ENOSPC');
     assert(outcome.kind === 'done', () => `A valid call was refused: ${JSON.stringify(outcome)}`);
     const until = holdOf(outcome.mustWait, last);
     return { value: outcome.value, held: until && this.#store.holdReply(until) };
@@ -243,6 +272,5 @@ export function memoryScratch(): Scratch {
     write: (ino, position, data) => void files.set(ino, contentOf(ino).written(position, data)),
     resize: (ino, size) => void files.set(ino, contentOf(ino).resized(size)),
     remove: (ino) => void files.delete(ino),
-    freeBytes: () => Infinity,
   };
 }

@@ -18,6 +18,7 @@ import {
 import { statedBytes } from '../../src/volume/core/sqlite-format.ts';
 import { NO_XATTRS, xattrBytesOf, type Xattrs } from '../../src/volume/core/xattrs.ts';
 import { Content } from './folder.ts';
+import { AMPLE } from './kernel.ts';
 
 /** The directory of a new volume. */
 export const ROOT_INODE: StoredInode = {
@@ -103,6 +104,7 @@ export class MemoryStore {
   }
 
   #answer(question: Question): unknown {
+    if (question.kind === 'room' || question.kind === 'space') return AMPLE[question.kind];
     if (question.kind === 'takes xattrs') return this.takesXattrs;
     if (question.kind === 'extent') return null;
     if (question.kind === 'list') {

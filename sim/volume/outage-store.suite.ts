@@ -18,6 +18,7 @@ import {
 } from '../../src/volume/core/protocol.ts';
 import { statedBytes, viewOf } from '../../src/volume/core/sqlite-format.ts';
 import { Content } from './folder.ts';
+import { AMPLE } from './kernel.ts';
 import { Crash, ROOT_INODE } from './memory-store.suite.ts';
 
 /**
@@ -128,6 +129,7 @@ export class OutageStore {
   }
 
   async #read(question: Question): Promise<unknown> {
+    if (question.kind === 'room' || question.kind === 'space') return AMPLE[question.kind];
     if (question.kind === 'takes xattrs') return true;
     if (question.kind === 'extent') return null;
     if (question.kind === 'list') return await this.#table.list(question);

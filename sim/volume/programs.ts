@@ -18,6 +18,8 @@ export interface ProgramParts {
   readonly habits: SqliteHabits;
   readonly draw: Draw;
   readonly nowNs: () => bigint;
+  /** See `SimulatedKernel.onNoSpace`. */
+  readonly onNoSpace?: () => Promise<void>;
   /** Called before each call, so that a fault can aim at it. */
   readonly beforeCall?: (call: FileCall, isPromise: boolean) => void;
   /** Resolves when a crash can no longer undo a call's return; see `Events.survival`. */
@@ -60,6 +62,7 @@ export class Programs {
     const { store, start, nowNs, draw, habits } = parts;
     this.#parts = parts;
     this.#kernel = new SimulatedKernel(store, start, nowNs);
+    this.#kernel.onNoSpace = parts.onNoSpace ?? null;
     this.#recording = new Recording(found, draw);
     this.#files = new FileProgram(this.#recording, draw);
     this.#sqlite = new SqliteProgram(this.#recording, draw, habits);

@@ -83,10 +83,11 @@ export class VolumeCopy implements Copy {
       if (isPromise) world.onPromise(call.kind, machine.number);
       this.#aimAt(call);
     };
+    const onNoSpace = (): Promise<void> => this.#onNoSpace();
     const proxied = this.mount && { store: this.mount, proxied: this.mount };
     const whenReturned = (): Promise<void> | null =>
       machine.lifetime?.time === world.now ? null : sleep(node.clock, 0);
-    const hooks = { nowNs, beforeCall, whenReturned };
+    const hooks = { nowNs, onNoSpace, beforeCall, whenReturned };
     const programs = await Programs.start({ ...this.parts, ...proxied, ...hooks, start });
     this.#programs = programs;
     this.mount?.onReturned();
@@ -104,6 +105,22 @@ export class VolumeCopy implements Copy {
     }
     await this.drain();
     this.idle = programs;
+  }
+
+  /** A refused call has changed nothing, so the program repeats it. */
+  async #onNoSpace(): Promise<void> {
+    const { world, node, store } = this.parts;
+    if (!this.#mayBeFull) world.violate('volume', 'a call got ENOSPC, and no disk was full');
+    world.count('volume ENOSPC');
+    await sleep(node.clock, 200);
+    store.ended.throwIfAborted();
+  }
+
+  get #mayBeFull(): boolean {
+    const { world, machine } = this.parts;
+    return (
+      machine.disk.capacity !== null || world.plan.faults.some(({ kind }) => kind === 'full-disk')
+    );
   }
 
   #step(programs: Programs): Promise<string> {
@@ -131,6 +148,7 @@ export class VolumeCopy implements Copy {
     const text = messageOf(reason);
     world.note(`copy ${term}`, `ends: ${text}`);
     if (ENDINGS.test(text)) return;
+    if (text.includes('as bytes: a disk is full') && this.#mayBeFull) return;
     if (reason instanceof DatabaseReplaced && world.plan.restores !== undefined) return;
     const isExplained = reason instanceof AssertionError || !(reason instanceof Error);
     world.violate('volume', isExplained ? text : String(reason.stack));

@@ -73,6 +73,8 @@ export interface HostReport extends CopyReport {
   /** Its folders whose files have moved in. */
   readonly volumes: readonly { readonly name: string; readonly path: string }[];
   readonly unprotected: readonly UnprotectedFile[];
+  /** Whether its disk has enough space to take volumes from a full node. Release 0.5 lacks it. */
+  readonly hasRoom?: boolean;
 }
 
 /** The application on all nodes. */

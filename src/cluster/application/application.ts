@@ -162,7 +162,9 @@ export class Application {
     if (supervisor === null) return null;
     if (question === 'rehearse') await supervisor.installation.rehearse();
     await supervisor.installation.inspect();
-    const volumes = (await this.#entered.promise).volumes.movedIn;
-    return { id, ...supervisor.report, volumes, unprotected: this.unprotected.all };
+    const entered = await this.#entered.promise;
+    const volumes = entered.volumes.movedIn;
+    const { hasRoom } = entered.successors;
+    return { id, ...supervisor.report, volumes, hasRoom, unprotected: this.unprotected.all };
   }
 }

@@ -14,7 +14,7 @@ import { STEP_MS } from '../control/parts.ts';
 import { Term } from '../control/term.ts';
 import type { ClusterParts } from '../databases/cluster-parts.ts';
 import { type Installation, obstacleOf } from './installation.ts';
-import type { Successors } from './successors.ts';
+import { FULL_DISK, type Successors } from './successors.ts';
 import type { Watch } from './watch.ts';
 
 /** When a node may begin a term. */
@@ -136,12 +136,13 @@ export class Candidacy {
     return installed.version;
   }
 
-  /** Rejects while this node's disk is sick, or its copies are on their way. */
+  /** Rejects while this node's disk is sick or full, or its copies are on their way. */
   async #checkData(): Promise<void> {
     const { agent, clock, node, successors } = this.#parts;
     const { problem } = node;
     if (problem !== null && (successors.comeFirst || node.missingCopies() !== null))
       throw new Error(problem);
+    if (successors.haveMoreRoom) throw new Error(FULL_DISK);
     if (!this.#options.runsEverywhere) return;
     // An instance beside others reads linearizably, which fails while its node is far behind.
     const lacking = await node.lacking(

@@ -7,6 +7,7 @@ import { messageOf } from '../../base/pure/errors.ts';
 import { sleep, within, withTimeout } from '../../base/system/waiting.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import { type ComparingParts, OptionComparison } from './option-comparison.ts';
+import { FULL_DISK, type Successors } from './successors.ts';
 import { isOlder } from './versions.ts';
 
 /** How a node looks at the application that is installed on its machine. */
@@ -28,6 +29,8 @@ export interface Installed {
   readonly problem: string | null;
 }
 
+type InstallationParts = Parts & ComparingParts & { readonly successors: Successors };
+
 const INSPECT_MS = 2000;
 
 /** How long a good rehearsal counts, and how long a failed start blocks its node. */
@@ -35,7 +38,7 @@ const REHEARSE_MS = 30_000;
 
 /** Knows what would keep this node from starting a copy, before it has to. */
 export class Installation {
-  readonly #parts: Parts;
+  readonly #parts: InstallationParts;
   readonly #inspection: Inspection;
   #latest: Installed = { version: null, problem: null };
   /** An inspection that has not ended. On a disk that hangs, each would occupy a thread. */
@@ -45,7 +48,7 @@ export class Installation {
   #rehearsing: Promise<void> | null = null;
   #failedStart: string | null = null;
 
-  constructor(parts: ComparingParts, inspection: Inspection) {
+  constructor(parts: InstallationParts, inspection: Inspection) {
     const { shared } = inspection;
     this.#comparison = shared === undefined ? null : new OptionComparison(parts, shared);
     this.#rehearsal = { problem: null, at: parts.clock.now() };
@@ -60,7 +63,8 @@ export class Installation {
       this.#latest.problem ??
       this.#inspection.trouble?.() ??
       this.#failedStart ??
-      this.#parts.node.problem;
+      this.#parts.node.problem ??
+      (this.#parts.successors.haveMoreRoom ? FULL_DISK : null);
     const required = this.#parts.agent.catalog.orders.version;
     return {
       version,

@@ -65,7 +65,7 @@ type Ending =
 /** Why a running copy ends. It is `signalled` when its node is asked to stop. */
 type EndCause =
   | { readonly kind: 'exited' | 'signalled' | 'ordered' }
-  | { readonly kind: 'deposed' | 'unhealthy' | 'slow disk'; readonly reason: string };
+  | { readonly kind: 'deposed' | 'unhealthy' | 'bad disk'; readonly reason: string };
 
 type SupervisorParts = ClusterParts & ComparingParts & { readonly successors: Successors };
 
@@ -305,7 +305,7 @@ export class Supervisor {
     if (cause.kind === 'signalled') return { kind: 'finished', code: isStopped ? 0 : (code ?? 0) };
     if (cause.kind === 'unhealthy')
       return { kind: 'failed', code: 1, reason: cause.reason, servedMs };
-    if (cause.kind === 'slow disk') return { kind: 'replaced' };
+    if (cause.kind === 'bad disk') return { kind: 'replaced' };
     if (cause.kind === 'ordered' || code === null) return { kind: 'replaced' };
     if (code !== 0) return { kind: 'failed', code, reason: `exited with code ${code}`, servedMs };
     if (servedMs < DAEMON_MS && !this.#isAlone)
@@ -330,9 +330,9 @@ export class Supervisor {
       if (reason !== null) end({ kind: 'unhealthy', reason });
     });
     scope.spawn(Promise.all([ordered, checked]));
-    const onSlowDisk = (): void =>
-      end({ kind: 'slow disk', reason: 'the disk of its node is slow' });
-    const reason = await this.#accompany(term, over, onSlowDisk);
+    const onBadDisk = (state: string): void =>
+      end({ kind: 'bad disk', reason: `the disk of its node is ${state}` });
+    const reason = await this.#accompany(term, over, onBadDisk);
     if (reason !== null) end({ kind: 'deposed', reason });
     return reason === null && signal.aborted
       ? { kind: 'signalled' }
@@ -350,7 +350,7 @@ export class Supervisor {
   async #accompany(
     term: Term,
     signal: AbortSignal,
-    onSlowDisk?: () => void,
+    onBadDisk?: (state: 'slow' | 'full') => void,
   ): Promise<string | null> {
     const { agent, catalog, clock, node, scope, successors } = this.#parts;
     const { cutOffMs, runsEverywhere } = this.#options;
@@ -365,7 +365,8 @@ export class Supervisor {
         scope.spawn(this.#candidacy.giveUp());
         return 'the disk of its node hangs';
       }
-      if (successors.canTakeOver) onSlowDisk?.();
+      if (successors.canTakeOver) onBadDisk?.('slow');
+      if (successors.haveMoreRoom) onBadDisk?.('full');
       // Without a majority, the copy's calls wait, and so may its answers.
       if (this.#activity.kind === 'running' && catalog.leader() === null)
         this.#activity.health.excuse();

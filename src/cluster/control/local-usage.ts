@@ -88,7 +88,7 @@ export class LocalUsage {
     const index = groups.closedLastIndex(id);
     const isAsleep = groups.replica(id) === null;
     const bytes =
-      isAsleep && before.file?.index === index ? before.file.bytes : this.#dataBytes(id);
+      isAsleep && before.file?.index === index ? before.file.bytes : databaseBytesOf(node, id);
     const logged = this.#loggedSize(id);
     const size = roundedSize(Math.max(bytes, logged?.bytes ?? 0) + node.history.bytesOf(id));
     const change = size === before.size ? before.change : ++this.#change;
@@ -106,15 +106,6 @@ export class LocalUsage {
     return last === undefined ? null : { index: last.index, bytes: grownBytes(entries) };
   }
 
-  #dataBytes(id: GroupId): number {
-    const { machines, opened } = this.#parts.node;
-    const { disk, storage } = opened;
-    return (
-      machines.get(id)?.bytes ??
-      fileBytes(disk, `${storage.directory.databaseLocation(id)}/main.db`)
-    );
-  }
-
   #arrivalOf(id: GroupId): Arrival {
     const { node } = this.#parts;
     const { disk, storage } = node.opened;
@@ -127,7 +118,15 @@ export class LocalUsage {
     const votes = replica?.core.config.voters.includes(node.id) === true;
     // A voter's log grows with the clients' writes, which brings the move no closer to its end.
     const caughtUp = votes || replica === null ? 0 : replica.applied;
-    const bytes = snapshotBytes + this.#dataBytes(id) + node.history.bytesOf(id);
+    const bytes = snapshotBytes + databaseBytesOf(node, id) + node.history.bytesOf(id);
     return { bytes, votes, marks: [snapshotBytes, caughtUp] };
   }
+}
+
+/** Returns the size of this node's copy of a database, and does not wake it. */
+export function databaseBytesOf({ machines, opened }: Parts['node'], id: GroupId): number {
+  const { disk, storage } = opened;
+  return (
+    machines.get(id)?.bytes ?? fileBytes(disk, `${storage.directory.databaseLocation(id)}/main.db`)
+  );
 }

@@ -172,6 +172,11 @@ export class FolderTable {
     return true;
   }
 
+  /** Raises the volume to the format with blobs, which all members must know. */
+  async addBlobs(): Promise<void> {
+    if (!this.hasBlobs) await this.#commitWithBlobs([], { pieces: [], extents: [] });
+  }
+
   /** Notes the deaths of blobs in the last transaction. */
   noteDeaths(): Promise<void> {
     return this.#commitWithBlobs([], { pieces: [], extents: [] });

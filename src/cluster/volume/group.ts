@@ -102,6 +102,24 @@ export class VolumeGroup {
     else await this.#use((bound) => this.#commitParts(bound, parts));
   }
 
+  /** Tries `VACUUM` once, and returns its failure or null. It may take effect after a failure. */
+  vacuum(): Promise<QuorliteError | null> {
+    const work = { ...workOf([['VACUUM']], false), writer: this.#parts.term.number };
+    const request = { work, timeoutMs: REQUEST_MS, forward: true };
+    const attempt = async ({ database, epoch }: Bound): Promise<QuorliteError | null> => {
+      try {
+        const reply = await database.execute({ ...request, key: this.#nextKey('') }, epoch);
+        this.#floor = Math.max(this.#floor, reply.index);
+        lastRowsOf(reply.body);
+        return null;
+      } catch (error) {
+        if (error instanceof QuorliteError) return error;
+        throw error;
+      }
+    };
+    return this.#writes.run(() => this.#use(attempt));
+  }
+
   /** Resolves when a majority has answered the group's leader, after this call. */
   probe(): Promise<void> {
     return this.#use(({ database }) => database.caughtUp(STEP_MS));

@@ -7,14 +7,18 @@ import { emptyFirstPage } from '../../sqlite/pages/first-page.ts';
 import type { FileAccess } from '../../volume/core/acl.ts';
 import { HostNameCheck } from '../../volume/core/host-names.ts';
 import { Inode, MODE } from '../../volume/core/inode.ts';
-import { type Attributes, type FolderChange, ROOT } from '../../volume/core/protocol.ts';
+import {
+  type Attributes,
+  type FolderChange,
+  type RoomUse,
+  ROOT,
+} from '../../volume/core/protocol.ts';
 import { isZero, statedBytes, unstoredHeaderOf } from '../../volume/core/sqlite-format.ts';
 import { NO_XATTRS, xattrBytesOf } from '../../volume/core/xattrs.ts';
 import type { Change } from '../catalog/ask.ts';
 import { type KnownApplication, storeApplication } from './application-identity.ts';
 import { DROP_BLOBS } from './blobs/extents.ts';
 import { bytesOfName, FOLDER_TABLES, PLAIN_FOLDER_FORMAT } from './folder-schema.ts';
-import { volumeLimits } from './limits.ts';
 import type { LocalFolder, SourceEntry } from './local-folder.ts';
 import { LostXattrs } from './lost-xattrs.ts';
 import type { VolumeStore } from './store.ts';
@@ -43,7 +47,7 @@ const UNITS = { bytes: 'bytes', inodes: 'inodes', xattrBytes: 'bytes of extended
 export class MoveIn {
   readonly #store: VolumeStore;
   readonly #source: MoveInSource;
-  readonly #limits = volumeLimits();
+  readonly #limits: VolumeStore['limits'];
   readonly #usage = { bytes: 0, inodes: 0, databases: 0, xattrBytes: 0 };
   readonly #hostNames: HostNameCheck;
   readonly #lost: LostXattrs;
@@ -55,6 +59,7 @@ export class MoveIn {
   constructor(store: VolumeStore, source: MoveInSource, logger: Logger) {
     this.#store = store;
     this.#source = source;
+    this.#limits = store.limits;
     this.#hostNames = new HostNameCheck(source.folder.hostNames);
     this.#lost = new LostXattrs(source.folder.path, logger);
   }
@@ -172,7 +177,10 @@ export class MoveIn {
     await this.#send({ kind: 'inode', inode: parent.snapshot() });
   }
 
-  async #copy(inode: Inode, { read, attributes }: SourceEntry): Promise<void> {
+  async #copy(inode: Inode, { path, read, attributes }: SourceEntry): Promise<void> {
+    const { fileBytes } = this.#limits;
+    if (attributes.size > fileBytes)
+      throw this.#refusal(`${path} has more than ${fileBytes} bytes. Use --exclude`);
     this.#use('bytes', attributes.size);
     for await (const data of read()) {
       if (!isZero(data))
@@ -192,12 +200,20 @@ export class MoveIn {
         inode.size = statedBytes(data);
       }
       filled += data.length;
+      await this.#checkRoom('sqliteFiles', data.length);
       await this.#store.handle({ kind: 'fill', token, data, isLast: filled === inode.size });
     }
     if (filled !== inode.size) throw this.#refusal(`${path} is not as long as its header states`);
   }
 
+  async #checkRoom(use: RoomUse, bytes: number): Promise<void> {
+    const { account } = this.#store;
+    if ((await account.grant({ kind: 'room', use, bytes }))[use] < bytes)
+      throw this.#refusal(`the disk of node ${account.report.node} is full. Free some space`);
+  }
+
   async #send(change: FolderChange): Promise<void> {
+    if (change.kind === 'write') await this.#checkRoom('files', change.data.length);
     await this.#store.handle({ kind: 'changes', changes: [change] });
   }
 

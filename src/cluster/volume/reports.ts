@@ -13,6 +13,7 @@ import type { ActivityReport } from './activity.ts';
 import type { VolumeParts } from './group.ts';
 import { oldestMomentMs } from './history-window.ts';
 import { volumeLimits } from './limits.ts';
+import type { RoomReport } from './space/account.ts';
 import type { VolumeStore } from './store.ts';
 
 /** What one node knows of a volume. */
@@ -24,10 +25,13 @@ export interface NodeVolumeReport {
   readonly oldestMs: number | null;
   /** Null unless the node has mounted the volume. */
   readonly activity: ActivityReport | null;
+  readonly room: RoomReport | null;
+  /** Since the node's start: the blobs found damaged on all nodes, and the parts repaired here. */
+  readonly damage: { readonly lost: number; readonly repairs: number };
 }
 
 /** What the cluster knows of a volume. */
-export interface VolumeStatus extends Pick<NodeVolumeReport, 'volume' | 'limits'> {
+export interface VolumeStatus extends Pick<NodeVolumeReport, 'volume' | 'limits' | 'room'> {
   /** Null if the volume is not mounted, and cannot be read now. */
   readonly usage: ResourceAmounts | null;
   /** The oldest moment in any node's history. */
@@ -69,13 +73,20 @@ export class VolumeReports {
   /** This node's report on each volume of the cluster. */
   get own(): NodeVolumeReport[] {
     const { agent, node } = this.#parts;
-    const { fileBytes: _file, commitPages: _commit, ...limits } = volumeLimits();
+    const {
+      fileBytes: _file,
+      commitPages: _commit,
+      ...limits
+    } = volumeLimits(agent.catalog.format);
     return [...agent.catalog.volumes.values()].flatMap(({ name, settings: { volume } }) => {
       if (volume === undefined || name !== folderDatabaseOf(volume)) return [];
       const store = this.#sources.stores.get(volume);
       const activity = store?.ended.aborted === false ? store.activity.report : null;
       const oldestMs = oldestMomentMs(this.#parts, volume);
-      return { volume, node: node.id, limits, oldestMs, activity };
+      const room = store?.isStarted === true ? store.account.report : null;
+      const { lost, repairs } = node.blobs.ofVolume(volume);
+      const damage = { lost: lost.size, repairs };
+      return { volume, node: node.id, limits, oldestMs, activity, room, damage };
     });
   }
 
@@ -97,17 +108,17 @@ export class VolumeReports {
 
   async #statusOf(reports: readonly NodeVolumeReport[]): Promise<VolumeStatus> {
     // A node that is cut off may still have the mount of an earlier term.
-    const { volume, node, limits, activity } = reports.reduce((newest, one) =>
+    const { volume, node, limits, activity, room } = reports.reduce((newest, one) =>
       (one.activity?.term ?? 0) > (newest.activity?.term ?? 0) ? one : newest,
     );
     const times = reports.flatMap(({ oldestMs }) => oldestMs ?? []);
     const historyFrom = times.length === 0 ? null : timeText(Math.min(...times));
     if (activity !== null) {
       const { usage, ...mount } = activity;
-      return { volume, usage, limits, historyFrom, mount: { node, ...mount } };
+      return { volume, usage, limits, room, historyFrom, mount: { node, ...mount } };
     }
     const usage = await this.#sources.readUsage(volume, ANSWER_MS).catch(nullIf(isRefusal));
-    return { volume, usage, limits, historyFrom, mount: null };
+    return { volume, usage, limits, room, historyFrom, mount: null };
   }
 }
 

@@ -33,12 +33,16 @@ import { Filling } from './page-parts.ts';
 import { Positions } from './positions.ts';
 import { type Shipment, VolumeQueue } from './queue.ts';
 import { Reload } from './reload.ts';
+import { SpaceAccount } from './space/account.ts';
+import { FolderCompaction } from './space/compaction.ts';
+import type { SpaceSurvey } from './space/node-space.ts';
 
 /** Which volume to open, and for whom. */
 export interface StoreOptions {
   readonly name: string;
   readonly term: Term;
   readonly collector: BlobCollector;
+  readonly survey: SpaceSurvey;
   readonly hostNames: VolumeStart['hostNames'];
   readonly onNotice: (notice: Notice) => void;
 }
@@ -50,6 +54,8 @@ export class VolumeStore {
   readonly databases: VolumeDatabases;
   readonly gate: VolumeQueue['gate'];
   readonly activity: VolumeActivity;
+  readonly account: SpaceAccount;
+  readonly compaction: FolderCompaction;
   /**
    * Aborted, with the reason, when the store fails or is closed. No waiting call may return then.
    */
@@ -71,7 +77,10 @@ export class VolumeStore {
   #hasCore = false;
 
   /** The folder's database must exist. */
-  constructor(parts: VolumeParts, { name, term, hostNames, onNotice, collector }: StoreOptions) {
+  constructor(
+    parts: VolumeParts,
+    { name, term, hostNames, onNotice, collector, survey }: StoreOptions,
+  ) {
     this.name = name;
     this.#scope = new Scope(parts);
     this.ended = this.#scope.signal;
@@ -86,16 +95,34 @@ export class VolumeStore {
     const blobs = blobsOfTerm(this.#parts, name);
     this.#writer = blobs.writer;
     this.#table = new FolderTable(this.folder, blobs);
-    this.#upkeep = new BlobUpkeep({
+    this.account = new SpaceAccount(parts, {
+      volume: name,
+      folder: this.folder.id,
+      scope: this.#scope,
+      survey,
+      backlogBytes: () => this.#queue.backlog.bytes,
+    });
+    blobs.writer.placement = () => this.account.placement;
+    const care = {
       scope: this.#scope,
       folder: this.folder,
       table: this.#table,
+      enqueue: (task: () => Promise<void>) => this.#queue.addTask(task),
+    };
+    this.compaction = new FolderCompaction({
+      ...care,
+      account: this.account,
+      areBlobsKnown: blobs.areKnown,
+    });
+    this.#upkeep = new BlobUpkeep({
+      ...care,
       writer: blobs.writer,
-      enqueue: (task) => this.#queue.addTask(task),
+      hasRoom: () => this.account.room.sqliteFiles > 0,
       oldestKept: (group) => collector.oldestKept(group),
     });
     this.#positions = new Positions(this.folder, this.databases);
-    const send = (shipment: Shipment): Promise<void> => this.#send(shipment);
+    const send = (shipment: Shipment): Promise<void> =>
+      this.#send(shipment).then(() => this.account.onSent(shipment.bytes));
     const read = (question: Question): Promise<unknown> => this.#read(question);
     this.#queue = new VolumeQueue({ scope: this.#scope, send, read });
     this.gate = this.#queue.gate;
@@ -108,6 +135,15 @@ export class VolumeStore {
       if (this.#filling instanceof Reload) this.#filling[Symbol.dispose]();
     });
     this.#scope.spawn(this.#watch());
+  }
+
+  /** Whether the volume is moved in and cleaned, and the term goes on. */
+  get isStarted(): boolean {
+    return this.#hasCore && !this.ended.aborted;
+  }
+
+  get limits(): VolumeStart['limits'] {
+    return volumeLimits(this.#parts.agent.catalog.format);
   }
 
   /** Deletes what earlier terms have left unfinished. */
@@ -125,10 +161,11 @@ export class VolumeStore {
     const summary = await this.#table.summary();
     this.#writer.firstNewIno = summary.nextIno;
     this.#upkeep.look();
+    this.compaction.watch().catch((error: unknown) => this.close(error));
     return {
       ...summary,
       hostNames: this.#hostNames,
-      limits: volumeLimits(),
+      limits: this.limits,
       tokenPrefix: this.newToken(),
     };
   }
@@ -142,6 +179,7 @@ export class VolumeStore {
   async handle(request: StoreRequest): Promise<unknown> {
     this.ended.throwIfAborted();
     if (request.kind === 'question') return await this.#queue.answer(request.question);
+    if (request.kind === 'changes') this.account.onChanges(request.changes);
     if (request.kind === 'notice') this.#onNotice(request);
     else this.#queue.take(request);
     if (this.#hasCore) this.gate.onTaken(this.#queue.newest);
@@ -180,6 +218,10 @@ export class VolumeStore {
         return this.#table.list(question);
       case 'takes xattrs':
         return Promise.resolve(this.#parts.agent.catalog.format >= FORMAT_OF.xattrs);
+      case 'room':
+        return this.account.grant(question);
+      case 'space':
+        return Promise.resolve(this.account.space);
       case 'page count':
         return this.databases.pageCountOf(question.token);
       case 'extent':

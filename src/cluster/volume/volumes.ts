@@ -39,6 +39,8 @@ import { MoveIn, type MoveInSource } from './move-in.ts';
 import { VolumeRestores } from './past/restores.ts';
 import { VolumeReports } from './reports.ts';
 import { VolumeSnapshots } from './snapshots.ts';
+import { VolumeCompactions } from './space/compactions.ts';
+import { SpaceSurvey } from './space/node-space.ts';
 import { VolumeStore } from './store.ts';
 
 /** What a node knows of its application. */
@@ -77,6 +79,8 @@ export class Volumes {
   readonly snapshots: VolumeSnapshots;
   readonly restores: VolumeRestores;
   readonly reports: VolumeReports;
+  readonly compactions: VolumeCompactions;
+  readonly #spaceSurvey: SpaceSurvey;
   readonly #stores = new Map<string, VolumeStore>();
   readonly #parts: VolumeParts;
   readonly #sources: VolumeSources;
@@ -95,6 +99,8 @@ export class Volumes {
       stores: this.#stores,
       readUsage: (volume, timeoutMs) => this.#readUsage(volume, timeoutMs),
     });
+    this.compactions = new VolumeCompactions(parts, this.#stores);
+    this.#spaceSurvey = new SpaceSurvey(parts);
     this.#collector = new BlobCollector(parts);
     this.#peers = new Peers(parts.node, TOPIC.volumeFolder, async (name) =>
       encodeText(JSON.stringify(await this.#answer(name))),
@@ -147,6 +153,7 @@ export class Volumes {
           name,
           term,
           collector: this.#collector,
+          survey: this.#spaceSurvey,
           hostNames: folder.hostNames,
           onNotice: (notice) => onNotice(folder, notice),
         });

@@ -68,6 +68,10 @@ export const TOPIC = {
   volumePause: 51,
   /** Asks a node for the figures of its mounts, and for the reach of each volume's history. */
   volumeReports: 53,
+  /** Asks a node how much disk space it has for volumes. */
+  volumeRoom: 54,
+  /** Asks the node that has mounted a volume for the next step of its compaction. */
+  volumeCompaction: 55,
   /** Asks a node what it does for the application, and whether it could start a copy. */
   applicationReport: 52,
   /** Asks a node for its free space, the sizes of its copies, and the progress of moves to it. */

@@ -217,6 +217,13 @@ export class HttpPort implements Port, AsyncDisposable {
     return JSON.parse((await this.#send({ ...task, ...COPY_LIMITS })).text);
   }
 
+  /** Makes one step of a volume's compaction. With its `key`, the request may be repeated. */
+  async compactVolume(volume: string, how: { key: string; signal: AbortSignal }): Promise<unknown> {
+    const body = JSON.stringify({ volume });
+    const task = { method: 'POST', target: '/volumes/compact', body, ...how } as const;
+    return JSON.parse((await this.#send({ ...task, ...COPY_LIMITS })).text);
+  }
+
   async changes(question: ChangesQuestion): Promise<ChangesPart> {
     const { after, generation = 0, timeoutMs, signal } = question;
     const since = after === null ? '' : `&since=${positionId(generation, after)}`;

@@ -18,14 +18,14 @@ import { decodeName } from './database-routes.ts';
 export interface VolumeRoutesOptions {
   readonly logger: Logger;
   /** Absent on a server that has no volumes. */
-  readonly volumes?: () => Promise<Pick<Volumes, 'snapshots' | 'restores'>>;
+  readonly volumes?: () => Promise<Pick<Volumes, 'snapshots' | 'restores' | 'compactions'>>;
   /** Returns null until the node is a member. */
   readonly volumeReports?: () => Volumes['reports'] | null;
 }
 
 const TOKEN_LENGTH_MAX = 64;
 
-/** `GET /volumes/NAME`, which has the application's secrets, and `POST /volumes/restore`. */
+/** `GET /volumes/NAME`, which has the application's secrets, and the `POST` routes of volumes. */
 export function volumeRoutes(
   answers: Answers,
   { logger, volumes, volumeReports }: VolumeRoutesOptions,
@@ -63,9 +63,27 @@ export function volumeRoutes(
     const times = restored.volumes.map(({ volume, time }) => ({ volume, time }));
     answers.json(response, { volumes: times, warnings: restored.warnings }, parameters.pretty);
   };
+  const compact = compactionHandler(answers, volumes);
+  const change: Handler = (exchange) =>
+    exchange.target.path === '/volumes/compact' ? compact(exchange) : restore(exchange);
   return {
     ...(volumeReports && { '/volumes': statusRoute(answers, volumeReports) }),
-    '/volumes/*': { permissions: ['all'], methods: { GET: read, POST: restore } },
+    '/volumes/*': { permissions: ['all'], methods: { GET: read, POST: change } },
+  };
+}
+
+/** `POST /volumes/compact`. */
+function compactionHandler(
+  answers: Answers,
+  volumes: () => Promise<Pick<Volumes, 'compactions'>>,
+): Handler {
+  return async (exchange) => {
+    const volume = parseObject(await bodyOf(exchange))?.['volume'];
+    if (typeof volume !== 'string')
+      throw new QuorliteError('invalid-request', 'Cannot compact: send {"volume": "NAME"}');
+    checkPermissions(exchange.access, ['all'], folderDatabaseOf(volume));
+    const progress = await (await volumes()).compactions.advance(volume);
+    answers.json(exchange.response, progress, exchange.parameters.pretty);
   };
 }
 

@@ -121,7 +121,10 @@ export const METRICS = {
     'gauge',
     'Age of the oldest change that a sink is sending, or how long it has waited for a leader.',
   ],
-  quorlite_history_bytes: ['gauge', 'Disk space that the earlier states of databases take.'],
+  quorlite_history_bytes: [
+    'gauge',
+    'Disk space that the earlier states of databases and volumes take.',
+  ],
   quorlite_history_given_up_total: [
     'counter',
     'Times that history was deleted early: for its size limit, for free space, or after an error.',
@@ -215,6 +218,15 @@ export const METRICS = {
     'What a volume holds, by resource: bytes, files, databases, xattr_bytes.',
   ],
   quorlite_volume_limit: ['gauge', 'What a volume may hold, by resource.'],
+  quorlite_volume_room_bytes: [
+    'gauge',
+    'Disk space left for the files of a volume, on the active node and on a majority.',
+  ],
+  quorlite_volume_lost_blobs: ['gauge', 'Blobs that this node has found damaged on all nodes.'],
+  quorlite_volume_blob_repairs_total: [
+    'counter',
+    'Damaged or missing parts of blobs that this node has replaced from another node.',
+  ],
   quorlite_volume_backlog_bytes: [
     'gauge',
     'Changes of a volume that no majority has confirmed yet.',

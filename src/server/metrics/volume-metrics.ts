@@ -26,6 +26,9 @@ export function writeVolumeMetrics(
   each('quorlite_volume_mounted', ({ activity }) => Number(activity !== null));
   mounted('quorlite_volume_used', ({ usage }) => byResource(usage));
   each('quorlite_volume_limit', ({ limits }) => byResource(limits));
+  each('quorlite_volume_room_bytes', ({ room }) => room?.bytes ?? []);
+  each('quorlite_volume_lost_blobs', ({ damage }) => damage.lost);
+  each('quorlite_volume_blob_repairs_total', ({ damage }) => damage.repairs);
   mounted('quorlite_volume_backlog_bytes', ({ backlog }) => backlog.bytes);
   mounted('quorlite_volume_backlog_seconds', ({ backlog }) => backlog.ageMs / 1000);
   mounted('quorlite_volume_calls_total', ({ calls }) => byKind(calls, Number));

@@ -22,6 +22,7 @@ const FRACTIONS_AT = 21;
 /** The place of the change counter, which on disk holds the stamp. */
 export const COUNTER_AT = 24;
 const PAGE_COUNT_AT = 28;
+const FREE_PAGES_AT = 36;
 const SCHEMA_VERSION_AT = 40;
 const SCHEMA_FORMAT_AT = 44;
 const ENCODING_AT = 56;
@@ -97,6 +98,11 @@ export function counterIn(page: Uint8Array): number {
 export function addToSchemaVersion(page: Uint8Array, offset: number): void {
   const view = viewOf(page);
   view.setUint32(SCHEMA_VERSION_AT, view.getUint32(SCHEMA_VERSION_AT) + offset);
+}
+
+/** Returns the length of the freelist that page 1 states. */
+export function freePagesIn(page: Uint8Array): number {
+  return viewOf(page).getUint32(FREE_PAGES_AT);
 }
 
 /** Returns the size of the database that page 1 states. */

@@ -36,6 +36,8 @@ export class CommitFinder {
   readonly companions: Map<'wal' | 'journal', Inode> = new Map();
   /** SQLite would roll a `hot` journal back. A `joint` one is stored, and its commit decided. */
   journal: 'idle' | 'hot' | 'joint' = 'idle';
+  /** Whether a write under the hot journal was refused, so that SQLite restores the old pages. */
+  isRollingBack = false;
   readonly #context: VolumeContext;
   /** The size of the database. */
   #pageCount: number;
@@ -59,6 +61,20 @@ export class CommitFinder {
   /** The bytes of the main file from here on mean nothing to SQLite. */
   get committedBytes(): number {
     return this.#pageCount * PAGE_BYTES;
+  }
+
+  /** About how much the transaction under way would send if its WAL ended at `walEnd`. */
+  nextCommitBytes(walEnd: number): number {
+    const inWal = this.#wal === null ? 0 : Math.max(0, walEnd - this.#wal.committedBytes);
+    const inMain = this.journal === 'hot' ? this.#touched.size : this.#unjournaled.size;
+    const bytes = inWal + (inMain + 1) * PAGE_BYTES;
+    const rewrites = bytes > this.#context.limits.commitPages * PAGE_BYTES;
+    return rewrites ? bytes + this.committedBytes : bytes;
+  }
+
+  /** The size of the WAL and the journal. */
+  get companionBytes(): number {
+    return this.companions.values().reduce((sum, { size }) => sum + size, 0);
   }
 
   /** Whether a write to the WAL at `position` touches a frame that is committed. */
@@ -126,6 +142,7 @@ export class CommitFinder {
   *onJournalEnded(): Steps<Finding> {
     if (this.journal === 'idle') return 'nothing';
     this.journal = 'idle';
+    this.isRollingBack = false;
     const changed = this.#touched;
     this.#touched = new PageSet();
     return yield* this.#send(changed);

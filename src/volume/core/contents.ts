@@ -105,13 +105,13 @@ export class Contents {
   }
 
   /** @throws {FileError} unless the file may get this size */
-  checkRoom(inode: Inode, size: number): void {
-    const { limits, usage, scratch } = this.#context;
+  checkSize(inode: Inode, size: number): void {
+    const { limits, usage, allowance } = this.#context;
     const growth = size - inode.size;
     if (growth <= 0) return;
     if (size > limits.fileBytes) throw new FileError(inode.database === null ? 'EFBIG' : 'ENOSPC');
-    const isFull = hasBlocks(inode) && usage.bytes + growth > limits.bytes;
-    if (isFull || scratch.freeBytes() <= 0) throw new FileError('ENOSPC');
+    if (hasBlocks(inode) && usage.bytes + growth > allowance.bytesMax)
+      throw new FileError('ENOSPC');
   }
 
   /** Copies a file to the store's blocks, ahead of the outbox. No program sees them yet. */

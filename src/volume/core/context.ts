@@ -1,3 +1,4 @@
+import type { Allowance } from './allowance.ts';
 import type { HostNameCheck } from './host-names.ts';
 import type { OpenFiles } from './open-files.ts';
 import type { Outbox } from './outbox.ts';
@@ -7,6 +8,7 @@ import type { DatabaseToken, Usage, VolumeLimits } from './protocol.ts';
 /** What the parts of one volume share. */
 export interface VolumeContext extends VolumePorts {
   readonly outbox: Outbox;
+  readonly allowance: Allowance;
   readonly files: OpenFiles;
   readonly hostNames: HostNameCheck;
   readonly limits: VolumeLimits;

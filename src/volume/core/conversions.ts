@@ -5,10 +5,11 @@
  * store.
  */
 
+import { PAGE_COPIES } from './allowance.ts';
 import { CommitFinder } from './commit-finder.ts';
 import { type Contents, hasBlocks } from './contents.ts';
 import type { VolumeContext } from './context.ts';
-import type { Inode, Slot } from './inode.ts';
+import { FileError, type Inode, type Slot } from './inode.ts';
 import { type DatabaseToken, PAGE_BYTES, PIECE_BYTES, type Steps } from './protocol.ts';
 import {
   companionOf,
@@ -79,6 +80,8 @@ export class Conversions {
     )
       return yield* outbox.notice(inode, 'kept as bytes');
     if ([inode, ...companions.values()].some((one) => this.#contents.damaged.has(one))) return;
+    const need = { bytes: PAGE_COPIES * inode.size, laterBytes: 0 };
+    if (!(yield* this.#context.allowance.tryTake('sqliteFiles', need))) return;
     // The next term drops a database that was filled only in part.
     const finder = yield* this.#contents.unlessDamaged(inode, this.#fill(inode, pageCount));
     if (finder === null) return;
@@ -89,7 +92,7 @@ export class Conversions {
     yield* outbox.flush();
     const range = { position: 0, length: WAL.headerBytes };
     if (newWal !== null && (yield* finder.onWalWritten(newWal, range)) === 'foreign')
-      yield* this.toBytes(finder);
+      yield* this.forceToBytes(finder);
   }
 
   /** Like `toDatabase`, for a file whose bytes after its last page may mean something. */
@@ -124,10 +127,25 @@ export class Conversions {
     yield* this.#tree.localize(journal);
   }
 
-  /** Stores a database and its companions as the bytes that they have now. */
+  /**
+   * Like `toBytes`, for a call that has changed the files and can no longer be refused. Without
+   * room the term ends, and the next one finds the last commit.
+   */
+  *forceToBytes(finder: CommitFinder): Steps {
+    try {
+      yield* this.toBytes(finder);
+    } catch (cause) {
+      if (!(cause instanceof FileError) || cause.errno !== 'ENOSPC') throw cause;
+      const text = `Cannot store ${finder.inode.path} as bytes: a disk is full. Free some space`;
+      throw new Error(text, { cause });
+    }
+  }
+
+  /** Stores a database and its companions as their present bytes. @throws {FileError} `ENOSPC` */
   *toBytes(finder: CommitFinder): Steps {
     const { outbox, usage } = this.#context;
     const { inode } = finder;
+    yield* this.#context.allowance.take('conversions', inode.size + finder.companionBytes);
     this.#formerTokens.set(inode, finder.main.link.token);
     yield* this.#contents.copyToBlocks(inode);
     yield* this.publishCompanions(finder);

@@ -1,7 +1,7 @@
 import { hasBlocks } from './contents.ts';
 import type { VolumeContext } from './context.ts';
 import { FileError, type Home, type Inode, MODE, pathOf, type Slot } from './inode.ts';
-import type { Steps } from './protocol.ts';
+import { PAGE_BYTES, type Steps } from './protocol.ts';
 import type { SqliteNames } from './sqlite-names.ts';
 import { isExcluded, type NewInode, type Tree } from './tree.ts';
 
@@ -26,8 +26,8 @@ export class Names {
     const isLocal =
       slot.parent.home !== 'store' || this.#isExcluded(pathOf(slot), type === MODE.directory);
     const usual = isLocal ? 'excluded' : 'store';
-    const make = (home: Home | null): Inode => this.#tree.create(slot, given, home ?? usual);
-    const inode = type === MODE.file ? yield* this.#sqlite.create(slot, make) : make(null);
+    const make = (home: Home | null): Steps<Inode> => this.#tree.create(slot, given, home ?? usual);
+    const inode = yield* type === MODE.file ? this.#sqlite.create(slot, make) : make(null);
     if (inode.home === 'store') yield* this.#sqlite.onArrived(slot);
     yield* this.#checkHostName(inode);
     return inode;
@@ -36,6 +36,7 @@ export class Names {
   *link(inode: Inode, to: Slot): Steps {
     if (inode.links === 0) throw new FileError('ENOENT');
     yield* this.#checkFree(to);
+    yield* this.#context.allowance.take('files', PAGE_BYTES);
     yield* this.#sqlite.beforeNaming(inode, to);
     yield* this.#publish(inode);
     yield* this.#tree.publish(to.parent);
@@ -49,6 +50,7 @@ export class Names {
     const { excluded } = this.#context;
     const inode = yield* this.#existing(slot);
     yield* this.#checkEmpty(inode);
+    yield* this.#context.allowance.takeChange(inode);
     if (inode.home === 'excluded' || inode.isDirectory) excluded?.remove(pathOf(slot));
     yield* this.#sqlite.unlink(slot, inode);
     // A temporary file is deleted before it is written. No other machine needs its content.
@@ -59,6 +61,7 @@ export class Names {
 
   *rename(from: Slot, to: Slot, mode: RenameMode): Steps {
     const inode = yield* this.#existing(from);
+    yield* this.#context.allowance.takeChange(inode);
     if (mode === 'exchange') return yield* this.#exchange(from, to);
     const replaced = yield* this.#tree.find(to);
     if (replaced === null || mode === 'keep') yield* this.#checkFree(to);
@@ -122,6 +125,7 @@ export class Names {
   /** Stores a local inode, together with its WAL and journal. */
   *#publish(inode: Inode): Steps {
     if (inode.home === 'store') return;
+    yield* this.#context.allowance.take('files', inode.size + PAGE_BYTES);
     yield* this.#tree.publish(inode);
     yield* this.#sqlite.onArrived(inode.ownSlot);
   }

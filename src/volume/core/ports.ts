@@ -10,8 +10,6 @@ export interface Scratch {
   write(ino: InodeNumber, position: number, data: Uint8Array): void;
   resize(ino: InodeNumber, size: number): void;
   remove(ino: InodeNumber): void;
-  /** How much the volume may still put on this machine's disk. */
-  freeBytes(): number;
 }
 
 /** A part of a file. */

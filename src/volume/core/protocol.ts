@@ -152,6 +152,15 @@ export interface Notice {
     | 'refused commit';
 }
 
+/**
+ * What disk space is wanted for, in the order in which a filling disk refuses that. `local` files
+ * stay on one machine. `changes` add nothing, as deletions do, but still need the log.
+ */
+export type RoomUse = 'files' | 'local' | 'sqliteFiles' | 'conversions' | 'changes';
+
+/** How many bytes each use may still take. */
+export type Room = Readonly<Record<RoomUse, number>>;
+
 /** Something that the core asks its store. */
 export type Question =
   /** Some entries of a directory that follow the name `after`, in order. */
@@ -166,6 +175,9 @@ export type Question =
   | { readonly kind: 'extent'; readonly ino: InodeNumber; readonly position: number }
   /** Whether all members run a release that knows extended attributes. A yes is final. */
   | { readonly kind: 'takes xattrs' }
+  /** How much room there is. If less than `bytes`, the store first tries to make more. */
+  | { readonly kind: 'room'; readonly use: RoomUse; readonly bytes: number }
+  | { readonly kind: 'space' }
   | { readonly kind: 'page count'; readonly token: DatabaseToken }
   | { readonly kind: 'pages'; readonly token: DatabaseToken; readonly numbers: readonly number[] };
 
@@ -190,6 +202,10 @@ export interface Answers {
   /** Null if the byte is not in a blob, or is about to change. */
   readonly extent: LocalExtent | null;
   readonly 'takes xattrs': boolean;
+  /** `bytesMax` raises the limit on the sizes of files, when an upgrade ends during the term. */
+  readonly room: Room & { readonly bytesMax: number };
+  /** `freeBytes` includes the history, which would give way. */
+  readonly space: { readonly databaseBytes: number; readonly freeBytes: number };
   /** Null if the cluster lacks the database. */
   readonly 'page count': number | null;
   readonly pages: Uint8Array;

@@ -28,24 +28,24 @@ export class SqliteNames {
   /**
    * Makes a regular file with `make`, which gets its home, or null if SQLite has no say in that.
    */
-  *create(slot: Slot, make: (home: Home | null) => Inode): Steps<Inode> {
+  *create(slot: Slot, make: (home: Home | null) => Steps<Inode>): Steps<Inode> {
     const { contents, tree, conversions } = this.#parts;
     const { role = 'super-journal', main: name = mainOfSuperJournal(slot.name) } =
       companionOf(slot.name) ?? {};
     const main = name === null ? null : yield* tree.find({ ...slot, name });
-    if (main === null) return make(null);
+    if (main === null) return yield* make(null);
     if (role === 'shm' || role === 'super-journal') {
       const isSqlitesOwn = role !== 'shm' || (yield* this.#isWalInUse(main));
       const home = companionHome({ role, main, isSqlitesOwn });
       if (home === 'store') yield* tree.publish(slot.parent);
-      return make(home);
+      return yield* make(home);
     }
     const finder = contents.finderOf(main);
     // A database that has such a companion already is in use under a second name.
     const isSqlitesOwn = main.opens > 0 && finder?.companions.has(role) !== true;
     const home = companionHome({ role, main, isSqlitesOwn });
     if (finder !== null && home === 'store') yield* conversions.toBytes(finder);
-    const companion = make(home);
+    const companion = yield* make(home);
     if (finder !== null && home === 'scratch') conversions.bind(companion, { finder, role });
     return companion;
   }
@@ -67,8 +67,9 @@ export class SqliteNames {
     const { contents, conversions } = this.#parts;
     const finder = contents.finders.get(inode);
     if (finder === undefined || finder.companions.size === 0) return;
-    if (inode.links > 1) yield* conversions.toBytes(finder);
-    else yield* conversions.publishCompanions(finder);
+    if (inode.links > 1) return yield* conversions.toBytes(finder);
+    yield* this.#parts.context.allowance.take('conversions', finder.companionBytes);
+    yield* conversions.publishCompanions(finder);
   }
 
   /** Call it before `inode` gets the name `to`. Files that meet or part by that become bytes. */
@@ -121,7 +122,7 @@ export class SqliteNames {
       if (journal === undefined || finder.superJournal !== superJournal) continue;
       yield* tree.publish(journal);
       yield* context.outbox.flush();
-      if ((yield* finder.prepare()) === 'foreign') yield* conversions.toBytes(finder);
+      if ((yield* finder.prepare()) === 'foreign') yield* conversions.forceToBytes(finder);
     }
   }
 }

@@ -138,7 +138,7 @@ export class SqliteWrites {
       yield* this.#follow(state, finding);
     }
     if (state.kind === 'database' && !state.finder.onMainCut(size)) {
-      yield* this.#conversions.toBytes(state.finder);
+      yield* this.#conversions.forceToBytes(state.finder);
       this.#emptied.add(inode);
     }
   }
@@ -148,7 +148,8 @@ export class SqliteWrites {
     const finder = this.#contents.finders.get(file.inode);
     if (finder === undefined || file.inode.links === 0 || !this.#context.files.isUpdating(file))
       return;
-    if ((yield* finder.sendUnjournaled()) === 'foreign') yield* this.#conversions.toBytes(finder);
+    if ((yield* finder.sendUnjournaled()) === 'foreign')
+      yield* this.#conversions.forceToBytes(finder);
   }
 
   /** No program has the file open any more. */
@@ -181,7 +182,7 @@ export class SqliteWrites {
       yield* this.#beforePage(file, yield* this.#contents.head(inode), write);
       yield* this.#contents.write(inode, position, data);
       if ((yield* finder.onUnjournaledPage(range)) === 'foreign')
-        yield* this.#conversions.toBytes(finder);
+        yield* this.#conversions.forceToBytes(finder);
     } else {
       yield* this.#conversions.toBytes(finder);
       yield* this.write(file, write);
@@ -204,7 +205,7 @@ export class SqliteWrites {
   /** Acts on what a finder has made of a change of a companion. A foreign one may be a commit. */
   *#follow({ finder }: Binding, finding: Finding): Steps {
     if (finding !== 'nothing') this.#context.outbox.onCommit();
-    if (finding === 'foreign') yield* this.#conversions.toBytes(finder);
+    if (finding === 'foreign') yield* this.#conversions.forceToBytes(finder);
     else yield* this.#conversions.takeBackJournal(finder);
   }
 

@@ -9,6 +9,7 @@ import {
   ask,
   type Attributes,
   type InodeNumber,
+  PAGE_BYTES,
   ROOT,
   type Steps,
   type VolumeStart,
@@ -74,12 +75,14 @@ export class Tree {
   }
 
   /** Makes an inode at a free name. @throws {FileError} `ENOSPC` */
-  create(slot: Slot, given: NewInode, home: Home): Inode {
-    const { usage, limits, nowNs, excluded, scratch } = this.#context;
+  *create(slot: Slot, given: NewInode, home: Home): Steps<Inode> {
+    const use = companionOf(slot.name) === null ? 'files' : 'conversions';
+    if (home === 'store') yield* this.#context.allowance.take(use, PAGE_BYTES);
+    const { usage, limits, nowNs, excluded } = this.#context;
     const access = inheritedAccess(slot.parent.xattrs, given);
     const lacksAclRoom =
       xattrBytesOf(access.xattrs) > Math.max(0, limits.xattrBytes - usage.xattrBytes);
-    const isFull = usage.inodes >= limits.inodes || lacksAclRoom || scratch.freeBytes() <= 0;
+    const isFull = usage.inodes >= limits.inodes || lacksAclRoom;
     if (home === 'store' && isFull) throw new FileError('ENOSPC');
     const now = nowNs();
     const times = { atimeNs: now, mtimeNs: now, ctimeNs: now };

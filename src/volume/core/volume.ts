@@ -12,6 +12,7 @@
 
 import { accessAfter, modeWithoutSetIds, setAccess, type XattrChange } from './access-changes.ts';
 import { withMode } from './acl.ts';
+import { Allowance } from './allowance.ts';
 import { Contents, hasBlocks } from './contents.ts';
 import type { VolumeContext } from './context.ts';
 import { Conversions } from './conversions.ts';
@@ -23,12 +24,21 @@ import { Names, type RenameMode } from './names.ts';
 import { type FileHandle, type OpenFile, OpenFiles, type ThreadId } from './open-files.ts';
 import { Outbox } from './outbox.ts';
 import type { ByteRange, VolumePorts } from './ports.ts';
-import type { Attributes, InodeNumber, Steps, Usage, VolumeStart } from './protocol.ts';
+import {
+  ask,
+  type Attributes,
+  type InodeNumber,
+  PAGE_BYTES,
+  type Steps,
+  type Usage,
+  type VolumeStart,
+} from './protocol.ts';
 import { FileReadAhead } from './read-ahead.ts';
 import { SqliteNames } from './sqlite-names.ts';
 import { SqliteWrites } from './sqlite-writes.ts';
 import { NAME_BYTES_MAX, type NewInode, Tree } from './tree.ts';
 import { mustWait, type WaitingCall } from './waits.ts';
+import { admitWrite } from './write-admission.ts';
 import type { Xattrs } from './xattrs.ts';
 
 /** A name in a directory that the caller knows. */
@@ -85,6 +95,7 @@ export class Volume {
     this.#context = {
       ...ports,
       outbox,
+      allowance: new Allowance(start.limits.bytes, ports.nowNs),
       files: new OpenFiles(outbox, ports.nowNs),
       hostNames: new HostNameCheck(start.hostNames),
       limits: start.limits,
@@ -165,6 +176,7 @@ export class Volume {
     handle: FileHandle | null,
   ): Steps<Attributes> {
     const inode = this.#tree.get(ino);
+    yield* this.#context.allowance.takeChange(inode);
     if (size !== undefined) {
       const file = handle === null ? null : this.#context.files.get(handle);
       yield* this.#resize(inode, size, file);
@@ -183,6 +195,15 @@ export class Volume {
     return inode;
   }
 
+  /** Lengthens a file if the disks have room for that now. It reserves nothing. */
+  *allocate(handle: FileHandle, size: number): Steps {
+    const { inode } = this.#context.files.get(handle);
+    if (size <= inode.size) return;
+    this.#contents.checkSize(inode, size);
+    yield* this.#context.allowance.take(hasBlocks(inode) ? 'files' : 'local', size - inode.size);
+    yield* this.setAttributes(inode.ino, { size }, handle);
+  }
+
   xattrs(ino: InodeNumber): Xattrs {
     return this.#tree.get(ino).xattrs;
   }
@@ -190,6 +211,7 @@ export class Volume {
   /** Sets or removes an extended attribute. It waits as a change of the mode does. */
   *setXattr(ino: InodeNumber, change: XattrChange): Steps {
     const inode = this.#tree.get(ino);
+    if (inode.home === 'store') yield* this.#context.allowance.take('sqliteFiles', PAGE_BYTES);
     setAccess(this.#context, inode, yield* accessAfter(this.#context, inode, change));
     this.#onAttributesSet(inode);
   }
@@ -239,6 +261,7 @@ export class Volume {
     const inode = this.#tree.get(ino);
     yield* this.#contents.attach(inode);
     this.#contents.finderOf(inode);
+    if (truncates) yield* this.#context.allowance.takeChange(inode);
     const file = yield* this.#context.files.open(inode, truncates ? 'emptied' : 'opened');
     if (truncates) yield* this.#resize(inode, 0, file);
     return file.handle;
@@ -252,7 +275,10 @@ export class Volume {
     const { files, outbox } = this.#context;
     const file = files.get(handle);
     const { inode } = file;
-    this.#contents.checkRoom(inode, write.position + write.data.length);
+    const { position, data, isMapped } = write;
+    const target = { inode, state: yield* this.#writes.stateOf(inode) };
+    yield* admitWrite(this.#context.allowance, target, { position, length: data.length, isMapped });
+    this.#contents.checkSize(inode, position + data.length);
     if (write.isMapped && inode.home === 'store') {
       files.onMappedWrite(inode);
       yield* this.#mappings.onPagesWritten(inode);
@@ -304,11 +330,12 @@ export class Volume {
     this.#tree.collect(inode);
   }
 
-  space(): VolumeSpace {
-    const { usage, limits, scratch } = this.#context;
+  *space(): Steps<VolumeSpace> {
+    const { usage, limits, allowance } = this.#context;
+    const { databaseBytes, freeBytes } = yield* ask({ kind: 'space' });
     return {
-      usedBytes: usage.bytes,
-      freeBytes: Math.max(0, Math.min(limits.bytes - usage.bytes, scratch.freeBytes())),
+      usedBytes: usage.bytes + databaseBytes,
+      freeBytes: Math.max(0, Math.min(allowance.bytesMax - usage.bytes, freeBytes)),
       usedInodes: usage.inodes,
       freeInodes: Math.max(0, limits.inodes - usage.inodes),
     };
@@ -323,7 +350,7 @@ export class Volume {
 
   *#resize(inode: Inode, size: number, file: OpenFile | null): Steps {
     const { files, outbox } = this.#context;
-    this.#contents.checkRoom(inode, size);
+    this.#contents.checkSize(inode, size);
     this.#ahead.forget(inode);
     files.onChange(inode);
     yield* this.#writes.resize(inode, size, file);

@@ -127,7 +127,7 @@ export class FuseCalls {
       case OPCODE.readlink:
         return reply.text(must(volume.attributes(ino).target, () => `Inode ${ino} is no link`));
       case OPCODE.statfs:
-        return this.#space();
+        return yield* this.#space();
       case OPCODE.init:
         return this.#init(request);
       default:
@@ -226,8 +226,7 @@ export class FuseCalls {
     const size = request.u64(8) + request.u64(16);
     if (request.u32(24) === KEEP_SIZE) return;
     if (request.u32(24) !== 0) throw new FileError('EOPNOTSUPP');
-    if (size > this.#volume.attributes(request.ino).size)
-      yield* this.#volume.setAttributes(request.ino, { size }, request.u64(HANDLE_AT));
+    yield* this.#volume.allocate(request.u64(HANDLE_AT), size);
   }
 
   *#rename(request: FuseRequest): Steps {
@@ -259,8 +258,8 @@ export class FuseCalls {
     }
   }
 
-  #space(): void {
-    const { usedBytes, freeBytes, usedInodes, freeInodes } = this.#volume.space();
+  *#space(): Steps {
+    const { usedBytes, freeBytes, usedInodes, freeInodes } = yield* this.#volume.space();
     const reply = this.#reply;
     const free = Math.floor(freeBytes / PAGE_BYTES);
     reply.u64(Math.ceil(usedBytes / PAGE_BYTES) + free);

@@ -1,6 +1,5 @@
 import fs from 'node:fs';
 
-import { FREE_BYTES } from '../../base/disk/free-space.ts';
 import { assert } from '../../base/pure/assert.ts';
 import type { ByteRange, Scratch } from '../core/ports.ts';
 import type { InodeNumber } from '../core/protocol.ts';
@@ -8,12 +7,6 @@ import { MemoryFile } from './memory-file.ts';
 
 /** More files are closed, and opened again when they are needed. */
 const OPEN_MAX = 128;
-
-/** The free space is measured this often. No disk takes the reserve in that time. */
-const MEASURE_MS = 10;
-
-/** Files stop growing before the node refuses writes, so that a deletion can still be committed. */
-const RESERVED_BYTES = 2 * FREE_BYTES.temporary;
 
 /** The most memory for one file, and for all. A WAL has 4 MiB at SQLite's automatic checkpoint. */
 const MEMORY_BYTES_MAX = { file: 6_291_456, all: 16_777_216 };
@@ -27,7 +20,6 @@ export class ScratchFiles implements Scratch {
   readonly #inMemory = new Map<InodeNumber, MemoryFile>();
   readonly #onDisk = new Set<InodeNumber>();
   #memoryBytes = 0;
-  #free = { bytes: 0, measuredMs: -Infinity };
 
   constructor(directory: string) {
     this.#directory = directory;
@@ -73,15 +65,6 @@ export class ScratchFiles implements Scratch {
     if (!this.#onDisk.delete(ino)) return this.#freeMemory(ino);
     this.#close(ino);
     fs.rmSync(this.#pathOf(ino), { force: true });
-  }
-
-  freeBytes(): number {
-    const nowMs = performance.now();
-    if (nowMs - this.#free.measuredMs > MEASURE_MS) {
-      const { bavail, bsize } = fs.statfsSync(this.#directory);
-      this.#free = { bytes: bavail * bsize - RESERVED_BYTES, measuredMs: nowMs };
-    }
-    return this.#free.bytes;
   }
 
   #freeMemory(ino: InodeNumber): void {

@@ -44,6 +44,24 @@ test('a volume of release 0.5 opens whole, takes writes, and has its history', a
   await assertEqualNodes(site, 'quorlite-volume-data', VOTERS);
 });
 
+test('a volume of release 0.5 gives its space back, and keeps its files and history', async () => {
+  await using stack = new AsyncDisposableStack();
+  const [site, { past, last }] = await restore(stack);
+  for (const n of VOTERS) startMachine(site, n);
+  await site.ready(...VOTERS);
+  const other = ((await activeMachine(site)) % VOTERS.length) + 1;
+  const compact = () => site.run(['volume', 'compact', `--url=http://${address(other)}`]);
+  const output = await site.eventually(compact);
+  console.error(output);
+  assert.match(output, /Moved [\d.]+ MiB of the volume data .* has [\d.]+ KiB/);
+  assert.match(await compact(), /Moved 0 /);
+  await moveTo(site, other);
+  assert.deepEqual(await describeMounted(site), last.entries);
+  assert.deepEqual(await describeExport(site, NODE, '--at', past[1].at), past[1].entries);
+  await site.json(11, 'POST /compacted', 'compacted');
+  await assertEqualNodes(site, 'quorlite-volume-data', VOTERS);
+});
+
 test("the archive of release 0.5 has a volume's moments, and restores its cluster", async () => {
   await using stack = new AsyncDisposableStack();
   const [site, { past, last }] = await restore(stack);

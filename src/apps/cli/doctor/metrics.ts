@@ -31,7 +31,13 @@ const CHECKED = [
   'replication_lag_entries',
 ] as const;
 
-const OF_VOLUMES = ['volume_limit', 'volume_used'] as const;
+const OF_VOLUMES = [
+  'volume_limit',
+  'volume_room_bytes',
+  'volume_lost_blobs',
+  'volume_blob_repairs_total',
+  'volume_used',
+] as const;
 
 type Checked<Kind> = (typeof CHECKED | typeof OF_VOLUMES)[number] & Unprefixed<MetricName<Kind>>;
 

@@ -12,7 +12,15 @@ function reportOf(volume: string, used: Partial<ResourceAmounts> | null): NodeVo
   const usage = { bytes: 0, inodes: 1, databases: 0, xattrBytes: 0, ...used };
   const backlog = { bytes: 0, transactions: 0, ageMs: 0 };
   const activity = { usage, backlog, term: 1, mountedMs: 0, calls: {}, waiting: {}, paths: [] };
-  return { volume, node: 'n1', limits, oldestMs: null, activity: used && activity };
+  return {
+    volume,
+    node: 'n1',
+    limits,
+    oldestMs: null,
+    activity: used && activity,
+    room: null,
+    damage: { lost: 0, repairs: 0 },
+  };
 }
 
 test('judgeVolumes() names the nearest limit of each volume that the node has mounted', () => {
@@ -39,4 +47,18 @@ test('judgeVolumes() names the nearest limit of each volume that the node has mo
     ],
   );
   assert.deepEqual(out.text.match(/(?<=open_to_all)\S+ 1$/gm), ['{volume="e"} 1']);
+});
+
+test('judgeVolumes() reports full disks, and lost and repaired blobs', () => {
+  const out = new Exposition();
+  const trouble = { room: { bytes: 0, node: 'n2' }, damage: { lost: 1, repairs: 2 } };
+  writeVolumeMetrics(out, [{ ...reportOf('a', null), ...trouble }], []);
+  assert.deepEqual(
+    judgeVolumes(out.text).map(({ level, message }) => `${level}: ${message}`),
+    [
+      'error: The disks have no room for the volume a',
+      'error: 1 blob(s) of the volume a are damaged on all nodes',
+      'warning: The node has repaired 2 part(s) of the volume a',
+    ],
+  );
 });

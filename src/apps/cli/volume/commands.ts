@@ -47,10 +47,31 @@ const STATUS: CommandSpec<VolumeStatusOptions> = {
   run: async (options) => (await import('./status.ts')).showVolumes(options),
 };
 
+/** Options of `quorlite volume compact`. */
+export interface VolumeCompactOptions extends AccessOptions {
+  readonly volume: string | null;
+}
+
+const COMPACT: CommandSpec<VolumeCompactOptions> = {
+  name: 'compact',
+  argument: null,
+  summary: 'Give back the disk space of small deleted files, and of files from release 0.5.',
+  notes:
+    'The application can keep running. The history may get shorter.\n' +
+    'It needs the permission "all".\n',
+  options: {
+    volume: optional(text('name'), { about: 'only this volume (default: all)' }),
+    ...accessOptions,
+  },
+  envPrefix: 'QUORLITE_VOLUME_COMPACT_',
+  run: async (options) => (await import('./compact.ts')).compactVolumes(options),
+};
+
 /** Adds `volume` with its subcommands. */
 export function addVolumeCommands(program: Command, onExit: (code: number) => void): void {
   const group = addGroup(program, 'volume', "Work with an application's volumes.");
   addCommand(group, STATUS, onExit);
+  addCommand(group, COMPACT, onExit);
   addCommand<ExportOptions>(
     group,
     {

@@ -38,9 +38,10 @@ export async function showVolumes(options: VolumeStatusOptions): Promise<number>
 }
 
 function blocksOf(status: VolumeStatus): string[][] {
-  const { volume, historyFrom, mount } = status;
+  const { volume, historyFrom, mount, room } = status;
   const history = historyFrom === null ? 'none known' : `back to ${historyFrom}`;
   const rows = [...usageRows(status), ['History:', history]];
+  if (room !== null) rows.push(['Room:', `${bytesText(room.bytes)}, on ${room.node}`]);
   if (mount === null)
     return [[`No node reports a mount of the volume ${volume}.`], columnLines(rows)];
   const { bytes, transactions, ageMs } = mount.backlog;

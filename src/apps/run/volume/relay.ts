@@ -105,6 +105,7 @@ export class MountRelay {
   async #ask(question: Question): Promise<void> {
     const { store } = this.#parts;
     const handle = (): Promise<unknown> => store.handle({ kind: 'question', question });
+    if (question.kind === 'room' || question.kind === 'space') return this.#answer(await handle());
     this.#answer(await store.activity.timeCall(question.kind === 'list' ? 'list' : 'read', handle));
   }
 

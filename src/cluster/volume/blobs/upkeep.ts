@@ -21,6 +21,8 @@ export interface BlobUpkeepParts {
   readonly writer: Pick<BlobWriter, 'close'>;
   /** Runs a task between two transactions of the application. Its failure ends the term. */
   readonly enqueue: (task: () => Promise<void>) => void;
+  /** Whether the disks take one more piece. */
+  readonly hasRoom: () => boolean;
   /** Returns the oldest state of a group that any member may keep. */
   readonly oldestKept: (group: GroupId) => Promise<Index>;
 }
@@ -82,6 +84,7 @@ export class BlobUpkeep {
       this.#skipped = '';
       return;
     }
+    if (!this.#parts.hasRoom()) return this.#alarm.set(DELAY_MS);
     const id = String(first['id']);
     const ino = Number(first['ino']);
     const ranges: FileRange[] = [];

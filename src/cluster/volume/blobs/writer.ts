@@ -19,6 +19,9 @@ import type { InodeNumber } from '../../../volume/core/protocol.ts';
 import type { ContentStep, WriteRun } from '../content-steps.ts';
 import type { ExtentChange } from './extents.ts';
 
+/** Where new bytes go. Only a lack of room overrides the size of their stream. */
+export type Placement = 'by size' | 'blocks' | 'blobs';
+
 /** What a transaction does with blobs. */
 export interface BlobPlan {
   readonly inBlobs: ReadonlySet<WriteRun>;
@@ -61,6 +64,8 @@ const FILES_MAX = 4096;
 export class BlobWriter {
   /** Inodes from this number on were made in this term. */
   firstNewIno: InodeNumber = Infinity;
+  /** A replaceable source of the placement. */
+  placement: () => Placement = () => 'by size';
   readonly #token: string;
   readonly #isStored: (ref: BlobRef) => boolean;
   readonly #files = new Map<InodeNumber, WrittenFile>();
@@ -78,11 +83,12 @@ export class BlobWriter {
     const inBlobs = new Set<WriteRun>();
     const extents: ExtentChange[] = [];
     const appended = new Set<OpenBlob>();
+    const placement = steps.length === 0 ? 'by size' : this.placement();
     for (const step of steps) {
       if (step.kind === 'cut') {
         extents.push(...this.#uncover(step.ino, { start: step.size, stop: step.oldSize }));
         if (step.size === 0) this.#forget(step.ino);
-      } else if (this.#isStream(step)) {
+      } else if (this.#isStream(step, placement)) {
         inBlobs.add(step);
         extents.push(...this.#append(step, appended));
       } else extents.push(...this.#uncover(step.ino, step));
@@ -96,7 +102,7 @@ export class BlobWriter {
     if (file?.open?.ref.id === id) file.open = null;
   }
 
-  #isStream({ ino, start, stop, manner }: WriteRun): boolean {
+  #isStream({ ino, start, stop, manner }: WriteRun, placement: Placement): boolean {
     if (manner === 'moved') return true;
     const file = this.#fileOf(ino);
     if (start !== file.streamEnd) file.streamStart = start;
@@ -104,7 +110,7 @@ export class BlobWriter {
     file.streamEnd = stop;
     file.syncs = manner === 'synced' ? file.syncs + 1 : 0;
     if (file.syncs >= SYNCS_MAX) file.streamStart = stop;
-    return isStream;
+    return placement === 'by size' ? isStream : placement === 'blobs';
   }
 
   #append({ ino, start, pieces }: WriteRun, appended: Set<OpenBlob>): ExtentChange[] {

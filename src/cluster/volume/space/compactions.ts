@@ -1,0 +1,45 @@
+import { decodeText, encodeText } from '../../../base/pure/bytes.ts';
+import { QuorliteError } from '../../../base/pure/errors.ts';
+import { TOPIC } from '../../../replication/replica/topics.ts';
+import type { Parts } from '../../control/parts.ts';
+import { Peers } from '../../control/peers.ts';
+import { checkVolume } from '../databases.ts';
+import type { VolumeStore } from '../store.ts';
+import type { CompactionProgress } from './compaction.ts';
+
+/** A step may end with `VACUUM`, and wait for an election before that. */
+const STEP_MS = 90_000;
+
+/** Passes each step of `quorlite volume compact` to the node that has mounted the volume. */
+export class VolumeCompactions {
+  readonly #parts: Parts;
+  readonly #stores: ReadonlyMap<string, VolumeStore>;
+  readonly #peers: Peers<string>;
+
+  constructor(parts: Parts, stores: ReadonlyMap<string, VolumeStore>) {
+    this.#parts = parts;
+    this.#stores = stores;
+    this.#peers = new Peers(parts.node, TOPIC.volumeCompaction, async (volume) =>
+      encodeText(JSON.stringify(await this.#advanceHere(volume))),
+    );
+  }
+
+  /** See `FolderCompaction.advance`. @throws {QuorliteError} */
+  async advance(volume: string): Promise<CompactionProgress> {
+    const { agent, node } = this.#parts;
+    checkVolume(agent, volume);
+    const active = agent.catalog.active.node ?? node.id;
+    if (active === node.id) return await this.#advanceHere(volume);
+    const answer = await this.#peers.ask(active, volume, { timeoutMs: STEP_MS });
+    return JSON.parse(decodeText(answer)) as CompactionProgress;
+  }
+
+  async #advanceHere(volume: string): Promise<CompactionProgress> {
+    const store = this.#stores.get(volume);
+    const unmounted = new QuorliteError('not-ready', `no node has mounted the volume ${volume}`);
+    if (store?.isStarted !== true) throw unmounted;
+    return await store.compaction.advance().catch((error: unknown) => {
+      throw store.ended.aborted ? unmounted : error;
+    });
+  }
+}

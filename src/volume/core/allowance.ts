@@ -1,0 +1,63 @@
+import { FileError, type Inode } from './inode.ts';
+import { ask, type Room, type RoomUse, type Steps } from './protocol.ts';
+
+/** An answer is used for this long, because other programs fill the disks too. */
+const VALID_NS = 250_000_000n;
+
+/** An answer is used for this part of its room, because other volumes get the same answer. */
+const SHARE = 1 / 8;
+
+/** Pages take their size this often on their way: in a scratch file or copy, the log and the file. */
+export const PAGE_COPIES = 3;
+
+/**
+ * The disk space that calls may take. The store cannot refuse a message, so a call must get its
+ * room before it changes anything. Only a new answer of the store refuses a call.
+ */
+export class Allowance {
+  /** The limit on the sizes of all files that are not databases. */
+  bytesMax: number;
+  readonly #nowNs: () => bigint;
+  #known: { readonly room: Room; readonly atNs: bigint } | null = null;
+  #takenBytes = 0;
+
+  constructor(bytesMax: number, nowNs: () => bigint) {
+    this.bytesMax = bytesMax;
+    this.#nowNs = nowNs;
+  }
+
+  /** Takes `bytes`, if `laterBytes` would fit as well. Returns whether it has. */
+  *tryTake(
+    use: RoomUse,
+    { bytes, laterBytes }: Record<'bytes' | 'laterBytes', number>,
+  ): Steps<boolean> {
+    const needed = bytes + laterBytes;
+    if (!this.#isKnownToFit(use, needed)) {
+      const room = yield* ask({ kind: 'room', use, bytes: needed });
+      this.bytesMax = Math.max(this.bytesMax, room.bytesMax);
+      this.#known = { room, atNs: this.#nowNs() };
+      this.#takenBytes = 0;
+      if (needed > room[use]) return false;
+    }
+    this.#takenBytes += bytes;
+    return true;
+  }
+
+  /** @throws {FileError} `ENOSPC` */
+  *take(use: RoomUse, bytes: number): Steps {
+    if (!(yield* this.tryTake(use, { bytes, laterBytes: 0 }))) throw new FileError('ENOSPC');
+  }
+
+  /** For a change of an inode that adds nothing. @throws {FileError} `ENOSPC` */
+  *takeChange({ home }: Inode): Steps {
+    if (home === 'store') yield* this.take('changes', 1);
+  }
+
+  #isKnownToFit(use: RoomUse, bytes: number): boolean {
+    if (this.#known === null) return false;
+    const ageNs = this.#nowNs() - this.#known.atNs;
+    const room = this.#known.room[use];
+    const isValid = ageNs >= 0 && ageNs < VALID_NS && this.#takenBytes <= room * SHARE;
+    return isValid && this.#takenBytes + bytes <= room;
+  }
+}

@@ -1,0 +1,56 @@
+/**
+ * Decides what room a write needs. Its bytes count, and not the growth of its file: a hole has no
+ * space yet, and a blob is never overwritten. What SQLite needs to read a database, or to end a
+ * transaction, is never refused.
+ */
+
+import { type Allowance, PAGE_COPIES } from './allowance.ts';
+import type { CommitFinder } from './commit-finder.ts';
+import { FileError, type Inode } from './inode.ts';
+import type { ByteRange } from './ports.ts';
+import type { Steps } from './protocol.ts';
+import { companionOf } from './sqlite-format.ts';
+import type { FileState } from './sqlite-writes.ts';
+
+/** Takes the room for a write to a file in `state`. @throws {FileError} `ENOSPC` */
+export function* admitWrite(
+  allowance: Allowance,
+  { inode, state }: { readonly inode: Inode; readonly state: FileState },
+  write: ByteRange & { readonly isMapped: boolean },
+): Steps {
+  const { position, length } = write;
+  const isInside = position + length <= inode.size;
+  if (state.kind === 'database') {
+    const { finder } = state;
+    const isCheckpoint = finder.journal === 'idle' && finder.isJournaled(write);
+    if (isInside && (isCheckpoint || finder.isRollingBack)) return;
+    if (isCheckpoint) return yield* allowance.take('conversions', length);
+    return yield* admitPages(allowance, finder, { bytes: length, walEnd: 0 });
+  }
+  if (state.kind === 'companion') {
+    const mayEnd = state.role === 'journal' && state.finder.journal !== 'idle' && position === 0;
+    const walEnd = state.role === 'wal' ? position + length : 0;
+    if (!mayEnd) yield* admitPages(allowance, state.finder, { bytes: length, walEnd });
+    return;
+  }
+  const role = companionOf(inode.ownSlot.name)?.role;
+  if (role === 'shm' && inode.home === 'scratch') return;
+  if (inode.home !== 'store') return yield* allowance.take(isInside ? 'changes' : 'local', length);
+  // This may be the rollback of a SQLite file that is stored as bytes.
+  if (state.kind === 'main' && isInside) return yield* allowance.take('conversions', length);
+  // A program does not learn that the pages of its mapping were refused, unless it syncs them.
+  const isUrgent = role !== undefined || write.isMapped;
+  yield* allowance.take(isUrgent ? 'sqliteFiles' : 'files', length);
+}
+
+/** The commit itself cannot be refused, so each write before it needs the room for it. */
+function* admitPages(
+  allowance: Allowance,
+  finder: CommitFinder,
+  { bytes, walEnd }: Record<'bytes' | 'walEnd', number>,
+): Steps {
+  const laterBytes = PAGE_COPIES * finder.nextCommitBytes(walEnd);
+  if (yield* allowance.tryTake('sqliteFiles', { bytes, laterBytes })) return;
+  finder.isRollingBack = finder.journal === 'hot';
+  throw new FileError('ENOSPC');
+}
