@@ -3,6 +3,7 @@
 import { APPLICATION_BUGS } from './application-bugs.ts';
 import { BACKGROUND_BUGS } from './background/bugs.ts';
 import { BLOB_BUGS } from './blobs/bugs.ts';
+import { ROOM_BUGS } from './blobs/room-bugs.ts';
 import type { Bug } from './bug.ts';
 import { CLONE_BUGS } from './clones/bugs.ts';
 import { DISK_BUGS } from './disks/bugs.ts';
@@ -54,6 +55,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   ...RENEWAL_BUGS,
   ...VOLUME_BUGS,
   ...VOLUME_PAST_BUGS,
+  ...ROOM_BUGS,
   ...BLOB_BUGS,
   ...WHOLE_COPY_BUGS,
   ...CLONE_BUGS,

@@ -131,6 +131,7 @@ export class Faults {
       case 'slow-disk':
         return set(condition, { slowFactor: 200 }, { slowFactor: 1 });
       case 'full-disk':
+        this.#cluster.world.space.wasShort = true;
         machine.hadDiskFault = true;
         return set(condition, { full: true }, { full: false });
       case 'disk-error':

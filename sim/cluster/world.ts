@@ -87,6 +87,8 @@ export class World {
   hash = 0;
   /** Whether the clients work and faults may begin. */
   isWorking = true;
+  /** Whether any disk has been full, and how many file calls have got `ENOSPC`. */
+  readonly space = { wasShort: false, refusals: 0 };
   /** Ends the run after the present event, wherever its story is. */
   isAbandoned = false;
   /** Whether a node was chosen to survive that misses entries, so that its logs may disagree. */

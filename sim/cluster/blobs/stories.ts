@@ -4,6 +4,7 @@ import type { Draw } from '../../common/random.ts';
 import { CLUSTERS, drawFaults, drawQuiet, MILD_FAULTS, voters } from '../draw-plan.ts';
 import type { Plan } from '../plan.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
+import { compactOldFiles, deleteForRoom, fillInTurn, writeInPlace } from './full-disks.ts';
 import { UPLOAD_BYTES } from './programs.ts';
 import { workWithoutPast, workWithPast } from './random.ts';
 import { BlobScene } from './scene.ts';
@@ -59,6 +60,10 @@ export const BLOB_STORIES: readonly Story[] = [
   storyOf('blobs/overtaken', overtakeRound, AWAKE),
   storyOf('blobs/slow-read', rewriteDuringRead),
   storyOf('blobs/renewal', replaceAll),
+  storyOf('blobs/full-nodes', fillInTurn, (draw) => draw.pick([{}, WITNESSED])),
+  storyOf('blobs/full-in-place', writeInPlace, ALONE),
+  storyOf('blobs/full-deletions', deleteForRoom, ALONE, { trailingBytes: 8 * UPLOAD_BYTES }),
+  storyOf('blobs/old-files', compactOldFiles),
   storyOf('blobs/repair', repair),
   storyOf('blobs/lost-in-log', loseEverywhere, TRAILING),
   storyOf('blobs/lost-in-snapshot', loseEverywhere),

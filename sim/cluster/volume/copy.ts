@@ -110,17 +110,11 @@ export class VolumeCopy implements Copy {
   /** A refused call has changed nothing, so the program repeats it. */
   async #onNoSpace(): Promise<void> {
     const { world, node, store } = this.parts;
-    if (!this.#mayBeFull) world.violate('volume', 'a call got ENOSPC, and no disk was full');
+    if (!world.space.wasShort) world.violate('volume', 'a call got ENOSPC, and no disk was full');
     world.count('volume ENOSPC');
+    world.space.refusals++;
     await sleep(node.clock, 200);
     store.ended.throwIfAborted();
-  }
-
-  get #mayBeFull(): boolean {
-    const { world, machine } = this.parts;
-    return (
-      machine.disk.capacity !== null || world.plan.faults.some(({ kind }) => kind === 'full-disk')
-    );
   }
 
   #step(programs: Programs): Promise<string> {
@@ -148,7 +142,7 @@ export class VolumeCopy implements Copy {
     const text = messageOf(reason);
     world.note(`copy ${term}`, `ends: ${text}`);
     if (ENDINGS.test(text)) return;
-    if (text.includes('as bytes: a disk is full') && this.#mayBeFull) return;
+    if (text.includes('as bytes: a disk is full') && world.space.wasShort) return;
     if (reason instanceof DatabaseReplaced && world.plan.restores !== undefined) return;
     const isExplained = reason instanceof AssertionError || !(reason instanceof Error);
     world.violate('volume', isExplained ? text : String(reason.stack));

@@ -207,13 +207,16 @@ export class FolderTable {
   /** Returns null if a blob is unreadable. */
   async read({ ino, position, length }: FileRange): Promise<Uint8Array | null> {
     const end = position + length;
+    const { hasBlobs } = this;
     // One statement reads both, because `moveToBlobs` may commit at any time.
     const rows = await this.#group.select(
-      this.hasBlobs ? `${EXTENTS} UNION ALL ${BLOCKS}` : BLOCKS,
+      hasBlobs ? `${EXTENTS} UNION ALL ${BLOCKS}` : BLOCKS,
       ...[ino, position, end].map(BigInt),
       blockAt(ino, position),
       blockAt(ino, end - 1),
     );
+    // The first blocks may have moved while that statement waited.
+    if (hasBlobs !== this.hasBlobs) return await this.read({ ino, position, length });
     const bytes = new Uint8Array(length);
     for (const row of rows.filter(({ id }) => id === null)) {
       const start = Number(row['start']) - position;

@@ -142,8 +142,10 @@ export class CommitFinder {
   *onJournalEnded(): Steps<Finding> {
     if (this.journal === 'idle') return 'nothing';
     this.journal = 'idle';
+    // A rollback on a full disk must not need the log.
+    const isUndone = this.isRollingBack && (yield* this.#differing(this.#touched)).size === 0;
+    const changed = isUndone ? new PageSet() : this.#touched;
     this.isRollingBack = false;
-    const changed = this.#touched;
     this.#touched = new PageSet();
     return yield* this.#send(changed);
   }

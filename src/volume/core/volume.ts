@@ -176,7 +176,10 @@ export class Volume {
     handle: FileHandle | null,
   ): Steps<Attributes> {
     const inode = this.#tree.get(ino);
-    yield* this.#context.allowance.takeChange(inode);
+    // A rollback or a checkpoint sets the size of a database, and tells the store nothing.
+    const staysLocal =
+      (size ?? 0) >= (this.#contents.finders.get(inode)?.committedBytes ?? Infinity);
+    if (!staysLocal) yield* this.#context.allowance.takeChange(inode);
     if (size !== undefined) {
       const file = handle === null ? null : this.#context.files.get(handle);
       yield* this.#resize(inode, size, file);

@@ -51,10 +51,9 @@ test('a volume of release 0.5 gives its space back, and keeps its files and hist
   await site.ready(...VOTERS);
   const other = ((await activeMachine(site)) % VOTERS.length) + 1;
   const compact = () => site.run(['volume', 'compact', `--url=http://${address(other)}`]);
-  const output = await site.eventually(compact);
-  console.error(output);
-  assert.match(output, /Moved [\d.]+ MiB of the volume data .* has [\d.]+ KiB/);
-  assert.match(await compact(), /Moved 0 /);
+  const { stdout } = await site.eventually(compact);
+  assert.match(stdout, /Moved [\d.]+ MiB of the volume data .* has [\d.]+ KiB/);
+  assert.match((await compact()).stdout, /Moved 0 /);
   await moveTo(site, other);
   assert.deepEqual(await describeMounted(site), last.entries);
   assert.deepEqual(await describeExport(site, NODE, '--at', past[1].at), past[1].entries);

@@ -1,0 +1,164 @@
+/** Full disks under a volume. A call returns or gets `ENOSPC`, and deleting makes room. */
+
+import { FREE_BYTES } from '../../../src/base/disk/free-space.ts';
+import { BlobWriter } from '../../../src/cluster/volume/blobs/writer.ts';
+import { insertOf } from '../../volume/sqlite-program.ts';
+import { intercept } from '../intercept.ts';
+import { DATA, type Machine } from '../machine.ts';
+import { VOLUME } from '../volume/folders.ts';
+import { append, type Program, resize, unlink, upload, UPLOAD_BYTES } from './programs.ts';
+import { type BlobScene, FOLDER } from './scene.ts';
+
+const MIB = 1_048_576;
+
+/** A node with this much free space takes entries, but no blobs. */
+const NO_BLOBS_BYTES = FREE_BYTES.temporary - MIB;
+
+/** Long enough for all nodes to measure their disks, and for history to give way. */
+const SETTLE_MS = 12_000;
+
+/** The followers fill, then all nodes, and then only the active one. */
+export async function fillInTurn(scene: BlobScene): Promise<void> {
+  const active = await scene.active();
+  const others = scene.cluster.members.filter((one) => one !== active);
+  await scene.run(upload('one'), upload('two'));
+  await leaveFree(scene, others.slice(1), NO_BLOBS_BYTES);
+  await expectTaken(scene, upload('three'));
+  await leaveFree(scene, others, Infinity);
+  await leaveFree(scene, others, NO_BLOBS_BYTES);
+  await expectTaken(scene, unlink('two'));
+  await expectRefused(scene, append('one', UPLOAD_BYTES));
+
+  const termOf = (): number => scene.partsOf(active).agent.catalog.active.term;
+  const term = termOf();
+  await leaveFree(scene, scene.cluster.members, FREE_BYTES.files);
+  await scene.world.sleep(SETTLE_MS);
+  if (termOf() !== term) scene.world.violate('volume', 'the application moved between full nodes');
+  await leaveFree(scene, others, Infinity);
+  await scene.expect(async () => ((await scene.active()) === active ? 'it has not moved' : null));
+  await expectTaken(scene, upload('four'));
+}
+
+/** Calls that lengthen no file meet a full disk. */
+export async function writeInPlace(scene: BlobScene): Promise<void> {
+  await scene.run(resize('sparse', UPLOAD_BYTES), upload('one'));
+  await leaveFree(scene, scene.holders, NO_BLOBS_BYTES);
+  await expectRefused(scene, overwrite('sparse'));
+  await leaveFree(scene, scene.holders, MIB);
+  await expectRefused(scene, unlink('one'));
+  await leaveFree(scene, scene.holders, MIB);
+  await expectRefused(scene, insert(1));
+  await scene.run(insert(40), (recording) => {
+    recording.write(recording.open('a.db-journal.new'), 0, Uint8Array.of(1));
+  });
+  await leaveFree(scene, scene.holders, NO_BLOBS_BYTES);
+  await expectRefused(scene, (recording) => {
+    recording.add({ kind: 'rename', path: 'a.db-journal.new', to: 'a.db-journal' });
+    recording.promise();
+  });
+  await scene.reread();
+}
+
+/** Each kind of file is deleted, and an upload follows at once. */
+export async function deleteForRoom(scene: BlobScene): Promise<void> {
+  const small = Array.from({ length: 12 }, (_, at) => `small-${at}`);
+  await scene.run(upload('one'), upload('two'), ...small.map((path) => append(path, 120_000)));
+  await scene.run(insert(100));
+  await scene.compact();
+  await scene.run(unlink('a.db'));
+  await scene.world.sleep(SETTLE_MS);
+  await leaveFree(scene, scene.holders, FREE_BYTES.volumeUndos + 4 * MIB);
+  for (const [at, paths] of [[], ['one', 'two'], small].entries()) {
+    await leaveFree(scene, scene.holders, FREE_BYTES.files);
+    await expectTaken(scene, ...paths.map(unlink), upload(`new-${at}`));
+  }
+  await scene.reread();
+}
+
+/** Files in blocks move to blobs and the database shrinks, beside programs and crashes. */
+export async function compactOldFiles(scene: BlobScene): Promise<void> {
+  const { world, draw } = scene;
+  {
+    using _old = intercept(BlobWriter.prototype, 'plan', () => () => ({
+      inBlobs: new Set(),
+      pieces: [],
+      extents: [],
+    }));
+    await scene.run(upload('one'), upload('two'), upload('holed'));
+    await scene.run(resize('holed', 2 * UPLOAD_BYTES), append('holed', UPLOAD_BYTES));
+  }
+  const timeMs = await scene.moment();
+  const advance = (machine: Machine) =>
+    machine.ask(async ({ node }) =>
+      (await node.application.share()).volumes.compactions.advance(VOLUME),
+    );
+  const active = await scene.active();
+  await Promise.all([
+    advance(await scene.passive()),
+    world.sleep(draw.below(30)).then(() => scene.run(append('one', 5000), resize('two', 135_000))),
+    world
+      .sleep(draw.below(150))
+      .then(() => scene.inject(draw.pick(['kill', 'power']), active, 2000)),
+  ]);
+  await scene.expect(async () => {
+    const outcome = await advance(await scene.passive());
+    const isSmall = outcome.kind === 'done' && outcome.value.databaseBytes < UPLOAD_BYTES;
+    return isSmall ? null : `the compaction has ended with ${JSON.stringify(outcome)}`;
+  });
+  await scene.insist(await scene.active(), 'look for the hole', async ({ db }) => {
+    const sql = `SELECT ino FROM extent GROUP BY ino HAVING sum(stop - start) > 2.5 * ${UPLOAD_BYTES}`;
+    if ((await db.database(FOLDER).query(sql)).length > 0)
+      world.violate('volume', 'a hole has become data');
+  });
+  await scene.reread();
+  await scene.expectExport(await scene.active(), { timeMs, waitMs: 0 });
+}
+
+/** Another program takes or frees disk space. */
+async function leaveFree(
+  { world }: BlobScene,
+  machines: readonly Machine[],
+  bytes: number,
+): Promise<void> {
+  const counts = (path: string): boolean => !path.startsWith(`${DATA}/journal/`);
+  world.space.wasShort = true;
+  for (const { disk } of machines) {
+    disk.capacity = { bytes: 2 ** 40, counts };
+    const usedBytes = disk.capacity.bytes - disk.freeBytes;
+    disk.capacity = bytes === Infinity ? null : { bytes: usedBytes + bytes, counts };
+  }
+  await world.sleep(SETTLE_MS);
+}
+
+async function expectTaken(scene: BlobScene, ...programs: readonly Program[]): Promise<void> {
+  const { world } = scene;
+  const { refusals } = world.space;
+  await scene.run(...programs);
+  if (world.space.refusals > refusals) world.violate('volume', 'a call got ENOSPC despite room');
+}
+
+/** The program gets `ENOSPC`, and goes on when all disks have room again. */
+async function expectRefused(scene: BlobScene, program: Program): Promise<void> {
+  const { space } = scene.world;
+  const { refusals } = space;
+  const running = scene.run(program);
+  await scene.expect(() => (space.refusals > refusals ? null : 'a full disk gives no ENOSPC'));
+  await Promise.all([running, leaveFree(scene, scene.cluster.members, Infinity)]);
+}
+
+function overwrite(path: string): Program {
+  return (recording) => {
+    const handle = recording.open(path);
+    recording.write(handle, 0, new Uint8Array(UPLOAD_BYTES).fill(1));
+    recording.add({ kind: 'close', handle });
+  };
+}
+
+function insert(rows: number): Program {
+  return (recording) =>
+    recording.withSqlite((open) => {
+      const connection = open('a.db');
+      connection.exec(insertOf({ rows, bytes: 3000 }));
+      connection.close();
+    });
+}

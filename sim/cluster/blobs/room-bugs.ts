@@ -1,0 +1,79 @@
+import type { Bug } from '../bug.ts';
+
+/** The deliberate bugs in a volume's account of space, by name. */
+export const ROOM_BUGS: Readonly<Record<string, Bug>> = {
+  'room: full followers do not count': {
+    story: 'blobs/full-nodes',
+    edits: [['cluster/volume/space/account.ts', 'needed.bytes < own.bytes ? needed : own', 'own']],
+  },
+  'room: one full follower refuses writes': {
+    story: 'blobs/full-nodes',
+    edits: [['cluster/volume/space/room.ts', '[majority - 1]', '.at(-1)']],
+  },
+  'room: the application stays on a full node': {
+    story: 'blobs/full-nodes',
+    edits: [['cluster/application/supervisor.ts', 'if (successors.haveMoreRoom)', 'if (false)']],
+  },
+  'room: the application moves between full nodes': {
+    story: 'blobs/full-nodes',
+    edits: [['cluster/application/successors.ts', ' && one.hasRoom === true', '']],
+  },
+  'room: only growth needs room': {
+    story: 'blobs/full-in-place',
+    edits: [
+      [
+        'volume/core/write-admission.ts',
+        '  const isUrgent =',
+        '  if (isInside) return;\n  const isUrgent =',
+      ],
+    ],
+  },
+  'room: a commit needs no room': {
+    story: 'blobs/full-in-place',
+    edits: [['volume/core/write-admission.ts', "throw new FileError('ENOSPC');", '']],
+  },
+  'room: a conversion needs no room': {
+    story: 'blobs/full-in-place',
+    edits: [['volume/core/conversions.ts', 'inode.size + finder.companionBytes', '0']],
+  },
+  'room: a deletion waits for a log that takes nothing': {
+    story: 'blobs/full-in-place',
+    edits: [['volume/core/allowance.ts', "'changes', 1", "'changes', 0"]],
+  },
+  'room: a write does not wait for the collector': {
+    story: 'blobs/full-deletions',
+    edits: [['cluster/volume/space/account.ts', "'soon', this.#deletedBytes", "'soon'"]],
+  },
+  'room: free pages are no room': {
+    story: 'blobs/full-deletions',
+    edits: [['cluster/volume/space/room.ts', ' + Math.max(0, reusable)', '']],
+  },
+  'room: a deleted database keeps its space': {
+    story: 'blobs/full-deletions',
+    edits: [['database/history/budget.ts', '< FREE_BYTES.volumeUndos', '< 0']],
+  },
+  'room: the log keeps the last upload': {
+    story: 'blobs/full-deletions',
+    edits: [['cluster/volume/blobs/collection.ts', 'isShort ? 0 : ', '']],
+  },
+  'room: compaction skips what follows a hole': {
+    story: 'blobs/old-files',
+    edits: [
+      [
+        'cluster/volume/space/compaction.ts',
+        'else ranges.push',
+        'else if (last?.ino !== ino) ranges.push',
+      ],
+    ],
+  },
+  'room: the history forgets the blobs that it has released': {
+    story: 'src/database/history/store.test.ts',
+    edits: [
+      [
+        'database/history/store.ts',
+        'temporaryBytes: temporaryBytes + this.blobs.releasedBytes',
+        'temporaryBytes',
+      ],
+    ],
+  },
+};
