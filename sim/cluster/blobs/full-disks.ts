@@ -106,7 +106,8 @@ export async function compactOldFiles(scene: BlobScene): Promise<void> {
     return isSmall ? null : `the compaction has ended with ${JSON.stringify(outcome)}`;
   });
   await scene.insist(await scene.active(), 'look for the hole', async ({ db }) => {
-    const sql = `SELECT ino FROM extent GROUP BY ino HAVING sum(stop - start) > 2.5 * ${UPLOAD_BYTES}`;
+    const sql = `SELECT ino FROM extent GROUP BY ino
+      HAVING sum(stop - start) > 2.5 * ${UPLOAD_BYTES}`;
     if ((await db.database(FOLDER).query(sql)).length > 0)
       world.violate('volume', 'a hole has become data');
   });

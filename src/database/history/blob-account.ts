@@ -6,8 +6,16 @@
 
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Index } from '../../replication/raft/entry.ts';
-import type { KeptStates } from '../blobs/reach.ts';
-import type { BlobRow } from '../blobs/rows.ts';
+
+/** A blob, as its row describes it. */
+interface BlobLife {
+  readonly length: number;
+  readonly live: number;
+  readonly born: Index;
+  readonly died: Index | null;
+}
+
+type HistorySpan = Readonly<Record<'oldest' | 'newest', Index>>;
 
 /** Log indexes are rounded down to so many steps, so that a million blobs take little memory. */
 const STEPS_MAX = 4096;
@@ -28,7 +36,7 @@ export class HistoryBlobs {
     return sumThrough(this.#deaths, index);
   }
 
-  add({ length, live, born, died }: BlobRow, { oldest, newest }: KeptStates): void {
+  add({ length, live, born, died }: BlobLife, { oldest, newest }: HistorySpan): void {
     const step = Math.ceil((newest - oldest + 1) / STEPS_MAX);
     const rounded = (index: Index): Index => index - ((index - oldest) % step);
     addAt(this.#deaths, live > 0 ? Infinity : rounded(died ?? newest), length);
@@ -52,7 +60,7 @@ export class BlobTally {
   /** Up to where histories have given way during the round. */
   readonly releases: Map<GroupId, Index> = new Map();
 
-  add(group: GroupId, row: BlobRow, states: KeptStates): void {
+  add(group: GroupId, row: BlobLife, states: HistorySpan): void {
     const blobs = this.groups.get(group) ?? new HistoryBlobs();
     this.groups.set(group, blobs);
     blobs.add(row, states);

@@ -7,7 +7,7 @@ const VALID_NS = 250_000_000n;
 /** An answer is used for this part of its room, because other volumes get the same answer. */
 const SHARE = 1 / 8;
 
-/** Pages take their size this often on their way: in a scratch file or copy, the log and the file. */
+/** A page takes space in a scratch file or a copy, in the log, and in its database's file. */
 export const PAGE_COPIES = 3;
 
 /**

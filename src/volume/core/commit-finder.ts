@@ -74,7 +74,7 @@ export class CommitFinder {
 
   /** The size of the WAL and the journal. */
   get companionBytes(): number {
-    return this.companions.values().reduce((sum, { size }) => sum + size, 0);
+    return [...this.companions.values()].reduce((sum, { size }) => sum + size, 0);
   }
 
   /** Whether a write to the WAL at `position` touches a frame that is committed. */
