@@ -82,7 +82,9 @@ export class ApplicationControl {
           `${attempt}: a node is down, or still runs release 0.4. Finish the upgrade`,
         );
       if (next !== orders && !(await this.#store(orders, next))) continue;
-      const outcome = await this.#follow(next, before, deadline);
+      // A move to the active node stores no target, but must still end there.
+      const target = request.kind === 'move' ? (request.node ?? next.target) : next.target;
+      const outcome = await this.#follow({ ...next, target }, before, deadline);
       if (typeof outcome !== 'string') return outcome;
       throw new QuorliteError('not-followed', `${attempt}: ${outcome}`);
     }

@@ -45,7 +45,8 @@ export function nextOrders(
   if (kind === 'restart' && orders.isStopped)
     throw refusal(request, 'it is stopped. Run: quorlite app start');
   if (kind === 'start' && ['serving', 'starting'].includes(report.state)) return orders;
-  if (kind === 'move' && request.node !== null && request.node === report.node) return orders;
+  const staysThere = request.node === report.node && (orders.target ?? report.node) === report.node;
+  if (kind === 'move' && request.node !== null && staysThere) return orders;
   const host = chooseHost(report, request);
   return {
     ...next,
@@ -70,7 +71,10 @@ export function progressOf(
   const isSettled = (host: HostReport): boolean =>
     hasArrived(host) || (AT_REST.has(host.state) && (!host.everywhere || host.obstacle !== null));
   if (!after.nodes.every(isSettled)) return { kind: 'pending' };
-  const host = after.nodes.find(hasArrived);
+  // A deposed copy serves until its node hears of that.
+  const host = after.nodes
+    .filter((one) => one.everywhere || one.id === after.node)
+    .find(hasArrived);
   if (host !== undefined && (orders.target ?? host.id) !== host.id)
     return { kind: 'failed', reason: `node ${host.id} has taken it, and not ${orders.target}` };
   if (host !== undefined) return { kind: 'done' };
