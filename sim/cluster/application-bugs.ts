@@ -9,7 +9,7 @@ const TERM = 'cluster/control/term.ts';
 /** The bugs, by name. */
 export const APPLICATION_BUGS: Readonly<Record<string, Bug>> = {
   'application: the leader ignores the term': {
-    story: 'script/late-fence',
+    story: 'script/late-lock',
     edits: [['database/machine/page-transaction.ts', 'writer !== 0 &&', 'writer < 0 &&']],
   },
   'application: takes a lost lock for a commit': {

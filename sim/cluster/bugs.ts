@@ -82,7 +82,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edits: [[SQL, 'SET sealed = 0,', 'SET sealed = 1,']],
   },
   'reconciler: converts before the seal': {
-    story: 'clients/conversions',
+    story: 'script/busy-conversion',
     edits: [[SQL, "copy === null || kind === 'convert'", 'copy === null']],
   },
   'script: its copy replaces a database that has changed': {
@@ -132,15 +132,15 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edits: [[AGENT, ' awaitsCopy, team }', ' team }']],
   },
   'header: ignores the seal': {
-    story: 'clients/conversions',
+    story: 'script/busy-conversion',
     edits: [[MACHINE, ' && !this.isSealed;', ';']],
   },
   'header: ignores the epoch': {
-    story: 'clients/stale-catalogs',
+    story: 'script/missed-rename',
     edits: [[MACHINE, 'epoch === own && ', '']],
   },
   'header: a forwarded write has no epoch': {
-    story: 'clients/stale-catalogs',
+    story: 'script/missed-rename',
     edits: [
       [
         'database/requests/write.ts',
@@ -154,7 +154,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edits: [['database/state/metadata.ts', 'if (header !== null) writer', 'if (false) writer']],
   },
   'header: its log entry has no seal': {
-    story: 'clients/conversions',
+    story: 'script/busy-conversion',
     edits: [['database/state/header.ts', '(isSealed ? FLAG.sealed : 0)', '0']],
   },
   'header: its limits are not used': {
@@ -162,7 +162,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edits: [[MACHINE, 'this.#header?.limits ?? null', 'null']],
   },
   'header: a change of settings does not wait': {
-    story: 'clients/limits',
+    story: 'script/late-limits',
     edits: [[CONFIGURE, 'if (isAsked) await', 'if (false) await']],
   },
   'header: a change of settings outlasts its timeout': {
@@ -243,7 +243,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     edits: [['database/requests/write.ts', 'expiry !== null && this.#open.awaits(token)', 'false']],
   },
   'gate: a streamed read does not wait': {
-    story: 'clients/conversions',
+    story: 'script/busy-conversion',
     edits: [[GATE, ' && !isUnused(channel)', '']],
   },
   'replica: ignores the pages of checkpoints': {
@@ -275,7 +275,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     ],
   },
   'replica: trusts the revision of another database': {
-    story: 'replicas/staying',
+    story: 'script/twin-replica',
     edits: [[PAGES, ' || revisionOf(origin, digest, claimed) !== text', '']],
   },
   'replica: syncs from a node that lags': {

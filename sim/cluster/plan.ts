@@ -47,6 +47,8 @@ export type CloneStep =
   | 'clone'
   | 'separate'
   | 'move'
+  | 'sudden move'
+  | 'absent original'
   | 'update'
   | 'old directory'
   | 'snapshot'

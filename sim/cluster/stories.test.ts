@@ -16,6 +16,10 @@ test('no scripted fault breaks a promise', async () => {
   assert.match(await countsOf('script/'), /crash in restore staging +[1-9]/);
 });
 
+test('a sidecar keeps or saves each transaction when one of its steps is late', async () => {
+  await countsOf('sidecar/');
+});
+
 test('the last copy of a past outlasts each fault, or its loss is reported', async () => {
   await countsOf('past/');
 });

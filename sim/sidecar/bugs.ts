@@ -1,4 +1,4 @@
-/** Deliberate bugs in the sidecar. Their stories are the modes of `sim:sidecar --only`. */
+/** Deliberate bugs in the sidecar. `sidecar/one` and `all` are modes of `sim:sidecar --only`. */
 
 import type { Bug } from '../cluster/bug.ts';
 
@@ -9,34 +9,34 @@ const WITHDRAW = 'apps/sidecar/active/withdraw.ts';
 /** The bugs, by name. */
 export const SIDECAR_BUGS: Readonly<Record<string, Bug>> = {
   'sidecar: the shard ignores the term': {
-    story: 'sidecar/one',
+    story: 'sidecar/deposed',
     edits: [['database/machine/machine.ts', 'isDeposed(given.writer, this.#header)', 'false']],
   },
   'sidecar: a standby takes over before it has caught up': {
-    story: 'sidecar/one',
+    story: 'sidecar/slow-standby',
     edits: [
       [SUCCESSION, "this.hasCaughtUp &&= request.kind === 'check';", ''],
       [SUCCESSION, 'await this.#level(true);', ''],
     ],
   },
   'sidecar: a standby takes over within a transaction': {
-    story: 'sidecar/one',
+    story: 'sidecar/half-sent',
     edits: [[SUCCESSION, '!isWhole && (await', 'false && (await']],
   },
   'sidecar: a migration is sent before its rows': {
-    story: 'sidecar/one',
+    story: 'sidecar/slow-scan',
     edits: [[REPLICA, "role !== 'writer' || !this.#isUnscanned", 'true']],
   },
   'sidecar: the term ends before all is sent': {
-    story: 'sidecar/one',
+    story: 'sidecar/slow-sender',
     edits: [[SUCCESSION, 'if (this.term === null) return true;', 'return true;']],
   },
   'sidecar: unsent rows stay in the file': {
-    story: 'sidecar/one',
+    story: 'sidecar/deposed',
     edits: [[WITHDRAW, 'table.delete(key);', '']],
   },
   'sidecar: unsent rows of the log are not saved': {
-    story: 'sidecar/one',
+    story: 'sidecar/deposed',
     edits: [[WITHDRAW, 'wasSent === 1n', 'true']],
   },
   'sidecar: a restored file continues its tenure': {
@@ -44,7 +44,7 @@ export const SIDECAR_BUGS: Readonly<Record<string, Bug>> = {
     edits: [[SUCCESSION, 'reached >= sent.position', 'true']],
   },
   'sidecar: the counters of keys stay behind': {
-    story: 'sidecar/one',
+    story: 'sidecar/deleted-key',
     edits: [[SUCCESSION, 'table?.hasCounter === true', 'false']],
   },
   'sidecar: a row keeps the key of a parent that has lost it': {

@@ -7,9 +7,10 @@ import { join } from 'node:path';
 
 import { stepsOf } from '../../src/apps/sidecar/active/supervision.ts';
 import { KEPT_MS } from '../../src/apps/sidecar/pruning.ts';
+import { must } from '../../src/base/pure/assert.ts';
 import type { Copy, Supervision } from '../../src/cluster/application/supervisor.ts';
 import type { AssembledNode } from '../../src/node/assemble.ts';
-import { Cluster } from '../cluster/cluster.ts';
+import type { Cluster } from '../cluster/cluster.ts';
 import { Faults } from '../cluster/faults.ts';
 import type { Machine } from '../cluster/machine.ts';
 import type { World } from '../cluster/world.ts';
@@ -36,15 +37,26 @@ interface Started {
 
 type Trait = 'skew' | 'shortHistory' | 'migrations' | 'days' | 'strays' | 'parts' | 'restores';
 
+/** What a script begins with: one copy runs, and all files are equal. */
+export interface FailoverScene {
+  readonly failover: Failover;
+  readonly world: World;
+  readonly active: Host;
+  readonly standby: Host;
+}
+
+/** Takes the place of the random writes and faults. */
+export type FailoverScript = (scene: FailoverScene) => Promise<void>;
+
 /** One run. */
 export class Failover {
   readonly hosts: Host[] = [];
+  readonly lines: Lines = new Lines(FIRST);
   readonly #world: World;
   readonly #folder: string;
   readonly #cluster: Cluster;
   readonly #draw: Draw;
   readonly #application: Application;
-  readonly #lines = new Lines(FIRST);
   readonly #has: Readonly<Record<Trait, boolean>>;
   readonly #copies: Started[] = [];
   /** The processes that supervise, each with what asks it to hand over. */
@@ -55,12 +67,14 @@ export class Failover {
   #isMoving = false;
   #isOver = false;
 
-  constructor(world: World, folder: string) {
+  constructor(cluster: Cluster, folder: string) {
+    const { world } = cluster;
     const draw = world.drawFor('history');
     [this.#world, this.#folder, this.#draw] = [world, folder, draw];
-    this.#cluster = new Cluster(world);
+    this.#cluster = cluster;
     this.#application = new Application(world.drawFor('application'));
-    const [isCalm, parts] = [world.plan.faults.length === 0, draw.percent(30)];
+    const isCalm = world.plan.faults.length === 0;
+    const parts = world.plan.isScripted === true || draw.percent(30);
     this.#has = {
       skew: draw.percent(33),
       shortHistory: draw.percent(30),
@@ -72,21 +86,58 @@ export class Failover {
     };
   }
 
-  async run(): Promise<void> {
-    using _ = this.#lines;
+  async run(script?: FailoverScript): Promise<void> {
+    using _ = this.lines;
     try {
-      await Promise.race([this.#tell(), this.#failure.promise]);
+      await Promise.race([this.#tell(script), this.#failure.promise]);
     } finally {
       this.#isOver = true;
     }
   }
 
-  async #tell(): Promise<void> {
+  /** Ends the supervision on all other nodes, and waits until this one runs a copy. */
+  async moveTo({ site, machine }: Host): Promise<void> {
+    this.#isMoving = true;
+    for (const [node, stopping] of this.#supervising)
+      if (node !== machine.running?.node) stopping.abort();
+    const look = (): string | null =>
+      this.#running.some(({ host }) => host.site === site) ? null : `${site.node} runs no copy`;
+    assert.equal(await this.#world.eventually(SOON_MS, look), null);
+  }
+
+  /** A node that has only a copy of the rows must be able to continue, with new keys. */
+  async moveToNewNode(): Promise<void> {
+    const host = this.#add(this.#cluster.add('replica'));
+    const { site } = host;
+    site.skippedMs = this.hosts[0]?.site.skippedMs ?? 0;
+    await this.#rest();
+    await this.moveTo(host);
+    this.lines.write(site, `${GENERATE} ${this.#application.token()})`);
+  }
+
+  /** Allows all steps, and checks the files at rest. Returns how many transactions are not kept. */
+  async countSaved(): Promise<number> {
+    for (const host of this.hosts) host.skips = null;
+    await this.#rest();
+    return this.lines.checkEnd(this.hosts.map(({ site }) => site));
+  }
+
+  async #tell(script: FailoverScript | undefined): Promise<void> {
     const [world, draw] = [this.#world, this.#draw];
     world.isWorking = false;
     const hosts = this.#cluster.machines.map((machine) => this.#add(machine));
     draw.pick(hosts).site.app.exec(FIRST);
     await this.#rest();
+    if (script === undefined) return this.#workUnderFaults();
+    const active = must(this.#running[0], () => 'No copy runs').host;
+    const standby = draw.pick(hosts.filter((one) => one !== active));
+    await script({ failover: this, world, active, standby });
+  }
+
+  async #workUnderFaults(): Promise<void> {
+    const { hosts } = this;
+    const world = this.#world;
+    const draw = this.#draw;
     world.isWorking = true;
     const faults = new Faults(this.#cluster);
     for (const end = world.now + world.plan.workMs; world.now < end; this.#disturb())
@@ -95,27 +146,12 @@ export class Failover {
     await faults.repairAll();
     await this.#rest();
     for (const { late } of hosts) await Promise.allSettled(late.map((deliver) => deliver()));
-    await this.#moveToNewNode();
-    const sites = this.hosts.map(({ site }) => site);
-    if (this.#lines.checkEnd(sites) > 0) world.count('runs with saved transactions');
+    await this.moveToNewNode();
+    if ((await this.countSaved()) > 0) world.count('runs with saved transactions');
     if (world.plan.faults.length > 0) return;
     world.count('runs with handovers only');
-    for (const { status, node } of sites) assert.equal(status.conflicts, 0, `${node} saves a row`);
-  }
-
-  /** A node that has only a copy of the rows must be able to continue, with new keys. */
-  async #moveToNewNode(): Promise<void> {
-    const { site, machine } = this.#add(this.#cluster.add('replica'));
-    site.skippedMs = this.hosts[0]?.site.skippedMs ?? 0;
-    await this.#rest();
-    this.#isMoving = true;
-    for (const [node, stopping] of this.#supervising)
-      if (node !== machine.running?.node) stopping.abort();
-    const look = (): string | null =>
-      this.#running.some(({ host }) => host.site === site) ? null : 'the new node runs no copy';
-    assert.equal(await this.#world.eventually(SOON_MS, look), null);
-    this.#lines.write(site, `${GENERATE} ${this.#application.token()})`);
-    await this.#rest();
+    for (const { site } of hosts)
+      assert.equal(site.status.conflicts, 0, `${site.node} saves a row`);
   }
 
   #add(machine: Machine): Host {
@@ -158,7 +194,7 @@ export class Failover {
       const version = String(site.rows('PRAGMA data_version'));
       if (version === judged || !this.#isLevel(site)) continue;
       judged = version;
-      this.#lines.checkKept(site);
+      this.lines.checkKept(site);
       world.count('standby files judged');
     }
   }
@@ -215,7 +251,7 @@ export class Failover {
     const { machine, site } = host;
     world.note(machine.id, `starts copy ${term}`);
     world.count('application started');
-    this.#lines.onStart(site, term);
+    this.lines.onStart(site, term);
     const { promise: exited, resolve } = Promise.withResolvers<number>();
     const exit = (code: number): void => {
       copy.isRunning = false;
@@ -247,7 +283,7 @@ export class Failover {
       // A deposed copy may still run when its sidecar has begun to change the file.
       const isStray = site.sidecar.replica.role === 'standby';
       if (isStray) this.#stray(site);
-      else world.note(site.node, this.#lines.write(site, this.#statement(site)));
+      else world.note(site.node, this.lines.write(site, this.#statement(site)));
     }
   }
 
@@ -272,7 +308,7 @@ export class Failover {
     if (site.rows(tables).length < 4) return;
     this.#strayed.add(site);
     this.#world.count('writes to a standby');
-    this.#world.note(site.node, `stray ${this.#lines.write(site, this.#statement(site), true)}`);
+    this.#world.note(site.node, `stray ${this.lines.write(site, this.#statement(site), true)}`);
   }
 
   #disturb(): void {
@@ -340,7 +376,7 @@ export class Failover {
     machine.crash('kill');
     site.replace(host.backup);
     host.backup = null;
-    this.#lines.onRestore(site);
+    this.lines.onRestore(site);
     machine.start();
   }
 

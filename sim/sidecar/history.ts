@@ -54,7 +54,7 @@ export async function runHistory(
   using folder = mkdtempDisposableSync(join(tmpdir(), 'quorlite-sites-'));
   const world = new World(planOf(seed), print);
   const ban = banNondeterminism();
-  const history = new (hasCommand(seed) ? Failover : History)(world, folder.path);
+  const history = new (hasCommand(seed) ? Failover : History)(new Cluster(world), folder.path);
   try {
     await world.run(history.run());
   } finally {
@@ -96,10 +96,11 @@ class History {
   readonly #application: Application;
   readonly #has: Readonly<Record<'skew' | 'shortHistory' | 'migrations' | 'days', boolean>>;
 
-  constructor(world: World, folder: string) {
+  constructor(cluster: Cluster, folder: string) {
+    const { world } = cluster;
     const draw = world.drawFor('history');
     [this.#world, this.#folder, this.#draw] = [world, folder, draw];
-    this.#cluster = new Cluster(world);
+    this.#cluster = cluster;
     this.#application = new Application(world.drawFor('application'));
     this.#has = {
       skew: draw.percent(33),

@@ -34,6 +34,8 @@ export class Host {
   /** The path of a copy of the file, if one was made. */
   backup: string | null = null;
   isStepping = false;
+  /** Tells which steps a script holds back. */
+  skips: ((step: Step) => boolean) | null = null;
   readonly #options: HostOptions;
   readonly #draw: Draw;
   #process: { readonly running: Running; readonly shards: Shards } | null = null;
@@ -60,7 +62,7 @@ export class Host {
     }
     this.isStepping = true;
     try {
-      return await this.site.step(...names);
+      return await this.site.step(...names.filter((name) => this.skips?.(name) !== true));
     } catch (error) {
       if (!(error instanceof QuorliteError) || error.code === 'corrupt') throw error;
       world.note(machine.id, `sidecar: ${error.message}`);

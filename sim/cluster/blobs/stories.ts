@@ -69,7 +69,8 @@ export const BLOB_STORIES: readonly Story[] = [
   storyOf('blobs/lost-in-snapshot', loseEverywhere),
 ];
 
-function storyOf(
+/** Returns a story whose script makes the calls on a volume. */
+export function storyOf(
   name: string,
   tell: (scene: BlobScene) => Promise<void>,
   ...changes: readonly PlanChanges[]

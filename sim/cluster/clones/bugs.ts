@@ -12,7 +12,7 @@ export const CLONE_BUGS: Readonly<Record<string, Bug>> = {
     edits: [[PEERS, 'if (peerAddress === peer.peerAddress) return null;', 'return null;']],
   },
   'clones: a lingering connection counts as alive': {
-    story: 'clones/move',
+    story: 'clones/sudden-move',
     edits: [[PEERS, 'if (known.clones.has(keyOf(peer))) return', 'return']],
   },
   'clones: an old image may move': {
@@ -20,7 +20,7 @@ export const CLONE_BUGS: Readonly<Record<string, Bug>> = {
     edits: [[PEERS, '!isElsewhere || !wentBack(known, peer)', 'true']],
   },
   'clones: no check at the start': {
-    story: 'clones/clone',
+    story: 'clones/absent-original',
     edits: [[IDENTITY, 'if (!this.#needsCheck())', 'if (true)']],
   },
   'clones: a clone forgets what it is': {

@@ -31,6 +31,15 @@ export async function moveNodes(site: Site): Promise<void> {
   }
 }
 
+/** A node starts at a new address while its peers still have connections to the old one. */
+export async function moveAfterPowerLoss(site: Site): Promise<void> {
+  const machine = site.cluster.any(site.draw);
+  machine.crash('power');
+  machine.command = { ...machine.command, address: site.newAddress() };
+  machine.start();
+  await site.world.sleep(1000);
+}
+
 /** A node of release 0.4 is updated and moved at once. Its `--join` names a node that is gone. */
 export async function moveAndUpdate(site: Site): Promise<void> {
   const machine = site.cluster.any(site.draw);

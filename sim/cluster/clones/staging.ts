@@ -51,6 +51,19 @@ export async function startClones(site: Site): Promise<void> {
   for (const clone of clones) clone.retire();
 }
 
+/** The clone of a node that is down has its newest state. Only `--join` shows what it is. */
+export async function cloneAbsentNode(site: Site): Promise<void> {
+  const original = site.cluster.any(site.draw);
+  original.crash('kill');
+  const clone = cloneOf(site, original);
+  clone.command = { ...clone.command, join: [clone.command.address, site.newAddress()] };
+  clone.start();
+  await useClones(site, [clone], false);
+  original.start();
+  await expectExits(site, [clone]);
+  clone.retire();
+}
+
 /** Makes a separate cluster of a clone. It has production's options for the archive. */
 export async function separateClone(site: Site): Promise<void> {
   const { cluster, world, draw } = site;

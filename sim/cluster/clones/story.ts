@@ -6,14 +6,22 @@ import { drawPaced } from '../draw-plan.ts';
 import type { CloneStep } from '../plan.ts';
 import { type Story, variant } from '../story.ts';
 import { joinLoners, replaceFounder } from './loners.ts';
-import { moveAndUpdate, moveNodes, restoreSnapshot, startOldDirectory } from './moves.ts';
+import {
+  moveAfterPowerLoss,
+  moveAndUpdate,
+  moveNodes,
+  restoreSnapshot,
+  startOldDirectory,
+} from './moves.ts';
 import { SINK, Site } from './site.ts';
-import { separateClone, startClones } from './staging.ts';
+import { cloneAbsentNode, separateClone, startClones } from './staging.ts';
 
 const STEPS: Readonly<Record<CloneStep, (site: Site) => Promise<void>>> = {
   clone: startClones,
   separate: separateClone,
   move: moveNodes,
+  'sudden move': moveAfterPowerLoss,
+  'absent original': cloneAbsentNode,
   update: moveAndUpdate,
   'old directory': startOldDirectory,
   snapshot: restoreSnapshot,

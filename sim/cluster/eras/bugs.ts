@@ -106,7 +106,7 @@ export const ERA_BUGS: Readonly<Record<string, Bug>> = {
     ],
   },
   'eras: a stamp tells which cluster made a name': {
-    story: 'eras/jump-back',
+    story: 'script/recovery-ahead',
     edits: [['cluster/archive/catalog-changes.ts', 'start.lastRow === Infinity ?', 'true ?']],
   },
   'eras: clients may use a cluster before its plan': {
@@ -114,7 +114,7 @@ export const ERA_BUGS: Readonly<Record<string, Bug>> = {
     edits: [['node/assemble.ts', 'releases = archive?.mayRestore', 'releases = false']],
   },
   'eras: a planned name is free': {
-    story: 'eras/restore',
+    story: 'script/planned-name',
     edits: [
       [SQL, `phases = "'planned', 'decided'"`, `phases = "'decided'"`],
       ['cluster/control/operations.ts', 'this.#parts.agent.catalog.planned.has(name)', 'false'],

@@ -11,15 +11,15 @@ const TRANSITIONS = 'cluster/catalog/application-transitions.ts';
 /** The bugs, by name. */
 export const LIFECYCLE_BUGS: Readonly<Record<string, Bug>> = {
   'lifecycle: an older version may start': {
-    story: 'lifecycle/calm',
+    story: 'script/late-claim',
     edits: [[CANDIDACY, 'obstacleOf(installed, orders.version)', 'obstacleOf(installed, null)']],
   },
   'lifecycle: versions are compared as text': {
-    story: 'lifecycle/calm',
+    story: 'script/late-claim',
     edits: [['cluster/application/versions.ts', 'areNumbers ?', 'false ?']],
   },
   'lifecycle: a claim ignores newer orders': {
-    story: 'lifecycle',
+    story: 'script/late-claim',
     edits: [[TRANSITIONS, "'revision = ?1 AND version IS ?2'", "'true'"]],
   },
   'lifecycle: misses a deployment before the start': {
@@ -27,12 +27,16 @@ export const LIFECYCLE_BUGS: Readonly<Record<string, Bug>> = {
     edits: [[SUPERVISOR, ' || installed.version !== version', '']],
   },
   'lifecycle: a move ends a stop': {
-    story: 'lifecycle/calm',
+    story: 'script/stopped-move',
     edits: [[ORDERS, "kind === 'move' && orders.isStopped", 'false']],
   },
   'lifecycle: a move ignores its target': {
     story: 'lifecycle/calm',
     edits: [[CANDIDACY, '(orders.target ?? node.id) !== node.id', 'false']],
+  },
+  'lifecycle: a move to the active node may end anywhere': {
+    story: 'script/lost-target',
+    edits: [['cluster/application/control.ts', 'request.node ?? next.target', 'next.target']],
   },
   'lifecycle: a move goes to a blocked node': {
     story: 'lifecycle/calm',
@@ -59,7 +63,7 @@ export const LIFECYCLE_BUGS: Readonly<Record<string, Bug>> = {
     edits: [[HEALTH, 'this.#check === null ?', 'true ?']],
   },
   'lifecycle: blames the copy for a lost majority': {
-    story: 'lifecycle',
+    story: 'script/cut-off-probe',
     edits: [[SUPERVISOR, 'this.#activity.health.excuse()', 'void 0']],
   },
 };

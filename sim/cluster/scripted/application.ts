@@ -1,11 +1,8 @@
 /** Scripts whose faults meet the start, the commits and the succession of an application. */
 
 import { must } from '../../../src/base/pure/assert.ts';
-import { sleep } from '../../../src/base/system/waiting.ts';
-import { Headers } from '../../../src/database/requests/headers.ts';
 import { TOPIC } from '../../../src/replication/replica/topics.ts';
 import { APPLICATION_DATABASES } from '../application-copy.ts';
-import { intercept } from '../intercept.ts';
 import type { Machine } from '../machine.ts';
 import type { ScriptSteps } from './steps.ts';
 
@@ -48,7 +45,7 @@ export async function moveToLaggard(steps: ScriptSteps): Promise<void> {
 /** A copy does not hear that it is deposed, and one of its databases hears it late. */
 export async function fenceLate(steps: ScriptSteps): Promise<void> {
   const deposed = await awaitHost(steps);
-  using _late = delayHeaders(steps, steps.draw.pick(APPLICATION_DATABASES));
+  using _late = steps.delayHeaders(steps.draw.pick(APPLICATION_DATABASES), TAKE_OVER_MS);
   using _silent = steps.dropCalls(TOPIC.activeCopy, deposed);
   await steps.inject('deaf-catalog', deposed, 10_000);
 }
@@ -104,15 +101,4 @@ function moveTo(steps: ScriptSteps, { id }: Machine): Promise<void> {
   return steps.insist(steps.first, `app move ${id}`, ({ node }) =>
     node.application.control.order({ kind: 'move', node: id, allowsOlder: false }, 10_000),
   );
-}
-
-function delayHeaders(steps: ScriptSteps, name: string): Disposable {
-  const nodes = steps.cluster.members.map((machine) => steps.partsOf(machine));
-  return intercept(Headers.prototype, 'set', (set) => {
-    return async function (this: Headers, ...asked): ReturnType<Headers['set']> {
-      const own = nodes.find(({ agent }) => agent.named.get(name)?.held.inside?.headers === this);
-      if (own !== undefined) await sleep(own.clock, TAKE_OVER_MS);
-      return set.apply(this, asked);
-    };
-  });
 }

@@ -53,6 +53,73 @@ export async function abortConversion(steps: ScriptSteps): Promise<void> {
   await steps.insist(first, 'write', ({ db }) => append(db.database(SHARED), 1, false));
 }
 
+/** A write and a streamed read come when a conversion has made its copy. Both must wait. */
+export async function useDuringConversion(steps: ScriptSteps): Promise<void> {
+  const { first, world } = steps;
+  const { node, clock } = steps.partsOf(first);
+  using _slow = intercept(node.host, 'found', (found) => (id, write, team) => {
+    const returnLate: typeof write = async (path) => {
+      const written = await write(path);
+      await sleep(clock, 2000);
+      return written;
+    };
+    return found.call(node.host, id, returnLate, team);
+  });
+  await steps.demand(first, 'write', ({ db }) => append(db.database(SHARED), 1, false));
+  const converted = steps.demand(first, 'convert', ({ db }) =>
+    db.databases.configure(SHARED, { protocol: 'chain' }),
+  );
+  await steps.pause(1000);
+  await Promise.all([
+    converted,
+    steps.demand(first, 'write', ({ db }) => append(db.database(SHARED), 2, false)),
+    steps.demand(first, 'stream', ({ db }) => idsIn(db.database(SHARED), true)),
+  ]);
+  await steps.insist(first, 'read', async ({ db }) => {
+    const rows = (await idsIn(db.database(SHARED))).join();
+    if (rows !== '1,2') world.violate('names', `a conversion has left [${rows}] instead of [1,2]`);
+  });
+}
+
+/** A node misses a rename. Its write to the old name must not reach the database. */
+export async function writeToOldName(steps: ScriptSteps): Promise<void> {
+  const leader = steps.catalogLeader;
+  const stale = steps.otherThan(leader);
+  const run = ({ db }: Running): Promise<void> => append(db.database('old'), 0, false);
+  await steps.demand(leader, 'create', ({ db }) => db.databases.create('old'));
+  await steps.demand(stale, 'write', run);
+  const repaired = steps.inject('deaf-catalog', stale, 800);
+  await steps.demand(leader, 'rename', ({ db }) => db.databases.rename('old', 'new'));
+  await steps.expectRefusal(stale, { what: 'old write', code: 'unknown-database', run });
+  await repaired;
+  for (const machine of steps.cluster.members)
+    await steps.demand(machine, 'write', ({ db }) => append(db.database('new'), 1, false));
+}
+
+/** New limits reach their database long after the catalog has them. */
+export async function delayLimits(steps: ScriptSteps): Promise<void> {
+  using _late = steps.delayHeaders(LIMITED, 500);
+  await steps.pause(6000);
+}
+
+/** A long listing of commits asks all nodes. It must not wait for a disk that is known to hang. */
+export async function listBesideSickDisk(steps: ScriptSteps): Promise<void> {
+  const { world } = steps;
+  const well = steps.catalogLeader;
+  const { condition } = steps.otherThan(well).disk;
+  await steps.pause(1000);
+  condition.hangUntil = world.now + 20_000;
+  for (let id = 1; id <= 8; id++) {
+    await steps.insist(well, 'write', ({ db }) => append(db.database(SHARED), id, false));
+    await world.sleep(1000);
+  }
+  const startMs = world.now;
+  await steps.demand(well, 'list', ({ db }) => db.databases.history(SHARED, { limit: 1000 }));
+  const tookMs = Math.round(world.now - startMs);
+  if (tookMs > 500) world.violate('disks', `a listing takes ${tookMs} ms`);
+  await world.sleep(Math.max(0, condition.hangUntil - world.now));
+}
+
 /** The node that makes a copy is back before the others give it up. It must end the copy itself. */
 export async function restartDuringCopy(steps: ScriptSteps): Promise<void> {
   const { first, cluster } = steps;

@@ -1,7 +1,9 @@
 /** Scripts in which a database goes back to an earlier state. */
 
+import { chooseByName } from '../../../src/cluster/archive/choose.ts';
+import { LATEST } from '../../../src/database/history/moment.ts';
 import { restoreAll } from '../archived.ts';
-import type { Running } from '../machine.ts';
+import type { Restoring, Running } from '../machine.ts';
 import { recover } from '../recover.ts';
 import { appendAndRead, appendWithKey, backUp, fileWith, idsIn, upload } from '../rows.ts';
 import { SHARED } from '../sessions.ts';
@@ -61,6 +63,55 @@ export async function retryInRestoredCluster(steps: ScriptSteps): Promise<void> 
   await expectFirstRow(steps, 'forked');
   // The new writer takes the archive over.
   await steps.pause(5000);
+}
+
+/** A restore is interrupted, and its node starts without the option. The names stay reserved. */
+export async function createPlannedName(steps: ScriptSteps): Promise<void> {
+  const { cluster, world } = steps;
+  await steps.demand(steps.first, 'write', ({ db }) => appendAndRead(db.database(SHARED), 1));
+  world.isWorking = false;
+  await steps.pause(5000);
+  steps.states.end((await cluster.bucket.read()).manifest.cluster ?? '', false);
+  cluster.lose(null);
+  cluster.found({ at: null });
+  const machine = cluster.any(steps.draw);
+  const restart = async (restores: Restoring | undefined): Promise<void> => {
+    machine.crash('kill');
+    machine.restores = restores;
+    machine.start();
+    await steps.pause(5000);
+  };
+  world.phasesIndex = 0;
+  await steps.awaitMoment<string>('restore', (resolve) => (world.onPhase = resolve));
+  await world.sleep(0);
+  await restart(undefined);
+  const run = ({ db }: Running): Promise<void> => db.databases.create(SHARED);
+  await steps.expectRefusal(machine, { what: 'create', code: 'not-ready', run });
+  await restart({ at: null });
+  await expectFirstRow(steps, SHARED);
+}
+
+/** A node is recovered while its clock is ahead. The archive must still date the later names. */
+export async function recoverAhead(steps: ScriptSteps): Promise<void> {
+  const { cluster, first, world } = steps;
+  world.isWorking = false;
+  await steps.pause(5000);
+  steps.states.end((await cluster.bucket.read()).manifest.cluster ?? '', true);
+  const correct = world.clocks.shift([first], 7_200_000, false);
+  await recover(cluster, first);
+  await steps.pause(5000);
+  correct();
+  await steps.pause(10_000);
+  await steps.demand(first, 'create and write', async ({ db }) => {
+    await db.databases.create('young');
+    await appendAndRead(db.database('young'), 1);
+  });
+  await steps.pause(5000);
+  // This throws if no database had the name at that time.
+  chooseByName(await cluster.bucket.read(), 'young', {
+    ...LATEST,
+    clockMs: world.clock.calendar(),
+  });
 }
 
 /** A recovery loses an entry. No stream may resume there, and no fork may begin there. */

@@ -44,6 +44,24 @@ export async function syncAfterRestore(steps: ScriptSteps): Promise<void> {
   await copy.syncAsLibsql(() => first);
 }
 
+/** The replica of one database syncs with another, whose log has the same indexes. */
+export async function syncWithTwin(steps: ScriptSteps): Promise<void> {
+  const { first } = steps;
+  const setting = settingOf(steps);
+  for (const [id, name] of ['one', 'twin'].entries())
+    await steps.demand(first, 'create and write', async ({ db }) => {
+      await db.databases.create(name);
+      await append(db.database(name), id, false);
+    });
+  const replica = new Client(setting, 'one', 'replica');
+  const copy = new Client(setting, 'twin', 'copy');
+  await replica.syncAsTurso(first);
+  copy.files = replica.files;
+  // The copied state must not be a current one of any database.
+  await steps.demand(first, 'write', ({ db }) => append(db.database('one'), 2, false));
+  await copy.syncAsTurso(first);
+}
+
 function settingOf({ cluster, states }: ScriptSteps): Setting {
   return { cluster, states, limits: SYNC_LIMITS, given: new Set() };
 }

@@ -1,8 +1,11 @@
 import { must } from '../../../src/base/pure/assert.ts';
+import type { ErrorCode } from '../../../src/base/pure/errors.ts';
+import { sleep } from '../../../src/base/system/waiting.ts';
 import type { ClusterParts } from '../../../src/cluster/databases/cluster-parts.ts';
+import { Headers } from '../../../src/database/requests/headers.ts';
 import { Calls } from '../../../src/replication/peer/calls.ts';
 import type { Draw } from '../../common/random.ts';
-import type { Cluster } from '../cluster.ts';
+import type { Cluster, Request } from '../cluster.ts';
 import type { Faults } from '../faults.ts';
 import { intercept } from '../intercept.ts';
 import type { Machine, Running } from '../machine.ts';
@@ -91,6 +94,18 @@ export class ScriptSteps {
     });
   }
 
+  /** Makes each new header of a database wait, until the result is disposed. */
+  delayHeaders(name: string, delayMs: number): Disposable {
+    const nodes = this.cluster.members.map((machine) => this.partsOf(machine));
+    return intercept(Headers.prototype, 'set', (set) => {
+      return async function (this: Headers, ...asked): ReturnType<Headers['set']> {
+        const own = nodes.find(({ agent }) => agent.named.get(name)?.held.inside?.headers === this);
+        if (own !== undefined) await sleep(own.clock, delayMs);
+        return set.apply(this, asked);
+      };
+    });
+  }
+
   /** Judges how often something was tried in about ten seconds of a fault. */
   expectRare(what: string, attempts: number): void {
     if (attempts >= ATTEMPTS.min && attempts <= ATTEMPTS.max) return;
@@ -106,6 +121,16 @@ export class ScriptSteps {
     const answer = await this.cluster.ask(machine, { client: 'script', what, run });
     if (answer.kind === 'done') return;
     this.world.violate('calm', `cannot ${what}: ${JSON.stringify(answer)}`);
+  }
+
+  /** Sends a request that must be refused with `code`. */
+  async expectRefusal(
+    machine: Machine,
+    { what, run, code }: Omit<Request<unknown>, 'client'> & { readonly code: ErrorCode },
+  ): Promise<void> {
+    const answer = await this.cluster.ask(machine, { client: 'script', what, run });
+    const told = answer.kind === 'refused' ? answer.code : answer.kind;
+    if (told !== code) this.world.violate('answers', `${what} is ${told} instead of ${code}`);
   }
 
   /** Repeats a request until it succeeds. */

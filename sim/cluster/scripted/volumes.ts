@@ -1,6 +1,11 @@
 /** Scripts whose faults meet the move into a volume, and single calls of its application. */
 
+import { QuorliteError } from '../../../src/base/pure/errors.ts';
+import { ReplicatedDatabase } from '../../../src/database/requests/replicated-database.ts';
 import type { FileCall } from '../../volume/folder.ts';
+import { append, resize } from '../blobs/programs.ts';
+import type { BlobScene } from '../blobs/scene.ts';
+import { intercept } from '../intercept.ts';
 import type { Machine } from '../machine.ts';
 import type { ScriptSteps } from './steps.ts';
 
@@ -19,4 +24,25 @@ export async function cutOffBefore(steps: ScriptSteps, kind: FileCall['kind']): 
     });
     await steps.inject('isolate', cluster.machines[number - 1] as Machine, 5000);
   }
+}
+
+/** A small file is cut within a block, and grows again. It must have zeros there. */
+export async function regrowBlock(scene: BlobScene): Promise<void> {
+  await scene.run(append('small', 1000), resize('small', 100), resize('small', 1000));
+  await scene.reread();
+}
+
+/** Every other change of the folder is committed, but its reply is lost. */
+export async function loseFolderReplies(scene: BlobScene): Promise<void> {
+  const group = await scene.group();
+  let replies = 0;
+  using _lost = intercept(ReplicatedDatabase.prototype, 'execute', (execute) => {
+    return async function (this: ReplicatedDatabase, ...asked): ReturnType<typeof execute> {
+      const reply = await execute.apply(this, asked);
+      if (this.status().group !== group || ++replies % 2 === 0) return reply;
+      throw new QuorliteError('unknown-outcome', 'injected failure');
+    };
+  });
+  await scene.run(append('one', 100), append('two', 100));
+  await scene.reread();
 }

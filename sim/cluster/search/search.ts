@@ -43,7 +43,8 @@ export async function searchBugs(
   }
   for (const [run, failure] of finder.controls)
     if (failure !== null) console.log(`${run} fails without a bug: ${failure.message}`);
-  console.log(`${found} of ${bugs.size} deliberate bugs found in ${Math.round(process.uptime())} s`);
+  const totalSeconds = Math.round(process.uptime());
+  console.log(`${found} of ${bugs.size} deliberate bugs found in ${totalSeconds} s`);
   return found === bugs.size;
 }
 

@@ -32,7 +32,7 @@ export async function firstFailure(
 ): Promise<Failure | null> {
   const { bug, from, seeds } = trial;
   if (trial.story.endsWith('.test.ts')) return runTest(trial);
-  const mode = /^sidecar\/(.*)/.exec(trial.story)?.[1];
+  const mode = /^sidecar\/(one|all)$/.exec(trial.story)?.[1];
   if (mode !== undefined) return runApart(trial, ['--only', mode], SIDECAR);
   if (bug !== null && !switched.has(bug))
     return runApart(trial, ['--story', trial.story, '--skip-views']);

@@ -1,3 +1,4 @@
+import { SIDECAR_STORIES } from '../../sidecar/scripts.ts';
 import { BACKGROUND_STORIES } from '../background/story.ts';
 import { BLOB_STORIES } from '../blobs/stories.ts';
 import { CLONE_STORIES } from '../clones/story.ts';
@@ -30,6 +31,7 @@ export const STORIES: readonly Story[] = [
   ...LAST_COPY_STORIES,
   ...RENEWAL_STORIES,
   ...SPACE_STORIES,
+  ...SIDECAR_STORIES,
 ];
 
 /** Returns the story with a name. @throws if there is none */

@@ -1,5 +1,6 @@
 /** Short stories in which a script aims a fault at a moment that chance seldom meets. */
 
+import { storyOf } from '../blobs/stories.ts';
 import { drawQuiet, voters } from '../draw-plan.ts';
 import type { BucketTraits, Plan } from '../plan.ts';
 import {
@@ -27,21 +28,34 @@ import {
   copySlowly,
   createMany,
   deafenLeader,
+  delayLimits,
   fillDisks,
+  listBesideSickDisk,
   refuseSnapshots,
   recoverEmptyDatabase,
   restartAfterSettings,
   restartDuringCopy,
   sleepWithoutNode,
   transactAfterLoad,
+  useDuringConversion,
+  writeToOldName,
 } from '../scripted/databases.ts';
 import {
+  claimLate,
+  lockAfterRestart,
+  moveToLostHost,
+  moveWhileStopped,
+  probeWithoutMajority,
+} from '../scripted/lifecycle.ts';
+import {
+  createPlannedName,
+  recoverAhead,
   recoverDuringLoad,
   retryAfterRestore,
   retryInRestoredCluster,
   useLostIndex,
 } from '../scripted/past.ts';
-import { syncAcrossSnapshot, syncAfterRestore } from '../scripted/replicas.ts';
+import { syncAcrossSnapshot, syncAfterRestore, syncWithTwin } from '../scripted/replicas.ts';
 import { returnToLarge } from '../scripted/snapshots.ts';
 import {
   drainLeader,
@@ -50,7 +64,7 @@ import {
   readArrivingCopy,
   readThroughOldLeader,
 } from '../scripted/teams.ts';
-import { cutOffBefore, delayOwner } from '../scripted/volumes.ts';
+import { cutOffBefore, delayOwner, loseFolderReplies, regrowBlock } from '../scripted/volumes.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
 import { type FaultScript, tellWork } from '../work.ts';
 
@@ -73,6 +87,20 @@ export const SCRIPTED_STORIES: readonly Story[] = [
   scripted('script/late-fence', APPLICATION, fenceLate),
   scripted('script/unanswered-commit', APPLICATION, loseAnswers),
   scripted('script/replica-host', { ...APPLICATION, roles: ['voter', 'replica'] }, moveToReplica),
+  scripted('script/stopped-move', {}, moveWhileStopped),
+  scripted('script/lost-target', {}, moveToLostHost),
+  scripted('script/late-claim', {}, claimLate),
+  scripted('script/cut-off-probe', {}, probeWithoutMajority),
+  scripted('script/late-lock', { roles: ['voter'] }, lockAfterRestart),
+  scripted('script/busy-conversion', { hasChains: true }, useDuringConversion),
+  scripted('script/missed-rename', {}, writeToOldName),
+  scripted('script/late-limits', { clients: ['limits'], thinkMs: 50 }, delayLimits),
+  scripted('script/sick-keeper', { sync: 'background' }, listBesideSickDisk),
+  scripted('script/planned-name', { ...ARCHIVE, clients: [] }, createPlannedName),
+  scripted('script/recovery-ahead', { ...ARCHIVE, clients: [] }, recoverAhead),
+  scripted('script/twin-replica', { roles: ['voter'] }, syncWithTwin),
+  storyOf('script/regrown-block', regrowBlock, { roles: ['voter'] }),
+  storyOf('script/lost-replies', loseFolderReplies, { roles: ['voter'] }),
   scripted('script/busy-scripts', { clients: ['scripts'], thinkMs: 20, workMs: 2000 }),
   scripted('script/many-databases', { roles: ['voter'], skipsViews: false }, createMany),
   scripted('script/slow-copy', { roles: ['voter', 'voter', 'voter', 'replica'] }, copySlowly),

@@ -128,7 +128,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
     edits: [[QUEUE, 'one.changesBytesOf(question.ino)', 'false']],
   },
   'volume: a truncation leaves a block whole': {
-    story: 'volume/wal',
+    story: 'script/regrown-block',
     edits: [['cluster/volume/block-statements.ts', 'if (kept > 0)', 'if (false)']],
   },
   'volume: restore leaves out the commits after a position': {
@@ -173,7 +173,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
     ],
   },
   'volume: a retry has a new key': {
-    story: 'volume/starved',
+    story: 'script/lost-replies',
     edits: [['cluster/volume/group.ts', 'key ??= this', 'key = this']],
   },
   'volume: SQL from outside may write': {

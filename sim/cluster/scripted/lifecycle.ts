@@ -1,0 +1,111 @@
+/** Scripts about the orders, the versions and the health of an application that does no work. */
+
+import { must } from '../../../src/base/pure/assert.ts';
+import type { OrderRequest } from '../../../src/cluster/application/next-orders.ts';
+import type { Supervision } from '../../../src/cluster/application/supervisor.ts';
+import type { Term } from '../../../src/cluster/control/term.ts';
+import { HEALTH } from '../lifecycle/host.ts';
+import type { Machine, Running } from '../machine.ts';
+import { SHARED } from '../sessions.ts';
+import type { ScriptSteps } from './steps.ts';
+
+const TIMEOUT_MS = 20_000;
+
+/** A stopped application stays stopped when it moves. */
+export async function moveWhileStopped(steps: ScriptSteps): Promise<void> {
+  const { first, world } = steps;
+  await supervise(steps, first);
+  const terms = await supervise(steps, steps.otherThan(first));
+  await steps.demand(first, 'app stop', order('stop'));
+  await steps.demand(first, 'app move', order('move'));
+  if (terms.length > 0) world.violate('application', 'a move has started a stopped application');
+}
+
+/** A move names the node that has the term. That node is lost before its copy has answered. */
+export async function moveToLostHost(steps: ScriptSteps): Promise<void> {
+  const { first } = steps;
+  const standby = steps.otherThan(first);
+  const health = { ...HEALTH, probe: () => Promise.reject(new Error('connection refused')) };
+  await supervise(steps, first, { health });
+  await supervise(steps, standby);
+  const run = order('move', first.id);
+  const refused = steps.expectRefusal(standby, { what: 'app move', code: 'not-followed', run });
+  await steps.pause(500);
+  await Promise.all([steps.inject('kill', first, 5000), refused]);
+}
+
+/** A node decides to start its version. Before it claims a term, a newer one comes and goes. */
+export async function claimLate(steps: ScriptSteps): Promise<void> {
+  const { first, world } = steps;
+  const slow = steps.otherThan(first);
+  const checked = Promise.withResolvers<void>();
+  const terms = await supervise(steps, slow, {
+    inspect: () => Promise.resolve('1.9'),
+    check: () => checked.promise,
+  });
+  await supervise(steps, first, { inspect: () => Promise.resolve('1.10') });
+  await steps.inject('kill', first, 5000);
+  await slow.ask(async () => checked.resolve());
+  await steps.pause(3000);
+  if (terms.length > 0) world.violate('application', 'version 1.9 has started after 1.10');
+}
+
+/** A copy cannot answer while its node has no majority. That is no failure of the copy. */
+export async function probeWithoutMajority(steps: ScriptSteps): Promise<void> {
+  const { cluster, first, world } = steps;
+  const { application } = must(first.running, () => `${first.id} is down`).node;
+  const probe = (): Promise<void> =>
+    application.copy?.state === 'cut off' ? Promise.reject(new Error('503')) : Promise.resolve();
+  await supervise(steps, first, { health: { ...HEALTH, probe } });
+  const others = cluster.members.filter((one) => one !== first);
+  await Promise.all(others.map((one) => steps.inject('kill', one, 3 * HEALTH.timeoutMs)));
+  const { failure } = must(application.copy, () => 'No report');
+  if (failure !== null) world.violate('application', `a healthy copy ${failure.reason}`);
+}
+
+/** A process of an earlier copy wants to write after the next copy has done so. */
+export async function lockAfterRestart(steps: ScriptSteps): Promise<void> {
+  const { first } = steps;
+  const terms = await supervise(steps, first);
+  const lock = async (at: number): Promise<void> => {
+    const connection = must(terms[at], () => 'A copy has not started').connect(SHARED, () => {});
+    await connection.begin(TIMEOUT_MS);
+    await connection.lock(TIMEOUT_MS).finally(() => connection.release());
+  };
+  await steps.insist(first, 'lock', () => lock(0));
+  await steps.demand(first, 'app restart', order('restart'));
+  await steps.insist(first, 'lock', () => lock(1));
+  await steps.expectRefusal(first, { what: 'old lock', code: 'forbidden', run: () => lock(0) });
+}
+
+/**
+ * Gives a node the command until its process ends, and lets it begin a term that is free. Returns
+ * a list that gets the term of each start.
+ */
+async function supervise(
+  steps: ScriptSteps,
+  machine: Machine,
+  changes: Partial<Supervision> = {},
+): Promise<readonly Term[]> {
+  const terms: Term[] = [];
+  const start: Supervision['start'] = (term) => {
+    const { promise: exited, resolve } = Promise.withResolvers<number>();
+    terms.push(term);
+    return Promise.resolve({ exited, stop: () => resolve(0) });
+  };
+  const limits = { runsEverywhere: false, cutOffMs: TIMEOUT_MS, stopMs: 500, restarts: Infinity };
+  const { signal } = new AbortController();
+  await steps.demand(machine, 'supervise', async ({ node }) => {
+    void node.application.supervise({ ...limits, start, ...changes }, signal);
+  });
+  await steps.pause(2000);
+  return terms;
+}
+
+function order(
+  kind: OrderRequest['kind'],
+  target: string | null = null,
+): (running: Running) => Promise<unknown> {
+  return ({ node }) =>
+    node.application.control.order({ kind, node: target, allowsOlder: false }, TIMEOUT_MS);
+}
