@@ -78,12 +78,9 @@ export async function assembleNode(
 ): Promise<AssembledNode> {
   checkPackageFiles('open the database');
   const { clock = SYSTEM_CLOCK, random = new SystemRandom() } = ports;
-  const { logger, auth, jwtKey, sidecar } = settings;
-  const listed = auth === null ? [] : readAuthFile(auth, (text) => logger.warn?.(text));
+  const { logger, sidecar } = settings;
   const now = (): number => (databases.clock ?? clock).calendar();
-  const signed = jwtKey === undefined ? null : new SignedTokens(readTokenKeys(jwtKey), now);
-  const users = new Users(listed, signed, new VolumeAccess(Boolean(settings.volumeFolders?.size)));
-  warnOfOpenVolumes(settings, users);
+  const users = usersOf(settings, now);
   const backups = await backupsOf(settings, ports.backups ?? null);
   const sinks = sinksOf(settings, ports, () => databases.origin());
   const databases = makeDatabases({ logger, users, ports });
@@ -148,6 +145,15 @@ export async function assembleNode(
 interface Services extends Shown {
   readonly server: Servers;
   readonly clientAddress: Address;
+}
+
+function usersOf(settings: NodeSettings, now: () => number): Users {
+  const { logger, auth, jwtKey } = settings;
+  const listed = auth === null ? [] : readAuthFile(auth, (text) => logger.warn?.(text));
+  const signed = jwtKey === undefined ? null : new SignedTokens(readTokenKeys(jwtKey), now);
+  const users = new Users(listed, signed, new VolumeAccess(Boolean(settings.volumeFolders?.size)));
+  warnOfOpenVolumes(settings, users);
+  return users;
 }
 
 function sinksOf(
