@@ -62,10 +62,10 @@ export async function writeInPlace(scene: BlobScene): Promise<void> {
 /** Each kind of file is deleted, and an upload follows at once. */
 export async function deleteForRoom(scene: BlobScene): Promise<void> {
   const small = Array.from({ length: 12 }, (_, at) => `small-${at}`);
-  await scene.run(upload('one'), upload('two'), ...small.map((path) => append(path, 120_000)));
+  await scene.run(...small.map((path) => append(path, 120_000)));
   await scene.run(insert(100));
   await scene.compact();
-  await scene.run(unlink('a.db'));
+  await scene.run(upload('one'), upload('two'), unlink('a.db'));
   await scene.world.sleep(SETTLE_MS);
   await leaveFree(scene, scene.holders, FREE_BYTES.volumeUndos + 4 * MIB);
   for (const [at, paths] of [[], ['one', 'two'], small].entries()) {

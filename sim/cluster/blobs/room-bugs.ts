@@ -56,13 +56,14 @@ export const ROOM_BUGS: Readonly<Record<string, Bug>> = {
     story: 'blobs/full-deletions',
     edits: [['cluster/volume/blobs/collection.ts', 'isShort ? 0 : ', '']],
   },
-  'room: compaction skips what follows a hole': {
+  'room: compaction fills holes': {
     story: 'blobs/old-files',
     edits: [
+      ['cluster/volume/space/compaction.ts', ' && last.position + last.length === position', ''],
       [
         'cluster/volume/space/compaction.ts',
-        'else ranges.push',
-        'else if (last?.ino !== ino) ranges.push',
+        'last.length + length }',
+        'position + length - last.position }',
       ],
     ],
   },

@@ -62,7 +62,9 @@ export const BLOB_STORIES: readonly Story[] = [
   storyOf('blobs/renewal', replaceAll),
   storyOf('blobs/full-nodes', fillInTurn, (draw) => draw.pick([{}, WITNESSED])),
   storyOf('blobs/full-in-place', writeInPlace, ALONE),
-  storyOf('blobs/full-deletions', deleteForRoom, ALONE, { trailingBytes: 8 * UPLOAD_BYTES }),
+  storyOf('blobs/full-deletions', deleteForRoom, ALONE, TRAILING, {
+    trailingBytes: 8 * UPLOAD_BYTES,
+  }),
   storyOf('blobs/old-files', compactOldFiles),
   storyOf('blobs/repair', repair),
   storyOf('blobs/lost-in-log', loseEverywhere, TRAILING),
