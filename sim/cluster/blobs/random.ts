@@ -1,6 +1,7 @@
 /** The scripts in which chance decides the calls and the faults. */
 
 import type { Machine } from '../machine.ts';
+import { unreadableBlobOf } from '../volume/archived-blobs.ts';
 import { blobFilesOf } from './model.ts';
 import { anyStep } from './programs.ts';
 import { type BlobScene, FOLDER } from './scene.ts';
@@ -33,6 +34,23 @@ export async function workWithPast(scene: BlobScene): Promise<void> {
   await operator.restore(draw.pick(moments));
   await scene.setHistory(0);
   await finish(scene);
+}
+
+/** The archive names no byte that it lacks, while its store fails, hangs and acts late. */
+export async function workWithArchive(scene: BlobScene): Promise<void> {
+  const { cluster, world, draw, operator } = scene;
+  const check = async (): Promise<void> =>
+    world.violate('archive', await unreadableBlobOf(cluster));
+  const moments = [await scene.moment()];
+  const between = async (): Promise<void> => {
+    if (draw.percent(30)) moments.push(await scene.moment());
+    if (draw.percent(4)) await operator.restore(draw.pick(moments));
+    if (draw.percent(30) && !cluster.bucket.isEmpty) await check();
+  };
+  await work(scene, { fillsDisk: false, between });
+  world.isWorking = false;
+  await operator.awaitArchive();
+  await check();
 }
 
 async function work(

@@ -6,7 +6,7 @@ import type { Plan } from '../plan.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
 import { compactOldFiles, deleteForRoom, fillInTurn, writeInPlace } from './full-disks.ts';
 import { UPLOAD_BYTES } from './programs.ts';
-import { workWithoutPast, workWithPast } from './random.ts';
+import { workWithArchive, workWithoutPast, workWithPast } from './random.ts';
 import { BlobScene } from './scene.ts';
 import {
   compactEarly,
@@ -42,10 +42,11 @@ const WITNESSED: Partial<Plan> = { roles: ['voter', 'voter', 'witness'] };
 /** The log keeps the last two uploads. */
 const TRAILING: Partial<Plan> = { trailingBytes: 2 * UPLOAD_BYTES, ...AWAKE };
 
-/** Two stories with random faults, and the scripted ones. */
+/** The stories with random faults, and the scripted ones. */
 export const BLOB_STORIES: readonly Story[] = [
   { ...storyOf('blobs', workWithoutPast, underFaults), weight: 25 },
   { ...storyOf('blobs/past', workWithPast, underFaults), weight: 25 },
+  { ...storyOf('blobs/archive', workWithArchive, underFaults, archived), weight: 10 },
   storyOf('blobs/pushes', losePushes),
   storyOf('blobs/regrown', regrow, ALONE, TRAILING),
   storyOf('blobs/idle', freeAndRest, WITNESSED),
@@ -92,4 +93,8 @@ function underFaults(draw: Draw): Partial<Plan> {
     trailingBytes: draw.pick([0, 2 * UPLOAD_BYTES]),
     faults: drawFaults(draw, kinds, { count: draw.below(5), untilMs: workMs, longestMs: 5000 }),
   };
+}
+
+function archived(draw: Draw): Partial<Plan> {
+  return { hasArchive: true, retentionMs: draw.pick([10_000, 3_600_000]), workMs: 20_000 };
 }

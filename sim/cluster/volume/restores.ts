@@ -72,14 +72,14 @@ export class VolumeOperator {
     const { world, machines } = this.#cluster;
     for (const { clock } of machines) clock.calendarAheadMs = 0;
     if (!world.plan.hasArchive) return;
-    await this.#awaitArchive();
+    await this.awaitArchive();
     const untilMs = world.now + 3000;
     await Promise.all([write(), this.#followArchive(() => world.now < untilMs)]);
-    await this.#awaitArchive();
+    await this.awaitArchive();
   }
 
   /** The archive of an idle volume comes to have its last state. */
-  async #awaitArchive(): Promise<void> {
+  async awaitArchive(): Promise<void> {
     const { world } = this.#cluster;
     const window = { fromMs: Infinity, toMs: Infinity };
     const lack = async (): Promise<string | null> => {

@@ -6,13 +6,9 @@
 
 import { must } from '../../../src/base/pure/assert.ts';
 import { equalBytes } from '../../../src/base/pure/bytes.ts';
-import { messageOf } from '../../../src/base/pure/errors.ts';
-import { groupsIn } from '../../../src/cluster/archive/holders.ts';
-import { rebuildFrom } from '../../../src/cluster/archive/restore.ts';
 import { folderDatabaseOf } from '../../../src/cluster/catalog/names.ts';
 import { momentFromArchive } from '../../../src/cluster/volume/past/from-archive.ts';
 import { piecesOf, piecesOfMoment } from '../../../src/cluster/volume/snapshot-bytes.ts';
-import { liveBlobsIn } from '../../../src/database/blobs/rows.ts';
 import { LATEST } from '../../../src/database/history/moment.ts';
 import { PAGE_BYTES } from '../../../src/sqlite/pages/base-file.ts';
 import { toPlain } from '../../../src/sqlite/pages/first-page.ts';
@@ -23,6 +19,7 @@ import type { Cluster } from '../cluster.ts';
 import type { Machine, Running } from '../machine.ts';
 import { backUp } from '../rows.ts';
 import type { VolumeApplication } from './application.ts';
+import { unreadableBlobOf } from './archived-blobs.ts';
 import { exportedFolder } from './exported.ts';
 import { VOLUME } from './folders.ts';
 import { archiveOf, collect } from './restores.ts';
@@ -109,18 +106,8 @@ class WholeStory {
   /** Lets time pass, while the archive must have the blobs of each span's last state. */
   async #watch(ms: number): Promise<void> {
     const { world } = this.#cluster;
-    for (const end = world.now + ms; world.now < end; await world.sleep(1500)) {
-      const { reader, makePages } = await archiveOf(this.#cluster);
-      for (const archived of groupsIn(reader.manifest).filter(({ name }) => name === FOLDER))
-        for (const span of archived.spans) {
-          using pages = makePages(0);
-          await rebuildFrom(reader, { archived, span, moment: LATEST }, pages);
-          for (const ref of liveBlobsIn(pages)) {
-            const reading = reader.blobs.read(ref, 0, Buffer.alloc(ref.length));
-            world.violate('archive', await reading.then(() => null, messageOf));
-          }
-        }
-    }
+    for (const end = world.now + ms; world.now < end; await world.sleep(1500))
+      world.violate('archive', await unreadableBlobOf(this.#cluster));
   }
 
   /** Writes a file whose bytes are partly in a blob, and partly in blocks. */
