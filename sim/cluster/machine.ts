@@ -270,6 +270,7 @@ export class Machine {
       // A node that was away must often take a snapshot of the database that replicas follow.
       ...(this.#world.plan.replicas && { trailingBytes: 512 }),
       ...(trailingBytes !== undefined && { trailingBytes }),
+      compactBytes: this.#world.plan.compactBytes ?? NODE_DEFAULTS.compactBytes,
       applicationFiles: this.applicationFiles,
       ...(this.#world.plan.volume && { volumeFolders: new Map([[VOLUME, this.#folder]]) }),
       ...(this.#world.plan.proxy && { proxy: proxyOf(this.#world, this.id) }),

@@ -115,6 +115,8 @@ export interface Plan {
   readonly historyBytesMax?: number;
   /** How much of a log outlasts a checkpoint. With little, an absent node needs a snapshot. */
   readonly trailingBytes?: number;
+  /** The size at which a log is compacted. */
+  readonly compactBytes?: number;
   /** Whether the cluster makes automatic backups. */
   readonly hasBackups?: boolean;
   /**

@@ -163,6 +163,10 @@ export const BLOB_BUGS: Readonly<Record<string, Bug>> = {
     story: 'blobs/idle',
     edits: [[UPKEEP, ' && writtenIndex !== this.#firstDeath.writtenIndex', '']],
   },
+  'blobs: a long fetch keeps the whole log': {
+    story: 'blobs/long-log',
+    edits: [['replication/host/snapshots/catch-up.ts', 'this.#port.isLogOverlong()', 'false']],
+  },
   'blobs: verify repairs nothing': {
     story: 'blobs/repair',
     edits: [[BLOBS, 'await this.#replace(chunks);', '']],

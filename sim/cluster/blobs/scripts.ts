@@ -153,8 +153,8 @@ export async function returnSlowly(scene: BlobScene): Promise<void> {
   absent.start();
   await scene.expect(() => (watch.fetchedBytes > 4 * UPLOAD_BYTES ? null : 'nothing is fetched'));
   await scene.pause(100);
-  if (world.plan.seed % 3 === 0) await scene.inject('kill', await scene.active(), 3000);
-  else await scene.inject(world.plan.seed % 3 === 1 ? 'power' : 'kill', absent, 3000);
+  const victim = world.plan.seed % 3 === 0 ? await scene.active() : absent;
+  await scene.inject(world.plan.seed % 3 === 2 ? 'power' : 'kill', victim, 3000);
   await scene.inject('starve', absent, 3000);
   await scene.expectKept();
   if (watch.fetchedBytes > 13 * UPLOAD_BYTES)
@@ -177,9 +177,28 @@ export async function deleteDuringSnapshot(scene: BlobScene): Promise<void> {
   absent.start();
   await scene.expect(() => (watch.fetchedBytes > 0 ? null : 'nothing is fetched'));
   await scene.run(unlink('14'), upload('13'));
+  await scene.catchUp(absent);
   await scene.expectKept();
   await scene.expectFreed();
   if (snapshots !== 1) world.violate('blobs', `${absent.id} has needed ${snapshots} snapshots`);
+}
+
+/** The leader's log stays short while a node fetches for long, and the node still catches up. */
+export async function writeDuringSnapshot(scene: BlobScene): Promise<void> {
+  const { world } = scene;
+  const absent = await missUploads(scene, 15);
+  absent.start();
+  await scene.pause(2500);
+  for (let left = 12; left > 0; left--) {
+    await scene.run(append(`small ${left}`, 50_000), upload('14'));
+    await world.sleep(300);
+  }
+  await scene.insist(await scene.active(), 'measure the log', async ({ node }) => {
+    const { logBytes } = (await node.databases.find(FOLDER)).status();
+    if (logBytes > 3 * Number(world.plan.compactBytes))
+      world.violate('blobs', `the leader's log has ${logBytes} bytes`);
+  });
+  await scene.catchUp(absent);
 }
 
 /** A node installs a snapshot while its collector is between marking and deleting. */

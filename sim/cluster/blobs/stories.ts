@@ -25,6 +25,7 @@ import {
   restoreAndUndo,
   returnSlowly,
   rewriteDuringRead,
+  writeDuringSnapshot,
 } from './scripts.ts';
 
 const USUAL: Partial<Plan> = {
@@ -58,6 +59,7 @@ export const BLOB_STORIES: readonly Story[] = [
   storyOf('blobs/witness', passOnByWitness, WITNESSED, TRAILING),
   storyOf('blobs/return', returnSlowly),
   storyOf('blobs/snapshot', deleteDuringSnapshot),
+  storyOf('blobs/long-log', writeDuringSnapshot, { compactBytes: 100_000 }),
   storyOf('blobs/overtaken', overtakeRound, AWAKE),
   storyOf('blobs/slow-read', rewriteDuringRead),
   storyOf('blobs/renewal', replaceAll),
@@ -91,6 +93,7 @@ function underFaults(draw: Draw): Partial<Plan> {
     roles: draw.pick(CLUSTERS),
     sleepAfterMs: draw.pick([2000, 600_000]),
     trailingBytes: draw.pick([0, 2 * UPLOAD_BYTES]),
+    ...(draw.percent(50) && { compactBytes: 65_536 }),
     faults: drawFaults(draw, kinds, { count: draw.below(5), untilMs: workMs, longestMs: 5000 }),
   };
 }

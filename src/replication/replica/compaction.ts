@@ -65,6 +65,11 @@ export class Compaction {
     return core.logBytes(core.first - 1);
   }
 
+  /** Whether the log is larger than it gets without a pin. */
+  get isOverlong(): boolean {
+    return this.logBytes > this.#options.compactBytes + this.#options.trailingBytes;
+  }
+
   /** Keeps the entries after `index` in the log until `unpin` is called with the same `key`. */
   pin(key: string, index: Index): void {
     this.#pins.set(key, index);

@@ -36,6 +36,11 @@ export class Repair {
     return this.#parts.compaction.oldestPin;
   }
 
+  /** Whether snapshots that are being sent keep too much of the log. */
+  get isLogOverlong(): boolean {
+    return this.#parts.compaction.isOverlong;
+  }
+
   /** Whether the database is intact, and no snapshot is being installed. */
   get isIdle(): boolean {
     return !this.#damaged && this.#installed === null;

@@ -38,6 +38,8 @@ export interface CatchUpPort {
   /** Keeps the log entries after `index` until `unpin`, because follower `to` will need them. */
   pin(to: NodeId, index: Index): void;
   unpin(to: NodeId): void;
+  /** Whether the log takes much more memory than it should. */
+  isLogOverlong(): boolean;
   /** Reports the end of a transfer. If it failed, the consensus core requests another transfer. */
   finished(to: NodeId, ok: boolean): void;
 }
@@ -157,6 +159,8 @@ export class CatchUp {
         return;
       case 'fetching':
         transfer.isSent = true;
+        // This can take hours. The follower keeps what it fetches, so a second snapshot is quick.
+        if (this.#port.isLogOverlong()) this.#port.unpin(transfer.to);
         this.#scope.after(RETRY_MS, () => this.#send(transfer, { offset: 0, length: 0, lost: 0 }));
         return;
       case 'refused':

@@ -198,6 +198,7 @@ export class SnapshotTraffic {
         unpin: (to) => {
           this.#replica.unpin(to);
         },
+        isLogOverlong: () => this.#replica.repair.isLogOverlong,
         finished: (to, ok) => {
           if (ok) this.#measures.snapshotsSent++;
           this.#replica.snapshotStatus(to, ok);
