@@ -15,6 +15,14 @@ export async function workWithoutPast(scene: BlobScene): Promise<void> {
   await finish(scene);
 }
 
+/** The history keeps giving way for space. Each moment that remains has its blobs. */
+export async function workWithShortPast(scene: BlobScene): Promise<void> {
+  await work(scene, { fillsDisk: true, between: () => Promise.resolve() });
+  await scene.expectKept();
+  await scene.setHistory(0);
+  await finish(scene);
+}
+
 /** An operator restores earlier moments, and undoes that. All moments stay readable. */
 export async function workWithPast(scene: BlobScene): Promise<void> {
   const { draw, operator } = scene;

@@ -242,6 +242,8 @@ export async function replaceAll(scene: BlobScene): Promise<void> {
   for (const machine of added) await awaitMember(cluster, machine);
   await scene.world.sleep(draw.below(5000));
   await scene.inject('power', draw.pick(added), 500);
+  // The new nodes fetch the past even if no removal waits for that.
+  if (draw.percent(50)) await scene.pause(3000).then(() => scene.expectKept());
   for (const machine of old) await remove(cluster, machine);
   await scene.expectKept();
   await operator.restore(null);

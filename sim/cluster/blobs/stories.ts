@@ -1,12 +1,19 @@
 /** The stories of large files on a volume. */
 
 import type { Draw } from '../../common/random.ts';
-import { CLUSTERS, drawFaults, drawQuiet, MILD_FAULTS, voters } from '../draw-plan.ts';
+import {
+  CLUSTERS,
+  drawFaults,
+  drawQuiet,
+  MILD_FAULTS,
+  TIGHT_HISTORY_BYTES,
+  voters,
+} from '../draw-plan.ts';
 import type { Plan } from '../plan.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
 import { compactOldFiles, deleteForRoom, fillInTurn, writeInPlace } from './full-disks.ts';
 import { UPLOAD_BYTES } from './programs.ts';
-import { workWithArchive, workWithoutPast, workWithPast } from './random.ts';
+import { workWithArchive, workWithoutPast, workWithPast, workWithShortPast } from './random.ts';
 import { BlobScene } from './scene.ts';
 import {
   compactEarly,
@@ -37,6 +44,7 @@ const USUAL: Partial<Plan> = {
 };
 
 const AWAKE: Partial<Plan> = { sleepAfterMs: 600_000 };
+const TIGHT: Partial<Plan> = { historyBytesMax: TIGHT_HISTORY_BYTES };
 const ALONE: Partial<Plan> = { roles: voters(1) };
 const WITNESSED: Partial<Plan> = { roles: ['voter', 'voter', 'witness'] };
 
@@ -48,6 +56,7 @@ export const BLOB_STORIES: readonly Story[] = [
   { ...storyOf('blobs', workWithoutPast, underFaults), weight: 25 },
   { ...storyOf('blobs/past', workWithPast, underFaults), weight: 25 },
   { ...storyOf('blobs/archive', workWithArchive, underFaults, archived), weight: 10 },
+  { ...storyOf('blobs/short-past', workWithShortPast, underFaults, TIGHT), weight: 15 },
   storyOf('blobs/pushes', losePushes),
   storyOf('blobs/regrown', regrow, ALONE, TRAILING),
   storyOf('blobs/idle', freeAndRest, WITNESSED),
@@ -87,7 +96,7 @@ export function storyOf(
 
 function underFaults(draw: Draw): Partial<Plan> {
   const workMs = 10_000;
-  const kinds = [...MILD_FAULTS, 'slow-disk'] as const;
+  const kinds = [...MILD_FAULTS, 'slow-disk', 'add'] as const;
   return {
     workMs,
     roles: draw.pick(CLUSTERS),
