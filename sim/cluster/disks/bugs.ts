@@ -27,7 +27,7 @@ export const DISK_BUGS: Readonly<Record<string, Bug>> = {
     edits: [['cluster/application/installation.ts', 'this.#parts.node.problem', 'null']],
   },
   'disks: a sick node works for its peers': {
-    story: 'disks/hang-application',
+    story: 'script/sick-peer',
     edits: [['cluster/control/peers.ts', 'problem !== null', 'false']],
   },
   'disks: the sync of a directory blocks': {

@@ -1,5 +1,6 @@
 /** Scripts whose faults meet the creation, the settings and the sleep of databases. */
 
+import { must } from '../../../src/base/pure/assert.ts';
 import { sleep } from '../../../src/base/system/waiting.ts';
 import { LOST_MS } from '../../../src/cluster/catalog/next-actions.ts';
 import { SURVEY_MS } from '../../../src/replication/host/groups/repairs.ts';
@@ -102,19 +103,19 @@ export async function delayLimits(steps: ScriptSteps): Promise<void> {
   await steps.pause(6000);
 }
 
-/** A long listing of commits asks all nodes. It must not wait for a disk that is known to hang. */
+/** A witness asks the others for their history in turn. The first one's disk hangs. */
 export async function listBesideSickDisk(steps: ScriptSteps): Promise<void> {
-  const { world } = steps;
-  const well = steps.catalogLeader;
-  const { condition } = steps.otherThan(well).disk;
+  const { cluster, first, world } = steps;
+  const witness = must(cluster.members.at(-1), () => 'No witness');
+  const { condition } = first.disk;
   await steps.pause(1000);
   condition.hangUntil = world.now + 20_000;
   for (let id = 1; id <= 8; id++) {
-    await steps.insist(well, 'write', ({ db }) => append(db.database(SHARED), id, false));
+    await steps.insist(witness, 'write', ({ db }) => append(db.database(SHARED), id, false));
     await world.sleep(1000);
   }
   const startMs = world.now;
-  await steps.demand(well, 'list', ({ db }) => db.databases.history(SHARED, { limit: 1000 }));
+  await steps.demand(witness, 'list', ({ db }) => db.databases.history(SHARED, { limit: 1 }));
   const tookMs = Math.round(world.now - startMs);
   if (tookMs > 500) world.violate('disks', `a listing takes ${tookMs} ms`);
   await world.sleep(Math.max(0, condition.hangUntil - world.now));

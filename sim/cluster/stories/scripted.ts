@@ -95,7 +95,11 @@ export const SCRIPTED_STORIES: readonly Story[] = [
   scripted('script/busy-conversion', { hasChains: true }, useDuringConversion),
   scripted('script/missed-rename', {}, writeToOldName),
   scripted('script/late-limits', { clients: ['limits'], thinkMs: 50 }, delayLimits),
-  scripted('script/sick-keeper', { sync: 'background' }, listBesideSickDisk),
+  scripted(
+    'script/sick-peer',
+    { roles: [...voters(3), 'witness'], sync: 'background' },
+    listBesideSickDisk,
+  ),
   scripted('script/planned-name', { ...ARCHIVE, clients: [] }, createPlannedName),
   scripted('script/recovery-ahead', { ...ARCHIVE, clients: [] }, recoverAhead),
   scripted('script/twin-replica', { roles: ['voter'] }, syncWithTwin),
