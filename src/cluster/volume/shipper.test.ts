@@ -103,3 +103,15 @@ test('pause() waits for the shipment on its way, and holds the next one back', a
   clock.advance(1);
   assert.deepEqual(sent, ['a', 'b']);
 });
+
+test('a shipment stays open for its own 50 ms, also soon after another one', async () => {
+  const { clock, shipper, sent, add, commit } = setUp();
+  add('a');
+  await Promise.all([shipper.durable(), commit()]);
+  clock.advance(40);
+  add('b');
+  clock.advance(49);
+  assert.deepEqual(sent, ['a']);
+  clock.advance(1);
+  assert.deepEqual(sent, ['a', 'b']);
+});

@@ -55,9 +55,7 @@ export class Shipper<S extends { readonly bytes: number }> {
   constructor(options: ShipperOptions<S>) {
     const { scope } = options;
     this.#options = options;
-    this.#linger = scope.alarm(() => {
-      if (this.#queue.length > 0) void this.#hurry(this.#last);
-    });
+    this.#linger = scope.alarm(() => this.#onLingered());
     this.#pause = scope.alarm(() => this.#sendNext());
     scope.onStop(() => {
       for (const { done } of this.#queue.splice(0)) done.reject(scope.signal.reason);
@@ -130,6 +128,14 @@ export class Shipper<S extends { readonly bytes: number }> {
 
   get #last(): Queued<S> {
     return must(this.#queue.at(-1), () => 'The queue is empty');
+  }
+
+  /** The alarm may have been set for an earlier shipment. Only the last one can still linger. */
+  #onLingered(): void {
+    if (this.#queue.length === 0) return;
+    const leftMs = this.#last.addedAt + LINGER_MS - this.#options.scope.clock.now();
+    if (leftMs >= 1) this.#linger.set(leftMs);
+    else void this.#hurry(this.#last);
   }
 
   #hurry(queued: Queued<S>): Promise<void> {
