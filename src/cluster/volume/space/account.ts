@@ -26,7 +26,14 @@ import type { Placement } from '../blobs/writer.ts';
 import { recordsOf } from '../databases.ts';
 import { volumeLimits } from '../limits.ts';
 import { freeBytesOf, makeRoom, type NodeSpace, spaceOf, type SpaceSurvey } from './node-space.ts';
-import { type FolderPages, fullestNeeded, placementOf, type RoomFacts, roomOf } from './room.ts';
+import {
+  type FolderPages,
+  fullestNeeded,
+  placementOf,
+  type RoomFacts,
+  roomOf,
+  shouldShrink,
+} from './room.ts';
 
 /** The dependencies of a `SpaceAccount`. */
 export interface SpaceAccountOptions {
@@ -91,9 +98,9 @@ export class SpaceAccount {
     return placementOf(this.#facts('now'));
   }
 
-  /** Whether the disks are so full that no history is kept. */
-  get isShort(): boolean {
-    return this.#facts('soon').sharedBytes < FREE_BYTES.volumeUndos;
+  /** See `shouldShrink`. */
+  get wantsShrinking(): boolean {
+    return shouldShrink(this.#facts('soon'));
   }
 
   get report(): RoomReport {

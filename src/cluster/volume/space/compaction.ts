@@ -84,7 +84,7 @@ export class FolderCompaction {
     for (; !scope.isStopped; await scope.sleep(LOOK_MS)) {
       const { usedBytes, freeBytes } = account.folder;
       const pays = freeBytes >= Math.max(FREE_BYTES_MIN, usedBytes);
-      if (!pays || !account.isShort || this.#obstacleOf(usedBytes) !== null) continue;
+      if (!pays || !account.wantsShrinking || this.#obstacleOf(usedBytes) !== null) continue;
       const reason = await this.#between(() => this.#shrink());
       if (reason === null) continue;
       scope.logger.warn?.("Cannot shrink the database of a volume's folder", { reason });

@@ -43,6 +43,16 @@ export function placementOf({ sharedBytes, folder }: RoomFacts): Placement {
   return folder.usedBytes < BLOCKS_BYTES_MAX ? 'by size' : 'blobs';
 }
 
+/**
+ * Whether the disks should get the folder's free pages. Files can use all of those, but only the
+ * disk space above their reserve. So the pages stay unless little is lost, or SQLite needs them.
+ */
+export function shouldShrink({ sharedBytes, folder }: RoomFacts): boolean {
+  if (sharedBytes >= FREE_BYTES.volumeUndos) return false;
+  const lostBytes = FREE_BYTES.files - sharedBytes;
+  return lostBytes <= folder.freeBytes / 8 || sharedBytes < FREE_BYTES.sqliteFiles + PIECE_BYTES;
+}
+
 /** Returns the fullest of the voters that a majority needs, among those that answer. */
 export function fullestNeeded<T extends { readonly bytes: number }>(
   answering: readonly T[],
