@@ -62,7 +62,9 @@ test('deleting large files, small files or a database makes room on a full disk'
 
   await assert.rejects(sql(grow.repeat(100)), /database or disk is full/);
   assert.equal(await sql('PRAGMA integrity_check'), 'ok');
-  await run('rm app.db*; head -c 10M /dev/urandom > last');
+  // SQLite has filled the disk beyond the reserve of plain files, so those may still lack room.
+  await run(`rm app.db*; ${DATABASE}`);
+  await sql(grow.repeat(2));
   assert.doesNotMatch(String(machines.programs[0]?.stderr), /was killed|unexpectedly/);
 });
 
