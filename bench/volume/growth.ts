@@ -87,7 +87,7 @@ async function undoDeletion(): Promise<number> {
 }
 
 async function failOver(): Promise<number> {
-  // A node that has just returned must first become a ready standby.
-  await delay(3000);
+  // For two election timeouts, a node that has returned takes no other node for dead.
+  await delay(7000);
   return await cluster.failOver();
 }
