@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { METRICS } from '../../../server/metrics/table.ts';
 import { statusLines } from './status.ts';
 import { summaryOf } from './summary.ts';
 import type { Surveyed } from './survey.ts';
@@ -9,7 +10,9 @@ const MEMBER = { peerAddress: 'p', version: '1', voter: true, leader: false, err
 
 function seen(id: string, samples: readonly string[]): Surveyed {
   const usual = ['members 3', 'members_connected 2', `disk_free_bytes ${2 ** 31}`];
-  const metrics = [...samples, ...usual].map((sample) => `quorlite_${sample}`).join('\n');
+  const types = Object.entries(METRICS).map(([name, [kind]]) => `# TYPE ${name} ${kind}`);
+  const values = [...samples, ...usual].map((sample) => `quorlite_${sample}`);
+  const metrics = [...types, ...values].join('\n');
   const store = { node_id: id, election_timeout: '1s' };
   const status = { node: { current_time: '' }, http: { auth: '' }, store };
   return {
