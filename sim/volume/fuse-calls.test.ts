@@ -31,6 +31,7 @@ const OPCODE = {
   init: 26,
   opendir: 27,
   readdir: 28,
+  releasedir: 29,
   create: 35,
   ioctl: 39,
   fallocate: 43,
@@ -201,12 +202,18 @@ test('links name their targets, and a directory with a file stays', async () => 
   assert.equal((await mount.call('rmdir', ROOT, 'folder')).errno, ENOTEMPTY);
 });
 
-test('the kernel caches listings, and opens directories by itself if it can', async () => {
+test("one open handle of a directory at a time uses the kernel's cache", async () => {
   const mount = new Mount();
-  await mount.call('init', 0, 7, 28, 65_536, 0);
-  assert.equal((await mount.call('opendir', ROOT, 0n)).body.readUInt32LE(8), 0b1010);
-  await mount.call('init', 0, 7, 38, 65_536, 1 << 24);
-  assert.equal((await mount.call('opendir', ROOT, 0n)).errno, ENOSYS);
+  const open = async (flags: number): Promise<bigint> => {
+    const { body } = await mount.call('opendir', ROOT, 0n);
+    assert.equal(body.readUInt32LE(8), flags);
+    return body.readBigInt64LE(0);
+  };
+  const first = await open(0b1010);
+  await mount.call('releasedir', ROOT, await open(0b0010));
+  await open(0b0010);
+  await mount.call('releasedir', ROOT, first);
+  await open(0b1010);
 });
 
 for (const call of ['unlink', 'rename2'] as const)

@@ -30,8 +30,8 @@ const UNANSWERED: ReadonlySet<number> = new Set([
 /** ASYNC_READ, ATOMIC_O_TRUNC, BIG_WRITES, PARALLEL_DIROPS, MAX_PAGES and CACHE_SYMLINKS. */
 const FEATURES = 1 | (1 << 3) | (1 << 5) | (1 << 18) | (1 << 22) | (1 << 23);
 
-/** With this feature, the kernel opens directories by itself after one `ENOSYS`. */
-const NO_OPENDIR_SUPPORT = 1 << 24;
+/** The handles of open directories. */
+const DIRECTORY = { uncached: 0, cached: 1 } as const;
 
 const OPENED = { keepCache: 2, cacheDirectory: 8, noFlush: 32 } as const;
 const SET = { mode: 1, uid: 2, gid: 4, size: 8, atime: 16, mtime: 32, handle: 64 } as const;
@@ -66,7 +66,8 @@ export class FuseCalls {
   readonly #volume: Volume;
   readonly #reply: FuseReply;
   readonly #xattrs: XattrCalls;
-  #needsOpendir = true;
+  /** The directories that have an open handle with the kernel's cache. */
+  readonly #cachedDirectories = new Set<number>();
 
   constructor(volume: Volume, soleOwner: Owner | null) {
     this.#volume = volume;
@@ -162,11 +163,11 @@ export class FuseCalls {
       case OPCODE.rename2:
         return yield* this.#rename(request);
       case OPCODE.opendir:
-        return this.#openDirectory();
+        return this.#openDirectory(request);
       case OPCODE.readdir:
         return yield* this.#list(request);
       case OPCODE.releasedir:
-        return null;
+        return this.#releaseDirectory(request);
       default:
         return yield* this.#callOnXattrs(request);
     }
@@ -189,7 +190,6 @@ export class FuseCalls {
 
   #init(request: FuseRequest): void {
     const reply = this.#reply;
-    this.#needsOpendir = (request.u32(12) & NO_OPENDIR_SUPPORT) === 0;
     this.#xattrs.onInit(request.u32(12));
     reply.u32(7).u32(33).u32(request.u32(8));
     reply.u32(request.u32(12) & (FEATURES | XATTR_FEATURES)).u32(0);
@@ -241,9 +241,18 @@ export class FuseCalls {
     yield* this.#volume.rename(from, to, mode);
   }
 
-  #openDirectory(): void {
-    if (!this.#needsOpendir) throw new FileError('ENOSYS');
-    this.#reply.u64(0).u64(OPENED.keepCache | OPENED.cacheDirectory);
+  /**
+   * Only one handle of a directory may use the kernel's cache of its listing. If a second reader
+   * fills the cache anew, the kernel can end the first one's listing early, or give it stale names.
+   */
+  #openDirectory({ ino }: FuseRequest): void {
+    if (this.#cachedDirectories.has(ino)) this.#reply.u64(DIRECTORY.uncached).u64(OPENED.keepCache);
+    else this.#reply.u64(DIRECTORY.cached).u64(OPENED.keepCache | OPENED.cacheDirectory);
+    this.#cachedDirectories.add(ino);
+  }
+
+  #releaseDirectory(request: FuseRequest): void {
+    if (request.u64(HANDLE_AT) === DIRECTORY.cached) this.#cachedDirectories.delete(request.ino);
   }
 
   *#list(request: FuseRequest): Steps {
