@@ -259,3 +259,17 @@ test('MainFile.checkpoint() fails if a damaged frame header ends the WAL early',
   save(main, versions, 2);
   assert.equal(checkPages(openState(disk), versions), 2);
 });
+
+test('MainFile.checkpoint() cuts no pages off a pinned version while the disk is low', () => {
+  const disk = stateDisk();
+  const whole = IMAGES.find(({ length }) => length > 1) ?? [];
+  const versions = new RecordedVersions([[], whole, whole.slice(0, 1)]);
+  const main = openState(disk);
+  save(main, versions, 1);
+  disk.capacityBytes = 50_000_000;
+  const pin = versions.pin();
+  assert.throws(() => save(main, versions, 2), { code: 'disk-full' });
+  pin.release();
+  save(main, versions, 2);
+  assert.equal(main.pageCount, 1);
+});

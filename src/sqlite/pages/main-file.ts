@@ -1,7 +1,8 @@
+import { checkFreeSpace } from '../../base/disk/free-space.ts';
 import type { Cancellation } from '../../base/disk/hash-file.ts';
 import { type Done, pause, runTask, type Task, TaskMutex } from '../../base/disk/task.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
-import { type BaseFile, DamagedPage } from './base-file.ts';
+import { type BaseFile, DamagedPage, PAGE_BYTES } from './base-file.ts';
 import { openCopy, writeCopy, type WrittenCopy } from './copy.ts';
 import { hashPages } from './hash-pages.ts';
 import { type Change, LiveState } from './live-state.ts';
@@ -233,6 +234,10 @@ export class MainFile implements BaseFile {
     yield* this.beforeCheckpoint();
     yield* this.#finish(versions);
     pages.check();
+    // An earlier version gets a copy of all pages that are cut off, which must not fill the disk.
+    const cutBytes = (this.pageCount - pages.pageCount) * PAGE_BYTES;
+    if (cutBytes > 0 && versions.isPinnedBefore(pages.version))
+      checkFreeSpace(this.#directory.disk, this.#directory.path, cutBytes);
     const changed = versions.changedSince(this.mark?.index ?? 0, pages.version);
     yield* this.beforeChange({ mark, pages, changed });
     yield* this.#preserve(versions, changed, pages.pageCount);

@@ -125,6 +125,11 @@ export class RecordedVersions implements VersionedPages {
     return pages;
   }
 
+  /** A checkpoint has one pin itself. */
+  isPinnedBefore(): boolean {
+    return this.pins > 1;
+  }
+
   preserve(page: number): void {
     this.preserved.add(page);
   }

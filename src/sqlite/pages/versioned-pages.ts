@@ -18,6 +18,8 @@ export interface VersionedPages {
   readPage(page: number, version: number, into: Uint8Array, at: number): void;
   /** Returns the pages changed after `version` and up to version `until`, in ascending order. */
   changedSince(version: number, until: number): readonly number[];
+  /** Whether `pin` keeps an earlier version, which unlike a reader's cannot be revoked. */
+  isPinnedBefore(version: number): boolean;
   /** Call before overwriting `page` in `main.db`. Keeps its old content if readers need it. */
   preserve(page: number): void;
   /** Reports that `main.db` now contains every page as of `version`. */

@@ -342,6 +342,10 @@ export class PageVersions {
     return changes;
   }
 
+  isPinnedBefore(version: number): boolean {
+    return this.#pruner.pins.isOwnedBefore(version);
+  }
+
   /**
    * Call before `page` of `main.db` is overwritten or truncated. Copies its old content to memory
    * if a reader still needs it. If that content is damaged, the affected reads are aborted.
