@@ -36,6 +36,20 @@ test('remove() frees the blocks of a large file unless it is open', async (t) =>
   reader.close();
 });
 
+test('remove() keeps few descriptors open for many large files', (t) => {
+  const directory = mkdtempSync(path.join(tmpdir(), 'quorlite-disk-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const disk = new NodeDisk();
+  const before = disk.list('/dev/fd').length;
+  for (let count = 0; count < 100; count++) {
+    const file = disk.open(`${directory}/sparse`, 'create');
+    file.write(Uint8Array.of(1), BYTES);
+    file.close();
+    disk.remove(`${directory}/sparse`);
+  }
+  assert.ok(disk.list('/dev/fd').length - before < 50);
+});
+
 test('makeDirectory() closes a new private directory to others, but no existing one', (t) => {
   const root = mkdtempSync(path.join(tmpdir(), 'quorlite-disk-'));
   t.after(() => rmSync(root, { recursive: true }));

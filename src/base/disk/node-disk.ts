@@ -10,6 +10,10 @@ import { syncDirectory, syncDirectorySoon } from './sync-directory.ts';
 /** Files of at least this size are deleted in steps, to avoid stalling other disk operations. */
 const LARGE_BYTES = 8_388_608;
 
+/** Each file that waits for that holds a descriptor, so any further one is deleted at once. */
+const QUEUED_FILES_MAX = 32;
+let queuedFiles = 0;
+
 /** A `Disk` backed by node:fs. */
 export class NodeDisk implements Disk {
   /** Inode numbers of the open files, one element per open handle. */
@@ -61,10 +65,11 @@ export class NodeDisk implements Disk {
     attempt(`remove ${path}`, () => {
       const found = fs.lstatSync(path);
       const isSmall = found.size < LARGE_BYTES || process.platform === 'win32';
+      const isAtOnce = isSmall || queuedFiles >= QUEUED_FILES_MAX;
       if (found.isDirectory()) fs.rmdirSync(path);
       // Large files are normally deleted by truncating them in steps. A file that is still open or
       // has another hard link must keep its data, so it is only unlinked.
-      else if (isSmall || found.nlink > 1 || this.#open.includes(found.ino)) fs.unlinkSync(path);
+      else if (isAtOnce || found.nlink > 1 || this.#open.includes(found.ino)) fs.unlinkSync(path);
       else {
         const descriptor = fs.openSync(path, 'r+');
         fs.unlinkSync(path);
@@ -206,8 +211,10 @@ const freeing = new Serial();
  * first, the operating system frees the rest.
  */
 function freeSlowly(descriptor: number, bytes: number): void {
+  queuedFiles++;
   freeing
     .run(() => free(descriptor, bytes))
+    .finally(() => queuedFiles--)
     .catch(() => {
       // Safe to ignore: the file is already unlinked.
     });
