@@ -17,7 +17,10 @@ const FAULTS: Readonly<Record<string, Record<string, string>>> = {
   packages: { 'package.json': '{ "bin": { "a": "bin/a.js" } }' },
   pages: { 'src/apps/cli/main.ts': "console.log('See docs/a.md');" },
   places: { 'README.md': ['..', 'shared'].join('/') },
-  scopes: { 'src/cluster/clock/a.ts': 'setTimeout(a);' },
+  scopes: {
+    'src/apps/cli/main.ts': "import '../run/a.ts';",
+    'src/apps/run/a.ts': 'setTimeout(a);',
+  },
   sizes: { 'sim/a.ts': 'a;\n'.repeat(501) },
   words: { 'sim/a.ts': 'private a;' },
 };

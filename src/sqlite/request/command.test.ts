@@ -107,9 +107,20 @@ test('decodeWork() never throws on truncated, corrupted or random bytes', () => 
 
 test('decodeWork() skips unknown header fields, and rejects a newer format version', () => {
   const bytes = encodeWork(work([]));
-  const longer = new Uint8Array([1, 7, ...bytes.subarray(2, 7), 42, 42, ...bytes.subarray(7)]);
-  // The first of the two bytes is the writer.
-  assert.deepEqual(decodeWork(longer), { ...work([]), writer: 42 });
+  const longer = new Uint8Array([
+    1,
+    9,
+    ...bytes.subarray(2, 7),
+    42,
+    1,
+    5,
+    42,
+    ...bytes.subarray(7),
+  ]);
+  // The writer and the uses of blobs precede the unknown byte.
+  const known = { ...work([]), writer: 42, blobs: Uint8Array.of(5) };
+  assert.deepEqual(decodeWork(longer), known);
+  assert.deepEqual(decodeWork(encodeWork(known)), known);
   assert.deepEqual(
     [...encodeWork({ ...work([]), writer: 42 })],
     [1, 6, ...longer.subarray(2, 8), ...bytes.subarray(7)],
