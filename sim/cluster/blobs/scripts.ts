@@ -1,6 +1,6 @@
 /** The scripts that each aim at one promise of docs/volume-files.md. */
 
-import { NodeBlobs } from '../../../src/database/blobs/node-blobs.ts';
+import { NodeBlobs, type SnapshotBlobs } from '../../../src/database/blobs/node-blobs.ts';
 import { intercept } from '../intercept.ts';
 import { DATA, type Machine } from '../machine.ts';
 import { awaitMember, remove } from '../renewal/story.ts';

@@ -5,6 +5,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { isTransient } from '../../base/system/failures.ts';
 import { sleep } from '../../base/system/waiting.ts';
+import type { SnapshotBlobs } from '../../database/blobs/node-blobs.ts';
 import type { VolumeBlobs } from '../../database/blobs/volume-blobs.ts';
 import type { HeldDatabase } from '../../database/requests/held-database.ts';
 import type { WriteCopy } from '../../replication/host/groups/found-on-copy.ts';
@@ -60,7 +61,7 @@ export async function stage(parts: Parts, id: GroupId, content: Content): Promis
   current();
   const placement = agent.catalog.databases.get(id)?.placement ?? null;
   const team = placement === null ? undefined : foundersOn(placement.nodes, node.members);
-  let pin = null as Disposable | null;
+  let pin = null as SnapshotBlobs | null;
   const writeWhole: WriteCopy = async (path) => {
     const original = originalBlobsOf(parts, id);
     using _pin = original?.pin();
@@ -71,7 +72,12 @@ export async function stage(parts: Parts, id: GroupId, content: Content): Promis
   };
   try {
     await node.host.found(id, writeWhole, team);
-    await whenReplicated(parts, id, kind === 'convert', current);
+    await whenReplicated(
+      parts,
+      id,
+      { isConversion: kind === 'convert', blobBytes: pin?.bytes ?? 0 },
+      current,
+    );
   } finally {
     pin?.[Symbol.dispose]();
     // If the operation was aborted, that is the cause of any failure.
@@ -102,11 +108,11 @@ function originalBlobsOf({ agent, node }: Parts, id: GroupId): VolumeBlobs | nul
 async function whenReplicated(
   { clock, node, scope }: Parts,
   id: GroupId,
-  isConversion: boolean,
+  { isConversion, blobBytes }: { readonly isConversion: boolean; readonly blobBytes: number },
   current: () => HeldDatabase,
 ): Promise<void> {
   await current().use((database) => database.caughtUp(CHECK_MS));
-  const sendingMs = current().status().databaseBytes / SLOW_BYTES_PER_MS;
+  const sendingMs = (current().status().databaseBytes + blobBytes) / SLOW_BYTES_PER_MS;
   const deadline = clock.now() + (isConversion ? CONVERT_MS : CHECK_MS) + sendingMs;
   let since: number | null = null;
   for (; ; await sleep(clock, CHECK_INTERVAL_MS)) {

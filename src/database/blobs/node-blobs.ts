@@ -30,6 +30,11 @@ import { liveBlobsIn } from './rows.ts';
 import { type BlobUse, blobUsesIn, decodeBlobUses } from './use.ts';
 import { type BlobParts, VolumeBlobs } from './volume-blobs.ts';
 
+/** The size of a snapshot's blobs, which stay until this is disposed. */
+export interface SnapshotBlobs extends Disposable {
+  readonly bytes: number;
+}
+
 /** How many blobs the result of a check names. */
 const NAMED_MAX = 5;
 
@@ -145,14 +150,19 @@ export class NodeBlobs implements Attachments {
     return missing.length === 0 ? null : this.#blobsOf(group).fetchAll(missing);
   }
 
-  async fetchForSnapshot(group: GroupId, path: string): Promise<Disposable> {
+  async fetchForSnapshot(group: GroupId, path: string): Promise<SnapshotBlobs> {
     const { disk, clock } = this.#node;
     const blobs = this.#blobsOf(group);
     const pin = blobs.pin();
     try {
       const { pages, file } = await finished(openCopy({ disk, clock, path }));
-      await blobs.fetchAll(liveBlobsIn(pages)).finally(() => file.close());
-      return pin;
+      let bytes = 0;
+      const counted = liveBlobsIn(pages).map((row) => {
+        bytes += row.length;
+        return row;
+      });
+      await blobs.fetchAll(counted).finally(() => file.close());
+      return { ...pin, bytes };
     } catch (error) {
       pin[Symbol.dispose]();
       throw failureOf(error);
