@@ -125,8 +125,8 @@ interface Kept extends Holding {
   undo: Undo | null;
   /** When the undo was last asked for, on the monotonic clock. */
   reservedAt: number;
-  /** The cached result of `oldest`. */
-  oldest: Checkpoint | null;
+  /** The cached result of `oldest`. Only a checkpoint or a segment can end null. */
+  oldest: Checkpoint | null | 'unknown';
   /** Where blobs have last asked for a new file, and whether that still awaits its checkpoint. */
   divided: { readonly index: Index; isDue: boolean };
 }
@@ -228,6 +228,7 @@ export class HistoryStore {
   /** Call it after the last block of a checkpoint. */
   onCheckpoint(group: GroupId): void {
     const kept = this.#groups.get(group);
+    if (kept?.oldest === null) kept.oldest = 'unknown';
     if (kept?.divided.isDue !== true) return;
     kept.divided.isDue = false;
     kept.open = null;
@@ -388,7 +389,7 @@ export class HistoryStore {
   oldest(group: GroupId): Checkpoint | null {
     const kept = this.#groups.get(group);
     if (kept === undefined) return null;
-    if (kept.oldest !== null) return kept.oldest;
+    if (kept.oldest !== 'unknown') return kept.oldest;
     const [own = null] = checkpointsIn(this.blocks(group));
     const [fetched = null] = checkpointsIn(this.segments(group)[0]?.blocks(-1) ?? []);
     kept.oldest = (fetched?.index ?? Infinity) < (own?.index ?? Infinity) ? fetched : own;
@@ -518,7 +519,7 @@ export class HistoryStore {
       retiredBytes: null,
       undo: null,
       reservedAt: this.options.clock.now(),
-      oldest: null,
+      oldest: 'unknown',
       blobs: () => this.blobs.of(group),
       divided: { index: 0, isDue: false },
     };
@@ -674,13 +675,13 @@ export class HistoryStore {
     const kept = this.#keptOf(group);
     const file = new HistoryFile(this.options.disk, this.#segmentPath(group, range), range);
     insertSegment(kept.files, file, range);
-    kept.oldest = null;
+    kept.oldest = 'unknown';
     return file;
   }
 
   #drop(kept: Kept, file: HistoryFile): void {
     kept.files.splice(kept.files.indexOf(file), 1);
-    kept.oldest = null;
+    if (kept.oldest !== null) kept.oldest = 'unknown';
     if (file === kept.open?.file) kept.open = null;
     kept.unsynced.delete(file);
     this.#remove(file.path);

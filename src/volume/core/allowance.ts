@@ -48,6 +48,14 @@ export class Allowance {
     if (!(yield* this.tryTake(use, { bytes, laterBytes: 0 }))) throw new FileError('ENOSPC');
   }
 
+  /** For work that can be left out: no history gives way for it, and no refusal is logged. */
+  *takeIfSpare(use: RoomUse, bytes: number): Steps<boolean> {
+    const fits =
+      this.#isKnownToFit(use, bytes) || bytes <= (yield* ask({ kind: 'room', use, bytes: 0 }))[use];
+    if (fits) this.#takenBytes += bytes;
+    return fits;
+  }
+
   /** For a change of an inode that adds nothing. @throws {FileError} `ENOSPC` */
   *takeChange({ home }: Inode): Steps {
     if (home === 'store') yield* this.take('changes', 1);

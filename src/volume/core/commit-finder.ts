@@ -6,6 +6,7 @@
  */
 
 import { equalBytes } from '../../base/pure/bytes.ts';
+import { PAGE_COPIES } from './allowance.ts';
 import type { VolumeContext } from './context.ts';
 import { FileError, type Inode } from './inode.ts';
 import { MainFile } from './main-file.ts';
@@ -63,13 +64,14 @@ export class CommitFinder {
     return this.#pageCount * PAGE_BYTES;
   }
 
-  /** About how much the transaction under way would send if its WAL ended at `walEnd`. */
+  /** About how much disk the transaction under way would take if its WAL ended at `walEnd`. */
   nextCommitBytes(walEnd: number): number {
     const inWal = this.#wal === null ? 0 : Math.max(0, walEnd - this.#wal.committedBytes);
     const inMain = this.journal === 'hot' ? this.#touched.size : this.#unjournaled.size;
     const bytes = inWal + (inMain + 1) * PAGE_BYTES;
     const rewrites = bytes > this.#context.limits.commitPages * PAGE_BYTES;
-    return rewrites ? bytes + this.committedBytes : bytes;
+    // A rewrite bypasses the log, and so needs one copy fewer.
+    return PAGE_COPIES * bytes + (rewrites ? (PAGE_COPIES - 1) * this.committedBytes : 0);
   }
 
   /** The size of the WAL and the journal. */

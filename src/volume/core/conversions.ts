@@ -80,8 +80,8 @@ export class Conversions {
     )
       return yield* outbox.notice(inode, 'kept as bytes');
     if ([inode, ...companions.values()].some((one) => this.#contents.damaged.has(one))) return;
-    const need = { bytes: PAGE_COPIES * inode.size, laterBytes: 0 };
-    if (!(yield* this.#context.allowance.tryTake('sqliteFiles', need))) return;
+    if (!(yield* this.#context.allowance.takeIfSpare('sqliteFiles', PAGE_COPIES * inode.size)))
+      return yield* outbox.notice(inode, 'kept as bytes');
     // The next term drops a database that was filled only in part.
     const finder = yield* this.#contents.unlessDamaged(inode, this.#fill(inode, pageCount));
     if (finder === null) return;

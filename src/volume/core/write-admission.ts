@@ -4,7 +4,7 @@
  * transaction, is never refused.
  */
 
-import { type Allowance, PAGE_COPIES } from './allowance.ts';
+import type { Allowance } from './allowance.ts';
 import type { CommitFinder } from './commit-finder.ts';
 import { FileError, type Inode } from './inode.ts';
 import type { ByteRange } from './ports.ts';
@@ -49,7 +49,7 @@ function* admitPages(
   finder: CommitFinder,
   { bytes, walEnd }: Record<'bytes' | 'walEnd', number>,
 ): Steps {
-  const laterBytes = PAGE_COPIES * finder.nextCommitBytes(walEnd);
+  const laterBytes = finder.nextCommitBytes(walEnd);
   if (yield* allowance.tryTake('sqliteFiles', { bytes, laterBytes })) return;
   finder.isRollingBack = finder.journal === 'hot';
   throw new FileError('ENOSPC');

@@ -82,7 +82,7 @@ const WARNINGS = {
     'accept it on another machine. Give all nodes the same --hostname',
   'kept as bytes':
     'A SQLite file is replicated as bytes, which is slower, and SQL from outside cannot read it. ' +
-    'A database needs plain pages of 4096 bytes, and UTF-8',
+    'A database needs plain pages of 4096 bytes, UTF-8, and free space of three times its size',
   unsynced:
     'A SQLite file has neither a journal nor syncs, so its commits return before a majority has ' +
     'them. Set PRAGMA synchronous = NORMAL, or use a journal or a WAL',

@@ -33,6 +33,7 @@ import {
   type RoomFacts,
   roomOf,
   shouldShrink,
+  witnessBytesOf,
 } from './room.ts';
 
 /** The dependencies of a `SpaceAccount`. */
@@ -206,7 +207,7 @@ export class SpaceAccount {
 
   #facts(horizon: Horizon, addedBytes = 0): RoomFacts & { readonly node: NodeId } {
     const { id, host } = this.#parts.node;
-    const { voters } = host.config;
+    const { voters, members } = host.config;
     const bytesOf = ({ freeBytes, reclaimableBytes }: NodeSpace): number =>
       horizon === 'now' ? freeBytes : freeBytes + reclaimableBytes + addedBytes;
     const ownBytes = horizon === 'now' ? freeBytesOf(this.#parts) : bytesOf(spaceOf(this.#parts));
@@ -215,7 +216,9 @@ export class SpaceAccount {
       const space = this.#others.get(node);
       if (space === undefined) return node === id ? own : [];
       const unseenBytes = horizon === 'now' ? this.#sentBytes - space.sentBytes : 0;
-      return { node, bytes: bytesOf(space) - unseenBytes };
+      const bytes = bytesOf(space) - unseenBytes;
+      const isWitness = members.some((one) => one.id === node && one.role === 'witness');
+      return { node, bytes: isWitness ? witnessBytesOf(bytes) : bytes };
     });
     const needed = fullestNeeded(answering, voters.length) ?? own;
     const { node, bytes } = needed.bytes < own.bytes ? needed : own;
