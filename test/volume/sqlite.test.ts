@@ -158,12 +158,13 @@ sys.stdin.read()`;
 test('no call in the middle of a save waits for the node', async () => {
   await using node = await oneMachine();
   await sh(node.folder, 'echo old > f');
-  node.programs[0]?.signal('SIGSTOP');
   await python(
     node.folder,
     `
-import signal
-first = os.open('f', os.O_WRONLY | os.O_TRUNC); file = os.dup(first); os.close(first)
+import signal, time
+first = os.open('f', os.O_WRONLY | os.O_TRUNC)
+os.kill(${node.programs[0]?.pid}, signal.SIGSTOP); time.sleep(0.3)
+file = os.dup(first); os.close(first)
 os.fchmod(file, 0o600); os.posix_fallocate(file, 0, 9); os.write(file, b'new')
 os.ftruncate(file, 3); os.fchown(file, 0, 0); os.utime(file, (7, 7))
 os.kill(${node.programs[0]?.pid}, signal.SIGCONT)`,

@@ -168,7 +168,7 @@ export async function deleteDuringSnapshot(scene: BlobScene): Promise<void> {
   const absent = await missUploads(scene, 15);
   let snapshots = 0;
   using _count = intercept(NodeBlobs.prototype, 'fetchForSnapshot', (fetch) => {
-    return function (this: NodeBlobs, ...args): Promise<Disposable> {
+    return function (this: NodeBlobs, ...args): Promise<SnapshotBlobs> {
       snapshots++;
       return fetch.apply(this, args);
     };

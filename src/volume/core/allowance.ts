@@ -1,8 +1,12 @@
 import { FileError, type Inode } from './inode.ts';
+import type { OpenFiles } from './open-files.ts';
 import { ask, type Room, type RoomUse, type Steps } from './protocol.ts';
 
 /** An answer is used for this long, because other programs fill the disks too. */
 const VALID_NS = 250_000_000n;
+
+/** No call within a save may wait, so its answer lasts for as long as the store holds a save. */
+const VALID_IN_SAVE_NS = VALID_NS + 2_000_000_000n;
 
 /** An answer is used for this part of its room, because other volumes get the same answer. */
 const SHARE = 1 / 8;
@@ -18,10 +22,12 @@ export class Allowance {
   /** The limit on the sizes of all files that are not databases. */
   bytesMax: number;
   readonly #nowNs: () => bigint;
+  readonly #files: OpenFiles;
   #known: { readonly room: Room; readonly atNs: bigint } | null = null;
   #takenBytes = 0;
 
-  constructor(bytesMax: number, nowNs: () => bigint) {
+  constructor(bytesMax: number, nowNs: () => bigint, files: OpenFiles) {
+    this.#files = files;
     this.bytesMax = bytesMax;
     this.#nowNs = nowNs;
   }
@@ -65,7 +71,8 @@ export class Allowance {
     if (this.#known === null) return false;
     const ageNs = this.#nowNs() - this.#known.atNs;
     const room = this.#known.room[use];
-    const isValid = ageNs >= 0 && ageNs < VALID_NS && this.#takenBytes <= room * SHARE;
+    const validNs = this.#files.isRewriting ? VALID_IN_SAVE_NS : VALID_NS;
+    const isValid = ageNs >= 0 && ageNs < validNs && this.#takenBytes <= room * SHARE;
     return isValid && this.#takenBytes + bytes <= room;
   }
 }

@@ -77,6 +77,11 @@ export class OpenFiles {
     this.#nowNs = nowNs;
   }
 
+  /** Whether some thread is in the middle of a rewrite. */
+  get isRewriting(): boolean {
+    return this.#rewrites.size > 0;
+  }
+
   /** The current call changes the content or the attributes of a file. */
   onChange(inode: Inode): void {
     if (this.#updates.has(inode)) this.#continued = inode;

@@ -91,12 +91,13 @@ export class Volume {
 
   constructor(start: VolumeStart, ports: VolumePorts) {
     const outbox = new Outbox();
+    const files = new OpenFiles(outbox, ports.nowNs);
     let tokens = 0;
     this.#context = {
       ...ports,
       outbox,
-      allowance: new Allowance(start.limits.bytes, ports.nowNs),
-      files: new OpenFiles(outbox, ports.nowNs),
+      allowance: new Allowance(start.limits.bytes, ports.nowNs, files),
+      files,
       hostNames: new HostNameCheck(start.hostNames),
       limits: start.limits,
       usage: { ...start.usage },
