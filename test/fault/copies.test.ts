@@ -29,6 +29,9 @@ const SLACK = 0.9;
  */
 const REPLICATION: Passes = { read: 2 + 2 * (1 + 3), written: 2 * 2 };
 
+/** A node that has the database reads its own pages twice instead of the socket: hash, and copy. */
+const PATCHING: Passes = { read: 2 + 2 * (1 + 4), written: 2 };
+
 const skip = process.platform !== 'linux' && 'it reads the counters of Linux';
 
 test('loads, forks and restores write a database once on each node', { skip }, async (t) => {
@@ -54,10 +57,10 @@ test('loads, forks and restores write a database once on each node', { skip }, a
   };
   /** Runs `work`, after which each node must have `copies` of the data, and no snapshot. */
   const makes = (
-    { read, copies }: { read: number; copies: number },
+    { read, copies, transfer = REPLICATION }: { read: number; copies: number; transfer?: Passes },
     work: () => Promise<unknown>,
   ): Promise<void> =>
-    costs({ read: read + REPLICATION.read, written: 1 + REPLICATION.written }, async () => {
+    costs({ read: read + transfer.read, written: 1 + transfer.written }, async () => {
       await work();
       for (const at of ALL) {
         const { directory } = cluster.node(at).spec;
@@ -82,7 +85,9 @@ test('loads, forks and restores write a database once on each node', { skip }, a
   const { index } = await db.execute('DELETE FROM t WHERE id = 1');
   await db.execute('DELETE FROM t WHERE id = 2');
   // A restore reads the source, checks what it has undone, and computes checksums.
-  await makes({ read: 2 + 3, copies: 3 }, () => db.databases.restore('main', { at: index }));
+  await makes({ read: 2 + 3, copies: 3, transfer: PATCHING }, () =>
+    db.databases.restore('main', { at: index }),
+  );
   assert.deepEqual(await db.query('SELECT count(*) AS n FROM t'), [{ n: ROWS - 1 }]);
 });
 
