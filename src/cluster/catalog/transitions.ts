@@ -107,16 +107,26 @@ function integer(value: number | null): bigint | null {
   return value === null ? null : BigInt(value);
 }
 
+interface EmptyDatabase {
+  readonly like: GroupId | null;
+  readonly settings: object;
+  readonly site: Site | null;
+  /** Unless 0, nothing is created once a later term of the application has begun. */
+  readonly term?: number | undefined;
+}
+
 /** Creates an empty database, and returns its row. Founders that are leaving are left out. */
 export function create(
   name: string,
   founders: readonly Member[],
-  { like, settings, site }: { like: GroupId | null; settings: object; site: Site | null },
+  { like, settings, site, term = 0 }: EmptyDatabase,
 ): Change[] {
+  const inTerm = term === 0 ? '' : ` AND (SELECT term FROM active_copy) <= ${term}`;
+  const isAllowed = isFree('?1') + inTerm;
   const staying = `(SELECT iif(count(*) = 0, ?2, json_group_array(json(value))) FROM json_each(?2)
     WHERE value ->> 'incarnation' NOT IN (SELECT incarnation FROM departures))`;
   const sql = `INSERT INTO databases(name, founders, settings)
-    SELECT ?1, ${staying}, json_patch(${settingsLike('?3', false)}, ?4) WHERE ${isFree('?1')}
+    SELECT ?1, ${staying}, json_patch(${settingsLike('?3', false)}, ?4) WHERE ${isAllowed}
     ${site === null ? 'RETURNING *' : ''}`;
   const insert: Change = [
     sql,

@@ -1,4 +1,5 @@
 import type { GroupId } from '../../base/pure/ids.ts';
+import { deposed } from '../../database/state/failure.ts';
 import { foundersIn } from '../../replication/host/membership/founding.ts';
 import {
   checkSettings,
@@ -14,6 +15,7 @@ import { create } from '../catalog/transitions.ts';
 import { checkLocalUsers } from '../catalog/volume-rules.ts';
 import { checkMinimum, checkNames } from '../control/chains.ts';
 import { checkCopies, copiesOfNew, siteOfNew } from '../control/sites.ts';
+import type { Term } from '../control/term.ts';
 import type { DatabaseInfo } from '../local/registry.ts';
 import type { ClusterParts } from './cluster-parts.ts';
 import { storeKeys } from './configure.ts';
@@ -24,13 +26,15 @@ export interface Creation {
   readonly like: GroupId | null;
   readonly settings: Partial<DatabaseSettings>;
   readonly timeoutMs: number;
+  /** The term that needs the database. After its end, nothing would use or drop that database. */
+  readonly term?: Term;
 }
 
 /** Creates an empty database. @throws {QuorliteError} `name-taken`, `too-large` */
 export async function createDatabase(
   parts: Omit<ClusterParts, 'catalog'>,
   name: string,
-  { like, settings, timeoutMs }: Creation,
+  { like, settings, timeoutMs, term }: Creation,
 ): Promise<DatabaseRecord> {
   const { node, table, agent, operations, reconciler } = parts;
   mergeSettings({}, settings);
@@ -38,6 +42,7 @@ export async function createDatabase(
   for (let isFirst = true; ; isFirst = false) {
     if (!isFirst || !agent.catalog.isUpgraded) {
       await operations.settle([name], timeoutMs);
+      if (term?.isOver(agent.catalog) === true) throw deposed();
       operations.keepFree(name);
       await operations.upgrade();
     }
@@ -45,7 +50,7 @@ export async function createDatabase(
     // A chain gets its members later.
     const voters = settings.protocol === 'chain' ? [] : foundersIn(node.host.config);
     const founders = site === null ? voters : foundersOn(site.nodes, node.members);
-    const change = create(name, founders, { like, settings, site });
+    const change = create(name, founders, { like, settings, site, term: term?.number });
     const [row] = (await table.change(change, timeoutMs).catch(unlessOutdated)).rows;
     if (row === undefined) continue;
     await agent.tryCatchUp(timeoutMs);

@@ -158,7 +158,7 @@ export class VolumeDatabases {
       statementTimeoutMs: former.statementTimeoutMs,
     };
     const settings = { ...this.#newSettings(), ...kept, volume: `${this.#volume}/${token}` };
-    const creation = { like: null, settings, timeoutMs: STEP_MS };
+    const creation = { like: null, settings, timeoutMs: STEP_MS, term: this.#parts.term };
     let name = wanted;
     await persist(this.#parts, async () => {
       while ((await this.#current(token)) === null) {
