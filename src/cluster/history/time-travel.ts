@@ -410,6 +410,8 @@ function settingsOfFork(model: DatabaseRecord): ReturnType<typeof settingsAnew> 
     volume: _volume,
     volumeLoad: _load,
     localUsers: _local,
+    attached: _attached,
+    volumeMaxBytes: _limit,
     ...copied
   } = settingsAnew(model);
   return copied;

@@ -70,6 +70,23 @@ export interface DatabaseSettings {
    * has no users. A new volume has false. One of release 0.5 lacks the setting, and is open.
    */
   readonly localUsers?: boolean;
+  /**
+   * For `quorlite-volume-NAME`: marks a volume that nodes mount on request. Without it, the volume
+   * belongs to the application of `quorlite run`. Only the commands for volumes set it.
+   */
+  readonly attached?: AttachedSettings;
+  /** For `quorlite-volume-NAME`: the limit on the size of all files. `volume set` changes it. */
+  readonly volumeMaxBytes?: number;
+}
+
+/** What an attached volume stores in place of the options of `quorlite run`. */
+export interface AttachedSettings {
+  /** The owner of its top directory. */
+  readonly owner?: { readonly uid: number; readonly gid: number };
+  /** Patterns for the files that stay on each machine, relative to the top directory. */
+  readonly exclude?: readonly string[];
+  /** Set until the volume has all its first files. */
+  readonly unfinished?: true;
 }
 
 /** The settings that affect how each request is executed. */
@@ -129,6 +146,8 @@ const RANGES: Readonly<
       | 'volumeLoad'
       | 'copyOf'
       | 'localUsers'
+      | 'attached'
+      | 'volumeMaxBytes'
     >,
     readonly [number, number]
   >
