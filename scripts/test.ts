@@ -39,6 +39,8 @@ process.env['NODE_COMPILE_CACHE'] ??= join(ROOT, 'node_modules/.cache/quorlite-t
 
 // When a test starts a process or worker thread, use the bundled build instead of the sources.
 process.env['QUORLITE_TEST_BUILT'] ??= '1';
+// No test may reach a node that is installed on this machine.
+process.env['QUORLITE_MACHINE'] = 'none';
 await bundle();
 
 const JITTER = {

@@ -151,7 +151,10 @@ function usersOf(settings: NodeSettings, now: () => number): Users {
   const { logger, auth, jwtKey } = settings;
   const listed = auth === null ? [] : readAuthFile(auth, (text) => logger.warn?.(text));
   const signed = jwtKey === undefined ? null : new SignedTokens(readTokenKeys(jwtKey), now);
-  const users = new Users(listed, signed, new VolumeAccess(Boolean(settings.volumeFolders?.size)));
+  const users = new Users(listed, signed, {
+    volumes: new VolumeAccess(Boolean(settings.volumeFolders?.size)),
+    machineSecrets: settings.isInstalled === true ? settings.clusterSecrets : undefined,
+  });
   warnOfOpenVolumes(settings, users);
   return users;
 }

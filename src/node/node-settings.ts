@@ -48,6 +48,8 @@ export interface NodeSettings
   readonly auth: string | null;
   /** Path of the keys of signed tokens. Absent if the node takes none. */
   readonly jwtKey?: string | undefined;
+  /** Whether `init` has installed the node, which then accepts the login of its machines. */
+  readonly isInstalled?: boolean;
   /** TLS for connections between nodes; null for no encryption. */
   readonly tls: PeerTlsSettings | null;
   /** Whether stopping removes the node from its cluster, so that it restarts as a new node. */

@@ -19,6 +19,7 @@ export async function run(cwd: string, file: string, args: readonly string[]): P
   const env = Object.fromEntries(
     Object.entries(process.env).filter(([name]) => !NOT_INHERITED.test(name)),
   );
+  env['QUORLITE_MACHINE'] = 'none';
   try {
     return (await promisify(execFile)(file, args, { cwd, env })).stdout;
   } catch (cause) {

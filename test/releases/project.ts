@@ -48,7 +48,7 @@ export class Project implements AsyncDisposable {
     fs.writeFileSync(this.path('package.json'), '{"type":"module"}');
     const PATH = [bin, dirname(process.execPath), process.env['PATH']].join(delimiter);
     // With NODE_TEST_CONTEXT, a program that uses `node:test` would report in a binary format.
-    this.env = { ...process.env, PATH, NODE_TEST_CONTEXT: undefined };
+    this.env = { ...process.env, PATH, NODE_TEST_CONTEXT: undefined, QUORLITE_MACHINE: 'none' };
   }
 
   path(name: string): string {

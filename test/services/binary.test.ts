@@ -24,7 +24,7 @@ test('the single executable runs a node and the console without Node', async (t)
   execFileSync(process.execPath, ['scripts/build-binary.ts'], { cwd: ROOT });
   const binary = join(home.path, 'quorlite');
   copyFileSync(join(ROOT, 'build/quorlite'), binary);
-  const options = { cwd: home.path, env: { HOME: home.path, PATH: '' } };
+  const options = { cwd: home.path, env: { HOME: home.path, PATH: '', QUORLITE_MACHINE: 'none' } };
   const run = (...args: string[]): string => String(execFileSync(binary, args, options));
   assert.equal(run('--version'), `${VERSION}\n`);
   // A damaged copy is replaced, and a cache that cannot be made is not needed.

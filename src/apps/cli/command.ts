@@ -1,5 +1,7 @@
 import { Option, type Command } from 'commander';
 
+import { withMachineLogin } from './machine/login.ts';
+import { type AccessOptions, accessOptions } from './options/access.ts';
 import { readConfigFile } from './options/file.ts';
 import {
   kebabCase,
@@ -85,7 +87,9 @@ export function addCommand<V>(
       if ('url' in command.opts()) command.error('give the URL either as an argument or as --url');
       command.setOptionValue('url', argument);
     }
-    const options = optionsOf(spec, command.opts());
+    const given = optionsOf(spec, command.opts());
+    const isClient = 'url' in spec.options && spec.options.url === accessOptions.url;
+    const options = isClient ? withMachineLogin(given as V & AccessOptions) : given;
     onExit(await spec.run(options, argument ?? null, second ?? null, command.args));
   });
 }

@@ -3,6 +3,7 @@ import { readPemFile } from '../../base/system/settings-file.ts';
 import { portTo } from '../../sdk/remote/connect.ts';
 import type { TlsOptions } from '../../sdk/remote/credentials.ts';
 import type { HttpPort } from '../../sdk/remote/http-port.ts';
+import { installedDirectory, SERVICE } from './machine/installed.ts';
 import type { AccessOptions } from './options/access.ts';
 import { askPassword } from './password.ts';
 
@@ -104,10 +105,7 @@ async function reach(port: HttpPort, node: string): Promise<void> {
   const { reason } = outcome;
   const code = (reason as NodeJS.ErrnoException).code ?? '';
   if (code === 'ECONNREFUSED') {
-    const advice =
-      'start the node or `quorlite dev`, give the URL of a running node, ' +
-      'or load the client.env of `quorlite init`';
-    throw new Error(`connection refused; ${advice}`);
+    throw new Error(`connection refused; ${adviceIfRefused()}`);
   }
   if (/CERT|^UNABLE_TO_/.test(code)) {
     // Drop the advice that Node.js appends after the semicolon.
@@ -118,4 +116,15 @@ async function reach(port: HttpPort, node: string): Promise<void> {
     throw new Error('the node closed the connection; if it uses TLS, use an https:// URL');
   }
   throw reason;
+}
+
+function adviceIfRefused(): string {
+  if (installedDirectory() === null)
+    return (
+      'start the node or `quorlite dev`, give the URL of a running node, ' +
+      'or load the client.env of `quorlite init`'
+    );
+  return process.getuid?.() === 0
+    ? `for this machine's node, see systemctl status ${SERVICE}`
+    : "for this machine's node, run the command as root, or give --url and a login";
 }

@@ -1,9 +1,11 @@
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 
+import type { ClusterSecrets } from '../../base/net/cluster-secrets.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { type Access, AccessError, accessOf, FULL_ACCESS, PENDING_ACCESS } from './access.ts';
 import { LoginQueue } from './login-queue.ts';
+import { provesSecret } from './machine-token.ts';
 import { isPassword } from './password.ts';
 import { looksSigned, type SignedTokens } from './signed-tokens.ts';
 import type { Claims } from './token-claims.ts';
@@ -19,12 +21,20 @@ interface Login {
   readonly access: Access;
 }
 
+/** What a node has beside its users. */
+interface UsersOptions {
+  readonly volumes?: VolumeAccess;
+  /** On an installed machine, the secrets whose proof is a login. */
+  readonly machineSecrets?: ClusterSecrets | undefined;
+}
+
 /** Holds the users of a node and authenticates requests. */
 export class Users {
   /** Null if the node has no key for signed tokens. */
   readonly signed: SignedTokens | null;
   readonly volumes: VolumeAccess;
   readonly #own: readonly User[];
+  readonly #machineSecrets: ClusterSecrets | undefined;
   #shared: readonly User[] = [];
   #byName = new Map<string, User>();
   /**
@@ -43,11 +53,12 @@ export class Users {
   constructor(
     own: readonly User[],
     signed: SignedTokens | null = null,
-    volumes: VolumeAccess = new VolumeAccess(false),
+    { volumes = new VolumeAccess(false), machineSecrets }: UsersOptions = {},
   ) {
     this.volumes = volumes;
     this.signed = signed;
     this.#own = own;
+    this.#machineSecrets = machineSecrets;
     this.#change();
   }
 
@@ -166,6 +177,8 @@ export class Users {
   }
 
   #accessOfToken(token: string): Access | Promise<Access> {
+    // This login is not cached, because it must end when its secret is dropped.
+    if (this.#machineSecrets && provesSecret(token, this.#machineSecrets)) return FULL_ACCESS;
     const { signed } = this;
     const claims = signed?.known(token);
     if (signed !== null && claims !== undefined) return this.#accessOfClaims(signed, claims);

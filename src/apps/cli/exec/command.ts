@@ -1,8 +1,10 @@
 import type { Command } from 'commander';
 
 import { addCommand } from '../command.ts';
+import { isRootFor, runAsOwner } from '../machine/as-owner.ts';
+import { machineAt, nodeDataOption } from '../machine/installed.ts';
 import { option, type OptionTable, shared } from '../options/table.ts';
-import { duration, filePath, flag } from '../options/value.ts';
+import { duration, flag } from '../options/value.ts';
 
 /** Options of `quorlite exec`. */
 export interface ExecOptions {
@@ -13,12 +15,7 @@ export interface ExecOptions {
 }
 
 const execOptions: OptionTable<ExecOptions> = {
-  data: shared(
-    option(filePath('directory'), {
-      about: 'data directory of the node on this machine',
-      default: './quorlite-data',
-    }),
-  ),
+  data: shared(nodeDataOption),
   ifActive: option(flag(), { about: 'on a standby, do nothing and succeed', default: 'false' }),
   wait: option(duration({ min: '0', max: '1h' }), {
     about: 'how long to wait while no node runs the application',
@@ -41,8 +38,11 @@ export function addExecCommand(program: Command, onExit: (code: number) => void)
       rest: { name: '<command...>', about: 'the program and its arguments' },
       options: execOptions,
       envPrefix: 'QUORLITE_EXEC_',
-      run: async (options, _first, _second, words) =>
-        (await import('./exec.ts')).exec(options, words),
+      run: async (options, _first, _second, words) => {
+        const machine = machineAt(options.data);
+        if (machine !== null && isRootFor(machine)) return await runAsOwner(machine, program.args);
+        return await (await import('./exec.ts')).exec(options, words);
+      },
     },
     onExit,
   );

@@ -3,9 +3,10 @@ import { isIP } from 'node:net';
 import { stringify } from 'smol-toml';
 
 import { formatAddress } from '../../../base/pure/address.ts';
+import { CONFIG_DIRECTORY, DATA_DIRECTORY } from '../machine/installed.ts';
 import { NODE_NAME } from './certificates.ts';
 import type { ClusterRecord } from './folder.ts';
-import { ACTIVE_PORT, CONFIG_DIRECTORY, type PlannedMachine, STATE_DIRECTORY } from './layout.ts';
+import { ACTIVE_PORT, type PlannedMachine } from './layout.ts';
 
 /** The lines around the options of `--options`. The script `install` uses them as patterns. */
 export const COMMON_MARKS = {
@@ -42,7 +43,7 @@ export function configurationOf(
   const pem = `${CONFIG_DIRECTORY}/node.pem`;
   const node = {
     id,
-    data: `${STATE_DIRECTORY}/data`,
+    data: DATA_DIRECTORY,
     http: listen(httpPort),
     peer: listen(peerPort),
     ...(isName && {

@@ -1,8 +1,9 @@
 /** The script `install` in a machine's folder. It can be repeated. */
 
+import { CONFIG_DIRECTORY, STATE_DIRECTORY } from '../machine/installed.ts';
 import { COMMON_MARKS } from './configuration.ts';
 import type { ClusterRecord } from './folder.ts';
-import { CONFIG_DIRECTORY, folderOf, type PlannedMachine, STATE_DIRECTORY } from './layout.ts';
+import { folderOf, type PlannedMachine } from './layout.ts';
 
 /** The file of an update that has the options of `--options`. */
 export const OPTIONS_FILE = 'options.toml';

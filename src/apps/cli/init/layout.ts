@@ -5,6 +5,7 @@ import { posix } from 'node:path';
 
 import { formatAddress, isLoopback, isWildcard } from '../../../base/pure/address.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
+import { DATA_DIRECTORY, STATE_DIRECTORY } from '../machine/installed.ts';
 import { NODES_MAX } from '../options.ts';
 import { reachableAddress } from '../options/value.ts';
 import { proxyOptions } from '../run-command/proxy-options.ts';
@@ -32,12 +33,6 @@ export interface MachineLayout {
     | (Pick<InitRequest, 'command' | 'volume' | 'proxy' | 'health'> & { readonly workdir: string })
     | null;
 }
-
-/** Where a machine has its configuration. */
-export const CONFIG_DIRECTORY = '/etc/quorlite';
-
-/** Where a machine has its data. */
-export const STATE_DIRECTORY = '/var/lib/quorlite';
 
 /** Where a load balancer asks which machine runs the application. */
 export const ACTIVE_PORT = 4080;
@@ -109,7 +104,7 @@ function applicationOf(request: InitRequest): MachineLayout['application'] {
     if (!/^\/[^\p{Cc}\\]*$/u.test(folder))
       throw initError(`give ${folder} as an absolute path on the machines`);
   for (const folder of folders.map((one) => posix.join(one, '/'))) {
-    const data = `${STATE_DIRECTORY}/data/`;
+    const data = `${DATA_DIRECTORY}/`;
     if (CLOSED_FOLDER.test(folder) || data.startsWith(folder) || folder.startsWith(data))
       throw initError(`the service cannot have a volume at ${folder}. Use a folder in /srv`);
   }

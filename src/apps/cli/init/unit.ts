@@ -1,4 +1,5 @@
-import { CONFIG_DIRECTORY, type MachineLayout } from './layout.ts';
+import { CONFIG_DIRECTORY } from '../machine/installed.ts';
+import type { MachineLayout } from './layout.ts';
 
 const CONFIG = `--config=${CONFIG_DIRECTORY}/quorlite.toml`;
 

@@ -19,6 +19,7 @@ import { DEFAULT_WRITE_QUEUE } from '../../../sqlite/request/write-queue-options
 import { describeFailure, withRemedy } from '../failure.ts';
 import { unblock } from '../log-output.ts';
 import { createLogger } from '../logger.ts';
+import { isInstalledConfig } from '../machine/installed.ts';
 import { foreignFile } from '../obstacles.ts';
 import { SUPERVISED_VARIABLE } from '../processes.ts';
 import { limitNewSpace, limitOldSpace } from './heap.ts';
@@ -180,6 +181,7 @@ export function settingsOf(options: ServeOptions, logger: Logger): NodeSettings 
     reapAfterMs: { voters: options.reapAfter, replicas: options.reapReplicasAfter },
     auth: options.auth,
     jwtKey: options.jwtKey ?? undefined,
+    isInstalled: options.config !== null && isInstalledConfig(options.config),
     tls: peerTlsOf(options),
     functions: options.functions === null ? null : pathToFileURL(options.functions).href,
     autoBackup: options.autoBackup,
