@@ -12,15 +12,31 @@ import { run } from '../../fault/isolated.ts';
 const ENTER = `echo 0 > "$0/cgroup.procs"
   exec unshare --mount --pid --cgroup --uts --ipc --kill-child "$@"`;
 
+/** How a system differs from the usual one. */
+export interface SystemOptions {
+  /** The path of its network namespace. By default, it has the test's. */
+  readonly network?: string;
+  /** It has neither Node nor the repository, refuses user namespaces, and can change its `/usr`. */
+  readonly isBare?: boolean;
+  /** A folder that it sees as `/mnt/shared`. */
+  readonly shared?: string;
+}
+
 /** A small Linux system with its own systemd. Use it in an isolated test with its own processes. */
 export class System implements AsyncDisposable {
   readonly #root = fs.mkdtempSync(join(tmpdir(), 'quorlite-system-'));
-  readonly #cleanup = new AsyncDisposableStack();
+  readonly #options: SystemOptions;
+  #cleanup = new AsyncDisposableStack();
   #pid = '';
 
-  constructor() {
+  constructor(options: SystemOptions = {}) {
+    this.#options = options;
     fs.chmodSync(this.#root, 0o755);
-    this.#cleanup.defer(() => fs.rmSync(this.#root, { recursive: true }));
+  }
+
+  /** Returns where the test finds a file of the system's own disk. */
+  pathOf(path: string): string {
+    return this.#root + path;
   }
 
   /** Adds a file. Those in `/local` appear in `/usr/local`. */
@@ -38,7 +54,9 @@ export class System implements AsyncDisposable {
       this.write(`/etc/systemd/system/${name}.target`, '[Unit]\nDefaultDependencies=no\n');
     fs.mkdirSync(group);
     this.#cleanup.defer(() => void run('find', group, '-type', 'd', '-delete'));
-    const words = [join(import.meta.dirname, 'boot'), this.#root, ROOT];
+    const { isBare, shared = '' } = this.#options;
+    const boot = [join(import.meta.dirname, 'boot'), this.#root, isBare ? '' : ROOT, shared];
+    const words = [...this.#prefix(), ...boot];
     const child = spawn('sh', ['-ec', ENTER, group, ...words], { stdio: 'inherit' });
     const exited = once(child, 'exit');
     this.#cleanup.defer(async () => {
@@ -59,6 +77,8 @@ export class System implements AsyncDisposable {
   /** Runs a script as root, and returns its output. */
   async sh(script: string): Promise<string> {
     const words = [
+      ...this.#prefix(),
+      'nsenter',
       '--target',
       this.#pid,
       '--mount',
@@ -71,7 +91,7 @@ export class System implements AsyncDisposable {
       script,
     ];
     const env = { PATH: '/usr/local/bin:/usr/bin:/usr/sbin' };
-    return (await promisify(execFile)('nsenter', words, { env })).stdout.trim();
+    return (await promisify(execFile)('env', words, { env })).stdout.trim();
   }
 
   /** Repeats a script until it succeeds. */
@@ -79,7 +99,23 @@ export class System implements AsyncDisposable {
     return this.sh(`until ${script}; do test $SECONDS -lt 150; sleep 0.5; done`);
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.#cleanup.disposeAsync();
+  /** Ends all processes at once. The files stay, and the system can boot again. */
+  async kill(): Promise<void> {
+    await this.#cleanup.disposeAsync();
+    this.#cleanup = new AsyncDisposableStack();
+    this.#pid = '';
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.kill();
+    fs.rmSync(this.#root, { recursive: true, force: true });
+  }
+
+  #prefix(): readonly string[] {
+    const { network, isBare } = this.#options;
+    return [
+      ...(network === undefined ? [] : ['nsenter', `--net=${network}`]),
+      ...(isBare ? [join(import.meta.dirname, 'without-user-namespaces')] : []),
+    ];
   }
 }
