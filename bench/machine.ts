@@ -1,6 +1,7 @@
 import { cpus, loadavg, release, totalmem } from 'node:os';
 
-import { DISK_MS_MIN, measureSyncs } from '../src/apps/cli/bench/syncs.ts';
+import { measureSyncs } from '../src/apps/cli/bench/syncs.ts';
+import { DISK_MS_MIN } from '../src/apps/cli/doctor/disk.ts';
 
 /** The machine on which the benchmark ran. */
 export interface Machine {

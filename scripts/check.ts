@@ -23,7 +23,7 @@ const CHECK: readonly Step[] = [
   { name: 'lint', args: OXLINT },
   { name: 'types', args: [TSC, '-p', 'tsconfig.source.json'] },
   { name: 'pure', args: [TSC, '-p', 'tsconfig.pure.json'] },
-  { name: 'console', args: [TSC, '-p', 'console'] },
+  { name: 'console', args: [TSC, '-b', 'console'] },
   { name: 'tidy', args: ['scripts/tidy.ts'] },
   { name: 'reference', args: ['scripts/reference.ts', '--check'] },
 ];

@@ -4,12 +4,6 @@ import path from 'node:path';
 
 import { Histogram } from './histogram.ts';
 
-/**
- * The shortest plausible time for a sync to a real disk. A faster file system either keeps its data
- * in memory or ignores syncs.
- */
-export const DISK_MS_MIN = 0.008;
-
 const SYNCS_MAX = 300;
 const MEASURE_MS_MAX = 2000;
 const APPEND_BYTES = 300;

@@ -69,7 +69,7 @@ export async function survey(destination: Destination, timeoutMs: number): Promi
   return {
     nodes: surveyed,
     databases: session.total ?? session.databases.length,
-    application: await sightApplication(port, seen),
+    application: await sightApplication((target, ms) => askAny(port, target, ms), seen),
   };
 }
 

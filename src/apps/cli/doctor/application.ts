@@ -5,10 +5,8 @@ import {
   isReadyStandby,
 } from '../../../base/pure/application-report.ts';
 import { messageOf } from '../../../base/pure/errors.ts';
-import type { HttpPort } from '../../../sdk/remote/http-port.ts';
-import { askAny } from '../cluster/members.ts';
 import { type Finding, judge } from './finding.ts';
-import type { Observation } from './observe.ts';
+import type { AskJson, Observation } from './observe.ts';
 import { judgeFile, runbook } from './rules.ts';
 
 /** The report on the application, or why it is not known. */
@@ -21,13 +19,13 @@ const REPORT_MS = 10_000;
 
 /** Asks for the report. Returns null if the cluster has no application. */
 export async function sightApplication(
-  port: HttpPort,
+  json: AskJson,
   seen: readonly Observation[],
 ): Promise<ApplicationSighting | null> {
   const isExpected = seen.some(({ status }) => status.application !== undefined);
   if (!isExpected && seen.length > 0) return null;
   try {
-    const report = (await askAny(port, '/application', REPORT_MS)) as ApplicationReport;
+    const report = (await json('/application', REPORT_MS)) as ApplicationReport;
     return report.state === 'none' ? null : report;
   } catch (error) {
     return isExpected ? { state: 'unknown', reason: messageOf(error) } : null;

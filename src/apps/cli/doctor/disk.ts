@@ -1,4 +1,3 @@
-import { DISK_MS_MIN } from '../bench/syncs.ts';
 import { formatMs } from '../bench/table.ts';
 import { type Finding, judge } from './finding.ts';
 
@@ -11,6 +10,12 @@ const FREE_BYTES_MIN = 128 * MIB;
 const FREE_BYTES_LOW = 1024 * MIB;
 /** Disk syncs slower than this cause a warning, because every write waits for a sync. */
 const SYNC_MS_SLOW = 25;
+
+/**
+ * The shortest plausible time for a sync to a real disk. A faster file system either keeps its data
+ * in memory or ignores syncs.
+ */
+export const DISK_MS_MIN = 0.008;
 
 /** Checks that the data directory has enough free space. */
 export function judgeSpace(freeBytes: number): Finding {

@@ -33,9 +33,12 @@ export interface Observation {
   readonly roundTripMs: number;
 }
 
+/** Returns the JSON that any node gives for a route. @throws {Error} on failure */
+export type AskJson = (target: string, timeoutMs: number) => Promise<unknown>;
+
 /** Fetches one node's status and metrics, without retries. @throws {Error} on failure */
 export function observe(port: HttpPort, timeoutMs: number = ANSWER_MS): Promise<Observation> {
-  return observeWith(port, '', timeoutMs);
+  return observeWith((path) => get(port, path, timeoutMs));
 }
 
 /**
@@ -49,14 +52,16 @@ export async function observeThrough(
 ): Promise<Observation | null> {
   if (!reachable || !isLoopback(url.replace(/^\w+:\/\//, ''))) return null;
   const query = `?node=${encodeURIComponent(id)}`;
-  const observation = await observeWith(port, query, timeoutMs).catch(() => null);
+  const read = (path: string): Promise<string> => get(port, path + query, timeoutMs);
+  const observation = await observeWith(read).catch(() => null);
   return observation?.status.store.node_id === id ? observation : null;
 }
 
-async function observeWith(port: HttpPort, query: string, timeoutMs: number): Promise<Observation> {
-  const metrics = await get(port, `/metrics${query}`, timeoutMs);
+/** Observes the node whose documents `read` returns. */
+export async function observeWith(read: (path: string) => Promise<string>): Promise<Observation> {
+  const metrics = await read('/metrics');
   const sentMs = Date.now();
-  const status = JSON.parse(await get(port, `/status${query}`, timeoutMs)) as Status;
+  const status = JSON.parse(await read('/status')) as Status;
   const roundTripMs = Date.now() - sentMs;
   const offsetMs = Date.parse(status.node.current_time) - sentMs - roundTripMs / 2;
   return { status, metrics, offsetMs, roundTripMs };
