@@ -49,7 +49,11 @@ export const APPLICATION_BUGS: Readonly<Record<string, Bug>> = {
   'application: nobody vacates a lost term': {
     story: 'script/lost-host',
     edits: [
-      ['cluster/application/watch.ts', 'await table.change(vacate(term), STEP_MS);', 'throw 0;'],
+      [
+        'cluster/control/watch.ts',
+        'await table.change(terms.flatMap(vacate), STEP_MS);',
+        'throw 0;',
+      ],
     ],
   },
   'application: starts empty while a node is away': {

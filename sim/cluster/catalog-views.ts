@@ -15,6 +15,7 @@ const QUERIES = {
   users: 'SELECT * FROM users',
   fenced: 'SELECT * FROM fenced',
   active_copy: 'SELECT * FROM active_copy',
+  volume_terms: 'SELECT * FROM volume_terms',
   touched: 'SELECT 1 FROM touched LIMIT 1',
 };
 
@@ -24,6 +25,7 @@ const COMPARED = [
   'unsettled',
   'chains',
   'fenced',
+  'attached',
   'operations',
   'planned',
   'users',

@@ -20,7 +20,7 @@ export const LIFECYCLE_BUGS: Readonly<Record<string, Bug>> = {
   },
   'lifecycle: a claim ignores newer orders': {
     story: 'script/late-claim',
-    edits: [[TRANSITIONS, "'revision = ?1 AND version IS ?2'", "'true'"]],
+    edits: [[TRANSITIONS, '`(revision = ?', '`(true OR revision = ?']],
   },
   'lifecycle: misses a deployment before the start': {
     story: 'lifecycle/calm',

@@ -61,7 +61,7 @@ export type ErrorCode =
   | 'wrong-incarnation'
   /** A file or peer has a format or version this build does not read. */
   | 'wrong-version'
-  /** Another process has locked the data directory. */
+  /** Another process has locked the data directory, or a volume is in use. */
   | 'locked'
   /** The node cannot listen on a network address. */
   | 'address'

@@ -4,6 +4,7 @@ import type { NodeId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { whenAborted } from '../../base/system/waiting.ts';
 import { Term } from '../control/term.ts';
+import { Watch } from '../control/watch.ts';
 import type { ClusterParts } from '../databases/cluster-parts.ts';
 import type { DatabaseRegistry } from '../local/registry.ts';
 import { ApplicationProxy, type ProxyCounts, type ProxySettings } from '../proxy/proxy.ts';
@@ -17,7 +18,6 @@ import { proxyPartsOf, withProxiedCopies } from './proxying.ts';
 import { Successors } from './successors.ts';
 import { type Supervision, Supervisor } from './supervisor.ts';
 import { UnprotectedFiles } from './unprotected.ts';
-import { Watch } from './watch.ts';
 
 /** An application has `applicationFiles` under the drivers, and `volumeFolders` with volumes. */
 export interface ApplicationSettings {
@@ -111,7 +111,10 @@ export class Application {
     this.#parts = parts;
     const drivenFiles = async () =>
       (await new FileRecords(parts.table).all()).filter(({ state }) => state === 'ready');
-    const volumes = new Volumes({ ...parts, databases }, { folders: this.#folders, drivenFiles });
+    const volumes = new Volumes(
+      { ...parts, databases, watch },
+      { folders: this.#folders, drivenFiles },
+    );
     const files = new ApplicationFiles(
       { ...parts, databases, unprotected: this.unprotected },
       this.#local,

@@ -7,15 +7,17 @@ import type { NodeId } from '../../base/pure/ids.ts';
 import { isTransient } from '../../base/system/failures.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import { FORMAT_OF } from '../../database/state/entry.ts';
-import { admit, claim, resign } from '../catalog/application-transitions.ts';
+import { admit, claim } from '../catalog/application-transitions.ts';
+import { fencedBy } from '../catalog/holdings.ts';
 import type { ApplicationOrders, Catalog } from '../catalog/records.ts';
+import { APPLICATION, resign } from '../catalog/terms.ts';
 import { isOnAllNodes } from '../control/first-copies.ts';
 import { STEP_MS } from '../control/parts.ts';
 import { Term } from '../control/term.ts';
+import { RESIGN_MS, type Watch } from '../control/watch.ts';
 import type { ClusterParts } from '../databases/cluster-parts.ts';
 import { type Installation, obstacleOf } from './installation.ts';
 import { FULL_DISK, type Successors } from './successors.ts';
-import type { Watch } from './watch.ts';
 
 /** When a node may begin a term. */
 export interface CandidacyOptions {
@@ -47,15 +49,14 @@ const LAGGING_MS = 2000;
 /** The target of a move has this long to begin the next term. Then any node may. */
 const TARGET_MS = 10_000;
 
-/** How long a node that stops tries to tell the others. They notice it anyway. */
-const VACATE_MS = 1000;
-
 /** Claims terms for this node, and gives them up. */
 export class Candidacy {
   readonly #parts: CandidacyParts;
   readonly #options: CandidacyOptions;
   /** The revision of the latest order whose target has let its time pass. */
   #missedRevision = 0;
+  /** The latest term that this node has begun. Its own catalog may not have it yet. */
+  #begun = 0;
 
   constructor(parts: CandidacyParts, options: CandidacyOptions) {
     this.#parts = parts;
@@ -76,7 +77,7 @@ export class Candidacy {
       throw new Error('a node may still run release 0.3: finish the upgrade');
     if (this.#options.runsEverywhere) return await this.#beginBesideOthers();
     const isFree = ({ active }: Catalog): boolean => (active.node ?? node.id) === node.id;
-    if (!isFree(agent.catalog)) watch.term = null;
+    if (!isFree(agent.catalog)) watch.claimed.delete(APPLICATION);
     if (!(await agent.until(isFree, STEP_MS, signal))) return null;
     const { orders } = agent.catalog;
     if ((orders.target ?? node.id) !== node.id && orders.revision !== this.#missedRevision) {
@@ -89,22 +90,24 @@ export class Candidacy {
     });
     if (this.#lacksData()) await sleep(clock, LAGGING_MS, signal);
     signal.throwIfAborted();
-    const number = agent.catalog.active.term + 1;
-    watch.term = number;
-    const { rows } = await table.change(claim(number, node.id, { orders, version }), STEP_MS);
-    if (rows.length > 0) return { term: new Term(this.#parts, number), orders, version };
-    await agent.catchUp(STEP_MS);
-    return null;
+    watch.claimed.add(APPLICATION);
+    const change = claim(agent.catalog.active.term, node.id, { orders, version });
+    const [row] = (await table.change(change, STEP_MS)).rows;
+    if (row === undefined) {
+      await agent.catchUp(STEP_MS);
+      return null;
+    }
+    this.#begun = Number(row['term']);
+    return { term: new Term(this.#parts, this.#begun), orders, version };
   }
 
   /** Lets other nodes take over. */
   async giveUp(): Promise<void> {
-    const { node, scope, table, watch } = this.#parts;
-    const { term } = watch;
-    if (term === null) return;
-    watch.term = null;
+    const { agent, node, scope, table, watch } = this.#parts;
+    if (!watch.claimed.delete(APPLICATION)) return;
+    const term = { subject: APPLICATION, number: Math.max(this.#begun, agent.catalog.active.term) };
     // If this fails, the catalog's leader vacates the term when it next asks this node.
-    await table.change(resign(term, node.id), VACATE_MS).catch(scope.tolerate(isTransient));
+    await table.change(resign(term, node.id), RESIGN_MS).catch(scope.tolerate(isTransient));
   }
 
   async #beginBesideOthers(): Promise<ClaimedTerm | null> {
@@ -154,10 +157,8 @@ export class Candidacy {
 
   #lacksData(): boolean {
     const { agent, node } = this.#parts;
-    return node.awake
-      .entries()
-      .some(
-        ([id, held]) => agent.catalog.fenced.has(id) && held.inside?.readiness().store === false,
-      );
+    return fencedBy(agent.catalog, APPLICATION).some(
+      ({ id }) => node.awake.get(id)?.inside?.readiness().store === false,
+    );
   }
 }

@@ -7,8 +7,10 @@ import { sleep } from '../../base/system/waiting.ts';
 import { FORMAT_OF } from '../../database/state/entry.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { replaceOrders } from '../catalog/application-transitions.ts';
+import { fencedBy, inVolumesOfApplication } from '../catalog/holdings.ts';
 import { folderDatabaseOf } from '../catalog/names.ts';
 import { type ApplicationOrders, type Catalog, isAligned } from '../catalog/records.ts';
+import { APPLICATION } from '../catalog/terms.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import { Peers } from '../control/peers.ts';
 import { FileRecords } from './file-records.ts';
@@ -94,9 +96,18 @@ export class ApplicationControl {
   /**
    * Moves the application off a node that is about to be removed, while its instance can still end
    * gently. If that fails, the removal ends the instance.
+   *
+   * @throws {QuorliteError} `invalid-request` if the node holds attached volumes
    */
   async evacuate(id: NodeId, timeoutMs: number): Promise<void> {
     const { agent, logger } = this.#parts;
+    const held = [...agent.catalog.volumeTerms].filter(([, { node }]) => node === id);
+    if (held.length > 0)
+      throw new QuorliteError(
+        'invalid-request',
+        `Cannot remove ${id}: it has mounted ${held.map(([volume]) => volume).join(', ')}. ` +
+          'Unmount those volumes, or stop the node first',
+      );
     if (agent.catalog.active.node !== id) return;
     try {
       await this.order({ kind: 'move', node: null, allowsOlder: false }, timeoutMs);
@@ -140,10 +151,11 @@ export class ApplicationControl {
   async #isFenced(report: ApplicationReport): Promise<boolean> {
     const { agent, scope } = this.#parts;
     const isCurrent = await scope.succeeds(agent.catchUp(STEP_MS), isTransient);
-    const { active, fenced } = agent.catalog;
+    const { active } = agent.catalog;
     if (!isCurrent || active.node !== report.node) return false;
     if (stateOf(agent.catalog, report) !== report.state) return false;
-    return [...fenced.values()].every((record) => record.name === null || isAligned(record));
+    const fenced = fencedBy(agent.catalog, APPLICATION);
+    return fenced.every((record) => record.name === null || isAligned(record));
   }
 
   /** Returns the sorted names of the application's databases. */
@@ -153,8 +165,8 @@ export class ApplicationControl {
     // Copies that run side by side fence nothing.
     const files = host?.everywhere ? await new FileRecords(table).all() : [];
     const names = new Set(files.map(({ database }) => database));
-    const { fenced, volumes } = agent.catalog;
-    for (const { name, settings } of [...fenced.values(), ...volumes.values()]) {
+    const fenced = fencedBy(agent.catalog, APPLICATION);
+    for (const { name, settings } of [...fenced, ...inVolumesOfApplication(agent.catalog)]) {
       const isFolder = settings.volume !== undefined && name === folderDatabaseOf(settings.volume);
       if (name !== null && !isFolder) names.add(name);
     }

@@ -2,6 +2,7 @@ import { FREE_BYTES } from '../../base/disk/free-space.ts';
 import type { HostReport } from '../../base/pure/application-report.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
 import { isOperational } from '../../base/system/failures.ts';
+import { inVolumesOfApplication } from '../catalog/holdings.ts';
 import type { Parts } from '../control/parts.ts';
 import type { ApplicationControl } from './control.ts';
 
@@ -71,7 +72,9 @@ export class Successors {
   }
 
   get #isFull(): boolean {
-    return this.#parts.agent.catalog.volumes.size > 0 && this.#spaceBytes < FULL_BYTES;
+    const { catalog } = this.#parts.agent;
+    if (catalog.volumes.size === 0 || this.#spaceBytes >= FULL_BYTES) return false;
+    return inVolumesOfApplication(catalog).length > 0;
   }
 
   /** The free space at the last check. On a low disk, it includes what would give way. */

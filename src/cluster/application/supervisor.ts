@@ -6,6 +6,7 @@ import { isExternal } from '../../base/system/failures.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import type { Catalog } from '../catalog/records.ts';
 import type { Term } from '../control/term.ts';
+import type { Watch } from '../control/watch.ts';
 import type { ClusterParts } from '../databases/cluster-parts.ts';
 import type { AnswerGate } from '../proxy/splice.ts';
 import { Candidacy, type CandidacyOptions, type ClaimedTerm } from './candidacy.ts';
@@ -13,7 +14,6 @@ import { CopyHealth, type HealthCheck } from './health.ts';
 import { type Inspection, Installation } from './installation.ts';
 import type { ComparingParts } from './option-comparison.ts';
 import type { Successors } from './successors.ts';
-import type { Watch } from './watch.ts';
 
 /** A running copy of the application. */
 export interface Copy {

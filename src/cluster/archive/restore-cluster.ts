@@ -19,7 +19,8 @@ import { type DatabaseSettings, folderVolumeOf } from '../../sqlite/request/data
 import { readTyped } from '../../sqlite/result/typed-reader.ts';
 import { noted, notedStart, type Notes, readNotes } from '../catalog/archive-notes.ts';
 import { type Change, workOf } from '../catalog/ask.ts';
-import { MAIN } from '../catalog/names.ts';
+import { isFolderDatabase, MAIN } from '../catalog/names.ts';
+import { skipLostTerms } from '../catalog/terms.ts';
 import { plan } from '../catalog/transitions.ts';
 import { USERS_TABLE } from '../catalog/users-table.ts';
 import { checkMinimum, checkNames } from '../control/chains.ts';
@@ -161,7 +162,7 @@ export class ClusterRestore {
   }
 
   async #plan(notes: Notes): Promise<void> {
-    const { agent, table, operations, logger, random } = this.#parts;
+    const { agent, clock, table, operations, logger, random } = this.#parts;
     await operations.upgrade();
     const { reader, databases, warnings } = await this.#find(notes);
     // Release 0.3 kept no plan, so a name that exists may have been restored or taken by a client.
@@ -181,6 +182,7 @@ export class ClusterRestore {
       isBegun ? CONTINUE : BEGIN,
       ...(isBegun ? noted({ at }) : [...added, ...noted({ ...origin, at })]),
       ...(reader === null ? [] : [skipGroups(random)]),
+      ...(names.some(isFolderDatabase) ? skipLostTerms(clock.calendar()) : []),
       ...plan(names.filter((name) => !isTaken(name))),
     ];
     await table.change(changes, STEP_MS).catch((error: unknown) => {

@@ -10,6 +10,7 @@ import {
   type ApplicationOrders,
   type Catalog,
   type DatabaseRecord,
+  type Holding,
   isAligned,
   type Operation,
   recordOf,
@@ -19,6 +20,7 @@ import {
 import { SortedMap } from './sorted-map.ts';
 import type { Keyed } from './touched.ts';
 import { PLANNED } from './transitions.ts';
+import { volumeOf } from './volume-rules.ts';
 
 type Small =
   | 'sqlite_sequence'
@@ -27,6 +29,8 @@ type Small =
   | 'upgrades'
   | 'chains'
   | 'active_copy'
+  | 'volume_terms'
+  | 'term_counter'
   | 'application_orders'
   | 'teams'
   | 'drains'
@@ -49,6 +53,7 @@ const SUBSETS: Readonly<Record<Subset, (record: DatabaseRecord) => boolean>> = {
   chains: ({ settings }) => settings.protocol === 'chain',
   fenced: ({ header }) => header.writer !== undefined,
   volumes: ({ settings }) => settings.volume !== undefined,
+  attached: ({ name, settings }) => name !== null && settings.attached !== undefined,
 };
 
 /** The parts of a catalog that a read only amends. */
@@ -61,6 +66,7 @@ const EMPTY: Pick<Catalog, Large> = {
   chains: new SortedMap(),
   fenced: new SortedMap(),
   volumes: new SortedMap(),
+  attached: new SortedMap(),
   operations: [],
   planned: new SortedMap(),
   users: new SortedMap(),
@@ -105,6 +111,7 @@ export function changed(
     chains: subset('chains'),
     fenced: subset('fenced'),
     volumes: subset('volumes'),
+    attached: subset('attached'),
     users: before.users.with(new Map([...gone<string>('users'), ...users])),
     cohorts: cohortsAfter(before.cohorts, replaced, records),
   };
@@ -112,6 +119,7 @@ export function changed(
 
 function smallTablesOf(tables: Tables): Omit<Catalog, Large> {
   const isUpgraded = tables.operations !== undefined;
+  const active = (tables.active_copy?.[0] ?? { term: 0, node: null }) as unknown as ActiveCopy;
   return {
     newestId: Number(tables.sqlite_sequence?.[0]?.['seq'] ?? 1),
     isUpgraded,
@@ -126,12 +134,20 @@ function smallTablesOf(tables: Tables): Omit<Catalog, Large> {
     layouts: new Map(
       tables.chains?.map((row) => [Number(row['id']), JSON.parse(String(row['layout'])) as Layout]),
     ),
-    active: (tables.active_copy?.[0] ?? { term: 0, node: null }) as unknown as ActiveCopy,
+    active,
+    volumeTerms: new Map(
+      tables.volume_terms?.map((row) => [String(row['volume']), holdingIn(row)]),
+    ),
+    newestTerm: Math.max(active.term, Number(tables.term_counter?.[0]?.['newest'] ?? 0)),
     orders: ordersOf(tables.application_orders?.[0] ?? {}),
     teams: new Map(tables.teams?.map(teamOf).map((team) => [team.id, team])),
     drains: new Set(tables.drains?.map((row) => String(row['incarnation']))),
     volumeRestore: (tables.volume_restores?.[0]?.['token'] as string | undefined) ?? null,
   };
+}
+
+function holdingIn({ term, node, lost }: Row): Holding {
+  return { term, node, isLost: lost === 1 } as Holding;
 }
 
 function ordersOf(row: Row): ApplicationOrders {
@@ -143,16 +159,18 @@ function teamOf({ id, copies, nodes }: Row): Team {
   return { id: Number(id), copies: Number(copies), nodes: JSON.parse(String(nodes)) as string[] };
 }
 
-/** A new term changes the row of every fenced database, so no record keeps an old one. */
+/** A new term changes the row of each of its fenced databases, so no record keeps an old one. */
 function recordsOf(
   tables: Tables,
-  { isUpgraded, active }: Pick<Catalog, 'isUpgraded' | 'active'>,
+  { isUpgraded, active, volumeTerms }: Omit<Catalog, Large>,
 ): DatabaseRecord[] {
   const fenced = new Set(tables.fenced?.map((row) => Number(row['lineage'])));
   return (tables.databases ?? []).map((row) => {
     const record = recordOf(row, isUpgraded);
     if (!fenced.has(record.lineage)) return record;
-    return { ...record, header: { ...record.header, writer: active.term } };
+    const volume = volumeOf(record);
+    const { term } = volume === null ? active : (volumeTerms.get(volume) ?? active);
+    return { ...record, header: { ...record.header, writer: term } };
   });
 }
 

@@ -21,6 +21,8 @@ const SMALL = {
   upgrades: 'SELECT max(format) AS format FROM upgrades',
   chains: 'SELECT id, layout FROM chains',
   active_copy: 'SELECT term, node FROM active_copy',
+  volume_terms: 'SELECT * FROM volume_terms',
+  term_counter: 'SELECT newest FROM term_counter',
   application_orders: 'SELECT * FROM application_orders',
   teams: 'SELECT * FROM teams ORDER BY id',
   drains: 'SELECT incarnation FROM drains',
@@ -109,13 +111,18 @@ export class CatalogReader {
     for (const table of keyed())
       for (let after = KEYS[table] === 'id' ? 0n : '', isFull = true; isFull;) {
         const page = `${KEYS[table]} > ?1 ORDER BY ${KEYS[table]} LIMIT ${PAGE_ROWS}`;
-        const own: Change[] = table === 'databases' ? [[fencedOf(page), after]] : [];
-        const [rows = [], active_copy = [], fenced = []] = await this.select([
-          [rowsIn(table, page), after],
+        // A missing table ends the transaction, so the newest comes last.
+        const terms: Change[] = [
           [SMALL.active_copy],
-          ...own,
+          [fencedOf(page), after],
+          [SMALL.volume_terms],
+        ];
+        const [rows = [], active_copy = [], fenced = [], volume_terms = []] = await this.select([
+          [rowsIn(table, page), after],
+          ...(table === 'databases' ? terms : []),
         ]);
-        catalog = changed(catalog, { operations: [], [table]: rows, active_copy, fenced }, []);
+        const tables = { operations: [], [table]: rows, active_copy, fenced, volume_terms };
+        catalog = changed(catalog, tables, []);
         const last = (rows.at(-1)?.[KEYS[table]] ?? 0) as number | string;
         after = typeof last === 'number' ? BigInt(last) : last;
         isFull = rows.length === PAGE_ROWS;

@@ -91,6 +91,12 @@ export interface ActiveCopy {
   readonly node: NodeId | null;
 }
 
+/** The latest term of the application or of a volume, and the node that has it. */
+export interface Holding extends ActiveCopy {
+  /** Whether the last holder of an attached volume has gone without releasing it. */
+  readonly isLost: boolean;
+}
+
 /** What decides whether, where and in which version the application starts. */
 export interface ApplicationOrders {
   /** Grows with each order. A copy that began under an earlier revision must end. */
@@ -105,9 +111,9 @@ export interface ApplicationOrders {
 
 /**
  * The parts of `databases` that need regular attention. A database is `unsettled` while it is being
- * made, or its log lacks its header.
+ * made, or its log lacks its header. `attached` has the folders of attached volumes.
  */
-export type Subset = 'unsettled' | 'chains' | 'fenced' | 'volumes';
+export type Subset = 'unsettled' | 'chains' | 'fenced' | 'volumes' | 'attached';
 
 /** The whole catalog at one point in time. */
 export interface Catalog extends Readonly<Record<Subset, SortedMap<GroupId, DatabaseRecord>>> {
@@ -131,6 +137,10 @@ export interface Catalog extends Readonly<Record<Subset, SortedMap<GroupId, Data
   readonly users: SortedMap<string, string>;
   readonly layouts: ReadonlyMap<GroupId, Layout>;
   readonly active: ActiveCopy;
+  /** The volumes that do not follow `active`. `holdingOf` answers for any volume. */
+  readonly volumeTerms: ReadonlyMap<string, Holding>;
+  /** The highest number of any term so far. */
+  readonly newestTerm: number;
   readonly orders: ApplicationOrders;
   readonly teams: ReadonlyMap<number, Team>;
   /** The nodes that an operator wants empty. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 
-import { READ_TERM } from './application-transitions.ts';
+import { TERM_TABLES } from './terms.ts';
 import { create, schemaOf, UPGRADE } from './transitions.ts';
 
 test('create() makes no database for a term that a later one has followed', () => {
@@ -10,7 +10,7 @@ test('create() makes no database for a term that a later one has followed', () =
   const run = (changes) => changes.flatMap(([sql, ...values]) => db.prepare(sql).all(...values));
   const createIn = (term) =>
     run(create(`of-${term}`, [], { like: null, settings: {}, site: null, term }));
-  run([...schemaOf('{}'), ...UPGRADE, ...READ_TERM]);
+  run([...schemaOf('{}'), ...UPGRADE, ...TERM_TABLES]);
   db.exec('UPDATE active_copy SET term = 5');
   const names = [4, 5, 0].flatMap(createIn).map(({ name }) => name);
   assert.deepEqual(names, ['of-5', 'of-0']);

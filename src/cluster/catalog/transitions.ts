@@ -14,6 +14,7 @@ import { MAIN } from './names.ts';
 import type { Site } from './placement/placement.ts';
 import { placeNew } from './placement/transitions.ts';
 import type { DatabaseRecord, Operation, OperationKind } from './records.ts';
+import { isLastTerm } from './terms.ts';
 
 /** Returns the statements that the first change needs. `main` gets `stored` as its settings. */
 export function schemaOf(stored: string): Change[] {
@@ -112,7 +113,7 @@ interface EmptyDatabase {
   readonly like: GroupId | null;
   readonly settings: object;
   readonly site: Site | null;
-  /** Unless 0, nothing is created once a later term of the application has begun. */
+  /** Unless 0, nothing is created once a later term has followed this one. */
   readonly term?: number | undefined;
 }
 
@@ -122,7 +123,7 @@ export function create(
   founders: readonly Member[],
   { like, settings, site, term = 0 }: EmptyDatabase,
 ): Change[] {
-  const inTerm = term === 0 ? '' : ` AND (SELECT term FROM active_copy) <= ${term}`;
+  const inTerm = term === 0 ? '' : ` AND ${isLastTerm(String(term))}`;
   const isAllowed = isFree('?1') + inTerm;
   const staying = `(SELECT iif(count(*) = 0, ?2, json_group_array(json(value))) FROM json_each(?2)
     WHERE value ->> 'incarnation' NOT IN (SELECT incarnation FROM departures))`;

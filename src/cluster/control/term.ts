@@ -3,35 +3,39 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import { isOperational } from '../../base/system/failures.ts';
 import { type Located, PageConnection } from '../../database/pages/page-connection.ts';
 import { lostName } from '../../database/requests/database-gate.ts';
-import { fence } from '../catalog/application-transitions.ts';
+import { fencedBy, holdingOfSubject } from '../catalog/holdings.ts';
 import { type Catalog, isAligned } from '../catalog/records.ts';
+import { APPLICATION, fence, type TermSubject } from '../catalog/terms.ts';
 import type { Parts } from './parts.ts';
 
 /** Time limit of a transfer of leadership. */
 const TRANSFER_MS = 2000;
 
 /**
- * One start of an application's copy, and its access to the databases. The copy uses none until
- * every database that earlier copies have used refuses their writes. Copies that run side by side
- * have the number 0, and nothing is refused to them.
+ * One start of an application's copy or one attachment of a volume, and its access to the
+ * databases. It uses none until every database that earlier terms of its subject have used refuses
+ * their writes. Copies that run side by side have the number 0, and nothing is refused to them.
  */
 export class Term {
   readonly number: number;
+  readonly subject: TermSubject;
   readonly #parts: Parts;
   /** The groups whose headers are known to name this term. */
   readonly #fenced = new Set<GroupId>();
   /** The groups whose leadership is being transferred to this node. */
   readonly #moving = new Set<GroupId>();
 
-  constructor(parts: Parts, number: number) {
+  constructor(parts: Parts, number: number, subject: TermSubject = APPLICATION) {
     this.#parts = parts;
     this.number = number;
+    this.subject = subject;
   }
 
   /** Whether this node knows that the term has ended. */
-  isOver({ active }: Catalog): boolean {
-    if (this.number === 0 || active.term < this.number) return false;
-    return active.term > this.number || active.node !== this.#parts.node.id;
+  isOver(catalog: Catalog): boolean {
+    if (this.number === 0 || catalog.newestTerm < this.number) return false;
+    const { term, node } = holdingOfSubject(catalog, this.subject);
+    return term !== this.number || node !== this.#parts.node.id;
   }
 
   /** Opens the database `name`. */
@@ -100,12 +104,12 @@ export class Term {
   }
 
   /** The first database that the copy uses waits for all others too. */
-  #isFenced({ active, databases, fenced }: Catalog, id: GroupId): boolean {
-    const own = databases.get(id);
-    if (active.term < this.number) return false;
+  #isFenced(catalog: Catalog, id: GroupId): boolean {
+    const own = catalog.databases.get(id);
+    if (catalog.newestTerm < this.number) return false;
     // A request to a database that is gone looks for its successor.
     if (own !== undefined && (own.header.writer === undefined || !isAligned(own))) return false;
-    const others = this.#fenced.size === 0 ? [...fenced.values()] : [];
+    const others = this.#fenced.size === 0 ? fencedBy(catalog, this.subject) : [];
     return others.every((record) => record.name === null || isAligned(record));
   }
 }

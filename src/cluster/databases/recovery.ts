@@ -21,6 +21,7 @@ import { separatedFrom } from '../catalog/origin.ts';
 import { placeRecovered } from '../catalog/placement/transitions.ts';
 import type { Jump } from '../catalog/records.ts';
 import type { Survived } from '../catalog/survived.ts';
+import { skipLostTerms } from '../catalog/terms.ts';
 import { abandon } from '../catalog/transitions.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import type { Reconciler } from '../control/reconciler.ts';
@@ -124,7 +125,8 @@ export async function noteRecovery(
       const kept = Object.keys(recovery.jumps).map(Number);
       const placed = columns.has('placement') ? placeRecovered(node.incarnation, kept) : [];
       const changes = changesFor(recovery, columns.has('jumps'));
-      await table.change([...changes, ...placed, ...since], STEP_MS);
+      const terms = agent.catalog.volumes.size > 0 ? skipLostTerms(clock.calendar()) : [];
+      await table.change([...changes, ...placed, ...terms, ...since], STEP_MS);
       await agent.catchUp(STEP_MS);
       disk.remove(pathIn(storage.directory.path));
       disk.syncDirectory(storage.directory.path);

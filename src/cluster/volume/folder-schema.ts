@@ -3,6 +3,7 @@
  * its tables.
  */
 
+import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Value } from '../../base/pure/value.ts';
 import type { InodeNumber, StoredInode } from '../../volume/core/protocol.ts';
 import { decodeXattrs, encodeXattrs, NO_XATTRS, type Xattrs } from '../../volume/core/xattrs.ts';
@@ -120,4 +121,15 @@ export function bytesOfName(name: string): Buffer {
 /** Reverses `bytesOfName`. */
 export function nameOfBytes(bytes: unknown): string {
   return Buffer.from(bytes as Uint8Array).toString('latin1');
+}
+
+/** Returns null before the folder has tables. @throws {QuorliteError} for a newer format */
+export async function readVolumeRow(
+  select: (sql: string) => Promise<readonly Row[]>,
+): Promise<VolumeRow | null> {
+  if ((await select("SELECT 1 FROM sqlite_schema WHERE name = 'volume'")).length === 0) return null;
+  const row = (await select('SELECT * FROM volume'))[0] as unknown as VolumeRow;
+  if (row.format <= FOLDER_FORMAT) return row;
+  const text = 'Cannot run the application: a newer release has written its volume';
+  throw new QuorliteError('configuration', `${text}. Upgrade this node`);
 }

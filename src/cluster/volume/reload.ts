@@ -15,6 +15,7 @@ import { writeCopy } from '../../sqlite/pages/copy.ts';
 import { toPlain } from '../../sqlite/pages/first-page.ts';
 import { type DatabaseToken, PAGE_BYTES } from '../../volume/core/protocol.ts';
 import type { Change } from '../catalog/ask.ts';
+import { isLastTerm } from '../catalog/terms.ts';
 import { decide } from '../catalog/transitions.ts';
 import type { StagedOperation } from '../control/operations.ts';
 import { STEP_MS } from '../control/parts.ts';
@@ -24,7 +25,7 @@ import { persist, type TermParts, type VolumeGroup } from './group.ts';
 
 /** Fails its transaction unless the term ?2 is the last, and the folder ?3 is not replaced. */
 const CHECK_TERM = `UPDATE operations SET phase = NULL WHERE token = ?1 AND NOT (
-  EXISTS (SELECT 1 FROM active_copy WHERE term = ?2) AND
+  ${isLastTerm('?2')} AND
   EXISTS (SELECT 1 FROM databases WHERE id = ?3 AND NOT sealed))`;
 
 const MARK = "UPDATE databases SET settings = json_set(settings, '$.volumeLoad', ?) WHERE id = ?";

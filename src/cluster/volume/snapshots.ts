@@ -13,6 +13,7 @@ import type { PageConnection } from '../../database/pages/page-connection.ts';
 import { noData } from '../../database/requests/no-data.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import type { DatabaseToken } from '../../volume/core/protocol.ts';
+import { holdingOf } from '../catalog/holdings.ts';
 import { folderDatabaseOf } from '../catalog/names.ts';
 import { STEP_MS } from '../control/parts.ts';
 import { Peers } from '../control/peers.ts';
@@ -157,12 +158,12 @@ export class VolumeSnapshots {
 
   async #pause(pause: Pause): Promise<void> {
     const { agent, node, scope } = this.#parts;
-    const active = agent.catalog.active.node;
-    if (active === node.id) await this.#onPause(pause);
+    const holder = holdingOf(agent.catalog, pause.volume).node;
+    if (holder === node.id) await this.#onPause(pause);
     // A node that does not answer is about to lose its term.
-    else if (active !== null)
+    else if (holder !== null)
       await this.#peers
-        .ask(active, pause, { timeoutMs: PAUSE_MS })
+        .ask(holder, pause, { timeoutMs: PAUSE_MS })
         .catch(scope.tolerate(isOperational));
   }
 

@@ -16,11 +16,13 @@ import { FORMAT_OF } from '../../database/state/entry.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import type { Notice, Usage } from '../../volume/core/protocol.ts';
 import { workOf } from '../catalog/ask.ts';
+import { holdingOf, inVolumesOfApplication } from '../catalog/holdings.ts';
 import { folderDatabaseOf } from '../catalog/names.ts';
 import type { Row } from '../catalog/records.ts';
 import { STEP_MS } from '../control/parts.ts';
 import { Peers } from '../control/peers.ts';
 import type { Term } from '../control/term.ts';
+import type { Watch } from '../control/watch.ts';
 import { createDatabase } from '../databases/create.ts';
 import {
   judgeNewcomer,
@@ -28,10 +30,11 @@ import {
   readApplications,
   storeApplication,
 } from './application-identity.ts';
+import { Attachments } from './attach/attachments.ts';
 import { BlobCollector } from './blobs/collector.ts';
 import { VOLUME_SETTINGS, whenSwitched } from './databases.ts';
 import { chooseFolder, type ChosenFolder, type SurveyedFolder } from './folder-choice.ts';
-import { FOLDER_FORMAT, type VolumeRow } from './folder-schema.ts';
+import { readVolumeRow, type VolumeRow } from './folder-schema.ts';
 import { FolderTable } from './folder-table.ts';
 import { lastRowsOf, type VolumeParts } from './group.ts';
 import type { FolderState, LocalFolder } from './local-folder.ts';
@@ -41,7 +44,7 @@ import { VolumeReports } from './reports.ts';
 import { VolumeSnapshots } from './snapshots.ts';
 import { VolumeCompactions } from './space/compactions.ts';
 import { SpaceSurvey } from './space/node-space.ts';
-import { VolumeStore } from './store.ts';
+import { type StoreOptions, VolumeStore } from './store.ts';
 
 /** What a node knows of its application. */
 export interface VolumeSources {
@@ -74,8 +77,9 @@ const SURVEY_MS = 21_600_000;
 /** Another node must make a volume, in a term of its own. */
 class MovedInElsewhere extends Error {}
 
-/** The volumes of the application, as one node knows them. */
+/** The volumes of the cluster, as one node knows them. */
 export class Volumes {
+  readonly attachments: Attachments;
   readonly snapshots: VolumeSnapshots;
   readonly restores: VolumeRestores;
   readonly reports: VolumeReports;
@@ -90,9 +94,14 @@ export class Volumes {
   readonly #settled = new Map<string, string>();
   readonly #folderUses = new Serial();
 
-  constructor(parts: VolumeParts, sources: VolumeSources) {
+  constructor(parts: VolumeParts & { readonly watch: Watch }, sources: VolumeSources) {
     this.#parts = parts;
     this.#sources = sources;
+    this.attachments = new Attachments({
+      ...parts,
+      openStore: (options) => this.#openStore(options),
+      isMovedIn: async (volume) => typeof (await this.#volumeRow(volume))?.id === 'string',
+    });
     this.snapshots = new VolumeSnapshots(parts, this.#stores);
     this.restores = new VolumeRestores(parts);
     this.reports = new VolumeReports(parts, {
@@ -149,16 +158,14 @@ export class Volumes {
         await this.#createDatabase(name);
         await whenSwitched(this.#parts, name);
         signal.throwIfAborted();
-        const store = new VolumeStore(this.#parts, {
+        this.#checkNotAttached(name);
+        const store = this.#openStore({
           name,
           term,
-          collector: this.#collector,
-          survey: this.#spaceSurvey,
           hostNames: folder.hostNames,
           onNotice: (notice) => onNotice(folder, notice),
         });
         stores.push(store);
-        this.#stores.set(name, store);
         await this.#prepare(store, folder).catch(collectIn(awaited));
       }
       if (awaited[0] !== undefined) throw awaited[0];
@@ -176,16 +183,32 @@ export class Volumes {
     return this.#sources.folders ?? new Map();
   }
 
-  /** Without one of the cluster's volumes, the application would start on an empty folder. */
+  #openStore(options: Omit<StoreOptions, 'collector' | 'survey'>): VolumeStore {
+    const shared = { collector: this.#collector, survey: this.#spaceSurvey };
+    const store = new VolumeStore(this.#parts, { ...options, ...shared });
+    this.#stores.set(store.name, store);
+    return store;
+  }
+
+  #checkNotAttached(volume: string): void {
+    if (!holdingOf(this.#parts.agent.catalog, volume).isAttached) return;
+    throw refusal(
+      `the volume ${volume} is mounted on request. Remove it from --volume, choose another name ` +
+        `with --volume DIRECTORY=NAME, or run: quorlite volume set ${volume} --mode run`,
+    );
+  }
+
+  /** Without one of its volumes, the application would start on an empty folder. */
   #checkAllGiven(): void {
-    for (const { name, settings } of this.#parts.agent.catalog.volumes.values()) {
+    for (const { name, settings } of inVolumesOfApplication(this.#parts.agent.catalog)) {
       const { volume } = settings;
       if (volume === undefined || name !== folderDatabaseOf(volume) || this.#folders.has(volume))
         continue;
       throw refusal(
         `its files are in the volume ${volume}, which this node was not given. ` +
           `${ONE_APPLICATION}. If this is the same application, add --volume ` +
-          `DIRECTORY=${volume}. To delete that volume's files for all nodes, run: quorlite ` +
+          `DIRECTORY=${volume}. To mount it on request instead, run: quorlite volume set ` +
+          `${volume} --mode attach. To delete that volume's files for all nodes, run: quorlite ` +
           `database drop ${name} --force`,
       );
     }
@@ -193,9 +216,12 @@ export class Volumes {
 
   /** Returns whether the volume exists. */
   async #settle(name: string, folder: LocalFolder): Promise<boolean> {
+    this.#checkNotAttached(name);
     if (this.#settled.has(name) && this.#parts.agent.named.has(folderDatabaseOf(name))) return true;
     this.#settled.delete(name);
     const { id = null, fingerprint } = (await this.#volumeRow(name)) ?? {};
+    // The catalog may have been behind.
+    this.#checkNotAttached(name);
     if ((folder.notedId() ?? id) !== id) throw refusal(elsewhere(folder.path));
     if (id === null) return false;
     const state = await this.#stateOf(folder);
@@ -375,16 +401,6 @@ export class Volumes {
     } as const;
     return lastRowsOf((await database.query({ ...request, work: workOf([[sql]], false) })).body);
   }
-}
-
-async function readVolumeRow(
-  select: (sql: string) => Promise<readonly Row[]>,
-): Promise<VolumeRow | null> {
-  if ((await select("SELECT 1 FROM sqlite_schema WHERE name = 'volume'")).length === 0) return null;
-  const row = (await select('SELECT * FROM volume'))[0] as unknown as VolumeRow;
-  if (row.format > FOLDER_FORMAT)
-    throw refusal('a newer release has written its volume. Upgrade this node');
-  return row;
 }
 
 /** Returns a handler that lets the next volume have its turn, and throws any other error. */

@@ -59,6 +59,7 @@ export const FORMAT_OF = {
   keptDatabases: 6,
   xattrs: 6,
   blobs: 6,
+  attachedVolumes: 6,
 } as const;
 
 /** The newest format of releases 0.3 to 0.5. It has no blobs. */

@@ -56,7 +56,7 @@ export const TOPIC = {
   history: 27,
   /** Asks a node to reserve the undo of an operation, or which ones it has. */
   undo: 42,
-  /** Asks a node whether it still runs the active copy of the application. */
+  /** Asks a node whether it still runs the application, and which volumes it holds. */
   activeCopy: 40,
   /** Asks a node about the application's own SQLite files, or to load one. */
   applicationFiles: 41,

@@ -10,10 +10,12 @@ import type { GroupId } from '../../../base/pure/ids.ts';
 import { FORMAT_OF } from '../../../database/state/entry.ts';
 import { moved } from '../../../database/state/failure.ts';
 import type { Index } from '../../../replication/raft/entry.ts';
-import { READ_TERM, skipTerm } from '../../catalog/application-transitions.ts';
+import { holdingOf } from '../../catalog/holdings.ts';
 import { MAIN } from '../../catalog/names.ts';
 import { type Catalog, isAligned } from '../../catalog/records.ts';
+import { READ_NEWEST_TERM, skipTerm } from '../../catalog/terms.ts';
 import { seal } from '../../catalog/transitions.ts';
+import { volumeOf, volumeOfOperation } from '../../catalog/volume-rules.ts';
 import { HEADER_MS, type Parts, STEP_MS } from '../../control/parts.ts';
 
 /** A group that a restore does not replace, and a log index with its content. */
@@ -66,14 +68,29 @@ async function checkKept(parts: Parts, kept: readonly KeptDatabase[]): Promise<v
   for (const one of kept) if ((await keptIndexOf(parts, one)) === null) throw new KeptChanged();
 }
 
-async function shutOut({ agent, table }: Parts, folderLoads: readonly string[]): Promise<void> {
-  const { rows } = await table.change([...folderLoads.flatMap(seal), ...READ_TERM], STEP_MS);
-  const term = Number(rows[0]?.['term']);
+async function shutOut(parts: Parts, folderLoads: readonly string[]): Promise<void> {
+  const { agent, table } = parts;
+  const { rows } = await table.change([...folderLoads.flatMap(seal), ...READ_NEWEST_TERM], STEP_MS);
   await agent.catchUp(STEP_MS);
-  await agent.until(({ active }) => active.term > term || active.node === null, RESTART_MS);
-  if (agent.catalog.active.term === term) await table.change(skipTerm(term), STEP_MS);
-  const isFenced = ({ active, volumes }: Catalog): boolean =>
-    active.term > term && volumes.values().every((one) => one.name === null || isAligned(one));
+  for (const token of folderLoads) {
+    const load = agent.catalog.operations.find((one) => one.token === token);
+    const volume = load === undefined ? null : volumeOfOperation(agent.catalog, load);
+    if (volume === null) throw moved();
+    await refuseTerms(parts, volume, Number(rows[0]?.['term']));
+  }
+}
+
+/** Resolves when the databases of a volume refuse all terms up to `number`. */
+async function refuseTerms({ agent, table }: Parts, volume: string, number: number): Promise<void> {
+  const isLater = (catalog: Catalog): boolean => holdingOf(catalog, volume).term > number;
+  await agent.until((now) => isLater(now) || holdingOf(now, volume).node === null, RESTART_MS);
+  const { subject } = holdingOf(agent.catalog, volume);
+  if (!isLater(agent.catalog)) await table.change(skipTerm({ subject, number }), STEP_MS);
+  const isFenced = (catalog: Catalog): boolean =>
+    isLater(catalog) &&
+    catalog.unsettled
+      .values()
+      .every((one) => one.name === null || volumeOf(one) !== volume || isAligned(one));
   if (!(await agent.until(isFenced, HEADER_MS)))
-    throw new QuorliteError('timeout', 'a database of the application has no leader');
+    throw new QuorliteError('timeout', `a database of the volume ${volume} has no leader`);
 }

@@ -1,6 +1,7 @@
 import { decodeText, encodeText } from '../../../base/pure/bytes.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import { TOPIC } from '../../../replication/replica/topics.ts';
+import { holdingOf } from '../../catalog/holdings.ts';
 import type { Parts } from '../../control/parts.ts';
 import { Peers } from '../../control/peers.ts';
 import { checkVolume } from '../databases.ts';
@@ -28,9 +29,9 @@ export class VolumeCompactions {
   async advance(volume: string): Promise<CompactionProgress> {
     const { agent, node } = this.#parts;
     checkVolume(agent, volume);
-    const active = agent.catalog.active.node ?? node.id;
-    if (active === node.id) return await this.#advanceHere(volume);
-    const answer = await this.#peers.ask(active, volume, { timeoutMs: STEP_MS });
+    const holder = holdingOf(agent.catalog, volume).node ?? node.id;
+    if (holder === node.id) return await this.#advanceHere(volume);
+    const answer = await this.#peers.ask(holder, volume, { timeoutMs: STEP_MS });
     return JSON.parse(decodeText(answer)) as CompactionProgress;
   }
 

@@ -1,0 +1,136 @@
+import { decodeText, encodeText } from '../../base/pure/bytes.ts';
+import { messageOf } from '../../base/pure/errors.ts';
+import type { NodeId } from '../../base/pure/ids.ts';
+import { isOperational, isTransient } from '../../base/system/failures.ts';
+import { TOPIC } from '../../replication/replica/topics.ts';
+import type { Catalog } from '../catalog/records.ts';
+import { APPLICATION, type TermId, type TermSubject, vacate } from '../catalog/terms.ts';
+import { type Parts, STEP_MS } from './parts.ts';
+import { Peers } from './peers.ts';
+
+/** How long a node that gives a term up tries to tell the others. They notice it anyway. */
+export const RESIGN_MS = 1000;
+
+/** A node holds its answer for this long, so that a broken connection is noticed at once. */
+const HOLD_MS = 250;
+
+/** The time for a broken connection to be made again. */
+const RECONNECT_MS = 60;
+
+/** A node may be silent for this many election timeouts. A new copy costs more than a leader. */
+const SILENCE = 2;
+
+/**
+ * While this node leads the catalog, asks each node that has terms again and again which it still
+ * wants. The others are vacated, and any node can begin the next. One question covers all terms of
+ * a node, and only those that had begun before it was asked.
+ */
+export class Watch {
+  /** What this process has claimed or is claiming, and has not given up. */
+  readonly claimed: Set<TermSubject> = new Set();
+  readonly #parts: Parts;
+  /** The question is the application's term, which only release 0.5 reads. */
+  readonly #peers: Peers<number>;
+  readonly #watched = new Set<NodeId>();
+  /** Until then, this node may not have connected to all others. */
+  readonly #connectedAt: number;
+
+  constructor(parts: Parts) {
+    const { node, clock } = parts;
+    this.#parts = parts;
+    this.#connectedAt = clock.now() + SILENCE * node.electionTimeoutMs;
+    this.#peers = new Peers(node, TOPIC.activeCopy, async () => encodeClaims(await this.#answer()));
+  }
+
+  /** How long a holder may be silent. */
+  get silenceMs(): number {
+    return HOLD_MS + SILENCE * this.#parts.node.electionTimeoutMs;
+  }
+
+  /** Resolves when the node has stopped. Never rejects. */
+  async run(): Promise<void> {
+    const { agent, scope } = this.#parts;
+    const unwatched = (): NodeId[] =>
+      [...this.#termsToWatch().keys()].filter((holder) => !this.#watched.has(holder));
+    while (!scope.isStopped) {
+      for (const holder of unwatched()) scope.spawn(this.#watch(holder));
+      await agent.until(() => unwatched().length > 0, scope.signal);
+    }
+  }
+
+  /** Returns what a node has claimed, or nothing if this node cannot reach it. */
+  async claimsOf(holder: NodeId): Promise<readonly TermSubject[]> {
+    const { agent, node, clock, scope } = this.#parts;
+    if (holder === node.id) return await this.#answer();
+    const timeoutMs = this.silenceMs;
+    const askedAt = clock.now();
+    for (let isFirst = true; !scope.isStopped; isFirst = false) {
+      const answer = await this.#peers
+        .ask(holder, agent.catalog.active.term, { timeoutMs })
+        .catch(scope.tolerate(isOperational));
+      if (answer !== null) return decodeClaims(answer);
+      const isSilent = clock.now() >= askedAt + timeoutMs;
+      if (isSilent || (!isFirst && clock.now() >= this.#connectedAt)) break;
+      await scope.sleep(RECONNECT_MS);
+    }
+    return [];
+  }
+
+  #termsToWatch(): ReadonlyMap<NodeId, readonly TermId[]> {
+    const { agent, node, scope } = this.#parts;
+    return node.isLeader && !scope.isStopped ? termsByHolder(agent.catalog) : new Map();
+  }
+
+  async #watch(holder: NodeId): Promise<void> {
+    this.#watched.add(holder);
+    for (;;) {
+      const terms = this.#termsToWatch().get(holder);
+      if (terms === undefined) break;
+      const claims = await this.claimsOf(holder);
+      const lost = terms.filter(({ subject }) => !claims.includes(subject));
+      if (lost.length > 0 && this.#termsToWatch().has(holder)) await this.#vacate(lost);
+    }
+    this.#watched.delete(holder);
+  }
+
+  async #vacate(terms: readonly TermId[]): Promise<void> {
+    const { agent, table, scope, logger } = this.#parts;
+    try {
+      await table.change(terms.flatMap(vacate), STEP_MS);
+      await agent.catchUp(STEP_MS);
+    } catch (error) {
+      scope.expect(error, isTransient);
+      const text = 'Cannot give the application or a volume to another node';
+      logger.info?.(text, { reason: messageOf(error) });
+      await scope.sleep(HOLD_MS);
+    }
+  }
+
+  async #answer(): Promise<readonly TermSubject[]> {
+    if (this.claimed.size > 0) await this.#parts.scope.sleep(HOLD_MS);
+    return [...this.claimed];
+  }
+}
+
+/** Encodes the answer to `TOPIC.activeCopy`. Release 0.5 reads and writes only its first byte. */
+export function encodeClaims(claims: readonly TermSubject[]): Uint8Array {
+  const volumes = claims.filter((subject) => subject !== APPLICATION);
+  return encodeText([claims.includes(APPLICATION) ? '\u0001' : '\0', ...volumes].join('/'));
+}
+
+/** The inverse of `encodeClaims`. */
+export function decodeClaims(answer: Uint8Array): TermSubject[] {
+  const volumes = decodeText(answer).split('/').slice(1);
+  return answer[0] === 1 ? [APPLICATION, ...volumes] : volumes;
+}
+
+function termsByHolder({ active, volumeTerms }: Catalog): Map<NodeId, TermId[]> {
+  const terms = new Map<NodeId, TermId[]>();
+  for (const [subject, { term, node }] of [[APPLICATION, active] as const, ...volumeTerms]) {
+    if (node === null) continue;
+    const own = terms.get(node) ?? [];
+    own.push({ subject, number: term });
+    terms.set(node, own);
+  }
+  return terms;
+}
