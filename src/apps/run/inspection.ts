@@ -6,6 +6,7 @@ import path from 'node:path';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { isSystemError, nullIf } from '../../base/system/failures.ts';
 import { isVersion, VERSION_FORM } from '../../cluster/application/versions.ts';
+import type { Profile } from './profile/profile.ts';
 import { isMounted } from './volume/mounts.ts';
 import { type GivenVolume, relativeIn } from './volume/volume-options.ts';
 
@@ -13,6 +14,8 @@ import { type GivenVolume, relativeIn } from './volume/volume-options.ts';
 export interface InstalledCommand {
   readonly words: readonly string[];
   readonly volumes: readonly Pick<GivenVolume, 'path' | 'given'>[];
+  /** Its PATH counts instead of this process's. */
+  readonly profile?: Profile | null;
 }
 
 /** With one of these programs, a first argument like `SCRIPT` is a file that must exist. */
@@ -80,7 +83,11 @@ async function lackOfFolders({ words, volumes }: InstalledCommand): Promise<stri
   return null;
 }
 
-async function lackOfProgram({ words, volumes }: InstalledCommand): Promise<string | null> {
+async function lackOfProgram({
+  words,
+  volumes,
+  profile,
+}: InstalledCommand): Promise<string | null> {
   const [program = '', script = ''] = words;
   // What lies in a volume appears only with its mount, and so may the target of a link.
   const mayExist = async (file: string, mode: number): Promise<boolean> => {
@@ -89,7 +96,8 @@ async function lackOfProgram({ words, volumes }: InstalledCommand): Promise<stri
     if (isInVolume(path.resolve(file)) || (await isAccessible(file, mode))) return true;
     return volumes.length > 0 && (await linkTargetsOf(path.resolve(file))).some(isInVolume);
   };
-  const folders = (process.env['PATH'] ?? '/usr/bin:/bin').split(path.delimiter);
+  const { PATH = '/usr/bin:/bin' } = profile?.variables ?? process.env;
+  const folders = PATH.split(path.delimiter);
   const files = program.includes('/') ? [program] : folders.map((one) => path.join(one, program));
   const found = await Promise.all(files.map((file) => mayExist(file, fs.constants.X_OK)));
   if (!found.includes(true)) return 'there is no such program, or it is not executable';

@@ -1,4 +1,5 @@
-import { rmSync } from 'node:fs';
+import { chmodSync, chownSync, rmSync } from 'node:fs';
+import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 import { packageFile, programFile } from '../../base/system/package-files.ts';
@@ -9,9 +10,13 @@ import { makeLinkDirectory } from '../../server/driver/link-directory.ts';
 import { type Link, LINK_VARIABLE } from '../../server/driver/protocol.ts';
 import { DriverServer } from '../../server/driver/server.ts';
 import { databasesOf } from './databases.ts';
-import { environmentWith, type Invocation, plainSite } from './instance/command.ts';
+import type { UnixAccount } from './instance/account.ts';
+import { type Invocation, plainSite } from './instance/command.ts';
 import type { Instances } from './instance/instances.ts';
 import { CopyJobs, JOB_GRACE_MS } from './jobs/copy-jobs.ts';
+import { withRightsOf } from './profile/file-rights.ts';
+import type { Profile } from './profile/profile.ts';
+import { profiledLine } from './profile/profiled-line.ts';
 import type { SqliteWatcher } from './watcher/sqlite-watcher.ts';
 
 /** With which files a command is started. */
@@ -36,7 +41,7 @@ export class Launcher {
   }
 
   /** Each copy has a socket of its own, so a process that has escaped reaches no later term. */
-  async start(term: Term, invocation: Invocation): Promise<Copy> {
+  async start(term: Term, invocation: Invocation, profile: Profile | null): Promise<Copy> {
     const { files, excluded, instances, watcher, signal } = this.#launch;
     await files.prepare();
     const scratch = makeLinkDirectory();
@@ -46,7 +51,7 @@ export class Launcher {
     // A driver's commit returns only when a majority has it.
     const jobs = new CopyJobs(
       { kind: 'drivers', socket: link.socket, variables },
-      site,
+      { ...site, profile },
       async () => {},
     );
     let isMisled = false;
@@ -56,16 +61,22 @@ export class Launcher {
       await jobs.end(0);
       await command.exited;
     };
-    const server = await DriverServer.listen(link, databasesOf(files, term, restart));
+    const account = profile?.account ?? null;
+    const all = databasesOf(files, term, restart);
+    const server = await DriverServer.listen(
+      link,
+      account === null ? all : withRightsOf(account, all),
+    );
+    if (account !== null) admit(account, link);
     const cleanUp = (): void => {
       // A call may wait for the cluster for long, and nobody is left to get its reply.
       void server.close();
       rmSync(scratch, { recursive: true, force: true });
     };
-    const environment = environmentWith(variables);
+    const profiled = profiledLine(profile, invocation.words, { variables });
     const startedMs = Date.now();
     const endJobs = (): Promise<void> => jobs.end(JOB_GRACE_MS);
-    const line = { ...invocation, environment, site, endJobs };
+    const line = { ...invocation, ...profiled, site, endJobs };
     const command = await instances.start(line).catch((error: unknown) => {
       cleanUp();
       throw error;
@@ -77,6 +88,15 @@ export class Launcher {
       stop: (graceMs) => command.stop(signal, graceMs),
     };
   }
+}
+
+/** The directory stays root's, because root removes it. */
+function admit({ uid, gid }: UnixAccount, { socket, outdated }: Link): void {
+  for (const file of [socket, outdated]) {
+    chmodSync(file, 0o600);
+    chownSync(file, uid, gid);
+  }
+  chmodSync(path.dirname(socket), 0o711);
 }
 
 function variablesOf(link: Link): NodeJS.ProcessEnv {

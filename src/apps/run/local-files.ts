@@ -10,6 +10,7 @@ import { placeholderText, readPlaceholder } from '../../cluster/application/plac
 import { isAlwaysLocal, isLocal } from '../../sdk/driver/store/link.ts';
 import { isDatabase } from '../../sqlite/load/file-header.ts';
 import { readUserFile } from '../../sqlite/load/user-file.ts';
+import type { Owner } from '../../volume/fuse/messages.ts';
 import { FOLDERS_MAX, foldersUnder, isLink, withoutLinks } from './watcher/folders.ts';
 
 /** What the user has said about files. */
@@ -17,6 +18,8 @@ export interface FileChoices {
   readonly names: readonly (readonly [path: string, database: string])[];
   /** Patterns of the absolute paths that stay ordinary files. */
   readonly excluded: readonly string[];
+  /** The user of `--run-as`, who gets the files and folders that the node makes. */
+  readonly owner: Owner | null;
 }
 
 /** What is known about a file for as long as it has the stamp. */
@@ -35,21 +38,27 @@ const PAGE_BYTES_MIN = 512;
 /** Ends the name of a file that was loaded. */
 const SET_ASIDE = '.before-quorlite';
 
-const NO_CHOICES: FileChoices = { names: [], excluded: [] };
+const NO_CHOICES: FileChoices = { names: [], excluded: [], owner: null };
 
 /** The application's files on this machine's disk. */
 export class DiskFiles implements LocalFiles {
   readonly names: ReadonlyMap<string, string>;
   readonly #excluded: readonly string[];
+  readonly #owner: Owner | null;
   readonly #directory: string;
   readonly #logger: Logger;
   readonly #examined = new Map<string, Examined>();
 
   /** Paths are relative to `directory`. */
-  constructor(directory: string, logger: Logger, { names, excluded }: FileChoices = NO_CHOICES) {
+  constructor(
+    directory: string,
+    logger: Logger,
+    { names, excluded, owner }: FileChoices = NO_CHOICES,
+  ) {
     this.#directory = fs.realpathSync(directory);
     this.#logger = logger;
     this.#excluded = excluded;
+    this.#owner = owner;
     this.names = new Map(names.map(([file, name]) => [this.shorten(file), name]));
   }
 
@@ -123,6 +132,7 @@ export class DiskFiles implements LocalFiles {
     const real = this.locate(file);
     using temporary = temporaryBeside(real);
     await fs.promises.writeFile(temporary.path, pieces, { flush: true, mode: modeOf(real) });
+    this.#handOver(temporary.path);
     fs.renameSync(temporary.path, real);
     syncFolderOf(real);
   }
@@ -132,14 +142,17 @@ export class DiskFiles implements LocalFiles {
     const text = placeholderText(database, cluster);
     const isReplaceable = stampOf(real) === null || readPlaceholder(real) !== null;
     if (isReplaceable) {
-      fs.mkdirSync(path.dirname(real), { recursive: true });
+      const topmost = fs.mkdirSync(path.dirname(real), { recursive: true }) ?? real;
       fs.writeFileSync(real, text);
+      for (let made = real; made.startsWith(topmost); made = path.dirname(made))
+        this.#handOver(made);
       return;
     }
     if (replaces.kind !== 'sqlite' || replaces.stamp !== stampOf(real))
       throw new Error('another program is writing it');
     using temporary = temporaryBeside(real);
     fs.writeFileSync(temporary.path, text, { flush: true, mode: modeOf(real) });
+    this.#handOver(temporary.path);
     if (setsAside) this.#setAside(real);
     fs.renameSync(temporary.path, real);
     syncFolderOf(real);
@@ -149,6 +162,10 @@ export class DiskFiles implements LocalFiles {
   unmark(file: string): void {
     const real = this.locate(file);
     if (readPlaceholder(real) !== null) fs.rmSync(real);
+  }
+
+  #handOver(file: string): void {
+    if (this.#owner !== null) fs.lchownSync(file, this.#owner.uid, this.#owner.gid);
   }
 
   /** Renames a database. Its WAL is copied first, so it is whole under either name. */

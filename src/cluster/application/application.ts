@@ -70,6 +70,12 @@ export class Application {
     return agent?.isCurrent === true ? agent.catalog.active.node : null;
   }
 
+  /** Whether this node is a member, and hears from the leader of the catalog. */
+  get contact(): 'no cluster' | 'no majority' | 'majority' {
+    if (this.#parts === null) return 'no cluster';
+    return this.#parts.catalog.leader() === null ? 'no majority' : 'majority';
+  }
+
   /** Whether a load balancer should send the application's requests to this machine. */
   get isActive(): boolean {
     return this.#supervisor?.isActive === true;

@@ -109,7 +109,7 @@ async function checkParts(
 }
 
 /** Waits until this node has caught up. Returns why it has not, or null. */
-async function syncProblemOf(
+export async function syncProblemOf(
   database: Database,
   databases: Copies,
   timeoutMs: number,

@@ -15,6 +15,12 @@ export const SYSTEM_ENVIRONMENT: NodeJS.ProcessEnv = {
   PATH: '/usr/bin:/bin:/usr/sbin:/sbin:/run/current-system/sw/bin',
 };
 
+/** Returns the path of one of the system's own programs, or null if it is not installed. */
+export function findSystemProgram(name: string): string | null {
+  const folders = String(SYSTEM_ENVIRONMENT['PATH']).split(':');
+  return folders.map((folder) => `${folder}/${name}`).find(fs.existsSync) ?? null;
+}
+
 /** Returns the arguments of mount(8), which must get /dev/fuse as its descriptor 3. */
 export function mountArguments(name: string, path: string): string[] {
   const owner = `user_id=${process.geteuid?.()},group_id=${process.getegid?.()}`;

@@ -10,6 +10,7 @@ import { duration, flag } from '../options/value.ts';
 export interface ExecOptions {
   readonly data: string;
   readonly ifActive: boolean;
+  readonly ifRunning: boolean;
   /** In milliseconds. */
   readonly wait: number;
 }
@@ -17,6 +18,10 @@ export interface ExecOptions {
 const execOptions: OptionTable<ExecOptions> = {
   data: shared(nodeDataOption),
   ifActive: option(flag(), { about: 'on a standby, do nothing and succeed', default: 'false' }),
+  ifRunning: option(flag(), {
+    about: 'the same, and also while the application is stopped; for cron',
+    default: 'false',
+  }),
   wait: option(duration({ min: '0', max: '1h' }), {
     about: 'how long to wait while no node runs the application',
     default: '30s',
@@ -32,8 +37,8 @@ export function addExecCommand(program: Command, onExit: (code: number) => void)
       summary: "Run a migration, a shell or a job on the application's live data.",
       examples: ['exec -- python manage.py migrate'],
       notes:
-        "It works on the active machine, for root and for the node's user. The exit status is\n" +
-        "the command's, or 75 if the application has moved or restarted meanwhile.\n",
+        "It works on the active machine, for root and for the application's user. The exit status\n" +
+        "is the command's, or 75 if the application has moved or restarted meanwhile.\n",
       argument: null,
       rest: { name: '<command...>', about: 'the program and its arguments' },
       options: execOptions,

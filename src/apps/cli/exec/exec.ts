@@ -1,10 +1,11 @@
 import { existsSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 
-import { environmentWith } from '../../run/instance/command.ts';
 import { entering } from '../../run/instance/entrance.ts';
 import { Job } from '../../run/jobs/job.ts';
 import type { JobAccess, JobEntrance } from '../../run/jobs/protocol.ts';
+import { ownVariables } from '../../run/profile/profile.ts';
+import { profiledLine } from '../../run/profile/profiled-line.ts';
 import { enterNamespacesOf } from '../../run/volume/mount-setup.ts';
 import { isMounted } from '../../run/volume/mounts.ts';
 import { refusal } from '../run-command/supervised.ts';
@@ -19,18 +20,24 @@ const RETRY_MS = 100;
 /** `quorlite exec`: resolves with the command's exit code once a majority has its changes. */
 export async function exec(options: ExecOptions, words: readonly string[]): Promise<number> {
   const deadline = performance.now() + options.wait;
+  const isConditional = options.ifActive || options.ifRunning;
   do {
     using node = await NodeLink.open(options.data);
     const greeting = await node.greeting();
     if (greeting.kind === 'standby') {
-      if (options.ifActive) return 0;
+      if (isConditional) return 0;
       throw refusal(`this node is a standby. Run it on the active node, ${greeting.active}`);
     }
     if (greeting.kind === 'active') {
-      if (options.ifActive && greeting.runsEverywhere)
-        throw refusal('with --active all, every node would run it. Leave out --if-active');
-      const { access, entrance = entranceOfOldNode(access) } = greeting;
-      return await follow(start(access, entrance, words), node);
+      if (isConditional && greeting.runsEverywhere)
+        throw refusal(
+          'with --active all, every node would run it. Leave out --if-active and --if-running',
+        );
+      if (options.ifRunning && greeting.isStopped === undefined)
+        throw refusal('the node runs an older quorlite, without --if-running. Restart the node');
+      if (options.ifRunning && greeting.isStopped === true) return 0;
+      const { access, entrance = entranceOfOldNode(access), hostname = null } = greeting;
+      return await follow(start(access, forCaller(entrance, hostname), words), node);
     }
     await setTimeout(RETRY_MS);
   } while (performance.now() < deadline);
@@ -42,17 +49,30 @@ function entranceOfOldNode(access: JobAccess): JobEntrance {
     access.kind === 'private'
       ? enterNamespacesOf(access.pid, { isPrivate: true, hasOwnUts: false })
       : [];
-  return { mark: null, namespaces };
+  return { mark: null, namespaces, profile: null };
+}
+
+/** A job has its caller's terminal. Only root can change the user, or enter root's namespaces. */
+function forCaller(entrance: JobEntrance, hostname: string | null): JobEntrance {
+  if (entrance.profile === null) return entrance;
+  const { account } = entrance.profile;
+  const variables = { ...entrance.profile.variables, ...ownVariables(/^(?:COLOR)?TERM$/) };
+  if (account === null || process.geteuid?.() === 0)
+    return { ...entrance, profile: { account, variables } };
+  if (hostname !== null)
+    throw refusal(`only root can give a job the host name ${hostname}. Run quorlite exec as root`);
+  return { ...entrance, namespaces: [], profile: { account: null, variables } };
 }
 
 /** A job on volumes enters its working directory anew, because a mount may cover that. */
 function start(access: JobAccess, entrance: JobEntrance, given: readonly string[]): Job {
   const directory = access.kind === 'drivers' ? null : process.cwd();
-  const words = entering({ ...entrance, directory }, given, { awaitsKeeper: false });
+  const variables = access.kind === 'drivers' ? access.variables : {};
+  const { words: profiled, environment } = profiledLine(entrance.profile, given, { variables });
+  const words = entering({ ...entrance, directory }, profiled, { awaitsKeeper: false });
   if (access.kind === 'drivers') {
     if (!existsSync(access.socket))
       throw refusal(`${access.socket} is not visible here. Give the node a TMPDIR that is`);
-    const environment = environmentWith(access.variables);
     return new Job({ words, environment });
   }
   for (const path of access.kind === 'machine' ? access.paths : [])
@@ -65,7 +85,7 @@ function start(access: JobAccess, entrance: JobEntrance, given: readonly string[
     );
   if (!existsSync(`${process.cwd()}/.`))
     throw refusal(`this user cannot enter ${process.cwd()}. Change to another directory first`);
-  return new Job({ words, environment: process.env });
+  return new Job({ words, environment });
 }
 
 async function follow(job: Job, node: NodeLink): Promise<number> {

@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
@@ -10,6 +11,7 @@ import {
   type JobGreeting,
   jobSocketIn,
   type JobVerdict,
+  userJobSocketOf,
 } from '../../run/jobs/protocol.ts';
 import { refusal } from '../run-command/supervised.ts';
 
@@ -24,10 +26,7 @@ export class NodeLink implements Disposable {
   /** @throws {QuorliteError} `configuration` if no node listens in that data directory */
   static async open(directory: string): Promise<NodeLink> {
     try {
-      using address = jobSocketIn(directory);
-      const socket = connect(address.path);
-      await once(socket, 'connect');
-      return new NodeLink(socket);
+      return new NodeLink(await connectToNode(directory));
     } catch (error) {
       throw refusal(explain(error as NodeJS.ErrnoException, path.resolve(directory)));
     }
@@ -73,8 +72,25 @@ export class NodeLink implements Disposable {
   }
 }
 
+async function connectToNode(directory: string): Promise<Socket> {
+  const connectTo = async (file: string): Promise<Socket> => {
+    const socket = connect(file);
+    await once(socket, 'connect');
+    return socket;
+  };
+  try {
+    using address = jobSocketIn(directory);
+    return await connectTo(address.path);
+  } catch (error) {
+    const ofUser = userJobSocketOf(directory);
+    if ((error as NodeJS.ErrnoException).code !== 'EACCES' || !existsSync(ofUser)) throw error;
+    return await connectTo(ofUser);
+  }
+}
+
 function explain(error: NodeJS.ErrnoException, directory: string): string {
-  if (error.code === 'EACCES') return `only root and the node's user may use ${directory}`;
+  if (error.code === 'EACCES')
+    return `only root and the node's user may use ${directory}, and the user of --run-as while the node runs`;
   if (error.code !== 'ENOENT' && error.code !== 'ECONNREFUSED') return messageOf(error);
   return `no node of quorlite run uses ${directory}. Start it, or give its directory with --data`;
 }

@@ -7,10 +7,12 @@ import type { NodeSettings } from '../../../node/node-settings.ts';
 import { listenForBalancers } from '../../../server/admin/active-listener.ts';
 import { probeHealth } from '../../run/health-probe.ts';
 import { checkInstalled, type InstalledCommand, readVersion } from '../../run/inspection.ts';
+import type { UnixAccount } from '../../run/instance/account.ts';
 import type { Invocation } from '../../run/instance/command.ts';
 import { Instances } from '../../run/instance/instances.ts';
 import { PortWatch } from '../../run/instance/port-watch.ts';
 import { type JobHost, serveJobs } from '../../run/jobs/job-server.ts';
+import { type Profile, readProfile } from '../../run/profile/profile.ts';
 import type { FolderWatch } from '../../run/volume/folder-watch.ts';
 import type { GivenVolume } from '../../run/volume/volume-options.ts';
 import { runNode } from '../serve/serve.ts';
@@ -21,7 +23,7 @@ import { limitsOf, passSignals, refusal } from './supervised.ts';
 
 /** How the copies are started: with the drivers, or on volumes. */
 export interface CopySteps extends Pick<Supervision, 'begin' | 'rehearse'> {
-  readonly start: (term: Term, invocation: Invocation) => Promise<Copy>;
+  readonly start: (term: Term, invocation: Invocation, profile: Profile | null) => Promise<Copy>;
   readonly folders: FolderWatch;
   readonly jobs: JobHost['jobs'];
 }
@@ -39,6 +41,7 @@ export interface ApplicationNode extends Awaited<ReturnType<Application['share']
 /** What `quorlite run` was asked to run. */
 export interface ApplicationPlan extends InstalledCommand {
   readonly volumes: readonly GivenVolume[];
+  readonly account: UnixAccount | null;
   readonly options: RunOptions;
   readonly settings: NodeSettings;
 }
@@ -61,7 +64,7 @@ export async function runApplication(
   plan: ApplicationPlan,
   use: (node: ApplicationNode) => Promise<number>,
 ): Promise<number> {
-  const { options, settings, words } = plan;
+  const { account, options, settings, words } = plan;
   if (options.appVersion !== null && options.appVersionFile !== null)
     throw refusal('give --app-version or --app-version-file, but not both');
   let started: AssembledNode | null = null;
@@ -70,7 +73,9 @@ export async function runApplication(
     options.activeListen === null ? null : await listenForBalancers(options.activeListen, isActive);
   let current: CopySteps | null = null;
   let local: LocalProcesses | null = null;
-  passSignals((name) => local?.instances.running?.signal(name));
+  // Most programs die of SIGHUP. Without a profile, they get it as in earlier releases.
+  const reload = options.reloadSignal ?? ((account ?? options.appEnv) === null ? 'SIGHUP' : 'none');
+  passSignals(reload, (name) => local?.instances.running?.signal(name));
   const checkTarget = async (): Promise<void> => {
     // A program that uses the bare folder may have begun to listen since the last inspection.
     if (current?.folders.hasStrays === true) await local?.ports.lookUnlessOwn();
@@ -83,6 +88,9 @@ export async function runApplication(
       id: node.id,
       directory: settings.directory,
       runsEverywhere: options.active === 'all',
+      account,
+      hostname: options.hostname,
+      isStopped: () => application.isStopped,
       logger: settings.logger,
       activeNode: () => application.activeNode,
       jobs: () => current?.jobs() ?? null,
@@ -96,14 +104,19 @@ export async function runApplication(
     await using _proxy = await openProxy(entered.proxy, options, { ...settings, signal });
     const supervise = (steps: CopySteps): Promise<number> => {
       current = steps;
+      // The supervisor starts a copy only right after a good inspection.
+      let profile: Profile | null = null;
       const supervision: Supervision = {
         ...steps,
-        inspect: () => inspect(plan, { instances, ports }),
+        async inspect() {
+          profile = await readProfile(account, options.appEnv);
+          return await inspect({ ...plan, profile }, { instances, ports });
+        },
         ...healthOf(options, checkTarget),
         warnings: () => [...ports.warnings, ...steps.folders.warnings],
-        shared: sharedOptionsOf(options, plan.volumes),
-        start: (term) => steps.start(term, { words, stopSignal: options.stopSignal }),
-        idle: (term) => steps.start(term, { words: IDLE_COMMAND, stopSignal: null }),
+        shared: sharedOptionsOf(options, plan.volumes, account),
+        start: (term) => steps.start(term, { words, stopSignal: options.stopSignal }, profile),
+        idle: (term) => steps.start(term, { words: IDLE_COMMAND, stopSignal: null }, profile),
         trouble: () => steps.folders.trouble,
         excluded: options.exclude,
         // Also with the drivers: the application must not start if its files are in a volume.

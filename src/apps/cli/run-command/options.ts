@@ -2,10 +2,12 @@ import { constants } from 'node:os';
 
 import { option, optional, type OptionTable } from '../options/table.ts';
 import {
+  filePath,
   flag,
   count,
   duration,
   oneOf,
+  text as anyText,
   textList,
   ValueError,
   type ValueType,
@@ -40,6 +42,11 @@ const STOP_SIGNAL: ValueType<NodeJS.Signals> = {
   },
 };
 
+const RELOAD_SIGNAL: ValueType<NodeJS.Signals | 'none'> = {
+  ...STOP_SIGNAL,
+  parse: (text) => (text === 'none' ? text : STOP_SIGNAL.parse(text)),
+};
+
 const HOSTNAME: ValueType<string> = {
   placeholder: 'name',
   limit: '',
@@ -55,6 +62,7 @@ export interface SupervisionOptions {
   readonly cutOff: number;
   readonly stopTimeout: number;
   readonly stopSignal: NodeJS.Signals | null;
+  readonly reloadSignal: NodeJS.Signals | 'none' | null;
   readonly restarts: number | null;
 }
 
@@ -74,6 +82,12 @@ export const supervisionOptions: OptionTable<SupervisionOptions> = {
     group,
     about: 'the signal that asks the command to end, such as SIGINT (default: SIGTERM)',
   }),
+  reloadSignal: optional(RELOAD_SIGNAL, {
+    group,
+    about:
+      'the signal for the command when the node gets SIGHUP, or none ' +
+      '(default: SIGHUP; none under run --run-as or --app-env)',
+  }),
   restarts: optional(count({ min: 0, max: 1_000_000 }), {
     group,
     about:
@@ -89,6 +103,8 @@ export interface RunOptions
   readonly active: 'one' | 'all';
   readonly file: readonly string[];
   readonly exclude: readonly string[];
+  readonly runAs: string | null;
+  readonly appEnv: string | null;
   readonly hostname: string | null;
   readonly logFileCalls: boolean;
 }
@@ -114,6 +130,14 @@ export const runOptions: OptionTable<RunOptions> = {
     group,
     about: 'keep these paths on each machine, not replicated; * and ** are wildcards',
     default: '',
+  }),
+  runAs: optional(anyText('user[:group]'), {
+    group,
+    about: "run the command and its jobs as this user, without the node's variables; needs root",
+  }),
+  appEnv: optional(filePath('file'), {
+    group,
+    about: "give them the NAME=value lines of this file, instead of the node's variables",
   }),
   hostname: optional(HOSTNAME, {
     group,

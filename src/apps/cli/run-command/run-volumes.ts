@@ -7,6 +7,7 @@ import { checkSettingsPaths } from '../../../base/system/settings-file.ts';
 import { checkSettings } from '../../../node/check.ts';
 import type { NodeSettings } from '../../../node/node-settings.ts';
 import { isLocal } from '../../../sdk/driver/store/link.ts';
+import { accountToRunAs } from '../../run/profile/profile.ts';
 import { DiskFolder } from '../../run/volume/disk-folder.ts';
 import { doubtAbout, setAsideUnexcluded } from '../../run/volume/exclusions.ts';
 import { FolderSeal } from '../../run/volume/folder-seal.ts';
@@ -38,6 +39,7 @@ export async function runOnVolumes(
   words: readonly string[],
 ): Promise<number> {
   const { logger } = settings;
+  const account = await accountToRunAs(options.runAs);
   const given = await volumesOf(options, settings);
   // A sink can name its certificates at any time, and the node would wait for itself to read them.
   checkSettingsPaths((file) => {
@@ -89,7 +91,7 @@ export async function runOnVolumes(
     return await node.supervise({
       folders,
       begin: (term, over) => folders.reporting(() => launcher.begin(term, over)),
-      start: (_term, command) => launcher.start(command),
+      start: (_term, command, profile) => launcher.start(command, profile),
       jobs: () => launcher.jobs,
       rehearse: () => rehearseMount(setup),
     });
@@ -97,7 +99,7 @@ export async function runOnVolumes(
   const usage = { words, hostname: options.hostname, logger };
   const volumeFolders = new Map(given.map((one) => [one.name, new DiskFolder(one, usage)]));
   return await runApplication(
-    { options, settings: { ...settings, volumeFolders }, words, volumes: given },
+    { account, options, settings: { ...settings, volumeFolders }, words, volumes: given },
     use,
   );
 }
@@ -120,6 +122,7 @@ async function volumesOf(options: RunOptions, settings: NodeSettings): Promise<G
     'the archive': archive?.startsWith('file:') === true ? fileURLToPath(archive) : null,
     'the configuration (--config)': options.config,
     'the file of the version (--app-version-file)': options.appVersionFile,
+    'the file of variables (--app-env)': options.appEnv,
     'the file of users (--auth)': settings.auth,
     'the cluster secret (--cluster-secret-file)': options.clusterSecretFile,
     'the certificate for other nodes': settings.tls?.cert,

@@ -1,14 +1,19 @@
 import { existsSync, realpathSync, rmdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { fileURLToPath } from 'node:url';
 
 import type { Logger } from '../../../base/pure/logger.ts';
+import { programFile } from '../../../base/system/package-files.ts';
 import { checkName } from '../../../cluster/catalog/names.ts';
 import { checkSettings } from '../../../node/check.ts';
 import { makeLinkDirectory } from '../../../server/driver/link-directory.ts';
+import { becoming, type UnixAccount } from '../../run/instance/account.ts';
 import { Launcher } from '../../run/launcher.ts';
 import { DiskFiles } from '../../run/local-files.ts';
+import { accountToRunAs } from '../../run/profile/profile.ts';
 import { FolderWatch } from '../../run/volume/folder-watch.ts';
+import { failureOf } from '../../run/volume/mounts.ts';
 import { SqliteWatcher } from '../../run/watcher/sqlite-watcher.ts';
 import { createLogger } from '../logger.ts';
 import { FLAGS, settingsOf } from '../serve/serve.ts';
@@ -35,9 +40,11 @@ export async function runCommand(options: RunOptions, words: readonly string[]):
     return await runOnVolumes(options, settingsOf(options, logger), words);
   if (options.logFileCalls) throw refusal('--log-file-calls needs --volume');
   if (options.hostname !== null) throw refusal('--hostname needs --volume');
+  const account = await accountToRunAs(options.runAs);
+  if (account !== null) await checkDriversReadable(account);
   const names = options.file.map(mappingOf);
   const excluded = options.exclude.map((pattern) => path.resolve(pattern));
-  const local = new DiskFiles(process.cwd(), logger, { names, excluded });
+  const local = new DiskFiles(process.cwd(), logger, { names, excluded, owner: account });
   const settings = { ...settingsOf(options, logger), applicationFiles: local };
   checkSettings(settings, FLAGS);
   checkTemporaryFolder();
@@ -63,11 +70,20 @@ export async function runCommand(options: RunOptions, words: readonly string[]):
     });
     return await node.supervise({
       folders,
-      start: (term, command) => launcher.start(term, command),
+      start: (term, command, profile) => launcher.start(term, command, profile),
       jobs: () => launcher.jobs,
     });
   };
-  return await runApplication({ options, settings, words, volumes: [] }, use);
+  return await runApplication({ account, options, settings, words, volumes: [] }, use);
+}
+
+async function checkDriversReadable(account: UnixAccount): Promise<void> {
+  const hook = fileURLToPath(programFile('run/hook'));
+  if ((await failureOf([...becoming(account), 'test', '-r', hook])) === null) return;
+  throw refusal(
+    `the user of --run-as cannot read the drivers in ${hook}. Install quorlite for all users. ` +
+      'For the single executable, set CACHE_DIRECTORY to a folder that all can read',
+  );
 }
 
 /** Finds trouble with TMPDIR now, and not when this node must take over. */

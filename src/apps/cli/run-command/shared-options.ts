@@ -3,6 +3,7 @@
 import { type HostPort, parseAddress } from '../../../base/pure/address.ts';
 import type { SharedOptions } from '../../../base/pure/application-report.ts';
 import { healthAddressOf } from '../../run/health-probe.ts';
+import type { UnixAccount } from '../../run/instance/account.ts';
 import type { GivenVolume } from '../../run/volume/volume-options.ts';
 import type { RunOptions } from './options.ts';
 
@@ -10,6 +11,7 @@ import type { RunOptions } from './options.ts';
 export function sharedOptionsOf(
   options: RunOptions,
   volumes: readonly GivenVolume[],
+  account: UnixAccount | null,
 ): SharedOptions {
   const excluded = volumes.flatMap((one) =>
     one.excluded.map((pattern) => `${one.name}/${pattern}`),
@@ -18,6 +20,10 @@ export function sharedOptionsOf(
     '--volume': listOf(volumes.map(({ name }) => name)),
     '--exclude': listOf(volumes.length > 0 ? excluded : options.exclude),
     '--active': options.active,
+    // A volume stores its owners as numbers.
+    ...(volumes.length > 0 && {
+      '--run-as': account === null ? 'none' : `the ids ${account.uid}:${account.gid}`,
+    }),
     '--hostname': options.hostname ?? 'none',
     '--stop-signal': options.stopSignal ?? 'SIGTERM',
     '--health': options.health === null ? 'none' : 'a check',

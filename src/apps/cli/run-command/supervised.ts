@@ -5,12 +5,22 @@ import type { Supervision } from '../../../cluster/application/supervisor.ts';
 import type { SupervisionOptions } from './options.ts';
 
 /** The signals that mean nothing to the node, and go to the command. */
-const PASSED_ON = ['SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2', 'SIGWINCH'] as const;
+const PASSED_ON = ['SIGQUIT', 'SIGUSR1', 'SIGUSR2', 'SIGWINCH'] as const;
 
-/** Passes signals on from now on. @throws {QuorliteError} if this platform runs no command */
-export function passSignals(signal: (name: NodeJS.Signals) => void): void {
+/**
+ * Passes signals on from now on, and SIGHUP as `reload`.
+ *
+ * @throws {QuorliteError} if this platform runs no command
+ */
+export function passSignals(
+  reload: NodeJS.Signals | 'none',
+  signal: (name: NodeJS.Signals) => void,
+): void {
   if (process.platform === 'win32') throw refusal('it needs Linux or macOS. Use WSL');
   for (const name of PASSED_ON) process.on(name, () => signal(name));
+  process.on('SIGHUP', () => {
+    if (reload !== 'none') signal(reload);
+  });
 }
 
 /** Returns the limits that the options give a supervisor. */

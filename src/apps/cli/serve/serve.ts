@@ -25,6 +25,7 @@ import { SUPERVISED_VARIABLE } from '../processes.ts';
 import { limitNewSpace, limitOldSpace } from './heap.ts';
 import type { ServeOptions } from './options.ts';
 import { secretsOf } from './secrets.ts';
+import { ServiceManager } from './service-manager.ts';
 import { httpTlsOf, peerTlsOf } from './tls.ts';
 
 /** The exit code when the node stops without being asked to (EX_SOFTWARE in sysexits.h). */
@@ -92,10 +93,13 @@ export async function runNode(
   limitOldSpace();
   watchMemory();
   const asked = stopOnSignals();
+  using manager = ServiceManager.find({ hasCommand: companion !== null, logger: settings.logger });
+  asked.addEventListener('abort', () => manager?.onStopping());
   for (;;) {
     // The standard output belongs to the companion.
     const node = await startNode(settings, companion === null ? console.log : console.error);
     onStarted(node);
+    manager?.follow(node);
     const reason = await accompany(node, companion ?? waitForSignal, asked);
     if (typeof reason === 'number') return reason;
     if (reason instanceof IdentityError) return giveUp(describeFailure(reason), NO_MEMBER);

@@ -104,7 +104,7 @@ function checkForCommand({ cleanup, shards, keys, drops }: SidecarOptions): void
 
 function companionOf(own: Sidecar, words: readonly string[], options: SidecarOptions): Companion {
   let running: Command | null = null;
-  passSignals((name) => running?.signal(name));
+  passSignals(options.reloadSignal ?? 'SIGHUP', (name) => running?.signal(name));
   return async ({ application }, signal) => {
     if ((await abortable(() => application.share(), signal).catch(() => null)) === null) return 0;
     const instances = await Instances.open(options.data, []);

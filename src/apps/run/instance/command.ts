@@ -150,9 +150,3 @@ export class Command {
 export function exitCodeOf({ exitCode, signalCode }: ChildProcess): number {
   return exitCode ?? SIGNALLED + constants.signals[signalCode as NodeJS.Signals];
 }
-
-/** Returns this process's environment with `variables`, whose NODE_OPTIONS come before its own. */
-export function environmentWith(variables: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  const options = [variables['NODE_OPTIONS'], process.env['NODE_OPTIONS']];
-  return { ...process.env, ...variables, NODE_OPTIONS: options.join(' ').trim() };
-}

@@ -21,11 +21,11 @@ export class CopyJobs {
   /** `durable` resolves when a majority has all changes so far, and rejects if they are lost. */
   constructor(
     access: JobAccess,
-    { mark, namespaces }: JobEntrance,
+    { mark, namespaces, profile }: JobEntrance,
     durable: () => Promise<unknown>,
   ) {
     this.access = access;
-    this.entrance = { mark, namespaces };
+    this.entrance = { mark, namespaces, profile };
     this.#durable = durable;
   }
 

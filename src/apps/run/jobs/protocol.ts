@@ -4,11 +4,13 @@
  *
  * The node sends lines of JSON. The client sends one byte, when its command has ended.
  */
+import { hash } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 
 import type { NodeId } from '../../../base/pure/ids.ts';
 import type { Entrance } from '../instance/entrance.ts';
+import type { Profile } from '../profile/profile.ts';
 
 /** Changes when a message gets another meaning. */
 export const JOB_PROTOCOL = 1;
@@ -21,8 +23,8 @@ export type JobAccess =
   | { readonly kind: 'private'; readonly pid: number; readonly uid: number }
   | { readonly kind: 'drivers'; readonly socket: string; readonly variables: NodeJS.ProcessEnv };
 
-/** The mark and the namespaces of an instance. */
-export type JobEntrance = Omit<Entrance, 'directory'>;
+/** The mark, the namespaces and the profile of an instance. */
+export type JobEntrance = Omit<Entrance, 'directory'> & { readonly profile: Profile | null };
 
 /** The first message. Only after `active` does the connection stay open. */
 export type JobGreeting =
@@ -32,6 +34,10 @@ export type JobGreeting =
       readonly runsEverywhere: boolean;
       /** How a job becomes part of the instance. A node of release 0.5 sends none. */
       readonly entrance?: JobEntrance;
+      /** Whether an operator has stopped the application. A node of release 0.5 does not say. */
+      readonly isStopped?: boolean;
+      /** The value of `--hostname`. */
+      readonly hostname?: string | null;
     }
   | { readonly kind: 'standby'; readonly active: NodeId }
   /** No node is active, or this one is between two copies. */
@@ -59,6 +65,11 @@ export function jobSocketIn(directory: string): Disposable & { readonly path: st
     path: `/proc/self/fd/${descriptor}/${SOCKET}`,
     [Symbol.dispose]: () => fs.closeSync(descriptor),
   };
+}
+
+/** Returns the socket for the user of `--run-as`, who cannot enter the data directory. */
+export function userJobSocketOf(directory: string): string {
+  return `/run/quorlite/exec-${hash('sha256', path.resolve(directory)).slice(0, 16)}.sock`;
 }
 
 /** Returns the line of a message. */

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 
 import { QuorliteError } from '../../../base/pure/errors.ts';
-import { mountArguments, SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
+import { findSystemProgram, mountArguments } from '../../../volume/fuse/device.ts';
 import { failureOf } from './mounts.ts';
 
 /** The namespaces that a mount's process makes, and that its instance enters. */
@@ -93,13 +93,9 @@ export function enterNamespacesOf(
 ): string[] {
   const user = isPrivate ? ['--user', '--mount', '--preserve-credentials'] : [];
   const flags = [...user, ...(hasOwnUts ? ['-u'] : [])];
-  return flags.length === 0 ? [] : [nsenter(), '-t', String(pid), ...flags, '--'];
-}
-
-/** The application's PATH need not have the system's programs. */
-function nsenter(): string {
-  const folders = String(SYSTEM_ENVIRONMENT['PATH']).split(':');
-  return folders.map((folder) => `${folder}/nsenter`).find(fs.existsSync) ?? 'nsenter';
+  // The application's PATH need not have the system's programs.
+  const nsenter = findSystemProgram('nsenter') ?? 'nsenter';
+  return flags.length === 0 ? [] : [nsenter, '-t', String(pid), ...flags, '--'];
 }
 
 async function failureOfTrial(setup: MountSetup): Promise<string | null> {

@@ -14,6 +14,8 @@ import type { MountPlan } from '../../../volume/fuse/channel.ts';
 import type { Command, Invocation } from '../instance/command.ts';
 import type { Instances } from '../instance/instances.ts';
 import { CopyJobs, JOB_GRACE_MS } from '../jobs/copy-jobs.ts';
+import type { Profile } from '../profile/profile.ts';
+import { profiledLine } from '../profile/profiled-line.ts';
 import type { SqliteWatcher } from '../watcher/sqlite-watcher.ts';
 import type { FolderWatch } from './folder-watch.ts';
 import type { MountSetup } from './mount-setup.ts';
@@ -89,18 +91,18 @@ export class VolumeLauncher implements AsyncDisposable {
     }
   }
 
-  async start(invocation: Invocation): Promise<Copy> {
+  async start(invocation: Invocation, profile: Profile | null): Promise<Copy> {
     const { instances, watcher, signal } = this.#launch;
     const mount = must(this.#mount, () => 'The volumes are not mounted');
     if (mount.failed.aborted) return { exited: Promise.resolve(null), stop: () => {} };
     this.#used = mount;
     const startedMs = Date.now();
     const { site } = mount;
-    const jobs = new CopyJobs(mount.access, site, async () => mount.durable());
+    const jobs = new CopyJobs(mount.access, { ...site, profile }, async () => mount.durable());
     const endJobs = (): Promise<void> => jobs.end(JOB_GRACE_MS);
     const command = await instances.start({
       ...invocation,
-      environment: process.env,
+      ...profiledLine(profile, invocation.words, { folders: site.volumes.map(({ path }) => path) }),
       site,
       endJobs,
     });
