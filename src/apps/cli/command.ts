@@ -36,7 +36,7 @@ export interface CommandSpec<V> {
   readonly argument: Argument | null;
   /** The second positional argument, if any. */
   readonly second?: Argument;
-  /** The command line that follows the options, for a command that has no other argument. */
+  /** The command line that follows the options. After other arguments, it needs `--`. */
   readonly rest?: Argument;
   readonly options: OptionTable<V>;
   /** Prefix of the command's environment variables, such as `QUORLITE_DEV_`. */
@@ -68,7 +68,7 @@ export function addCommand<V>(
   SPECS.set(command, spec);
   const expected = [spec.argument, spec.second ?? null].filter((argument) => argument !== null);
   for (const { name, about } of expected) command.argument(name, about);
-  if (spec.rest) command.argument(spec.rest.name, spec.rest.about).passThroughOptions();
+  if (spec.rest) command.argument(spec.rest.name, spec.rest.about).passThroughOptions(expected.length === 0);
   const { common = [] } = spec;
   for (const name of common)
     command.addOption(toFlag(name, { ...spec.options[name], group: 'Common options:' }));
@@ -90,7 +90,7 @@ export function addCommand<V>(
     const given = optionsOf(spec, command.opts());
     const isClient = 'url' in spec.options && spec.options.url === accessOptions.url;
     const options = isClient ? withMachineLogin(given as V & AccessOptions) : given;
-    onExit(await spec.run(options, argument ?? null, second ?? null, command.args));
+    onExit(await spec.run(options, argument ?? null, second ?? null, command.args.slice(expected.length)));
   });
 }
 

@@ -1,8 +1,6 @@
-import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { connect, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import path from 'node:path';
-import { createInterface } from 'node:readline';
 
 import { messageOf } from '../../../base/pure/errors.ts';
 import { JOBS_MAX } from '../../run/jobs/job-server.ts';
@@ -13,6 +11,7 @@ import {
   type JobVerdict,
   userJobSocketOf,
 } from '../../run/jobs/protocol.ts';
+import { connectLocally, lineReaderOf } from '../../run/local-socket.ts';
 import { refusal } from '../run-command/supervised.ts';
 
 /** A node that is suspended accepts connections, but never greets them. */
@@ -21,7 +20,7 @@ const GREETING_MS = 30_000;
 /** The connection of `quorlite exec` to its node. Call `greeting` first. */
 export class NodeLink implements Disposable {
   readonly #socket: Socket;
-  readonly #lines: AsyncIterator<string, unknown>;
+  readonly #nextLine: () => Promise<string | null>;
 
   /** @throws {QuorliteError} `configuration` if no node listens in that data directory */
   static async open(directory: string): Promise<NodeLink> {
@@ -33,12 +32,8 @@ export class NodeLink implements Disposable {
   }
 
   constructor(socket: Socket) {
-    const lines = createInterface({ input: socket });
-    // A failed connection also closes, which ends the lines.
-    socket.on('error', () => {});
-    socket.once('close', () => lines.close());
     this.#socket = socket;
-    this.#lines = lines[Symbol.asyncIterator]();
+    this.#nextLine = lineReaderOf(socket);
   }
 
   async greeting(): Promise<JobGreeting> {
@@ -64,27 +59,21 @@ export class NodeLink implements Disposable {
   }
 
   async #next<Message>(): Promise<Message | null> {
-    const line = await this.#lines.next().catch(() => null);
-    if (line === null || line.done === true) return null;
-    const message = JSON.parse(line.value) as Message & { readonly protocol: number };
+    const line = await this.#nextLine();
+    if (line === null) return null;
+    const message = JSON.parse(line) as Message & { readonly protocol: number };
     if (message.protocol === JOB_PROTOCOL) return message;
     throw refusal('the node runs another version of quorlite. Use that one, or restart the node');
   }
 }
 
 async function connectToNode(directory: string): Promise<Socket> {
-  const connectTo = async (file: string): Promise<Socket> => {
-    const socket = connect(file);
-    await once(socket, 'connect');
-    return socket;
-  };
   try {
-    using address = jobSocketIn(directory);
-    return await connectTo(address.path);
+    return await connectLocally(jobSocketIn(directory));
   } catch (error) {
     const ofUser = userJobSocketOf(directory);
     if ((error as NodeJS.ErrnoException).code !== 'EACCES' || !existsSync(ofUser)) throw error;
-    return await connectTo(ofUser);
+    return await connectLocally(ofUser);
   }
 }
 

@@ -10,6 +10,7 @@ import { checkInstalled, type InstalledCommand, readVersion } from '../../run/in
 import type { UnixAccount } from '../../run/instance/account.ts';
 import type { Invocation } from '../../run/instance/command.ts';
 import { Instances } from '../../run/instance/instances.ts';
+import { markPrefixOf } from '../../run/instance/mark.ts';
 import { PortWatch } from '../../run/instance/port-watch.ts';
 import { type JobHost, serveJobs } from '../../run/jobs/job-server.ts';
 import { type Profile, readProfile } from '../../run/profile/profile.ts';
@@ -95,7 +96,7 @@ export async function runApplication(
       activeNode: () => application.activeNode,
       jobs: () => current?.jobs() ?? null,
     });
-    const instances = await Instances.open(settings.directory, plan.volumes);
+    const instances = await Instances.open(markPrefixOf(settings.directory), plan.volumes);
     const folders = plan.volumes.map(({ path }) => path);
     const ports = new PortWatch({ targets: targetsOf(options), folders, instances });
     local = { instances, ports };
@@ -113,7 +114,7 @@ export async function runApplication(
           return await inspect({ ...plan, profile }, { instances, ports });
         },
         ...healthOf(options, checkTarget),
-        warnings: () => [...ports.warnings, ...steps.folders.warnings],
+        warnings: () => [...ports.warnings, ...steps.folders.notices.warnings],
         shared: sharedOptionsOf(options, plan.volumes, account),
         start: (term) => steps.start(term, { words, stopSignal: options.stopSignal }, profile),
         idle: (term) => steps.start(term, { words: IDLE_COMMAND, stopSignal: null }, profile),

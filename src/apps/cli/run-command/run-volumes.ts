@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { checkSettingsPaths } from '../../../base/system/settings-file.ts';
 import { checkSettings } from '../../../node/check.ts';
 import type { NodeSettings } from '../../../node/node-settings.ts';
 import { isLocal } from '../../../sdk/driver/store/link.ts';
@@ -16,11 +15,11 @@ import { findMountSetup, rehearseMount } from '../../run/volume/mount-setup.ts';
 import { VolumeLauncher } from '../../run/volume/volume-launcher.ts';
 import {
   type GivenVolume,
-  leadsThrough,
   patternIn,
   prepareVolumes,
   relativeIn,
 } from '../../run/volume/volume-options.ts';
+import { markServed } from '../../run/watcher/folders.ts';
 import { SqliteWatcher } from '../../run/watcher/sqlite-watcher.ts';
 import { FLAGS } from '../serve/serve.ts';
 import { type ApplicationNode, runApplication } from './application-node.ts';
@@ -41,11 +40,7 @@ export async function runOnVolumes(
   const { logger } = settings;
   const account = await accountToRunAs(options.runAs);
   const given = await volumesOf(options, settings);
-  // A sink can name its certificates at any time, and the node would wait for itself to read them.
-  checkSettingsPaths((file) => {
-    if (leadsThrough(given, file))
-      throw new Error(`${file} is in a volume, which a node cannot read. Move it elsewhere`);
-  });
+  for (const volume of given) markServed(volume.path);
   const setup = await findMountSetup(options.hostname);
   const sealing = { mayCover: !setup.isPrivate, logger };
   const seals = new Map(given.map((one) => [one.path, new FolderSeal(one.path, sealing)]));

@@ -16,6 +16,7 @@ import { isFromFirstRelease } from '../../../node/upgrade/index.ts';
 import { IdentityError } from '../../../replication/host/identity/refusals.ts';
 import { RemovedError } from '../../../replication/host/membership/admission.ts';
 import { DEFAULT_WRITE_QUEUE } from '../../../sqlite/request/write-queue-options.ts';
+import { startMounts } from '../../attach/mount-service.ts';
 import { describeFailure, withRemedy } from '../failure.ts';
 import { unblock } from '../log-output.ts';
 import { createLogger } from '../logger.ts';
@@ -100,7 +101,7 @@ export async function runNode(
     const node = await startNode(settings, companion === null ? console.log : console.error);
     onStarted(node);
     manager?.follow(node);
-    const reason = await accompany(node, companion ?? waitForSignal, asked);
+    const reason = await accompany(node, withMounts(settings, companion ?? waitForSignal), asked);
     if (typeof reason === 'number') return reason;
     if (reason instanceof IdentityError) return giveUp(describeFailure(reason), NO_MEMBER);
     if (!(reason instanceof RemovedError))
@@ -130,6 +131,14 @@ async function accompany(
     await node.stop();
     throw error;
   }
+}
+
+/** Lets the node mount attached volumes. Their users end beside the companion, before the node. */
+function withMounts(settings: NodeSettings, companion: Companion): Companion {
+  return async (node, signal) => {
+    await using _mounts = await startMounts(node, settings, signal);
+    return await companion(node, signal);
+  };
 }
 
 async function waitForSignal(_node: AssembledNode, signal: AbortSignal): Promise<number> {

@@ -5,6 +5,7 @@ import { checkSettings } from '../../../node/check.ts';
 import { checkInstalled } from '../../run/inspection.ts';
 import { type Command, plainSite } from '../../run/instance/command.ts';
 import { Instances } from '../../run/instance/instances.ts';
+import { markPrefixOf } from '../../run/instance/mark.ts';
 import { stepsOf } from '../../sidecar/active/supervision.ts';
 import { cleanUp, openExisting } from '../../sidecar/file/install.ts';
 import { effectOf, resume } from '../../sidecar/resume.ts';
@@ -107,7 +108,7 @@ function companionOf(own: Sidecar, words: readonly string[], options: SidecarOpt
   passSignals(options.reloadSignal ?? 'SIGHUP', (name) => running?.signal(name));
   return async ({ application }, signal) => {
     if ((await abortable(() => application.share(), signal).catch(() => null)) === null) return 0;
-    const instances = await Instances.open(options.data, []);
+    const instances = await Instances.open(markPrefixOf(options.data), []);
     const steps = stepsOf({
       ask: (request) => own.ask(request),
       left: () => own.left(),

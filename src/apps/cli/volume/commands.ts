@@ -8,6 +8,7 @@ import { type AccessOptions, accessOptions } from '../options/access.ts';
 import { option, optional, shared } from '../options/table.ts';
 import { flag, text } from '../options/value.ts';
 import type { Format } from '../output.ts';
+import { MOUNT, UNMOUNT } from './mount/commands.ts';
 
 /** Options of `quorlite volume export`. */
 export interface ExportOptions extends AccessOptions, ArchiveOptions {
@@ -71,6 +72,8 @@ const COMPACT: CommandSpec<VolumeCompactOptions> = {
 export function addVolumeCommands(program: Command, onExit: (code: number) => void): void {
   const group = addGroup(program, 'volume', "Work with an application's volumes.");
   addCommand(group, STATUS, onExit);
+  addCommand(group, MOUNT, onExit);
+  addCommand(group, UNMOUNT, onExit);
   addCommand(group, COMPACT, onExit);
   addCommand<ExportOptions>(
     group,

@@ -15,7 +15,7 @@ import type { InstanceScope } from './members.ts';
 const STRAGGLERS_MS = 2000;
 
 /** How long killed processes may take to end. A call that waits for a volume can delay them. */
-const KILLED_MS = 5000;
+export const KILLED_MS = 5000;
 
 /** A shell reports a process that a signal has ended with this plus the signal's number. */
 const SIGNALLED = 128;
@@ -37,6 +37,8 @@ export interface Invocation {
 export interface CommandLine extends Invocation {
   readonly environment: NodeJS.ProcessEnv;
   readonly site: InstanceSite;
+  /** Whether the command stays in this process's session and group. */
+  readonly keepsTerminal?: boolean;
   /** Runs when the first process has ended, before the others are signalled. */
   readonly endJobs: () => Promise<void>;
 }
@@ -76,7 +78,7 @@ export class Command {
   static async start(line: CommandLine): Promise<Command> {
     const [program = '', ...rest] = entering(line.site, line.words, { awaitsKeeper: true });
     const child = spawn(program, rest, {
-      detached: true,
+      detached: line.keepsTerminal !== true,
       stdio: ['inherit', 'inherit', 'inherit', 'pipe'],
       env: line.environment,
     });

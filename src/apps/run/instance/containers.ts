@@ -1,6 +1,6 @@
 /** Decides from its mounts whether a process is in a container that was given a volume. Pure. */
 
-import { isSourceOf } from '../../../volume/fuse/device.ts';
+import { isSourceOf, SEAL_SOURCE } from '../../../volume/fuse/device.ts';
 import { containerKeyOf, type MountEntry } from '../../../volume/fuse/mount-table.ts';
 
 /** What is known about the volumes of an instance. */
@@ -39,7 +39,7 @@ export function isGivenVolume(
   const sharesRoot = isRootOf(machine, top);
   if (sharesRoot && !hasOwnPids) return false;
   const isCopied = ({ point, source }: MountEntry): boolean =>
-    paths.includes(point) || machine.some((one) => one.point === point && one.source === source);
+    paths.includes(point) || machine.some((one) => one.point === point && [source, SEAL_SOURCE].includes(one.source));
   return mounts.some((mount) => {
     if (!isSourceOf(mount, mark) || !mount.isWritable) return false;
     if (sharesRoot && isCopied(mount)) return false;

@@ -2,7 +2,7 @@ import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
 import { within } from '../../../base/system/waiting.ts';
 import { Command, type CommandLine } from './command.ts';
 import { Keeper } from './keeper.ts';
-import { markPrefixOf, newMark } from './mark.ts';
+import { newMark } from './mark.ts';
 import type { InstanceScope } from './members.ts';
 
 /** How long a node waits at its start for the processes of its earlier instances to end. */
@@ -24,8 +24,8 @@ export class Instances {
    * Kills what is left of the node's earlier instances, as when their keeper was killed with the
    * node. The caller must have locked the data directory.
    */
-  static async open(directory: string, volumes: InstanceScope['volumes']): Promise<Instances> {
-    const instances = new Instances(markPrefixOf(directory));
+  static async open(prefix: string, volumes: InstanceScope['volumes']): Promise<Instances> {
+    const instances = new Instances(prefix);
     const scope = { mark: instances.prefix, first: null, namespace: null, volumes };
     const keeper = new Keeper({ scope, scratch: null, holds: () => [] });
     keeper.kill();

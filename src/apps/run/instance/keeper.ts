@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 
+import { shell } from './entrance.ts';
 import type { InstanceScope } from './members.ts';
 import { sweeperEnvironment, type SweepOrder } from './sweeper-call.ts';
 
@@ -11,19 +12,21 @@ import { sweeperEnvironment, type SweepOrder } from './sweeper-call.ts';
  * stopped at once, and is killed even if the sweeper cannot start.
  *
  * Meanwhile the script looks every second whether the node is stopped, as by Ctrl-Z, and pauses the
- * instance for that long. Otherwise the instance would go on beside the one that replaces it.
+ * instance for that long. Otherwise the instance would go on beside the one that replaces it. Where
+ * `read` has a time limit, the script waits without a new process, on a socket that stays silent.
  */
 const SCRIPT = `
 group() { [ -z "$FIRST" ] || kill "-$1" "-$FIRST"; }
 [ -n "$HOLDS" ] || exec 3</dev/null
 exec 5<&0
 done=resume
-while sleep 1 && kill -0 "$$"; do
+nap() { read -r -t 1 _ <&6 || [ "$?" -gt 128 ] || sleep 1; }
+while nap && kill -0 "$$"; do
   read -r state < "/proc/$PPID/stat" || state=$(ps -o state= -p "$PPID")
   case \${state##*") "} in T*) due=pause ;; *) due=resume ;; esac
   [ "$due" = "$done" ] || "$RUNTIME" "$SWEEPER" "$due"
   done=$due
-done >/dev/null 3<&- 5<&- &
+done 6<&1 >/dev/null 3<&- 5<&- &
 trap '' TERM HUP INT
 read -r _ || group STOP
 "$RUNTIME" "$SWEEPER" end <&5 &
@@ -109,7 +112,8 @@ export class Keeper {
     // The id of a first process that has ended may be given to another.
     const isOver = this.#state === 'killing' || this.#orders.some(({ to }) => to === 'all');
     const first = isOver ? null : scope.first;
-    return spawn('/bin/sh', ['-c', SCRIPT, 'keeper'], {
+    const [program = '/bin/sh', ...flags] = process.platform === 'linux' ? shell() : [];
+    return spawn(program, [...flags, '-c', SCRIPT, 'keeper'], {
       cwd: '/',
       detached: true,
       stdio: ['pipe', 'pipe', 'ignore', ...holds],

@@ -32,7 +32,9 @@ export class Sweep {
   async signalFirst(name: NodeJS.Signals): Promise<void> {
     // The search remembers the children that the first process may leave behind.
     await this.#members.search();
-    if (this.#first !== null) send(name === 'SIGINT' ? -this.#first : this.#first, name);
+    if (this.#first === null) return;
+    // A command that keeps its terminal has no group of its own.
+    if (name !== 'SIGINT' || !send(-this.#first, name)) send(this.#first, name);
   }
 
   /** Asks all processes to end. In a container, only the first is asked, which tells the others. */

@@ -11,6 +11,7 @@ import type { InstanceScope } from './members.ts';
 import { findSocketOwners, type SocketQuestion } from './socket-owners.ts';
 import { Sweep } from './sweep.ts';
 import { MOUNT_HOLD, type SweepOrder } from './sweeper-call.ts';
+import { UnknownCallers } from './unknown-callers.ts';
 
 const PAUSES = { pauseMs: 5, pauseMsMax: 250 };
 
@@ -24,7 +25,7 @@ async function run(task: string, subject: unknown): Promise<void> {
   const sweep = new Sweep(subject as InstanceScope);
   if (task === 'pause') await sweep.pause();
   else if (task === 'resume') await sweep.resume();
-  else await follow(sweep).then(() => killAll(sweep));
+  else await follow(sweep).then(() => killAll(sweep, new UnknownCallers(subject as InstanceScope)));
 }
 
 /** Follows the node's orders, until its input or the instance has ended. */
@@ -45,15 +46,16 @@ async function follow(sweep: Sweep): Promise<void> {
 }
 
 /** Prints the remaining processes after each round, and ends with an empty list. */
-async function killAll(sweep: Sweep): Promise<void> {
+async function killAll(sweep: Sweep, callers: UnknownCallers): Promise<void> {
   let holdsMount = true;
   for (let round = 0; ; round++) {
     const { found, mayRun } = await sweep.kill();
+    const mustHold: boolean = holdsMount && (mayRun || callers.mayWait());
     // A killed process leaves a waiting call only when that call fails.
-    if (holdsMount && !mayRun) fs.closeSync(MOUNT_HOLD);
-    holdsMount &&= mayRun;
+    if (holdsMount && !mustHold) fs.closeSync(MOUNT_HOLD);
+    holdsMount = mustHold;
     print(found.map(({ pid, name }) => `${pid} (${name})`));
-    if (found.length === 0) return;
+    if (found.length === 0 && !holdsMount) return;
     await sleep(SYSTEM_CLOCK, pauseAfter(round, PAUSES));
   }
 }

@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import fs from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
 import path from 'node:path';
@@ -7,6 +6,7 @@ import { messageOf } from '../../../base/pure/errors.ts';
 import type { NodeId } from '../../../base/pure/ids.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
 import type { UnixAccount } from '../instance/account.ts';
+import { listenLocally } from '../local-socket.ts';
 import type { CopyJobs } from './copy-jobs.ts';
 import { encodeJobMessage, jobSocketIn, userJobSocketOf } from './protocol.ts';
 
@@ -33,18 +33,14 @@ export const JOBS_MAX = 256;
  */
 export async function serveJobs(host: JobHost): Promise<Disposable> {
   const { account, directory } = host;
-  const own = await listen(host, 'on this node', async (server) => {
-    const socket = jobSocketIn(directory);
-    server.once('close', () => socket[Symbol.dispose]());
-    await bind(server, socket.path);
-  });
+  const own = await listen(host, 'on this node', (server) => listenLocally(server, jobSocketIn(directory)));
   const ofUser =
     account &&
     (await listen(host, "for the application's user", async (server) => {
       const socket = userJobSocketOf(directory);
       const made = fs.mkdirSync(path.dirname(socket), { recursive: true });
       if (made !== undefined) fs.chmodSync(made, 0o755);
-      await bind(server, socket);
+      await listenLocally(server, socket);
       fs.chownSync(socket, account.uid, account.gid);
     }));
   return {
@@ -70,13 +66,6 @@ async function listen(
     host.logger.warn?.(`quorlite exec will not work ${where}`, { reason: messageOf(error) });
   }
   return server;
-}
-
-async function bind(server: Server, socket: string): Promise<void> {
-  // The node has locked the data directory, so only a dead one can have left this.
-  fs.rmSync(socket, { force: true });
-  await once(server.listen(socket), 'listening');
-  fs.chmodSync(socket, 0o600);
 }
 
 function greet(host: JobHost, client: Socket): void {

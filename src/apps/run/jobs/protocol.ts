@@ -5,7 +5,6 @@
  * The node sends lines of JSON. The client sends one byte, when its command has ended.
  */
 import { hash } from 'node:crypto';
-import fs from 'node:fs';
 import path from 'node:path';
 
 import type { NodeId } from '../../../base/pure/ids.ts';
@@ -48,23 +47,9 @@ export type JobVerdict =
   | { readonly kind: 'durable' }
   | { readonly kind: 'stop'; readonly graceMs: number };
 
-const SOCKET = 'exec.sock';
-
-/** The longest path of a socket on macOS. A longer one would be cut off. */
-const PATH_BYTES_MAX = 103;
-
-/** Returns a path of the socket that is short enough. It is valid until it is disposed. */
-export function jobSocketIn(directory: string): Disposable & { readonly path: string } {
-  const direct = path.resolve(directory, SOCKET);
-  if (Buffer.byteLength(direct) <= PATH_BYTES_MAX)
-    return { path: direct, [Symbol.dispose]: () => {} };
-  if (process.platform !== 'linux')
-    throw new Error(`the path ${direct} has more than ${PATH_BYTES_MAX} bytes`);
-  const descriptor = fs.openSync(directory, 'r');
-  return {
-    path: `/proc/self/fd/${descriptor}/${SOCKET}`,
-    [Symbol.dispose]: () => fs.closeSync(descriptor),
-  };
+/** Returns the socket for root and the node's user. */
+export function jobSocketIn(directory: string): string {
+  return path.resolve(directory, 'exec.sock');
 }
 
 /** Returns the socket for the user of `--run-as`, who cannot enter the data directory. */

@@ -67,6 +67,12 @@ export class FolderSeal {
     return this.#inTurn(() => this.#uncover());
   }
 
+  /** Leaves the cover in place, also after the node has stopped. */
+  async leave(): Promise<void> {
+    await this.#covered?.close();
+    this.#covered = null;
+  }
+
   /** Returns the names beside the note in the bare folder, or null if they cannot be seen. */
   async strays(): Promise<string[] | null> {
     if (this.#covered !== null) return await strayNames(`/proc/self/fd/${this.#covered.fd}`);

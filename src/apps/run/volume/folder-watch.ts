@@ -1,7 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
 
-import type { Timer } from '../../../base/pure/clock.ts';
 import { type ErrorCode, messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
 import { isExternal, isSystemError } from '../../../base/system/failures.ts';
@@ -9,12 +8,11 @@ import { Scope } from '../../../base/system/scope.ts';
 import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
 import type { UnprotectedFiles } from '../../../cluster/application/unprotected.ts';
 import { bytesOfName } from '../../../cluster/volume/folder-schema.ts';
-import type { LocalFolder } from '../../../cluster/volume/local-folder.ts';
 import type { Volumes } from '../../../cluster/volume/volumes.ts';
-import type { Notice } from '../../../volume/core/protocol.ts';
 import type { MountedVolume } from '../../../volume/fuse/channel.ts';
 import { formerlyExcluded } from './exclusions.ts';
 import type { FolderSeal } from './folder-seal.ts';
+import { VolumeNotices } from './notices.ts';
 
 /** What a `FolderWatch` looks at, and where it reports. */
 export interface FolderWatchOptions {
@@ -53,61 +51,13 @@ const UNEXCLUDED = {
   remedy: 'Copy those that you need into the mounted volume, and delete this folder',
 };
 
-const MISSING = {
-  reason: 'the cluster lacks its database, so it cannot be opened',
-  remedy:
-    'Bring that back with quorlite database restore --force, restore the archive to an ' +
-    'earlier time, ' +
-    'or delete the file',
-};
-
-const DAMAGED = {
-  reason: 'a part of it is damaged on this node, and no other node has supplied that part',
-  remedy:
-    'Start any node that is down. Otherwise replace the file from the archive; see: ' +
-    'quorlite help volume-files.md',
-};
-
-const MAPPED = {
-  reason: 'it is written through a shared mapping, which the kernel passes on only now and then',
-  remedy: 'Let the application call msync or fsync, or exclude the file',
-};
-
-/** The pages of an `msync` or a `close` arrive first, and the call itself within this time. */
-const MAPPED_MS = 10_000;
-
-const WARNINGS = {
-  'host name':
-    "A name in a volume contains this machine's host name, so the application may not find or " +
-    'accept it on another machine. Give all nodes the same --hostname',
-  'kept as bytes':
-    'A SQLite file is replicated as bytes, which is slower, and SQL from outside cannot read it. ' +
-    'A database needs plain pages of 4096 bytes, UTF-8, and free space of three times its size',
-  unsynced:
-    'A SQLite file has neither a journal nor syncs, so its commits return before a majority has ' +
-    'them. Set PRAGMA synchronous = NORMAL, or use a journal or a WAL',
-  'no checksums':
-    "The application's SQLite has written a commit without checksums. It is replicated, but " +
-    'SQLite itself loses it if the process crashes before a checkpoint. Use SQLite 3.50.2 or later',
-  'refused commit':
-    'A commit has failed with an I/O error, because no recovery would find it in its WAL. ' +
-    'Restart the application, and check that nothing but SQLite writes to the WAL',
-  repaired:
-    'A database differed from its file after a checkpoint, and was corrected. This is a bug ' +
-    'in quorlite: please report it',
-} as const;
-
 /** Tells the operator what keeps this node from taking over, and which files are not protected. */
 export class FolderWatch implements Disposable {
+  readonly notices: VolumeNotices;
   readonly #options: FolderWatchOptions;
   readonly #scope: Scope;
   /** The files that each folder has beside its note. */
   readonly #strays = new Map<string, readonly string[]>();
-  readonly #missing = new Set<string>();
-  /** The files with unsynced mappings, each with the timer that reports it. */
-  readonly #mapped = new Map<string, Timer>();
-  /** The first file of this term whose name has the machine's host name. */
-  #tiedToHost: string | null = null;
   #told = '';
 
   /** Looks at the folders again and again, until it is disposed of. */
@@ -120,6 +70,7 @@ export class FolderWatch implements Disposable {
   constructor(options: FolderWatchOptions) {
     this.#options = options;
     this.#scope = new Scope({ clock: SYSTEM_CLOCK, logger: options.logger });
+    this.notices = new VolumeNotices(options.report, this.#scope);
   }
 
   /** Why this node cannot run the application until an operator acts, or null. */
@@ -130,12 +81,6 @@ export class FolderWatch implements Disposable {
   /** Whether a bare folder has files, which another program may serve. */
   get hasStrays(): boolean {
     return this.#strays.values().some((files) => files.length > 0);
-  }
-
-  /** What `status` and `doctor` say about the names in the volumes. */
-  get warnings(): readonly string[] {
-    if (this.#tiedToHost === null) return [];
-    return [`${this.#tiedToHost} has the host name, which a failover changes. Use --hostname`];
   }
 
   [Symbol.dispose](): void {
@@ -174,10 +119,7 @@ export class FolderWatch implements Disposable {
   /** Reports the files that lie where no volume is mounted. */
   async findStrays(): Promise<void> {
     const { report, folders } = this.#options;
-    for (const aside of folders.map(formerlyExcluded)) {
-      if (fs.existsSync(aside)) report.add({ path: aside, ...UNEXCLUDED });
-      else report.remove(aside);
-    }
+    for (const volume of folders) reportUnexcluded(volume, report);
     for (const [folder, seal] of this.#options.seals) {
       const names = await seal.strays();
       if (names === null) continue;
@@ -187,33 +129,6 @@ export class FolderWatch implements Disposable {
       for (const stray of strays) report.add({ path: stray, ...STRAY });
       this.#strays.set(folder, strays);
     }
-  }
-
-  onNotice(folder: LocalFolder, { path: name, subject }: Notice): void {
-    const { report, logger } = this.#options;
-    const file = path.join(folder.path, bytesOfName(name).toString());
-    if (subject === 'host name') this.#tiedToHost ??= file;
-    if (subject === 'missing database' || subject === 'damaged') {
-      this.#missing.add(file);
-      report.add({ path: file, ...(subject === 'damaged' ? DAMAGED : MISSING) });
-    } else if (subject === 'mapped' || subject === 'mapping saved') {
-      this.#forgetMapping(file);
-      const add = (): void => report.add({ path: file, ...MAPPED });
-      if (subject === 'mapped') this.#mapped.set(file, this.#scope.after(MAPPED_MS, add));
-    } else logger[subject === 'repaired' ? 'error' : 'warn']?.(WARNINGS[subject], { path: file });
-  }
-
-  /** The next term finds again which databases are missing. */
-  onTermEnded(): void {
-    for (const file of this.#missing) this.#options.report.remove(file);
-    this.#missing.clear();
-    this.#tiedToHost = null;
-    for (const file of this.#mapped.keys()) this.#forgetMapping(file);
-  }
-
-  #forgetMapping(file: string): void {
-    this.#mapped.get(file)?.cancel();
-    if (this.#mapped.delete(file)) this.#options.report.remove(file);
   }
 
   async #run(): Promise<void> {
@@ -250,4 +165,11 @@ export class FolderWatch implements Disposable {
     report.remove(folders[0]?.path ?? process.cwd());
     this.#told = '';
   }
+}
+
+/** Reports the files of a volume that were set aside because no pattern excludes them any more. */
+export function reportUnexcluded(volume: MountedVolume, report: UnprotectedFiles): void {
+  const aside = formerlyExcluded(volume);
+  if (fs.existsSync(aside)) report.add({ path: aside, ...UNEXCLUDED });
+  else report.remove(aside);
 }

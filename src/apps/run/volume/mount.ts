@@ -15,11 +15,14 @@ import { GateCounter } from '../../../volume/fuse/gate-counter.ts';
 import type { InstanceSite } from '../instance/command.ts';
 import type { JobAccess } from '../jobs/protocol.ts';
 import { enterNamespacesOf, makeNamespaces, type MountSetup } from './mount-setup.ts';
-import { isMounted, unmount } from './mounts.ts';
+import { foldersOf, isMounted, unmount } from './mounts.ts';
 import { MountRelay } from './relay.ts';
 
 /** How often the node looks whether its volumes are still mounted. */
 const LOOK_MS = 250;
+
+/** How long the last changes of a command that has ended may take. Nobody was promised them. */
+export const DRAIN_MS = 5000;
 
 /** The process that mounts the volumes of one term, as its node sees it. */
 export class Mount {
@@ -59,27 +62,24 @@ export class Mount {
     );
   }
 
-  /** Connects each volume of the plan to its store, and resolves when all can be used. */
+  /** Connects each volume to its store, and resolves when all can be used. A failure closes all. */
   async serve(stores: readonly VolumeStore[]): Promise<void> {
-    this.#stores.push(...stores);
-    for (const [index, volume] of this.#plan.volumes.entries()) {
-      const store = storeNamed(stores, volume.name);
-      const { requests, replies } = descriptorsOf(index);
-      store.ended.addEventListener('abort', () => this.#scope.stop(store.ended.reason));
-      const relay = new MountRelay({
-        store,
-        storeOf: (name) => storeNamed(stores, name),
-        requests: this.#socket(requests),
-        replies: this.#socket(replies),
-        logger: this.#scope.logger,
-      });
-      if (this.#plan.holdsAnswers) this.#counters.set(relay, new GateCounter(volume));
-      await relay.start();
+    try {
+      await this.#connect(stores);
+    } catch (error) {
+      // A mount that fails closes its stores, whose errors would hide the cause.
+      const cause: unknown = this.failed.reason ?? error;
+      await this.close();
+      throw cause;
     }
-    await Promise.race([this.#mounted, this.#exited]);
-    this.failed.throwIfAborted();
-    if (this.#plan.hasOwnUts) this.#namespace = fs.openSync(`/proc/${this.#child.pid}/ns/uts`, 'r');
-    if (!this.#plan.isPrivate) this.#watchMounts();
+  }
+
+  /** Fails after `umount -l`, which shows the command the bare folder while the mount lives on. */
+  watchFolders(): void {
+    this.#scope.every(LOOK_MS, () => {
+      const gone = this.#plan.volumes.find(({ path }) => !isMounted(path));
+      if (gone !== undefined) this.#scope.stop(new Error(`${gone.path} was unmounted`));
+    });
   }
 
   /** Where the instance runs, so that it sees the volumes. */
@@ -142,11 +142,33 @@ export class Mount {
       if (this.#namespace !== null) fs.closeSync(this.#namespace);
       for (const counter of this.#counters.values()) counter.close();
       for (const { path, scratch } of this.#plan.volumes) {
-        await unmount(path);
+        // Another attached volume may have taken the folder over.
+        if (foldersOf(this.#plan.mark).includes(path)) await unmount(path);
         await fs.promises.rm(scratch, { recursive: true, force: true });
       }
     });
     return this.#closing;
+  }
+
+  async #connect(stores: readonly VolumeStore[]): Promise<void> {
+    this.#stores.push(...stores);
+    for (const [index, volume] of this.#plan.volumes.entries()) {
+      const store = storeNamed(stores, volume.name);
+      const { requests, replies } = descriptorsOf(index);
+      store.ended.addEventListener('abort', () => this.#scope.stop(store.ended.reason));
+      const relay = new MountRelay({
+        store,
+        storeOf: (name) => storeNamed(stores, name),
+        requests: this.#socket(requests),
+        replies: this.#socket(replies),
+        logger: this.#scope.logger,
+      });
+      if (this.#plan.holdsAnswers) this.#counters.set(relay, new GateCounter(volume));
+      await relay.start();
+    }
+    await Promise.race([this.#mounted, this.#exited]);
+    this.failed.throwIfAborted();
+    if (this.#plan.hasOwnUts) this.#namespace = fs.openSync(`/proc/${this.#child.pid}/ns/uts`, 'r');
   }
 
   /** Resolves with the reason, for which it takes the first line that the process has printed. */
@@ -163,14 +185,6 @@ export class Mount {
     } catch (error) {
       return `the process of its mount has not started: ${messageOf(error)}`;
     }
-  }
-
-  /** After `umount -l`, the command would see the bare folder, while the mount lives on. */
-  #watchMounts(): void {
-    this.#scope.every(LOOK_MS, () => {
-      const gone = this.#plan.volumes.find(({ path }) => !isMounted(path));
-      if (gone !== undefined) this.#scope.stop(new Error(`${gone.path} was unmounted`));
-    });
   }
 
   #socket(descriptor: number): Socket {

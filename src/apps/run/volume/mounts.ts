@@ -5,7 +5,7 @@ import fs from 'node:fs';
 import { promisify } from 'node:util';
 
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
-import { MOUNT_TYPE, SEAL_SOURCE, SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
+import { isSourceOf, MOUNT_TYPE, SEAL_SOURCE, SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
 import { type MountEntry, readMountTable } from '../../../volume/fuse/mount-table.ts';
 
 /**
@@ -61,16 +61,21 @@ export function isSealed(directory: string): boolean {
   return mountsAt(directory).some(({ source }) => source === SEAL_SOURCE);
 }
 
+/** Returns the folders of the mounts whose marks begin with `mark`. */
+export function foldersOf(mark: string, table = readMountTable('self')): string[] {
+  return table.filter((mount) => isSourceOf(mount, mark)).map(({ point }) => point);
+}
+
 function mountsAt(directory: string): MountEntry[] {
   return readMountTable('self').filter(({ point }) => point === directory);
 }
 
 /** Runs a program of the system. Returns the first line of its complaint, or null. */
-export async function failureOf([program = '', ...rest]: readonly string[]): Promise<
+export async function failureOf([program = '', ...rest]: readonly string[], signal?: AbortSignal): Promise<
   string | null
 > {
   try {
-    await promisify(execFile)(program, rest, { env: SYSTEM_ENVIRONMENT, cwd: '/' });
+    await promisify(execFile)(program, rest, { env: SYSTEM_ENVIRONMENT, cwd: '/', signal });
     return null;
   } catch (error) {
     const text = (error as { stderr?: string }).stderr || messageOf(error);

@@ -132,6 +132,7 @@ function freeName(wanted: string): string {
   }
 }
 
-async function ownNames(folder: string): Promise<string[]> {
+/** Returns the names in a folder that are not reserved. */
+export async function ownNames(folder: string): Promise<string[]> {
   return (await fs.promises.readdir(folder, 'latin1')).filter((name) => !isReserved(name));
 }

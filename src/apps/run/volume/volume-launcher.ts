@@ -19,7 +19,7 @@ import { profiledLine } from '../profile/profiled-line.ts';
 import type { SqliteWatcher } from '../watcher/sqlite-watcher.ts';
 import type { FolderWatch } from './folder-watch.ts';
 import type { MountSetup } from './mount-setup.ts';
-import { Mount } from './mount.ts';
+import { DRAIN_MS, Mount } from './mount.ts';
 
 /** On which volumes a command is started. */
 export interface VolumeLaunch {
@@ -33,10 +33,7 @@ export interface VolumeLaunch {
   readonly signal: AbortSignal;
 }
 
-/** How long the last changes of a command that has ended may take. Nobody was promised them. */
-const DRAIN_MS = 5000;
-
-/** The same under the gate, where they include commits. */
+/** `DRAIN_MS` under the gate, where the last changes include commits. */
 const BACKLOG_MS = 30_000;
 
 const OVERDUE =
@@ -63,7 +60,7 @@ export class VolumeLauncher implements AsyncDisposable {
     await this.#mount?.close();
     await folders.findStrays();
     for (const { scratch } of plan.volumes) fs.mkdirSync(scratch, { recursive: true, mode: 0o700 });
-    const stores = await volumes.open({ term, signal, onNotice: folders.onNotice.bind(folders) });
+    const stores = await volumes.open({ term, signal, onNotice: (folder, notice) => folders.notices.onNotice(folder.path, notice) });
     try {
       await folders.seal();
       signal.throwIfAborted();
@@ -81,11 +78,7 @@ export class VolumeLauncher implements AsyncDisposable {
     });
     try {
       await mount.serve(stores);
-    } catch (error) {
-      // A mount that fails closes its stores, whose errors would hide the cause.
-      const cause: unknown = mount.failed.reason ?? error;
-      await mount.close();
-      throw cause;
+      if (!plan.isPrivate) mount.watchFolders();
     } finally {
       signal.removeEventListener('abort', abort);
     }
@@ -150,7 +143,7 @@ export class VolumeLauncher implements AsyncDisposable {
     await mount.drain();
     timer.cancel();
     await mount.close();
-    folders.onTermEnded();
+    folders.notices.onTermEnded();
     const isDeposed = failure instanceof QuorliteError && failure.code === 'forbidden';
     return isDeposed || failure instanceof DatabaseReplaced ? null : code;
   }

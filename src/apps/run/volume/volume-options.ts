@@ -91,7 +91,7 @@ export function relativeIn(
 }
 
 /** Whether `file`, or a symbolic link on the way to it, is in a volume. It does not touch that. */
-export function leadsThrough(volumes: readonly GivenVolume[], file: string): boolean {
+function leadsThrough(volumes: readonly GivenVolume[], file: string): boolean {
   const isInside = (step: string): boolean => volumes.some((one) => relativeIn(one, step) !== null);
   return withoutLinks(path.resolve(file), isInside) === null;
 }
@@ -112,7 +112,6 @@ function volumeOf(text: string, { exclude, data }: VolumeOptions): GivenVolume {
         `${folder}=NAME`,
     );
   const place = { path: resolved(given), given };
-  const own = path.resolve(data, 'volumes', name);
   const excluded = exclude.flatMap((pattern) => patternIn(place, pattern) ?? []);
   if (excluded.some((pattern) => /^[*/]*$/.test(pattern)))
     throw refusal(given, '--exclude leaves nothing of it');
@@ -120,10 +119,15 @@ function volumeOf(text: string, { exclude, data }: VolumeOptions): GivenVolume {
     ...place,
     name,
     isNamed: chosen !== undefined,
-    scratch: `${own}/scratch`,
-    local: `${own}/excluded`,
+    ...ownFoldersOf(data, name),
     excluded,
   };
+}
+
+/** Returns where the node with the directory `data` keeps a volume's unreplicated files. */
+export function ownFoldersOf(data: string, volume: string): Pick<MountedVolume, 'scratch' | 'local'> {
+  const own = path.resolve(data, 'volumes', volume);
+  return { scratch: `${own}/scratch`, local: `${own}/excluded` };
 }
 
 /** Returns a pattern relative to a volume, or null if it is for other files. */
@@ -171,7 +175,7 @@ function checkOutside(volume: GivenVolume, { data, own }: VolumeOptions): void {
 }
 
 /** Resolves the symbolic links of a path that need not exist, and may end at a dead mount. */
-function resolved(file: string, links = 0): string {
+export function resolved(file: string, links = 0): string {
   if (file === path.dirname(file)) return file;
   const direct = path.join(resolved(path.dirname(file), links), path.basename(file));
   if (isMounted(direct) || links === LINKS_MAX) return direct;

@@ -2,6 +2,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 
 import { isSystemError, nullIf } from '../../../base/system/failures.ts';
+import { checkSettingsPaths } from '../../../base/system/settings-file.ts';
 
 /** Whether an absolute path must not be touched. */
 export type IsIgnored = (path: string) => boolean;
@@ -21,6 +22,25 @@ const LINKS_MAX = 40;
 
 /** Folders that are large and hold no data of an application. */
 const SKIPPED = /^\/(?:proc|sys|dev|usr\/(?:lib|share))$|\/(?:node_modules|site-packages|\.git)$/;
+
+/** The folders at which this process serves a volume. A blocking call there would never return. */
+const SERVED = new Set<string>();
+
+/** Keeps this process from looking into `folder`, until the result is disposed of. */
+export function markServed(folder: string): Disposable {
+  SERVED.add(folder);
+  // A sink can name its certificates at any time.
+  checkSettingsPaths((file) => {
+    if (withoutLinks(path.resolve(file), () => false) === null)
+      throw new Error(`${file} is in a volume, which a node cannot read. Move it elsewhere`);
+  });
+  return { [Symbol.dispose]: () => SERVED.delete(folder) };
+}
+
+/** Whether `markServed` holds for exactly this path. */
+export function isServed(folder: string): boolean {
+  return SERVED.has(folder);
+}
 
 /**
  * Yields the absolute path `root` if it is a folder, and the folders under it, the nearest first.
@@ -48,7 +68,7 @@ export async function* foldersUnder(
 
 /**
  * Resolves the symbolic links in an absolute path, which need not exist. Returns null if they form
- * a loop, or lead through an ignored path.
+ * a loop, or lead through an ignored path or a served folder.
  */
 export function withoutLinks(file: string, isIgnored: IsIgnored): string | null {
   const names = file.split('/');
@@ -56,7 +76,7 @@ export function withoutLinks(file: string, isIgnored: IsIgnored): string | null 
   let links = 0;
   for (let name = names.shift(); name !== undefined; name = names.shift()) {
     const next = path.join(real, name);
-    if (isIgnored(next) || links > LINKS_MAX) return null;
+    if (isServed(next) || isIgnored(next) || links > LINKS_MAX) return null;
     if (isLink(next)) {
       const target = fs.readlinkSync(next);
       links++;

@@ -33,6 +33,9 @@ export interface ProcessStatus {
 /** Only the first descriptors of a process are read. A busy server has mostly sockets. */
 const DESCRIPTORS_MAX = 4096;
 
+/** The kernel's functions in which a caller waits. The file system itself waits in `fuse_dev`. */
+const FUSE_WAIT = /^(?:request_wait_answer|_*fuse_(?!dev))/;
+
 /** An absolute path with one of SQLite's usual extensions, also in a flag or a URL. */
 const DATABASE_PATH = /(?<=[\0=:])\/[^\0=:?]{1,4096}\.(?:db3?|sqlite3?)(?=[\0?])/g;
 
@@ -74,6 +77,13 @@ export function readProcess(pid: number, file: 'status' | 'limits'): string {
 /** Returns all processes that this user can see. */
 export function allProcesses(): readonly ProcessStatus[] {
   return list('/proc').map(Number).filter(Number.isInteger).map(statusOf);
+}
+
+/** Returns the threads of a process that wait for an answer from any FUSE file system. */
+export function threadsInFuseCalls(pid: number): number[] {
+  return list(`/proc/${pid}/task`)
+    .filter((thread) => FUSE_WAIT.test(read(`/proc/${pid}/task/${thread}/wchan`)))
+    .map(Number);
 }
 
 /** Reads `status`, because `stat` would wait for any process that hangs in starting a program. */

@@ -16,6 +16,7 @@ import { isTransient } from '../../../base/system/failures.ts';
 import type { Alarm } from '../../../base/system/scope.ts';
 import { sleep } from '../../../base/system/waiting.ts';
 import { holdingOf } from '../../catalog/holdings.ts';
+import { folderDatabaseOf } from '../../catalog/names.ts';
 import type { Catalog } from '../../catalog/records.ts';
 import type { VolumeMode } from '../../catalog/volume-terms.ts';
 import { STEP_MS } from '../../control/parts.ts';
@@ -49,6 +50,8 @@ export interface Attachment extends AsyncDisposable {
   /** It is not started yet. Any end of it frees the volume. */
   readonly store: VolumeStore;
   readonly term: number;
+  /** The stored patterns of the paths that stay on each machine. */
+  readonly excluded: readonly string[];
   /** Aborted, with the reason, when this node no longer holds the volume. */
   readonly over: AbortSignal;
   /** Closes the store without draining it, and lets other nodes attach. Never rejects. */
@@ -186,7 +189,9 @@ export class Attachments {
       store.close();
       return claim.released;
     };
-    return { store, term: term.number, over: store.ended, release, [Symbol.asyncDispose]: release };
+    const { settings } = this.#parts.operations.get(folderDatabaseOf(request.volume)).record;
+    const excluded = settings.attached?.exclude ?? [];
+    return { store, term: term.number, excluded, over: store.ended, release, [Symbol.asyncDispose]: release };
   }
 
   async #openStore(

@@ -1,0 +1,279 @@
+import { addAbortListener } from 'node:events';
+import fs from 'node:fs';
+import { hostname } from 'node:os';
+
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { abortable } from '../../base/system/abortable.ts';
+import type { Scope } from '../../base/system/scope.ts';
+import { SerialByKey } from '../../base/system/serial.ts';
+import type { Application } from '../../cluster/application/application.ts';
+import { within } from '../../base/system/waiting.ts';
+import type { Volumes } from '../../cluster/volume/volumes.ts';
+import { MOUNT_TYPE, SEAL_SOURCE } from '../../volume/fuse/device.ts';
+import { type MountEntry, readMountTable } from '../../volume/fuse/mount-table.ts';
+import { Instances } from '../run/instance/instances.ts';
+import { extendMark } from '../run/instance/mark.ts';
+import { setAsideUnexcluded } from '../run/volume/exclusions.ts';
+import { reportUnexcluded } from '../run/volume/folder-watch.ts';
+import { findMountSetup, type MountSetup } from '../run/volume/mount-setup.ts';
+import { foldersOf, isSealed, unmount } from '../run/volume/mounts.ts';
+import { VolumeNotices } from '../run/volume/notices.ts';
+import { ownFoldersOf } from '../run/volume/volume-options.ts';
+import { deleteFolder, MountFolders, unsealFolder } from './folders.ts';
+import { mountRefusal } from './protocol.ts';
+import { type Lease, type LeaseTerms, type LeaseUser, mayBind, SharedMount } from './shared-mount.ts';
+
+/** The node that mounts. */
+export interface MountHost {
+  readonly application: Application;
+  readonly directory: string;
+  /** How the marks of its mounts begin. */
+  readonly prefix: string;
+  /** Stops when the node is to stop. */
+  readonly scope: Scope;
+}
+
+/** A request for a volume. */
+export interface LeaseRequest {
+  /** An absolute path. For an engine, the folder exists only while it is in use. */
+  readonly directory: string;
+  readonly user: LeaseUser;
+  /** A process that must see the mount. */
+  readonly caller: number;
+  readonly wait: boolean;
+  readonly force: boolean;
+  /** Withdraws the request. It means nothing to a lease that has been returned. */
+  readonly signal: AbortSignal;
+  /** Counts only for the request that makes the mount. */
+  readonly cutOffMs?: number;
+  readonly stopMs?: number;
+  readonly onWait?: (reason: string) => void;
+}
+
+/** A request whose folder is ready. */
+interface PreparedRequest extends LeaseRequest {
+  readonly volume: string;
+  readonly setup: MountSetup;
+  readonly terms: LeaseTerms;
+}
+
+/** How long containers may take to end after SIGTERM, as with `docker stop`. */
+const STOP_MS = 10_000;
+
+/** How long a request without `wait` waits for a node that has just started. */
+const JOIN_MS = 15_000;
+
+/** How often the node looks whether its folders are still mounted. A seal lies beneath each. */
+const LOOK_MS = 2000;
+
+/** The attached volumes that this node has mounted, or waits for. */
+export class LocalMounts {
+  readonly #host: MountHost;
+  readonly #folders: MountFolders;
+  readonly #mounts = new Map<string, SharedMount>();
+  /** The latest mark of each volume. */
+  readonly #marks = new Map<string, string>();
+  /** The requests for one volume take turns. */
+  readonly #turns = new SerialByKey<string>();
+  /** The requests that may keep their turn for long, with their volumes. An abort ends the turn. */
+  readonly #waiting = new Map<AbortController, string>();
+  /** Each request, until it has failed or its lease has closed. */
+  readonly #unfinished = new Set<Promise<unknown>>();
+  #setup: Promise<MountSetup> | null = null;
+
+  /** Kills the users of the mounts that the node's last run has left, and removes those mounts. */
+  static async open(host: MountHost): Promise<LocalMounts> {
+    const dead = foldersOf(host.prefix);
+    const volumes = dead.map((path) => ({ path, scratch: host.directory }));
+    const mounts = new LocalMounts(host);
+    if (dead.length > 0) await Instances.open(host.prefix, volumes);
+    // The operator's own binds have no seal, and would become bare folders.
+    for (const folder of dead.filter(isSealed)) await unmount(folder).catch(mounts.#warn);
+    return mounts;
+  }
+
+  constructor(host: MountHost) {
+    const { scope } = host;
+    this.#host = host;
+    this.#folders = new MountFolders(host.directory, scope.logger);
+    scope.every(LOOK_MS, () => this.#checkFolders());
+    scope.onStop(() => {
+      for (const mount of this.#mounts.values()) scope.spawn(mount.stop());
+    });
+  }
+
+  /**
+   * Mounts a volume, or shares the mount that this node has.
+   *
+   * @throws {QuorliteError} `configuration` if the folder or the machine is unfit, or any error of
+   *   attaching
+   */
+  acquire(volume: string, request: LeaseRequest): Promise<Lease> {
+    const signal = AbortSignal.any([request.signal, this.#host.scope.signal]);
+    const acquired = this.#acquire(volume, { ...request, signal });
+    const finished = Promise.allSettled([acquired.then(({ closed }) => closed)]);
+    this.#unfinished.add(finished);
+    void finished.then(() => this.#unfinished.delete(finished));
+    return acquired;
+  }
+
+  /** Ends the mount that a folder has without a command, if any, and unseals the folder. */
+  async unmount(directory: string): Promise<void> {
+    const folder = this.#folders.resolve(directory);
+    for (const { path, user, release } of [...this.#mounts.values()].flatMap(({ leases }) => leases))
+      if (path === folder && user === 'anyone') await release();
+    if (await this.#folders.ifUnclaimed(folder, unsealFolder)) return;
+    throw new QuorliteError(
+      'locked',
+      `Cannot unmount ${folder}: a command or a container uses it, or waits for it. Stop that first`,
+    );
+  }
+
+  /** Deletes a folder that an earlier run of the node has made for an engine. */
+  async discard(directory: string): Promise<void> {
+    await this.#folders.ifUnclaimed(this.#folders.resolve(directory), deleteFolder);
+  }
+
+  /** Resolves when all requests and leases so far have ended. */
+  async idle(): Promise<void> {
+    await Promise.all(this.#unfinished);
+  }
+
+  async #acquire(volume: string, request: LeaseRequest): Promise<Lease> {
+    const { user, caller, signal, stopMs = STOP_MS } = request;
+    const setup = await this.#findSetup();
+    checkUser(setup, request);
+    const path = this.#folders.resolve(request.directory);
+    const use = { volume, isTemporary: user === 'engine', mayCover: mayBind(setup) };
+    await this.#folders.claim(path, use);
+    const onClosed = (): Promise<void> => this.#folders.drop(path).catch(this.#warn);
+    let lease: Lease | null = null;
+    try {
+      // A standby learns of this now, and not when it must take over.
+      checkVisible(path, caller, ({ source }) => source === SEAL_SOURCE);
+      lease = await this.#lendInTurn({ ...request, volume, setup, terms: { path, user, stopMs, onClosed } });
+      checkVisible(path, caller, ({ type }) => type === MOUNT_TYPE);
+      signal.throwIfAborted();
+      lease.ended.throwIfAborted();
+      return lease;
+    } catch (error) {
+      await (lease === null ? onClosed() : lease.release());
+      throw error;
+    }
+  }
+
+  #findSetup(): Promise<MountSetup> {
+    this.#setup ??= findMountSetup(null).catch((error: unknown) => {
+      this.#setup = null;
+      throw error;
+    });
+    return this.#setup;
+  }
+
+  /** Waiting requests go to the end of the line whenever another request comes or is withdrawn. */
+  async #lendInTurn(request: PreparedRequest): Promise<Lease> {
+    const { volume, wait } = request;
+    const interrupt = (): void => {
+      for (const [turn, awaited] of this.#waiting) if (awaited === volume) turn.abort();
+    };
+    interrupt();
+    using _withdrawal = addAbortListener(request.signal, interrupt);
+    for (;;) {
+      request.signal.throwIfAborted();
+      const turn = new AbortController();
+      const signal = wait ? turn.signal : request.signal;
+      if (wait) this.#waiting.set(turn, volume);
+      try {
+        return await this.#turns.run(volume, () => this.#lend({ ...request, signal }));
+      } catch (error) {
+        if (!turn.signal.aborted) throw error;
+      } finally {
+        this.#waiting.delete(turn);
+      }
+    }
+  }
+
+  async #lend(request: PreparedRequest): Promise<Lease> {
+    for (;;) {
+      request.signal.throwIfAborted();
+      const mount = this.#mounts.get(request.volume) ?? (await this.#mount(request));
+      const lease = await mount.lend(request.terms);
+      if (lease !== null) return lease;
+      await mount.closed;
+    }
+  }
+
+  async #mount(request: PreparedRequest): Promise<SharedMount> {
+    const { application, directory, prefix, scope } = this.#host;
+    const { volume: name, setup, terms: { path } } = request;
+    const volumes = await this.#volumes(request);
+    const notices = new VolumeNotices(application.unprotected, scope);
+    const attachment = await volumes.attachments.attach(name, {
+      ...request,
+      hostNames: { machine: hostname(), given: null },
+      onNotice: (notice) => notices.onNotice(path, notice),
+    });
+    try {
+      const { excluded } = attachment;
+      const volume = { name, path, excluded, ...ownFoldersOf(directory, name) };
+      await setAsideUnexcluded(volume);
+      reportUnexcluded(volume, application.unprotected);
+      const mark = extendMark(prefix, 'mount', [...this.#marks.values()]);
+      this.#marks.set(name, mark);
+      const mount = await SharedMount.open({ attachment, volume, setup, mark, scope });
+      scope.logger.info?.('Mounted a volume', { volume: name, path, term: attachment.term });
+      this.#mounts.set(name, mount);
+      void mount.closed.then(() => {
+        this.#mounts.delete(name);
+        notices.onTermEnded();
+      });
+      return mount;
+    } catch (error) {
+      await attachment.release();
+      notices.onTermEnded();
+      throw error;
+    }
+  }
+
+  async #volumes({ wait, signal, onWait }: LeaseRequest): Promise<Volumes> {
+    const { application, scope } = this.#host;
+    const shared = abortable(() => application.share(), signal);
+    if ((await within(scope.clock, JOIN_MS, shared)) === undefined) {
+      const reason = 'the node has not reached a majority of its cluster since its start';
+      if (!wait) throw new QuorliteError('not-ready', `Cannot mount the volume: ${reason}`);
+      onWait?.(reason);
+    }
+    return (await shared).volumes;
+  }
+
+  #checkFolders(): void {
+    if (this.#mounts.size === 0) return;
+    const table = readMountTable('self');
+    for (const mount of this.#mounts.values()) mount.checkFolders(table);
+  }
+
+  readonly #warn = (error: unknown): void => {
+    this.#host.scope.logger.warn?.('Cannot clean up the folder of a volume', { reason: messageOf(error) });
+  };
+}
+
+/** Only a command of the node's own user can enter the namespace of a private mount. */
+function checkUser({ isPrivate }: MountSetup, { user, caller }: LeaseRequest): void {
+  if (!isPrivate || (user === 'command' && fs.statSync(`/proc/${caller}`).uid === process.getuid?.())) return;
+  throw mountRefusal(
+    "this node may mount only for a command that its own user gives after --. Start the node as root",
+  );
+}
+
+/** Checks that the caller sees those of the node's mounts at `folder` that are `wanted`. */
+function checkVisible(folder: string, caller: number, wanted: (mount: MountEntry) => boolean): void {
+  const devicesOf = (pid: number | 'self'): Set<string> => {
+    const mounts = readMountTable(pid).filter((mount) => mount.point === folder && wanted(mount));
+    return new Set(mounts.map(({ device }) => device));
+  };
+  if (devicesOf('self').isSubsetOf(devicesOf(caller))) return;
+  throw mountRefusal(
+    `the node's mounts at ${folder} do not reach the caller, which has another mount namespace. ` +
+      "Remove PrivateTmp, ProtectSystem and the like from the node's unit",
+  );
+}

@@ -1,0 +1,53 @@
+import { createServer } from 'node:net';
+
+import { messageOf } from '../../base/pure/errors.ts';
+import { abortable } from '../../base/system/abortable.ts';
+import { isExternal } from '../../base/system/failures.ts';
+import { Scope } from '../../base/system/scope.ts';
+import type { AssembledNode } from '../../node/assemble.ts';
+import type { NodeSettings } from '../../node/node-settings.ts';
+import { attachedPrefixOf } from '../run/instance/mark.ts';
+import { listenLocally } from '../run/local-socket.ts';
+import { foldersOf } from '../run/volume/mounts.ts';
+import type { LocalMounts } from './local-mounts.ts';
+import { answerMountClient } from './mount-server.ts';
+import { LEASES_MAX, mountSocketIn } from './protocol.ts';
+
+/** A node's attached volumes. Disposal resolves when their users have ended, and they are free. */
+export interface MountService extends AsyncDisposable {
+  /** Loads their code at the first call. Rejects once the node is stopping. */
+  readonly mounts: () => Promise<LocalMounts>;
+}
+
+/** Listens for `quorlite volume mount`. The users of volumes begin to end when `signal` does. */
+export async function startMounts(
+  { application, clock }: AssembledNode,
+  { directory, logger }: NodeSettings,
+  signal: AbortSignal,
+): Promise<MountService> {
+  const scope = new Scope({ clock, logger });
+  const prefix = attachedPrefixOf(directory);
+  let loaded: Promise<LocalMounts> | null = null;
+  const load = async (): Promise<LocalMounts> => {
+    const { LocalMounts } = await import('./local-mounts.ts');
+    return await LocalMounts.open({ application, directory, prefix, scope });
+  };
+  const mounts = (): Promise<LocalMounts> => abortable(() => (loaded ??= load()), scope.signal);
+  const server = createServer((client) => scope.spawn(answerMountClient(client, mounts, scope.signal)));
+  server.maxConnections = LEASES_MAX;
+  const warn = (error: unknown): void =>
+    logger.warn?.('quorlite volume mount may not work on this node', { reason: messageOf(error) });
+  if (process.platform === 'linux') await listenLocally(server, mountSocketIn(directory)).catch(warn);
+  server.on('error', warn);
+  scope.onStop(() => server.close());
+  signal.addEventListener('abort', () => scope.stop());
+  // A node that was killed has left dead mounts.
+  if (foldersOf(prefix).length > 0) void mounts().catch(scope.tolerate(isExternal));
+  return {
+    mounts,
+    async [Symbol.asyncDispose](): Promise<void> {
+      scope.stop();
+      await (await loaded)?.idle();
+    },
+  };
+}
