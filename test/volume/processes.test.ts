@@ -1,14 +1,12 @@
 // Tier: long
 
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 
 import { ROOT } from '../../scripts/root.ts';
-import { until } from '../cluster/nodes.ts';
 import { Machines } from '../cluster/run/machines.ts';
-import { IDLE, logs, nextStart, processTests, sh, VOLUME } from './volume-test.ts';
+import { holds, IDLE, killChildren, logs, nextStart, processTests, sh, startContainer, VOLUME } from './volume-test.ts';
 
 const NOBODY = 'setpriv --reuid 65534 --regid 65534 --clear-groups';
 
@@ -30,33 +28,9 @@ function withDaemons(daemons: readonly string[]): string[] {
   return ['sh', '-c', `(${COUNT}) >> found; ${daemons.join('; ')}; ${ready}; ${IDLE[2]}`];
 }
 
-function holds(directory: string, condition: string): Promise<unknown> {
-  return until(condition, () => sh(directory, condition).catch(() => null));
-}
-
 async function restart(machines: Machines): Promise<void> {
   const response = await fetch(`${machines.url(0)}/application/restart`, { method: 'POST' });
   assert.equal(response.status, 200, await response.text());
-}
-
-/** Kills the children of a node whose command lines match. */
-function killChildren(machines: Machines, at: number, pattern: string): Promise<string> {
-  return sh('/', `kill -9 $(pgrep -P ${machines.programs[at]?.pid} -f '${pattern}')`);
-}
-
-/** Runs a script in a container that no node has started. `bind` are the arguments of its mount. */
-function startContainer(directory: string, bind: string, script: string): void {
-  const setUp = `root=$(mktemp -d -p ..); mount -t tmpfs none $root
-    mkdir $root/in $root/old $root/dev
-    for one in usr bin lib lib64; do
-      test ! -e /$one || { mkdir $root/$one; mount --bind /$one $root/$one; }
-    done
-    mount ${bind} $root/in; cd $root; pivot_root . old; mkdir proc; mount -t proc none proc
-    umount -l old; exec sh -c "$0"`;
-  spawn('unshare', ['-m', 'sh', '-ec', setUp, script], {
-    cwd: directory,
-    stdio: 'inherit',
-  }).unref();
 }
 
 test('no daemon outlives its instance, however that ends', async () => {

@@ -1,4 +1,4 @@
-import { execFile } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { promisify } from 'node:util';
 
 import { until } from '../cluster/nodes.ts';
@@ -78,3 +78,29 @@ export function describe(directory: string): Promise<string> {
      find . -type f -print0 | LC_ALL=C sort -z | xargs -0r sha256sum`,
   );
 }
+
+/** Waits until a shell script succeeds. */
+export function holds(directory: string, condition: string): Promise<unknown> {
+  return until(condition, () => sh(directory, condition).catch(() => null));
+}
+
+/** Kills the children of a node whose command lines match. */
+export function killChildren(machines: Machines, at: number, pattern: string): Promise<string> {
+  return sh('/', `kill -9 $(pgrep -P ${machines.programs[at]?.pid} -f '${pattern}')`);
+}
+
+/** Runs a script in a container that no node has started. `bind` are the arguments of its mount. */
+export function startContainer(directory: string, bind: string, script: string): void {
+  const setUp = `root=$(mktemp -d -p ..); mount -t tmpfs none $root
+    mkdir $root/in $root/old $root/dev
+    for one in usr bin lib lib64; do
+      test ! -e /$one || { mkdir $root/$one; mount --bind /$one $root/$one; }
+    done
+    mount ${bind} $root/in; cd $root; pivot_root . old; mkdir proc; mount -t proc none proc
+    umount -l old; exec sh -c "$0"`;
+  spawn('unshare', ['-m', 'sh', '-ec', setUp, script], {
+    cwd: directory,
+    stdio: 'inherit',
+  }).unref();
+}
+

@@ -80,11 +80,11 @@ export class Machines implements AsyncDisposable {
     return connect({ nodes: [this.url(at)] });
   }
 
-  /** Starts `quorlite run` with `flags`. `command` is the application unless given. */
+  /** Starts `quorlite run` with `flags`. `command` is the application, or null for `serve`. */
   start(
     at: number,
     flags: readonly string[] = [],
-    command: readonly string[] = [process.execPath, 'app.cjs'],
+    command: readonly string[] | null = [process.execPath, 'app.cjs'],
   ): Program {
     const peer = (one: number) => `127.0.0.1:${this.#ports[3 * one + 1]}`;
     const peers = Array.from(
@@ -96,7 +96,8 @@ export class Machines implements AsyncDisposable {
     const own = ['--id', `m${at}`, '--http', this.url(at).slice(7), '--peer', peer(at)];
     if (at in this.#advertised) own.push(`--peer-advertise=${this.#advertised[at]}`);
     const env = { ...process.env, ...this.environments[at], PORT: String(this.#ports[3 * at + 2]) };
-    const words = ['run', ...own, ...cluster, ...ELECTION_ARGS, ...flags, '--', ...command];
+    const options = [...own, ...cluster, ...ELECTION_ARGS, ...flags];
+    const words = command === null ? ['serve', ...options] : ['run', ...options, '--', ...command];
     const script = this.scripts[at] ?? MAIN;
     const program = new Program(words, '', { cwd: this.path(at), env, script });
     this.programs[at] = program;

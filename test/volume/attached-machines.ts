@@ -1,0 +1,22 @@
+import assert from 'node:assert/strict';
+
+import { until } from '../cluster/nodes.ts';
+import { Program } from '../cluster/program.ts';
+import type { Machines } from '../cluster/run/machines.ts';
+
+/** Creates empty attached volumes, as soon as the cluster allows that. */
+export async function createVolumes(machines: Machines, names: readonly string[], settings: object = {}): Promise<void> {
+  const url = machines.url(0);
+  await until('a ready node', async () => (await fetch(`${url}/readyz`).catch(() => null))?.ok || null);
+  for (const volume of names) {
+    const body = JSON.stringify({ volume, ...settings });
+    const headers = { 'content-type': 'application/json' };
+    const response = await fetch(`${url}/volumes/create`, { method: 'POST', body, headers });
+    assert.ok(response.ok, await response.text());
+  }
+}
+
+/** Starts `quorlite volume` with `words` on a machine. */
+export function volumeCommand(machines: Machines, at: number, words: readonly string[]): Program {
+  return new Program(['volume', ...words], '', { cwd: machines.path(at) });
+}
