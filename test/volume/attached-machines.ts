@@ -5,9 +5,16 @@ import { Program } from '../cluster/program.ts';
 import type { Machines } from '../cluster/run/machines.ts';
 
 /** Creates empty attached volumes, as soon as the cluster allows that. */
-export async function createVolumes(machines: Machines, names: readonly string[], settings: object = {}): Promise<void> {
+export async function createVolumes(
+  machines: Machines,
+  names: readonly string[],
+  settings: object = {},
+): Promise<void> {
   const url = machines.url(0);
-  await until('a ready node', async () => (await fetch(`${url}/readyz`).catch(() => null))?.ok || null);
+  await until(
+    'a ready node',
+    async () => (await fetch(`${url}/readyz`).catch(() => null))?.ok || null,
+  );
   for (const volume of names) {
     const body = JSON.stringify({ volume, ...settings });
     const headers = { 'content-type': 'application/json' };

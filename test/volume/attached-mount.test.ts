@@ -8,7 +8,17 @@ import { until } from '../cluster/nodes.ts';
 import { MAIN, type Program } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { createVolumes, volumeCommand } from './attached-machines.ts';
-import { holds, IDLE, killChildren, logs, nextStart, processTests, sh, startContainer, VOLUME } from './volume-test.ts';
+import {
+  holds,
+  IDLE,
+  killChildren,
+  logs,
+  nextStart,
+  processTests,
+  sh,
+  startContainer,
+  VOLUME,
+} from './volume-test.ts';
 
 const test = processTests(import.meta.filename, 'runuser -s /bin/sh nobody -c true');
 
@@ -26,7 +36,11 @@ async function startCluster(count: number, volumes: readonly string[]): Promise<
 /** Returns a function that starts `volume mount` on a machine, with a script as its command. */
 function mounterOf(machines: Machines, at: number): (words: string[], script?: string) => Program {
   return (words, script) =>
-    volumeCommand(machines, at, ['mount', ...words, ...(script === undefined ? [] : ['--', 'sh', '-c', script])]);
+    volumeCommand(machines, at, [
+      'mount',
+      ...words,
+      ...(script === undefined ? [] : ['--', 'sh', '-c', script]),
+    ]);
 }
 
 async function started(program: Program): Promise<Program> {
@@ -49,10 +63,17 @@ test('the users of one machine share a mount, and each ends by itself', async ()
   const home = machines.path(0);
   const mount = mounterOf(machines, 0);
   const traps = "trap 'echo reloaded' HUP; trap 'echo bye > my\\ web/last; exit 3' QUIT";
-  const web = mount(['shop', 'my web', '--stop-signal=quit'], `${traps}; ${DAEMON}; echo started; while :; do sleep 0.1; done`);
+  const web = mount(
+    ['shop', 'my web', '--stop-signal=quit'],
+    `${traps}; ${DAEMON}; echo started; while :; do sleep 0.1; done`,
+  );
   const worker = mount(['shop', 'worker', '--wait'], `${DAEMON}; ${STAY}`);
   await Promise.all([web, worker].map(started));
-  await endsWith(mount(['shop', 'my web'], `${DAEMON}; echo job > my\\ web/a; cat worker/a; exit 9`), 9, /^job\n$/);
+  await endsWith(
+    mount(['shop', 'my web'], `${DAEMON}; echo job > my\\ web/a; cat worker/a; exit 9`),
+    9,
+    /^job\n$/,
+  );
   await daemonsAre(2);
   web.signal('SIGHUP');
   await web.prints(/reloaded/);
@@ -67,8 +88,14 @@ test('the users of one machine share a mount, and each ends by itself', async ()
   await logs(machines.programs[0], /Unmounted a volume/);
 
   await endsWith(mount(['shop', 'plain']), 0, /^Mounted the volume shop at/);
-  await assert.rejects(sh(home, `exec 7>plain/open; ${QUORLITE} volume unmount plain; :`), /plain\/open" open/);
-  assert.equal(await sh(home, `cat plain/a; ${QUORLITE} volume unmount plain >&2; rmdir plain`), 'job');
+  await assert.rejects(
+    sh(home, `exec 7>plain/open; ${QUORLITE} volume unmount plain; :`),
+    /plain\/open" open/,
+  );
+  assert.equal(
+    await sh(home, `cat plain/a; ${QUORLITE} volume unmount plain >&2; rmdir plain`),
+    'job',
+  );
 });
 
 test('a node of run mounts beside its application, and refuses unfit folders', async () => {
@@ -92,8 +119,14 @@ test('a node of run mounts beside its application, and refuses unfit folders', a
   ] as const)
     await endsWith(mount([volume, folder, '--wait'], 'true'), 1, reason);
   await assert.rejects(sh(home, 'touch wiki/lost'), /Read-only/);
-  await assert.rejects(sh(home, `unshare -m ${QUORLITE} volume mount shop other`), /mount namespace/);
-  await assert.rejects(sh(home, `unshare -m ${QUORLITE} volume mount shop wiki`), /mount namespace/);
+  await assert.rejects(
+    sh(home, `unshare -m ${QUORLITE} volume mount shop other`),
+    /mount namespace/,
+  );
+  await assert.rejects(
+    sh(home, `unshare -m ${QUORLITE} volume mount shop wiki`),
+    /mount namespace/,
+  );
   // The next instance makes the node search its working directory, which now has a mount.
   await fetch(`${machines.url(0)}/application/restart`, { method: 'POST' });
   await nextStart(machines);
@@ -120,7 +153,10 @@ test('a waiting machine takes over after a kill, a stop, or by force', async () 
 
   const bye = (file: string): string => `trap 'echo bye > ${file}; exit' TERM`;
   const loop = 'while :; do sleep 0.1; done';
-  const stopped = first(['shop', 'shop', '--wait', '--force'], `${bye('shop/b')}; echo started; ${loop}`);
+  const stopped = first(
+    ['shop', 'shop', '--wait', '--force'],
+    `${bye('shop/b')}; echo started; ${loop}`,
+  );
   const neighbour = await started(second(['wiki', 'wiki'], `${daemon}; ${STAY}`));
   await logs(stopped, /Waiting for the volume: no node/);
   const node = machines.start(0, [], null);
@@ -147,7 +183,12 @@ test('no waiting call fails: known users are killed, and the calls of others han
   const mount = mounterOf(machines, 0);
   const waiter = (top: string, folder: string): string =>
     `until test -e ${top}/go; do sleep 0.05; done; mkdir ${top}/${folder}/waits; touch ${top}/returned`;
-  const command = await started(mount(['shop', 'shop', '--cut-off=10m'], `mkdir shop/a; echo started; ${waiter('.', 'shop/a')}`));
+  const command = await started(
+    mount(
+      ['shop', 'shop', '--cut-off=10m'],
+      `mkdir shop/a; echo started; ${waiter('.', 'shop/a')}`,
+    ),
+  );
   await endsWith(mount(['wiki', 'wiki', '--cut-off=10m']), 0, /Mounted/);
   startContainer(home, '--rbind .', `mkdir in/shop/b; touch in/up; ${waiter('in', 'shop/b')}`);
   await sh(home, `exec >/dev/null 2>&1; set +e; (${waiter('.', 'wiki')}) & cd shop; sleep 700 &`);

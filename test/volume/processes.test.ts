@@ -6,7 +6,17 @@ import { hostname } from 'node:os';
 
 import { ROOT } from '../../scripts/root.ts';
 import { Machines } from '../cluster/run/machines.ts';
-import { holds, IDLE, killChildren, logs, nextStart, processTests, sh, startContainer, VOLUME } from './volume-test.ts';
+import {
+  holds,
+  IDLE,
+  killChildren,
+  logs,
+  nextStart,
+  processTests,
+  sh,
+  startContainer,
+  VOLUME,
+} from './volume-test.ts';
 
 const NOBODY = 'setpriv --reuid 65534 --regid 65534 --clear-groups';
 

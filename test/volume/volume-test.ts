@@ -103,4 +103,3 @@ export function startContainer(directory: string, bind: string, script: string):
     stdio: 'inherit',
   }).unref();
 }
-

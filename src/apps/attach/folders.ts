@@ -70,7 +70,9 @@ export class MountFolders {
     return this.#turns.run(folder, async () => {
       const claimed = this.#claimed.get(folder) ?? (await this.#prepare(folder, use));
       if (claimed.volume !== use.volume)
-        throw mountRefusal(`${folder} is in use for the volume ${claimed.volume}. Choose another folder`);
+        throw mountRefusal(
+          `${folder} is in use for the volume ${claimed.volume}. Choose another folder`,
+        );
       claimed.claims++;
       this.#claimed.set(folder, claimed);
     });
@@ -100,7 +102,9 @@ export class MountFolders {
     if (isMounted(folder)) await removeDeadMounts(folder);
     await writeNote(folder).catch((error: unknown) => {
       if (!isSystemError(error)) throw error;
-      throw mountRefusal(`${folder} must be a folder that the node can write (${messageOf(error)})`);
+      throw mountRefusal(
+        `${folder} must be a folder that the node can write (${messageOf(error)})`,
+      );
     });
     const seal = new FolderSeal(folder, { mayCover: use.mayCover, logger: this.#logger });
     await seal.apply();
@@ -130,5 +134,6 @@ async function writeNote(folder: string): Promise<void> {
       `${folder} has files, which the volume would hide. Move them away, or choose an empty ` +
         'folder. To make a volume of them, use quorlite volume create --from',
     );
-  if (!fs.existsSync(`${folder}/${NOTE}`)) await fs.promises.writeFile(`${folder}/${NOTE}`, NOTE_TEXT);
+  if (!fs.existsSync(`${folder}/${NOTE}`))
+    await fs.promises.writeFile(`${folder}/${NOTE}`, NOTE_TEXT);
 }

@@ -6,8 +6,8 @@ import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { abortable } from '../../base/system/abortable.ts';
 import type { Scope } from '../../base/system/scope.ts';
 import { SerialByKey } from '../../base/system/serial.ts';
-import type { Application } from '../../cluster/application/application.ts';
 import { within } from '../../base/system/waiting.ts';
+import type { Application } from '../../cluster/application/application.ts';
 import type { Volumes } from '../../cluster/volume/volumes.ts';
 import { MOUNT_TYPE, SEAL_SOURCE } from '../../volume/fuse/device.ts';
 import { type MountEntry, readMountTable } from '../../volume/fuse/mount-table.ts';
@@ -21,7 +21,13 @@ import { VolumeNotices } from '../run/volume/notices.ts';
 import { ownFoldersOf } from '../run/volume/volume-options.ts';
 import { deleteFolder, MountFolders, unsealFolder } from './folders.ts';
 import { mountRefusal } from './protocol.ts';
-import { type Lease, type LeaseTerms, type LeaseUser, mayBind, SharedMount } from './shared-mount.ts';
+import {
+  type Lease,
+  type LeaseTerms,
+  type LeaseUser,
+  mayBind,
+  SharedMount,
+} from './shared-mount.ts';
 
 /** The node that mounts. */
 export interface MountHost {
@@ -120,7 +126,9 @@ export class LocalMounts {
   /** Ends the mount that a folder has without a command, if any, and unseals the folder. */
   async unmount(directory: string): Promise<void> {
     const folder = this.#folders.resolve(directory);
-    for (const { path, user, release } of [...this.#mounts.values()].flatMap(({ leases }) => leases))
+    for (const { path, user, release } of [...this.#mounts.values()].flatMap(
+      ({ leases }) => leases,
+    ))
       if (path === folder && user === 'anyone') await release();
     if (await this.#folders.ifUnclaimed(folder, unsealFolder)) return;
     throw new QuorliteError(
@@ -151,7 +159,12 @@ export class LocalMounts {
     try {
       // A standby learns of this now, and not when it must take over.
       checkVisible(path, caller, ({ source }) => source === SEAL_SOURCE);
-      lease = await this.#lendInTurn({ ...request, volume, setup, terms: { path, user, stopMs, onClosed } });
+      lease = await this.#lendInTurn({
+        ...request,
+        volume,
+        setup,
+        terms: { path, user, stopMs, onClosed },
+      });
       checkVisible(path, caller, ({ type }) => type === MOUNT_TYPE);
       signal.throwIfAborted();
       lease.ended.throwIfAborted();
@@ -205,7 +218,11 @@ export class LocalMounts {
 
   async #mount(request: PreparedRequest): Promise<SharedMount> {
     const { application, directory, prefix, scope } = this.#host;
-    const { volume: name, setup, terms: { path } } = request;
+    const {
+      volume: name,
+      setup,
+      terms: { path },
+    } = request;
     const volumes = await this.#volumes(request);
     const notices = new VolumeNotices(application.unprotected, scope);
     const attachment = await volumes.attachments.attach(name, {
@@ -253,20 +270,30 @@ export class LocalMounts {
   }
 
   readonly #warn = (error: unknown): void => {
-    this.#host.scope.logger.warn?.('Cannot clean up the folder of a volume', { reason: messageOf(error) });
+    this.#host.scope.logger.warn?.('Cannot clean up the folder of a volume', {
+      reason: messageOf(error),
+    });
   };
 }
 
 /** Only a command of the node's own user can enter the namespace of a private mount. */
 function checkUser({ isPrivate }: MountSetup, { user, caller }: LeaseRequest): void {
-  if (!isPrivate || (user === 'command' && fs.statSync(`/proc/${caller}`).uid === process.getuid?.())) return;
+  if (
+    !isPrivate ||
+    (user === 'command' && fs.statSync(`/proc/${caller}`).uid === process.getuid?.())
+  )
+    return;
   throw mountRefusal(
-    "this node may mount only for a command that its own user gives after --. Start the node as root",
+    'this node may mount only for a command that its own user gives after --. Start the node as root',
   );
 }
 
 /** Checks that the caller sees those of the node's mounts at `folder` that are `wanted`. */
-function checkVisible(folder: string, caller: number, wanted: (mount: MountEntry) => boolean): void {
+function checkVisible(
+  folder: string,
+  caller: number,
+  wanted: (mount: MountEntry) => boolean,
+): void {
   const devicesOf = (pid: number | 'self'): Set<string> => {
     const mounts = readMountTable(pid).filter((mount) => mount.point === folder && wanted(mount));
     return new Set(mounts.map(({ device }) => device));

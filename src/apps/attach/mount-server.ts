@@ -67,7 +67,9 @@ async function lend(
   const onStopping = (): void => send({ kind: 'stopping' });
   send({ kind: 'mounted', ...lease.entrance });
   stopping.addEventListener('abort', onStopping, { signal: gone });
-  lease.ended.addEventListener('abort', () => send({ kind: 'lost', reason: messageOf(lease.ended.reason) }));
+  lease.ended.addEventListener('abort', () =>
+    send({ kind: 'lost', reason: messageOf(lease.ended.reason) }),
+  );
   const isConfirmed = (await next()) !== null;
   if (!isConfirmed || order.user === 'command') await lease.release();
 }

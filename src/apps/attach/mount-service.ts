@@ -33,11 +33,14 @@ export async function startMounts(
     return await LocalMounts.open({ application, directory, prefix, scope });
   };
   const mounts = (): Promise<LocalMounts> => abortable(() => (loaded ??= load()), scope.signal);
-  const server = createServer((client) => scope.spawn(answerMountClient(client, mounts, scope.signal)));
+  const server = createServer((client) =>
+    scope.spawn(answerMountClient(client, mounts, scope.signal)),
+  );
   server.maxConnections = LEASES_MAX;
   const warn = (error: unknown): void =>
     logger.warn?.('quorlite volume mount may not work on this node', { reason: messageOf(error) });
-  if (process.platform === 'linux') await listenLocally(server, mountSocketIn(directory)).catch(warn);
+  if (process.platform === 'linux')
+    await listenLocally(server, mountSocketIn(directory)).catch(warn);
   server.on('error', warn);
   scope.onStop(() => server.close());
   signal.addEventListener('abort', () => scope.stop());

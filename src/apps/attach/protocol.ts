@@ -67,7 +67,9 @@ export function encodeMountMessage(message: MountOrder | MountNews): string {
 export function decodeMountMessage(line: string): unknown {
   const message = JSON.parse(line) as { readonly protocol: unknown };
   if (message.protocol === MOUNT_PROTOCOL) return message;
-  throw mountRefusal('the node runs another version of quorlite. Use that one, or restart the node');
+  throw mountRefusal(
+    'the node runs another version of quorlite. Use that one, or restart the node',
+  );
 }
 
 /** Returns the name of this process's PID namespace. */

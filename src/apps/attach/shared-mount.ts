@@ -112,7 +112,8 @@ export class SharedMount {
   /** Adds a lease, or resolves with null if the mount has ended. */
   lend(terms: LeaseTerms): Promise<Lease | null> {
     return this.#turns.run(async () => {
-      if (this.#leases.size === LEASES_MAX) throw mountRefusal(`it has ${LEASES_MAX} users already`);
+      if (this.#leases.size === LEASES_MAX)
+        throw mountRefusal(`it has ${LEASES_MAX} users already`);
       if (!this.#hasEnded() && !this.#folders.has(terms.path)) await this.#bind(terms.path);
       return this.#hasEnded() ? null : this.#newLease(terms);
     });
@@ -128,7 +129,9 @@ export class SharedMount {
   /** Gives the commands their time to end, then the containers, and frees the volume. */
   async stop(): Promise<void> {
     const commands = this.leases.filter(({ user }) => user === 'command');
-    await Promise.all(commands.map(({ stopMs, closed }) => this.#await(stopMs + KILLED_MS, closed)));
+    await Promise.all(
+      commands.map(({ stopMs, closed }) => this.#await(stopMs + KILLED_MS, closed)),
+    );
     await this.#turns.run(async () => {
       await this.#endContainers();
       await this.#drain();
@@ -144,7 +147,10 @@ export class SharedMount {
     const [source = ''] = this.#folders;
     if (!mayBind(this.#plan.setup))
       throw mountRefusal(`a node without root has one folder for each volume. Use ${source}`);
-    const failure = await failureOf(['mount', '-n', '-o', 'bind', source, folder], this.#mount.failed);
+    const failure = await failureOf(
+      ['mount', '-n', '-o', 'bind', source, folder],
+      this.#mount.failed,
+    );
     if (failure !== null && !this.#hasEnded()) throw mountRefusal(failure);
     this.#folders.add(folder);
   }
@@ -184,7 +190,8 @@ export class SharedMount {
     if (ends === undefined) return;
     const isLast = this.#leases.size === 1;
     if (isLast) await this.#endContainers();
-    if (!(await this.#drain())) ends.ended.abort(new Error('its last changes have not reached a majority'));
+    if (!(await this.#drain()))
+      ends.ended.abort(new Error('its last changes have not reached a majority'));
     if (this.#hasEnded()) return;
     this.#leases.delete(lease);
     if (isLast) {
@@ -221,7 +228,11 @@ export class SharedMount {
     const { attachment, scope, volume } = this.#plan;
     const reason: unknown = this.#mount.failed.reason;
     const fields = { volume: volume.name, reason: messageOf(reason) };
-    if (!this.#isFinished) scope.logger.warn?.('A volume has lost its mount. Killing its commands and containers', fields);
+    if (!this.#isFinished)
+      scope.logger.warn?.(
+        'A volume has lost its mount. Killing its commands and containers',
+        fields,
+      );
     this.#keeper.kill();
     // A process in a call that waits survives SIGKILL for as long as its mount does.
     this.#mount.abort();
@@ -239,7 +250,9 @@ export class SharedMount {
 
   async #unmount(folder: string): Promise<void> {
     this.#folders.delete(folder);
-    await unmount(folder).catch((error: unknown) => this.#plan.scope.logger.error?.(messageOf(error)));
+    await unmount(folder).catch((error: unknown) =>
+      this.#plan.scope.logger.error?.(messageOf(error)),
+    );
   }
 }
 

@@ -68,7 +68,8 @@ export function addCommand<V>(
   SPECS.set(command, spec);
   const expected = [spec.argument, spec.second ?? null].filter((argument) => argument !== null);
   for (const { name, about } of expected) command.argument(name, about);
-  if (spec.rest) command.argument(spec.rest.name, spec.rest.about).passThroughOptions(expected.length === 0);
+  if (spec.rest)
+    command.argument(spec.rest.name, spec.rest.about).passThroughOptions(expected.length === 0);
   const { common = [] } = spec;
   for (const name of common)
     command.addOption(toFlag(name, { ...spec.options[name], group: 'Common options:' }));
@@ -90,7 +91,14 @@ export function addCommand<V>(
     const given = optionsOf(spec, command.opts());
     const isClient = 'url' in spec.options && spec.options.url === accessOptions.url;
     const options = isClient ? withMachineLogin(given as V & AccessOptions) : given;
-    onExit(await spec.run(options, argument ?? null, second ?? null, command.args.slice(expected.length)));
+    onExit(
+      await spec.run(
+        options,
+        argument ?? null,
+        second ?? null,
+        command.args.slice(expected.length),
+      ),
+    );
   });
 }
 

@@ -39,7 +39,8 @@ export function isGivenVolume(
   const sharesRoot = isRootOf(machine, top);
   if (sharesRoot && !hasOwnPids) return false;
   const isCopied = ({ point, source }: MountEntry): boolean =>
-    paths.includes(point) || machine.some((one) => one.point === point && [source, SEAL_SOURCE].includes(one.source));
+    paths.includes(point) ||
+    machine.some((one) => one.point === point && [source, SEAL_SOURCE].includes(one.source));
   return mounts.some((mount) => {
     if (!isSourceOf(mount, mark) || !mount.isWritable) return false;
     if (sharesRoot && isCopied(mount)) return false;

@@ -24,7 +24,11 @@ export function attachedPrefixOf(directory: string): string {
 }
 
 /** Returns `prefix` with the digits of a mount or of its command, and none that is `taken`. */
-export function extendMark(prefix: string, part: keyof typeof ATTACHED_DIGITS, taken: readonly string[]): string {
+export function extendMark(
+  prefix: string,
+  part: keyof typeof ATTACHED_DIGITS,
+  taken: readonly string[],
+): string {
   for (;;) {
     const mark = newMark(prefix).slice(0, prefix.length + ATTACHED_DIGITS[part]);
     if (!taken.includes(mark)) return mark;

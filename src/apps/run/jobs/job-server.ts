@@ -33,7 +33,9 @@ export const JOBS_MAX = 256;
  */
 export async function serveJobs(host: JobHost): Promise<Disposable> {
   const { account, directory } = host;
-  const own = await listen(host, 'on this node', (server) => listenLocally(server, jobSocketIn(directory)));
+  const own = await listen(host, 'on this node', (server) =>
+    listenLocally(server, jobSocketIn(directory)),
+  );
   const ofUser =
     account &&
     (await listen(host, "for the application's user", async (server) => {

@@ -5,7 +5,12 @@ import fs from 'node:fs';
 import { promisify } from 'node:util';
 
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
-import { isSourceOf, MOUNT_TYPE, SEAL_SOURCE, SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
+import {
+  isSourceOf,
+  MOUNT_TYPE,
+  SEAL_SOURCE,
+  SYSTEM_ENVIRONMENT,
+} from '../../../volume/fuse/device.ts';
 import { type MountEntry, readMountTable } from '../../../volume/fuse/mount-table.ts';
 
 /**
@@ -62,7 +67,10 @@ export function isSealed(directory: string): boolean {
 }
 
 /** Returns the folders of the mounts whose marks begin with `mark`. */
-export function foldersOf(mark: string, table = readMountTable('self')): string[] {
+export function foldersOf(
+  mark: string,
+  table: readonly MountEntry[] = readMountTable('self'),
+): string[] {
   return table.filter((mount) => isSourceOf(mount, mark)).map(({ point }) => point);
 }
 
@@ -71,9 +79,10 @@ function mountsAt(directory: string): MountEntry[] {
 }
 
 /** Runs a program of the system. Returns the first line of its complaint, or null. */
-export async function failureOf([program = '', ...rest]: readonly string[], signal?: AbortSignal): Promise<
-  string | null
-> {
+export async function failureOf(
+  [program = '', ...rest]: readonly string[],
+  signal?: AbortSignal,
+): Promise<string | null> {
   try {
     await promisify(execFile)(program, rest, { env: SYSTEM_ENVIRONMENT, cwd: '/', signal });
     return null;

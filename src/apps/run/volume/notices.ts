@@ -98,5 +98,4 @@ export class VolumeNotices {
     this.#mapped.get(file)?.cancel();
     if (this.#mapped.delete(file)) this.#report.remove(file);
   }
-
 }

@@ -60,7 +60,11 @@ export class VolumeLauncher implements AsyncDisposable {
     await this.#mount?.close();
     await folders.findStrays();
     for (const { scratch } of plan.volumes) fs.mkdirSync(scratch, { recursive: true, mode: 0o700 });
-    const stores = await volumes.open({ term, signal, onNotice: (folder, notice) => folders.notices.onNotice(folder.path, notice) });
+    const stores = await volumes.open({
+      term,
+      signal,
+      onNotice: (folder, notice) => folders.notices.onNotice(folder.path, notice),
+    });
     try {
       await folders.seal();
       signal.throwIfAborted();

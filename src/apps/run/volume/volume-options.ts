@@ -125,7 +125,10 @@ function volumeOf(text: string, { exclude, data }: VolumeOptions): GivenVolume {
 }
 
 /** Returns where the node with the directory `data` keeps a volume's unreplicated files. */
-export function ownFoldersOf(data: string, volume: string): Pick<MountedVolume, 'scratch' | 'local'> {
+export function ownFoldersOf(
+  data: string,
+  volume: string,
+): Pick<MountedVolume, 'scratch' | 'local'> {
   const own = path.resolve(data, 'volumes', volume);
   return { scratch: `${own}/scratch`, local: `${own}/excluded` };
 }

@@ -191,7 +191,14 @@ export class Attachments {
     };
     const { settings } = this.#parts.operations.get(folderDatabaseOf(request.volume)).record;
     const excluded = settings.attached?.exclude ?? [];
-    return { store, term: term.number, excluded, over: store.ended, release, [Symbol.asyncDispose]: release };
+    return {
+      store,
+      term: term.number,
+      excluded,
+      over: store.ended,
+      release,
+      [Symbol.asyncDispose]: release,
+    };
   }
 
   async #openStore(

@@ -11,7 +11,8 @@ export interface UnmountOptions {
 }
 
 /** Options of `quorlite volume mount`. */
-export interface MountOptions extends UnmountOptions, Omit<SupervisionOptions, 'restarts'> {
+export interface MountOptions
+  extends UnmountOptions, Pick<SupervisionOptions, 'cutOff' | 'stopSignal' | 'stopTimeout'> {
   readonly wait: boolean;
 }
 
@@ -31,15 +32,26 @@ export const MOUNT: CommandSpec<MountOptions> = {
   rest: { name: '[command...]', about: 'after --, the program for which the mount lasts' },
   options: {
     data: nodeDataOption,
-    wait: option(flag(), { about: 'wait for the node, and until no other machine has the volume', default: 'false' }),
-    force: option(flag(), { about: 'take the volume from another machine, and end its users there', default: 'false' }),
+    wait: option(flag(), {
+      about: 'wait for the node, and until no other machine has the volume',
+      default: 'false',
+    }),
+    force: option(flag(), {
+      about: 'take the volume from another machine, and end its users there',
+      default: 'false',
+    }),
     cutOff: supervisionOptions.cutOff,
     stopSignal: supervisionOptions.stopSignal,
     stopTimeout: supervisionOptions.stopTimeout,
   },
   envPrefix: 'QUORLITE_MOUNT_',
   run: async (options, volume, directory, words) =>
-    (await import('./mount.ts')).mountVolume({ ...options, volume: String(volume), directory: String(directory), words }),
+    (await import('./mount.ts')).mountVolume({
+      ...options,
+      volume: String(volume),
+      directory: String(directory),
+      words,
+    }),
 };
 
 /** `quorlite volume unmount` */
@@ -53,5 +65,6 @@ export const UNMOUNT: CommandSpec<UnmountOptions> = {
     force: option(flag(), { about: 'even if a file is open for writing', default: 'false' }),
   },
   envPrefix: 'QUORLITE_UNMOUNT_',
-  run: async (options, directory) => (await import('./unmount.ts')).unmountVolume(options, String(directory)),
+  run: async (options, directory) =>
+    (await import('./unmount.ts')).unmountVolume(options, String(directory)),
 };

@@ -2,7 +2,14 @@ import type { Socket } from 'node:net';
 import path from 'node:path';
 
 import { QuorliteError } from '../../../../base/pure/errors.ts';
-import { decodeMountMessage, encodeMountMessage, type MountNews, type MountOrder, mountRefusal, mountSocketIn } from '../../../attach/protocol.ts';
+import {
+  decodeMountMessage,
+  encodeMountMessage,
+  type MountNews,
+  type MountOrder,
+  mountRefusal,
+  mountSocketIn,
+} from '../../../attach/protocol.ts';
 import { connectLocally, lineReaderOf } from '../../../run/local-socket.ts';
 
 /** The connection of `quorlite volume mount` or `unmount` to its node. */

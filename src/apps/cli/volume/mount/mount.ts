@@ -2,7 +2,12 @@ import path from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 
-import { type LeaseEntrance, type MountOrder, mountRefusal, ownPidNamespace } from '../../../attach/protocol.ts';
+import {
+  type LeaseEntrance,
+  type MountOrder,
+  mountRefusal,
+  ownPidNamespace,
+} from '../../../attach/protocol.ts';
 import { Command, plainSite } from '../../../run/instance/command.ts';
 import { resolved } from '../../../run/volume/volume-options.ts';
 import type { MountOptions } from './commands.ts';
@@ -39,14 +44,24 @@ export async function mountVolume(given: MountLine): Promise<number> {
     using node = await MountLink.open(line.data, orderOf(line));
     const entrance = node && (await awaitMount(node, tell));
     if (node !== null && entrance !== null)
-      return await (line.words.length === 0 ? keepMount(node, line) : runOnMount(node, line, entrance));
+      return await (line.words.length === 0
+        ? keepMount(node, line)
+        : runOnMount(node, line, entrance));
     if (!line.wait) throw mountRefusal(absent);
     tell(absent);
     await setTimeout(RETRY_MS);
   }
 }
 
-function orderOf({ volume, directory, words, wait, force, cutOff, stopTimeout }: MountLine): MountOrder {
+function orderOf({
+  volume,
+  directory,
+  words,
+  wait,
+  force,
+  cutOff,
+  stopTimeout,
+}: MountLine): MountOrder {
   return {
     kind: 'mount',
     volume,
@@ -62,7 +77,10 @@ function orderOf({ volume, directory, words, wait, force, cutOff, stopTimeout }:
 }
 
 /** Resolves with null if the node has stopped first. */
-async function awaitMount(node: MountLink, onWait: (reason: string) => void): Promise<LeaseEntrance | null> {
+async function awaitMount(
+  node: MountLink,
+  onWait: (reason: string) => void,
+): Promise<LeaseEntrance | null> {
   for (;;) {
     const news = await node.next();
     if (news.kind !== 'waiting') return news.kind === 'mounted' ? news : null;
@@ -79,7 +97,11 @@ async function keepMount(node: MountLink, { volume, directory }: MountLine): Pro
 }
 
 /** The command has a keeper of its own, which ends it if this process is killed. */
-async function runOnMount(node: MountLink, line: MountLine, entrance: LeaseEntrance): Promise<number> {
+async function runOnMount(
+  node: MountLink,
+  line: MountLine,
+  entrance: LeaseEntrance,
+): Promise<number> {
   const mayEnter = entrance.isPrivate || process.geteuid?.() === 0;
   const command = await Command.start({
     words: line.words,
@@ -94,7 +116,8 @@ async function runOnMount(node: MountLink, line: MountLine, entrance: LeaseEntra
     keepsTerminal: hasTerminal(),
     endJobs: async () => {},
   });
-  const stop = (signal: NodeJS.Signals): void => command.stop(AbortSignal.abort(signal), line.stopTimeout);
+  const stop = (signal: NodeJS.Signals): void =>
+    command.stop(AbortSignal.abort(signal), line.stopTimeout);
   process.on('SIGTERM', stop);
   for (const name of PASSED_ON) process.on(name, () => command.signal(name));
   // A terminal sends these to the command itself.
