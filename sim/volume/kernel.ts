@@ -34,8 +34,9 @@ export const AMPLE: Pick<Answers, 'room' | 'space'> = {
     conversions: 1e15,
     changes: 1e15,
     bytesMax: 0,
+    quotaBytes: null,
   },
-  space: { databaseBytes: 0, freeBytes: 1e15 },
+  space: { databaseBytes: 0, freeBytes: 1e15, quotaBytes: null },
 };
 
 /** Makes file calls on a volume's core, as the kernel and the mount do. It caches nothing. */

@@ -28,6 +28,12 @@ export const silentLogger: Logger = {
   child: () => silentLogger,
 };
 
+/** Returns a logger that passes each warning on as one text, for a client. */
+export function loggerOfWarnings(tell: (text: string) => void): Logger {
+  const warn: LogLine = (message, fields = {}) => tell(`${message}: ${JSON.stringify(fields)}`);
+  return { ...silentLogger, warn };
+}
+
 /** A `LogLimit` with this many subjects forgets them all, because peers can choose them. */
 const SUBJECTS_MAX = 256;
 

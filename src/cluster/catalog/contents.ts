@@ -142,7 +142,7 @@ function smallTablesOf(tables: Tables): Omit<Catalog, Large> {
     orders: ordersOf(tables.application_orders?.[0] ?? {}),
     teams: new Map(tables.teams?.map(teamOf).map((team) => [team.id, team])),
     drains: new Set(tables.drains?.map((row) => String(row['incarnation']))),
-    volumeRestore: (tables.volume_restores?.[0]?.['token'] as string | undefined) ?? null,
+    volumeRestores: (tables.volume_restores ?? []).map((row) => String(row['token'])),
   };
 }
 

@@ -22,6 +22,13 @@ export function* namesFor(path: string): Iterable<string> {
   for (let attempt = 0; ; attempt++) yield withHash(usable(whole), `${attempt} ${path}`);
 }
 
+/** Like `namesFor`, in an attached volume. Each name begins with that of the volume. */
+export function* namesInVolume(volume: string, path: string): Iterable<string> {
+  const whole = `${volume}.${withoutExtension(path).replaceAll('/', '-')}`;
+  yield nameOf(whole);
+  for (let attempt = 0; ; attempt++) yield withHash(usable(whole), `${attempt} ${volume}/${path}`);
+}
+
 function withoutExtension(path: string): string {
   return path.replace(/(?<=[^/])\.(?:db3?|sqlite3?)$/i, '');
 }

@@ -5,7 +5,7 @@ import { RELEASE_FORMAT } from '../../database/state/entry.ts';
 import { folderDatabaseOf } from './names.ts';
 import { placementActions } from './placement/next-moves.ts';
 import type { Presence } from './placement/placement.ts';
-import { type Catalog, type DatabaseRecord, isAligned } from './records.ts';
+import { type Catalog, type DatabaseRecord, isAligned, type Operation } from './records.ts';
 import { volumeOfOperation } from './volume-rules.ts';
 
 /** An operation is aborted if the node that makes its copy has been unreachable for this long. */
@@ -57,11 +57,11 @@ export function nextActions(catalog: Catalog, situation: Situation): Action[] {
     const folder = volume === null ? name : folderDatabaseOf(volume);
     // A volume's folder is replaced first, so nobody finds the old one beside restored files.
     const followsFolder = name !== folder && names.has(folder);
+    if (!isForced && awaitsFiles(catalog, operation)) continue;
     if (isForced || (isReady(old) && isReady(made) && !followsFolder))
       actions.push({ kind: 'finish', token });
   }
-  if (catalog.volumeRestore !== null)
-    actions.push({ kind: 'restore volumes', token: catalog.volumeRestore });
+  for (const token of catalog.volumeRestores) actions.push({ kind: 'restore volumes', token });
   for (const { role, incarnation } of situation.members)
     if (role === 'leaving' && !departures.has(incarnation))
       actions.push({ kind: 'depart', incarnation });
@@ -74,6 +74,16 @@ export function isWaiting(catalog: Catalog): boolean {
   const isMade = ({ maker }: DatabaseRecord): boolean => maker !== null;
   const mayNote = catalog.isUpgraded && catalog.format < RELEASE_FORMAT;
   return mayNote || catalog.cohorts.size > 0 || catalog.unsettled.values().some(isMade);
+}
+
+/** A volume's folder is dropped last, so no moment has its other databases without it. */
+function awaitsFiles(catalog: Catalog, operation: Operation): boolean {
+  const { kind, old } = operation;
+  if (kind !== 'drop' || old === null || !catalog.attached.has(old)) return false;
+  const volume = volumeOfOperation(catalog, operation);
+  return catalog.operations.some(
+    (one) => one !== operation && volumeOfOperation(catalog, one) === volume,
+  );
 }
 
 /** A single node with only `main` leaves its catalog empty, and so starts faster. */

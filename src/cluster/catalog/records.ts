@@ -145,8 +145,8 @@ export interface Catalog extends Readonly<Record<Subset, SortedMap<GroupId, Data
   readonly teams: ReadonlyMap<number, Team>;
   /** The nodes that an operator wants empty. */
   readonly drains: ReadonlySet<Incarnation>;
-  /** The token of the restore of volumes that is asked for and not decided, or null. */
-  readonly volumeRestore: string | null;
+  /** The tokens of the restores of volumes that are asked for and not decided. */
+  readonly volumeRestores: readonly string[];
   /** The databases that are or should be on some nodes only. Those of a cohort are placed alike. */
   readonly cohorts: ReadonlyMap<string, SortedMap<GroupId, DatabaseRecord>>;
 }

@@ -17,6 +17,9 @@ const FIXED = [
   'changes',
 ] as const;
 
+/** A cluster can have many retired groups, and most changes of its catalog leave them alone. */
+const RETIRED_FOLDERS = new WeakMap<Catalog['retired'], readonly DatabaseRecord[]>();
+
 /** Returns the volume that a database belongs to, or null. */
 export function volumeOf({
   settings,
@@ -24,6 +27,17 @@ export function volumeOf({
   settings: Pick<DatabaseSettings, 'volume'>;
 }): string | null {
   return settings.volume?.split('/')[0] ?? null;
+}
+
+/** Returns the last group of each attached volume's folder that was dropped, and is not back. */
+export function droppedFoldersIn({ retired, volumes }: Catalog): DatabaseRecord[] {
+  const folders = RETIRED_FOLDERS.get(retired) ?? [
+    ...retired.values().filter(({ settings }) => settings.attached !== undefined),
+  ];
+  RETIRED_FOLDERS.set(retired, folders);
+  const last = new Map(folders.map((record) => [record.lineage, record]));
+  for (const { name, lineage } of volumes.values()) if (name !== null) last.delete(lineage);
+  return [...last.values()];
 }
 
 /** Returns the settings with which a copy of a database stays as protected as that. */

@@ -13,6 +13,7 @@ import { checkName, keepMain, MAIN } from '../catalog/names.ts';
 import { readOrigin } from '../catalog/origin.ts';
 import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
 import { saveSinkPosition } from '../catalog/transitions.ts';
+import { droppedFoldersIn } from '../catalog/volume-rules.ts';
 import type { Named } from '../control/agent.ts';
 import { publishReadings } from '../control/clock-publisher.ts';
 import type { DatabaseNode } from '../local/database-node.ts';
@@ -296,10 +297,12 @@ export class NodeDatabases implements DatabaseRegistry {
     throw lostName(name);
   }
 
-  #onUsers({ users, volumes }: Catalog): boolean {
+  #onUsers(catalog: Catalog): boolean {
+    const { users, volumes } = catalog;
     const hasNewUsers = this.users.follow(users);
     const hasNewVolumes = this.#logins.volumes.follow({
       ofVolumes: volumes.values(),
+      dropped: droppedFoldersIn(catalog),
       settingsOf: (name) => this.#member?.agent.named.get(name)?.record.settings,
     });
     return hasNewUsers || hasNewVolumes;

@@ -23,6 +23,8 @@ export interface ProtectedDatabases {
     readonly name: string | null;
     readonly settings: ProtectionSettings;
   }>;
+  /** The folders of dropped volumes, whose data an undo would give. */
+  readonly dropped?: readonly { readonly settings: ProtectionSettings }[];
   readonly settingsOf: (database: string) => ProtectionSettings | undefined;
 }
 
@@ -41,6 +43,7 @@ export class VolumeAccess {
   /** Called after each `follow`. */
   onFollowed: () => void = () => {};
   readonly #expectsVolume: boolean;
+  #hasClosedDrop = false;
   #settingsOf: ProtectedDatabases['settingsOf'] = () => undefined;
 
   /** A node that `expectsVolume` is closed before the first one is made. */
@@ -50,6 +53,7 @@ export class VolumeAccess {
 
   /** Whether other Unix users get only `ofOtherUnixUsers`. */
   get isClosed(): boolean {
+    if (this.#hasClosedDrop) return true;
     if (this.volumes.size === 0) return this.#expectsVolume;
     return this.volumes.values().some((isOpen) => !isOpen);
   }
@@ -70,7 +74,7 @@ export class VolumeAccess {
   };
 
   /** Takes the current catalog. Returns whether a volume was made, dropped, opened or closed. */
-  follow({ ofVolumes, settingsOf }: ProtectedDatabases): boolean {
+  follow({ ofVolumes, dropped = [], settingsOf }: ProtectedDatabases): boolean {
     const before = this.volumes;
     const volumes = new Map<string, boolean>();
     for (const { name, settings } of ofVolumes) {
@@ -79,6 +83,7 @@ export class VolumeAccess {
         volumes.set(volume, localUsers !== false);
     }
     this.volumes = volumes;
+    this.#hasClosedDrop = dropped.some(({ settings }) => settings.localUsers === false);
     this.#settingsOf = settingsOf;
     this.onFollowed();
     return !isDeepStrictEqual(before, volumes);

@@ -12,12 +12,13 @@ import type { Index } from '../../replication/raft/entry.ts';
 import { emptyFirstPage, isFilled } from '../../sqlite/pages/first-page.ts';
 import { type DatabaseSettings, NEW_SETTINGS } from '../../sqlite/request/database-settings.ts';
 import { type DatabaseToken, ROOT } from '../../volume/core/protocol.ts';
-import { namesFor } from '../catalog/file-names.ts';
+import { namesFor, namesInVolume } from '../catalog/file-names.ts';
 import { folderDatabaseOf, isFolderDatabase, MAIN } from '../catalog/names.ts';
 import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
 import { configure } from '../catalog/transitions.ts';
 import { volumeOfOperation } from '../catalog/volume-rules.ts';
 import type { Agent } from '../control/agent.ts';
+import { databaseBytesOf } from '../control/local-usage.ts';
 import { HEADER_MS, type Parts, STEP_MS } from '../control/parts.ts';
 import { createDatabase } from '../databases/create.ts';
 import { holdersIn } from '../history/holders.ts';
@@ -69,6 +70,14 @@ export function recordsOf(
     if (record.name !== null && record.settings.volume?.startsWith(`${volume}/`) === true)
       records.set(record.settings.volume.slice(volume.length + 1), record);
   return records;
+}
+
+/** Returns the size of those databases on this node. It wakes none, and spares a sick disk. */
+export function databaseBytesIn({ agent, node }: Parts, volume: string): number {
+  const isKnown = ({ id }: DatabaseRecord): boolean =>
+    node.machines.has(id) || node.opened.disks.problem === null;
+  const records = recordsOf(agent.catalog, volume).values().filter(isKnown);
+  return records.reduce((sum, { id }) => sum + databaseBytesOf(node, id), 0);
 }
 
 /** @throws {QuorliteError} `unknown-database` unless the cluster has the volume */
@@ -307,6 +316,8 @@ export class VolumeDatabases {
       for (const [other, holder] of this.#records())
         if (holder.name === name) await this.#move(other, interimName(other));
       if (name === null) await this.#reserveUndo(record);
+      // Another volume has just taken the name. The next tidying chooses another.
+      else if (this.#parts.agent.named.has(name)) return;
       await operations.run([String(record.name)], false, () => {
         const old = this.#records().get(token);
         if (old === undefined) throw new QuorliteError('moved', 'the database is gone');
@@ -330,7 +341,10 @@ export class VolumeDatabases {
     if (known !== undefined && isUsable(String(known['name']))) return String(known['name']);
     const claim = `REPLACE INTO naming SELECT ?1, ?2
       WHERE NOT EXISTS (SELECT 1 FROM naming WHERE name = ?2 AND path <> ?1) RETURNING name`;
-    for (const name of namesFor(`${this.#volume}/${key.toString()}`))
+    const names = agent.catalog.attached.has(this.#folder.id)
+      ? namesInVolume(this.#volume, key.toString())
+      : namesFor(`${this.#volume}/${key.toString()}`);
+    for (const name of names)
       if (isUsable(name) && (await this.#folder.change([[claim, key, name]])).length > 0)
         return name;
     throw new Error(`No name is left for ${path}`);

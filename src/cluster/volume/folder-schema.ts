@@ -5,7 +5,7 @@
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Value } from '../../base/pure/value.ts';
-import type { InodeNumber, StoredInode } from '../../volume/core/protocol.ts';
+import { type InodeNumber, ROOT, type StoredInode } from '../../volume/core/protocol.ts';
 import { decodeXattrs, encodeXattrs, NO_XATTRS, type Xattrs } from '../../volume/core/xattrs.ts';
 import type { Change } from '../catalog/ask.ts';
 import type { Row } from '../catalog/records.ts';
@@ -74,6 +74,11 @@ export function storeInode(inode: StoredInode): Change {
   values.push(target === null ? null : bytesOfName(target));
   values.push(database && database.token, database && database.header);
   return ['REPLACE INTO inode VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)', ...values];
+}
+
+/** Returns the statement that gives the top directory an owner. */
+export function storeRootOwner({ uid, gid }: Pick<StoredInode, 'uid' | 'gid'>): Change {
+  return [`UPDATE inode SET uid = ?, gid = ? WHERE ino = ${ROOT}`, BigInt(uid), BigInt(gid)];
 }
 
 /** Returns the statement that stores all extended attributes of an inode. */

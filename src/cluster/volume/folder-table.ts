@@ -34,6 +34,7 @@ import {
   xattrsOf,
 } from './folder-schema.ts';
 import type { VolumeGroup } from './group.ts';
+import type { BlobReader } from './past/extent-contents.ts';
 
 /** The most entries in one answer. */
 const ENTRIES_MAX = 2000;
@@ -94,6 +95,9 @@ export interface FolderBlobs {
   readonly read: (ref: BlobRef, from: number, into: Uint8Array) => Promise<boolean>;
 }
 
+/** A `FolderTable` outside any term. */
+export type FolderReader = Pick<FolderTable, 'summary' | 'list' | 'read'>;
+
 type FolderGroup = Pick<VolumeGroup, 'change' | 'select' | 'writtenIndex'>;
 
 /** Reads and changes the names, attributes and bytes of a volume. One change may run at a time. */
@@ -102,6 +106,7 @@ export class FolderTable {
   untidy: { readonly hasDead: boolean; readonly hasSparse: boolean } = untidyIn([]);
   readonly #group: FolderGroup;
   readonly #blobs: FolderBlobs | null;
+  #readBlob: FolderBlobs['read'] | null;
   /** It need not follow the first extended attribute: the core has all new ones in memory. */
   #format = PLAIN_FOLDER_FORMAT;
 
@@ -109,6 +114,7 @@ export class FolderTable {
   constructor(group: FolderGroup, blobs: FolderBlobs | null) {
     this.#group = group;
     this.#blobs = blobs;
+    this.#readBlob = blobs && blobs.read;
   }
 
   get hasBlobs(): boolean {
@@ -117,10 +123,20 @@ export class FolderTable {
 
   /** Reads what a volume holds, outside any term. */
   static async readUsage(select: VolumeGroup['select']): Promise<VolumeStart['usage']> {
+    const table = await FolderTable.reader(select, null);
+    return (await table.summary()).usage;
+  }
+
+  /** Its `read` throws what `blobs` throws. */
+  static async reader(
+    select: VolumeGroup['select'],
+    blobs: BlobReader | null,
+  ): Promise<FolderReader> {
     const change = (): Promise<never> => Promise.reject(new Error('Only a term may write'));
     const table = new FolderTable({ select, change, writtenIndex: 0 }, null);
+    table.#readBlob = blobs && ((...range) => blobs.read(...range).then(() => true));
     await table.#readFormat();
-    return (await table.summary()).usage;
+    return table;
   }
 
   /** Deletes what no name leads to. Call it before any change of a term. */
@@ -224,7 +240,7 @@ export class FolderTable {
       bytes.set(data, Math.max(0, start));
     }
     for (const { start, stop, ref, offset } of rows.filter(({ id }) => id !== null).map(extentOf)) {
-      const { read } = must(this.#blobs, () => 'Only a term can read blobs');
+      const read = must(this.#readBlob, () => 'The table has no blobs to read');
       const first = Math.max(start, position);
       const into = bytes.subarray(first - position, stop - position);
       if (await read(ref, offset + first - start, into)) continue;

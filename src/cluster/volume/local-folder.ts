@@ -2,6 +2,7 @@
  * The folder on a machine's own disk, below the mount. Paths in it have a character for each byte.
  */
 
+import { QuorliteError } from '../../base/pure/errors.ts';
 import type { FileAccess } from '../../volume/core/acl.ts';
 import type { HostNames } from '../../volume/core/host-names.ts';
 import type { Attributes } from '../../volume/core/protocol.ts';
@@ -66,4 +67,17 @@ export interface LocalFolder {
   walk(ignored: ReadonlySet<string>): AsyncIterable<SourceEntry>;
   /** Moves the content away, whole, and leaves the note. It continues after an interruption. */
   setAside(id: string): Promise<void>;
+}
+
+/** Like `walk`. @throws {QuorliteError} at its end, unless the folder still has the fingerprint */
+export async function* unchangedEntries(
+  folder: LocalFolder,
+  ignored: ReadonlySet<string>,
+  fingerprint: string | null,
+): AsyncIterable<SourceEntry> {
+  yield* folder.walk(ignored);
+  const after = await folder.state(ignored);
+  if (after.kind === 'own' && after.fingerprint === fingerprint) return;
+  const reason = 'it has changed while it was read. Stop the programs that use it';
+  throw new QuorliteError('configuration', `Cannot move ${folder.path} in: ${reason}`);
 }

@@ -25,7 +25,9 @@ import type { VolumeStore } from './store.ts';
 
 /** What is moved in. */
 export interface MoveInSource {
-  readonly folder: LocalFolder;
+  readonly folder: Pick<LocalFolder, 'path' | 'hostNames' | 'accessOf'>;
+  /** The folder itself, and then each directory before its entries. */
+  readonly entries: AsyncIterable<SourceEntry>;
   readonly fingerprint: string | null;
   /** The databases that the application has used through the drivers, by their paths in it. */
   readonly driven: ReadonlyMap<string, string>;
@@ -66,13 +68,9 @@ export class MoveIn {
 
   /** Returns the id of the volume. @throws {QuorliteError} `configuration` */
   async run(): Promise<string> {
-    const { folder, fingerprint, driven, applications } = this.#source;
-    const ignored = new Set(driven.keys());
+    const { entries, driven, applications } = this.#source;
     await this.#reset();
-    for await (const entry of folder.walk(ignored)) await this.#add(entry);
-    const after = await folder.state(ignored);
-    if (after.kind !== 'own' || after.fingerprint !== fingerprint)
-      throw this.#refusal('it has changed while it was read. Stop the programs that use it');
+    for await (const entry of entries) await this.#add(entry);
     for (const [path, name] of driven) await this.#adopt(path, name);
     this.#lost.finish();
     await this.#store.durable();

@@ -7,18 +7,25 @@ import { nullIf } from '../../base/system/failures.ts';
 import { timeText } from '../../database/history/moment.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import type { ResourceAmounts } from '../../volume/core/figures.ts';
-import { folderDatabaseOf } from '../catalog/names.ts';
 import { Peers } from '../control/peers.ts';
 import type { ActivityReport } from './activity.ts';
+import { databaseBytesIn } from './databases.ts';
 import type { VolumeParts } from './group.ts';
 import { oldestMomentMs } from './history-window.ts';
 import { volumeLimits } from './limits.ts';
+import {
+  type DroppedVolume,
+  listDropped,
+  listVolumes,
+  type VolumeEntry,
+} from './manage/listing.ts';
 import type { RoomReport } from './space/account.ts';
 import type { VolumeStore } from './store.ts';
 
 /** What one node knows of a volume. */
-export interface NodeVolumeReport {
-  readonly volume: string;
+export interface NodeVolumeReport extends VolumeEntry {
+  /** The size of the SQLite files that are databases. */
+  readonly databaseBytes: number;
   readonly node: NodeId;
   readonly limits: ResourceAmounts;
   /** See `oldestMomentMs`. */
@@ -31,7 +38,9 @@ export interface NodeVolumeReport {
 }
 
 /** What the cluster knows of a volume. */
-export interface VolumeStatus extends Pick<NodeVolumeReport, 'volume' | 'limits' | 'room'> {
+export interface VolumeStatus extends VolumeEntry, Pick<NodeVolumeReport, 'limits' | 'room'> {
+  /** The size of all files, to which `maxBytes` applies. Null like `usage`. */
+  readonly sizeBytes: number | null;
   /** Null if the volume is not mounted, and cannot be read now. */
   readonly usage: ResourceAmounts | null;
   /** The oldest moment in any node's history. */
@@ -42,6 +51,7 @@ export interface VolumeStatus extends Pick<NodeVolumeReport, 'volume' | 'limits'
 /** The answer to `GET /volumes`. */
 export interface VolumesStatus {
   readonly volumes: readonly VolumeStatus[];
+  readonly dropped: readonly DroppedVolume[];
   /** The nodes that are down, or run a release without these reports. */
   readonly unanswered: readonly NodeId[];
 }
@@ -78,27 +88,34 @@ export class VolumeReports {
       commitPages: _commit,
       ...limits
     } = volumeLimits(agent.catalog.format);
-    return [...agent.catalog.volumes.values()].flatMap(({ name, settings: { volume } }) => {
-      if (volume === undefined || name !== folderDatabaseOf(volume)) return [];
+    return listVolumes(agent.catalog).map((entry) => {
+      const { volume } = entry;
       const store = this.#sources.stores.get(volume);
       const activity = store?.ended.aborted === false ? store.activity.report : null;
       const oldestMs = oldestMomentMs(this.#parts, volume);
       const room = store?.isStarted === true ? store.account.report : null;
       const { lost, repairs } = node.blobs.ofVolume(volume);
       const damage = { lost: lost.size, repairs };
-      return { volume, node: node.id, limits, oldestMs, activity, room, damage };
+      const databaseBytes = databaseBytesIn(this.#parts, volume);
+      return { ...entry, databaseBytes, node: node.id, limits, oldestMs, activity, room, damage };
     });
   }
 
   /** Asks all nodes with data. It needs no majority. */
   async gather(): Promise<VolumesStatus> {
     const { others } = this.#peers;
-    const answers = await Promise.all(others.map((id) => this.#ask(id).catch(nullIf(isRefusal))));
+    const { agent } = this.#parts;
+    const asking = Promise.all(others.map((id) => this.#ask(id).catch(nullIf(isRefusal))));
+    const [answers] = await Promise.all([asking, agent.tryCatchUp(ANSWER_MS)]);
     const all = [...this.own, ...answers.flatMap((reports) => reports ?? [])];
-    const byVolume = Map.groupBy(all, ({ volume }) => volume);
-    const volumes = await Promise.all(byVolume.values().map((reports) => this.#statusOf(reports)));
-    volumes.sort((a, b) => (a.volume < b.volume ? -1 : 1));
-    return { volumes, unanswered: others.filter((_, at) => answers[at] === null) };
+    const statusOf = (entry: VolumeEntry): Promise<VolumeStatus> =>
+      this.#statusOf(
+        entry,
+        all.filter(({ volume }) => volume === entry.volume),
+      );
+    const volumes = await Promise.all(listVolumes(agent.catalog).map(statusOf));
+    const unanswered = others.filter((_, at) => answers[at] === null);
+    return { volumes, dropped: listDropped(this.#parts), unanswered };
   }
 
   async #ask(id: NodeId): Promise<NodeVolumeReport[]> {
@@ -106,19 +123,22 @@ export class VolumeReports {
     return JSON.parse(decodeText(answer)) as NodeVolumeReport[];
   }
 
-  async #statusOf(reports: readonly NodeVolumeReport[]): Promise<VolumeStatus> {
+  async #statusOf(entry: VolumeEntry, reports: readonly NodeVolumeReport[]): Promise<VolumeStatus> {
     // A node that is cut off may still have the mount of an earlier term.
     const { volume, node, limits, activity, room } = reports.reduce((newest, one) =>
       (one.activity?.term ?? 0) > (newest.activity?.term ?? 0) ? one : newest,
     );
     const times = reports.flatMap(({ oldestMs }) => oldestMs ?? []);
     const historyFrom = times.length === 0 ? null : timeText(Math.min(...times));
+    // A witness has no databases.
+    const databaseBytes = Math.max(...reports.map((one) => one.databaseBytes));
+    const known = { ...entry, limits, room, historyFrom };
     if (activity !== null) {
       const { usage, ...mount } = activity;
-      return { volume, usage, limits, room, historyFrom, mount: { node, ...mount } };
+      return { ...known, usage, sizeBytes: usage.bytes + databaseBytes, mount: { node, ...mount } };
     }
     const usage = await this.#sources.readUsage(volume, ANSWER_MS).catch(nullIf(isRefusal));
-    return { volume, usage, limits, room, historyFrom, mount: null };
+    return { ...known, usage, sizeBytes: usage && usage.bytes + databaseBytes, mount: null };
   }
 }
 

@@ -99,7 +99,8 @@ function encodeManifest(manifest: SnapshotManifest): Uint8Array {
   return new ByteWriter().u32(text.length).raw(text).view();
 }
 
-function databaseOf(token: DatabaseToken, pages: PageFile): SnapshotDatabase {
+/** Returns a rebuilt state as a database of a snapshot. */
+export function databaseOf(token: DatabaseToken, pages: PageFile): SnapshotDatabase {
   const read = (first: number, count: number): Uint8Array => {
     const bytes = Buffer.allocUnsafe(count * PAGE_BYTES);
     for (let at = 0; at < count; at++) pages.read(first + at, bytes, at * PAGE_BYTES);

@@ -9,6 +9,7 @@ import { NO_BYTES } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { isOperational } from '../../base/system/failures.ts';
+import { timeText } from '../../database/history/moment.ts';
 import type { PageConnection } from '../../database/pages/page-connection.ts';
 import { noData } from '../../database/requests/no-data.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
@@ -21,9 +22,17 @@ import { Term } from '../control/term.ts';
 import { Admission } from '../history/admission.ts';
 import { checkVolume, recordsOf, whenSwitched } from './databases.ts';
 import type { VolumeParts } from './group.ts';
+import type { VolumeImage } from './manage/image.ts';
 import type { BlobReader } from './past/extent-contents.ts';
 import { extentsIn, filesIn } from './past/folder-files.ts';
-import { momentFromHistory, parsePastTime } from './past/from-history.ts';
+import type { FolderPages } from './past/folder-sql.ts';
+import {
+  momentFromHistory,
+  parsePastTime,
+  type PastRecord,
+  type VolumeTarget,
+} from './past/from-history.ts';
+import type { VolumeMoment } from './past/moment.ts';
 import {
   piecesOf,
   piecesOfExtents,
@@ -33,9 +42,10 @@ import {
 import type { VolumeStore } from './store.ts';
 import type { VolumePath } from './volume-path.ts';
 
-/** A volume at one moment. */
+/** A volume at one moment. Use either `pieces` or `image`. */
 export interface VolumeSnapshot extends Disposable {
   readonly pieces: AsyncIterable<Uint8Array>;
+  readonly image: VolumeImage;
 }
 
 /** Asks for a volume at a time in RFC 3339. */
@@ -102,18 +112,29 @@ export class VolumeSnapshots {
     { volume, at, only, signal }: PastRequest,
     use: (pieces: AsyncIterable<Uint8Array>) => Promise<void>,
   ): Promise<void> {
-    const { clock, node } = this.#parts;
+    const { clock } = this.#parts;
     const target = { kind: 'time', volume, clockMs: parsePastTime(at, clock.calendar()) } as const;
+    await this.withMoment({ target, only, signal }, (moment) => use(piecesOfMoment(moment)));
+  }
+
+  /** Like `withPast`, for a caller that reads the moment itself. */
+  withMoment<T>(
+    { target, only, signal }: Pick<PastRequest, 'only' | 'signal'> & { target: VolumeTarget },
+    use: (moment: VolumeMoment<PastRecord>) => Promise<T>,
+  ): Promise<T> {
+    const { node } = this.#parts;
+    const { volume } = target;
+    const at = target.kind === 'time' ? timeText(target.clockMs) : 'its end';
     const explain = (cause: unknown): never => {
       const { code, message } = QuorliteError.from(cause, 'disk');
       const text = `Cannot read the volume ${volume} as of ${at} on node ${node.id}`;
       throw new QuorliteError(code, `${text}: ${message}`, { cause });
     };
-    await this.#admission.run(signal, async () => {
+    return this.#admission.run(signal, async () => {
       using moment = await momentFromHistory({ ...this.#parts, signal }, target, only).catch(
         explain,
       );
-      await use(piecesOfMoment(moment));
+      return await use(moment);
     });
   }
 
@@ -141,9 +162,9 @@ export class VolumeSnapshots {
     } finally {
       if (!isSteady) release();
     }
-    return isSteady
-      ? { pieces: piecesUnder(only, pinned, blobs), [Symbol.dispose]: release }
-      : null;
+    if (!isSteady) return null;
+    const pieces = piecesUnder(only, pinned, blobs);
+    return { pieces, image: imageOfPinned(pinned, blobs), [Symbol.dispose]: release };
   }
 
   async #namesOf(volume: string): Promise<(readonly [DatabaseToken, string, GroupId])[]> {
@@ -191,10 +212,8 @@ async function* piecesUnder(
   blobs: BlobReader,
 ): AsyncIterable<Uint8Array> {
   const all = pinned.map(databaseOf);
-  const { pageCount, read } = must(all[0], () => 'The snapshot lacks the folder');
-  const view = (page: number): Buffer => Buffer.from(read(page, 1));
-  const write = (page: number): void => assert(false, () => `A query has written page ${page}`);
-  const files = only.length === 0 ? null : filesIn({ pageCount, view, write }, only);
+  const folder = folderOf(pinned);
+  const files = only.length === 0 ? null : filesIn(folder, only);
   const unwanted = new Set(files?.filter(({ isWanted }) => !isWanted).map(({ token }) => token));
   yield* piecesOf(
     all.filter(({ token }) => !unwanted.has(token)),
@@ -202,7 +221,24 @@ async function* piecesUnder(
   );
   // The contents may take hours, and a snapshot keeps old pages.
   for (const { connection } of pinned.slice(1)) connection.release();
-  yield* piecesOfExtents(extentsIn({ pageCount, view, write }, only), blobs);
+  yield* piecesOfExtents(extentsIn(folder, only), blobs);
+}
+
+function imageOfPinned(pinned: readonly Pinned[], blobs: BlobReader): VolumeImage {
+  const open: VolumeImage['open'] = (token) => {
+    const one = pinned.find((other) => other.token === token) ?? null;
+    return Promise.resolve(
+      one && { ...databaseOf(one), [Symbol.dispose]: () => one.connection.release() },
+    );
+  };
+  return { folder: folderOf(pinned), blobs, open };
+}
+
+function folderOf([first]: readonly Pinned[]): FolderPages {
+  const { pageCount, read } = databaseOf(must(first, () => 'The snapshot lacks the folder'));
+  const view = (page: number): Buffer => Buffer.from(read(page, 1));
+  const write = (page: number): void => assert(false, () => `A query has written page ${page}`);
+  return { pageCount, view, write };
 }
 
 function databaseOf({ token, connection, pageCount }: Pinned): SnapshotDatabase {

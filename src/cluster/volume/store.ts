@@ -26,6 +26,7 @@ import { BlobUpkeep } from './blobs/upkeep.ts';
 import type { BlobWriter } from './blobs/writer.ts';
 import { VolumeDatabases } from './databases.ts';
 import type { FolderBatch } from './folder-batch.ts';
+import { storeRootOwner } from './folder-schema.ts';
 import { FolderTable } from './folder-table.ts';
 import { DatabaseReplaced, type TermParts, VolumeGroup, type VolumeParts } from './group.ts';
 import { volumeLimits } from './limits.ts';
@@ -155,6 +156,7 @@ export class VolumeStore {
   /** Returns what a core starts from. It copies no content. */
   async start(): Promise<VolumeStart> {
     await this.#positions.start();
+    await this.#applyOwner();
     await this.databases.discardOldJournals();
     await this.clean();
     this.#hasCore = true;
@@ -210,6 +212,11 @@ export class VolumeStore {
   /** Sends nothing more. */
   close(reason: unknown = new Error('the volume is closed')): void {
     this.#scope.stop(reason);
+  }
+
+  async #applyOwner(): Promise<void> {
+    const owner = this.#parts.agent.catalog.databases.get(this.folder.id)?.settings.attached?.owner;
+    if (owner !== undefined) await this.folder.change([storeRootOwner(owner)]);
   }
 
   #read(question: Question): Promise<unknown> {

@@ -37,7 +37,8 @@ import { chooseFolder, type ChosenFolder, type SurveyedFolder } from './folder-c
 import { readVolumeRow, type VolumeRow } from './folder-schema.ts';
 import { FolderTable } from './folder-table.ts';
 import { lastRowsOf, type VolumeParts } from './group.ts';
-import type { FolderState, LocalFolder } from './local-folder.ts';
+import { type FolderState, type LocalFolder, unchangedEntries } from './local-folder.ts';
+import { VolumeManagement } from './manage/management.ts';
 import { MoveIn, type MoveInSource } from './move-in.ts';
 import { VolumeRestores } from './past/restores.ts';
 import { VolumeReports } from './reports.ts';
@@ -80,6 +81,7 @@ class MovedInElsewhere extends Error {}
 /** The volumes of the cluster, as one node knows them. */
 export class Volumes {
   readonly attachments: Attachments;
+  readonly management: VolumeManagement;
   readonly snapshots: VolumeSnapshots;
   readonly restores: VolumeRestores;
   readonly reports: VolumeReports;
@@ -104,11 +106,13 @@ export class Volumes {
     });
     this.snapshots = new VolumeSnapshots(parts, this.#stores);
     this.restores = new VolumeRestores(parts);
+    const { attachments, snapshots, restores } = this;
+    this.management = new VolumeManagement({ ...parts, attachments, snapshots, restores });
     this.reports = new VolumeReports(parts, {
       stores: this.#stores,
       readUsage: (volume, timeoutMs) => this.#readUsage(volume, timeoutMs),
     });
-    this.compactions = new VolumeCompactions(parts, this.#stores);
+    this.compactions = new VolumeCompactions(parts, this.#stores, attachments);
     this.#spaceSurvey = new SpaceSurvey(parts);
     this.#collector = new BlobCollector(parts);
     this.#peers = new Peers(parts.node, TOPIC.volumeFolder, async (name) =>
@@ -296,7 +300,14 @@ export class Volumes {
       );
     const driven = await this.#driven(folder);
     for (const database of driven.values()) this.#checkAdoptable(database);
-    return { ...choice, folder, driven, takesXattrs: agent.catalog.format >= FORMAT_OF.xattrs };
+    const entries = unchangedEntries(folder, new Set(driven.keys()), choice.fingerprint);
+    return {
+      ...choice,
+      folder,
+      entries,
+      driven,
+      takesXattrs: agent.catalog.format >= FORMAT_OF.xattrs,
+    };
   }
 
   async #folderAt(node: NodeId, name: string): Promise<SurveyedFolder> {

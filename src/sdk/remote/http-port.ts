@@ -217,6 +217,19 @@ export class HttpPort implements Port, AsyncDisposable {
     return JSON.parse((await this.#send({ ...task, ...COPY_LIMITS })).text);
   }
 
+  /** Sends `POST /volumes/ACTION`, and returns its JSON. It never repeats what may have happened. */
+  async manageVolume(
+    action: string,
+    body: string | AsyncIterable<Uint8Array>,
+    signal: AbortSignal,
+  ): Promise<unknown> {
+    const target = `/volumes/${action}`;
+    if (typeof body !== 'string')
+      return await upload(this.#send, target, body, { signal, onWarning: () => {} });
+    const task = { method: 'POST', target, body, signal, isOnce: true } as const;
+    return JSON.parse((await this.#send({ ...task, ...COPY_LIMITS })).text);
+  }
+
   /** Makes one step of a volume's compaction. With its `key`, the request may be repeated. */
   async compactVolume(volume: string, how: { key: string; signal: AbortSignal }): Promise<unknown> {
     const body = JSON.stringify({ volume });

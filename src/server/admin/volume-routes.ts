@@ -13,12 +13,15 @@ import { parseObject } from '../http/body-json.ts';
 import { bodyOf, type Handler, type Route } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
 import { decodeName } from './database-routes.ts';
+import { managementHandlers } from './volume-management-routes.ts';
 
 /** What the routes of volumes need. */
 export interface VolumeRoutesOptions {
   readonly logger: Logger;
   /** Absent on a server that has no volumes. */
-  readonly volumes?: () => Promise<Pick<Volumes, 'snapshots' | 'restores' | 'compactions'>>;
+  readonly volumes?: () => Promise<
+    Pick<Volumes, 'snapshots' | 'restores' | 'compactions' | 'management' | 'attachments'>
+  >;
   /** Returns null until the node is a member. */
   readonly volumeReports?: () => Volumes['reports'] | null;
 }
@@ -63,12 +66,14 @@ export function volumeRoutes(
     const times = restored.volumes.map(({ volume, time }) => ({ volume, time }));
     answers.json(response, { volumes: times, warnings: restored.warnings }, parameters.pretty);
   };
-  const compact = compactionHandler(answers, volumes);
-  const change: Handler = (exchange) =>
-    exchange.target.path === '/volumes/compact' ? compact(exchange) : restore(exchange);
+  const changes = new Map([
+    ['/volumes/compact', compactionHandler(answers, volumes)],
+    ...managementHandlers(answers, volumes),
+  ]);
+  const change: Handler = (exchange) => (changes.get(exchange.target.path) ?? restore)(exchange);
   return {
     ...(volumeReports && { '/volumes': statusRoute(answers, volumeReports) }),
-    '/volumes/*': { permissions: ['all'], methods: { GET: read, POST: change } },
+    '/volumes/*': { permissions: ['all'], methods: { GET: read, POST: change }, hasLongBody: true },
   };
 }
 
@@ -93,13 +98,13 @@ function statusRoute(answers: Answers, reportsOf: () => Volumes['reports'] | nul
     const reports = reportsOf();
     if (reports === null)
       throw new QuorliteError('not-ready', 'this node has not joined its cluster yet');
-    const { volumes, unanswered } = await reports.gather();
+    const { volumes, ...others } = await reports.gather();
     const shown = volumes.map((one) =>
       access.permits('all', folderDatabaseOf(one.volume))
         ? one
         : { ...one, mount: one.mount && { ...one.mount, paths: null } },
     );
-    answers.json(response, { volumes: shown, unanswered }, parameters.pretty);
+    answers.json(response, { volumes: shown, ...others }, parameters.pretty);
   };
   return { permissions: ['status'], methods: { GET: status } };
 }

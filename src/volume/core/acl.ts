@@ -31,11 +31,15 @@ const ACL_VERSION = 2;
 const ALL_RIGHTS = 7;
 const READ = 4;
 
+/** Whether `decodeAcl` can read a value. */
+export function isWellFormedAcl(value: Uint8Array): boolean {
+  return value.length % 8 === 4 && new ByteReader(value).u32() === ACL_VERSION;
+}
+
 /** Reads the value of an ACL's attribute; see linux/posix_acl_xattr.h. */
 export function decodeAcl(value: Uint8Array): AclEntry[] {
-  const reader = new ByteReader(value);
-  const isValid = reader.u32() === ACL_VERSION && reader.left % 8 === 0;
-  assert(isValid, () => `An ACL of ${value.length} bytes is malformed`);
+  assert(isWellFormedAcl(value), () => `An ACL of ${value.length} bytes is malformed`);
+  const reader = new ByteReader(value, 4);
   const entries: AclEntry[] = [];
   while (reader.left > 0)
     entries.push({ tag: reader.u16(), rights: reader.u16(), id: reader.u32() });

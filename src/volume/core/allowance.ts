@@ -1,6 +1,6 @@
 import { FileError, type Inode } from './inode.ts';
 import type { OpenFiles } from './open-files.ts';
-import { ask, type Room, type RoomUse, type Steps } from './protocol.ts';
+import { ask, type Answers, type RoomUse, type Steps } from './protocol.ts';
 
 /** An answer is used for this long, because other programs fill the disks too. */
 const VALID_NS = 250_000_000n;
@@ -23,7 +23,7 @@ export class Allowance {
   bytesMax: number;
   readonly #nowNs: () => bigint;
   readonly #files: OpenFiles;
-  #known: { readonly room: Room; readonly atNs: bigint } | null = null;
+  #known: { readonly room: Answers['room']; readonly atNs: bigint } | null = null;
   #takenBytes = 0;
 
   constructor(bytesMax: number, nowNs: () => bigint, files: OpenFiles) {
@@ -39,10 +39,7 @@ export class Allowance {
   ): Steps<boolean> {
     const needed = bytes + laterBytes;
     if (!this.#isKnownToFit(use, needed)) {
-      const room = yield* ask({ kind: 'room', use, bytes: needed });
-      this.bytesMax = Math.max(this.bytesMax, room.bytesMax);
-      this.#known = { room, atNs: this.#nowNs() };
-      this.#takenBytes = 0;
+      const room = yield* this.#renew(use, needed);
       if (needed > room[use]) return false;
     }
     this.#takenBytes += bytes;
@@ -65,6 +62,26 @@ export class Allowance {
   /** For a change of an inode that adds nothing. @throws {FileError} `ENOSPC` */
   *takeChange({ home }: Inode): Steps {
     if (home === 'store') yield* this.take('changes', 1);
+  }
+
+  /**
+   * Whether the volume's size limit leaves `bytes` beside its committed databases. Call it after
+   * taking room, which keeps the answer recent.
+   */
+  *isWithinQuota(bytes: number): Steps<boolean> {
+    // The databases have grown by no more than was taken since.
+    const fits = (): boolean =>
+      bytes + this.#takenBytes <= (this.#known?.room.quotaBytes ?? Infinity);
+    if (!fits()) yield* this.#renew('changes', 0);
+    return fits();
+  }
+
+  *#renew(use: RoomUse, bytes: number): Steps<Answers['room']> {
+    const room = yield* ask({ kind: 'room', use, bytes });
+    this.bytesMax = Math.max(this.bytesMax, room.bytesMax);
+    this.#known = { room, atNs: this.#nowNs() };
+    this.#takenBytes = 0;
+    return room;
   }
 
   #isKnownToFit(use: RoomUse, bytes: number): boolean {

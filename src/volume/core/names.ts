@@ -2,6 +2,7 @@ import { hasBlocks } from './contents.ts';
 import type { VolumeContext } from './context.ts';
 import { FileError, type Home, type Inode, MODE, pathOf, type Slot } from './inode.ts';
 import { PAGE_BYTES, type Steps } from './protocol.ts';
+import { admitGrowth } from './quota.ts';
 import type { SqliteNames } from './sqlite-names.ts';
 import { isExcluded, type NewInode, type Tree } from './tree.ts';
 
@@ -126,6 +127,7 @@ export class Names {
   *#publish(inode: Inode): Steps {
     if (inode.home === 'store') return;
     yield* this.#context.allowance.take('files', inode.size + PAGE_BYTES);
+    yield* admitGrowth(this.#context, inode.size);
     yield* this.#tree.publish(inode);
     yield* this.#sqlite.onArrived(inode.ownSlot);
   }

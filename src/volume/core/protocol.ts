@@ -161,6 +161,11 @@ export type RoomUse = 'files' | 'local' | 'sqliteFiles' | 'conversions' | 'chang
 /** How many bytes each use may still take. */
 export type Room = Readonly<Record<RoomUse, number>>;
 
+/** The volume's own size limit, less the size of its databases. Null without such a limit. */
+export interface Quota {
+  readonly quotaBytes: number | null;
+}
+
 /** Something that the core asks its store. */
 export type Question =
   /** Some entries of a directory that follow the name `after`, in order. */
@@ -203,9 +208,9 @@ export interface Answers {
   readonly extent: LocalExtent | null;
   readonly 'takes xattrs': boolean;
   /** `bytesMax` raises the limit on the sizes of files, when an upgrade ends during the term. */
-  readonly room: Room & { readonly bytesMax: number };
+  readonly room: Room & Quota & { readonly bytesMax: number };
   /** `freeBytes` includes the history, which would give way. */
-  readonly space: { readonly databaseBytes: number; readonly freeBytes: number };
+  readonly space: Quota & { readonly databaseBytes: number; readonly freeBytes: number };
   /** Null if the cluster lacks the database. */
   readonly 'page count': number | null;
   readonly pages: Uint8Array;

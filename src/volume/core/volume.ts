@@ -33,6 +33,7 @@ import {
   type Usage,
   type VolumeStart,
 } from './protocol.ts';
+import { admitGrowth, growthOf } from './quota.ts';
 import { FileReadAhead } from './read-ahead.ts';
 import { SqliteNames } from './sqlite-names.ts';
 import { SqliteWrites } from './sqlite-writes.ts';
@@ -283,6 +284,7 @@ export class Volume {
     const target = { inode, state: yield* this.#writes.stateOf(inode) };
     yield* admitWrite(this.#context.allowance, target, { position, length: data.length, isMapped });
     this.#contents.checkSize(inode, position + data.length);
+    yield* admitGrowth(this.#context, growthOf(inode, target.state, write));
     if (write.isMapped && inode.home === 'store') {
       files.onMappedWrite(inode);
       yield* this.#mappings.onPagesWritten(inode);
@@ -336,10 +338,11 @@ export class Volume {
 
   *space(): Steps<VolumeSpace> {
     const { usage, limits, allowance } = this.#context;
-    const { databaseBytes, freeBytes } = yield* ask({ kind: 'space' });
+    const { databaseBytes, freeBytes, quotaBytes } = yield* ask({ kind: 'space' });
+    const bytesMax = Math.min(allowance.bytesMax, quotaBytes ?? Infinity);
     return {
       usedBytes: usage.bytes + databaseBytes,
-      freeBytes: Math.max(0, Math.min(allowance.bytesMax - usage.bytes, freeBytes)),
+      freeBytes: Math.max(0, Math.min(bytesMax - usage.bytes, freeBytes)),
       usedInodes: usage.inodes,
       freeInodes: Math.max(0, limits.inodes - usage.inodes),
     };
@@ -355,6 +358,7 @@ export class Volume {
   *#resize(inode: Inode, size: number, file: OpenFile | null): Steps {
     const { files, outbox } = this.#context;
     this.#contents.checkSize(inode, size);
+    if (hasBlocks(inode)) yield* admitGrowth(this.#context, size - inode.size);
     this.#ahead.forget(inode);
     files.onChange(inode);
     yield* this.#writes.resize(inode, size, file);

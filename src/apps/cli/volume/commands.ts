@@ -8,6 +8,7 @@ import { type AccessOptions, accessOptions } from '../options/access.ts';
 import { option, optional, shared } from '../options/table.ts';
 import { flag, text } from '../options/value.ts';
 import type { Format } from '../output.ts';
+import { addManageCommands } from './manage-commands.ts';
 import { MOUNT, UNMOUNT } from './mount/commands.ts';
 
 /** Options of `quorlite volume export`. */
@@ -71,6 +72,7 @@ const COMPACT: CommandSpec<VolumeCompactOptions> = {
 /** Adds `volume` with its subcommands. */
 export function addVolumeCommands(program: Command, onExit: (code: number) => void): void {
   const group = addGroup(program, 'volume', "Work with an application's volumes.");
+  addManageCommands(group, onExit);
   addCommand(group, STATUS, onExit);
   addCommand(group, MOUNT, onExit);
   addCommand(group, UNMOUNT, onExit);
@@ -110,7 +112,7 @@ export function addVolumeCommands(program: Command, onExit: (code: number) => vo
       options: {
         at: { ...atOption('the moment to go back to'), placeholder: 'time' },
         undo: option(flag(), { about: 'undo the last restore', default: 'false' }),
-        volume: optional(text('name'), { about: 'only this volume (default: all)' }),
+        volume: optional(text('name'), { about: 'the volume (default: those of "quorlite run")' }),
         force: option(flag(), { about: 'even if no node has room for the undo', default: 'false' }),
         ...accessOptions,
       },

@@ -25,8 +25,16 @@ export async function restoreVolumes(options: VolumeRestoreOptions): Promise<num
   if (undo !== (at === null))
     throw new QuorliteError('configuration', 'Cannot restore: give either --at TIME or --undo');
   await using port = await connectTo(options);
-  const volumes = volume === null ? volumesIn(await port.databases.list()) : [volume];
+  const databases = await port.databases.list();
+  const attached = volumesIn(databases.filter(({ settings }) => settings.attached !== undefined));
+  const ofApplication = volumesIn(databases).filter((one) => !attached.includes(one));
+  const volumes = volume === null ? ofApplication : [volume];
   const [first] = volumes;
+  if (first === undefined && attached.length > 0)
+    throw new QuorliteError(
+      'configuration',
+      `Cannot restore: choose a volume with --volume: ${attached.join(', ')}`,
+    );
   if (first === undefined)
     throw new QuorliteError(
       'configuration',
@@ -45,7 +53,8 @@ export async function restoreVolumes(options: VolumeRestoreOptions): Promise<num
   for (const warning of answer.warnings) console.error(`quorlite: ${visible(warning)}`);
   for (const one of answer.volumes)
     process.stdout.write(`Restored the volume ${one.volume} to its state of ${one.time}.\n`);
+  const named = attached.includes(first) ? ` --volume ${first}` : '';
   if (answer.warnings.length === 0)
-    process.stdout.write('To undo this: quorlite volume restore --undo\n');
+    process.stdout.write(`To undo this: quorlite volume restore --undo${named}\n`);
   return 0;
 }

@@ -12,11 +12,11 @@ import { parseKeys } from '../../../cluster/archive/sealed-store.ts';
 import { isFolderDatabase } from '../../../cluster/catalog/names.ts';
 import { momentFromArchive } from '../../../cluster/volume/past/from-archive.ts';
 import { parsePastTime } from '../../../cluster/volume/past/from-history.ts';
-import type { PastGroup } from '../../../cluster/volume/past/moment.ts';
 import { piecesOfMoment } from '../../../cluster/volume/snapshot-bytes.ts';
 import type { VolumePath } from '../../../cluster/volume/volume-path.ts';
 import { LATEST, momentText, timeText } from '../../../database/history/moment.ts';
 import { PageFile } from '../../../database/history/page-file.ts';
+import type { DatabaseSettings } from '../../../sqlite/request/database-settings.ts';
 import { connectTo } from '../connect.ts';
 import type { ExportOptions } from './commands.ts';
 
@@ -27,9 +27,13 @@ export interface ExportSource extends AsyncDisposable {
   read(volume: string, scratch: string): Promise<AsyncIterable<Uint8Array>>;
 }
 
-/** Returns the volumes whose folders are among some databases. */
-export function volumesIn(databases: readonly Pick<PastGroup, 'name' | 'settings'>[]): string[] {
-  const folders = databases.filter(({ name }) => isFolderDatabase(name));
+/** Returns the finished volumes whose folders are among some databases. */
+export function volumesIn(
+  databases: readonly { readonly name: string; readonly settings: Partial<DatabaseSettings> }[],
+): string[] {
+  const folders = databases.filter(
+    ({ name, settings }) => isFolderDatabase(name) && settings.attached?.unfinished !== true,
+  );
   return [...new Set(folders.flatMap(({ settings }) => settings.volume ?? []))];
 }
 

@@ -10,13 +10,18 @@ import type { VolumeStatusOptions } from './commands.ts';
 type MountStatus = NonNullable<VolumeStatus['mount']>;
 
 /** The node first waits for those that are silent. */
-const REPORT_MS = 15_000;
+export const REPORT_MS = 15_000;
 
 const TITLES: Readonly<Record<keyof ResourceAmounts, readonly [string, typeof bytesText]>> = {
   bytes: ['Size of files:', bytesText],
   inodes: ['Files:', countText],
   databases: ['Databases:', countText],
   xattrBytes: ['Attributes:', bytesText],
+};
+
+const UNMOUNTED: Readonly<Partial<Record<VolumeStatus['state'], string>>> = {
+  lost: ' Its holder was lost, and no node has taken over.',
+  unfinished: ' Its creation has not finished.',
 };
 
 /** `quorlite volume status`: resolves with the exit code. */
@@ -40,10 +45,13 @@ export async function showVolumes(options: VolumeStatusOptions): Promise<number>
 function blocksOf(status: VolumeStatus): string[][] {
   const { volume, historyFrom, mount, room } = status;
   const history = historyFrom === null ? 'none known' : `back to ${historyFrom}`;
-  const rows = [...usageRows(status), ['History:', history]];
+  const rows = [...limitRows(status), ...usageRows(status), ['History:', history]];
   if (room !== null) rows.push(['Room:', `${bytesText(room.bytes)}, on ${room.node}`]);
   if (mount === null)
-    return [[`No node reports a mount of the volume ${volume}.`], columnLines(rows)];
+    return [
+      [`No node reports a mount of the volume ${volume}.${UNMOUNTED[status.state] ?? ''}`],
+      columnLines(rows),
+    ];
   const { bytes, transactions, ageMs } = mount.backlog;
   const queued = `${bytesText(bytes)} in ${transactions} transaction(s), for ${secondsText(ageMs)}`;
   const age = `${countText(Math.round(mount.mountedMs / 1000))} s`;
@@ -53,6 +61,12 @@ function blocksOf(status: VolumeStatus): string[][] {
     callLines(mount),
     pathLines(mount),
   ];
+}
+
+function limitRows({ sizeBytes, maxBytes }: VolumeStatus): string[][] {
+  if (sizeBytes === null || maxBytes === null) return [];
+  const percent = Math.floor((100 * sizeBytes) / maxBytes);
+  return [['Size limit:', `${bytesText(sizeBytes)} of ${bytesText(maxBytes)} (${percent} %)`]];
 }
 
 function usageRows({ usage, limits }: VolumeStatus): string[][] {

@@ -3,11 +3,14 @@
 import { assert, must } from '../../../base/pure/assert.ts';
 import type { PageFile } from '../../../database/history/page-file.ts';
 import { PAGE_BYTES } from '../../../sqlite/pages/base-file.ts';
+import { TYPE } from '../../../sqlite/result/row-source.ts';
 import type { Heap, VirtualFile } from '../../../sqlite/wasm/files.ts';
 import { MemoryFiles } from '../../../sqlite/wasm/memory-files.ts';
 import { loadModule } from '../../../sqlite/wasm/module.ts';
 import { Sqlite } from '../../../sqlite/wasm/sqlite.ts';
+import type { Statement } from '../../../sqlite/wasm/statement.ts';
 import type { Change } from '../../catalog/ask.ts';
+import type { Row } from '../../catalog/records.ts';
 
 const HEAP_BYTES = 33_554_432;
 
@@ -50,11 +53,22 @@ export class FolderSql implements Disposable {
   };
 
   /** Yields the first value of each row as a text. */
-  *rows(...[sql, ...values]: Change): Generator<string> {
+  *rows(...query: Change): Generator<string> {
+    for (const statement of this.#steps(query)) yield statement.text(0, 'utf8');
+  }
+
+  /** Returns all rows, as `VolumeGroup.select` does. */
+  select(...query: Change): Row[] {
+    return Array.from(this.#steps(query), (statement) =>
+      Object.fromEntries(statement.columns.map(({ name }, at) => [name, valueAt(statement, at)])),
+    );
+  }
+
+  *#steps([sql, ...values]: Change): Generator<Statement> {
     const statement = must(this.#connection.prepare(sql).statement, () => 'The statement is empty');
     try {
       statement.bind(values);
-      while (statement.step()) yield statement.text(0, 'utf8');
+      while (statement.step()) yield statement;
     } finally {
       statement.finalize();
     }
@@ -63,6 +77,18 @@ export class FolderSql implements Disposable {
   [Symbol.dispose](): void {
     this.#connection.close();
   }
+}
+
+function valueAt(statement: Statement, column: number): unknown {
+  const type = statement.typeOf(column);
+  if (type === TYPE.null) return null;
+  if (type === TYPE.text) return statement.text(column, 'utf8');
+  if (type === TYPE.blob) {
+    statement.locate(column);
+    return Buffer.copyBytesFrom(statement.bytes, statement.start, statement.length);
+  }
+  const number = statement.real(column);
+  return type === TYPE.integer && !Number.isSafeInteger(number) ? statement.bigint(column) : number;
 }
 
 function fileOf(pages: FolderPages, heap: Heap): VirtualFile {

@@ -21,7 +21,6 @@ import type { StagedOperation } from '../../control/operations.ts';
 import { STEP_MS } from '../../control/parts.ts';
 import { retiredIn } from '../../history/holders.ts';
 import { type LoadParts, type Publication, publish, settingsAnew } from '../../history/publish.ts';
-import { warningsOf } from '../../history/undos.ts';
 import { interimName, recordsOf } from '../databases.ts';
 import { storePositions } from '../positions.ts';
 import { withFolderSql } from './folder-sql.ts';
@@ -29,6 +28,7 @@ import { momentFromHistory, type PastRecord, type VolumeTarget } from './from-hi
 import { freeze, KeptChanged, type KeptDatabase, keptIndexOf } from './kept-databases.ts';
 import type { RebuiltPages } from './moment.ts';
 import { confirmRestore, type RestoredVolumes, type RestorePlan } from './restore-rows.ts';
+import { reserveUndos } from './undo-reserve.ts';
 
 /** A decision fails if the application has just made or renamed a database. */
 const DECISIONS_MAX = 5;
@@ -104,7 +104,10 @@ class RestoreAttempt {
   async #stageVolume(target: VolumeTarget): Promise<RestoredVolumes['volumes'][number]> {
     const { volume } = target;
     using moment = await momentFromHistory(this.#parts, target, []);
-    const { record } = this.#parts.operations.get(folderDatabaseOf(volume));
+    const { isUndrop = false } = this.#plan;
+    const name = folderDatabaseOf(volume);
+    if (isUndrop) this.#parts.operations.keepFree(name);
+    const record = isUndrop ? moment.folder.group : this.#parts.operations.get(name).record;
     if (record.lineage !== moment.folder.group.lineage)
       throw new QuorliteError('not-kept', 'another volume had the name then. Export that instead');
     const kept: KeptDatabase[] = [];
@@ -124,7 +127,9 @@ class RestoreAttempt {
       using _pages = rebuilt.pages;
       const { group } = file;
       const live = recordsOf(this.#parts.agent.catalog, volume).get(token);
-      const destination = live ? this.#inPlaceOf(live) : this.#revivalOf(token, group, rebuilt);
+      const destination = live
+        ? this.#inPlaceOf(live)
+        : this.#revivalOf(this.#freeNameOf(token, group), group, rebuilt);
       const { made, begins } = await this.#stage(rebuilt, destination);
       const isFirst = BigInt(group.id === group.lineage);
       statements.push(storePositions([[token, begins]]));
@@ -133,7 +138,8 @@ class RestoreAttempt {
     withFolderSql(moment.folder.pages, (run) => {
       for (const statement of statements) run(...statement);
     });
-    const load = await this.#stage(moment.folder, this.#inPlaceOf(record));
+    const place = isUndrop ? this.#revivalOf(name, record, moment.folder) : this.#inPlaceOf(record);
+    const load = await this.#stage(moment.folder, place);
     this.#folderLoads.push(load.token);
     return { volume, time: timeText(moment.clockMs), replaced: record.id, kept };
   }
@@ -146,8 +152,17 @@ class RestoreAttempt {
     return { name: String(name), settings: {}, check, lastIndex: 0, operation: {} };
   }
 
-  /** For a file that was deleted since. The next term gives its database the name of its path. */
-  #revivalOf(token: DatabaseToken, { lineage }: PastRecord, { point }: RebuiltPages): Destination {
+  /**
+   * A running application may take a file's own name by the time of the decision. The next term
+   * gives each database the name of its path.
+   */
+  #freeNameOf(token: DatabaseToken, { name }: PastRecord): string {
+    const staysFree = this.#plan.isUndrop === true && !this.#parts.agent.named.has(name);
+    return staysFree ? name : interimName(token);
+  }
+
+  /** For a database that was dropped since. */
+  #revivalOf(name: string, { lineage }: DatabaseRecord, { point }: RebuiltPages): Destination {
     const { agent } = this.#parts;
     const lastGroup = (): DatabaseRecord | undefined =>
       retiredIn(agent.catalog).get(lineage)?.at(-1);
@@ -157,8 +172,7 @@ class RestoreAttempt {
       if (old !== null || lastGroup()?.id !== revived.id) throw moved();
     };
     return {
-      // Its own name may be taken now, or by the time of the decision.
-      name: interimName(token),
+      name,
       settings: settingsAnew(revived),
       check,
       lastIndex: Math.max(revived.jumps.at(-1)?.[1] ?? revived.begins, point.index),
@@ -213,20 +227,11 @@ class RestoreAttempt {
 
   /** Returns the warnings of a forced restore. @throws {QuorliteError} for any other */
   async #reserveUndos(volume: string): Promise<string[]> {
-    const { agent, operations, undos } = this.#parts;
+    const { agent, operations } = this.#parts;
+    if (this.#plan.isUndrop === true) return [];
     const folder = operations.get(folderDatabaseOf(volume)).record;
-    const warnings: string[] = [];
-    for (const record of [folder, ...recordsOf(agent.catalog, volume).values()]) {
-      if (this.#kept.has(record.id)) continue;
-      // An undo runs on one node, so the same node must keep all databases.
-      const found = await undos.reserveAlsoHere(record);
-      if (found.kind === 'reserved') continue;
-      const reason = 'reason' in found ? found.reason : 'it keeps no history';
-      const text = `the present content of ${record.name} cannot be kept for an undo (${reason})`;
-      if (!this.#plan.isForced)
-        throw new QuorliteError('invalid-request', `${text}. Make room, or use the option "force"`);
-      warnings.push(...warningsOf(String(record.name), { kind: 'refused', reason }));
-    }
-    return warnings;
+    const all = [folder, ...recordsOf(agent.catalog, volume).values()];
+    const replaced = all.filter(({ id }) => !this.#kept.has(id));
+    return await reserveUndos(this.#parts, replaced, this.#plan.isForced);
   }
 }

@@ -14,6 +14,10 @@ export interface RestorePlan {
   readonly targets: readonly VolumeTarget[];
   /** Whether it may do without an undo. */
   readonly isForced: boolean;
+  /** The only target, if that is an attached volume. Its restore runs beside those of others. */
+  readonly attached?: string;
+  /** Whether that volume is dropped, and comes back. */
+  readonly isUndrop?: true;
 }
 
 /** What a restore has done. */
@@ -56,12 +60,14 @@ export async function readRestores(table: CatalogTable): Promise<readonly Restor
   return rows as unknown as readonly RestoreRow[];
 }
 
-/** Adds a restore, unless another is under way. Returns a row if the catalog has it. */
+/** Adds a restore, unless its application has another. Returns a row if the catalog has it. */
 export function askRestore(token: string, plan: RestorePlan): Change[] {
   const old = `DELETE FROM volume_restores AS own WHERE
-    (SELECT count(*) FROM volume_restores WHERE phase = own.phase AND id > own.id) >= ${KEPT_MAX}`;
+    (SELECT count(*) FROM volume_restores WHERE phase = own.phase AND id > own.id) >= ${KEPT_MAX}
+    AND phase <> 'asked'`;
   const insert = `INSERT OR IGNORE INTO volume_restores(token, phase, plan) SELECT ?1, 'asked', ?2
-    WHERE NOT EXISTS (SELECT 1 FROM volume_restores WHERE phase = 'asked')`;
+    WHERE NOT EXISTS (SELECT 1 FROM volume_restores
+      WHERE phase = 'asked' AND plan ->> 'attached' IS ?2 ->> 'attached')`;
   return [
     [TABLE],
     [old],

@@ -8,9 +8,11 @@ import { must } from '../../../base/pure/assert.ts';
 import { NO_BYTES } from '../../../base/pure/bytes.ts';
 import { decodeError, isWorthRetry } from '../../../base/pure/error-table.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
-import type { NodeId } from '../../../base/pure/ids.ts';
+import type { GroupId, NodeId } from '../../../base/pure/ids.ts';
+import { hexadecimal } from '../../../base/pure/prng.ts';
 import { timeText } from '../../../database/history/moment.ts';
 import { TOPIC } from '../../../replication/replica/topics.ts';
+import { holdingOf } from '../../catalog/holdings.ts';
 import type { Catalog } from '../../catalog/records.ts';
 import { volumeOfOperation } from '../../catalog/volume-rules.ts';
 import { STEP_MS } from '../../control/parts.ts';
@@ -48,7 +50,8 @@ const ROUNDS_MAX = 20;
 export class VolumeRestores {
   readonly #parts: ClusterParts;
   readonly #peers: Peers<string>;
-  #rounds = { token: '', count: 0 };
+  /** How many rounds of each restore have failed under this leader. */
+  readonly #rounds = new Map<string, number>();
 
   constructor(parts: ClusterParts) {
     this.#parts = parts;
@@ -65,15 +68,30 @@ export class VolumeRestores {
    * @throws {QuorliteError} `unknown-outcome` if it may go on. After any other, nothing has changed
    */
   async restore(request: VolumeRestoreRequest): Promise<RestoredVolumes> {
-    const { agent, table } = this.#parts;
-    const { token } = request;
+    const { agent } = this.#parts;
     await agent.catchUp(STEP_MS);
-    const { rows } = await table.change(askRestore(token, await this.#planOf(request)), STEP_MS);
+    const plan = await this.#planOf(request);
+    const attached = request.volumes.find((one) => holdingOf(agent.catalog, one).isAttached);
+    if (attached === undefined) return await this.#run(request.token, plan);
+    if (request.volumes.length === 1) return await this.#run(request.token, { ...plan, attached });
+    const text = `Cannot restore ${attached} with other volumes: it has an application of its own`;
+    throw new QuorliteError('invalid-request', `${text}. Name one volume with --volume`);
+  }
+
+  /** Brings back the dropped volume whose last `folder` that was. @throws as `restore` */
+  async undrop(volume: string, folder: GroupId): Promise<void> {
+    const targets = [{ kind: 'undo', volume, folder } as const];
+    const plan = { targets, isForced: false, attached: volume, isUndrop: true } as const;
+    await this.#run(hexadecimal(this.#parts.random, 32), plan);
+  }
+
+  async #run(token: string, plan: RestorePlan): Promise<RestoredVolumes> {
+    const { rows } = await this.#parts.table.change(askRestore(token, plan), STEP_MS);
     if (rows.length === 0) {
       const text = 'Cannot restore now: another restore of a volume is under way';
       throw new QuorliteError('invalid-request', `${text}. It ends by itself`);
     }
-    const { phase, outcome } = await this.#whenEnded(request).catch((cause: unknown) => {
+    const { phase, outcome } = await this.#whenEnded(token, plan).catch((cause: unknown) => {
       const text = `The restore goes on, but this node cannot follow it: ${messageOf(cause)}`;
       throw new QuorliteError('unknown-outcome', text, { cause });
     });
@@ -88,8 +106,8 @@ export class VolumeRestores {
       const clockMs = parsePastTime(at, clock.calendar());
       return { targets: volumes.map((volume) => ({ kind: 'time', volume, clockMs })), isForced };
     }
-    for (const { phase, outcome } of await readRestores(table)) {
-      if (phase !== 'done') continue;
+    for (const { phase, plan, outcome } of await readRestores(table)) {
+      if (phase !== 'done' || (JSON.parse(plan) as RestorePlan).isUndrop === true) continue;
       const targets = (JSON.parse(outcome) as RestoredVolumes).volumes
         .filter(({ volume }) => volumes.includes(volume))
         .map(({ volume, replaced, kept = [] }): VolumeTarget => ({
@@ -106,10 +124,11 @@ export class VolumeRestores {
     );
   }
 
-  async #whenEnded({ token, volumes }: VolumeRestoreRequest): Promise<RestoreRow> {
+  async #whenEnded(token: string, { targets }: RestorePlan): Promise<RestoreRow> {
     const { agent } = this.#parts;
     const hasEnded = (catalog: Catalog): boolean =>
-      catalog.volumeRestore !== token && !volumes.some((volume) => isSwitching(catalog, volume));
+      !catalog.volumeRestores.includes(token) &&
+      !targets.some(({ volume }) => isSwitching(catalog, volume));
     // Catching up fails if this node stops or is cut off.
     do await agent.catchUp(STEP_MS);
     while (!(await agent.until(hasEnded, STEP_MS)));
@@ -119,14 +138,16 @@ export class VolumeRestores {
   /** One round of attempts. The reconciler repeats it until the restore has ended. */
   async #lead(token: string): Promise<void> {
     const { agent, node, table, logger } = this.#parts;
-    const { targets } = JSON.parse((await this.#rowOf(token)).plan) as RestorePlan;
+    const plan = JSON.parse((await this.#rowOf(token)).plan) as RestorePlan;
+    const volumes = new Set<string | null>(plan.targets.map(({ volume }) => volume));
     // An attempt that an earlier leader has asked for may still run.
     const isFree = (catalog: Catalog): boolean =>
       !catalog.operations.some(
-        (one) => one.phase === 'staging' && volumeOfOperation(catalog, one) !== null,
+        (one) => one.phase === 'staging' && volumes.has(volumeOfOperation(catalog, one)),
       );
     if (!(await agent.until(isFree, STEP_MS))) return;
-    if (this.#rounds.token !== token) this.#rounds = { token, count: 0 };
+    const round = (this.#rounds.get(token) ?? 0) + 1;
+    this.#rounds.delete(token);
     const failures = new Map<NodeId, QuorliteError>();
     for (const id of node.isWitness ? this.#peers.others : [node.id, ...this.#peers.others]) {
       try {
@@ -138,8 +159,11 @@ export class VolumeRestores {
       }
       if (!node.isLeader) return;
     }
-    const failure = failureOf(targets, failures);
-    if (failures.values().some(mayPass) && ++this.#rounds.count < ROUNDS_MAX) throw failure;
+    const failure = failureOf(plan, failures);
+    if (failures.values().some(mayPass) && round < ROUNDS_MAX) {
+      this.#rounds.set(token, round);
+      throw failure;
+    }
     await table.change(failRestore(token, failure), STEP_MS);
     logger.warn?.('A restore is refused', { reason: failure.message });
   }
@@ -150,7 +174,7 @@ export class VolumeRestores {
     const row = await this.#rowOf(token);
     if (row.phase !== 'asked') return NO_BYTES;
     const plan = JSON.parse(row.plan) as RestorePlan;
-    const fields = { restore: describe(plan.targets) };
+    const fields = { restore: describe(plan) };
     logger.info?.('Preparing a restore', fields);
     await attemptRestore(this.#parts, token, plan);
     logger.info?.('Finished a restore', fields);
@@ -168,24 +192,21 @@ function mayPass(error: QuorliteError): boolean {
 }
 
 /** Sums up why no node could do it. Its code invites no retry, which would get the same answer. */
-function failureOf(
-  targets: readonly VolumeTarget[],
-  failures: ReadonlyMap<NodeId, QuorliteError>,
-): QuorliteError {
+function failureOf(plan: RestorePlan, failures: ReadonlyMap<NodeId, QuorliteError>): QuorliteError {
   const reasons = [...Map.groupBy(failures, ([, { message }]) => message)].map(([message, nodes]) =>
     nodes.length === failures.size
       ? message
       : `on ${nodes.map(([id]) => id).join(', ')}, ${message}`,
   );
   const isLost = failures.values().some(({ code }) => code === 'not-kept');
-  const text = `Cannot restore ${describe(targets)}: ${reasons.join('; ')}. Nothing has changed`;
+  const text = `Cannot restore ${describe(plan)}: ${reasons.join('; ')}. Nothing has changed`;
   return new QuorliteError(isLost ? 'not-kept' : 'invalid-request', text);
 }
 
-function describe(targets: readonly VolumeTarget[]): string {
+function describe({ targets, isUndrop }: RestorePlan): string {
   const [first] = targets;
-  const goal =
-    first?.kind === 'time' ? timeText(first.clockMs) : 'the state before the last restore';
+  const undone = isUndrop === true ? 'its drop' : 'the last restore';
+  const goal = first?.kind === 'time' ? timeText(first.clockMs) : `the state before ${undone}`;
   const names = targets.map(({ volume }) => volume).join(', ');
   return `the ${targets.length === 1 ? 'volume' : 'volumes'} ${names} to ${goal}`;
 }

@@ -20,10 +20,9 @@ import {
   type Room,
   type RoomUse,
 } from '../../../volume/core/protocol.ts';
-import { databaseBytesOf } from '../../control/local-usage.ts';
 import type { Parts } from '../../control/parts.ts';
 import type { Placement } from '../blobs/writer.ts';
-import { recordsOf } from '../databases.ts';
+import { databaseBytesIn } from '../databases.ts';
 import { volumeLimits } from '../limits.ts';
 import { freeBytesOf, makeRoom, type NodeSpace, spaceOf, type SpaceSurvey } from './node-space.ts';
 import {
@@ -129,10 +128,8 @@ export class SpaceAccount {
   }
 
   get space(): Answers['space'] {
-    const { agent, node } = this.#parts;
-    const records = recordsOf(agent.catalog, this.#options.volume).values();
-    const databaseBytes = records.reduce((sum, { id }) => sum + databaseBytesOf(node, id), 0);
-    return { databaseBytes, freeBytes: this.report.bytes };
+    const databaseBytes = databaseBytesIn(this.#parts, this.#options.volume);
+    return { databaseBytes, freeBytes: this.report.bytes, quotaBytes: this.#quotaBytes };
   }
 
   onSent(bytes: number): void {
@@ -167,7 +164,11 @@ export class SpaceAccount {
           roomBytes: room[use],
         },
       );
-    return { ...room, bytesMax: volumeLimits(agent.catalog.format).bytes };
+    return {
+      ...room,
+      bytesMax: volumeLimits(agent.catalog.format).bytes,
+      quotaBytes: this.#quotaBytes,
+    };
   }
 
   /** Whether the disks take `bytes` more in new files. Free pages do not count. */
@@ -191,6 +192,12 @@ export class SpaceAccount {
       if (clock.now() >= deadline) this.#patientAt = clock.now() + IMPATIENT_MS;
     }
     this.#wantedBytes = 0;
+  }
+
+  get #quotaBytes(): number | null {
+    const { folder, volume } = this.#options;
+    const maxBytes = this.#parts.agent.catalog.databases.get(folder)?.settings.volumeMaxBytes;
+    return maxBytes === undefined ? null : maxBytes - databaseBytesIn(this.#parts, volume);
   }
 
   get #deletedBytes(): number {

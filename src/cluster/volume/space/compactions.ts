@@ -1,9 +1,11 @@
 import { decodeText, encodeText } from '../../../base/pure/bytes.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
+import { noData } from '../../../database/requests/no-data.ts';
 import { TOPIC } from '../../../replication/replica/topics.ts';
 import { holdingOf } from '../../catalog/holdings.ts';
 import type { Parts } from '../../control/parts.ts';
 import { Peers } from '../../control/peers.ts';
+import type { Attachments } from '../attach/attachments.ts';
 import { checkVolume } from '../databases.ts';
 import type { VolumeStore } from '../store.ts';
 import type { CompactionProgress } from './compaction.ts';
@@ -15,9 +17,11 @@ const STEP_MS = 90_000;
 export class VolumeCompactions {
   readonly #parts: Parts;
   readonly #stores: ReadonlyMap<string, VolumeStore>;
+  readonly #attachments: Attachments;
   readonly #peers: Peers<string>;
 
-  constructor(parts: Parts, stores: ReadonlyMap<string, VolumeStore>) {
+  constructor(parts: Parts, stores: ReadonlyMap<string, VolumeStore>, attachments: Attachments) {
+    this.#attachments = attachments;
     this.#parts = parts;
     this.#stores = stores;
     this.#peers = new Peers(parts.node, TOPIC.volumeCompaction, async (volume) =>
@@ -29,10 +33,23 @@ export class VolumeCompactions {
   async advance(volume: string): Promise<CompactionProgress> {
     const { agent, node } = this.#parts;
     checkVolume(agent, volume);
-    const holder = holdingOf(agent.catalog, volume).node ?? node.id;
+    const holding = holdingOf(agent.catalog, volume);
+    // Attaching a lost volume would end its alert.
+    if (holding.isAttached && holding.node === null && !holding.isLost)
+      return await this.#advanceFree(volume);
+    const holder = holding.node ?? node.id;
     if (holder === node.id) return await this.#advanceHere(volume);
     const answer = await this.#peers.ask(holder, volume, { timeoutMs: STEP_MS });
     return JSON.parse(decodeText(answer)) as CompactionProgress;
+  }
+
+  /** Holds the volume for one step only, so that a waiting node gets it soon. */
+  async #advanceFree(volume: string): Promise<CompactionProgress> {
+    const { node, scope } = this.#parts;
+    if (node.isWitness) throw noData(null);
+    await using attachment = await this.#attachments.attach(volume, { signal: scope.signal });
+    await attachment.store.start();
+    return await this.#advanceHere(volume);
   }
 
   async #advanceHere(volume: string): Promise<CompactionProgress> {

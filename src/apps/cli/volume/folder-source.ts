@@ -1,0 +1,41 @@
+/** Reads the folder of `quorlite volume create --from`, with the rights of the command's user. */
+
+import fs from 'node:fs';
+
+import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
+import { loggerOfWarnings } from '../../../base/pure/logger.ts';
+import { type SourceEntry, unchangedEntries } from '../../../cluster/volume/local-folder.ts';
+import { DiskFolder } from '../../run/volume/disk-folder.ts';
+import { isMounted } from '../../run/volume/mounts.ts';
+
+const FORK = 'Use "quorlite volume fork" or "quorlite volume export"';
+
+/**
+ * Returns the entries of a folder, which fail at their end if it has changed.
+ *
+ * @throws {QuorliteError} `configuration` if it is unreadable or in use
+ */
+export async function openFolder(
+  given: string,
+  excluded: readonly string[],
+  warn: (text: string) => void,
+): Promise<AsyncIterable<SourceEntry>> {
+  try {
+    const path = fs.realpathSync(given);
+    if (!fs.statSync(path).isDirectory()) throw new Error('it is not a directory');
+    if (isMounted(path)) throw new Error(`it is a mounted volume. ${FORK}`);
+    // The folder is never set aside or mounted, so it needs no name and no places on a node.
+    const volume = { path, given, excluded, name: '', isNamed: true, scratch: '', local: '' };
+    const logger = loggerOfWarnings(warn);
+    const folder = new DiskFolder(volume, { words: [], hostname: null, logger });
+    const ignored = new Set<string>();
+    const state = await folder.state(ignored);
+    if (state.kind === 'moved in') throw new Error(`its files have moved into a volume. ${FORK}`);
+    return unchangedEntries(folder, ignored, state.fingerprint);
+  } catch (cause) {
+    if (cause instanceof QuorliteError) throw cause;
+    throw new QuorliteError('configuration', `Cannot read ${given}: ${messageOf(cause)}`, {
+      cause,
+    });
+  }
+}

@@ -1,0 +1,155 @@
+/** The commands that make, list, change and drop volumes. */
+
+import type { Command } from 'commander';
+
+import { addCommand, type CommandSpec } from '../command.ts';
+import { atOption } from '../database/history-commands.ts';
+import { jsonOption } from '../options.ts';
+import { type AccessOptions, accessOptions } from '../options/access.ts';
+import { option, optional, type OptionTable } from '../options/table.ts';
+import { count, filePath, flag, oneOf, size, text, textList } from '../options/value.ts';
+import type { Format } from '../output.ts';
+
+/** The options for what a volume stores. Null leaves a setting alone. */
+export interface StoredOptions extends AccessOptions {
+  readonly owner: string | null;
+  readonly exclude: readonly string[] | null;
+  readonly maxSize: number | null;
+}
+
+/** Options of `quorlite volume create`. */
+export type VolumeCreateOptions = StoredOptions & { readonly from: string | null };
+
+/** Options of `quorlite volume list`. */
+export type VolumeListOptions = AccessOptions & Format & { readonly dropped: boolean };
+
+/** Options of `quorlite volume set`. */
+export type VolumeSetOptions = StoredOptions & { readonly mode: 'attach' | 'run' | null };
+
+/** Options of `quorlite volume fork`. */
+export type VolumeForkOptions = StoredOptions & { readonly at: string | null };
+
+/** Options of `quorlite volume drop`. */
+export type VolumeDropOptions = AccessOptions & { readonly force: boolean };
+
+/** Options of `quorlite volume undrop`. */
+export interface VolumeUndropOptions extends AccessOptions {
+  readonly id: number | null;
+  readonly as: string | null;
+}
+
+const NAME = { name: '<name>', about: 'the volume' };
+
+const NEEDS_ALL = 'It needs the permission "all".\n';
+
+const STORED: OptionTable<StoredOptions> = {
+  owner: optional(text('user[:group]'), { about: 'the owner, as names or numbers, or none' }),
+  exclude: optional(textList('pattern'), {
+    about: 'paths in the volume that stay on each machine, or none',
+  }),
+  maxSize: optional(size({ min: '0', max: '64TiB' }), {
+    about: 'limit on the size of all files; 0 for none',
+  }),
+  ...accessOptions,
+};
+
+const CREATE: CommandSpec<VolumeCreateOptions> = {
+  name: 'create',
+  summary: 'Create a volume that any node can mount.',
+  examples: ['volume create shop --from /srv/shop/data --exclude cache --max-size 10GiB'],
+  notes: `Stop the programs that use the folder first. The folder stays as it is.\n${NEEDS_ALL}`,
+  argument: { name: '<name>', about: '1 to 48 letters, digits, "_", "-" and "."' },
+  options: {
+    from: optional(filePath('directory'), { about: 'copy this folder of this machine into it' }),
+    ...STORED,
+  },
+  envPrefix: 'QUORLITE_VOLUME_CREATE_',
+  run: async (options, name) => (await import('./manage.ts')).runCreate(options, String(name)),
+};
+
+const LIST: CommandSpec<VolumeListOptions> = {
+  name: 'list',
+  summary: 'List the volumes, with their holders, sizes and settings.',
+  notes: 'It needs the permission "status".\n',
+  argument: null,
+  options: {
+    dropped: option(flag(), { about: 'list those that undrop can bring back', default: 'false' }),
+    json: jsonOption,
+    ...accessOptions,
+  },
+  envPrefix: 'QUORLITE_VOLUME_LIST_',
+  run: async (options) => (await import('./list.ts')).showVolumeList(options),
+};
+
+const SET: CommandSpec<VolumeSetOptions> = {
+  name: 'set',
+  summary: 'Change the owner, the exclusions, the size limit or the mode of a volume.',
+  notes:
+    'The limit holds at once. Exclusions, and the owner of the top directory, change at the\n' +
+    `next mount. ${NEEDS_ALL}`,
+  argument: NAME,
+  options: {
+    mode: optional(oneOf(['attach', 'run']), {
+      about: 'whether nodes mount it on request, or for "quorlite run"',
+    }),
+    ...STORED,
+  },
+  envPrefix: 'QUORLITE_VOLUME_SET_',
+  run: async (options, name) => (await import('./manage.ts')).runSet(options, String(name)),
+};
+
+const FORK: CommandSpec<VolumeForkOptions> = {
+  name: 'fork',
+  summary: 'Copy one moment of a volume to a new volume.',
+  examples: ['volume fork shop shop-test --at "10m ago"'],
+  notes: `The original can stay in use. The copy has its settings, unless you give others.\n${NEEDS_ALL}`,
+  argument: NAME,
+  second: { name: '<copy>', about: 'the name of the new volume' },
+  options: {
+    at: { ...atOption('copy the volume as it was then'), placeholder: 'time' },
+    ...STORED,
+  },
+  envPrefix: 'QUORLITE_VOLUME_FORK_',
+  run: async (options, name, copy) =>
+    (await import('./manage.ts')).runFork(options, { volume: String(name), copy: String(copy) }),
+};
+
+const DROP: CommandSpec<VolumeDropOptions> = {
+  name: 'drop',
+  summary: 'Delete a volume that no node holds. It prints the command that undoes that.',
+  notes: NEEDS_ALL,
+  argument: NAME,
+  options: {
+    force: option(flag(), { about: 'even if the node has no room for the undo', default: 'false' }),
+    ...accessOptions,
+  },
+  envPrefix: 'QUORLITE_VOLUME_DROP_',
+  run: async (options, name) => (await import('./manage.ts')).runDrop(options, String(name)),
+};
+
+const UNDROP: CommandSpec<VolumeUndropOptions> = {
+  name: 'undrop',
+  summary: 'Bring back a dropped volume.',
+  notes: `That works for as long as its history is kept, by default 24 hours.\n${NEEDS_ALL}`,
+  argument: NAME,
+  options: {
+    id: optional(
+      { ...count({ min: 1, max: Number.MAX_SAFE_INTEGER }), limit: '' },
+      { about: 'which one, if several had the name (default: the last)' },
+    ),
+    as: optional(text('name'), { about: 'copy it to a volume with this name instead' }),
+    ...accessOptions,
+  },
+  envPrefix: 'QUORLITE_VOLUME_UNDROP_',
+  run: async (options, name) => (await import('./manage.ts')).runUndrop(options, String(name)),
+};
+
+/** Adds them to the command `volume`. */
+export function addManageCommands(group: Command, onExit: (code: number) => void): void {
+  addCommand(group, CREATE, onExit);
+  addCommand(group, LIST, onExit);
+  addCommand(group, SET, onExit);
+  addCommand(group, FORK, onExit);
+  addCommand(group, DROP, onExit);
+  addCommand(group, UNDROP, onExit);
+}

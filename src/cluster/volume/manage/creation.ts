@@ -1,0 +1,178 @@
+/**
+ * Makes an attached volume. Its folder's database is marked as unfinished until a majority has all
+ * files, and no node mounts such a volume. Each attempt has a database of its own: it drops what an
+ * earlier one has left, which then can neither write nor finish.
+ */
+
+import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
+import { loggerOfWarnings } from '../../../base/pure/logger.ts';
+import { isOperational } from '../../../base/system/failures.ts';
+import { MODE } from '../../../volume/core/inode.ts';
+import { type Notice, ROOT } from '../../../volume/core/protocol.ts';
+import { NO_XATTRS } from '../../../volume/core/xattrs.ts';
+import { holdingOf } from '../../catalog/holdings.ts';
+import { folderDatabaseOf } from '../../catalog/names.ts';
+import type { DatabaseRecord } from '../../catalog/records.ts';
+import { STEP_MS } from '../../control/parts.ts';
+import { createDatabase } from '../../databases/create.ts';
+import type { Attachments } from '../attach/attachments.ts';
+import { VOLUME_SETTINGS, whenSwitched } from '../databases.ts';
+import { bytesOfName } from '../folder-schema.ts';
+import type { VolumeParts } from '../group.ts';
+import type { SourceEntry } from '../local-folder.ts';
+import { MoveIn, type MoveInSource } from '../move-in.ts';
+import { dropVolume } from './drop.ts';
+import { checkVolumeName, type VolumeSettings } from './settings.ts';
+
+/** The parts of a node that make volumes. */
+export type CreationParts = VolumeParts & { readonly attachments: Attachments };
+
+/** What to make. */
+export interface NewVolume {
+  readonly volume: string;
+  readonly settings: VolumeSettings;
+  readonly entries: MoveInSource['entries'];
+  readonly signal: AbortSignal;
+}
+
+/** Every report and every scrape of the metrics visits all volumes. */
+const VOLUMES_MAX = 256;
+
+const FINISH = `UPDATE databases SET settings = json_remove(settings, '$.attached.unfinished')
+  WHERE id = ? AND NOT sealed RETURNING id`;
+
+/** Returns warnings about single files. @throws {QuorliteError} */
+export async function createVolume(parts: CreationParts, wanted: NewVolume): Promise<string[]> {
+  const { agent, scope, table } = parts;
+  const { volume } = wanted;
+  const folder = await createFolder(parts, wanted);
+  try {
+    const warnings = await fill(parts, folder, wanted);
+    const { rows } = await table.change([[FINISH, BigInt(folder.id)]], STEP_MS);
+    if (rows.length === 0) throw overtaken();
+    await agent.tryCatchUp(STEP_MS);
+    return warnings;
+  } catch (error) {
+    await agent
+      .catchUp(STEP_MS)
+      .then(() => dropVolume(parts, { volume, folder, isForced: true }))
+      .catch(scope.tolerate(isOperational));
+    throw error;
+  }
+}
+
+/** Returns the folder that an interrupted creation has left, or null. @throws {QuorliteError} */
+export async function checkCreatable(
+  parts: CreationParts,
+  volume: string,
+): Promise<DatabaseRecord | null> {
+  const { agent } = parts;
+  checkVolumeName(volume);
+  await agent.catchUp(STEP_MS);
+  await whenSwitched(parts, volume);
+  const folder = agent.named.get(folderDatabaseOf(volume))?.record;
+  if (folder?.settings.volume === undefined) {
+    if (agent.catalog.attached.size < VOLUMES_MAX) return null;
+    throw new QuorliteError('too-large', `a cluster has at most ${VOLUMES_MAX}. Drop one first`);
+  }
+  if (folder.settings.attached?.unfinished !== true)
+    throw new QuorliteError('name-taken', `the volume ${volume} exists already`);
+  const { node } = holdingOf(agent.catalog, volume);
+  if (node === null) return folder;
+  throw new QuorliteError(
+    'unavailable',
+    `node ${node} is still creating ${volume}. Try again later`,
+  );
+}
+
+/** Returns the top directory of an empty volume. It belongs to the node's user. */
+export function emptyRoot(nowMs: number): SourceEntry {
+  const nowNs = BigInt(Math.floor(nowMs)) * 1_000_000n;
+  return {
+    path: '',
+    attributes: {
+      ino: ROOT,
+      mode: MODE.directory | 0o755,
+      uid: process.geteuid?.() ?? 0,
+      gid: process.getegid?.() ?? 0,
+      links: 2,
+      size: 0,
+      device: 0,
+      atimeNs: nowNs,
+      mtimeNs: nowNs,
+      ctimeNs: nowNs,
+      target: null,
+    },
+    xattrs: NO_XATTRS,
+    identity: null,
+    isDatabase: false,
+    isSqlite: false,
+    read: async function* read() {},
+  };
+}
+
+/** Gives all entries another owner, if there is one. No program then runs with that one's rights. */
+export async function* ownedBy(
+  owner: VolumeSettings['owner'],
+  entries: AsyncIterable<SourceEntry> | Iterable<SourceEntry>,
+): AsyncIterable<SourceEntry> {
+  if (owner === null) return yield* entries;
+  for await (const entry of entries) {
+    let { mode } = entry.attributes;
+    if ((mode & MODE.type) === MODE.file) mode &= ~(MODE.setUser | MODE.setGroup);
+    yield { ...entry, attributes: { ...entry.attributes, ...owner, mode } };
+  }
+}
+
+async function createFolder(parts: CreationParts, wanted: NewVolume): Promise<DatabaseRecord> {
+  const { volume } = wanted;
+  const { owner, exclude, maxBytes } = wanted.settings;
+  const leftover = await checkCreatable(parts, volume);
+  if (leftover !== null) await dropVolume(parts, { volume, folder: leftover, isForced: true });
+  const settings = {
+    ...VOLUME_SETTINGS,
+    volume,
+    localUsers: false,
+    attached: { ...(owner !== null && { owner }), exclude, unfinished: true },
+    ...(maxBytes !== null && { volumeMaxBytes: maxBytes }),
+  } as const;
+  const creation = { like: null, settings, timeoutMs: STEP_MS };
+  return await createDatabase(parts, folderDatabaseOf(volume), creation);
+}
+
+async function fill(
+  { attachments }: CreationParts,
+  folder: DatabaseRecord,
+  { volume, entries, signal }: NewVolume,
+): Promise<string[]> {
+  const warnings: string[] = [];
+  const logger = loggerOfWarnings((text) => warnings.push(text));
+  const onNotice = ({ path, subject }: Notice): void => {
+    warnings.push(`${bytesOfName(path).toString()} is ${subject}. See: quorlite help volumes.md`);
+  };
+  await using attachment = await attachments.attach(volume, { signal, onNotice, isCreating: true });
+  const { store } = attachment;
+  if (store.folder.id !== folder.id) throw overtaken();
+  signal.addEventListener('abort', () => store.close(signal.reason), { signal: store.ended });
+  signal.throwIfAborted();
+  const source = {
+    folder: { path: volume, hostNames: null, accessOf: () => Promise.resolve(null) },
+    entries,
+    fingerprint: null,
+    driven: new Map(),
+    applications: [],
+    takesXattrs: true,
+  };
+  try {
+    await new MoveIn(store, source, logger).run();
+  } catch (cause) {
+    if (!attachment.over.aborted || signal.aborted) throw cause;
+    const text = `this node has lost the volume (${messageOf(cause)}). Try again`;
+    throw new QuorliteError('moved', text, { cause });
+  }
+  return warnings;
+}
+
+function overtaken(): QuorliteError {
+  return new QuorliteError('name-taken', 'another request has dropped or created it meanwhile');
+}

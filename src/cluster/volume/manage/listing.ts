@@ -1,0 +1,66 @@
+/** What the catalog says of each volume. */
+
+import type { GroupId, NodeId } from '../../../base/pure/ids.ts';
+import { timeText } from '../../../database/history/moment.ts';
+import {
+  type DatabaseSettings,
+  folderVolumeOf,
+} from '../../../sqlite/request/database-settings.ts';
+import { holdingOf } from '../../catalog/holdings.ts';
+import type { Catalog } from '../../catalog/records.ts';
+import { droppedFoldersIn } from '../../catalog/volume-rules.ts';
+import type { Parts } from '../../control/parts.ts';
+import type { VolumeSettings } from './settings.ts';
+
+/** A volume of the cluster. */
+export interface VolumeEntry extends VolumeSettings {
+  readonly volume: string;
+  readonly kind: 'application' | 'attached';
+  /** `lost`: its holder stopped answering, and no node has taken the volume since. */
+  readonly state: 'unfinished' | 'free' | 'held' | 'lost';
+  readonly holder: NodeId | null;
+}
+
+/** A volume whose drop may still be undone. Times are in RFC 3339. */
+export interface DroppedVolume {
+  readonly volume: string;
+  /** Tells it from other volumes that had the name. */
+  readonly id: GroupId;
+  readonly droppedAt: string;
+  readonly keptUntil: string;
+}
+
+/** Returns all volumes, in the order of their names. */
+export function listVolumes(catalog: Catalog): VolumeEntry[] {
+  const entries = [...catalog.volumes.values()].flatMap(({ name, settings }): VolumeEntry[] => {
+    const volume = folderVolumeOf(settings);
+    if (volume === null || name === null) return [];
+    const { isAttached, isLost, node: holder } = holdingOf(catalog, volume);
+    let state: VolumeEntry['state'] = holder === null ? 'free' : 'held';
+    if (isLost) state = 'lost';
+    if (settings.attached?.unfinished === true) state = 'unfinished';
+    const kind = isAttached ? 'attached' : 'application';
+    return [{ volume, kind, state, holder, ...volumeSettingsOf(settings) }];
+  });
+  return entries.sort((a, b) => (a.volume < b.volume ? -1 : 1));
+}
+
+/** Returns the dropped volumes that are within their windows, the latest drop first. */
+export function listDropped({ agent, node }: Parts): DroppedVolume[] {
+  const dropped = droppedFoldersIn(agent.catalog).flatMap(({ id, endedMs, settings }) => {
+    const { volume, historyMs, attached } = settings;
+    if (volume === undefined || endedMs === null || attached?.unfinished === true) return [];
+    if (historyMs === 0 || node.clock.isOlder(endedMs, historyMs)) return [];
+    return { volume, id, droppedAt: timeText(endedMs), keptUntil: timeText(endedMs + historyMs) };
+  });
+  return dropped.sort((a, b) => b.id - a.id);
+}
+
+/** Interprets the settings of a folder's database. */
+export function volumeSettingsOf({ attached, volumeMaxBytes }: DatabaseSettings): VolumeSettings {
+  return {
+    owner: attached?.owner ?? null,
+    exclude: attached?.exclude ?? [],
+    maxBytes: volumeMaxBytes ?? null,
+  };
+}

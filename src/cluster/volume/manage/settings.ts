@@ -1,0 +1,94 @@
+/** Checks the names and settings that clients give to volumes. */
+
+import { QuorliteError } from '../../../base/pure/errors.ts';
+import type { AttachedSettings } from '../../../sqlite/request/database-settings.ts';
+
+/** What a volume stores. */
+export interface VolumeSettings {
+  readonly owner: NonNullable<AttachedSettings['owner']> | null;
+  readonly exclude: readonly string[];
+  readonly maxBytes: number | null;
+}
+
+/** The settings of a volume that was given none. */
+export const NO_VOLUME_SETTINGS: VolumeSettings = { owner: null, exclude: [], maxBytes: null };
+
+/** Container engines take such names. With its prefix, a database's name has 64 characters. */
+const NAME = /^(?!quorlite-)[A-Za-z\d][\w.-]{0,47}$/;
+
+/** The mount matches each new name against all patterns. */
+const PATTERNS_MAX = 100;
+const PATTERN_LENGTH_MAX = 255;
+
+/** A smaller limit is most likely a size without its unit. */
+const SIZE_MIN = 1_048_576;
+
+/** The next number means "no change" to `chown`. */
+const ID_MAX = 2 ** 32 - 2;
+
+/** @throws {QuorliteError} `invalid-request` unless a new volume can have the name */
+export function checkVolumeName(name: string): void {
+  if (NAME.test(name)) return;
+  throw new QuorliteError(
+    'invalid-request',
+    `Cannot name a volume ${JSON.stringify(name.slice(0, 128))}: a name has 1 to 48 of the ` +
+      'characters A-Z, a-z, 0-9, "_", "-" and ".". It starts with a letter or a digit, and not ' +
+      'with "quorlite-"',
+  );
+}
+
+/** Returns the settings that are present. @throws {QuorliteError} `invalid-request` */
+export function parseVolumeSettings(
+  given: Readonly<Record<string, unknown>>,
+): Partial<VolumeSettings> {
+  const { owner, exclude, maxBytes, ...rest } = given;
+  const [unknown] = Object.keys(rest);
+  if (unknown !== undefined)
+    throw refusal(`there is no field ${JSON.stringify(unknown.slice(0, 64))}`);
+  return {
+    ...(owner !== undefined && { owner: parseOwner(owner) }),
+    ...(exclude !== undefined && { exclude: parsePatterns(exclude ?? []) }),
+    ...(maxBytes !== undefined && { maxBytes: parseLimit(maxBytes) }),
+  };
+}
+
+/** Whether `value` is a whole number from 0 to `max`. */
+export function isCount(value: unknown, max: number): value is number {
+  return Number.isInteger(value) && Number(value) >= 0 && Number(value) <= max;
+}
+
+function parseOwner(given: unknown): VolumeSettings['owner'] {
+  if (given === null) return null;
+  const { uid, gid } = given as Record<string, unknown>;
+  if (isCount(uid, ID_MAX) && isCount(gid, ID_MAX)) return { uid, gid };
+  throw refusal(`the owner needs a "uid" and a "gid" from 0 to ${ID_MAX}`);
+}
+
+function parsePatterns(given: unknown): string[] {
+  if (Array.isArray(given) && given.length <= PATTERNS_MAX) return given.map(parsePattern);
+  throw refusal(`"exclude" must be a list of at most ${PATTERNS_MAX} patterns`);
+}
+
+function parsePattern(given: unknown): string {
+  if (typeof given !== 'string' || given.length > PATTERN_LENGTH_MAX || given.includes('\0'))
+    throw refusal(`a pattern is a text of at most ${PATTERN_LENGTH_MAX} characters`);
+  const quoted = JSON.stringify(given);
+  const names = given.split('/').filter((name) => name !== '' && name !== '.');
+  if (given.startsWith('/') || names.includes('..'))
+    throw refusal(`the pattern ${quoted} must be a path within the volume, such as "cache"`);
+  if (names.every((name) => /^\*+$/.test(name)))
+    throw refusal(`the pattern ${quoted} would exclude all files`);
+  // As for `quorlite run`, such a pattern means directories only.
+  if (given.startsWith('**/') && given.endsWith('/')) names.push('*');
+  return names.join('/');
+}
+
+function parseLimit(given: unknown): number | null {
+  if (given === null || given === 0) return null;
+  if (isCount(given, Number.MAX_SAFE_INTEGER) && given >= SIZE_MIN) return given;
+  throw refusal(`the size limit must be at least 1MiB (${SIZE_MIN} bytes), or 0 for none`);
+}
+
+function refusal(reason: string): QuorliteError {
+  return new QuorliteError('invalid-request', `Cannot use these settings for a volume: ${reason}`);
+}

@@ -1,0 +1,169 @@
+/** The `POST` routes that make, change and drop volumes. Each needs the permission `all`. */
+
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { Pieces } from '../../base/system/input.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
+import { withTimeout } from '../../base/system/waiting.ts';
+import { folderDatabaseOf } from '../../cluster/catalog/names.ts';
+import { cancelled } from '../../cluster/control/staging.ts';
+import type { VolumeOutcome } from '../../cluster/volume/manage/management.ts';
+import { isCount, parseVolumeSettings } from '../../cluster/volume/manage/settings.ts';
+import { UploadReader } from '../../cluster/volume/manage/upload.ts';
+import type { Volumes } from '../../cluster/volume/volumes.ts';
+import { checkPermissions } from '../common/gate.ts';
+import { parseObject } from '../http/body-json.ts';
+import { type Admitted, bodyOf, type Handler, uploadOf } from '../http/exchange.ts';
+import type { Answers } from '../http/response.ts';
+
+type Managed = Pick<Volumes, 'management' | 'attachments'>;
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** A request whose client may use the volume. */
+interface VolumeCall extends Managed {
+  readonly volume: string;
+  /** The other fields of the request. */
+  readonly fields: Fields;
+  readonly upload: UploadReader | null;
+  readonly signal: AbortSignal;
+  /** Returns a further name, if the client may use that volume too. */
+  readonly permitted: (name: unknown, field: string) => string;
+}
+
+/** An upload holds its volume, so that of a lost client must end. */
+const SILENCE_MS = 300_000;
+
+const ACTIONS = { check, create, upload: create, set, drop, undrop, fork };
+
+/** Returns the handlers by their paths. */
+export function managementHandlers(
+  answers: Answers,
+  volumes: () => Promise<Managed>,
+): [path: string, handler: Handler][] {
+  return Object.entries(ACTIONS).map(([name, act]) => [
+    `/volumes/${name}`,
+    async (exchange) => {
+      const call = await callOf(exchange, await volumes(), name === 'upload');
+      answers.json(exchange.response, await act(call), exchange.parameters.pretty);
+    },
+  ]);
+}
+
+async function callOf(
+  exchange: Admitted,
+  { management, attachments }: Managed,
+  isUpload: boolean,
+): Promise<VolumeCall> {
+  const asking = new AbortController();
+  exchange.response.onDisconnect(() => asking.abort(cancelled()));
+  const upload = isUpload ? new UploadReader(untilSilent(uploadOf(exchange))) : null;
+  const given = upload === null ? parseObject(await bodyOf(exchange)) : await upload.request();
+  if (given === null) throw malformed('the body must be a JSON object');
+  const permitted = (name: unknown, field: string): string => {
+    if (typeof name !== 'string') throw malformed(`"${field}" must be the name of a volume`);
+    checkPermissions(exchange.access, ['all'], folderDatabaseOf(name));
+    return name;
+  };
+  const { volume: name, ...fields } = given;
+  const volume = permitted(name, 'volume');
+  return { management, attachments, volume, fields, upload, signal: asking.signal, permitted };
+}
+
+async function check({ management, volume, fields }: VolumeCall): Promise<VolumeOutcome> {
+  checkNoMore(fields);
+  await management.check(volume);
+  return { warnings: [] };
+}
+
+function create({
+  management,
+  volume,
+  fields,
+  upload,
+  signal,
+}: VolumeCall): Promise<VolumeOutcome> {
+  const settings = parseVolumeSettings(fields);
+  const source = upload && upload.entries(settings.maxBytes ?? null);
+  return management.create({ volume, settings, source, signal });
+}
+
+async function set({
+  management,
+  attachments,
+  volume,
+  fields,
+}: VolumeCall): Promise<VolumeOutcome> {
+  const { mode = null, ...rest } = fields;
+  const settings = parseVolumeSettings(rest);
+  if (mode !== null && mode !== 'attach' && mode !== 'run')
+    throw malformed('"mode" must be "attach" or "run"');
+  if (mode === 'run' && ('owner' in settings || 'exclude' in settings))
+    throw malformed('the options of "quorlite run" decide the owner and the exclusions');
+  if (mode !== null) await attachments.pass(volume, mode);
+  await management.set(volume, settings);
+  return { warnings: [] };
+}
+
+function drop({ management, volume, fields }: VolumeCall): Promise<VolumeOutcome> {
+  const { force = false, ...rest } = fields;
+  checkNoMore(rest);
+  if (typeof force !== 'boolean') throw malformed('"force" must be true or false');
+  return management.drop(volume, force);
+}
+
+async function undrop(call: VolumeCall): Promise<VolumeOutcome> {
+  const { management, volume, signal } = call;
+  const { id = null, as = null, ...rest } = call.fields;
+  checkNoMore(rest);
+  if (id !== null && !isCount(id, Number.MAX_SAFE_INTEGER))
+    throw malformed('"id" must be the number of a dropped volume');
+  if (as === null) {
+    await management.undrop({ volume, id });
+    return { warnings: [] };
+  }
+  const copy = call.permitted(as, 'as');
+  return await management.fork({
+    volume,
+    copy,
+    moment: { kind: 'drop', id },
+    settings: {},
+    signal,
+  });
+}
+
+function fork({
+  management,
+  volume,
+  fields,
+  signal,
+  permitted,
+}: VolumeCall): Promise<VolumeOutcome> {
+  const { copy, at = null, ...rest } = fields;
+  if (at !== null && typeof at !== 'string') throw malformed('"at" must be a time');
+  return management.fork({
+    volume,
+    copy: permitted(copy, 'copy'),
+    moment: at === null ? { kind: 'now' } : { kind: 'time', at },
+    settings: parseVolumeSettings(rest),
+    signal,
+  });
+}
+
+async function* untilSilent(pieces: AsyncIterator<Uint8Array>): Pieces {
+  const limit = { clock: SYSTEM_CLOCK, timeoutMs: SILENCE_MS };
+  for (;;) {
+    const next = await withTimeout(limit, () => pieces.next());
+    if (next.done === true) return;
+    yield next.value;
+  }
+}
+
+function checkNoMore(fields: Fields): void {
+  const [unknown] = Object.keys(fields);
+  if (unknown !== undefined)
+    throw malformed(`there is no field ${JSON.stringify(unknown.slice(0, 64))}`);
+}
+
+function malformed(reason: string): QuorliteError {
+  return new QuorliteError('invalid-request', `Cannot use this request for a volume: ${reason}`);
+}
