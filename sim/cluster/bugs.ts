@@ -1,6 +1,7 @@
 /** Deliberate bugs, which show that runs of whole nodes find real ones. Each edits the source. */
 
 import { APPLICATION_BUGS } from './application-bugs.ts';
+import { ATTACH_BUGS } from './attach/bugs.ts';
 import { BACKGROUND_BUGS } from './background/bugs.ts';
 import { BLOB_BUGS } from './blobs/bugs.ts';
 import { ROOM_BUGS } from './blobs/room-bugs.ts';
@@ -60,6 +61,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   ...WHOLE_COPY_BUGS,
   ...CLONE_BUGS,
   ...APPLICATION_BUGS,
+  ...ATTACH_BUGS,
   ...DISK_BUGS,
   ...LIFECYCLE_BUGS,
   'reconciler: every node judges the maker': {

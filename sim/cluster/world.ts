@@ -34,6 +34,7 @@ export type Invariant =
   | 'expiry'
   | 'files'
   | 'header'
+  | 'holders'
   | 'identity'
   | 'keys'
   | 'limits'

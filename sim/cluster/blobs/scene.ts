@@ -43,7 +43,6 @@ interface SceneParts {
 
 /** The steps of the stories about blobs. Each new term reads all files, and compares them. */
 export class BlobScene extends ScriptSteps {
-  readonly faults: Faults;
   readonly watch: BlobWatch;
   readonly model: BlobModel;
   readonly operator: VolumeOperator;
@@ -59,7 +58,6 @@ export class BlobScene extends ScriptSteps {
 
   constructor(cluster: Cluster, { states, faults, watch, application }: SceneParts) {
     super(cluster, states, faults);
-    this.faults = faults;
     this.watch = watch;
     this.model = watch.model;
     this.operator = must(application.operator, () => 'The plan has no restores');

@@ -27,7 +27,7 @@ export class ScriptSteps {
   readonly draw: Draw;
   readonly first: Machine;
   readonly states: States;
-  readonly #faults: Faults;
+  readonly faults: Faults;
 
   constructor(cluster: Cluster, states: States, faults: Faults) {
     this.cluster = cluster;
@@ -35,7 +35,7 @@ export class ScriptSteps {
     this.draw = cluster.world.drawFor('script');
     this.first = must(cluster.machines[0], () => 'No machine');
     this.states = states;
-    this.#faults = faults;
+    this.faults = faults;
   }
 
   get catalogLeader(): Machine {
@@ -59,7 +59,7 @@ export class ScriptSteps {
   /** Begins a fault of a machine. Resolves when it is repaired. */
   inject(kind: FaultKind, machine: Machine, forMs: number): Promise<void> {
     const node = this.cluster.members.indexOf(machine);
-    this.#faults.inject({ atMs: 0, kind, forMs, node, other: this.draw.below(60) });
+    this.faults.inject({ atMs: 0, kind, forMs, node, other: this.draw.below(60) });
     return this.world.sleep(forMs + 1);
   }
 
@@ -90,6 +90,20 @@ export class ScriptSteps {
       return function (this: Calls, to, question, done): () => void {
         const isDropped = question.topic === topic && (to === machine.id || this === calls);
         return call.call(this, isDropped ? 'nobody' : to, question, done);
+      };
+    });
+  }
+
+  /** Makes the calls of a topic wait before they are sent, until the result is disposed. */
+  delayCalls(topic: number, delayMs: number): Disposable {
+    const nodes = this.cluster.members.map((machine) => this.partsOf(machine));
+    return intercept(Calls.prototype, 'call', (call) => {
+      return function (this: Calls, to, question, done): () => void {
+        const own = nodes.find(({ node }) => node.opened.calls === this);
+        const send = (): (() => void) => call.call(this, to, question, done);
+        if (question.topic !== topic || own === undefined) return send();
+        const timer = own.clock.after(delayMs, send);
+        return () => timer.cancel();
       };
     });
   }

@@ -1,4 +1,5 @@
 import { SIDECAR_STORIES } from '../../sidecar/scripts.ts';
+import { ATTACH_STORIES } from '../attach/stories.ts';
 import { BACKGROUND_STORIES } from '../background/story.ts';
 import { BLOB_STORIES } from '../blobs/stories.ts';
 import { CLONE_STORIES } from '../clones/story.ts';
@@ -21,6 +22,7 @@ export const STORIES: readonly Story[] = [
   ...APPLICATION_STORIES,
   ...VOLUME_STORIES,
   ...BLOB_STORIES,
+  ...ATTACH_STORIES,
   ...ERA_STORIES,
   ...TEAM_STORIES,
   ...SCRIPTED_STORIES,

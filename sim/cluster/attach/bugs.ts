@@ -1,0 +1,105 @@
+/** Deliberate bugs in the terms and holders of attached volumes. */
+
+import type { Bug } from '../bug.ts';
+
+const ATTACHMENTS = 'cluster/volume/attach/attachments.ts';
+const CLAIM = 'cluster/volume/attach/volume-claim.ts';
+const REFUSALS = 'cluster/volume/attach/refusals.ts';
+const TERMS = 'cluster/catalog/terms.ts';
+const VOLUMES = 'cluster/volume/volumes.ts';
+const WATCH = 'cluster/control/watch.ts';
+
+/** The bugs, by name. */
+export const ATTACH_BUGS: Readonly<Record<string, Bug>> = {
+  'attach: displaces a holder that lives': {
+    story: 'attach/calm',
+    edits: [[ATTACHMENTS, 'holder !== node.id && !force', 'false']],
+  },
+  'attach: the claimant judges the holder': {
+    story: 'attach/refusals',
+    edits: [
+      [
+        ATTACHMENTS,
+        'await this.#awaitVacancy(request, holder);',
+        'if ((await this.#parts.watch.claimsOf(holder)).length === 0) return term;' +
+          'await this.#awaitVacancy(request, holder);',
+      ],
+    ],
+  },
+  'attach: a claim ignores the terms since its node looked': {
+    story: 'attach/refusals',
+    edits: [['cluster/catalog/volume-terms.ts', '} = ?3`', '} >= ?3`']],
+  },
+  'attach: each volume counts its own terms': {
+    story: 'attach/passing',
+    edits: [
+      [TERMS, 'volume_terms SELECT ?1, ${NEWEST}', "volume_terms SELECT ?1, ${termOf('?1')} + 1"],
+    ],
+  },
+  'attach: run uses an attached volume': {
+    story: 'attach/passing',
+    edits: [[VOLUMES, '!holdingOf(this.#parts.agent.catalog, volume).isAttached', 'true']],
+  },
+  'attach: run demands the attached volumes': {
+    story: 'attach/passing',
+    edits: [['cluster/catalog/holdings.ts', ' && !attached.has(id)', '']],
+  },
+  'attach: a term of run takes all volumes': {
+    story: 'attach/passing',
+    edits: [[TERMS, " AND NOT ${isAttached('volume')}`,", '`,']],
+  },
+  'attach: begins beside an older release': {
+    story: 'attach/upgrade',
+    edits: [[REFUSALS, 'FORMAT_OF.attachedVolumes', 'FORMAT_OF.volumes']],
+  },
+  'attach: a caller that has gone keeps the volume': {
+    story: 'attach/abandoned',
+    edits: [[ATTACHMENTS, 'if (attachment === null) claim.scope.stop();', '']],
+  },
+  'attach: a restarted node keeps its volumes': {
+    story: 'attach/abandoned',
+    edits: [[WATCH, '!claims.includes(subject)', 'claims.length === 0']],
+  },
+  'attach: a holder that is cut off goes on': {
+    story: 'attach/cut-off',
+    edits: [[CLAIM, 'catalog.leader() !== null && !hangs', '!hangs']],
+  },
+  'attach: an election ends a holder': {
+    story: 'attach/cut-off',
+    edits: [[CLAIM, '>= this.#options.cutOffMs', '>= 250']],
+  },
+  'attach: a waiting node polls': {
+    story: 'attach/failover',
+    edits: [
+      [ATTACHMENTS, 'await agent.until(hasLeft, signal);', 'await agent.until(() => false, 5000);'],
+    ],
+  },
+  'attach: a term waits for the headers of other volumes': {
+    story: 'attach/neighbors',
+    edits: [
+      [
+        'cluster/control/term.ts',
+        'fencedBy(catalog, this.subject)',
+        '[...catalog.fenced.values()]',
+      ],
+    ],
+  },
+  'attach: a restore ends the term of run': {
+    story: 'attach/neighbors',
+    edits: [
+      [
+        'cluster/volume/past/kept-databases.ts',
+        'skipTerm({ subject, number })',
+        "[subject, ''].flatMap((one) => skipTerm({ subject: one, number }))",
+      ],
+    ],
+  },
+  'attach: a recovery repeats terms': {
+    story: 'attach/recover',
+    edits: [['cluster/databases/recovery.ts', '...terms, ', '']],
+  },
+  'attach: a cluster from the archive repeats terms': {
+    story: 'attach/archive',
+    edits: [['cluster/archive/restore-cluster.ts', 'names.some(isFolderDatabase)', 'false']],
+  },
+};

@@ -1,0 +1,72 @@
+import { must } from '../../../src/base/pure/assert.ts';
+import type { GroupId } from '../../../src/base/pure/ids.ts';
+import type { Folder } from '../../volume/folder.ts';
+import { VolumeModel } from '../../volume/model.ts';
+
+/** The folders that a volume may have had until this is disposed. */
+export interface Observed extends Disposable {
+  readonly folders: ReadonlySet<Folder>;
+}
+
+type OnFolder = (term: number, folder: Folder, isCertain: boolean) => void;
+
+/**
+ * The files that one volume may have. A creation, a restore and an undo each give its folder a new
+ * group, whose first holder must find what the operator has asked for.
+ */
+export class VolumeContents {
+  readonly #models = new Map<GroupId, VolumeModel>();
+  readonly #observed = new Set<Set<Folder>>();
+  /** What the next group may begin with. */
+  #expected: ReadonlySet<Folder> = new Set();
+  /** The folders since the last promise of the latest term. */
+  #latest = { term: 0, folders: new Set<Folder>() };
+
+  /** Call it before such a request. A holder must have read the result of the one before. */
+  expect(folders: ReadonlySet<Folder>): void {
+    this.#expected = folders;
+  }
+
+  observe(): Observed {
+    const folders = new Set(this.#latest.folders);
+    this.#observed.add(folders);
+    return { folders, [Symbol.dispose]: () => this.#observed.delete(folders) };
+  }
+
+  modelOf(group: GroupId): VolumeModel {
+    const model = this.#models.get(group) ?? new ObservedModel([...this.#expected], this.#onFolder);
+    this.#models.set(group, model);
+    return model;
+  }
+
+  readonly #onFolder: OnFolder = (term, folder, isCertain) => {
+    if (term < this.#latest.term) return;
+    if (isCertain) this.#latest = { term, folders: new Set() };
+    for (const folders of [this.#latest.folders, ...this.#observed]) folders.add(folder);
+  };
+}
+
+class ObservedModel extends VolumeModel {
+  readonly #onFolder: OnFolder;
+
+  constructor(first: readonly Folder[], onFolder: OnFolder) {
+    super(must(first[0], () => 'Nobody has asked for this volume'));
+    this.#onFolder = onFolder;
+    for (const folder of first) super.onCall(0, folder);
+  }
+
+  override onFound(term: number, found: Folder): string | null {
+    this.#onFolder(term, found, true);
+    return super.onFound(term, found);
+  }
+
+  override onCall(term: number, folder: Folder): void {
+    this.#onFolder(term, folder, false);
+    super.onCall(term, folder);
+  }
+
+  override onPromise(term: number, folder: Folder): string | null {
+    this.#onFolder(term, folder, true);
+    return super.onPromise(term, folder);
+  }
+}

@@ -1,0 +1,182 @@
+import { must } from '../../../src/base/pure/assert.ts';
+import { QuorliteError } from '../../../src/base/pure/errors.ts';
+import { whenAborted } from '../../../src/base/system/waiting.ts';
+import type { Supervision } from '../../../src/cluster/application/supervisor.ts';
+import type { AttachOptions } from '../../../src/cluster/volume/attach/attachments.ts';
+import type { VolumeStore } from '../../../src/cluster/volume/store.ts';
+import type { Volumes } from '../../../src/cluster/volume/volumes.ts';
+import type { AssembledNode } from '../../../src/node/assemble.ts';
+import type { Answer } from '../cluster.ts';
+import type { Machine } from '../machine.ts';
+import { ScriptSteps } from '../scripted/steps.ts';
+import { firstFolder, localFolder, VOLUME } from '../volume/folders.ts';
+import { Holder, type HolderParts } from './holder.ts';
+import { AttachModel, CUT_OFF_MS } from './model.ts';
+
+/** How a caller attaches. After `patienceMs` it goes away, and its answer has the code `timeout`. */
+export type Wish = Pick<AttachOptions, 'wait' | 'force'> & { readonly patienceMs?: number };
+
+/** How long the cluster may take for anything, once the faults have ended. */
+export const SOON_MS = 90_000;
+
+/** The steps of the stories about attached volumes. They use only what a node offers its mounts. */
+export class AttachScene extends ScriptSteps implements Disposable {
+  readonly model: AttachModel = new AttachModel(this.world);
+  readonly #holders: Holder[] = [];
+
+  /** The members that have data. */
+  get hosts(): Machine[] {
+    return this.cluster.members.filter(({ role }) => role !== 'witness');
+  }
+
+  /** The leader of the catalog, and two other members. */
+  get cast(): { leader: Machine; one: Machine; other: Machine } {
+    const leader = this.catalogLeader;
+    const [one, other] = this.draw.shuffle(this.cluster.members.filter((it) => it !== leader));
+    const tooFew = (): string => 'The script needs three members';
+    return { leader, one: must(one, tooFew), other: must(other, tooFew) };
+  }
+
+  holderOf(volume: string): Holder | null {
+    return this.#holders.findLast((one) => one.volume === volume && one.isLive) ?? null;
+  }
+
+  /** Sends a request to the volumes of a node. */
+  ask<T>(
+    machine: Machine,
+    what: string,
+    run: (volumes: Volumes, node: AssembledNode) => Promise<T>,
+  ): Promise<Answer<T>> {
+    return this.cluster.ask(machine, {
+      client: 'attach',
+      what,
+      run: async ({ node }) => run((await node.application.share()).volumes, node),
+    });
+  }
+
+  /** Makes volumes with the same files. */
+  async create(...volumes: readonly string[]): Promise<void> {
+    for (const volume of volumes) valueOf(await this.tryToCreate(volume));
+  }
+
+  tryToCreate(volume: string): Promise<Answer<unknown>> {
+    this.model.contentsOf(volume).expect(new Set([firstFolder()]));
+    return this.ask(this.draw.pick(this.hosts), `create ${volume}`, ({ management }) =>
+      management.create({ volume, settings: {}, source: localFolder(true).walk(new Set()) }),
+    );
+  }
+
+  async attach(machine: Machine, volume: string, wish: Wish = {}): Promise<Answer<Holder>> {
+    const after = this.model.newestTerm;
+    using _taking = wish.force === true ? this.model.allowTaking(volume) : null;
+    const what = `attach ${volume} ${JSON.stringify(wish)}`;
+    const answer = await this.ask(machine, what, async ({ attachments }, node) => {
+      const caller = new AbortController();
+      const leave = (): void => caller.abort(new QuorliteError('timeout', 'the caller has gone'));
+      node.clock.after(wish.patienceMs ?? SOON_MS, leave);
+      const options = { ...wish, signal: caller.signal, cutOffMs: CUT_OFF_MS };
+      return this.#add({ ...(await attachments.attach(volume, options)), machine, node }, after);
+    });
+    this.world.count(`attach: ${answer.kind === 'refused' ? answer.code : answer.kind}`);
+    return answer;
+  }
+
+  /** Attaches a volume, compares its files, and commits. All of that must succeed. */
+  async hold(machine: Machine, volume: string, wish: Wish = {}): Promise<Holder> {
+    const holder = valueOf(await this.attach(machine, volume, wish));
+    await this.expectCommit(holder);
+    return holder;
+  }
+
+  /** Does what `quorlite run --volume` does, on every machine and after each restart. */
+  async runApplication(): Promise<Holder> {
+    this.model.contentsOf(VOLUME).expect(new Set([firstFolder()]));
+    for (const machine of this.hosts) void this.#supervise(machine);
+    return await this.application();
+  }
+
+  /** Waits until the application runs. */
+  async application(): Promise<Holder> {
+    await this.expectSoon('the application does not run', () => this.holderOf(VOLUME) !== null);
+    return must(this.holderOf(VOLUME), () => 'The script cannot go on');
+  }
+
+  expect(holds: boolean, otherwise: string): void {
+    this.world.violate('holders', holds ? null : otherwise);
+  }
+
+  async expectSoon(otherwise: string, holds: () => Promise<boolean> | boolean): Promise<void> {
+    const look = async (): Promise<string | null> => ((await holds()) ? null : otherwise);
+    this.world.violate('available', await this.world.eventually(SOON_MS, look));
+  }
+
+  async expectCommit(...holders: readonly Holder[]): Promise<void> {
+    for (const one of holders)
+      this.expect(await one.commit(), `${one.machine.id} cannot commit to ${one.volume}`);
+  }
+
+  expectRefused(answer: Answer<unknown>, text: string): void {
+    const told = answer.kind === 'refused' ? answer.message : answer.kind;
+    this.expect(told.includes(text), `the answer is "${told}" instead of "${text}"`);
+  }
+
+  /** Waits until `volume list` shows a state. */
+  expectState(volume: string, ...states: readonly string[]): Promise<void> {
+    return this.expectSoon(`${volume} is not ${states.join(' or ')}`, async () => {
+      const answer = await this.ask(this.draw.pick(this.hosts), `find ${volume}`, (volumes) =>
+        volumes.management.find(volume),
+      );
+      return answer.kind === 'done' && states.includes(String(answer.value?.state));
+    });
+  }
+
+  [Symbol.dispose](): void {
+    for (const holder of this.#holders) holder.dispose();
+  }
+
+  #add(parts: Omit<HolderParts, 'world' | 'model'>, after: number): Holder {
+    const holder = new Holder({ ...parts, world: this.world, model: this.model });
+    this.model.onHeld(holder, after);
+    this.#holders.push(holder);
+    return holder;
+  }
+
+  async #supervise(machine: Machine): Promise<void> {
+    for (const { signal } = new AbortController(); ; await this.world.sleep(100)) {
+      const outcome = await machine.ask(async ({ node }) =>
+        node.application.supervise(await this.#supervisionOf(machine, node), signal),
+      );
+      if (outcome.kind === 'error') throw outcome.error;
+    }
+  }
+
+  async #supervisionOf(machine: Machine, node: AssembledNode): Promise<Supervision> {
+    const { volumes } = await node.application.share();
+    let stores: readonly VolumeStore[] = [];
+    const start: Supervision['start'] = ({ number: term }) => {
+      const store = must(stores[0], () => 'The volume is not open');
+      const release = (): Promise<void> => Promise.resolve(store.close());
+      this.#add({ store, term, release, machine, node }, 0);
+      const exited = whenAborted(store.ended).then(() => null);
+      return Promise.resolve({ exited, stop: () => store.close() });
+    };
+    return {
+      runsEverywhere: false,
+      cutOffMs: CUT_OFF_MS,
+      stopMs: 500,
+      restarts: Infinity,
+      check: () => volumes.check(),
+      begin: async (term, signal) => {
+        stores = await volumes.open({ term, signal, onNotice: () => {} });
+      },
+      start,
+      idle: start,
+    };
+  }
+}
+
+/** Returns the result of a request that must have succeeded. */
+export function valueOf<T>(answer: Answer<T>): T {
+  if (answer.kind === 'done') return answer.value;
+  throw new Error(`A request has failed: ${JSON.stringify(answer)}`);
+}

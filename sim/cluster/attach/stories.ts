@@ -1,0 +1,76 @@
+/** The stories of volumes that nodes attach on request. */
+
+import type { Draw } from '../../common/random.ts';
+import { drawHabits } from '../../volume/programs.ts';
+import { CLUSTERS, drawFaults, drawQuiet, MILD_FAULTS, voters } from '../draw-plan.ts';
+import { Faults } from '../faults.ts';
+import type { Plan } from '../plan.ts';
+import { type PlanChanges, type Story, variant } from '../story.ts';
+import { setUp } from '../work.ts';
+import { compete } from './random.ts';
+import { AttachScene } from './scene.ts';
+import {
+  abandon,
+  cutOff,
+  failOver,
+  leave,
+  passBothWays,
+  recoverBehind,
+  refuse,
+  restoreCluster,
+  spareNeighbors,
+  upgrade,
+} from './scripts.ts';
+
+const SCRIPTED: Partial<Plan> = {
+  volume: { journalModes: [], handlesFiles: false },
+  isScripted: true,
+};
+
+const WITH_RUN: Partial<Plan> = { application: 'one' };
+const WITNESSED: Partial<Plan> = { roles: ['voter', 'voter', 'witness'] };
+
+/** The stories with random callers, and the scripted ones. */
+export const ATTACH_STORIES: readonly Story[] = [
+  { ...storyOf('attach', compete, busy, underFaults), weight: 40 },
+  { ...storyOf('attach/run', compete, busy, underFaults, WITH_RUN), weight: 25 },
+  { ...storyOf('attach/calm', compete, busy, WITH_RUN), weight: 10 },
+  storyOf('attach/refusals', refuse),
+  storyOf('attach/abandoned', abandon),
+  storyOf(
+    'attach/failover',
+    (scene) => failOver(scene, 3),
+    (draw) => draw.pick([{}, WITNESSED]),
+  ),
+  storyOf('attach/thirty', (scene) => failOver(scene, 30), { skipsViews: true }),
+  storyOf('attach/cut-off', cutOff),
+  storyOf('attach/passing', passBothWays),
+  storyOf('attach/neighbors', spareNeighbors),
+  storyOf('attach/leaving', leave, { roles: [...voters(3), 'witness'] }),
+  storyOf('attach/upgrade', upgrade),
+  storyOf('attach/recover', recoverBehind),
+  storyOf('attach/archive', restoreCluster, { roles: voters(1), hasArchive: true }),
+];
+
+function storyOf(
+  name: string,
+  tell: (scene: AttachScene) => Promise<void>,
+  ...changes: readonly PlanChanges[]
+): Story {
+  const script: Story['script'] = async (cluster, states) => {
+    if (tell !== upgrade) await setUp(cluster);
+    using scene = new AttachScene(cluster, states, new Faults(cluster));
+    await tell(scene);
+  };
+  return variant({ plan: drawQuiet, script }, name, SCRIPTED, ...changes);
+}
+
+function busy(draw: Draw): Partial<Plan> {
+  return { roles: draw.pick(CLUSTERS), volume: drawHabits(draw), workMs: 15_000, thinkMs: 300 };
+}
+
+function underFaults(draw: Draw, { workMs }: Plan): Partial<Plan> {
+  const kinds = [...MILD_FAULTS, 'slow-disk', 'full-disk', 'add', 'remove'] as const;
+  const faults = drawFaults(draw, kinds, { count: draw.between(1, 5), untilMs: workMs });
+  return { faults, isScripted: false };
+}
