@@ -50,6 +50,8 @@ export interface NodeSettings
   readonly jwtKey?: string | undefined;
   /** Whether `init` has installed the node, which then accepts the login of its machines. */
   readonly isInstalled?: boolean;
+  /** Path of the socket at which the command line serves container engines. */
+  readonly volumePlugin?: string | undefined;
   /** TLS for connections between nodes; null for no encryption. */
   readonly tls: PeerTlsSettings | null;
   /** Whether stopping removes the node from its cluster, so that it restarts as a new node. */

@@ -142,6 +142,11 @@ export class LocalMounts {
     await this.#folders.ifUnclaimed(this.#folders.resolve(directory), deleteFolder);
   }
 
+  /** Whether a command of `quorlite volume mount` has the volume. */
+  hasCommand(volume: string): boolean {
+    return this.#mounts.get(volume)?.leases.some(({ user }) => user === 'command') === true;
+  }
+
   /** Resolves when all requests and leases so far have ended. */
   async idle(): Promise<void> {
     await Promise.all(this.#unfinished);

@@ -11,6 +11,7 @@ import { listenLocally } from '../run/local-socket.ts';
 import { foldersOf } from '../run/volume/mounts.ts';
 import type { LocalMounts } from './local-mounts.ts';
 import { answerMountClient } from './mount-server.ts';
+import type { VolumePlugin } from './plugin/volume-plugin.ts';
 import { LEASES_MAX, mountSocketIn } from './protocol.ts';
 
 /** A node's attached volumes. Disposal resolves when their users have ended, and they are free. */
@@ -19,10 +20,10 @@ export interface MountService extends AsyncDisposable {
   readonly mounts: () => Promise<LocalMounts>;
 }
 
-/** Listens for `quorlite volume mount`. The users of volumes begin to end when `signal` does. */
+/** Listens for `volume mount` and for engines. The users of volumes begin to end with `signal`. */
 export async function startMounts(
   { application, clock }: AssembledNode,
-  { directory, logger }: NodeSettings,
+  { directory, logger, volumePlugin: socket }: NodeSettings,
   signal: AbortSignal,
 ): Promise<MountService> {
   const scope = new Scope({ clock, logger });
@@ -46,11 +47,22 @@ export async function startMounts(
   signal.addEventListener('abort', () => scope.stop());
   // A node that was killed has left dead mounts.
   if (foldersOf(prefix).length > 0) void mounts().catch(scope.tolerate(isExternal));
+  let plugin: VolumePlugin | null = null;
+  if (socket !== undefined) {
+    const { startVolumePlugin } = await import('./plugin/volume-plugin.ts');
+    plugin = await startVolumePlugin({
+      socket,
+      application,
+      scope,
+      mounts: await (loaded ??= load()),
+    });
+  }
   return {
     mounts,
     async [Symbol.asyncDispose](): Promise<void> {
       scope.stop();
       await (await loaded)?.idle();
+      await plugin?.closed;
     },
   };
 }

@@ -22,13 +22,17 @@ export function isFolderDatabase(name: string): boolean {
   return name.startsWith(folderDatabaseOf(''));
 }
 
+/** Whether a database can have this name. */
+export function isDatabaseName(name: string): boolean {
+  return name.length <= LENGTH_MAX && /^[\p{L}\p{N}_][\p{L}\p{N}_.-]*$/u.test(name);
+}
+
 /**
  * Validates a database name.
  * @throws {QuorliteError} `invalid-request`, explaining the naming rules
  */
 export function checkName(name: string): void {
-  const isUsable = name.length <= LENGTH_MAX && /^[\p{L}\p{N}_][\p{L}\p{N}_.-]*$/u.test(name);
-  if (isUsable) return;
+  if (isDatabaseName(name)) return;
   throw new QuorliteError(
     'invalid-request',
     `Cannot name a database ${JSON.stringify(name.slice(0, 2 * LENGTH_MAX))}: a name has 1 to ` +

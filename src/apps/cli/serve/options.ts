@@ -84,6 +84,7 @@ export interface ServeOptions {
   readonly peerVerifyName: string | null;
   readonly peerNoVerify: boolean;
   readonly functions: string | null;
+  readonly volumePlugin: string | null;
   readonly historySize: number | null;
   readonly archive: string | null;
   readonly archiveKey: string | null;
@@ -307,6 +308,11 @@ export const serveOptions: OptionTable<ServeOptions> = {
   }),
   functions: optional(filePath('file'), {
     about: 'JavaScript module with user-defined SQL functions; set it on all nodes',
+  }),
+  volumePlugin: optional(filePath('socket'), {
+    about:
+      'offer volumes to Docker and Podman at this socket, usually ' +
+      '/run/docker/plugins/quorlite.sock',
   }),
   historySize: optional(size({ min: '0', max: '64TiB' }), {
     group: BACKUPS,

@@ -197,6 +197,7 @@ export function settingsOf(options: ServeOptions, logger: Logger): NodeSettings 
     isInstalled: options.config !== null && isInstalledConfig(options.config),
     tls: peerTlsOf(options),
     functions: options.functions === null ? null : pathToFileURL(options.functions).href,
+    volumePlugin: options.volumePlugin ?? undefined,
     autoBackup: options.autoBackup,
     autoRestore: options.autoRestore,
     historyBytesMax: options.historySize,

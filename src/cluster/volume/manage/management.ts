@@ -76,9 +76,10 @@ export class VolumeManagement {
     return listVolumes(this.#parts.agent.catalog);
   }
 
-  /** Asks a majority. */
+  /** Asks a majority. Rejects for a volume that the archive has yet to bring back. */
   async find(name: string): Promise<VolumeEntry | null> {
     await this.#parts.agent.catchUp(STEP_MS);
+    this.#parts.operations.checkNotPlanned(folderDatabaseOf(name));
     return this.list().find(({ volume }) => volume === name) ?? null;
   }
 

@@ -1,0 +1,151 @@
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import { basename } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+
+import { until } from '../../cluster/nodes.ts';
+import { isolatedTest } from '../../fault/isolated.ts';
+import { Network, NETWORK_NEEDS } from '../../fault/network.ts';
+import { installed } from '../volumes/application.ts';
+import { type ImageApplication, loadImage } from './images.ts';
+import { type ContainerEngine, EngineMachine } from './machine.ts';
+
+const SERVING_MS = 300_000;
+const POLL_MS = 1000;
+
+/** Three machines, set up by `quorlite init`. */
+export interface EngineClusterPlan {
+  readonly engine: ContainerEngine;
+  readonly hasWitness: boolean;
+  /** Each gets its image, and a volume with the file that probe.py writes. */
+  readonly applications: readonly ImageApplication[];
+}
+
+/** Declares a test in which no node may log an error. It leaves the machines' logs in `results`. */
+export function engineTest(
+  test: EngineClusterPlan & { readonly file: string; readonly name: string },
+  scenario: (cluster: EngineCluster) => Promise<void>,
+): void {
+  isolatedTest({
+    ...test,
+    own: 'processes',
+    needs: `test -w /dev/fuse; test -x /lib/systemd/systemd; ${NETWORK_NEEDS}`,
+    scenario: async () => {
+      await using cluster = new EngineCluster(
+        test,
+        installed('docker', basename(test.file, '.test.ts')),
+      );
+      await cluster.start();
+      await scenario(cluster);
+      const logs = cluster.machines.map((machine) => machine.logOf('quorlite'));
+      assert.equal(logs.join('').match(/.*(?:"level":"error"|This is a bug|^\s+at ).*/gm), null);
+    },
+  });
+}
+
+/** The machines of one test, and their network. */
+export class EngineCluster implements AsyncDisposable {
+  readonly plan: EngineClusterPlan;
+  readonly machines: readonly EngineMachine[];
+  /** The machines that have an engine. */
+  readonly hosts: readonly EngineMachine[];
+  readonly #results: string;
+  readonly #network = new Network(3);
+
+  constructor(plan: EngineClusterPlan, results: string) {
+    this.plan = plan;
+    this.machines = this.#network.specs('/').map((spec) => new EngineMachine(spec));
+    this.hosts = this.machines.slice(0, plan.hasWitness ? 2 : 3);
+    this.#results = results;
+    fs.rmSync(results, { recursive: true, force: true });
+    fs.mkdirSync(results);
+  }
+
+  async start(): Promise<void> {
+    const { engine, applications } = this.plan;
+    const [first] = this.machines;
+    await Promise.all(this.machines.map((machine) => machine.boot()));
+    await Promise.all(this.hosts.map((machine) => machine.install(engine)));
+    for (const application of applications) await loadImage(application, engine, this.hosts);
+    await this.#installNodes();
+    first.write('/seed/writers', '');
+    for (const { name } of applications)
+      await first.sh(`quorlite volume create ${name} --from /seed --owner 1000:1000`);
+  }
+
+  /** Adds a line to `trial.log`. */
+  note(line: string): void {
+    fs.appendFileSync(`${this.#results}/trial.log`, `${new Date().toISOString()} ${line}\n`);
+  }
+
+  /** Runs a script, notes its output, and checks that. */
+  readonly shows = async (
+    machine: EngineMachine,
+    script: string,
+    output: RegExp,
+  ): Promise<void> => {
+    const text = await machine.sh(`exec 2>&1; ${script}`);
+    this.note(`${machine.id}$ ${script}\n${text}`);
+    assert.match(text, output);
+  };
+
+  /** Waits until exactly one machine answers for the application, and that is not `excluded`. */
+  serving(application: ImageApplication, excluded?: EngineMachine): Promise<EngineMachine> {
+    const find = async (): Promise<EngineMachine | null> => {
+      const answers = await Promise.all(this.hosts.map((host) => isHealthy(application, host)));
+      const found = this.hosts.filter((_, at) => answers[at]);
+      return found.length === 1 && found[0] !== excluded ? found[0] : await delay(POLL_MS, null);
+    };
+    return until(application.name, find, SERVING_MS);
+  }
+
+  /** Drops all packets between a machine and the others. Clients still reach it. */
+  cutOff(machine: EngineMachine): void {
+    const at = this.machines.indexOf(machine);
+    for (const other of this.machines.keys()) if (other !== at) this.#network.partition(at, other);
+  }
+
+  heal(): void {
+    this.#network.heal();
+  }
+
+  /** Waits until each node has caught up. */
+  async ready(): Promise<void> {
+    for (const machine of this.machines)
+      await machine.until('systemctl show -P StatusText quorlite | grep -q ^Ready');
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const machine of this.machines) {
+      fs.cpSync(machine.pathOf('/var/log'), `${this.#results}/${machine.id}`, { recursive: true });
+      await machine[Symbol.asyncDispose]();
+    }
+  }
+
+  async #installNodes(): Promise<void> {
+    const [first, , last] = this.machines;
+    const hosts = this.hosts.map(({ host }) => host).join(' ');
+    const witness = this.plan.hasWitness ? `--witness ${last.host}` : '';
+    first.write('/options.toml', 'election-timeout = "3s"\n');
+    await first.sh(
+      `quorlite init ${hosts} ${witness} --containers --options /options.toml --dir /cluster`,
+    );
+    for (const machine of this.machines)
+      machine.copy(first.pathOf(`/cluster/${machine.id}`), '/own');
+    await Promise.all(this.machines.map((machine) => machine.sh('sh /own/install')));
+    await this.ready();
+  }
+}
+
+/** The address at which a machine publishes an application. */
+export function urlOf({ port }: ImageApplication, { host }: EngineMachine): string {
+  return `http://${host}:${port}`;
+}
+
+function isHealthy(application: ImageApplication, machine: EngineMachine): Promise<boolean> {
+  const request = { headers: { connection: 'close' }, signal: AbortSignal.timeout(2 * POLL_MS) };
+  return fetch(urlOf(application, machine) + application.health, request).then(
+    ({ ok }) => ok,
+    () => false,
+  );
+}
