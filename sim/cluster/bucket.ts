@@ -53,6 +53,8 @@ export class Bucket {
   readonly blobUploads: string[] = [];
   /** Whether all uploads fail. */
   isReadOnly = false;
+  /** Whether all requests of the nodes fail. */
+  isDown = false;
   readonly #world: World;
   readonly #draw: Draw;
   readonly #objects = new Map<string, Uint8Array>();
@@ -251,6 +253,7 @@ export class Bucket {
       const isSlow = this.#failsAtRandom && draw.percent(isLarge ? 40 : this.#slowPercent);
       const meanMs = isSlow ? 4000 : 20;
       world.events.at(lifetime.time + draw.exponential(meanMs), lifetime, () => {
+        if (this.isDown) return reject(new Error('the bucket is down'));
         if (this.#failsAtRandom && draw.below(300) === 0)
           this.#downUntil = world.now + draw.pick([1000, 15_000]);
         if (this.#failsAtRandom && draw.below(HANG_ODDS) === 0) {

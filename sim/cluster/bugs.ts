@@ -11,6 +11,7 @@ import { DISK_BUGS } from './disks/bugs.ts';
 import { ERA_BUGS } from './eras/bugs.ts';
 import { HISTORY_BUGS } from './history-bugs.ts';
 import { LIFECYCLE_BUGS } from './lifecycle/bugs.ts';
+import { RECOVERY_BUGS } from './recovery/bugs.ts';
 import { RENEWAL_BUGS } from './renewal/bugs.ts';
 import { SPACE_BUGS } from './space/bugs.ts';
 import { TEAM_BUGS } from './teams/bugs.ts';
@@ -51,6 +52,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   ...HISTORY_BUGS,
   ...BACKGROUND_BUGS,
   ...ERA_BUGS,
+  ...RECOVERY_BUGS,
   ...SPACE_BUGS,
   ...TEAM_BUGS,
   ...RENEWAL_BUGS,

@@ -158,8 +158,8 @@ export class States {
     };
     const [databases, parts] = [NodeDatabases.prototype, this.#parts];
     const enter = Reflect.get(databases, 'enter');
-    databases.enter = function (this: NodeDatabases, node, catalog): ClusterParts {
-      parts.set(this, enter.call(this, node, catalog));
+    databases.enter = function (this: NodeDatabases, ...given): ClusterParts {
+      parts.set(this, enter.apply(this, given));
       return parts.get(this) as ClusterParts;
     };
     versions.commit = function (this: PageVersions, version: number): void {

@@ -28,7 +28,7 @@ import { VolumeAccess } from '../cluster/users/volume-access.ts';
 import { RemovedError } from '../replication/host/membership/admission.ts';
 import { PLAIN_PARTICIPATION } from '../replication/host/membership/participation.ts';
 import { authenticatesPeers } from './check.ts';
-import { guardOf } from './join-guard.ts';
+import { afterRecovery, guardOf } from './join-guard.ts';
 import { peerScreenOf, warnOfOpenVolumes } from './local-users.ts';
 import type { NodeSettings } from './node-settings.ts';
 import { makeDatabases, openNode } from './open-node.ts';
@@ -106,13 +106,15 @@ export async function assembleNode(
       ports,
       grpcAddress,
       joinAs,
-      mayJoin,
+      mayJoin: afterRecovery(databases, mayJoin),
+      archiveAccess: archive?.access,
       peerScreen: peerScreenOf(settings, users),
       authenticatesPeers: authenticatesPeers(settings),
       usesDiscovery: discovery !== null,
       isArchived: (settings.archive ?? null) !== null,
       onEntered: async (entered: ClusterParts): Promise<void> => {
         server.enter(entered.node);
+        if (databases.recovering !== null) releases.push(application.hold());
         application.enter(entered, databases);
         if (databases.recovering !== null) await databases.recovering;
         await archive?.start(entered, alignVolumes);

@@ -1,6 +1,7 @@
 import { encodeError } from '../base/pure/error-table.ts';
 import { QuorliteError } from '../base/pure/errors.ts';
 import { MAIN } from '../cluster/catalog/names.ts';
+import type { NodeDatabases } from '../cluster/databases/databases.ts';
 import type { Access } from '../cluster/users/access.ts';
 import type { Permission } from '../cluster/users/permission.ts';
 import type { Users } from '../cluster/users/users.ts';
@@ -29,6 +30,14 @@ export function guardOf(users: Users): JoinGuard {
         done(encodeError(QuorliteError.from(error, 'unauthorized')));
       },
     );
+  };
+}
+
+/** Makes new nodes wait for the end of a recovery. They would serve the data that it replaces. */
+export function afterRecovery(databases: NodeDatabases, guard: JoinGuard): JoinGuard {
+  return (joining, done) => {
+    if (databases.recovering === null) guard(joining, done);
+    else done('not-ready: The cluster has not ended its recovery yet');
   };
 }
 

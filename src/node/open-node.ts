@@ -1,8 +1,10 @@
 import { messageOf, QuorliteError } from '../base/pure/errors.ts';
 import { SYSTEM_CLOCK, SystemRandom } from '../base/system/system.ts';
+import type { Access } from '../cluster/archive/sealed-store.ts';
 import { CatalogTable } from '../cluster/catalog/table.ts';
 import type { ClusterParts } from '../cluster/databases/cluster-parts.ts';
 import { NodeDatabases } from '../cluster/databases/databases.ts';
+import type { Recovery } from '../cluster/databases/recovery.ts';
 import { DatabaseNode } from '../cluster/local/database-node.ts';
 import type { NodeOptions, RunningNode } from '../cluster/local/node-options.ts';
 import { Users } from '../cluster/users/users.ts';
@@ -23,6 +25,8 @@ import { beginUpgrade } from './upgrade/index.ts';
 export async function openNode(
   options: NodeOptions & {
     readonly onEntered?: ((parts: ClusterParts) => Promise<void>) | undefined;
+    /** Where a recovered node looks for newer data. */
+    readonly archiveAccess?: Access | null | undefined;
   },
   databases: NodeDatabases = makeDatabases({ ...options, users: new Users([]) }),
 ): Promise<RunningNode> {
@@ -35,17 +39,23 @@ export async function openNode(
     stopping.abort();
     databases.leave(new QuorliteError('stopping', `This node has stopped: ${reason}`));
   };
+  const finish = async (parts: ClusterParts, recovery: Recovery): Promise<void> => {
+    const { finishRecovery } = await import('../cluster/recovery/finish.ts');
+    await finishRecovery(parts, recovery, options.archiveAccess ?? null);
+  };
   const complete = { ...options, inlineExtents };
   const node: DatabaseNode = await DatabaseNode.open(complete, {
     onEntered: (catalog) => {
       const enter = (): Promise<void> => {
-        const parts = databases.enter(node, catalog);
-        options.onEntered?.(parts).catch(async (error: unknown) => {
-          if (stopping.signal.aborted) return;
-          await node.stop();
-          leave(messageOf(error));
-          ended.resolve(QuorliteError.from(error, 'disk'));
-        });
+        const parts = databases.enter(node, catalog, finish);
+        Promise.all([databases.recovering, options.onEntered?.(parts)]).catch(
+          async (error: unknown) => {
+            if (stopping.signal.aborted) return;
+            await node.stop();
+            leave(messageOf(error));
+            ended.resolve(QuorliteError.from(error, 'disk'));
+          },
+        );
         return entered.promise;
       };
       if (upgrade === null) void enter();

@@ -414,6 +414,7 @@ export class HttpServer {
         unreadBytes: this.#answers.unreadBytes,
       }),
       node: () => databases.report(),
+      logs: () => databases.logs(),
       backups: backupCounts,
       writeMore: this.#options.writeMetrics,
     };

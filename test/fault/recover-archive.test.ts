@@ -11,7 +11,7 @@ import { ArchivedNode } from './archived-node.ts';
 
 const KEY = `--archive-key=${'0123456789abcdef'.repeat(4)}`;
 
-test('neither recover nor its node drops what only the archive has, until told to', async () => {
+test('a recovered node takes what only the archive has, before it serves', async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'quorlite-recover-'));
   mkdirSync(join(folder.path, 'the archive'));
   await using node = new ArchivedNode(`file://${folder.path}/the%20archive`);
@@ -31,21 +31,16 @@ test('neither recover nor its node drops what only the archive has, until told t
 
   rmSync(node.data, { recursive: true });
   renameSync(earlier, node.data);
-  const refused = await recover('--yes', KEY);
-  assert.notEqual(refused.code, 0);
-  assert.match(refused.stderr, /changes to main until 20.*--restore-from.*--accept-loss/);
+  assert.match((await recover('--dry-run')).stdout, /archive was NOT COMPARED/);
+  const { stdout } = await recover('--yes', KEY);
+  assert.match(stdout, /^main +writes +20\d\d-\S+Z$/m);
+  const addresses = ['--http', '127.0.0.1:0', '--peer', '127.0.0.1:0'];
+  const bare = await runProgram(['serve', '--data', node.data, ...addresses]);
+  assert.match(bare.stderr, /Cannot end the recovery: the node lacks --archive/);
 
-  const withoutKey = await recover('--yes');
-  assert.equal(withoutKey.code, 0);
-  assert.match(withoutKey.stderr, /was not compared with this node/);
+  const again = await recover('--yes', '--json', KEY);
+  assert.match(again.stdout, /"newer": \[\s*\{\s*"name": "main"/);
   await node.start();
-  const { error } = await node.until((status) => status.error !== null || status.isHealthy);
-  assert.match(String(error), /changes to main until .* that the recovered node lacked/);
-  await node.kill();
-  assert.equal(await node.restored(KEY), '1,2');
-
-  const { stdout } = await recover('--yes', '--json', '--accept-loss', KEY);
-  assert.match(stdout, /"newer": \[\s*\{\s*"name": "main"/);
-  await node.start();
-  await node.untilRestored('1', KEY);
+  await node.insert(3);
+  await node.untilRestored('1,2,3', KEY);
 });

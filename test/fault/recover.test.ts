@@ -60,7 +60,11 @@ test('recover turns one of three nodes into a joinable cluster with its data', a
   }
   const refused = await runProgram(['recover', '--data', kept, '--yes']);
   assert.match(refused.stderr, /uses this data directory; stop it/);
-  await cluster.kill(0, 1, 2);
+  await cluster.kill(0, 1);
+  const early = await runProgram(['recover', '--data', kept, '--yes']);
+  assert.match(early.stdout, /^n2 +- +does not answer\nn3 +20\d\d-/m);
+  assert.match(early.stderr, /a majority is left \(n1, n3\)/);
+  await cluster.kill(2);
   rmSync(lost, { recursive: true });
   renameSync(old, `${old}-old`);
 
@@ -93,4 +97,14 @@ test('recover turns one of three nodes into a joinable cluster with its data', a
   );
   await ask(third, 'execute?db=shop', 'INSERT INTO t VALUES(21)');
   for (const url of cluster.urls) await has(url, 'shop', 22);
+
+  // A new leader knows nothing of a member that is down, and must not count the skipped indexes.
+  await cluster.kill(0, 1, 2);
+  await cluster.restart(0, 1);
+  const lag = await until('a leader to report the lag of n3', async () => {
+    const texts = [first, second].map(async (url) => (await fetch(`${url}/metrics`)).text());
+    const pattern = /lag_entries\{database="main",member="n3"\} (\d+)/;
+    return pattern.exec((await Promise.all(texts)).join(''))?.[1] ?? null;
+  });
+  assert.ok(Number(lag) > 0 && Number(lag) < 1000, `n3 lags by ${lag} entries`);
 });

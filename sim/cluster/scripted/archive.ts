@@ -4,7 +4,7 @@ import { must } from '../../../src/base/pure/assert.ts';
 import { chooseAll } from '../../../src/cluster/archive/choose.ts';
 import { LATEST } from '../../../src/database/history/moment.ts';
 import { checkEndedGroups, checkLag } from '../lacks.ts';
-import { recover } from '../recover.ts';
+import { recover, tryRecover } from '../recover.ts';
 import { append, fileWith, upload } from '../rows.ts';
 import { SHARED } from '../sessions.ts';
 import type { ScriptSteps } from './steps.ts';
@@ -82,7 +82,7 @@ export async function loseObject(steps: ScriptSteps, folder: string): Promise<vo
   await steps.pause(2000);
 }
 
-/** The survivor lacks a write. The archive keeps it, and says so, until it is given up. */
+/** The survivor lacks a write, and the archive is down. It keeps the write until it is given up. */
 export async function recoverBehindArchive(steps: ScriptSteps): Promise<void> {
   const { cluster, world, first: survivor } = steps;
   const { bucket } = cluster;
@@ -99,14 +99,18 @@ export async function recoverBehindArchive(steps: ScriptSteps): Promise<void> {
   // The recorded states include the lost one, so they count only for the old cluster.
   steps.states.end(owner, false);
   for (const attempt of ['first', 'second']) {
+    bucket.isDown = true;
     await recover(cluster, survivor);
     await steps.insist(survivor, 'write', ({ db }) => append(db, 2, false));
-    await steps.pause(6000);
+    bucket.isDown = false;
+    await steps.pause(15_000);
     if ((await bucket.read()).manifest.cluster !== owner)
       world.violate('archive', `the ${attempt} recovery has replaced newer data`);
     if (!/changes to main until/.test(bucket.writers[0]?.error ?? ''))
       world.violate('archive', `after the ${attempt} recovery, the status names no loss`);
   }
+  if ((await tryRecover(cluster, survivor, false)) === null)
+    world.violate('archive', 'a recovery has replaced later writes');
   await recover(cluster, survivor, true);
 }
 

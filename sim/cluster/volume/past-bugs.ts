@@ -6,13 +6,7 @@ import type { Bug } from '../bug.ts';
 export const VOLUME_PAST_BUGS: Readonly<Record<string, Bug>> = {
   'one past: the search stops at any complete moment': {
     story: 'volume/gaps',
-    edits: [
-      [
-        'cluster/volume/past/from-archive.ts',
-        'else before = index;',
-        'else return choiceAt(index);',
-      ],
-    ],
+    edits: [['cluster/volume/past/index-search.ts', 'before = index;', 'return index;']],
   },
   'one past: a gap leaves a database as it was': {
     story: 'volume/gaps',

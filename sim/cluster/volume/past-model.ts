@@ -49,6 +49,7 @@ export class PastModel {
     const known = this.#models.get(group);
     if (known !== undefined) return known;
     const earlier = [...this.#models.values()];
+    const isFirst = earlier.length === 0 && this.expected === null;
     const judge: Judge = (term, found) => {
       const { expected } = this;
       this.expected = null;
@@ -59,9 +60,15 @@ export class PastModel {
     const onSeen = (seen: Omit<Seen, 'timeMs'>): void => {
       this.#seen.push({ ...seen, timeMs: this.#nowMs() });
     };
-    const model = new ObservedModel(onSeen, earlier.length === 0 ? null : judge);
+    const model = new ObservedModel(onSeen, isFirst ? null : judge);
     this.#models.set(group, model);
     return model;
+  }
+
+  /** The next term must find a folder of this window, even in the same group. */
+  onRecovery(window: Window): void {
+    this.#models.clear();
+    this.expected = window;
   }
 
   /** A restore or an export has given `found`. */

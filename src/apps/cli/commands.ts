@@ -20,11 +20,11 @@ import {
   backupOptions,
   demoOptions,
   loadOptions,
-  recoverOptions,
   shellOptions,
   tailOptions,
   verifyOptions,
 } from './options.ts';
+import { recoverOptions } from './recover/options.ts';
 import { runOptions } from './run-command/options.ts';
 import { serveOptions } from './serve/options.ts';
 import { addMarmotCommand, addSidecarCommands } from './sidecar/commands.ts';
@@ -258,10 +258,10 @@ function addBackups(program: Command, onExit: (code: number) => void): void {
       name: 'recover',
       summary: 'Rebuild a cluster from one node after most nodes are lost for good.',
       notes:
-        'Stop all surviving nodes and run this command on each. The command shows the last Raft\n' +
-        'log entry of each database, and changes nothing until you confirm. Confirm only on the\n' +
-        'node with the newest entries. Then empty the data directories of the other nodes, and\n' +
-        'have those nodes join the recovered node.\n',
+        'Run it on a surviving machine. It compares that node with the members that still\n' +
+        'answer and with the archive, and changes nothing until you confirm. On an installed\n' +
+        'machine, root needs no options, and the command stops and starts the node. Elsewhere,\n' +
+        'stop the node first. See: quorlite help recovery.md\n',
       argument: null,
       options: recoverOptions,
       envPrefix: 'QUORLITE_RECOVER_',

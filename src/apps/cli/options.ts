@@ -4,18 +4,8 @@ import { READ_LEVELS, type ReadLevel } from '../../base/pure/read-level.ts';
 import { BACKUP_FORMATS, type BackupFormat } from '../../sdk/api/backup.ts';
 import { type ProtocolOptions, protocolOptions } from './database/protocol-options.ts';
 import { accessOptions, type AccessOptions } from './options/access.ts';
-import { option, optional, type OptionSpec, type OptionTable, shared } from './options/table.ts';
-import {
-  count,
-  duration,
-  filePath,
-  flag,
-  oneOf,
-  secret,
-  size,
-  text,
-  textList,
-} from './options/value.ts';
+import { option, optional, type OptionSpec, type OptionTable } from './options/table.ts';
+import { count, duration, filePath, flag, oneOf, size, text, textList } from './options/value.ts';
 
 /** Maximum number of initial nodes. More voters would only slow the cluster down. */
 export const NODES_MAX = 9;
@@ -124,18 +114,6 @@ export interface ListOptions extends AccessOptions {
 export interface DropOptions extends AccessOptions {
   readonly yes: boolean;
   readonly force: boolean;
-}
-
-/** Options of `quorlite recover`. `data` is the absolute path of the data directory. */
-export interface RecoverOptions {
-  readonly data: string;
-  readonly archive: string | null;
-  readonly archiveKey: string | null;
-  readonly acceptLoss: boolean;
-  readonly separate: boolean;
-  readonly dryRun: boolean;
-  readonly yes: boolean;
-  readonly json: boolean;
 }
 
 /** Options of `quorlite demo`. */
@@ -266,38 +244,6 @@ export const dropOptions: OptionTable<DropOptions> = {
   force: option(flag(), { about: 'drop it even if its nodes are lost', default: 'false' }),
   yes: option(flag(), { about: 'do not ask for confirmation', default: 'false' }),
   ...accessOptions,
-};
-
-/** Option definitions for `recover`. */
-export const recoverOptions: OptionTable<RecoverOptions> = {
-  data: option(filePath('directory'), {
-    about: 'data directory of the node',
-    default: './quorlite-data',
-  }),
-  archive: shared(
-    optional(text('url'), {
-      about:
-        "the cluster's archive, to compare with the node (default: its last one, if a directory)",
-    }),
-  ),
-  archiveKey: shared(optional(secret('key'), { about: 'the key, if the archive is encrypted' })),
-  acceptLoss: option(flag(), {
-    about: 'go on although the archive has changes that this node lacks',
-    default: 'false',
-  }),
-  separate: option(flag(), {
-    about: "make a separate cluster of a clone, without the original's archive, backups and sinks",
-    default: 'false',
-  }),
-  dryRun: option(flag(), { about: "only show the state of the node's logs", default: 'false' }),
-  yes: option(flag(), {
-    about: 'rebuild the cluster from this node without asking for confirmation',
-    default: 'false',
-  }),
-  json: option(flag(), {
-    about: 'print JSON and do not prompt; the cluster is rebuilt only if you also give --yes',
-    default: 'false',
-  }),
 };
 
 /** Option definitions for `demo`. */

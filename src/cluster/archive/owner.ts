@@ -43,7 +43,7 @@ export function checkOwner({ manifest, damage }: Reader, claimant: Claimant): vo
 /** After a takeover, the last state of the archive is that of the recovered node. */
 function checkNothingIsLost(manifest: Manifest, notes: Notes): void {
   const survived = survivedIn(notes);
-  if (survived?.cluster !== manifest.cluster || survived.acceptsLoss) return;
+  if (survived?.cluster !== manifest.cluster || survived.archive === 'given up') return;
   const newer = newerInArchive(manifest, survived);
   if (newer.length === 0) return;
   throw new QuorliteError(

@@ -249,7 +249,7 @@ export class ClusterRestore {
       const point = await rebuildFrom(reader, choice, pages);
       const volume = folderVolumeOf(choice.archived.settings);
       using _pin = volume === null ? null : node.blobs.ofVolume(volume).pin();
-      if (volume !== null) await this.#fetchBlobs(reader, volume, pages);
+      if (volume !== null) await fetchBlobs(parts, reader, { volume, pages });
       const check = (): void => {
         if (!agent.catalog.planned.has(name)) throw moved();
       };
@@ -257,7 +257,7 @@ export class ClusterRestore {
         kind: 'restore',
         ...(name === MAIN && { confirm: () => this.#confirmUnused() }),
       } as const;
-      const settings = this.#settingsOf(name, choice.archived.settings);
+      const settings = settingsForNodes(parts, name, choice.archived.settings);
       await publish(parts, {
         name,
         pages,
@@ -271,21 +271,6 @@ export class ClusterRestore {
     });
   }
 
-  /** The other nodes then fetch the blobs from this one, with the copy of the folder. */
-  async #fetchBlobs(reader: Reader, volume: string, pages: BaseFile): Promise<void> {
-    const { node, clock, scope, logger } = this.#parts;
-    const pace = new Pace(clock, scope.signal);
-    const damaged = await reader.blobs
-      .copyTo(node.blobs.ofVolume(volume), liveBlobsIn(pages), pace)
-      .catch((cause: unknown) => {
-        if (!hasCode(cause, 'corrupt')) throw cause;
-        const remedy = '"quorlite volume export --from" names that file, and gives all others';
-        throw new QuorliteError('corrupt', `${messageOf(cause)}. ${remedy}`, { cause });
-      });
-    const text = 'A file was damaged before it was archived. See: quorlite help volume-files.md';
-    for (const id of damaged) logger.error?.(text, { volume, id });
-  }
-
   /** A node without the option may have accepted a write before it heard of the plan. */
   async #confirmUnused(): Promise<void> {
     const main = this.#parts.node.held.get(FIRST_GROUP);
@@ -293,22 +278,43 @@ export class ClusterRestore {
     await main.use((database) => database.caughtUp(STEP_MS));
     if (main.status().databaseBytes > 0) throw refusalOf(MAIN, 'a client has written to it');
   }
+}
 
-  /** The new cluster may lack the nodes that a chain asks for. */
-  #settingsOf(name: string, settings: Partial<DatabaseSettings>): Partial<DatabaseSettings> {
-    const { node, logger } = this.#parts;
-    const { protocol, chain = {}, ...others } = settings;
-    if (protocol !== 'chain') return others;
-    try {
-      checkNames(chain, node.members, null);
-      checkMinimum(chain, node.members);
-      node.checkMayFound(true);
-      return settings;
-    } catch (error) {
-      const fields = { database: name, reason: messageOf(error) };
-      logger.warn?.('A restored database uses Raft instead of a chain', fields);
-      return others;
-    }
+/** Downloads the blobs of a folder. The other nodes fetch them from this one, with the folder. */
+export async function fetchBlobs(
+  { node, clock, scope, logger }: ClusterParts,
+  reader: Reader,
+  { volume, pages }: { readonly volume: string; readonly pages: BaseFile },
+): Promise<void> {
+  const pace = new Pace(clock, scope.signal);
+  const damaged = await reader.blobs
+    .copyTo(node.blobs.ofVolume(volume), liveBlobsIn(pages), pace)
+    .catch((cause: unknown) => {
+      if (!hasCode(cause, 'corrupt')) throw cause;
+      const remedy = '"quorlite volume export --from" names that file, and gives all others';
+      throw new QuorliteError('corrupt', `${messageOf(cause)}. ${remedy}`, { cause });
+    });
+  const text = 'A file was damaged before it was archived. See: quorlite help volume-files.md';
+  for (const id of damaged) logger.error?.(text, { volume, id });
+}
+
+/** Returns the settings of an archived database, without a chain whose nodes the cluster lacks. */
+export function settingsForNodes(
+  { node, logger }: ClusterParts,
+  name: string,
+  settings: Partial<DatabaseSettings>,
+): Partial<DatabaseSettings> {
+  const { protocol, chain = {}, ...others } = settings;
+  if (protocol !== 'chain') return others;
+  try {
+    checkNames(chain, node.members, null);
+    checkMinimum(chain, node.members);
+    node.checkMayFound(true);
+    return settings;
+  } catch (error) {
+    const fields = { database: name, reason: messageOf(error) };
+    logger.warn?.('A restored database uses Raft instead of a chain', fields);
+    return others;
   }
 }
 
@@ -332,7 +338,8 @@ function refusalOf(name: string, reason: string): QuorliteError {
   return new QuorliteError('not-kept', `${reason}. ${remedy}: quorlite database drop ${name}`);
 }
 
-function isPassing(error: unknown): boolean {
+/** Whether a step of a restore may succeed if it is repeated. */
+export function isPassing(error: unknown): boolean {
   const isLate = error instanceof QuorliteError && error.code === 'timeout';
   return isLate || isOutcomeUnknown(error) || isWorthRetry(error, 'soon', 'elsewhere');
 }

@@ -8,7 +8,7 @@ import { Archiver, type ArchiveStatus } from './archiver.ts';
 import { type Compress, compress } from './objects.ts';
 import { openStore } from './open-store.ts';
 import { ClusterRestore, type RestoreSource } from './restore-cluster.ts';
-import { parseKeys } from './sealed-store.ts';
+import { type Access, parseKeys } from './sealed-store.ts';
 import type { OpenStore } from './store.ts';
 
 /** How long a node that stops may take to upload its last entries. */
@@ -50,6 +50,8 @@ const SYSTEM_PORTS: ArchivePorts = { openStore, compress, checkMs: CHECK_MS };
 export class ArchiveService {
   /** Whether the databases must not be used until `start` has resolved. */
   readonly mayRestore: boolean;
+  /** The archive that the node writes, if any. */
+  readonly access: Access | null;
   readonly #archiver: Archiver | null;
   readonly #restore: (
     parts: ClusterParts,
@@ -78,6 +80,7 @@ export class ArchiveService {
     const checkMs = Math.min(ports.checkMs, retentionMs / 8);
     const options = { keys, retentionMs, checkMs, compress: ports.compress };
     this.#archiver = store && new Archiver({ ...options, store });
+    this.access = store && { store, keys };
     this.mayRestore = source !== null;
     // The first cluster with such a command line finds no archive.
     const mayBeEmpty = source?.place === store?.place && restoreAt === null;

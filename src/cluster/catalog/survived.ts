@@ -12,10 +12,23 @@ import type { Notes } from './archive-notes.ts';
 /** The end of a database on the survivor. Both numbers are 0 if the node cannot use its copy. */
 export interface SurvivedLog {
   readonly name: string | null;
+  readonly lineage: GroupId;
+  /** False if the node has not got the database's first state, or cannot use it. */
+  readonly hasCopy: boolean;
   readonly index: Index;
   /** The time of its last write. */
   readonly clockMs: number;
 }
+
+/**
+ * What a recovered node does with the changes that only the archive has.
+ *
+ * - `required`: it serves nobody until it has taken them.
+ * - `optional`: none are known. It takes any that it finds at its start.
+ * - `too late`: it has served clients. It neither takes them, nor writes an archive that has some.
+ * - `given up`: the operator does not want them.
+ */
+export type ArchiveUse = 'required' | 'optional' | 'too late' | 'given up';
 
 /** The data of a survivor. */
 export interface Survived {
@@ -27,8 +40,9 @@ export interface Survived {
   /** The time of the last write to its catalog. */
   readonly catalogMs: number;
   readonly usersHash: string;
-  /** Whether the operator has given up what only the archive has. */
-  readonly acceptsLoss: boolean;
+  readonly archive: ArchiveUse;
+  /** The archive's last log object when the node took its changes, or null if it has not. */
+  readonly takenThrough: number | null;
 }
 
 /** Returns the record in the catalog, if there is one. */

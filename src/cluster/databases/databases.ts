@@ -17,6 +17,7 @@ import { droppedFoldersIn } from '../catalog/volume-rules.ts';
 import type { Named } from '../control/agent.ts';
 import { publishReadings } from '../control/clock-publisher.ts';
 import type { DatabaseNode } from '../local/database-node.ts';
+import { logsOf, type NodeLogs } from '../local/node-logs.ts';
 import type {
   CommitsRequest,
   DatabaseInfo,
@@ -47,7 +48,7 @@ import {
   type MemberPorts,
 } from './member.ts';
 import { Readiness } from './readiness.ts';
-import { loadRecovery, noteRecovery } from './recovery.ts';
+import { loadRecovery, noteRecovery, type Recovery } from './recovery.ts';
 import { renameDatabase } from './rename.ts';
 
 /** The databases of a cluster, as the clients of one node use and manage them. */
@@ -111,7 +112,7 @@ export class NodeDatabases implements DatabaseRegistry {
     return this.#member?.node.history ?? null;
   }
 
-  /** Set until a recovery has told the catalog whose archive and sinks this cluster may use. */
+  /** Set until the node has ended its recovery. It rejects if the node cannot. */
   get recovering(): Promise<void> | null {
     return this.#recovering;
   }
@@ -125,7 +126,11 @@ export class NodeDatabases implements DatabaseRegistry {
   }
 
   /** Starts following the catalog. Called once the node is a cluster member. */
-  enter(node: DatabaseNode, catalog: ReplicatedDatabase): ClusterParts {
+  enter(
+    node: DatabaseNode,
+    catalog: ReplicatedDatabase,
+    finishRecovery: (parts: ClusterParts, recovery: Recovery) => Promise<void>,
+  ): ClusterParts {
     const member = assembleMember(
       { ...this.#ports, node, catalog },
       {
@@ -139,11 +144,11 @@ export class NodeDatabases implements DatabaseRegistry {
     const recovery = loadRecovery(node.opened.disk, node.opened.storage.directory.path);
     if (recovery !== null) {
       const release = this.readiness.hold('the recovery has not ended yet');
-      const ended = noteRecovery(member, recovery).then(() => {
+      this.#recovering = noteRecovery(member, recovery).then(async () => {
+        await finishRecovery(member, recovery);
         this.#recovering = null;
         release();
       });
-      if (recovery.origins.length > 0 || recovery.survived !== null) this.#recovering = ended;
     }
     publishReadings(member);
     member.agent.start(catalog);
@@ -229,6 +234,10 @@ export class NodeDatabases implements DatabaseRegistry {
     if (this.#member?.agent.isStopped !== false) return null;
     const { agent, node } = this.#member;
     return node.report((id) => agent.catalog.databases.get(id)?.name ?? null);
+  }
+
+  logs(): NodeLogs | null {
+    return this.#member && logsOf(this.#member.node.host, this.#member.node.machines);
   }
 
   create(name: string, timeoutMs: number, given: unknown = {}): Promise<DatabaseInfo> {

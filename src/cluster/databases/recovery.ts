@@ -2,6 +2,7 @@
  * After `quorlite recover`, clients may hold log indexes and ids that the survivor never got. They
  * must not get a second meaning, so each log continues far above its end. `recover` leaves a file
  * with these jumps, and the node moves it into the catalog before it serves any request.
+ * The file stays until `recovery/finish.ts` has done its part.
  *
  * The survivor may also know of a decided operation whose copy it never got. The file lists these
  * copies, and the node takes their operations back before the reconciler can end them.
@@ -44,7 +45,7 @@ const COLUMNS: readonly Change[] = [
   ],
 ];
 
-/** What a recovery has yet to tell the catalog. */
+/** A recovery that the node has yet to end. */
 export interface Recovery {
   readonly jumps: Readonly<Record<GroupId, Jump>>;
   /** The groups that were about to get a name, and whose data only the lost nodes had. */
@@ -53,6 +54,10 @@ export interface Recovery {
   readonly origins: readonly ClusterId[];
   /** What the archive must be compared with, if the cluster has one. */
   readonly survived: Survived | null;
+  /** The newest group from before the recovery. */
+  readonly newestId: GroupId;
+  /** Whether the catalog has the jumps. */
+  readonly isNoted: boolean;
 }
 
 /** The log of a group on the survivor. */
@@ -72,7 +77,8 @@ export function planRecovery(
     lostCopies,
     survived,
     origins: given,
-  }: { readonly logs: readonly SurvivingLog[] } & Omit<Recovery, 'jumps'>,
+    newestId,
+  }: { readonly logs: readonly SurvivingLog[] } & Omit<Recovery, 'jumps' | 'isNoted'>,
 ): ReadonlyMap<GroupId, Jump> {
   const unfinished = loadRecovery(disk, directory);
   const earlier = unfinished?.jumps ?? {};
@@ -85,14 +91,20 @@ export function planRecovery(
     jumps.set(group, [from, to >= used ? to : farAbove(used, random)]);
   }
   const all = { ...earlier, ...Object.fromEntries(jumps) };
-  const text = JSON.stringify({ format: 1, jumps: all, lostCopies, origins, survived });
-  replaceFile(disk, pathIn(directory), encodeText(text));
+  saveRecovery(disk, directory, {
+    jumps: all,
+    lostCopies,
+    origins,
+    survived,
+    newestId: unfinished?.newestId ?? newestId,
+    isNoted: false,
+  });
   return jumps;
 }
 
 /** Returns null if there is no file. @throws {QuorliteError} `corrupt` */
 export function loadRecovery(disk: Disk, directory: string): Recovery | null {
-  const path = pathIn(directory);
+  const path = recoveryPathIn(directory);
   if (!disk.exists(path)) return null;
   const text = decodeText(disk.readAll(path));
   try {
@@ -100,6 +112,8 @@ export function loadRecovery(disk: Disk, directory: string): Recovery | null {
       lostCopies: [],
       origins: [],
       survived: null,
+      newestId: 0,
+      isNoted: false,
       ...(JSON.parse(text) as Pick<Recovery, 'jumps'>),
     };
   } catch (cause) {
@@ -114,6 +128,7 @@ export async function noteRecovery(
 ): Promise<void> {
   const { agent, clock, node, table, logger, reconciler, scope } = parts;
   const { disk, storage } = node.opened;
+  if (recovery.isNoted) return;
   const resume = reconciler.pause();
   for (; !agent.isStopped; await scope.sleep(AGAIN_MS)) {
     try {
@@ -128,8 +143,7 @@ export async function noteRecovery(
       const terms = agent.catalog.volumes.size > 0 ? skipLostTerms(clock.calendar()) : [];
       await table.change([...changes, ...placed, ...terms, ...since], STEP_MS);
       await agent.catchUp(STEP_MS);
-      disk.remove(pathIn(storage.directory.path));
-      disk.syncDirectory(storage.directory.path);
+      saveRecovery(disk, storage.directory.path, { ...recovery, isNoted: true });
       resume();
       return;
     } catch (error) {
@@ -139,22 +153,37 @@ export async function noteRecovery(
   }
 }
 
+/** Removes the file. The node may then serve clients. */
+export function endRecovery({ node }: Parts): void {
+  const { disk, storage } = node.opened;
+  disk.remove(recoveryPathIn(storage.directory.path));
+  disk.syncDirectory(storage.directory.path);
+}
+
+/** Returns the path of the file in a data directory. */
+export function recoveryPathIn(directory: string): string {
+  return `${directory}/recovered.json`;
+}
+
+function saveRecovery(disk: Disk, directory: string, recovery: Recovery): void {
+  const text = JSON.stringify({ format: 1, ...recovery });
+  replaceFile(disk, recoveryPathIn(directory), encodeText(text));
+}
+
 function changesFor(
   { jumps, lostCopies, origins, survived }: Recovery,
   hasColumn: boolean,
 ): Change[] {
   const append = `UPDATE databases SET jumps = json_insert(jumps, '$[#]', json(one.value))
     FROM json_each(?) AS one WHERE databases.id = CAST(one.key AS INTEGER)`;
+  // The catalog's record counts only once the file is gone.
+  const archive = survived?.archive === 'given up' ? 'given up' : 'too late';
   return [
     ...(hasColumn ? [] : COLUMNS),
     [append, JSON.stringify(jumps)],
     ...lostCopies.flatMap(abandon),
-    ...(survived === null ? [] : noted({ survived: JSON.stringify(survived) })),
+    ...(survived === null ? [] : noted({ survived: JSON.stringify({ ...survived, archive }) })),
     ...(origins.length > 0 ? separatedFrom(origins) : []),
     [`UPDATE sqlite_sequence SET seq = seq + ${LOST_GROUPS_MAX} WHERE name = 'databases'`],
   ];
-}
-
-function pathIn(directory: string): string {
-  return `${directory}/recovered.json`;
 }

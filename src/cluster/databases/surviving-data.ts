@@ -4,16 +4,17 @@ import { must } from '../../base/pure/assert.ts';
 import type { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { DatabaseMachine } from '../../database/machine/machine.ts';
-import { decodeEntry } from '../../database/state/entry.ts';
 import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import type { KeptDatabase } from '../../replication/host/survivor.ts';
-import type { Entry } from '../../replication/raft/entry.ts';
 import { ALL_NOTES, type Notes } from '../catalog/archive-notes.ts';
 import { CatalogReader } from '../catalog/reader.ts';
 import type { Catalog } from '../catalog/records.ts';
 import { hashOfUsers, type Survived, survivedIn, type SurvivedLog } from '../catalog/survived.ts';
 import { READ_MS } from '../catalog/table.ts';
+import type { NodeLogs } from '../local/node-logs.ts';
 import type { Recovery } from './recovery.ts';
+
+const NO_LOG = { term: 0, index: 0 };
 
 /** The catalog of a stopped node. Its databases include those that are still being made. */
 export interface SurvivingCatalog {
@@ -34,12 +35,22 @@ export async function readSurvivingCatalog(machine: DatabaseMachine): Promise<Su
   return { catalog: await reader.read(), notes };
 }
 
-/** Returns the time of the last write in a database or in its log, or 0 if there is none. */
-export function lastWriteMsOf(machine: DatabaseMachine | null, log: readonly Entry[]): number {
-  const applied = machine?.applied ?? 0;
-  const last = log.findLast(({ kind, index }) => kind === 'normal' && index > applied);
-  const entry = last === undefined ? null : decodeEntry(last.data);
-  return entry === null || entry === 'newer' ? (machine?.lastCommitMs ?? 0) : entry.clockMs;
+/** Describes a stopped node as `logsOf` does a running one. */
+export function remainsOf(
+  node: Pick<NodeLogs, 'id' | 'incarnation' | 'cluster' | 'config'>,
+  { volumes }: Catalog,
+  databases: readonly KeptDatabase[],
+): { readonly own: NodeLogs; readonly isBareWitness: boolean } {
+  const { id, incarnation, cluster, config } = node;
+  const isWitness = config.members.some((one) => one.id === id && one.role === 'witness');
+  const ends = Object.fromEntries(
+    databases.map(({ group, last, isUnusable }) => [group, isUnusable ? NO_LOG : last]),
+  );
+  const lastWriteMs = databases.reduce((ms, one) => Math.max(ms, one.lastWriteMs), 0);
+  return {
+    own: { id, incarnation, cluster, config, isWitness, lastWriteMs, ends },
+    isBareWitness: isWitness && (volumes.size > 0 || databases.some((one) => one.isUnusable)),
+  };
 }
 
 /** Returns null if the node knows of no archive that its cluster has written. */
@@ -56,7 +67,10 @@ export function survivedOf(
   const logs: Record<GroupId, SurvivedLog> = {};
   for (const { group, name, last, lastWriteMs, isUnusable } of databases) {
     const end = isUnusable ? { index: 0, clockMs: 0 } : { index: last.index, clockMs: lastWriteMs };
-    if (catalog.databases.has(group)) logs[group] = { name, ...end };
+    const record = catalog.databases.get(group);
+    if (record === undefined) continue;
+    const hasCopy = !isUnusable && last.index >= record.begins;
+    logs[group] = { name, lineage: record.lineage, hasCopy, ...end };
   }
   const own = databases.find(({ group }) => group === CLUSTER_GROUP);
   return {
@@ -65,6 +79,7 @@ export function survivedOf(
     newestId: catalog.newestId,
     catalogMs: must(own, () => 'The node has no catalog').lastWriteMs,
     usersHash: hashOfUsers(catalog.users.entries()),
-    acceptsLoss: false,
+    archive: 'optional',
+    takenThrough: null,
   };
 }

@@ -32,25 +32,29 @@ import { DEFAULT_SETTINGS } from '../../sqlite/request/database-settings.ts';
 import { keysIn } from '../catalog/archive-notes.ts';
 import { mayHave } from '../catalog/placement/placement.ts';
 import type { Catalog } from '../catalog/records.ts';
-import type { Survived } from '../catalog/survived.ts';
+import type { ArchiveUse, Survived } from '../catalog/survived.ts';
 import { READ_MS } from '../catalog/table.ts';
 import { loadRecovery, planRecovery, type SurvivingLog } from './recovery.ts';
 import {
-  lastWriteMsOf,
+  remainsOf,
   readSurvivingCatalog,
   survivedOf,
   type SurvivingCatalog,
 } from './surviving-data.ts';
 
 export type { KeptDatabase } from '../../replication/host/survivor.ts';
+import { lastWriteMsOf, type NodeLogs } from '../local/node-logs.ts';
 
 /** A stopped node whose cluster has lost its majority, and what it knows of the archive. */
 export interface Survivor extends HostSurvivor {
   /** The URL of the archive that its cluster last wrote, without parameters. */
   readonly archivePlace: string | null;
   readonly survived: Survived | null;
-  /** Lets the new cluster take over an archive with newer data. Call it before `makeCluster`. */
-  acceptLoss(): void;
+  readonly own: NodeLogs;
+  /** Whether the node has only logs, and these do not give all the data. */
+  readonly isBareWitness: boolean;
+  /** Says what the node does with a newer archive. Call it before `makeCluster`. */
+  useArchive(use: ArchiveUse): void;
 }
 
 /** The node's own limits are not known here. With these, nothing that it has kept is deleted. */
@@ -69,6 +73,7 @@ export interface RecoveryPorts {
 export interface Surviving {
   readonly groups: readonly KeptGroup[];
   readonly records: Catalog['databases'];
+  readonly newestId: GroupId;
   /** The clusters from which the node is separated; none if it takes the place of its cluster. */
   readonly origins: readonly ClusterId[];
   readonly survived: Survived | null;
@@ -89,7 +94,7 @@ export async function openSurvivor(directory: string, logger: Logger): Promise<S
   };
   const options = optionsOf(ports);
   let found = null as SurvivingCatalog | null;
-  let acceptsLoss = false;
+  let archive = null as ArchiveUse | null;
   const unfinished = loadRecovery(ports.disk, directory);
   const survivor: HostSurvivor = await openOver({
     directory,
@@ -106,13 +111,20 @@ export async function openSurvivor(directory: string, logger: Logger): Promise<S
         groups,
         origins,
         records: read.catalog.databases,
-        survived: survived && { ...survived, acceptsLoss },
+        survived: survived && { ...survived, archive: archive ?? survived.archive },
+        newestId: read.catalog.newestId,
       }),
   });
   const read = must(found, () => 'No catalog was read');
   const survived = survivedOf(read, survivor.databases, unfinished);
   const archivePlace = keysIn(read.notes)?.place ?? null;
-  return { ...survivor, survived, archivePlace, acceptLoss: () => void (acceptsLoss = true) };
+  return {
+    ...survivor,
+    survived,
+    ...remainsOf(survivor, read.catalog, survivor.databases),
+    archivePlace,
+    useArchive: (use) => void (archive = use),
+  };
 }
 
 /** Returns the name and the nodes of each group. */

@@ -7,6 +7,7 @@ import type { Database } from '../../database/requests/database.ts';
 import type { NodeReport } from '../../database/requests/report.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 import type { ScriptOutcome } from '../../sqlite/request/script-part.ts';
+import type { NodeLogs } from './node-logs.ts';
 
 /** What belongs to the cluster from which this one was separated. Without one, both are empty. */
 export interface Origin {
@@ -166,6 +167,8 @@ export interface DatabaseRegistry {
   ): Promise<{ readonly script: ScriptOutcome | null; readonly warnings: readonly string[] }>;
   /** Returns this node's metrics, or null if it is not in a cluster. */
   report(): NodeReport | null;
+  /** Returns how far this node's logs go, or null if it is not in a cluster. */
+  logs(): NodeLogs | null;
   /** Drops a database, and returns warnings. With `isForced`, it needs no leader. */
   drop(name: string, timeoutMs: number, isForced?: boolean): Promise<readonly string[]>;
 }

@@ -148,7 +148,9 @@ export function reportOf({ node, machines, threads, nameOf }: ReportParts): Node
 }
 
 function replicaReport(replica: Replica): Omit<DatabaseReport, 'name' | 'bytes'> {
-  const { role, term, leader, last, commit, progress } = replica.core.status();
+  const { role, term, leader, first, last, commit, progress } = replica.core.status();
+  // A load or a recovery skips billions of indexes, so a member's first snapshot counts as one.
+  const lagOf = (match: number): number => Math.max(0, last - (match || Math.max(0, first - 2)));
   return {
     role,
     term,
@@ -161,6 +163,6 @@ function replicaReport(replica: Replica): Omit<DatabaseReport, 'name' | 'bytes'>
     leaderChanges: replica.leaderChanges,
     writesWaiting: replica.writesWaiting,
     requestsWaiting: replica.waiting,
-    behind: progress.map(({ id, match }) => ({ member: id, entries: Math.max(0, last - match) })),
+    behind: progress.map(({ id, match }) => ({ member: id, entries: lagOf(match) })),
   };
 }

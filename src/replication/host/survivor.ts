@@ -1,15 +1,16 @@
 import { DirectoryLock } from '../../base/disk/lock.ts';
 import { NodeDisk } from '../../base/disk/node-disk.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
-import type { ClusterId, GroupId, NodeId } from '../../base/pure/ids.ts';
+import type { ClusterId, GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { Undo } from '../../base/pure/undo.ts';
 import { markHandled } from '../../base/system/failures.ts';
 import { SystemClock, SystemRandom } from '../../base/system/system.ts';
 import { SnapshotStore } from '../journal/snapshots.ts';
+import type { Config } from '../raft/config.ts';
 import type { Entry } from '../raft/entry.ts';
 import type { Machine } from '../replica/machine.ts';
-import { membersIn } from './groups/hosted-group.ts';
+import { configIn, membersIn } from './groups/hosted-group.ts';
 import { CLUSTER_GROUP } from './node-ports.ts';
 import type { MachinePlace } from './open-node.ts';
 import { openStorage } from './open-storage.ts';
@@ -56,6 +57,8 @@ export interface KeptDatabase extends KeptGroup {
 export interface Survivor {
   readonly id: NodeId;
   readonly cluster: ClusterId | null;
+  readonly incarnation: Incarnation;
+  readonly config: Config;
   /** The cluster members known to this node. */
   readonly members: readonly NodeId[];
   readonly databases: readonly KeptDatabase[];
@@ -86,8 +89,9 @@ async function open<M extends Machine>(options: SurvivorOptions<M>, undo: Undo):
   const stored = openStored(options, { disk, undo, onFatal: failed.reject });
   const { storage } = stored;
   const { directory } = storage;
-  const members = membersIn(storage.restored(CLUSTER_GROUP)).map(({ id }) => id);
-  if (members.length === 0) throw nothingIn(options.directory);
+  const log = storage.restored(CLUSTER_GROUP);
+  const members = membersIn(log).map(({ id }) => id);
+  if (log === null || members.length === 0) throw nothingIn(options.directory);
   const openMachine = (path: string): Promise<M> =>
     options.openMachine({ directory: path, isSettled: false, disk, clock: TIME.clock });
   const names = await readCatalog(stored, openMachine, options.readNames);
@@ -104,6 +108,8 @@ async function open<M extends Machine>(options: SurvivorOptions<M>, undo: Undo):
   return {
     id: directory.node,
     cluster: directory.cluster,
+    incarnation: directory.incarnation,
+    config: configIn(log),
     members,
     databases,
     isClone: directory.notes.clone !== null,

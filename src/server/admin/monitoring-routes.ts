@@ -6,7 +6,7 @@ import { variablesOf } from '../metrics/variables.ts';
 import { subDocument } from '../rqlite/status.ts';
 import type { NodeDocuments } from './node-documents.ts';
 
-/** `GET /metrics` for Prometheus (quorlite extension), and `GET /debug/vars`. */
+/** `GET /metrics` for Prometheus and `/debug/logs` for `recover`, and rqlite's `/debug/vars`. */
 export function monitoringRoutes(
   answers: Answers,
   sources: MonitoringSources,
@@ -24,7 +24,11 @@ export function monitoringRoutes(
     const document = subDocument(variablesOf(sources), parameters.key);
     answers.json(response, document, parameters.pretty);
   };
+  const logs: Handler = ({ response, parameters }) => {
+    answers.json(response, sources.logs(), parameters.pretty);
+  };
   return {
+    '/debug/logs': { permissions: ['status'], methods: { GET: logs } },
     '/metrics': { permissions: ['status'], methods: { GET: metrics } },
     '/debug/vars': { permissions: ['status'], methods: { GET: variables } },
   };

@@ -197,6 +197,7 @@ export function databasesOf(main: Database): DatabaseRegistry {
   return {
     main,
     report: () => null,
+    logs: () => null,
     find: refuse,
     knownAs: () => undefined,
     origin: () => Promise.resolve({ clusters: [], sinks: [] }),

@@ -1,3 +1,4 @@
+import type { NodeLogs } from '../../cluster/local/node-logs.ts';
 import type { BackupCounts, DatabaseReport, NodeReport } from '../../database/requests/report.ts';
 import { Exposition, type Sample } from './exposition.ts';
 import type { ProcessMeasures } from './process-measures.ts';
@@ -21,6 +22,7 @@ export interface MonitoringSources {
   readonly server: () => ServerNumbers;
   /** Returns null until the node is part of a cluster. */
   readonly node: () => NodeReport | null;
+  readonly logs: () => NodeLogs | null;
   /** Returns null if automatic backups are not configured. */
   readonly backups: () => BackupCounts | null;
   /** Appends the metrics of an optional service, if this node runs one. */

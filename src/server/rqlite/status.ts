@@ -144,7 +144,10 @@ function raftDocument(database: DatabaseStatus): Document {
     last_log_index: database.lastIndex,
     commit_index: database.commitIndex,
     applied_index: database.appliedIndex,
-    fsm_pending: Math.max(0, database.commitIndex - database.appliedIndex),
+    fsm_pending: Math.max(
+      0,
+      database.commitIndex - Math.max(database.appliedIndex, database.snapshotIndex - 1),
+    ),
     last_snapshot_index: database.snapshotIndex,
     last_contact: lastContact(database),
     num_peers: database.peers,

@@ -1,5 +1,6 @@
 /** Compares a surviving node with the archive of its cluster. */
 
+import { setTimeout } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
@@ -8,7 +9,7 @@ import { openStore } from '../../../cluster/archive/open-store.ts';
 import { openArchive } from '../../../cluster/archive/restore.ts';
 import { parseKeys } from '../../../cluster/archive/sealed-store.ts';
 import type { Survivor } from '../../../cluster/databases/survivor.ts';
-import type { RecoverOptions } from '../options.ts';
+import type { RecoverOptions } from './options.ts';
 
 /** The result. `writtenMs` is when the archive was last written. */
 export type ArchiveCheck =
@@ -18,10 +19,16 @@ export type ArchiveCheck =
       readonly kind: 'compared';
       readonly url: string;
       readonly writtenMs: number;
+      /** Whether a node has written to it during the check. */
+      readonly isGrowing: boolean;
       readonly newer: readonly NewerInArchive[];
     };
 
 const FILE = 'file://';
+
+/** An archive that was written so recently is watched for two uploads of a busy cluster. */
+const RECENT_MS = 10_000;
+const WATCH_MS = 2000;
 
 /** Reads the archive that is given, or else the directory that the node's catalog names. */
 export async function checkArchive(
@@ -50,7 +57,11 @@ export async function checkArchive(
     }
     const newer = newerInArchive(manifest, survived);
     if (damage !== null && newer.length === 0) return { kind: 'unchecked', url, reason: damage };
-    return { kind: 'compared', url, writtenMs: manifest.timeMs, newer };
+    const isRecent = Date.now() - manifest.timeMs < RECENT_MS;
+    if (isRecent) await setTimeout(WATCH_MS);
+    const later = isRecent ? (await openArchive({ store, keys })).manifest : manifest;
+    const isGrowing = later.number > manifest.number;
+    return { kind: 'compared', url, writtenMs: manifest.timeMs, isGrowing, newer };
   } catch (error) {
     if (!(error instanceof QuorliteError)) throw error;
     return { kind: 'unchecked', url, reason: messageOf(error) };

@@ -1,10 +1,26 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { EMPTY_CONFIG } from '../../../replication/raft/config-codec.ts';
 import { describe, type Found, toJson } from './report.ts';
 
 const WHOLE = { damage: null, isUnusable: false };
+const OWN = {
+  id: 'n1',
+  incarnation: 'i',
+  cluster: 'c0',
+  config: EMPTY_CONFIG,
+  isWitness: false,
+  lastWriteMs: 1500,
+  ends: { 1: { term: 12, index: 1234 } },
+};
 const FOUND: Found = {
+  own: OWN,
+  others: [
+    { id: 'n2', kind: 'silent' },
+    { id: 'n3', kind: 'survivor', logs: { ...OWN, ends: { 1: { term: 12, index: 1235 } } } },
+  ],
+  decision: { kind: 'recover', archive: 'optional' },
   archive: { kind: 'none' },
   id: 'n1',
   cluster: 'c0',
@@ -26,6 +42,7 @@ test('describe() lists each database with its last entry and what is wrong with 
   assert.match(text, /^new +0 +0 +- +this node has no copy: the database will be empty$/m);
   assert.match(text, /^shop +3 +9 +- +log entries may be missing: a hole$/m);
   assert.match(text, /^\(number 4\) +3 +5 +- +CANNOT BE USED: no copy$/m);
+  assert.match(text, /^n2 +- +does not answer\nn3 +1970\S+ +has MORE of main$/m);
   assert.match(text, /^It rejects the other nodes \(n2, n3\)/m);
 });
 

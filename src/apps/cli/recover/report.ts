@@ -1,23 +1,37 @@
 import type { ClusterId } from '../../../base/pure/ids.ts';
+import { isFolderDatabase } from '../../../cluster/catalog/names.ts';
+import type { ArchiveUse } from '../../../cluster/catalog/survived.ts';
 import type { KeptDatabase, Survivor } from '../../../cluster/databases/survivor.ts';
+import {
+  groupsAhead,
+  type OtherMember,
+  type RecoveryDecision,
+} from '../../../cluster/recovery/decision.ts';
 import { timeText } from '../../../database/history/moment.ts';
 import type { RecoveryPurpose } from '../../../replication/host/recover.ts';
+import { visible } from '../../shell/cell.ts';
 import { columnLines } from '../output.ts';
 import type { ArchiveCheck } from './archive-check.ts';
 
-/** The state found in the data directory of the surviving node. */
-export type Found = Pick<Survivor, 'id' | 'cluster' | 'members' | 'databases'> & {
+/** What is left of the cluster, and what a recovery would do. */
+export type Found = Pick<Survivor, 'id' | 'cluster' | 'members' | 'databases' | 'own'> & {
+  readonly others: readonly OtherMember[];
+  readonly decision: RecoveryDecision;
   readonly archive: ArchiveCheck;
 };
 
-/**
- * Formats the report of `quorlite recover`. It shows the last log entry of each database, warns of
- * data loss, and explains how to choose the node to recover from.
- */
-export function describe(
-  { id, cluster, members, databases, archive }: Found,
-  purpose: RecoveryPurpose = 'replace',
-): string {
+/** What the command has done. `cluster` is the new cluster, or null if nothing has changed. */
+interface Outcome {
+  readonly cluster: ClusterId | null;
+  readonly purpose: RecoveryPurpose;
+  readonly isInstalled: boolean;
+}
+
+const CHANGES = { writes: 'writes', drop: 'its drop', name: 'its name', users: 'changes' };
+
+/** Formats the last entry of each database, the time of each source, and what would be lost. */
+export function describe(found: Found, purpose: RecoveryPurpose = 'replace'): string {
+  const { id, cluster, members, databases, archive, decision } = found;
   const rows = databases.map((database) => {
     const { index, term } = database.last;
     return [
@@ -49,16 +63,30 @@ neither to the archive nor to the automatic backups of the original. Do this onl
 
 `;
   }
-  return `${state}${archiveText(archive)}
-
-Log entries that only other nodes have will be lost, even acknowledged ones. Run this command
-with --dry-run on every surviving node, and recover only the one with the newest log (the
-highest term; if the terms are equal, the highest last entry).
+  const sources = `${state}\n\n${sourceLines(found).join('\n')}${archiveText(archive)}\n\n`;
+  if (decision.kind === 'refuse') return sources;
+  return `${sources}${lossLines(found, decision.archive).join('\n')}
 
 Do this only when a majority of the nodes is lost for good. The new cluster is node ${id} alone.
 It rejects the other nodes (${others || 'none'}), which can only join with empty data directories.
 
 `;
+}
+
+/** Says what has happened, and what the operator does next. */
+export function nextSteps(found: Found, { cluster, purpose, isInstalled }: Outcome): string {
+  const { id, members, own, decision } = found;
+  if (decision.kind === 'refuse') return `A recovery would be refused: ${decision.text}.\n`;
+  if (cluster === null) return 'Nothing was changed. Use --yes to create the new cluster.\n';
+  const done = `Node ${id} is now the only member of the new cluster ${cluster}.`;
+  const join = 'Other nodes must join with empty data directories.';
+  if (purpose === 'separate') return `${done} Start it with its own addresses. ${join}\n`;
+  if (own.isWitness) return `${done} Start it without the role witness. ${join}\n`;
+  const archive = decision.archive === 'required' ? ', with its --archive' : '';
+  if (!isInstalled) return `${done} Start it as before${archive}. ${join}\n`;
+  const lost = members.filter((member) => member !== id);
+  const flags = [...lost.map((one) => `--forget ${one}`), '--add ADDRESS...'].join(' ');
+  return `${done}\nTo add machines, run where you have quorlite-cluster: quorlite init ${flags}\n`;
 }
 
 /** Formats the report as JSON. `recovered` is the new cluster id, or null if nothing changed. */
@@ -70,27 +98,87 @@ export function toJson(found: Found, recovered: ClusterId | null): string {
     return { group, name, term: last.term, index: last.index, time, damage, usable: !isUnusable };
   });
   const archive = archiveDocument(found.archive);
-  return `${JSON.stringify({ id, cluster, members, databases, archive, recovered }, null, 2)}\n`;
+  const others = found.others.map((other) => ({
+    id: other.id,
+    state: other.kind,
+    time: other.kind === 'survivor' ? lastWriteOf(other.logs) : null,
+  }));
+  const refusal = found.decision.kind === 'refuse' ? found.decision.text : null;
+  const document = { id, cluster, members, databases, others, archive, refusal, recovered };
+  return `${JSON.stringify(document, null, 2)}\n`;
+}
+
+function sourceLines(found: Found): string[] {
+  const { own, others, archive } = found;
+  const rows = [
+    ['source', 'last write', ''],
+    [own.id, lastWriteOf(own) ?? '-', own.isWitness ? 'this node, a witness' : 'this node'],
+    ...others.map((other) => [other.id, ...cellsOf(other, found)]),
+  ];
+  if (archive.kind === 'compared') rows.push(['archive', timeText(archive.writtenMs), archive.url]);
+  if (archive.kind === 'unchecked') rows.push(['archive', '-', archive.url]);
+  return columnLines(rows);
+}
+
+function cellsOf(other: OtherMember, { own, databases }: Found): [time: string, remark: string] {
+  switch (other.kind) {
+    case 'silent':
+      return ['-', 'does not answer'];
+    case 'unknown':
+      return ['-', `answers, but was NOT COMPARED: ${other.reason}`];
+    case 'recovered':
+      return ['-', 'is a new cluster'];
+    case 'survivor': {
+      const ahead = new Set(groupsAhead(other.logs, own));
+      const names = databases.filter(({ group }) => ahead.has(group)).map(nameOf);
+      const more = names.length === 0 ? 'has nothing more' : `has MORE of ${names.join(', ')}`;
+      return [lastWriteOf(other.logs) ?? '-', other.logs.isWitness ? `a witness, ${more}` : more];
+    }
+  }
 }
 
 function archiveText(archive: ArchiveCheck): string {
-  if (archive.kind !== 'compared') return '';
-  const { url, writtenMs, newer } = archive;
-  const head = `\n\nThe archive ${url} was last written at ${timeText(writtenMs)}.`;
-  if (newer.length === 0) return `${head}\nIt has nothing that this node lacks.`;
-  const rows = newer.map(({ name, timeMs }) => [name, timeText(timeMs)]);
-  const lines = columnLines([['database', 'last write'], ...rows]);
-  return `${head}\nIt has changes that this node LACKS:\n\n${lines.join('\n')}`;
+  if (archive.kind === 'none') return '';
+  if (archive.kind === 'unchecked')
+    return `\n\nThe archive was NOT COMPARED with this node. ${visible(archive.reason)}.
+To compare them now, give the node's --archive and --archive-key.`;
+  if (archive.newer.length === 0) return '\n\nThe archive has nothing that this node lacks.';
+  const rows = archive.newer.map(({ kind, name, volume, timeMs }) => [
+    volume === null ? name : `volume ${volume}`,
+    CHANGES[kind],
+    timeText(timeMs),
+  ]);
+  return `\n\n${columnLines([['of', 'only the archive has', 'until'], ...rows]).join('\n')}`;
+}
+
+function lossLines({ archive, databases }: Found, use: ArchiveUse): string[] {
+  const lines: string[] = [];
+  if (use === 'required')
+    lines.push('The node takes these changes before it serves. Its own data stays in the history.');
+  else if (use === 'optional' && archive.kind === 'unchecked')
+    lines.push('If the node can read the archive at its start, it takes what is newer there.');
+  else if (use === 'given up' && archive.kind !== 'none')
+    lines.push('Changes that only the archive has will be lost.');
+  if (databases.some(({ name }) => name !== null && isFolderDatabase(name)))
+    lines.push('Each volume continues from the last moment of which all its files are left.');
+  return [
+    ...lines,
+    'Later writes that only other nodes have will be lost, even acknowledged ones.',
+  ];
 }
 
 function archiveDocument(archive: ArchiveCheck): object | null {
   if (archive.kind === 'none') return null;
   if (archive.kind === 'unchecked') return { url: archive.url, error: archive.reason };
-  const newer = archive.newer.map(({ name, timeMs }) => ({ name, time: timeText(timeMs) }));
+  const newer = archive.newer.map(({ kind, name, timeMs }) => ({
+    name,
+    kind,
+    time: timeText(timeMs),
+  }));
   return { url: archive.url, writtenAt: timeText(archive.writtenMs), newer };
 }
 
-function lastWriteOf({ lastWriteMs }: KeptDatabase): string | null {
+function lastWriteOf({ lastWriteMs }: Pick<KeptDatabase, 'lastWriteMs'>): string | null {
   return lastWriteMs === 0 ? null : timeText(lastWriteMs);
 }
 

@@ -24,6 +24,7 @@ import { folderDatabaseOf } from '../../catalog/names.ts';
 import type { VolumePath } from '../volume-path.ts';
 import { scanArchive, spanWith } from './archive-scan.ts';
 import { filesIn } from './folder-files.ts';
+import { lastIndexWhere } from './index-search.ts';
 import {
   type FileState,
   findMoment,
@@ -145,19 +146,12 @@ async function stepBack(
     .flatMap(({ spans }) => spans.map(({ end }) => end.index))
     .reduce((last, end) => (end < position ? Math.max(last, end) : last), -1);
   const choiceAt = (index: Index): Choice => ({ ...failed, moment: { ...LATEST, index } });
-  const isInGap = async (index: Index): Promise<boolean> => {
+  const range = { from: span.point.index, below: moment.index };
+  const before = await lastIndexWhere(range, async (index) => {
     using pages = (await rebuild(source, choiceAt(index))).pages;
-    return (filesIn(pages, [])?.find((file) => file.token === token)?.position ?? -1) > gapAfter;
-  };
-  let before = span.point.index - 1;
-  let inGap = moment.index;
-  // Most gaps are the last seconds, so the steps begin small, and then halve what is left.
-  for (let step = 1; inGap - before > 1; step *= 4) {
-    const index = Math.max(inGap - step, before + Math.ceil((inGap - before) / 2));
-    if (await isInGap(index)) inGap = index;
-    else before = index;
-  }
-  return before < span.point.index ? null : choiceAt(before);
+    return (filesIn(pages, [])?.find((file) => file.token === token)?.position ?? -1) <= gapAfter;
+  });
+  return before === null ? null : choiceAt(before);
 }
 
 /** The groups of the folder's own cluster. */

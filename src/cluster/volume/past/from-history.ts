@@ -116,7 +116,8 @@ async function folderAt(parts: Parts, volume: string, moment: Moment): Promise<G
   return found.holder.record?.id ?? null;
 }
 
-async function groupsOf({ agent, table }: Parts, volume: string): Promise<PastRecord[]> {
+/** Returns the groups that are or were databases of a volume. */
+export async function groupsOf({ agent, table }: Parts, volume: string): Promise<PastRecord[]> {
   const records = holdersIn(agent.catalog).filter((record) => volumeOf(record) === volume);
   const rows = await table.readNames(
     null,

@@ -37,7 +37,8 @@ const DECISIONS_MAX = 5;
 const KEEPING_MAX = 2;
 
 /** Stored journals stay valid for the copy ?3, if they were for the group ?2 that it is from. */
-const KEEP_JOURNALS = 'UPDATE token SET holder = ?3 WHERE token = ?1 AND (?4 OR holder = ?2)';
+export const KEEP_JOURNALS =
+  'UPDATE token SET holder = ?3 WHERE token = ?1 AND (?4 OR holder = ?2)';
 
 /** Where a copy goes. */
 type Destination = Omit<Publication, 'pages' | 'point'>;

@@ -262,6 +262,10 @@ export class Groups {
     return endOf(this.#groups.get(group)?.log ?? null).index;
   }
 
+  get all(): ReadonlyMap<GroupId, HostedGroup> {
+    return this.#groups;
+  }
+
   /** See `unappliedIn`. It wakes no group. */
   unapplied(group: GroupId): readonly Entry[] {
     const hosted = this.#groups.get(group);

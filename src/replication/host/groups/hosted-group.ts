@@ -215,7 +215,8 @@ export function membersIn(log: RestoredGroup | null): readonly Member[] {
   return log === null ? [] : configIn(log).members;
 }
 
-function configIn({ entries, mark }: RestoredGroup): Config {
+/** Returns the newest configuration in a stored log. */
+export function configIn({ entries, mark }: RestoredGroup): Config {
   const newest = entries.findLast(({ kind }) => kind === 'config');
   return (newest === undefined ? mark?.config : decodeConfig(newest.data)) ?? EMPTY_CONFIG;
 }

@@ -1,0 +1,25 @@
+import type { Bug } from '../bug.ts';
+
+/** Deliberate bugs of `quorlite recover`, by name. */
+export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
+  'recovery: a newer archive is given up': {
+    story: 'recovery/databases',
+    edits: [['cluster/recovery/decision.ts', "archive: 'required'", "archive: 'given up'"]],
+  },
+  'recovery: an older archive is taken': {
+    story: 'recovery/databases',
+    edits: [['cluster/archive/newer.ts', 'state.index > own.index', 'state.index !== own.index']],
+  },
+  'recovery: a new node joins before the end': {
+    story: 'recovery/databases',
+    edits: [['node/join-guard.ts', 'databases.recovering === null', 'true']],
+  },
+  'recovery: the archive replaces later writes of the recovered node': {
+    story: 'script/newer-archive',
+    edits: [['cluster/recovery/decision.ts', "earlier !== 'too late'", 'true']],
+  },
+  'recovery: a volume keeps the end of each log': {
+    story: 'recovery/volume',
+    edits: [['cluster/recovery/volumes.ts', '(state) => surviving.isCurrent(state)', '() => true']],
+  },
+};

@@ -1,0 +1,19 @@
+import type { GroupId } from '../../../src/base/pure/ids.ts';
+import { NodeHost } from '../../../src/replication/host/node-host.ts';
+import { intercept } from '../intercept.ts';
+import type { Machine } from '../machine.ts';
+
+/** Keeps the entries of some groups from a machine. `isChosen` is asked once for each group. */
+export function starve({ id }: Machine, isChosen: (group: GroupId) => boolean): Disposable {
+  const chosen = new Map<GroupId, boolean>();
+  const isStarved = (group: GroupId): boolean => {
+    if (!chosen.has(group)) chosen.set(group, isChosen(group));
+    return chosen.get(group) === true;
+  };
+  return intercept(NodeHost.prototype, 'onPacket', (onPacket) => {
+    return function (this: NodeHost, from, packet): void {
+      if (this.self.id !== id || packet.kind !== 'raft' || !isStarved(packet.group))
+        onPacket.call(this, from, packet);
+    };
+  });
+}

@@ -1,0 +1,27 @@
+import { drawPaced, voters } from '../draw-plan.ts';
+import type { Plan } from '../plan.ts';
+import { type Story, variant } from '../story.ts';
+import { tellLaggingSurvivor } from './databases.ts';
+import { tellTornVolume } from './volume.ts';
+
+/** A drop that has expired in the archive would leave its database on the survivor. */
+const THREE: Partial<Plan> = {
+  roles: voters(3),
+  clients: [],
+  hasArchive: true,
+  retentionMs: 3_600_000,
+};
+
+const VOLUME: Partial<Plan> = {
+  volume: { journalModes: [], handlesFiles: false },
+  restores: { skewMs: 0 },
+};
+
+const TORN = { plan: drawPaced, script: tellTornVolume };
+
+/** The stories in which the survivor of a cluster lacks changes. */
+export const RECOVERY_STORIES: readonly Story[] = [
+  variant({ plan: drawPaced, script: tellLaggingSurvivor }, 'recovery/databases', THREE),
+  variant(TORN, 'recovery/volume', THREE, VOLUME, { hasArchive: false }),
+  variant(TORN, 'recovery/archived-volume', THREE, VOLUME),
+];

@@ -1,0 +1,93 @@
+/**
+ * The part of a recovery that needs a running node. Before it serves a client or admits another
+ * node, it takes what only the archive has, and brings each volume to one moment. Each step can be
+ * repeated: a group above `Recovery.newestId` is the work of an earlier attempt.
+ */
+
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { lastWritten } from '../archive/manifest.ts';
+import { newerInArchive } from '../archive/newer.ts';
+import { isPassing } from '../archive/restore-cluster.ts';
+import { openArchive } from '../archive/restore.ts';
+import type { Access } from '../archive/sealed-store.ts';
+import { noted, notedStart } from '../catalog/archive-notes.ts';
+import { STEP_MS } from '../control/parts.ts';
+import type { ClusterParts } from '../databases/cluster-parts.ts';
+import { endRecovery, type Recovery } from '../databases/recovery.ts';
+import { makePages } from '../history/local-history.ts';
+import { type ComparedArchive, takeCatalog, takeDatabases } from './take-archive.ts';
+import { settleVolumes } from './volumes.ts';
+
+const BACKOFF = { pauseMs: 200, pauseMsMax: 2000 };
+
+/** Call it after `noteRecovery`. `access` is the node's archive. @throws {QuorliteError} */
+export async function finishRecovery(
+  parts: ClusterParts,
+  recovery: Recovery,
+  access: Access | null,
+): Promise<void> {
+  const { scope, logger } = parts;
+  const waits = (error: unknown): boolean => {
+    if (!isPassing(error)) return false;
+    logger.info?.('The end of the recovery has to wait', { reason: messageOf(error) });
+    return true;
+  };
+  try {
+    const archive = await compare(parts, recovery, access);
+    await scope.retry(BACKOFF, waits, () => attempt(parts, recovery, archive));
+  } catch (cause) {
+    if (!(cause instanceof QuorliteError)) throw cause;
+    const text =
+      `Cannot end the recovery: ${cause.message}. Correct that, and start the node again. ` +
+      'To go on without the archive, repeat quorlite recover with --accept-loss';
+    throw new QuorliteError(cause.code, text, { cause });
+  }
+  endRecovery(parts);
+}
+
+async function compare(
+  parts: ClusterParts,
+  { survived }: Recovery,
+  access: Access | null,
+): Promise<ComparedArchive | null> {
+  if (survived?.archive !== 'required' && survived?.archive !== 'optional') return null;
+  try {
+    if (access === null) throw new QuorliteError('configuration', 'the node lacks --archive');
+    const reader = await openArchive(access);
+    const { manifest } = reader;
+    if (manifest.cluster !== survived.cluster)
+      throw new QuorliteError(
+        'wrong-cluster',
+        `${access.store.place} is another cluster's archive`,
+      );
+    const newer = newerInArchive(manifest, survived);
+    return { reader, survived, newer, makePages: (bytes) => makePages(parts, bytes) };
+  } catch (error) {
+    if (survived.archive === 'required' || !(error instanceof QuorliteError)) throw error;
+    const text = 'The recovery goes on without the archive, which may have newer data';
+    parts.logger.warn?.(text, { reason: error.message });
+    return null;
+  }
+}
+
+async function attempt(
+  parts: ClusterParts,
+  recovery: Recovery,
+  archive: ComparedArchive | null,
+): Promise<void> {
+  const { agent, table, clock } = parts;
+  await agent.catchUp(STEP_MS);
+  // An operation on a database that the node cannot use never ends by itself.
+  await agent.until(
+    ({ operations }) => operations.every((one) => one.phase !== 'decided'),
+    STEP_MS,
+  );
+  if (archive !== null) await takeDatabases({ ...parts, recovery }, archive);
+  await settleVolumes({ ...parts, recovery }, archive);
+  if (archive === null) return;
+  await takeCatalog(parts, archive);
+  const takenThrough = lastWritten(archive.reader.manifest);
+  const survived = JSON.stringify({ ...archive.survived, archive: 'too late', takenThrough });
+  await table.change([...noted({ survived }), ...notedStart(clock.calendar())], STEP_MS);
+  await agent.catchUp(STEP_MS);
+}
