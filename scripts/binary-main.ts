@@ -14,12 +14,15 @@ const { name, files } = JSON.parse(getAsset('index', 'utf8')) as {
   readonly name: string;
   readonly files: readonly (readonly [file: string, size: number])[];
 };
-const directory = findPackage();
-// `quorlite dev` starts its nodes as `node SCRIPT …`, and this executable is that `node`.
-if (/[/\\]dist[/\\]cli[/\\]main\.js$/.test(process.argv[2] ?? '')) process.argv.splice(2, 1);
+// quorlite starts its other processes as `node SCRIPT …`, and this executable is that `node`.
+const [, , script = ''] = process.argv;
+if (/[/\\]dist[/\\]cli[/\\]main\.js$/.test(script)) process.argv.splice(2, 1);
+const helper = /\/dist\/run\/[\w-]+\.js$/.exec(script)?.[0];
+// An upgrade may have replaced this file under a running node, whose helpers must keep its version.
+const isUnpacked = helper !== undefined && fs.existsSync(script);
+const entry = isUnpacked ? path.resolve(script) : path.join(findPackage(), helper ?? 'start.cjs');
 // Code in the executable cannot import a file, but a module that it requires can.
-const helper = /\/dist\/run\/(?:mount|sweeper)\.js$/.exec(process.argv[2] ?? '')?.[0];
-createRequire(path.join(directory, 'start.cjs'))(`.${helper ?? '/start.cjs'}`);
+createRequire(entry)(entry);
 
 /** Returns the unpacked package: in a cache, or else in a directory that lasts until the exit. */
 function findPackage(): string {
@@ -29,6 +32,7 @@ function findPackage(): string {
     const own = all?.split(path.delimiter)[0];
     const cache = own || path.join(shared || path.join(os.homedir(), '.cache'), 'quorlite');
     const target = path.resolve(cache, name);
+    checkOwner(target);
     fs.mkdirSync(cache, { recursive: true, mode: 0o700 });
     if (isWhole(target)) return target;
     const fresh = unpack(cache);
@@ -56,6 +60,13 @@ function findPackage(): string {
   }
 }
 
+/** Under `sudo -E`, root must neither run another user's files, nor leave its own among them. */
+function checkOwner(file: string): void {
+  const owner = fs.statSync(file, { throwIfNoEntry: false })?.uid;
+  if (owner === undefined && file !== path.dirname(file)) checkOwner(path.dirname(file));
+  else if (process.getuid?.() === 0 && owner !== 0) throw new Error(`${file} is not root's`);
+}
+
 /** A power failure or a cleaner of caches can leave files empty or missing. */
 function isWhole(root: string): boolean {
   const sizeOf = (file: string): number | undefined =>
@@ -63,12 +74,13 @@ function isWhole(root: string): boolean {
   return files.every(([file, size]) => sizeOf(file) === size);
 }
 
-/** Writes the files into a new directory in `parent`, which only this user can enter. */
+/** Writes the files into a new directory in `parent`. The application's user may read them. */
 function unpack(parent: string): string {
   const root = fs.mkdtempSync(path.join(parent, 'quorlite-unpacked-'));
   const bytes = brotliDecompressSync(getAsset('files'));
   let at = 0;
   try {
+    fs.chmodSync(root, 0o755);
     for (const [file, size] of files) {
       fs.mkdirSync(path.dirname(path.join(root, file)), { recursive: true });
       fs.writeFileSync(path.join(root, file), bytes.subarray(at, at + size));

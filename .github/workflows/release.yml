@@ -65,24 +65,26 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 24
-      - run: npm ci --no-audit --no-fund && npm run build:binary
+      - run: npm ci --no-audit --no-fund && npm run build:packages -- "$ARCH"
+      - run: sudo apt-get install --yes ./build/packages/*.deb
       - run: docker build -f deploy/docker/Dockerfile -t "quorlite:$ARCH" .
       - name: The executable and the image each serve a write
         run: |
-          timeout 120 build/quorlite serve --data "$RUNNER_TEMP/data" &
+          timeout 120 quorlite serve --data "$RUNNER_TEMP/data" &
           docker run --detach --network host "quorlite:$ARCH" serve --http 127.0.0.1:4003 --peer 127.0.0.1:4004
           for port in 4001 4003; do
             curl -fsS --retry 30 --retry-delay 1 --retry-all-errors "127.0.0.1:$port/readyz"
             curl -fsS "127.0.0.1:$port/db/execute" --json '["CREATE TABLE t (a)", "INSERT INTO t VALUES (1)"]' | grep '"rows_affected":1'
           done
       - run: |
-          tar -czf "quorlite-linux-$ARCH.tar.gz" LICENSE -C build quorlite
+          mv build/packages/quorlite* .
           docker save --output "image-$ARCH.tar" "quorlite:$ARCH"
       - uses: actions/upload-artifact@v7
         with:
           name: linux-${{ matrix.arch }}
           path: |
             quorlite-linux-*.tar.gz
+            quorlite_*.deb
             image-*.tar
 
   # This job publishes the files that were checked, and runs no code of the repository.
@@ -133,7 +135,7 @@ jobs:
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}
         run: |
-          sha256sum quorlite-* > SHA256SUMS
+          sha256sum quorlite[-_]* > SHA256SUMS
           notes="See [the changelog]($GITHUB_SERVER_URL/$GH_REPO/blob/$GITHUB_REF_NAME/CHANGELOG.md)."
           gh release view "$GITHUB_REF_NAME" || gh release create "$GITHUB_REF_NAME" --verify-tag --notes "$notes"
-          gh release upload "$GITHUB_REF_NAME" --clobber quorlite-* SHA256SUMS
+          gh release upload "$GITHUB_REF_NAME" --clobber quorlite[-_]* SHA256SUMS

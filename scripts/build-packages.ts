@@ -1,0 +1,110 @@
+// npm run build:packages [-- [--fast] [x64] [arm64]]: writes a .deb and an archive for each
+// processor, and SHA256SUMS, to build/packages. It packs `dist` as it is, and needs dpkg-deb and
+// GNU tar. With --fast, it hardly compresses.
+
+import { createHash } from 'node:crypto';
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+
+import { VERSION } from '../src/base/pure/version.ts';
+import { runTool, writeExecutable, writePayload } from './release/executable.ts';
+import { ROOT } from './root.ts';
+
+/** Debian's name for each of Node's. */
+const PROCESSORS: Readonly<Record<string, string>> = { x64: 'amd64', arm64: 'arm64' };
+
+const OUT = join(ROOT, 'build/packages');
+
+/** It restarts nothing, because the machines of a cluster may all be upgraded at once. */
+const POSTINST = `#!/bin/sh
+set -e
+[ "$1" = configure ] || exit 0
+[ ! -e /usr/local/bin/quorlite ] ||
+  echo 'Warning: /usr/local/bin/quorlite hides this version. Replace it with a link to /usr/bin/quorlite.' >&2
+[ ! -e /etc/quorlite/machine ] ||
+  echo 'A running node keeps its version. On one machine at a time, run: systemctl restart quorlite'
+`;
+
+const { values, positionals } = parseArgs({
+  options: { fast: { type: 'boolean' } },
+  allowPositionals: true,
+});
+const wanted = positionals.length === 0 ? Object.keys(PROCESSORS) : positionals;
+if (!wanted.every((one) => one in PROCESSORS)) throw new Error('The processors are x64 and arm64');
+
+process.umask(0o022);
+using work = fs.mkdtempDisposableSync(join(tmpdir(), 'quorlite-packages-'));
+const payload = await writePayload(work.path);
+fs.rmSync(OUT, { recursive: true, force: true });
+fs.mkdirSync(OUT, { recursive: true });
+for (const processor of wanted) {
+  const node = nodePackage(processor);
+  const folder = join(work.path, processor);
+  writeExecutable(join(folder, 'quorlite'), { node: join(node, 'bin/node'), payload });
+  fs.writeFileSync(join(folder, 'LICENSE'), fs.readFileSync(join(ROOT, 'LICENSE')));
+  fs.writeFileSync(join(folder, 'LICENSE.node'), fs.readFileSync(join(node, 'LICENSE')));
+  writeArchive(folder, processor);
+  writeDeb(folder, processor);
+}
+const sums = fs.readdirSync(OUT).map((name) => {
+  const content = fs.readFileSync(join(OUT, name));
+  console.log(`${name}: ${Math.round(content.length / 2 ** 20)} MiB`);
+  return `${createHash('sha256').update(content).digest('hex')}  ${name}\n`;
+});
+fs.writeFileSync(join(OUT, 'SHA256SUMS'), sums.join(''));
+
+/** Returns the folder of the Node that the lock file names. npm installs only this machine's. */
+function nodePackage(processor: string): string {
+  const name = `node-linux-${processor}`;
+  const { packages } = JSON.parse(fs.readFileSync(join(ROOT, 'package-lock.json'), 'utf8')) as {
+    readonly packages: Record<string, { readonly version: string; readonly integrity: string }>;
+  };
+  const locked = packages[`node_modules/${name}`];
+  if (locked?.version !== process.versions.node)
+    throw new Error(`This needs Node ${locked?.version}. Use \`npm run build:packages\``);
+  const installed = join(ROOT, 'node_modules', name);
+  if (fs.existsSync(installed)) return installed;
+  const folder = fs.mkdtempSync(join(work.path, name));
+  runTool('npm', 'pack', '--silent', '--pack-destination', folder, `${name}@${locked.version}`);
+  const tarball = join(folder, `${name}-${locked.version}.tgz`);
+  const hash = createHash('sha512').update(fs.readFileSync(tarball)).digest('base64');
+  if (`sha512-${hash}` !== locked.integrity) throw new Error(`${name} differs from the lock file`);
+  runTool('tar', '-xf', tarball, '-C', folder, 'package/bin/node', 'package/LICENSE');
+  return join(folder, 'package');
+}
+
+function writeArchive(folder: string, processor: string): void {
+  const file = join(OUT, `quorlite-linux-${processor}.tar.gz`);
+  const how = ['--owner=0', '--group=0', '-I', values.fast ? 'gzip -1' : 'gzip'];
+  runTool('tar', ...how, '-cf', file, '-C', folder, ...fs.readdirSync(folder));
+}
+
+/** Moves the files of the archive to their places in a system. */
+function writeDeb(folder: string, processor: string): void {
+  const version = VERSION.replace('-', '~');
+  const control = `Package: quorlite
+Version: ${version}
+Architecture: ${PROCESSORS[processor]}
+Maintainer: The quorlite authors
+Installed-Size: ${Math.ceil(fs.statSync(join(folder, 'quorlite')).size / 1024)}
+Depends: libc6 (>= 2.28), libgcc-s1, libstdc++6, mount, passwd
+Recommends: attr
+Section: database
+Priority: optional
+Description: SQLite that survives the loss of machines
+ Keeps SQLite databases and an application's files alive on several machines.
+ The package starts no service. See "quorlite help production.md".
+`;
+  const documents = 'usr/share/doc/quorlite';
+  for (const name of ['DEBIAN', 'usr/bin', documents])
+    fs.mkdirSync(join(folder, name), { recursive: true });
+  fs.renameSync(join(folder, 'quorlite'), join(folder, 'usr/bin/quorlite'));
+  fs.renameSync(join(folder, 'LICENSE'), join(folder, documents, 'copyright'));
+  fs.renameSync(join(folder, 'LICENSE.node'), join(folder, documents, 'LICENSE.node'));
+  fs.writeFileSync(join(folder, 'DEBIAN/control'), control);
+  fs.writeFileSync(join(folder, 'DEBIAN/postinst'), POSTINST, { mode: 0o755 });
+  const file = join(OUT, `quorlite_${version}_${PROCESSORS[processor]}.deb`);
+  runTool('dpkg-deb', '--root-owner-group', values.fast ? '-Znone' : '-Zxz', '-b', folder, file);
+}

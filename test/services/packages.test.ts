@@ -1,0 +1,52 @@
+// Tier: service
+
+// The files of `npm run build:packages`. It needs x64, and the emulator of `platforms-install`.
+
+import assert from 'node:assert/strict';
+import { mkdtempDisposableSync } from 'node:fs';
+import { homedir, tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { ROOT } from '../../scripts/root.ts';
+import { isolatedTest } from '../fault/isolated.ts';
+import { MOUNTS, sh } from '../volume/volume-test.ts';
+
+const PACKAGES = join(ROOT, 'build/packages');
+const EMULATOR = join(homedir(), '.cache/quorlite/platforms/emulator/usr');
+
+/** The kernel cannot start the arm64 file, so `process.execPath` must name the emulating script. */
+const EMULATE = `echo "process.execPath = '$PWD/emulated'" > exec-path.cjs
+cat > emulated <<END
+#!/bin/sh
+NODE_OPTIONS='--require $PWD/exec-path.cjs' exec '${EMULATOR}/bin/qemu-aarch64-static' \\\\
+  -cpu neoverse-n1 -L '${EMULATOR}/aarch64-linux-gnu' '$PWD/arm64/quorlite' "\\$@"
+END
+chmod +x emulated`;
+
+const START = `run --data node --volume data --cut-off 5m -- sh -ec 'cd data
+  sqlite3 app.db "CREATE TABLE IF NOT EXISTS start (bytes);
+    INSERT INTO start VALUES (randomblob(50000)); SELECT count(*) FROM start" >> starts
+  echo $(cat starts)'`;
+
+isolatedTest({
+  file: import.meta.filename,
+  name: 'a volume goes from the executable for x64 to that for arm64, and back',
+  own: 'processes',
+  needs: `${MOUNTS}; ip link set lo up`,
+  scenario: async () => {
+    using root = mkdtempDisposableSync(join(tmpdir(), 'quorlite-packages-'));
+    process.env['CACHE_DIRECTORY'] = join(root.path, 'cache');
+    assert.equal((await sh(PACKAGES, 'sha256sum -c SHA256SUMS')).match(/: OK/g)?.length, 4);
+    for (const [name, debian] of Object.entries({ x64: 'amd64', arm64: 'arm64' }))
+      await sh(
+        root.path,
+        `dpkg-deb -x '${PACKAGES}'/*_${debian}.deb ${name} &&
+        tar -xf '${PACKAGES}/quorlite-linux-${name}.tar.gz' -C ${name} &&
+        cmp ${name}/quorlite ${name}/usr/bin/quorlite`,
+      );
+    await sh(root.path, `ip link set lo up; ${EMULATE}`);
+    assert.equal(await sh(root.path, `x64/quorlite ${START}`), '1');
+    assert.equal(await sh(root.path, `./emulated ${START}`), '1 2');
+    assert.equal(await sh(root.path, `x64/quorlite ${START}`), '1 2 3');
+  },
+});
