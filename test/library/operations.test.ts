@@ -43,7 +43,9 @@ function problemsOf(findings: readonly Finding[]): string {
 
 async function nodeProblems(given: Readonly<Record<string, string>>): Promise<string> {
   const flags = { http: '127.0.0.1:0', peer: '127.0.0.1:0', ...given };
-  return problemsOf(await checkNode(resolveOptions(runOptions, { ...NO_SOURCES, flags })));
+  return problemsOf(
+    await checkNode({ ...resolveOptions(runOptions, { ...NO_SOURCES, flags }), running: false }),
+  );
 }
 
 test('bench measures five workloads and drops its database', async () => {

@@ -22,10 +22,8 @@ import { groupsIn, type Keyed } from '../../../cluster/archive/holders.ts';
 import { Inventory } from '../../../cluster/archive/inventory.ts';
 import type { Span } from '../../../cluster/archive/manifest.ts';
 import { ahead } from '../../../cluster/archive/objects.ts';
-import { openStore } from '../../../cluster/archive/open-store.ts';
 import type { Reader } from '../../../cluster/archive/reader.ts';
-import { explained, openArchive, rebuildFrom } from '../../../cluster/archive/restore.ts';
-import { parseKeys } from '../../../cluster/archive/sealed-store.ts';
+import { explained, rebuildFrom } from '../../../cluster/archive/restore.ts';
 import { checkFilled } from '../../../cluster/catalog/volume-rules.ts';
 import { mayHaveExtents } from '../../../cluster/local/whole-copies.ts';
 import { inlineExtents } from '../../../cluster/volume/past/inline.ts';
@@ -44,6 +42,8 @@ import { PAGE_BYTES } from '../../../sqlite/pages/base-file.ts';
 import { toPlain } from '../../../sqlite/pages/first-page.ts';
 import { folderVolumeOf } from '../../../sqlite/request/database-settings.ts';
 import { interruptible } from '../interruptible.ts';
+import { openGivenArchive } from '../machine/archive.ts';
+import { findMachine } from '../machine/installed.ts';
 import type { Format } from '../output.ts';
 import type { ArchiveOptions, RestoreOptions } from './commands.ts';
 
@@ -53,7 +53,7 @@ export function restore(
   file: string,
 ): Promise<number> {
   const moment = at === null ? LATEST : parseMoment(at);
-  if (from === null)
+  if (from === null && findMachine() === null)
     throw new QuorliteError('configuration', 'Cannot restore: give the archive with --from');
   if (existsSync(file))
     throw new QuorliteError(
@@ -75,7 +75,7 @@ export function restore(
 }
 
 /** `quorlite archive list` */
-export function list(options: ArchiveOptions & Format, url: string): Promise<number> {
+export function list(options: ArchiveOptions & Format, url: string | null): Promise<number> {
   return withReader(options, url, async (reader) => {
     const inventory = await Inventory.take(reader.store);
     const databases: object[] = [];
@@ -106,7 +106,7 @@ export function list(options: ArchiveOptions & Format, url: string): Promise<num
 }
 
 /** `quorlite archive verify` */
-export function verify(options: ArchiveOptions, url: string): Promise<number> {
+export function verify(options: ArchiveOptions, url: string | null): Promise<number> {
   return withReader(options, url, async (reader) => {
     const folder = await mkdtemp(path.join(tmpdir(), 'quorlite-verify-'));
     let failures = 0;
@@ -128,11 +128,11 @@ export function verify(options: ArchiveOptions, url: string): Promise<number> {
 
 function withReader(
   { archiveKey }: ArchiveOptions,
-  url: string,
+  url: string | null,
   use: (reader: Reader) => Promise<number>,
 ): Promise<number> {
   return interruptible(async (signal) =>
-    use(await openArchive({ store: openStore(url, signal), keys: parseKeys(archiveKey) })),
+    use(await openGivenArchive({ url, key: archiveKey }, signal)),
   );
 }
 

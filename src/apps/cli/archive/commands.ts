@@ -36,7 +36,7 @@ export function addArchiveCommands(program: Command, onExit: (code: number) => v
       notes: `${URL_NOTES}${MOMENT_NOTES}The file appears only when it is complete.\n`,
       argument: { name: '<file>', about: 'the new file' },
       options: {
-        from: optional(text('url'), { about: 'the archive' }),
+        from: optional(text('url'), { about: "the archive (default: the installed machine's)" }),
         db: option(text('name'), { about: 'database name', default: 'main' }),
         at: atOption('the moment to restore (default: the last state)'),
         archiveKey,
@@ -48,7 +48,7 @@ export function addArchiveCommands(program: Command, onExit: (code: number) => v
   );
   const archive = addGroup(program, 'archive', 'List and check the content of an archive.');
   const common = {
-    argument: { name: '<url>', about: 'the archive' },
+    argument: { name: '[url]', about: "the archive (default: the installed machine's)" },
     options: { archiveKey },
     envPrefix: 'QUORLITE_',
   };
@@ -60,7 +60,7 @@ export function addArchiveCommands(program: Command, onExit: (code: number) => v
       options: { json: jsonOption, archiveKey },
       summary: 'Print the databases of an archive, and the periods that it has of each.',
       notes: URL_NOTES,
-      run: async (options, url) => (await import('./archive.ts')).list(options, url ?? ''),
+      run: async (options, url) => (await import('./archive.ts')).list(options, url),
     },
     onExit,
   );
@@ -71,7 +71,7 @@ export function addArchiveCommands(program: Command, onExit: (code: number) => v
       name: 'verify',
       summary: 'Restore everything in an archive to a temporary file, and check it.',
       notes: `${URL_NOTES}Exits with status 1 if something is missing or damaged.\n`,
-      run: async (options, url) => (await import('./archive.ts')).verify(options, url ?? ''),
+      run: async (options, url) => (await import('./archive.ts')).verify(options, url),
     },
     onExit,
   );

@@ -7,19 +7,20 @@ import { messageOf } from '../../../base/pure/errors.ts';
 import type { Address } from '../../../base/pure/ids.ts';
 import { listenError } from '../../../base/pure/listen-error.ts';
 import type { ServeOptions } from '../serve/options.ts';
+import type { NodeCheckOptions } from './commands.ts';
 import { attempt, type Finding, judge } from './finding.ts';
 
 const CONNECT_MS = 2000;
 const check = 'address';
 
 /** Checks the addresses that a node listens on, advertises and joins. */
-export async function checkAddresses(options: ServeOptions): Promise<readonly Finding[]> {
+export async function checkAddresses(options: NodeCheckOptions): Promise<readonly Finding[]> {
   const { peer, peerAdvertise, httpAdvertise, grpcAdvertise, join } = options;
   const self = peerAdvertise ?? peer;
   const others = join.filter((address) => address !== self);
   const advertised = [peerAdvertise, httpAdvertise, grpcAdvertise].filter((one) => one !== null);
   return [
-    ...(await checkListeners(options)),
+    ...(options.running ? [] : await checkListeners(options)),
     judge(check, `Other nodes will connect to ${self}`, [
       isLoopback(self) && !others.every(isLoopback),
       'error',

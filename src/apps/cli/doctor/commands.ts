@@ -14,19 +14,33 @@ const reportOptions: OptionTable<ReportOptions> = {
   strict: option(flag(), { about: 'also exit with 1 on warnings', default: 'false' }),
 };
 
+/** Options of `quorlite doctor node`. */
+export interface NodeCheckOptions extends RunOptions {
+  readonly running: boolean;
+}
+
+const running = option(flag(), {
+  about: 'the node runs, so its ports are in use',
+  default: 'false',
+});
+
 /** Adds `quorlite doctor`. */
 export function addDoctorCommands(program: Command, onExit: (code: number) => void): void {
   const doctor = addGroup(program, 'doctor', 'Check a node or a cluster, and say what to fix.');
-  addCommand<ReportOptions & RunOptions>(
+  addCommand<ReportOptions & NodeCheckOptions>(
     doctor,
     {
       name: 'node',
       summary: 'Check this machine and the options of a node before it starts.',
-      notes: `Run it as the node's system user, with the options of \`serve\` or \`run\`.\n${EXIT}`,
+      notes:
+        'On an installed machine, run it as root, without options.\n' +
+        `Elsewhere, run it as the node's system user, with the options of \`serve\` or \`run\`.\n${EXIT}`,
       argument: null,
-      options: { ...reportOptions, ...runOptions },
+      options: { ...reportOptions, running, ...runOptions },
       envPrefix: 'QUORLITE_',
-      run: async (options) => report(await (await import('./node.ts')).checkNode(options), options),
+      run: async (options) =>
+        (await (await import('./installed.ts')).checkInstalledNode(program.args)) ??
+        report(await (await import('./node.ts')).checkNode(options), options),
     },
     onExit,
   );

@@ -26,6 +26,7 @@ import type { ServeOptions } from '../serve/options.ts';
 import { secretsOf } from '../serve/secrets.ts';
 import { FLAGS, settingsOf } from '../serve/serve.ts';
 import { checkAddresses } from './addresses.ts';
+import type { NodeCheckOptions } from './commands.ts';
 import { judgeEnd } from './credentials.ts';
 import { judgeSpace, judgeSync } from './disk.ts';
 import { attempt, type Finding, judge } from './finding.ts';
@@ -35,7 +36,7 @@ const ADDRESS_SPACE_BYTES_MIN = 8 * 2 ** 30;
 const TIMEDATECTL_MS = 5000;
 
 /** `quorlite doctor node`: checks this machine and the options without starting a node. */
-export async function checkNode(options: RunOptions): Promise<readonly Finding[]> {
+export async function checkNode(options: NodeCheckOptions): Promise<readonly Finding[]> {
   const steps = [
     ['configuration', checkOptions, 'Correct the reported option or file, and check again.'],
     ['data', checkData, 'Check the permissions of --data, and which quorlite version wrote to it.'],

@@ -4,6 +4,7 @@ import { constants } from 'node:os';
 import { fileURLToPath } from 'node:url';
 
 import { programFile } from '../../../base/system/package-files.ts';
+import { becoming, findAccount } from '../../run/instance/account.ts';
 import { type InstalledMachine, SERVICE } from './installed.ts';
 
 /** Whether this process is root, and the installed node has another user. */
@@ -16,12 +17,13 @@ export function isRootFor({ owner }: InstalledMachine): boolean {
  * That takes a new process, because only root can read what the executable has unpacked for root.
  */
 export async function runAsOwner(
-  { owner, variables }: InstalledMachine,
+  machine: InstalledMachine,
   args: readonly string[],
 ): Promise<number> {
-  const user = ['--reuid', String(owner.uid), '--regid', String(owner.gid), '--init-groups'];
+  const { owner, variables } = machine;
+  const user = isRootFor(machine) ? becoming(await findAccount(`${owner.uid}:${owner.gid}`)) : [];
   const program = [process.execPath, fileURLToPath(programFile('cli/main'))];
-  const child = spawn('setpriv', [...user, ...program, ...args], {
+  const child = spawn('/usr/bin/env', [...user, ...program, ...args], {
     stdio: 'inherit',
     env: { ...variables, ...process.env, CACHE_DIRECTORY: `/var/cache/${SERVICE}` },
   });

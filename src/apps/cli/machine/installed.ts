@@ -2,7 +2,6 @@
 
 import fs from 'node:fs';
 import path from 'node:path';
-import { parseEnv } from 'node:util';
 
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import { packageFile } from '../../../base/system/package-files.ts';
@@ -16,6 +15,7 @@ import {
 } from '../options/table.ts';
 import { filePath } from '../options/value.ts';
 import type { RunOptions } from '../run-command/options.ts';
+import { parseUnitVariables } from './unit-variables.ts';
 
 /** Where a machine has its configuration. */
 export const CONFIG_DIRECTORY = '/etc/quorlite';
@@ -68,7 +68,7 @@ export function findMachine(): InstalledMachine | null {
   if (!mayRead(configFile)) return null;
   const file = readConfigFile(configFile);
   const defaults = path.join(directory, '../default', SERVICE);
-  const variables = mayRead(defaults) ? parseEnv(fs.readFileSync(defaults, 'utf8')) : {};
+  const variables = mayRead(defaults) ? parseUnitVariables(fs.readFileSync(defaults, 'utf8')) : {};
   const setting = (name: string): string | null =>
     variables[variableName(SHARED_PREFIX, name)] || (file.get(kebabCase(name))?.text ?? null);
   const data = setting('data');

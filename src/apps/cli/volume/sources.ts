@@ -6,9 +6,7 @@ import path from 'node:path';
 import { NodeDisk } from '../../../base/disk/node-disk.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import { momentIn } from '../../../cluster/archive/choose.ts';
-import { openStore } from '../../../cluster/archive/open-store.ts';
-import { explained, openArchive } from '../../../cluster/archive/restore.ts';
-import { parseKeys } from '../../../cluster/archive/sealed-store.ts';
+import { explained } from '../../../cluster/archive/restore.ts';
 import { isFolderDatabase } from '../../../cluster/catalog/names.ts';
 import { momentFromArchive } from '../../../cluster/volume/past/from-archive.ts';
 import { parsePastTime } from '../../../cluster/volume/past/from-history.ts';
@@ -18,6 +16,7 @@ import { LATEST, momentText, timeText } from '../../../database/history/moment.t
 import { PageFile } from '../../../database/history/page-file.ts';
 import type { DatabaseSettings } from '../../../sqlite/request/database-settings.ts';
 import { connectTo } from '../connect.ts';
+import { openGivenArchive } from '../machine/archive.ts';
 import type { ExportOptions } from './commands.ts';
 
 /** The volumes of a cluster or an archive. */
@@ -57,7 +56,7 @@ export async function archiveSource(
 ): Promise<ExportSource> {
   const { from, at, archiveKey, only, allowEarlier } = options;
   const asked = at === null ? LATEST : { ...LATEST, clockMs: parsePastTime(at, Date.now()) };
-  const reader = await openArchive({ store: openStore(from, signal), keys: parseKeys(archiveKey) });
+  const reader = await openGivenArchive({ url: from, key: archiveKey }, signal);
   const volumes = volumesIn(Object.values(reader.manifest.databases));
   async function* read(volume: string, scratch: string): AsyncIterable<Uint8Array> {
     const makePages = (): PageFile =>
