@@ -24,6 +24,9 @@ const FOUNDERS = [1, 2, 3];
 const ENV = { PATH: '/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin' };
 const UNIT = '/etc/systemd/system/quorlite.service';
 
+/** A checkout finds no installed node by itself. */
+const INSTALLED = 'QUORLITE_MACHINE=/etc/quorlite';
+
 /** Does what systemd does with the unit's user and command. */
 const AS_USER = `setpriv --reuid $(sed -n 's/^User=//p' ${UNIT}) --regid quorlite --clear-groups`;
 const START = `exec ${AS_USER} $(sed -n 's/^ExecStart=//p' ${UNIT}) --election-timeout 5s`;
@@ -116,7 +119,9 @@ async function serialAt(machine: number, port: number): Promise<string> {
 }
 
 async function rotate(): Promise<void> {
-  await atDesk('quorlite init --new-secret --renew; quorlite init --drop-old-secret');
+  await atDesk(
+    'quorlite init --new-secret --renew --name db.example.com; quorlite init --drop-old-secret',
+  );
   await assert.rejects(on(1, 'quorlite-cluster/update-2/n1/install'), /in their order/);
   await assert.rejects(on(1, 'quorlite-cluster/update-1/n2/install'), /for another machine/);
   for (const update of [1, 2])
@@ -124,6 +129,9 @@ async function rotate(): Promise<void> {
       await on(machine, `quorlite-cluster/update-${update}/n${machine}/install`);
       await shows(machine, '/metrics', new RegExp(`^quorlite_cluster_secrets ${3 - update}`, 'm'));
     }
+  await assert.rejects(on(1, 'quorlite-cluster/update-1/n1/install'), /secret from update-2/);
+  assert(new X509Certificate(read('update-1/n1/node.pem')).checkHost('db.example.com'));
+  assert.match(await on(1, 'cat /etc/quorlite/quorlite.toml'), /^http-allow-host = .*"db.ex/m);
   // tidy-allow words: the writes must outlast a disconnection that should not happen
   await setTimeout(REVOCATION_MS);
   for (const machine of FOUNDERS) {
@@ -187,6 +195,9 @@ async function scenario(): Promise<void> {
   const added = start(4, stack);
   await shows(4, '/db/query?level=none&q=SELECT+count(*)+FROM+t', new RegExp(`\\[${rows}\\]`));
   assert.match(await atDesk('. quorlite-cluster/client.env; quorlite status'), /^n4 +up/m);
+  assert.match(await on(4, `${INSTALLED} quorlite status`), /4 of 4 voters/);
+  await assert.rejects(on(4, `${INSTALLED} setpriv --reuid 7 quorlite status`), /as root/);
+  await assert.rejects(on(4, 'quorlite status'), /127.0.0.1:4001: connection refused/);
 
   added.kill('SIGKILL');
   await once(added, 'exit');

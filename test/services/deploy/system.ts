@@ -45,6 +45,18 @@ export class System implements AsyncDisposable {
     fs.writeFileSync(this.#root + path, content, { mode });
   }
 
+  /** Adds root, localhost, a log in `/run` for each service, and the start of enabled units. */
+  writeBasics(): void {
+    const units = '/etc/systemd/system';
+    fs.mkdirSync(this.pathOf('/root'), { mode: 0o700 });
+    this.write('/etc/passwd', 'root:x:0:0::/root:\n');
+    this.write('/etc/group', 'root:x:0:\n');
+    this.write('/etc/hosts', '127.0.0.1 localhost\n');
+    this.write(`${units}/service.d/log.conf`, '[Service]\nStandardOutput=append:/run/%N.log\n');
+    this.write(`${units}/multi-user.target`, '[Unit]\nDefaultDependencies=no\n');
+    this.write(`${units}/basic.target.d/boot.conf`, '[Unit]\nWants=multi-user.target\n');
+  }
+
   /** Starts systemd in a new control group below that of this process. */
   async boot(): Promise<void> {
     const [mount] = run('findmnt', '-nt', 'cgroup2', '-o', 'TARGET').split('\n');

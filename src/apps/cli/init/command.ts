@@ -11,11 +11,16 @@ export function addInitCommand(program: Command, onExit: (code: number) => void)
       name: 'init',
       summary: 'Write the files of a secure cluster, in a folder for each machine.',
       examples: [
-        'init db1 db2 db3 --volume /srv/app/data -- /srv/app/start',
+        'init db1 db2 db3 --app-user app --volume /srv/app/data -- /srv/app/start',
+        'init db1 db2 --witness db3 --containers',
+        'init db1 --archive s3://backups/shop --executable /usr/bin/quorlite',
         'init 10.0.0.1 10.0.0.2 10.0.0.3',
         'init --add 10.0.0.4',
       ],
-      notes: 'It contacts no machine, and overwrites no file. See quorlite help production.md.\n',
+      notes:
+        'Without machines, --options, --archive, --pass-env, --app-env and --executable change the\n' +
+        'cluster of --dir, as does --name with --renew.\n' +
+        'It contacts no machine, and overwrites no file. See quorlite help production.md.\n',
       argument: null,
       rest: {
         name: '[machine...]',

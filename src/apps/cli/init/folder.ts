@@ -11,12 +11,18 @@ import { initError, type MachineLayout, type PlannedMachine } from './layout.ts'
 
 /** The content of `cluster.json`. */
 export interface ClusterRecord {
-  readonly format: 1;
+  readonly format: 2;
   /** A random name, which is also that of the CA. */
   readonly name: string;
   readonly layout: MachineLayout;
   /** The options of `--options` by their TOML keys, as a command line would give them. */
   readonly options: Readonly<Record<string, string>>;
+  /** Whether `--archive` was given. A file of `--options` then need not repeat the archive. */
+  readonly keepsArchive: boolean;
+  /** The nodes' variables, from `--pass-env`. */
+  readonly variables: Readonly<Record<string, string>>;
+  /** The text of `--app-env`. Null unless the application has its own user. */
+  readonly appEnv: string | null;
   readonly machines: readonly PlannedMachine[];
   /** How many ids were given out. None is used twice. */
   readonly idsUsed: number;
@@ -28,13 +34,13 @@ export interface ClusterRecord {
   readonly users: readonly object[];
 }
 
-/** Texts by their relative paths. */
-export type FileTexts = Readonly<Record<string, string>>;
+/** Contents by their relative paths. */
+export type FolderFiles = Readonly<Record<string, string | Uint8Array>>;
 
 const RECORD = 'cluster.json';
 
 /** Creates `directory`, which only this user can read. It leaves nothing behind if that fails. */
-export function writeFolder(directory: string, files: FileTexts, record: ClusterRecord): void {
+export function writeFolder(directory: string, files: FolderFiles, record: ClusterRecord): void {
   fs.mkdirSync(path.dirname(directory), { recursive: true });
   fs.mkdirSync(directory, { mode: 0o700 });
   try {
@@ -51,9 +57,10 @@ export function writeFolder(directory: string, files: FileTexts, record: Cluster
   }
 }
 
-/** Returns the newest record, and the path for the next update. */
+/** Returns the newest record, and the number and path of the next update. */
 export function readFolder(directory: string): {
   readonly record: ClusterRecord;
+  readonly number: number;
   readonly next: string;
 } {
   if (!fs.existsSync(path.join(directory, RECORD)))
@@ -65,19 +72,23 @@ export function readFolder(directory: string): {
     .sort((a, b) => b - a);
   const updates = numbers.map((number) => path.join(directory, `update-${number}`, RECORD));
   const file = updates.find((one) => fs.existsSync(one)) ?? path.join(directory, RECORD);
-  const next = path.join(directory, `update-${Math.max(0, ...numbers) + 1}`);
-  return { record: readRecord(file), next };
+  const number = Math.max(0, ...numbers) + 1;
+  return { record: readRecord(file), number, next: path.join(directory, `update-${number}`) };
 }
 
 function readRecord(file: string): ClusterRecord {
   const text = fs.readFileSync(file, 'utf8');
-  let record: Partial<ClusterRecord> | null;
+  let record: (Omit<ClusterRecord, 'format'> & { readonly format?: unknown }) | null;
   try {
     record = JSON.parse(text) as typeof record;
   } catch {
     // The parser's message would quote the secrets.
     throw initError(`${file} is damaged. Restore it from your backup`);
   }
-  if (record?.format === 1) return record as ClusterRecord;
+  if (record?.format === 2) return { ...record, format: 2 };
+  if (record?.format === 1) {
+    const layout = { ...record.layout, appUser: null, hasContainers: false };
+    return { ...record, format: 2, layout, keepsArchive: false, variables: {}, appEnv: null };
+  }
   throw initError(`${file} has an unknown format. Use the version of quorlite that wrote it`);
 }

@@ -5,10 +5,11 @@ import { execFileSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 
 import { optionsOf } from '../command.ts';
+import { parseUnitVariables } from '../machine/unit-variables.ts';
 import { runOptions } from '../run-command/options.ts';
 import { makeProgram } from '../run.ts';
 
@@ -71,6 +72,7 @@ test("init passes the application's command to systemd word for word", async (t)
     volume: ['/srv/a'],
     proxy: [
       { listen: '10.0.0.1:8080', target: '127.0.0.1:3000' },
+      { listen: '127.0.0.1:8080', target: '127.0.0.1:3000' },
       { listen: '0.0.0.0:2222', target: '[::1]:22' },
     ],
   });
@@ -129,6 +131,17 @@ test('init writes nothing for a command line that cannot work', async (t) => {
     ['a --volume /srv/a -- ./go', /add --workdir/],
     ['a --volume /srv/a --proxy a:8080=127.0.0.1:3000 -- go', /Give only the port/],
     ['a --volume /srv/a --proxy 80=127.0.0.1:3000 -- go', /above 1023/],
+    ['a --witness b', /two machines with data/],
+    ['a b --witness b', /given twice/],
+    ['a --app-user app', /command after --/],
+    ['a --app-user app --app-ids 0 --volume /srv/a -- go', /numbers from 1/],
+    ['a --app-user app --volume /var/lib/quorlite/a -- go', /cannot have a volume/],
+    ['a --app-env missing --volume /srv/a -- go', /with --app-user/],
+    ['a --containers --volume /srv/a -- go', /only one form/],
+    ['a --archive /backups', /must be file:/],
+    ['a --pass-env KEY=secret', /only names/],
+    ['a --pass-env NO_SUCH_KEY', /export that variable/],
+    ['a --executable /bin/sh', /not quorlite's single executable/],
     ['--renew', /has no cluster\.json/],
   ] as const)
     await assert.rejects(init(line), message);
@@ -181,4 +194,62 @@ test('init --restore makes founders with the old CA and users, and a new secret'
   const script = '. update-1/client.env; test -f "$QUORLITE_CA"; echo $QUORLITE_URL $QUORLITE_USER';
   const shown = execFileSync('sh', ['-ec', script], { cwd: dir, encoding: 'utf8' });
   assert.match(shown, /b:4001,https:\/\/d:4001 admin:\w{32}/);
+});
+
+test('a witness founds no cluster, and gets nothing of the application', async (t) => {
+  const { dir, init, read, files, options } = setUp(t);
+  fs.writeFileSync(`${dir}.toml`, 'exclude = ["/srv/a/cache"]\nmemory = "1GiB"');
+  fs.writeFileSync(`${dir}.env`, 'KEY=value');
+  const given = ['--options', `${dir}.toml`, '--app-env', `${dir}.env`];
+  await init('a b --witness c --app-user app --volume /srv/a', ...given, '--', 'go');
+  const founders = ['a:4002', 'b:4002'];
+  assert.partialDeepStrictEqual(options('n2'), {
+    join: founders,
+    bootstrapExpect: 2,
+    runAs: 'app',
+  });
+  assert.partialDeepStrictEqual(options('n3'), {
+    role: 'witness',
+    bootstrapExpect: 0,
+    memory: 2 ** 30,
+  });
+  assert.doesNotMatch(read('n3/quorlite.toml'), /\/srv\/a/);
+  assert.match(read('n3/quorlite.service'), /^User=quorlite\nExecStart=.* serve /m);
+  await init('--app-env', `${dir}.env`);
+  const holders = files().filter((name) => read(name) === 'KEY=value');
+  assert.deepEqual(holders.map(dirname).toSorted(), ['n1', 'n2', 'update-1/n1', 'update-1/n2']);
+  await assert.rejects(init('--add --witness d'), /add --forget n3/);
+  await assert.rejects(init('--forget n1,n2'), /no machine with data/);
+  await init('--add --witness d --forget n3');
+  assert.equal(options('update-2/n4').role, 'witness');
+});
+
+test("the archive's key and the nodes' variables outlast later runs", async (t) => {
+  const { dir, init, read, options } = setUp(t);
+  const value = ' a"$b\\ #`c`\'';
+  process.env['BUCKET_KEY'] = value;
+  await init('a --archive s3://a/b --pass-env BUCKET_KEY');
+  delete process.env['BUCKET_KEY'];
+  const { archiveKey } = options('n1');
+  assert.equal(archiveKey?.length, 64);
+  fs.writeFileSync(`${dir}.toml`, 'log-level = "warn"');
+  await init('--options', `${dir}.toml`);
+  await init('--archive s3://a/c');
+  await init('--restore b');
+  assert.partialDeepStrictEqual(options('update-3/n2'), {
+    restoreFrom: 's3://a/c',
+    archiveKey,
+    logLevel: 'warn',
+  });
+  assert.deepEqual(parseUnitVariables(read('update-3/n2/node.env')), { BUCKET_KEY: value });
+});
+
+test('client.env works after its folder has moved', async (t) => {
+  const { dir, init } = setUp(t);
+  await init('a');
+  await init('--add b');
+  fs.renameSync(dir, `${dir} 2`);
+  const script = '. "$1"; test -f "$QUORLITE_CA"; echo $QUORLITE_URL $QUORLITE_USER';
+  const shown = execFileSync('bash', ['-euc', script, '-bash', `${dir} 2/update-1/client.env`]);
+  assert.match(String(shown), /b:4001 admin:\w{32}/);
 });

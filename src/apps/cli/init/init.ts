@@ -3,40 +3,43 @@ import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 
 import { RENEW_MS } from '../../../base/net/certificate-watch.ts';
-import { formatAddress } from '../../../base/pure/address.ts';
 import { messageOf } from '../../../base/pure/errors.ts';
 import { hashPassword } from '../../../cluster/users/password.ts';
 import { kebabCase } from '../options/table.ts';
-import { certifyAuthority, certifyNode, DAY_MS, generateKey, type Signer } from './certificates.ts';
+import { certifyAuthority, DAY_MS, generateKey, type Signer } from './certificates.ts';
+import { clientFiles } from './client-files.ts';
 import { withCommonOptions } from './common-options.ts';
-import { commonSectionOf, configurationOf, type FirstStart } from './configuration.ts';
-import { type ClusterRecord, type FileTexts, readFolder, writeFolder } from './folder.ts';
-import { OPTIONS_FILE, setUpScript, shellWord, updateScript } from './install-script.ts';
+import { executableFiles } from './executable.ts';
+import { type ClusterRecord, type FolderFiles, readFolder, writeFolder } from './folder.ts';
 import {
+  hostOf,
   initError,
   type InitRequest,
   layoutOf,
   planMachines,
   type PlannedMachine,
 } from './layout.ts';
-import { unitOf } from './unit.ts';
-
-/** What signs the certificates of one run, and for how long. */
-interface Signing {
-  readonly signer: Signer;
-  readonly days: number;
-}
+import { setUpFiles, type Signing, updateFiles } from './machine-files.ts';
+import { shellWord } from './script-steps.ts';
 
 const ONLY_AT_FIRST = [
   'httpPort',
   'peerPort',
-  'name',
+  'containers',
+  'appUser',
+  'appIds',
   'runAs',
   'volume',
   'proxy',
   'health',
   'workdir',
 ] as const;
+
+/** Without machines, each of these makes an update. */
+const ALSO_LATER = ['options', 'archive', 'passEnv', 'appEnv', 'executable'] as const;
+
+const SHARED_USER =
+  "Without --app-user, the application can read the node's secrets, and needs user namespaces.";
 
 /**
  * `quorlite init`: writes one new folder, and returns the lines to print.
@@ -49,13 +52,14 @@ export async function init(request: InitRequest): Promise<readonly string[]> {
   if (request.restore && isUpdate)
     throw initError('--restore replaces all machines. Make other changes afterwards');
   if (request.restore) return restore(request);
-  const changesOptions = request.options !== null && request.hosts.length === 0;
+  const changesOptions =
+    ALSO_LATER.some((name) => isGiven(request[name])) && request.hosts.length === 0;
   return isUpdate || changesOptions ? update(request) : await create(request);
 }
 
 async function create(request: InitRequest): Promise<readonly string[]> {
   const { dir, days } = request;
-  const machines = planMachines(request.hosts, [], 0);
+  const machines = planMachines(request, [], 0);
   const layout = layoutOf(request);
   if (existsSync(dir))
     throw initError(
@@ -65,10 +69,13 @@ async function create(request: InitRequest): Promise<readonly string[]> {
   const admin = randomText(16);
   const prometheus = randomText(16);
   const bare: ClusterRecord = {
-    format: 1,
+    format: 2,
     name: signer.name,
     layout,
     options: {},
+    keepsArchive: false,
+    variables: {},
+    appEnv: layout.appUser === null ? null : '',
     machines,
     idsUsed: machines.length,
     secrets: [randomText(32)],
@@ -79,21 +86,23 @@ async function create(request: InitRequest): Promise<readonly string[]> {
       { username: '*', perms: ['ready'] },
     ],
   };
-  const record = withCommonOptions(bare, request.options);
+  const record = withCommonOptions(bare, request);
+  const how = { signer, days, isFounder: true, executable: executableFiles(request.executable) };
   const files = {
     '.gitignore': '*\n',
     'ca.key': signer.key,
-    'ca.crt': record.ca,
     'prometheus-password': `${prometheus}\n`,
-    'client.env': `${clientVariables(record, dir)}export QUORLITE_USER=admin:${admin}\n`,
-    ...inFolders(machines, (one) => setUpFiles(record, one, { signer, days, isFounder: true })),
+    ...clientFiles(record, dir, admin),
+    ...inFolders(machines, (one) => setUpFiles(record, one, how)),
   };
   writeFolder(dir, files, record);
   return [
     ...instructions(dir, machines),
     checkInstruction(dir),
     `Keep ${shown(dir)} safe, and off the machines: it has the CA's key and the passwords.`,
-    ...(machines.length < 3 ? ['Warning: a cluster needs three machines to survive a loss.'] : []),
+    ...newKeyNote(bare, record, dir),
+    ...shapeWarning(record),
+    ...(layout.application !== null && layout.appUser === null ? [SHARED_USER] : []),
   ];
 }
 
@@ -101,19 +110,26 @@ function restore(request: InitRequest): readonly string[] {
   const { dir, days } = request;
   checkUpdate(request);
   const { record: before, next } = readFolder(dir);
-  const machines = planMachines(request.hosts, [], before.idsUsed);
+  const machines = planMachines(request, [], before.idsUsed);
   const idsUsed = before.idsUsed + machines.length;
+  const layout = withNames(before, request.name.map(hostOf));
   // The new secret keeps out an old machine that returns.
-  const changed = { ...before, machines, idsUsed, secrets: [randomText(32)] };
-  const record = withCommonOptions(changed, request.options);
+  const changed = { ...before, layout, machines, idsUsed, secrets: [randomText(32)] };
+  const record = withCommonOptions(changed, request);
   const { archive } = record.options;
   if (archive === undefined)
     throw initError('init knows no archive. Add --options with a file that sets archive');
   const { 'restore-from': _earlier, ...options } = record.options;
   const restoring = { ...record, options };
-  const how = { signer: readSigner(dir, before), days, isFounder: true, restoreFrom: archive };
+  const how = {
+    signer: readSigner(dir, before),
+    days,
+    isFounder: true,
+    restoreFrom: archive,
+    executable: executableFiles(request.executable),
+  };
   const files = {
-    ...clientFiles(record, { dir, next }),
+    ...clientFiles(record, next, null),
     ...inFolders(machines, (one) => setUpFiles(restoring, one, how)),
   };
   writeFolder(next, files, record);
@@ -129,41 +145,50 @@ function restore(request: InitRequest): readonly string[] {
 function update(request: InitRequest): readonly string[] {
   const { dir, days, add, renew, newSecret, dropOldSecret } = request;
   checkUpdate(request);
-  const { record: before, next } = readFolder(dir);
+  const { record: before, number, next } = readFolder(dir);
   const kept = without(before.machines, request.forget);
-  const added = add ? planMachines(request.hosts, kept, before.idsUsed) : [];
+  const added = add ? planMachines(request, kept, before.idsUsed) : [];
   const signing = (): Signing => ({ signer: readSigner(dir, before), days });
   const caLeftMs = new X509Certificate(before.ca).validToDate.getTime() - Date.now();
   const extendsCa = renew && caLeftMs < days * DAY_MS + RENEW_MS.ca;
-  const changesOptions = request.options !== null;
   const changesMachines = add || request.forget.length > 0;
-  const record = {
-    ...withCommonOptions(before, request.options),
+  const names = request.name.map(hostOf);
+  const changed = {
+    ...before,
+    layout: withNames(before, names),
     machines: [...kept, ...added],
     idsUsed: before.idsUsed + added.length,
     secrets: nextSecrets(before.secrets, request),
     ca: extendsCa ? certifyAuthority(signing().signer) : before.ca,
   };
-  const updateFiles = (machine: PlannedMachine): FileTexts => {
-    const changed = {
-      ...(changesOptions && { [OPTIONS_FILE]: commonSectionOf(record.options) }),
-      ...(renew && certificateFiles(record, machine, signing())),
-      ...((newSecret || dropOldSecret) && secretFiles(record)),
-    };
-    return { ...changed, install: updateScript(record, machine, Object.keys(changed)) };
+  const record = withCommonOptions(changed, request);
+  const executable = executableFiles(request.executable);
+  const changes = {
+    number,
+    options: (request.options ?? request.archive) !== null,
+    secret: newSecret || dropOldSecret,
+    variables: request.passEnv.length > 0,
+    appEnv: request.appEnv !== null,
+    certificate: renew ? signing() : null,
+    names,
+    executable: add || request.executable === null ? null : executable,
+    peers: before.machines.length === 1 ? added : [],
   };
-  const updated = renew || newSecret || dropOldSecret || changesOptions ? kept : [];
   const files = {
     ...(extendsCa && { 'ca.crt': record.ca }),
-    ...(changesMachines && clientFiles(record, { dir, next })),
-    ...inFolders(updated, updateFiles),
-    ...inFolders(added, (one) => setUpFiles(record, one, { ...signing(), isFounder: false })),
+    ...(changesMachines && clientFiles(record, next, null)),
+    ...inFolders(kept, (one) => updateFiles(record, one, changes)),
+    ...inFolders(added, (one) =>
+      setUpFiles(record, one, { ...signing(), executable, isFounder: false }),
+    ),
   };
+  const updated = kept.filter(({ id }) => `${id}/install` in files);
   writeFolder(next, files, record);
   return [
     ...request.forget.map((id) => `Later updates leave ${id} out.`),
     ...instructions(next, [...updated, ...added]),
-    ...(changesMachines ? [checkInstruction(next)] : []),
+    ...(changesMachines ? [checkInstruction(next), ...shapeWarning(record)] : []),
+    ...newKeyNote(before, record, next),
     ...droppedOptions(before, record),
     ...(newSecret ? ['When all machines have it, run init with --drop-old-secret.'] : []),
     ...(extendsCa ? [`The CA was extended. Give ${shown(next)}/ca.crt to all clients.`] : []),
@@ -171,15 +196,25 @@ function update(request: InitRequest): readonly string[] {
 }
 
 function checkUpdate(request: InitRequest): void {
-  const fixed = ONLY_AT_FIRST.find((name) => String(request[name] ?? '') !== '');
+  const fixed = ONLY_AT_FIRST.find((name) => isGiven(request[name]));
   if (fixed !== undefined || request.command.length > 0) {
     const what = fixed === undefined ? 'a command' : `--${kebabCase(fixed)}`;
     throw initError(`${what} is only for a new cluster. Edit the files on the machines`);
   }
-  if (!request.add && !request.restore && request.hosts.length > 0)
+  if (!request.add && !request.restore && (request.hosts.length > 0 || request.witness !== null))
     throw initError('an update is for all machines. Give addresses only with --add');
+  if (request.name.length > 0 && !request.renew && !request.restore)
+    throw initError('a new --name needs new certificates. Add --renew');
   if (request.newSecret && request.dropOldSecret)
     throw initError('install the new secret on all machines before you use --drop-old-secret');
+}
+
+function isGiven(value: InitRequest[keyof InitRequest]): boolean {
+  return value !== null && value !== false && String(value) !== '';
+}
+
+function withNames({ layout }: ClusterRecord, names: readonly string[]): ClusterRecord['layout'] {
+  return { ...layout, names: [...new Set([...layout.names, ...names])] };
 }
 
 function without(machines: readonly PlannedMachine[], ids: readonly string[]): PlannedMachine[] {
@@ -187,7 +222,8 @@ function without(machines: readonly PlannedMachine[], ids: readonly string[]): P
   const unknown = ids.find((id) => !known.includes(id));
   if (unknown !== undefined) throw initError(`${unknown} is none of ${known.join(', ')}`);
   const kept = machines.filter(({ id }) => !ids.includes(id));
-  if (kept.length === 0) throw initError('no machine would be left. Make a new cluster instead');
+  if (kept.every(({ isWitness }) => isWitness))
+    throw initError('no machine with data would be left. Use --restore, or make a new cluster');
   return kept;
 }
 
@@ -212,57 +248,11 @@ function readSigner(directory: string, { name, ca }: ClusterRecord): Signer {
   throw initError(`${file} is the key of another CA. Restore it from your backup`);
 }
 
-function setUpFiles(
-  record: ClusterRecord,
-  machine: PlannedMachine,
-  how: Signing & FirstStart,
-): FileTexts {
-  return {
-    'quorlite.toml': configurationOf(record, machine, how),
-    'quorlite.service': unitOf(record.layout),
-    'users.json': `${JSON.stringify(record.users, null, 2)}\n`,
-    ...secretFiles(record),
-    ...certificateFiles(record, machine, how),
-    install: setUpScript(record, machine),
-  };
-}
-
-/** Returns the clients' files of an update. The password stays in the first `client.env`. */
-function clientFiles(
-  record: ClusterRecord,
-  { dir, next }: { readonly dir: string; readonly next: string },
-): FileTexts {
-  const first = shellWord(path.join(dir, 'client.env'));
-  return { 'ca.crt': record.ca, 'client.env': `. ${first}\n${clientVariables(record, next)}` };
-}
-
-function clientVariables({ machines, layout }: ClusterRecord, directory: string): string {
-  const urls = machines.map(
-    ({ host }) => `https://${formatAddress({ host, port: layout.httpPort })}`,
-  );
-  return (
-    `export QUORLITE_URL=${shellWord(urls.join())}\n` +
-    `export QUORLITE_CA=${shellWord(path.join(directory, 'ca.crt'))}\n`
-  );
-}
-
-function secretFiles({ secrets }: ClusterRecord): FileTexts {
-  return { 'cluster-secret': `${secrets.join('\n')}\n` };
-}
-
-function certificateFiles(
-  { ca, layout }: ClusterRecord,
-  { host }: PlannedMachine,
-  { signer, days }: Signing,
-): FileTexts {
-  return { 'ca.crt': ca, 'node.pem': certifyNode(signer, [host, ...layout.names], days) };
-}
-
 function inFolders(
   machines: readonly PlannedMachine[],
-  filesOf: (machine: PlannedMachine) => FileTexts,
-): FileTexts {
-  const files: Record<string, string> = {};
+  filesOf: (machine: PlannedMachine) => FolderFiles,
+): FolderFiles {
+  const files: Record<string, FolderFiles[string]> = {};
   for (const machine of machines)
     for (const [name, text] of Object.entries(filesOf(machine)))
       files[`${machine.id}/${name}`] = text;
@@ -273,13 +263,37 @@ function instructions(directory: string, machines: readonly PlannedMachine[]): r
   if (machines.length === 0) return [];
   return [
     'Copy each folder to its machine, and run its script `install` there as root:',
-    ...machines.map(({ id, host }) => `  ${shown(path.join(directory, id))}  ${host}`),
+    ...machines.map(
+      ({ id, host, isWitness }) =>
+        `  ${shown(path.join(directory, id))}  ${host}${isWitness ? '  (witness)' : ''}`,
+    ),
   ];
 }
 
 function checkInstruction(directory: string): string {
   const file = shown(path.join(directory, 'client.env'));
   return `Then check the cluster: . ${file} && quorlite status`;
+}
+
+function newKeyNote(
+  before: ClusterRecord,
+  after: ClusterRecord,
+  directory: string,
+): readonly string[] {
+  if (!after.keepsArchive || before.options['archive-key'] === after.options['archive-key'])
+    return [];
+  return [
+    `Back up ${shown(directory)}: the archive cannot be read without its key, in cluster.json.`,
+  ];
+}
+
+function shapeWarning({ machines, options }: ClusterRecord): readonly string[] {
+  if (machines.length > 2) return [];
+  if (machines.length === 2)
+    return ['Warning: two machines stop when either fails. Add a third, which can be a --witness.'];
+  return 'archive' in options
+    ? ['If this one machine is lost, init --restore continues from the archive.']
+    : ['Warning: the data is lost with this one machine. Give --archive, or add two machines.'];
 }
 
 function droppedOptions(before: ClusterRecord, after: ClusterRecord): readonly string[] {

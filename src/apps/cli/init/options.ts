@@ -6,6 +6,9 @@ const APPLICATION = 'Application:';
 const LATER = 'Later changes:';
 const PORT = count({ min: 1024, max: 65_535 });
 
+/** Distributions number their system users up from 100 or down from 999, and seldom get here. */
+export const APP_IDS = '707:707';
+
 /** Options of `quorlite init`. */
 export interface InitOptions {
   readonly dir: string;
@@ -15,6 +18,14 @@ export interface InitOptions {
   readonly name: readonly string[];
   readonly runAs: string | null;
   readonly options: string | null;
+  readonly archive: string | null;
+  readonly passEnv: readonly string[];
+  readonly executable: string | null;
+  readonly witness: string | null;
+  readonly containers: boolean;
+  readonly appUser: string | null;
+  readonly appIds: string | null;
+  readonly appEnv: string | null;
   readonly volume: readonly string[];
   readonly proxy: readonly string[];
   readonly health: string | null;
@@ -44,10 +55,37 @@ export const initOptions: OptionTable<InitOptions> = {
     default: '',
   }),
   runAs: optional(text('user'), {
-    about: 'system user of the node and the application, instead of quorlite',
+    about: 'one system user for the node and the application, instead of quorlite',
   }),
   options: optional(filePath('file'), {
-    about: 'TOML file with further options for all nodes, such as archive; also as a later change',
+    about: 'TOML file with further options for all nodes, such as memory',
+  }),
+  archive: optional(text('url'), {
+    about: 'copy all data to s3://BUCKET/PREFIX or file:///DIRECTORY, encrypted with a new key',
+  }),
+  passEnv: option(textList('name'), {
+    about: 'give the nodes these variables of this shell, such as AWS_ACCESS_KEY_ID',
+    default: '',
+  }),
+  executable: optional(filePath('file'), {
+    about: "quorlite's single executable, which each folder then installs",
+  }),
+  witness: optional(text('machine'), { about: 'a further machine that votes, but has no data' }),
+  containers: option(flag(), {
+    about: 'offer volumes to Docker and Podman, in place of running an application',
+    default: 'false',
+  }),
+  appUser: optional(text('user'), {
+    group: APPLICATION,
+    about: "the application's own user; the node is then root, and needs no user namespace",
+  }),
+  appIds: optional(text('uid:gid'), {
+    group: APPLICATION,
+    about: `the numbers of that user on all machines, instead of ${APP_IDS}`,
+  }),
+  appEnv: optional(filePath('file'), {
+    group: APPLICATION,
+    about: "file with the application's variables, as NAME=value; needs --app-user",
   }),
   volume: option(textList('dir[=name]'), {
     group: APPLICATION,
@@ -56,7 +94,7 @@ export const initOptions: OptionTable<InitOptions> = {
   }),
   proxy: option(textList('port=target'), {
     group: APPLICATION,
-    about: 'pass this port of each machine to the application, as in 8080=127.0.0.1:3000',
+    about: 'pass this port of each machine to the application, as in 80=127.0.0.1:3000',
     default: '',
   }),
   health: lifecycleOptions.health,
