@@ -13,14 +13,22 @@ export const CLUSTER_MS = 30_000;
 const REACH_MS = 2_000;
 
 /** Returns the public `Cluster` API for the database that `find` returns. */
-export function clusterOf(find: () => Promise<Database>, placement: PlacementControl): Cluster {
+export function clusterOf(
+  find: () => Promise<Database>,
+  placement: PlacementControl,
+  evacuate: (id: string) => Promise<void>,
+): Cluster {
   return {
     members: async () => (await (await find()).nodes(REACH_MS)).map(memberOf),
     leader: async () => {
       const leader = await findLeader(await find(), CLUSTER_MS);
       return leader === null ? null : memberOf(leader);
     },
-    remove: async (id) => (await find()).remove(id, CLUSTER_MS),
+    remove: async (id) => {
+      const database = await find();
+      await evacuate(id);
+      await database.remove(id, CLUSTER_MS);
+    },
     transferLeadership: async (to) => (await find()).transferLeadership(to ?? null, CLUSTER_MS),
     placement: () => placement.report(),
     drain: (id, options) => placement.drain(id, options),

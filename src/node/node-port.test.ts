@@ -48,6 +48,10 @@ class FakeDatabase {
     return true;
   }
 
+  async remove(id: string): Promise<void> {
+    this.asked.push(`remove ${id}`);
+  }
+
   abandon(transaction: string): void {
     this.asked.push(`abandon ${transaction}`);
   }
@@ -73,10 +77,17 @@ function open(): { readonly db: Quorlite; readonly port: NodePort; readonly aske
     clock: SYSTEM_CLOCK,
     keys: new KeysByDatabase(new SystemRandom()),
     users: {} as unknown as UserDirectory,
+    evacuate: async (id) => void database.asked.push(`evacuate ${id}`),
     stop: () => Promise.resolve(),
   });
   return { db: new Quorlite(port, DEFAULTS), port, asked: database.asked };
 }
+
+test('cluster.remove() moves the application off the node first', async () => {
+  const { db, asked } = open();
+  await db.cluster.remove('n2');
+  assert.deepEqual(asked, ['evacuate n2', 'remove n2']);
+});
 
 test('a transaction sends the token from the last reply, and reads via execute()', async () => {
   const { db, asked } = open();

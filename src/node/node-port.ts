@@ -30,6 +30,8 @@ export interface NodePortOptions {
   readonly users: UserDirectory;
   readonly clock: Clock;
   readonly keys: KeysByDatabase;
+  /** Moves the application off a node before its removal. */
+  readonly evacuate: (id: string) => Promise<void>;
   /** Stops the node. */
   readonly stop: () => Promise<void>;
 }
@@ -52,7 +54,7 @@ export class NodePort implements Port {
     this.#names = options.keys.of(options.name, () => this.#newestIndex());
     this.databases = databasesOf(databases);
     this.users = usersOf(options.users);
-    this.cluster = clusterOf(() => this.#find(), databases.placement);
+    this.cluster = clusterOf(() => this.#find(), databases.placement, options.evacuate);
   }
 
   database(name: string): NodePort {
@@ -239,5 +241,6 @@ export function portOf(node: AssembledNode, forward: boolean): NodePort {
   const { databases, users, clock, random } = node;
   const stop = (): Promise<void> => node.stop();
   const keys = new KeysByDatabase(random);
-  return new NodePort(databases, { name: MAIN, forward, users, clock, keys, stop });
+  const evacuate = (id: string): Promise<void> => node.application.control.evacuate(id, CLUSTER_MS);
+  return new NodePort(databases, { name: MAIN, forward, users, clock, keys, evacuate, stop });
 }

@@ -44,7 +44,10 @@ function problemsOf(findings: readonly Finding[]): string {
 async function nodeProblems(given: Readonly<Record<string, string>>): Promise<string> {
   const flags = { http: '127.0.0.1:0', peer: '127.0.0.1:0', ...given };
   return problemsOf(
-    await checkNode({ ...resolveOptions(runOptions, { ...NO_SOURCES, flags }), running: false }),
+    await checkNode(
+      { ...resolveOptions(runOptions, { ...NO_SOURCES, flags }), running: false },
+      [],
+    ),
   );
 }
 

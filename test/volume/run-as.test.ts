@@ -1,8 +1,12 @@
 // Tier: long
 
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
+import { connect, createServer } from 'node:net';
 
+import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { until } from '../cluster/nodes.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { addUser, AS_APP, MACHINE_VIEW, QUORLITE, SET_GROUP_PROGRAM } from './own-users.ts';
 import { logs, sh, VOLUME, volumeTests } from './volume-test.ts';
@@ -83,4 +87,53 @@ test('under the drivers, the user reaches its own databases and no others', asyn
   assert.equal(await on('stat -c %U app.db new.db'), 'app\napp');
   for (const file of ['root.db', '../other.db'])
     await assert.rejects(query('', file, 'SELECT 1'), /the user 4321 cannot/);
+});
+
+test('the proxy and the health check reach a Unix socket, but only one of that user', async () => {
+  await using machines = await Machines.make(1);
+  await addUser(machines);
+  const on = (script: string) => sh(machines.path(0), script);
+  await on('install -d -o app /run/app');
+  const socket = '/run/app/http.sock';
+  const [port] = await findFreePorts(1);
+  const get = () => on(`curl -sS 127.0.0.1:${port}`);
+  const flags = [...VOLUME, '--run-as=app', `--proxy=${port}=unix:${socket}`];
+  flags.push(`--health=unix:${socket}:/up?deep`);
+  const server = `http.createServer(({ url }, response) => {
+    console.log(url);
+    response.end(String(process.pid));
+  }).listen('${socket}')`;
+  const node = machines.start(0, flags, ['../node', '-e', server]);
+  await node.prints(/^\/up\?deep$/m);
+  const first = await get();
+  const client = connect(Number(port), '127.0.0.1');
+  client.write('GET / HTTP/1.1\r\nHost: a\r\n\r\n');
+  await once(client, 'data');
+  client.resetAndDestroy();
+  assert.equal(await get(), first);
+  // The killed instance leaves its socket behind.
+  process.kill(Number(first), 'SIGKILL');
+  await logs(node, /crashed/);
+  assert.notEqual(await get(), first);
+  assert.doesNotMatch(node.stderr, /listens on the application/);
+
+  await on(`rm ${socket}`);
+  let reached = 0;
+  await using _stranger = createServer((one) => one.end(`${++reached}`)).listen(socket);
+  await logs(node, /Process \d+ .* listens on the application's socket \/run/);
+  await until('a failed check', async () =>
+    /does not belong/.exec(await (await fetch(`${machines.url(0)}/application`)).text()),
+  );
+  assert.equal(reached, 0);
+
+  const doctor = (rest: string) =>
+    on(`${QUORLITE} doctor node --http 127.0.0.1:0 --peer 127.0.0.1:0 ${rest} || true`);
+  await on('install -m 700 /bin/true private');
+  const findings = await doctor(`${flags.join(' ')} -- ./private`);
+  assert.match(findings, new RegExp(`:${port}: another process`));
+  assert.match(findings, /Cannot start .\/private as the user 4321/);
+  await assert.rejects(
+    on(`${QUORLITE} run --volume v --health unix:$PWD/v/s -- true`),
+    /contains the socket/,
+  );
 });

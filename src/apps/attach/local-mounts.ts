@@ -15,19 +15,13 @@ import { Instances } from '../run/instance/instances.ts';
 import { extendMark } from '../run/instance/mark.ts';
 import { setAsideUnexcluded } from '../run/volume/exclusions.ts';
 import { reportUnexcluded } from '../run/volume/folder-watch.ts';
-import { findMountSetup, type MountSetup } from '../run/volume/mount-setup.ts';
+import { findCommandMountSetup, mayBind, type MountSetup } from '../run/volume/mount-setup.ts';
 import { foldersOf, isSealed, unmount } from '../run/volume/mounts.ts';
 import { VolumeNotices } from '../run/volume/notices.ts';
 import { ownFoldersOf } from '../run/volume/volume-options.ts';
 import { deleteFolder, MountFolders, unsealFolder } from './folders.ts';
 import { mountRefusal } from './protocol.ts';
-import {
-  type Lease,
-  type LeaseTerms,
-  type LeaseUser,
-  mayBind,
-  SharedMount,
-} from './shared-mount.ts';
+import { type Lease, type LeaseTerms, type LeaseUser, SharedMount } from './shared-mount.ts';
 
 /** The node that mounts. */
 export interface MountHost {
@@ -181,7 +175,7 @@ export class LocalMounts {
   }
 
   #findSetup(): Promise<MountSetup> {
-    this.#setup ??= findMountSetup(null).catch((error: unknown) => {
+    this.#setup ??= findCommandMountSetup(null).catch((error: unknown) => {
       this.#setup = null;
       throw error;
     });

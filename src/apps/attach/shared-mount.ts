@@ -20,7 +20,7 @@ import { KILLED_MS } from '../run/instance/command.ts';
 import { Keeper } from '../run/instance/keeper.ts';
 import { extendMark } from '../run/instance/mark.ts';
 import { unknownCallersFile } from '../run/instance/unknown-callers.ts';
-import type { MountSetup } from '../run/volume/mount-setup.ts';
+import { mayBind, type MountSetup } from '../run/volume/mount-setup.ts';
 import { DRAIN_MS, Mount } from '../run/volume/mount.ts';
 import { failureOf, foldersOf, unmount } from '../run/volume/mounts.ts';
 import { type LeaseEntrance, LEASES_MAX, mountRefusal } from './protocol.ts';
@@ -254,9 +254,4 @@ export class SharedMount {
       this.#plan.scope.logger.error?.(messageOf(error)),
     );
   }
-}
-
-/** Whether the node may make other mounts than a volume's own: binds, and the covers of seals. */
-export function mayBind({ isPrivate }: MountSetup): boolean {
-  return !isPrivate;
 }

@@ -6,8 +6,9 @@ import path from 'node:path';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { isSystemError, nullIf } from '../../base/system/failures.ts';
 import { isVersion, VERSION_FORM } from '../../cluster/application/versions.ts';
+import { becoming } from './instance/account.ts';
 import type { Profile } from './profile/profile.ts';
-import { isMounted } from './volume/mounts.ts';
+import { failureOf, isMounted } from './volume/mounts.ts';
 import { type GivenVolume, relativeIn } from './volume/volume-options.ts';
 
 /** A command, and the volumes that it runs on. */
@@ -27,9 +28,28 @@ const VERSION_FILE_BYTES_MAX = 1024 * 1024;
 
 /** @throws {QuorliteError} `configuration`, with what the command lacks */
 export async function checkInstalled(command: InstalledCommand): Promise<void> {
-  const lack = (await lackOfFolders(command)) ?? (await lackOfProgram(command));
+  const lack = (await lackOfFolders(command)) ?? (await lackOfProgram(command, isAccessible));
   if (lack !== null)
     throw new QuorliteError('configuration', `Cannot start ${command.words[0]}: ${lack}`);
+}
+
+/** Like `checkInstalled`, with the rights of the user of `--run-as`. That takes some processes. */
+export async function checkPermitted(command: InstalledCommand): Promise<void> {
+  const account = command.profile?.account ?? null;
+  if (account === null) return;
+  const mayUse = async (file: string, mode: number): Promise<boolean> => {
+    const test = ['test', mode === fs.constants.X_OK ? '-x' : '-r', path.resolve(file)];
+    return (
+      (await isAccessible(file, mode)) &&
+      (await failureOf([...becoming(account), ...test])) === null
+    );
+  };
+  let lack = await lackOfProgram(command, mayUse);
+  for (const parent of command.volumes.map((volume) => path.dirname(volume.path)))
+    if (!(await mayUse(parent, fs.constants.X_OK))) lack ??= `that user cannot enter ${parent}`;
+  if (lack === null) return;
+  const text = `Cannot start ${command.words[0]} as the user ${account.uid}: ${lack}`;
+  throw new QuorliteError('configuration', text);
 }
 
 /**
@@ -83,17 +103,16 @@ async function lackOfFolders({ words, volumes }: InstalledCommand): Promise<stri
   return null;
 }
 
-async function lackOfProgram({
-  words,
-  volumes,
-  profile,
-}: InstalledCommand): Promise<string | null> {
+async function lackOfProgram(
+  { words, volumes, profile }: InstalledCommand,
+  mayUse: typeof isAccessible,
+): Promise<string | null> {
   const [program = '', script = ''] = words;
   // What lies in a volume appears only with its mount, and so may the target of a link.
   const mayExist = async (file: string, mode: number): Promise<boolean> => {
     const isInVolume = (one: string): boolean =>
       volumes.some((volume) => relativeIn(volume, one) !== null);
-    if (isInVolume(path.resolve(file)) || (await isAccessible(file, mode))) return true;
+    if (isInVolume(path.resolve(file)) || (await mayUse(file, mode))) return true;
     return volumes.length > 0 && (await linkTargetsOf(path.resolve(file))).some(isInVolume);
   };
   const { PATH = '/usr/bin:/bin' } = profile?.variables ?? process.env;

@@ -12,7 +12,9 @@ const ADVICE: Readonly<Record<string, string>> = {
   EADDRNOTAVAIL:
     'this machine has no such address; listen on a local address, or on 0.0.0.0, ' +
     'and advertise the address that other machines use to reach this node',
-  EACCES: 'ports below 1024 need privileges; choose a higher one',
+  EACCES:
+    'ports below 1024 need privileges; choose a higher one, run the node as root, ' +
+    'or give it the capability CAP_NET_BIND_SERVICE',
   ENOTFOUND: 'the host name cannot be resolved; use an IP address or fix the name',
 };
 

@@ -38,6 +38,8 @@ export interface MountPlan {
   readonly volumes: readonly MountedVolume[];
   /** Whether the process runs in a user namespace of its own. */
   readonly isPrivate: boolean;
+  /** Whether fusermount3 has mounted them before the process starts. */
+  readonly usesFusermount: boolean;
   /** Whether the proxy holds the application's answers until earlier changes are durable. */
   readonly holdsAnswers: boolean;
   /** Whether calls return at once. That needs `holdsAnswers`. */

@@ -7,6 +7,9 @@ import type { MountEntry } from './mount-table.ts';
 /** The type of a volume in the table of mounts. */
 export const MOUNT_TYPE = 'fuse.quorlite';
 
+/** The options of every mount of a volume. */
+export const MOUNT_FLAGS = 'default_permissions,noatime,nosuid,nodev';
+
 /** The source of the read-only mount that covers the bare folder of a volume. */
 export const SEAL_SOURCE = 'quorlite-seal';
 
@@ -24,8 +27,7 @@ export function findSystemProgram(name: string): string | null {
 /** Returns the arguments of mount(8), which must get /dev/fuse as its descriptor 3. */
 export function mountArguments(name: string, path: string): string[] {
   const owner = `user_id=${process.geteuid?.()},group_id=${process.getegid?.()}`;
-  const flags = 'allow_other,default_permissions,noatime,nosuid,nodev';
-  const options = `fd=3,rootmode=40000,${owner},${flags}`;
+  const options = `fd=3,rootmode=40000,${owner},allow_other,${MOUNT_FLAGS}`;
   return ['-n', '-i', '-t', MOUNT_TYPE, '-o', options, `quorlite:${name}`, path];
 }
 

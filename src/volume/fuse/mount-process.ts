@@ -11,6 +11,7 @@ import { programFile } from '../../base/system/package-files.ts';
 import { descriptorsOf, type MountedVolume, type MountTask, SEND_JOINED } from './channel.ts';
 import { mountArguments, SYSTEM_ENVIRONMENT, writeReply } from './device.ts';
 import { encodeValue, FrameSplitter } from './frames.ts';
+import { receivedDevice } from './fusermount.ts';
 import { JOIN_MS, JoinedWrites } from './joined-writes.ts';
 import type { KernelThreadData } from './kernel-thread.ts';
 import { SharedFigures } from './shared-figures.ts';
@@ -43,17 +44,14 @@ spawn('/bin/sh', ['-c', HOLDER], {
 });
 fs.writeSync(1, '\n');
 
-/** Returns the descriptor of the mount. A user namespace accepts only one that was opened in it. */
+/** Returns the descriptor of the mount. */
 function serve(volume: MountedVolume, index: number): number {
   const { requests, replies } = descriptorsOf(index);
-  const device = fs.openSync('/dev/fuse', 'r+');
-  execFileSync('mount', mountArguments(`${volume.name}:${plan.mark}`, volume.path), {
-    stdio: ['ignore', 'ignore', 'inherit', device],
-    env: SYSTEM_ENVIRONMENT,
-  });
+  const device = plan.usesFusermount ? receivedDevice(index) : mount(volume);
   const { uid, gid } = fs.statSync(volume.scratch);
   const held = new Int32Array(new SharedArrayBuffer(4));
-  const soleOwner = plan.isPrivate ? { uid, gid: process.getegid?.() ?? gid } : null;
+  const soleOwner =
+    plan.isPrivate || plan.usesFusermount ? { uid, gid: process.getegid?.() ?? gid } : null;
   const joined = new JoinedWrites(null);
   const figures = new SharedFigures(null);
   const workerData: KernelThreadData = {
@@ -81,6 +79,16 @@ function serve(volume: MountedVolume, index: number): number {
     const changed = socket.writableLength === 0 ? figures.take() : null;
     if (changed !== null) socket.write(encodeValue(changed));
   }, FIGURES_MS);
+  return device;
+}
+
+/** A user namespace accepts only a descriptor that was opened in it. */
+function mount(volume: MountedVolume): number {
+  const device = fs.openSync('/dev/fuse', 'r+');
+  execFileSync('mount', mountArguments(`${volume.name}:${plan.mark}`, volume.path), {
+    stdio: ['ignore', 'ignore', 'inherit', device],
+    env: SYSTEM_ENVIRONMENT,
+  });
   return device;
 }
 

@@ -11,7 +11,7 @@ test('listenForBalancers() answers only /active, also beside silent connections'
   const [port = 0] = await findFreePorts(1);
   const address = `127.0.0.1:${port}`;
   const probe = (url: string): Promise<void> =>
-    probeHealth(new URL(url), new AbortController().signal, []);
+    probeHealth(new URL(url), new AbortController().signal, { proxied: [], user: null });
   await assert.rejects(probe(`tcp://${address}`), /ECONNREFUSED/);
   let isActive = false;
   using _listener = await listenForBalancers(address, () => isActive);

@@ -57,7 +57,8 @@ function composeCommand(): string {
     'podman run --init --read-only --tmpfs /tmp --network host --security-opt no-new-privileges',
     `--cap-drop ALL --cap-add ${capabilities} --device /dev/fuse`,
     '-v n3:/var/lib/app -w /var/lib/app -v /etc/quorlite:/etc/quorlite:ro',
-    '-e QUORLITE_CONFIG=/etc/quorlite/n3.toml localhost/app quorlite run -- as-app /opt/app/start',
+    '-e QUORLITE_CONFIG=/etc/quorlite/n3.toml localhost/app quorlite run --run-as 10001:10001',
+    '-- setpriv --no-new-privs /opt/app/start',
   ].join(' ');
 }
 
@@ -76,7 +77,7 @@ function install(system: System): void {
     '#!/bin/sh\nexec node /opt/quorlite/bin/quorlite.js "$@"',
     0o755,
   );
-  system.write('/local/bin/as-app', shipped('as-app'), 0o755);
+  system.write('/etc/quorlite/app.env', '', 0o600);
   for (const name of ['bin/quorlite.js', 'package.json'])
     system.write(`/opt/quorlite/${name}`, readFileSync(join(ROOT, name)));
   system.write('/opt/app/start', readFileSync(join(import.meta.dirname, 'notes.py')), 0o755);
@@ -101,9 +102,12 @@ async function exercise(system: System): Promise<void> {
   const post = (note: string): Promise<string> => system.sh(`curl -sSf -X POST 127.0.0.1/${note}`);
   const notes = (): Promise<string> => system.until('curl -sf 127.0.0.1');
   await system.sh(`${IMAGE}; mkdir -p /var/lib/haproxy; install -d -o app -g app /var/lib/app1/files
-    chown app:app /var/lib/app1; touch /var/lib/app1/files/old; chown app /var/lib/app1/files/old`);
-  const doctor = `${AS_APP} quorlite doctor node --config /etc/quorlite/n1.toml || true`;
-  assert.match(await system.sh(doctor), /A volume can be mounted, and only the command/);
+    touch /var/lib/app1/files/old; chown app /var/lib/app1/files/old`);
+  const doctor = 'quorlite doctor node --config /etc/quorlite/n1.toml -- /opt/app/start || true';
+  assert.match(
+    await system.sh(doctor),
+    /A volume can be mounted, and the whole machine.*start is installed/s,
+  );
   await system.sh('systemctl start n1 n2 n3 haproxy');
   await notes();
   await moveTo('n3');

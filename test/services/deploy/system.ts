@@ -18,6 +18,7 @@ export interface SystemOptions {
   readonly network?: string;
   /** It has neither Node nor the repository, refuses user namespaces, and can change its `/usr`. */
   readonly isBare?: boolean;
+  readonly refusesUserNamespaces?: boolean;
   /** A folder that it sees as `/mnt/shared`. */
   readonly shared?: string;
 }
@@ -124,10 +125,10 @@ export class System implements AsyncDisposable {
   }
 
   #prefix(): readonly string[] {
-    const { network, isBare } = this.#options;
+    const { network, isBare, refusesUserNamespaces = isBare } = this.#options;
     return [
       ...(network === undefined ? [] : ['nsenter', `--net=${network}`]),
-      ...(isBare ? [join(import.meta.dirname, 'without-user-namespaces')] : []),
+      ...(refusesUserNamespaces ? [join(import.meta.dirname, 'without-user-namespaces')] : []),
     ];
   }
 }

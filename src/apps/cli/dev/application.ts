@@ -84,7 +84,7 @@ export async function devApplication(given: DevOptions, words: readonly string[]
 function healthOf({ health, options, proxy: [route] }: DevOptions): string | null {
   const table = { options: runOptions, envPrefix: 'QUORLITE_DEV_NODE_' };
   const inFile = options === null ? null : optionsOf(table, { config: options }).health;
-  return health ?? inFile ?? (route === undefined ? null : `tcp://${route.target}`);
+  return health ?? inFile ?? route?.target.replace(/^(?!unix:\/)/, 'tcp://') ?? null;
 }
 
 /** @throws {QuorliteError} if another program would answer in place of the application */
@@ -94,7 +94,8 @@ async function routesOf(
 ): Promise<BalancedRoute[]> {
   const routes: BalancedRoute[] = [];
   for (const { listen, target } of proxy) {
-    const clash = [listen, target].find((address) => taken.includes(portOf(address)));
+    const addresses = [listen, target].filter((one) => parseAddress(one) !== null);
+    const clash = addresses.find((address) => taken.includes(portOf(address)));
     if (clash !== undefined)
       throw startError(`a node needs the port of ${clash}. Choose other ports with --http-base`);
     if (isLoopback(target) && !(await isPortFree(portOf(target))))

@@ -36,11 +36,12 @@ export function addDoctorCommands(program: Command, onExit: (code: number) => vo
         'On an installed machine, run it as root, without options.\n' +
         `Elsewhere, run it as the node's system user, with the options of \`serve\` or \`run\`.\n${EXIT}`,
       argument: null,
+      rest: { name: '[command...]', about: "the application's command, to check its program" },
       options: { ...reportOptions, running, ...runOptions },
       envPrefix: 'QUORLITE_',
-      run: async (options) =>
+      run: async (options, _first, _second, words) =>
         (await (await import('./installed.ts')).checkInstalledNode(program.args)) ??
-        report(await (await import('./node.ts')).checkNode(options), options),
+        report(await (await import('./node.ts')).checkNode(options, words), options),
     },
     onExit,
   );

@@ -18,10 +18,16 @@ import { readTokenKeys } from '../../../cluster/users/token-keys.ts';
 import { checkSettings } from '../../../node/check.ts';
 import { discoveryOf } from '../../../node/discovery.ts';
 import { readIdentification } from '../../../replication/journal/directory.ts';
-import { findMountSetup } from '../../run/volume/mount-setup.ts';
+import { checkInstalled, checkPermitted, readVersion } from '../../run/inspection.ts';
+import { accountToRunAs, readProfile } from '../../run/profile/profile.ts';
+import { findCommandMountSetup } from '../../run/volume/mount-setup.ts';
+import { isMounted } from '../../run/volume/mounts.ts';
+import { checkedVolumes } from '../../run/volume/volume-options.ts';
 import { measureSyncs } from '../bench/syncs.ts';
 import { addressSpaceLimit, foreignFile } from '../obstacles.ts';
 import type { RunOptions } from '../run-command/options.ts';
+import { routesOf } from '../run-command/proxy-options.ts';
+import { rehearseProxy } from '../run-command/proxy.ts';
 import type { ServeOptions } from '../serve/options.ts';
 import { secretsOf } from '../serve/secrets.ts';
 import { FLAGS, settingsOf } from '../serve/serve.ts';
@@ -36,12 +42,25 @@ const ADDRESS_SPACE_BYTES_MIN = 8 * 2 ** 30;
 const TIMEDATECTL_MS = 5000;
 
 /** `quorlite doctor node`: checks this machine and the options without starting a node. */
-export async function checkNode(options: NodeCheckOptions): Promise<readonly Finding[]> {
+export async function checkNode(
+  options: NodeCheckOptions,
+  words: readonly string[],
+): Promise<readonly Finding[]> {
   const steps = [
     ['configuration', checkOptions, 'Correct the reported option or file, and check again.'],
     ['data', checkData, 'Check the permissions of --data, and which quorlite version wrote to it.'],
     ['disk', checkDisk, 'Set --data to a directory that has free space and is writable.'],
     ['volume', checkMount, 'Give this user the right to mount, or leave out --volume.'],
+    [
+      'proxy',
+      checkProxy,
+      'Change --proxy, or use `quorlite doctor cluster` if the node is running.',
+    ],
+    [
+      'application',
+      () => checkCommand(options, words),
+      "Correct that, and check again in the application's working directory.",
+    ],
   ] as const;
   const findings = [judge('version', `quorlite ${VERSION} runs on Node.js ${process.version}`)];
   for (const [check, run, advice] of steps) {
@@ -80,9 +99,32 @@ function checkOptions(options: ServeOptions): readonly Finding[] {
 
 async function checkMount({ volume, hostname }: RunOptions): Promise<readonly Finding[]> {
   if (volume.length === 0) return [];
-  const { isPrivate } = await findMountSetup(hostname);
+  const { isPrivate, usesFusermount } = await findCommandMountSetup(hostname);
+  if (usesFusermount) return [judge('volume', 'A volume can be mounted with fusermount3')];
   const viewers = isPrivate ? 'only the command' : 'the whole machine';
   return [judge('volume', `A volume can be mounted, and ${viewers} will see it`)];
+}
+
+async function checkProxy(options: NodeCheckOptions): Promise<readonly Finding[]> {
+  if (options.running || options.proxy.length === 0) return [];
+  await rehearseProxy(options, settingsOf(options, silentLogger));
+  return routesOf(options).map(({ listen }) => judge('proxy', `--proxy ${listen} is available`));
+}
+
+async function checkCommand(
+  options: RunOptions,
+  words: readonly string[],
+): Promise<readonly Finding[]> {
+  const profile = await readProfile(await accountToRunAs(options.runAs), options.appEnv);
+  if (options.appVersionFile !== null) await readVersion(options.appVersionFile);
+  if (words.length === 0) return [];
+  // The node makes a missing folder at its start.
+  const volumes = checkedVolumes({ ...options, own: {} }).filter(
+    (one) => isMounted(one.path) || existsSync(one.path),
+  );
+  await checkInstalled({ words, volumes, profile });
+  await checkPermitted({ words, volumes, profile });
+  return [judge('application', `${words[0]} is installed`)];
 }
 
 function checkSecrets(options: ServeOptions): readonly Finding[] {

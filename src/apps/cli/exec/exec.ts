@@ -75,9 +75,11 @@ function start(access: JobAccess, entrance: JobEntrance, given: readonly string[
       throw refusal(`${access.socket} is not visible here. Give the node a TMPDIR that is`);
     return new Job({ words, environment });
   }
-  for (const path of access.kind === 'machine' ? access.paths : [])
+  for (const path of access.kind === 'machine' ? access.paths : []) {
     if (!isMounted(path))
       throw refusal(`${path} is not mounted here. Run it in the node's container or namespace`);
+    if (!existsSync(path)) throw refusal(`this user cannot use ${path}. Run it as the node's user`);
+  }
   if (access.kind === 'private' && access.uid !== process.getuid?.())
     throw refusal(
       `only the node's user sees its volumes. Run it as the user ${access.uid}: ` +

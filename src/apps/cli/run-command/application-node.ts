@@ -6,7 +6,12 @@ import type { AssembledNode } from '../../../node/assemble.ts';
 import type { NodeSettings } from '../../../node/node-settings.ts';
 import { listenForBalancers } from '../../../server/admin/active-listener.ts';
 import { probeHealth } from '../../run/health-probe.ts';
-import { checkInstalled, type InstalledCommand, readVersion } from '../../run/inspection.ts';
+import {
+  checkInstalled,
+  checkPermitted,
+  type InstalledCommand,
+  readVersion,
+} from '../../run/inspection.ts';
 import type { UnixAccount } from '../../run/instance/account.ts';
 import type { Invocation } from '../../run/instance/command.ts';
 import { Instances } from '../../run/instance/instances.ts';
@@ -14,12 +19,13 @@ import { markPrefixOf } from '../../run/instance/mark.ts';
 import { PortWatch } from '../../run/instance/port-watch.ts';
 import { type JobHost, serveJobs } from '../../run/jobs/job-server.ts';
 import { type Profile, readProfile } from '../../run/profile/profile.ts';
+import { removeDeadSocket } from '../../run/proxy/targets.ts';
 import type { FolderWatch } from '../../run/volume/folder-watch.ts';
 import type { GivenVolume } from '../../run/volume/volume-options.ts';
 import { runNode } from '../serve/serve.ts';
 import type { RunOptions } from './options.ts';
-import { openProxy, withProxy } from './proxy.ts';
-import { sharedOptionsOf, targetsOf } from './shared-options.ts';
+import { openProxy, type TargetGuard, withProxy } from './proxy.ts';
+import { sharedOptionsOf, socketPathsOf, targetsOf } from './shared-options.ts';
 import { limitsOf, passSignals, refusal } from './supervised.ts';
 
 /** How the copies are started: with the drivers, or on volumes. */
@@ -83,6 +89,7 @@ export async function runApplication(
     const obstacle = local?.ports.obstacle ?? null;
     if (obstacle !== null) throw refusal(obstacle);
   };
+  const guard = { checkTarget, user: account };
   const accompany = async (node: AssembledNode, signal: AbortSignal): Promise<number> => {
     const { application } = node;
     using _jobs = await serveJobs({
@@ -113,10 +120,17 @@ export async function runApplication(
           profile = await readProfile(account, options.appEnv);
           return await inspect({ ...plan, profile }, { instances, ports });
         },
-        ...healthOf(options, checkTarget),
+        ...healthOf(options, guard),
         warnings: () => [...ports.warnings, ...steps.folders.notices.warnings],
         shared: sharedOptionsOf(options, plan.volumes, account),
-        start: (term) => steps.start(term, { words, stopSignal: options.stopSignal }, profile),
+        async rehearse() {
+          await steps.rehearse?.();
+          await checkPermitted({ ...plan, profile });
+        },
+        async start(term) {
+          for (const socket of socketPathsOf(options)) await removeDeadSocket(socket);
+          return await steps.start(term, { words, stopSignal: options.stopSignal }, profile);
+        },
         idle: (term) => steps.start(term, { words: IDLE_COMMAND, stopSignal: null }, profile),
         trouble: () => steps.folders.trouble,
         excluded: options.exclude,
@@ -130,7 +144,7 @@ export async function runApplication(
     return await use({ ...entered, application, instances, signal, supervise });
   };
   return await runNode(
-    await withProxy(options, settings, checkTarget),
+    await withProxy(options, settings, guard),
     (node) => (started = node),
     accompany,
   );
@@ -150,13 +164,13 @@ async function inspect(
 
 function healthOf(
   options: RunOptions,
-  checkTarget: () => Promise<void>,
+  { checkTarget, user }: TargetGuard,
 ): Pick<Supervision, 'health'> {
   const { health, healthTimeout, startTimeout } = options;
   if (health === null) return {};
   const proxied = options.proxyProtocol ? options.proxy.map(({ target }) => target) : [];
   const probe = async (signal: AbortSignal): Promise<void> => {
-    await probeHealth(new URL(health), signal, proxied);
+    await probeHealth(new URL(health), signal, { proxied, user });
     await checkTarget();
   };
   return { health: { probe, startMs: startTimeout, timeoutMs: healthTimeout } };

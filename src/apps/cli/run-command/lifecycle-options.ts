@@ -2,6 +2,7 @@ import type { Address } from '../../../base/pure/ids.ts';
 import { isVersion, VERSION_FORM } from '../../../cluster/application/versions.ts';
 import { option, optional, type OptionTable } from '../options/table.ts';
 import { address, duration, filePath, ValueError, type ValueType } from '../options/value.ts';
+import { checkSocketTarget } from './proxy-options.ts';
 
 const group = 'Application:';
 
@@ -19,6 +20,10 @@ const HEALTH_URL: ValueType<string> = {
   placeholder: 'url',
   limit: '',
   parse(text) {
+    if (text.startsWith('unix:')) {
+      checkSocketTarget(text.replace(/(?<!^unix):\/.*/, ''));
+      return text;
+    }
     const url = URL.parse(text);
     const isTcp = url?.protocol === 'tcp:' && Number(url.port) > 0 && url.pathname.length <= 1;
     if (isTcp || url?.protocol === 'http:' || url?.protocol === 'https:') return text;
@@ -41,7 +46,7 @@ const APP_VERSION: ValueType<string> = {
 export const lifecycleOptions: OptionTable<LifecycleOptions> = {
   health: optional(HEALTH_URL, {
     group,
-    about: 'the application serves only while this http, https or tcp address answers',
+    about: 'the application serves only while this http, https, tcp or unix address answers',
   }),
   healthTimeout: option(duration({ min: '1s', max: '24h' }), {
     group,

@@ -26,7 +26,9 @@ export interface ProxyOptions {
 export const proxyOptions: OptionTable<ProxyOptions> = {
   proxy: option(routeList(), {
     group,
-    about: 'pass TCP from "listen" on this node to "target" on the active one; both are host:port',
+    about:
+      'pass TCP from "listen" (host:port) on this node to "target" (host:port or unix:/path) ' +
+      'on the active one',
     default: '',
   }),
   proxyWait: option(duration({ min: '1s', max: '1h' }), {
@@ -72,6 +74,16 @@ export function mayReach(target: Address, listen: Address): boolean {
   return isLoopback(target) && (isWildcard(listen) || (hasName && isLoopback(listen)));
 }
 
+/** A longer path would be cut off on macOS. @throws {ValueError} unless `target` is `unix:/path` */
+export function checkSocketTarget(target: string): void {
+  const path = /^unix:((?:\/[^/:%?#\p{Cc}]+)+)$/u.exec(target)?.[1];
+  if (path === undefined || Buffer.byteLength(path) > 103)
+    throw new ValueError(
+      'write a socket as unix:/run/app/http.sock: an absolute path of at most 103 bytes, ' +
+        'without ":", "%", "?" or "#"',
+    );
+}
+
 function routeList(): ValueType<readonly GivenRoute[]> {
   const list = textList('listen=target');
   const parse = (text: string): readonly GivenRoute[] => {
@@ -104,7 +116,9 @@ function routeOf(text: string): GivenRoute {
   const [listen, target, ...rest] = (lacksHost ? `127.0.0.1:${text}` : text).split('=');
   if (listen === undefined || target === undefined || rest.length > 0)
     throw new ValueError('it must be LISTEN=TARGET, such as 0.0.0.0:8080=127.0.0.1:3000');
-  for (const one of [listen, target])
+  const isSocket = /^(?:unix:(?!\d+$)|\/)/.test(target);
+  if (isSocket) checkSocketTarget(target);
+  for (const one of isSocket ? [listen] : [listen, target])
     if (parseAddress(address().parse(one))?.port === 0)
       throw new ValueError('the port must be from 1 to 65535');
   if (isWildcard(target)) throw new ValueError('the target must be one address, such as 127.0.0.1');

@@ -7,11 +7,11 @@ import { resolveOptions } from '../options/table.ts';
 import { settingsOf } from '../serve/serve.ts';
 import { runOptions } from './options.ts';
 import { routesOf } from './proxy-options.ts';
-import { withProxy } from './proxy.ts';
+import { rehearseProxy } from './proxy.ts';
 
 async function start(flags: Record<string, string>): Promise<void> {
   const options = resolveOptions(runOptions, { flags, env: {}, envPrefix: '', file: null });
-  await withProxy(options, settingsOf(options, {}));
+  await rehearseProxy(options, settingsOf(options, {}));
 }
 
 test('run refuses a proxy or a gate that cannot work, and says why', async () => {
@@ -21,6 +21,9 @@ test('run refuses a proxy or a gate that cannot work, and says why', async () =>
   const cases: [Record<string, string>, RegExp][] = [
     [{ proxy: listen }, /must be LISTEN=TARGET/],
     [{ proxy: `${listen.split(':')[1]}=127.0.0.1:3` }, /another process uses this port/],
+    [{ proxy: '80=/run/app.sock' }, /write a socket as unix:/],
+    [{ proxy: `80=unix:/${'a'.repeat(103)}` }, /at most 103 bytes/],
+    [{ health: 'unix:app.sock' }, /an absolute path/],
     [{ proxy: '80=3000' }, /must be host:port/],
     [{ proxy: `${listen}=http://127.0.0.1:3` }, /without a scheme/],
     [{ proxy: `${listen}=127.0.0.1:0` }, /from 1 to 65535/],

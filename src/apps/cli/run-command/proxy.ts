@@ -6,7 +6,9 @@ import { memoryShare } from '../../../base/system/memory.ts';
 import { spareDescriptors } from '../../../base/system/open-files.ts';
 import type { ApplicationProxy, ProxySettings } from '../../../cluster/proxy/proxy.ts';
 import type { NodeSettings } from '../../../node/node-settings.ts';
+import type { Owner } from '../../../volume/fuse/messages.ts';
 import { connectToTarget, listenOnRoutes } from '../../run/proxy/sockets.ts';
+import { parseTarget } from '../../run/proxy/targets.ts';
 import type { RunOptions } from './options.ts';
 import { mayReach, routesOf } from './proxy-options.ts';
 import { refusal } from './supervised.ts';
@@ -14,26 +16,31 @@ import { refusal } from './supervised.ts';
 /** More would overwhelm an application that has only just started. */
 const WAITING_MAX = 1024;
 
+/** Which programs may be behind a target. */
+export interface TargetGuard {
+  /** Rejects if the program that has accepted a connection may get no client. */
+  readonly checkTarget: () => Promise<void>;
+  /** The user of `--run-as`, who must own a Unix socket. */
+  readonly user: Owner | null;
+}
+
 /**
- * Adds the proxy to a node's settings. `checkTarget` rejects if the program that has accepted a
- * connection may get no client.
+ * Adds the proxy to a node's settings.
  *
  * @throws {QuorliteError} `configuration`; `address`
  */
 export async function withProxy(
   options: RunOptions,
   node: NodeSettings,
-  checkTarget: () => Promise<void>,
+  { checkTarget, user }: TargetGuard,
 ): Promise<NodeSettings> {
-  check(options, node);
-  if (options.proxy.length === 0) return node;
   // Report a port that is taken now, and not when the node has joined its cluster.
-  const stop = await listenOnRoutes(routesOf(options), (client) => client.reset(), node.logger);
-  stop();
+  await rehearseProxy(options, node);
+  if (options.proxy.length === 0) return node;
   const proxy: ProxySettings = {
     targets: options.proxy.map(({ target }) => target),
     async connect(request) {
-      const endpoint = await connectToTarget(request, options.proxyProtocol);
+      const endpoint = await connectToTarget(request, options.proxyProtocol, user);
       await checkTarget().catch((error: unknown) => {
         endpoint.reset();
         throw error;
@@ -46,6 +53,13 @@ export async function withProxy(
     connectionsMax: Math.min(memoryShare('proxied'), Math.ceil(spareDescriptors() / 4)),
   };
   return { ...node, proxy };
+}
+
+/** Checks the options, and listens for a moment. @throws {QuorliteError} as `withProxy` does */
+export async function rehearseProxy(options: RunOptions, node: NodeSettings): Promise<void> {
+  check(options, node);
+  const stop = await listenOnRoutes(routesOf(options), (client) => client.reset(), node.logger);
+  stop();
 }
 
 /** Takes clients until `signal` is aborted. Disposing of the result ends their connections. */
@@ -84,7 +98,7 @@ function check(options: RunOptions, node: NodeSettings): void {
     // On a loopback address, these ports need no login.
     if (own.some((listen) => typeof listen === 'string' && mayReach(target, listen)))
       throw refusal(`the target ${target} is a port of the node. Give that of the application`);
-    if (gate && !isLoopback(target))
+    if (gate && 'host' in parseTarget(target) && !isLoopback(target))
       node.logger.warn?.('The gate does not protect clients that reach the target directly', {
         target,
       });

@@ -11,7 +11,7 @@ import { DiskFolder } from '../../run/volume/disk-folder.ts';
 import { doubtAbout, setAsideUnexcluded } from '../../run/volume/exclusions.ts';
 import { FolderSeal } from '../../run/volume/folder-seal.ts';
 import { FolderWatch } from '../../run/volume/folder-watch.ts';
-import { findMountSetup, rehearseMount } from '../../run/volume/mount-setup.ts';
+import { findCommandMountSetup, mayBind, rehearseMount } from '../../run/volume/mount-setup.ts';
 import { VolumeLauncher } from '../../run/volume/volume-launcher.ts';
 import {
   type GivenVolume,
@@ -24,6 +24,7 @@ import { SqliteWatcher } from '../../run/watcher/sqlite-watcher.ts';
 import { FLAGS } from '../serve/serve.ts';
 import { type ApplicationNode, runApplication } from './application-node.ts';
 import type { RunOptions } from './options.ts';
+import { socketPathsOf } from './shared-options.ts';
 import { refusal } from './supervised.ts';
 
 const REMEDY =
@@ -41,8 +42,8 @@ export async function runOnVolumes(
   const account = await accountToRunAs(options.runAs);
   const given = await volumesOf(options, settings);
   for (const volume of given) markServed(volume.path);
-  const setup = await findMountSetup(options.hostname);
-  const sealing = { mayCover: !setup.isPrivate, logger };
+  const setup = await findCommandMountSetup(options.hostname);
+  const sealing = { mayCover: mayBind(setup), logger };
   const seals = new Map(given.map((one) => [one.path, new FolderSeal(one.path, sealing)]));
   await using _covers = {
     async [Symbol.asyncDispose](): Promise<void> {
@@ -52,6 +53,7 @@ export async function runOnVolumes(
   for (const seal of seals.values()) await seal.apply();
   if (setup.isPrivate)
     logger.info?.('Only the command will see its volumes. As root, the whole machine would');
+  if (setup.usesFusermount) logger.info?.('The volumes will be mounted with fusermount3');
   const use = async (node: ApplicationNode): Promise<number> => {
     const { application, instances, volumes, signal } = node;
     const report = application.unprotected;
@@ -117,6 +119,7 @@ async function volumesOf(options: RunOptions, settings: NodeSettings): Promise<G
     'the archive': archive?.startsWith('file:') === true ? fileURLToPath(archive) : null,
     'the configuration (--config)': options.config,
     'the file of the version (--app-version-file)': options.appVersionFile,
+    ...Object.fromEntries(socketPathsOf(options).map((file) => [`the socket ${file}`, file])),
     'the file of variables (--app-env)': options.appEnv,
     'the file of users (--auth)': settings.auth,
     'the cluster secret (--cluster-secret-file)': options.clusterSecretFile,

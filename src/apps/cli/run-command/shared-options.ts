@@ -1,9 +1,9 @@
 // What the options of `quorlite run` say about the application, whichever machine runs it.
 
-import { type HostPort, parseAddress } from '../../../base/pure/address.ts';
 import type { SharedOptions } from '../../../base/pure/application-report.ts';
 import { healthAddressOf } from '../../run/health-probe.ts';
 import type { UnixAccount } from '../../run/instance/account.ts';
+import { parseTarget, type TargetAddress } from '../../run/proxy/targets.ts';
 import type { GivenVolume } from '../../run/volume/volume-options.ts';
 import type { RunOptions } from './options.ts';
 
@@ -35,9 +35,14 @@ export function sharedOptionsOf(
 }
 
 /** Returns the addresses at which the node expects the application. */
-export function targetsOf({ health, proxy }: RunOptions): HostPort[] {
-  const targets = proxy.flatMap(({ target }) => parseAddress(target) ?? []);
+export function targetsOf({ health, proxy }: RunOptions): TargetAddress[] {
+  const targets = proxy.map(({ target }) => parseTarget(target));
   return health === null ? targets : [...targets, healthAddressOf(new URL(health))];
+}
+
+/** Returns the paths of the Unix sockets among those. */
+export function socketPathsOf(options: RunOptions): string[] {
+  return targetsOf(options).flatMap((target) => ('path' in target ? [target.path] : []));
 }
 
 function listOf(values: readonly string[]): string {

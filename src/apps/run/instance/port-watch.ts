@@ -7,9 +7,9 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 
-import type { HostPort } from '../../../base/pure/address.ts';
 import { must } from '../../../base/pure/assert.ts';
-import { type ListeningSocket, listeningSockets, mayAccept } from '../watcher/listening-sockets.ts';
+import { placeOfTarget, type TargetAddress } from '../proxy/targets.ts';
+import { type ListeningSocket, socketsAt } from '../watcher/listening-sockets.ts';
 import type { Instances } from './instances.ts';
 import type { SocketOwner, SocketQuestion } from './socket-owners.ts';
 import { sweeperEnvironment } from './sweeper-call.ts';
@@ -17,13 +17,13 @@ import { sweeperEnvironment } from './sweeper-call.ts';
 /** What a `PortWatch` looks at. */
 export interface PortWatchOptions {
   /** The targets of the proxy, and the address of the health check. */
-  readonly targets: readonly HostPort[];
+  readonly targets: readonly TargetAddress[];
   readonly folders: readonly string[];
   readonly instances: Instances;
 }
 
 type ListenerVerdict =
-  | { readonly kind: 'own'; readonly port: number }
+  | { readonly kind: 'own'; readonly place: string }
   | { readonly kind: 'warning' | 'obstacle'; readonly text: string; readonly at: number };
 
 /** A stranger may open other files later, so it is examined again after this time. */
@@ -60,9 +60,9 @@ export class PortWatch {
   /** Sees every socket that listens now, unless the running instance is known to have all ports. */
   async lookUnlessOwn(): Promise<void> {
     const own = [...this.#verdicts.values()].flatMap((one) =>
-      one.kind === 'own' ? [one.port] : [],
+      one.kind === 'own' ? [one.place] : [],
     );
-    if (this.#options.targets.every(({ port }) => own.includes(port))) return;
+    if (this.#options.targets.every((target) => own.includes(placeOfTarget(target)))) return;
     await this.#looking;
     await this.look();
   }
@@ -91,11 +91,7 @@ export class PortWatch {
 
   /** Returns the sockets at the targets, and forgets all others. */
   async #sockets(): Promise<ListeningSocket[]> {
-    const { targets } = this.#options;
-    if (targets.length === 0) return [];
-    const sockets = (await listeningSockets()).filter((one) =>
-      targets.some((target) => mayAccept(one, target)),
-    );
+    const sockets = await socketsAt(this.#options.targets);
     for (const known of this.#verdicts.keys())
       if (!sockets.some(({ inode }) => inode === known)) this.#verdicts.delete(known);
     return sockets;
@@ -108,18 +104,21 @@ export class PortWatch {
     return performance.now() - verdict.at >= AGAIN_MS;
   }
 
-  #judge({ inode, port, uid }: ListeningSocket, owner: SocketOwner): ListenerVerdict {
+  #judge(socket: ListeningSocket, owner: SocketOwner): ListenerVerdict {
+    const { inode, uid } = socket;
+    const place = placeOfTarget(socket);
+    const user = uid === null ? 'another user' : `user ${uid}`;
     const { prefix, running } = this.#options.instances;
     const at = performance.now();
-    const listens = `listens on the application's port ${port}`;
+    const listens = `listens on the application's ${place}`;
     const remedy =
       'Unless it passes clients on to the application, stop it and disable its service';
     if (owner.kind !== 'stranger') {
       // A node that may not inspect its own command takes a new socket for that command's.
       const isOwn = owner.kind === 'instance' || (running !== null && !this.#verdicts.has(inode));
       return isOwn
-        ? { kind: 'own', port }
-        : { kind: 'warning', at, text: `A process of user ${uid} ${listens}. ${remedy}` };
+        ? { kind: 'own', place }
+        : { kind: 'warning', at, text: `A process of ${user} ${listens}. ${remedy}` };
     }
     const who = `${owner.pid} (${owner.name})`;
     if (owner.bareFile !== null) {

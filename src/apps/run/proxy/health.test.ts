@@ -30,7 +30,13 @@ for (const scheme of ['http', 'https'])
     await once(server, 'listening');
     const { port } = server.address() as AddressInfo;
     const target = `127.0.0.1:${port}`;
-    await probeHealth(new URL(`${scheme}://${target}/200`), t.signal, [target]);
-    await assert.rejects(probeHealth(new URL(`${scheme}://${target}/503`), t.signal, []), /503/);
+    await probeHealth(new URL(`${scheme}://${target}/200`), t.signal, {
+      proxied: [target],
+      user: null,
+    });
+    await assert.rejects(
+      probeHealth(new URL(`${scheme}://${target}/503`), t.signal, { proxied: [], user: null }),
+      /503/,
+    );
     assert.deepEqual(headers, [`PROXY TCP4 127.0.0.1 127.0.0.1 ${port}\r\n`, '']);
   });

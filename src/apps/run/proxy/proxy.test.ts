@@ -60,7 +60,7 @@ async function setUp(t: TestContext, given: Partial<Record<Node, Partial<ProxySe
     };
     const settings: ProxySettings = {
       targets: [target],
-      connect: (request) => connectToTarget(request, false),
+      connect: (request) => connectToTarget(request, false, null),
       waitMs: 60_000,
       waitingMax: 100,
       connectionsMax: 100,
@@ -225,7 +225,9 @@ for (const at of NODES) {
   });
 
   test(`the PROXY header names the client, and the port of the ${at} node`, async (t) => {
-    const world = await setUp(t, { active: { connect: (one) => connectToTarget(one, true) } });
+    const world = await setUp(t, {
+      active: { connect: (one) => connectToTarget(one, true, null) },
+    });
     const { client, application } = await world.pair(at);
     client.end('request');
     assert.equal(

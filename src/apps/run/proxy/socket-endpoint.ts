@@ -18,7 +18,7 @@ const LAST_BYTES_MS = 5000;
 /** A reset waits this long after the last bytes, or a sending client would not read them. */
 const RESET_DELAY_MS = 500;
 
-/** A TCP socket as an endpoint. The socket must be paused, and have read nothing. */
+/** A socket as an endpoint. The socket must be paused, and have read nothing. */
 export class SocketEndpoint implements Endpoint {
   readonly #socket: Socket;
   readonly #stallMs: number;
@@ -84,6 +84,8 @@ export class SocketEndpoint implements Endpoint {
     if (socket.destroyed) return;
     // The kernel has all bytes and the end, and can deliver them. Node cannot reset in that state.
     if (socket.writableEnded && socket.writableLength === 0) socket.destroy();
+    // A Unix socket has no reset.
+    else if (socket.localPort === undefined) socket.destroy();
     else socket.resetAndDestroy();
   }
 

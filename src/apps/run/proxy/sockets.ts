@@ -1,7 +1,7 @@
 /** The listeners of the proxy, and its connections to the application. */
 
 import { once } from 'node:events';
-import { connect, createServer, isIPv6, type Server, type Socket } from 'node:net';
+import { createServer, isIPv6, type Server, type Socket } from 'node:net';
 
 import { type HostPort, parseAddress } from '../../../base/pure/address.ts';
 import { must } from '../../../base/pure/assert.ts';
@@ -12,7 +12,9 @@ import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
 import { within } from '../../../base/system/waiting.ts';
 import type { Endpoint } from '../../../cluster/proxy/endpoint.ts';
 import type { ProxyRequest } from '../../../cluster/proxy/stream-codec.ts';
+import type { Owner } from '../../../volume/fuse/messages.ts';
 import { SOCKET_OPTIONS, SocketEndpoint } from './socket-endpoint.ts';
+import { dialTarget, parseTarget } from './targets.ts';
 
 /** One `--proxy LISTEN=TARGET`. */
 export interface ProxyRoute {
@@ -68,15 +70,21 @@ export async function listenOnRoutes(
 export async function connectToTarget(
   request: ProxyRequest,
   sendsHeader: boolean,
+  user: Owner | null,
 ): Promise<Endpoint> {
-  const socket = connect({ ...SOCKET_OPTIONS, ...hostPortOf(request.target) }).pause();
+  const address = parseTarget(request.target);
+  const socket = (await dialTarget(address, user)).pause();
   const endpoint = new SocketEndpoint(socket, 0);
   if ((await within(SYSTEM_CLOCK, CONNECT_MS, once(socket, 'connect'))) === undefined) {
     socket.destroy();
     throw new Error(`${request.target} does not accept`);
   }
   // While nothing listens, the kernel can choose the target's port for this very socket.
-  if (socket.localPort === socket.remotePort && socket.localAddress === socket.remoteAddress) {
+  if (
+    'port' in address &&
+    socket.localPort === socket.remotePort &&
+    socket.localAddress === socket.remoteAddress
+  ) {
     endpoint.reset();
     throw new Error(`nothing listens on ${request.target}`);
   }

@@ -6,17 +6,27 @@ import path from 'node:path';
 
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import { findSystemProgram, mountArguments } from '../../../volume/fuse/device.ts';
+import { fusermounting } from '../../../volume/fuse/fusermount.ts';
 import { failureOf } from './mounts.ts';
 
 /** The namespaces that a mount's process makes, and that its instance enters. */
 export interface MountSetup {
   /** Whether only the instance sees the mount, in a user namespace, and not the whole machine. */
   readonly isPrivate: boolean;
+  /** Whether the mount is made by fusermount3, without any namespace. */
+  readonly usesFusermount: boolean;
   /** A UTS namespace identifies the instance's processes, and has its host name. */
   readonly hasOwnUts: boolean;
   /** Null keeps the machine's name. */
   readonly hostname: string | null;
 }
+
+const PLAIN: MountSetup = {
+  isPrivate: false,
+  usesFusermount: false,
+  hasOwnUts: false,
+  hostname: null,
+};
 
 /** The machine's later mounts reach a `slave`. */
 const PRIVATE = ['--map-current-user', '--mount', '--propagation', 'slave', '--keep-caps'];
@@ -40,10 +50,9 @@ export async function findMountSetup(hostname: string | null): Promise<MountSetu
       'there is no /dev/fuse. Run "modprobe fuse", or start the container with --device ' +
         '/dev/fuse --cap-add SYS_ADMIN',
     );
-  const best = { isPrivate: false, hasOwnUts: true, hostname };
+  const best = { ...PLAIN, hasOwnUts: true, hostname };
   if ((await failureOfTrial(best)) === null) return best;
-  const plain = { isPrivate: false, hasOwnUts: false, hostname: null };
-  const allowed = { ...plain, isPrivate: (await failureOfTrial(plain)) !== null };
+  const allowed = { ...PLAIN, isPrivate: (await failureOfTrial(PLAIN)) !== null };
   await tryMount(allowed);
   if (hostname === null) return allowed;
   const named = { ...best, isPrivate: allowed.isPrivate };
@@ -54,6 +63,25 @@ export async function findMountSetup(hostname: string | null): Promise<MountSetu
     `Cannot use --hostname: ${failure}. It needs the program hostname, and the right to make a ` +
       'UTS namespace. Under systemd, add uts to RestrictNamespaces',
   );
+}
+
+/** Like `findMountSetup`, and tries fusermount3 last, which gives no right to make other mounts. */
+export async function findCommandMountSetup(hostname: string | null): Promise<MountSetup> {
+  try {
+    return await findMountSetup(hostname);
+  } catch (error) {
+    const canTry = ['fusermount3', 'perl'].every((name) => findSystemProgram(name) !== null);
+    if (!canTry || !fs.existsSync('/dev/fuse') || process.geteuid?.() === 0) throw error;
+    if (hostname !== null) throw error;
+    const setup = { ...PLAIN, usesFusermount: true };
+    await tryMount(setup);
+    return setup;
+  }
+}
+
+/** Whether the node may make other mounts than a volume's own: binds, and the covers of seals. */
+export function mayBind({ isPrivate, usesFusermount }: MountSetup): boolean {
+  return !isPrivate && !usesFusermount;
 }
 
 /** Like `tryMount`, but passes without a temporary directory, which a real mount does not need. */
@@ -73,7 +101,9 @@ async function tryMount(setup: MountSetup): Promise<void> {
   if (failure === null) return;
   throw unmountable(
     `${failure}. Start the node as root (in a container, with --cap-add SYS_ADMIN). Another user ` +
-      'needs access to /dev/fuse, util-linux 2.35, and the right to make user namespaces',
+      'needs access to /dev/fuse, util-linux 2.35, and the right to make user namespaces. ' +
+      'Instead of that right, a node can use fusermount3 and perl, but not with --hostname ' +
+      "or systemd's NoNewPrivileges",
   );
 }
 
@@ -89,7 +119,7 @@ export function makeNamespaces({ isPrivate, hasOwnUts, hostname }: MountSetup): 
  */
 export function enterNamespacesOf(
   pid: number,
-  { isPrivate, hasOwnUts }: Omit<MountSetup, 'hostname'>,
+  { isPrivate, hasOwnUts }: Pick<MountSetup, 'isPrivate' | 'hasOwnUts'>,
 ): string[] {
   const user = isPrivate ? ['--user', '--mount', '--preserve-credentials'] : [];
   const flags = [...user, ...(hasOwnUts ? ['-u'] : [])];
@@ -100,12 +130,23 @@ export function enterNamespacesOf(
 
 async function failureOfTrial(setup: MountSetup): Promise<string | null> {
   const directory = await fs.promises.mkdtemp(path.join(tmpdir(), 'quorlite-'));
+  const failure = await failureOf(trialOf(setup, directory));
+  await fs.promises.rmdir(directory);
+  return failure;
+}
+
+function trialOf(setup: MountSetup, directory: string): string[] {
+  if (setup.usesFusermount)
+    return [
+      ...fusermounting([{ name: 'trial', path: directory }], ''),
+      'fusermount3',
+      '-uz',
+      directory,
+    ];
   const entry = setup.hasOwnUts ? 'nsenter -t $$ -u -- true' : 'nsenter --version';
   const script = setup.hasOwnUts || setup.isPrivate ? `${TRIAL} && ${entry}` : TRIAL;
   const trial = ['/bin/sh', '-c', script, directory, ...mountArguments('trial', directory)];
-  const failure = await failureOf([...makeNamespaces(setup), ...trial]);
-  await fs.promises.rmdir(directory);
-  return failure;
+  return [...makeNamespaces(setup), ...trial];
 }
 
 function unmountable(reason: string): QuorliteError {

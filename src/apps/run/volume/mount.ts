@@ -11,6 +11,7 @@ import { Scope, type ScopePorts } from '../../../base/system/scope.ts';
 import type { VolumeStore } from '../../../cluster/volume/store.ts';
 import { descriptorsOf, type MountTask } from '../../../volume/fuse/channel.ts';
 import { SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
+import { fusermounting } from '../../../volume/fuse/fusermount.ts';
 import { GateCounter } from '../../../volume/fuse/gate-counter.ts';
 import type { InstanceSite } from '../instance/command.ts';
 import type { JobAccess } from '../jobs/protocol.ts';
@@ -43,7 +44,10 @@ export class Mount {
   /** Starts the process. Calls on its volumes wait until `serve`. */
   constructor(plan: MountTask & MountSetup, ports: ScopePorts) {
     const own = [process.execPath, fileURLToPath(programFile('run/mount')), JSON.stringify(plan)];
-    const [program = '', ...rest] = [...makeNamespaces(plan), ...own];
+    const before = plan.usesFusermount
+      ? fusermounting(plan.volumes, plan.mark)
+      : makeNamespaces(plan);
+    const [program = '', ...rest] = [...before, ...own];
     const { NODE_OPTIONS: _ofApplication, ...inherited } = process.env;
     this.#scope = new Scope(ports);
     this.failed = this.#scope.signal;

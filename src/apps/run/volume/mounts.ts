@@ -49,6 +49,7 @@ export function removeSeal(directory: string): Promise<void> {
 async function detach(directory: string, isThere: (directory: string) => boolean): Promise<void> {
   if (!isThere(directory)) return;
   const failure = await failureOf(['umount', '-l', directory]);
+  if (failure !== null && isThere(directory)) await failureOf(['fusermount3', '-uz', directory]);
   if (failure !== null && isThere(directory))
     throw new QuorliteError(
       'configuration',

@@ -1,23 +1,44 @@
-/** The TCP sockets that listen on this machine, from /proc/net. Other systems show none. */
+/** The sockets that listen on this machine, from /proc/net. Other systems show none. */
 
 import fs from 'node:fs';
 import { isIP, SocketAddress } from 'node:net';
 import { endianness } from 'node:os';
 
 import type { HostPort } from '../../../base/pure/address.ts';
+import { placeOfTarget, type TargetAddress } from '../proxy/targets.ts';
 
 /** A socket that listens. */
-export interface ListeningSocket extends HostPort {
+export type ListeningSocket = TargetAddress & {
   readonly inode: number;
-  readonly uid: number;
-}
+  /** The table of Unix sockets names no user. */
+  readonly uid: number | null;
+};
 
 /** The fields of a line, after its number. */
 const FIELD = { local: 1, state: 3, uid: 7, inode: 9 } as const;
 const LISTEN = '0A';
 
-/** Returns all sockets that listen in this process's network. */
-export async function listeningSockets(): Promise<ListeningSocket[]> {
+/** A line of /proc/net/unix with the flag of a listener, its inode and its path. */
+const UNIX_LISTENER = /^\S+ \S+ \S+ 00010000 \S+ \S+ +(\d+) (\/.*)$/gm;
+
+/** Returns the sockets in this process's network at which a connection to a target may arrive. */
+export async function socketsAt(targets: readonly TargetAddress[]): Promise<ListeningSocket[]> {
+  const tcp = targets.some((one) => 'port' in one) ? await tcpListeners() : [];
+  const unix = targets.some((one) => 'path' in one) ? await unixListeners() : [];
+  return [...tcp, ...unix].filter((one) => targets.some((target) => mayAccept(one, target)));
+}
+
+async function unixListeners(): Promise<ListeningSocket[]> {
+  if (!fs.existsSync('/proc/net/unix')) return [];
+  const lines = (await fs.promises.readFile('/proc/net/unix', 'utf8')).matchAll(UNIX_LISTENER);
+  return [...lines].map(([, inode, path]) => ({
+    path: String(path),
+    inode: Number(inode),
+    uid: null,
+  }));
+}
+
+async function tcpListeners(): Promise<ListeningSocket[]> {
   const sockets: ListeningSocket[] = [];
   for (const table of ['/proc/net/tcp', '/proc/net/tcp6'].filter(fs.existsSync)) {
     await using file = await fs.promises.open(table);
@@ -38,7 +59,8 @@ export async function listeningSockets(): Promise<ListeningSocket[]> {
 }
 
 /** Whether a connection to `target` may arrive at `socket`. A name may stand for any address. */
-export function mayAccept(socket: HostPort, target: HostPort): boolean {
+function mayAccept(socket: TargetAddress, target: TargetAddress): boolean {
+  if ('path' in socket || 'path' in target) return placeOfTarget(socket) === placeOfTarget(target);
   if (socket.port !== target.port) return false;
   if (socket.host === '::' || socket.host === target.host) return true;
   if (socket.host === '0.0.0.0') return isIP(target.host) !== 6;
