@@ -45,6 +45,10 @@ test('a volume has one past, across gaps and with the databases that a restore k
   assert.match(await countsOf('volume/gaps,volume/kept'), /export refused.*volume undo done/s);
 });
 
+test('an attached volume has one holder, and leaves its neighbors alone', async () => {
+  assert.match(await countsOf('attach/'), /attach: ENOSPC.*attach: locked.*attach: undrop done/s);
+});
+
 test('each node has the blobs that it needs, and deletes the others', async () => {
   assert.match(await countsOf('blobs/'), /blobs: damage.*blobs: freed.*volume undo done/s);
 });

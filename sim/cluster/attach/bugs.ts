@@ -12,7 +12,7 @@ const WATCH = 'cluster/control/watch.ts';
 /** The bugs, by name. */
 export const ATTACH_BUGS: Readonly<Record<string, Bug>> = {
   'attach: displaces a holder that lives': {
-    story: 'attach/calm',
+    story: 'attach/refusals',
     edits: [[ATTACHMENTS, 'holder !== node.id && !force', 'false']],
   },
   'attach: the claimant judges the holder': {
@@ -64,6 +64,10 @@ export const ATTACH_BUGS: Readonly<Record<string, Bug>> = {
     story: 'attach/cut-off',
     edits: [[CLAIM, 'catalog.leader() !== null && !hangs', '!hangs']],
   },
+  'attach: a holder with a hanging disk goes on': {
+    story: 'attach/unfit',
+    edits: [[CLAIM, ' && !hangs', '']],
+  },
   'attach: an election ends a holder': {
     story: 'attach/cut-off',
     edits: [[CLAIM, '>= this.#options.cutOffMs', '>= 250']],
@@ -71,7 +75,11 @@ export const ATTACH_BUGS: Readonly<Record<string, Bug>> = {
   'attach: a waiting node polls': {
     story: 'attach/failover',
     edits: [
-      [ATTACHMENTS, 'await agent.until(hasLeft, signal);', 'await agent.until(() => false, 5000);'],
+      [
+        ATTACHMENTS,
+        'await agent.until(hasLeft, signal);',
+        'await agent.until(() => false, 30_000);',
+      ],
     ],
   },
   'attach: a term waits for the headers of other volumes': {

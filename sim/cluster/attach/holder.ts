@@ -22,7 +22,7 @@ export interface HolderParts extends Pick<Attachment, 'store' | 'term' | 'releas
 
 /** Why a store may end. Any other failure must be waited out. */
 const ENDINGS =
-  /is closed|its node|node is stopping|no longer|another copy|was restored|a disk is full/;
+  /is closed|its node|node has stopped|no longer|another copy|was restored|a disk is full/;
 
 /** No call waits longer than the faults last, and one request that times out. */
 const CALL_MS = 150_000;

@@ -88,10 +88,11 @@ export class AttachScene extends ScriptSteps implements Disposable {
     return holder;
   }
 
-  /** Does what `quorlite run --volume` does, on every machine and after each restart. */
+  /** Does what `quorlite run --volume` does, after each restart too. Some nodes only serve. */
   async runApplication(): Promise<Holder> {
     this.model.contentsOf(VOLUME).expect(new Set([firstFolder()]));
-    for (const machine of this.hosts) void this.#supervise(machine);
+    const runners = this.hosts.slice(0, this.draw.between(2, 4));
+    for (const machine of runners) void this.#supervise(machine);
     return await this.application();
   }
 

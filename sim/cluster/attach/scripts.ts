@@ -115,6 +115,23 @@ export async function cutOff(scene: AttachScene): Promise<void> {
   await cut;
 }
 
+/** A holder whose disk hangs gives up, and a drained node lets another waiting one go first. */
+export async function avoidUnfit(scene: AttachScene): Promise<void> {
+  const { world } = scene;
+  await scene.create('shop');
+  const { leader, one, other } = scene.cast;
+  await scene.insist(leader, 'drain', ({ db }) => db.cluster.drain(leader.id));
+  const holder = await scene.hold(one, 'shop');
+  using _taking = scene.model.allowTaking('shop');
+  one.disk.condition.hangUntil = world.now + 120_000;
+  void holder.commit();
+  const reluctant = scene.attach(leader, 'shop', { wait: true });
+  const successor = await scene.hold(other, 'shop', { wait: true, patienceMs: 30_000 });
+  scene.expectRefused(await scene.attach(one, 'shop', { force: true }), 'hangs');
+  await successor.release();
+  await scene.expectCommit(valueOf(await reluctant));
+}
+
 /** A volume goes from `run` to a caller and back, and both ignore what the other has. */
 export async function passBothWays(scene: AttachScene): Promise<void> {
   const { first, model } = scene;
@@ -133,6 +150,7 @@ export async function passBothWays(scene: AttachScene): Promise<void> {
     valueOf(await pass(VOLUME, 'attach'));
   }
   const holder = await scene.hold(scene.otherThan(first), VOLUME);
+  // The order is stored, but no node may follow it.
   await order('start');
   await scene.pause(3000);
   scene.expectRefused(await pass(VOLUME, 'run'), 'in use on node');
@@ -196,7 +214,7 @@ export async function leave(scene: AttachScene): Promise<void> {
   scene.expect(!holder.isLive, 'a removed node holds a volume');
 }
 
-/** No volume is attached while the members seem to run release 0.5. It sets the cluster up itself. */
+/** Sets up a cluster whose members seem to run release 0.5, and so attach nothing. */
 export async function upgrade(scene: AttachScene): Promise<void> {
   {
     using _older = intercept(NodeHost.prototype, 'formatOf', () => () => 5);

@@ -11,6 +11,7 @@ import { compete } from './random.ts';
 import { AttachScene } from './scene.ts';
 import {
   abandon,
+  avoidUnfit,
   cutOff,
   failOver,
   leave,
@@ -44,6 +45,7 @@ export const ATTACH_STORIES: readonly Story[] = [
   ),
   storyOf('attach/thirty', (scene) => failOver(scene, 30), { skipsViews: true }),
   storyOf('attach/cut-off', cutOff),
+  storyOf('attach/unfit', avoidUnfit, { sync: 'background' }),
   storyOf('attach/passing', passBothWays),
   storyOf('attach/neighbors', spareNeighbors),
   storyOf('attach/leaving', leave, { roles: [...voters(3), 'witness'] }),

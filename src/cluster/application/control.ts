@@ -182,10 +182,13 @@ export class ApplicationControl {
 }
 
 function stateOf(
-  { active, orders, format }: Catalog,
+  catalog: Catalog,
   { nodes, unreachable }: Pick<ApplicationReport, 'nodes' | 'unreachable'>,
 ): ApplicationReport['state'] {
-  if (nodes.length === 0 && (active.term === 0 || unreachable.length === 0)) return 'none';
+  const { active, orders, format } = catalog;
+  // An application leaves no database behind if its volumes have been attached since.
+  const hasNoTrace = active.node === null && fencedBy(catalog, APPLICATION).length === 0;
+  if (nodes.length === 0 && (hasNoTrace || unreachable.length === 0)) return 'none';
   if (orders.isStopped) return 'stopped';
   if (nodes.some(({ state }) => state === 'serving')) return 'serving';
   if (nodes.some(({ state }) => state === 'starting')) return 'starting';

@@ -80,7 +80,7 @@ export class VolumeSnapshots {
   readonly #peers: Peers<Pause>;
   readonly #admission = new Admission();
 
-  /** `stores` has the latest store that this node has opened for each volume. */
+  /** `stores` has the stores that are open on this node, by volume. */
   constructor(parts: VolumeParts, stores: ReadonlyMap<string, VolumeStore>) {
     this.#parts = parts;
     this.#stores = stores;

@@ -191,6 +191,9 @@ export class Volumes {
     const shared = { collector: this.#collector, survey: this.#spaceSurvey };
     const store = new VolumeStore(this.#parts, { ...options, ...shared });
     this.#stores.set(store.name, store);
+    store.ended.addEventListener('abort', () => {
+      if (this.#stores.get(store.name) === store) this.#stores.delete(store.name);
+    });
     return store;
   }
 
