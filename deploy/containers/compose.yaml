@@ -5,14 +5,13 @@ services:
   web:
     image: localhost/shop:1
     ports: ['8000:8000']
-    volumes: ['data:/data']
+    volumes: ['shop:/data']
   worker:
     image: localhost/shop:1
     command: [worker]
-    volumes: ['data:/data']
+    volumes: ['shop:/data']
 
 volumes:
-  data:
-    # Without a name, Compose would ask for `shop_data`.
-    name: shop
-    driver: quorlite
+  # Compose neither creates nor removes an external volume, and leaves its name as it is.
+  shop:
+    external: true
