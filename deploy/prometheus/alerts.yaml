@@ -158,6 +158,13 @@ groups:
         annotations:
           summary: 'The volume {{ $labels.volume }} is at {{ $value | humanizePercentage }} of its limit on {{ $labels.resource }}'
           runbook: docs/runbook/QuorliteVolumeFillsUp.md
+      - alert: QuorliteVolumeHolderLost
+        expr: avg by (job, volume) (quorlite_volume_holder_lost) > 0.5
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The holder of the volume {{ $labels.volume }} was lost, and no node has taken over'
+          runbook: docs/runbook/QuorliteVolumeHolderLost.md
       - alert: QuorliteCertificateExpires
         expr: >-
           quorlite_certificate_expiry_timestamp_seconds{kind="certificate"} - time() < 14 * 86400

@@ -77,6 +77,24 @@ test('the alert for a volume fires at 80 % of a limit', () => {
   );
 });
 
+test('the alert for a lost holder needs most nodes, and spares a failover', () => {
+  const cases = [
+    [['1x40', '1x40', '0x40'], 'VolumeHolderLost'],
+    [['1x40', '0x40', '0x40'], null],
+    [['0x38 1 1', '0x38 1 1'], null],
+  ] as const;
+  checkRules(
+    cases.map(([nodes, alert]) => ({
+      interval: '1m',
+      input_series: nodes.map((values, at) => ({
+        series: `quorlite_volume_holder_lost{volume="shop",instance="n${at}"}`,
+        values,
+      })),
+      promql_expr_test: expectFiring(alert),
+    })),
+  );
+});
+
 function expectFiring(alert: string | null): readonly object[] {
   const expr = 'count by (alertname) (ALERTS{alertstate="firing"})';
   const samples = alert === null ? [] : [{ labels: `{alertname="Quorlite${alert}"}`, value: 1 }];

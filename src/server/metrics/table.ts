@@ -213,9 +213,13 @@ export const METRICS = {
     'gauge',
     '1 on the node that has mounted a volume. Only that node reports its use, backlog and calls.',
   ],
+  quorlite_volume_holder_lost: [
+    'gauge',
+    '1 if the holder of an attached volume was lost, and no node has taken the volume since.',
+  ],
   quorlite_volume_used: [
     'gauge',
-    'What a volume holds, by resource: bytes, files, databases, xattr_bytes.',
+    'What a volume holds, by resource: bytes, files, databases, xattr_bytes. With a size limit, also size.',
   ],
   quorlite_volume_limit: ['gauge', 'What a volume may hold, by resource.'],
   quorlite_volume_room_bytes: [

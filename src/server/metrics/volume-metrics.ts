@@ -24,8 +24,9 @@ export function writeVolumeMetrics(
   const waits = (name: Name, of: (one: Waiting) => number): void =>
     mounted(name, ({ waiting }) => byKind(waiting, of));
   each('quorlite_volume_mounted', ({ activity }) => Number(activity !== null));
-  mounted('quorlite_volume_used', ({ usage }) => byResource(usage));
-  each('quorlite_volume_limit', ({ limits }) => byResource(limits));
+  each('quorlite_volume_holder_lost', ({ state }) => Number(state === 'lost'));
+  each('quorlite_volume_used', usedBy);
+  each('quorlite_volume_limit', ({ limits, maxBytes }) => byResource(limits, maxBytes));
   each('quorlite_volume_room_bytes', ({ room }) => room?.bytes ?? []);
   each('quorlite_volume_lost_blobs', ({ damage }) => damage.lost);
   each('quorlite_volume_blob_repairs_total', ({ damage }) => damage.repairs);
@@ -47,8 +48,16 @@ function labeled(volume: string, samples: number | readonly Sample[]): Sample[] 
   return samples.map(([labels, value]) => [{ volume, ...labels }, value]);
 }
 
-function byResource(amounts: ResourceAmounts): Sample[] {
-  return RESOURCE_KEYS.map((key) => [{ resource: RESOURCES[key] }, amounts[key]]);
+function usedBy({ activity, maxBytes, databaseBytes }: NodeVolumeReport): Sample[] {
+  if (activity === null) return [];
+  const { usage } = activity;
+  return byResource(usage, maxBytes === null ? null : usage.bytes + databaseBytes);
+}
+
+/** Only a volume with a limit of its own has a `size`. */
+function byResource(amounts: ResourceAmounts, size: number | null): Sample[] {
+  const samples = RESOURCE_KEYS.map((key): Sample => [{ resource: RESOURCES[key] }, amounts[key]]);
+  return size === null ? samples : [...samples, [{ resource: 'size' }, size]];
 }
 
 function byKind<T>(all: Readonly<Record<string, T>>, valueOf: (one: T) => number): Sample[] {

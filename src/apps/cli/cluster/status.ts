@@ -43,6 +43,7 @@ export function statusLines(summary: Summary): readonly string[] {
     '',
     `Databases: ${countText(databases)}${covered}`,
     ...(placement === undefined ? [] : [`Placement: ${placementText(placement)}`]),
+    ...volumeLines(summary),
     `Archive:   ${archiveText(archive)}`,
     ...problemLines(problems),
   ];
@@ -66,6 +67,13 @@ function applicationLines({ application }: Summary): string[] {
   const failures = nodes.reduce((sum, one) => sum + one.failures, 0);
   const standbys = nodes[0]?.everywhere ? '' : ` ${standbysText(application)}.`;
   return [`${applicationText(application)}.${standbys} Failures: ${countText(failures)}.`];
+}
+
+/** The line on the application covers its only volume. */
+function volumeLines({ volumes, application }: Summary): string[] {
+  if (volumes === undefined || (volumes.length === 1 && application !== undefined)) return [];
+  const mounted = volumes.filter(({ state }) => state === 'mounted').length;
+  return [`Volumes:   ${volumes.length}, ${mounted} mounted`];
 }
 
 function placementText({ databases, lacking, remaining }: PlacementCounts): string {

@@ -10,6 +10,7 @@ import { type CheckedSeries, samplesOf } from '../doctor/metrics.ts';
 import type { Observation } from '../doctor/observe.ts';
 import { judgeStuck, placementSeen } from '../doctor/placement.ts';
 import { judgeMembers, judgeNode, judgeSidecar } from '../doctor/rules.ts';
+import { judgeHolders, sightVolumes, type VolumeSighting } from '../doctor/volumes.ts';
 import type { Survey, Surveyed } from './survey.ts';
 
 /** One member. A number is null if the node that knows it could not be asked. */
@@ -54,6 +55,8 @@ export interface Summary {
   readonly placement?: PlacementCounts;
   /** Absent if the cluster has none. */
   readonly application?: ApplicationSighting;
+  /** Absent if the cluster has none. */
+  readonly volumes?: readonly VolumeSighting[];
   readonly problems: readonly Finding[];
 }
 
@@ -65,6 +68,7 @@ export function summaryOf({ nodes: surveyed, databases, application = null }: Su
   const hasMajority = 2 * voters.filter(({ up }) => up).length > voters.length;
   const leader = leaderOf(surveyed);
   const placement = placementSeen(seen);
+  const volumes = sightVolumes(seen);
   return {
     available: hasMajority && leader !== null,
     leader,
@@ -74,6 +78,7 @@ export function summaryOf({ nodes: surveyed, databases, application = null }: Su
     archive: archiveOf(seen),
     ...(placement === null ? {} : { placement }),
     ...(application === null ? {} : { application }),
+    ...(volumes.length === 0 ? {} : { volumes }),
     problems: problemsOf(surveyed, seen, application),
   };
 }
@@ -185,6 +190,7 @@ function problemsOf(
     ...(knowsWriter ? judgeArchive(seen) : []),
     ...judgeStuck(placementSeen(seen)?.stuck ?? 0),
     ...judgeBackground(seen),
+    ...judgeHolders(seen),
     ...judgeApplication(application, seen),
     ...running.flatMap((one) => problemsOfNode(one, othersUp)),
   ];

@@ -12,6 +12,7 @@ import { attempt, type Finding, judge } from './finding.ts';
 import type { AskJson, Observation } from './observe.ts';
 import { judgePlacement, placementSeen } from './placement.ts';
 import { judgeMembers, judgeNode, judgeSettings, judgeSidecar } from './rules.ts';
+import { judgeHolders } from './volumes.ts';
 
 /** How the checks reach a cluster. */
 export interface ExaminedCluster {
@@ -40,6 +41,7 @@ export async function examine(source: ExaminedCluster): Promise<readonly Finding
     ...judgeSettings(seen),
     ...judgeArchive(seen),
     ...judgeBackground(seen),
+    ...judgeHolders(seen),
     ...(await checkPlacement(source.json, seen)),
     ...judgeApplication(await sightApplication(source.json, seen), seen),
     ...findings,

@@ -32,6 +32,8 @@ const CHECKED = [
 ] as const;
 
 const OF_VOLUMES = [
+  'volume_holder_lost',
+  'volume_mounted',
   'volume_limit',
   'volume_room_bytes',
   'volume_lost_blobs',

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { NO_VOLUME_SETTINGS } from '../../../cluster/volume/manage/settings.ts';
 import type { NodeVolumeReport } from '../../../cluster/volume/reports.ts';
 import { Exposition } from '../../../server/metrics/exposition.ts';
 import { writeVolumeMetrics } from '../../../server/metrics/volume-metrics.ts';
 import type { ResourceAmounts } from '../../../volume/core/figures.ts';
-import { judgeVolumes } from './volumes.ts';
+import { judgeHolders, judgeVolumes } from './volumes.ts';
 
 function reportOf(volume: string, used: Partial<ResourceAmounts> | null): NodeVolumeReport {
   const limits = { bytes: 1000, inodes: 100, databases: 10, xattrBytes: 100 };
@@ -14,6 +15,11 @@ function reportOf(volume: string, used: Partial<ResourceAmounts> | null): NodeVo
   const activity = { usage, backlog, term: 1, mountedMs: 0, calls: {}, waiting: {}, paths: [] };
   return {
     volume,
+    ...NO_VOLUME_SETTINGS,
+    kind: 'attached',
+    state: 'held',
+    holder: 'n1',
+    databaseBytes: 0,
     node: 'n1',
     limits,
     oldestMs: null,
@@ -61,4 +67,24 @@ test('judgeVolumes() reports full disks, and lost and repaired blobs', () => {
       'warning: The node has repaired 2 part(s) of the volume a',
     ],
   );
+});
+
+function metricsOf(changes: Partial<NodeVolumeReport>): { metrics: string } {
+  const out = new Exposition();
+  writeVolumeMetrics(out, [{ ...reportOf('a', { bytes: 30 }), ...changes }], []);
+  return { metrics: out.text };
+}
+
+test('judgeVolumes() counts databases towards the size limit', () => {
+  const [finding] = judgeVolumes(metricsOf({ maxBytes: 100, databaseBytes: 55 }).metrics);
+  assert.equal(finding?.level, 'warning');
+  assert.equal(finding.message, 'The volume a is at 85 % of its limit on size');
+});
+
+test('judgeHolders() reports a lost holder once, and not on the word of an outdated node', () => {
+  const lost = metricsOf({ state: 'lost', activity: null });
+  const held = metricsOf({});
+  assert.equal(judgeHolders([lost, lost, held]).length, 1);
+  assert.deepEqual(judgeHolders([lost, held, held]), []);
+  assert.deepEqual(judgeHolders([metricsOf({ state: 'free', activity: null })]), []);
 });

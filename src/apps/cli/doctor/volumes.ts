@@ -1,5 +1,6 @@
 import { type Finding, judge } from './finding.ts';
 import { samplesOf } from './metrics.ts';
+import type { Observation } from './observe.ts';
 
 /** The first share is that of the alert. A write that does not fit fails before 100 %. */
 const PERCENT = { warning: 80, error: 99 };
@@ -43,6 +44,38 @@ export function judgeVolumes(metrics: string): readonly Finding[] {
       ]),
     ),
   ];
+}
+
+/** A volume, by the metrics of the nodes that answer. */
+export interface VolumeSighting {
+  readonly volume: string;
+  readonly state: 'mounted' | 'unmounted' | 'lost';
+}
+
+/** A node that is cut off has an old catalog, so most of those that answer decide on a loss. */
+export function sightVolumes(seen: readonly Pick<Observation, 'metrics'>[]): VolumeSighting[] {
+  const metrics = seen.map((one) => one.metrics).join('\n');
+  const mounts = samplesOf(metrics, 'volume_mounted').filter(({ value }) => value === 1);
+  const losses = samplesOf(metrics, 'volume_holder_lost');
+  const byVolume = Map.groupBy(losses, ({ labels }) => String(labels['volume']));
+  return [...byVolume].map(([volume, all]) => {
+    if (2 * all.filter(({ value }) => value === 1).length > all.length)
+      return { volume, state: 'lost' };
+    const isMounted = mounts.some(({ labels }) => labels['volume'] === volume);
+    return { volume, state: isMounted ? 'mounted' : 'unmounted' };
+  });
+}
+
+/** Reports the volumes whose applications have not failed over. */
+export function judgeHolders(seen: readonly Pick<Observation, 'metrics'>[]): Finding[] {
+  const lost = sightVolumes(seen).filter(({ state }) => state === 'lost');
+  return lost.map(({ volume }) =>
+    judge('volume', `The holder of the volume ${volume} was lost, and no node has taken over`, [
+      true,
+      'error',
+      'Start its application on any node. See quorlite help runbook/QuorliteVolumeHolderLost.md.',
+    ]),
+  );
 }
 
 /** Checks each volume that a node has mounted against its nearest limit. */
