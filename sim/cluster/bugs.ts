@@ -12,6 +12,7 @@ import { ERA_BUGS } from './eras/bugs.ts';
 import { HISTORY_BUGS } from './history-bugs.ts';
 import { LIFECYCLE_BUGS } from './lifecycle/bugs.ts';
 import { RECOVERY_BUGS } from './recovery/bugs.ts';
+import { MANAGE_BUGS } from './manage/bugs.ts';
 import { RENEWAL_BUGS } from './renewal/bugs.ts';
 import { SPACE_BUGS } from './space/bugs.ts';
 import { TEAM_BUGS } from './teams/bugs.ts';
@@ -66,6 +67,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   ...ATTACH_BUGS,
   ...DISK_BUGS,
   ...LIFECYCLE_BUGS,
+  ...MANAGE_BUGS,
   'reconciler: every node judges the maker': {
     story: 'script/slow-copy',
     edits: [

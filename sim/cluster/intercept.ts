@@ -1,5 +1,8 @@
 /** Replaces parts of the production code while a script aims a fault at them. */
 
+import type { Change } from '../../src/cluster/catalog/ask.ts';
+import { CatalogTable } from '../../src/cluster/catalog/table.ts';
+
 const active = new Set<() => void>();
 
 /** Replaces a property with what `wrap` makes of it, until the result is disposed. */
@@ -20,4 +23,21 @@ export function intercept<T, K extends keyof T>(
 /** Undoes what a script has left in place because its run ended early. */
 export function undoIntercepts(): void {
   for (const undo of [...active].toReversed()) undo();
+}
+
+/** Holds the first change of the catalog with such a statement until `act` has ended. */
+export function beforeChange(
+  isAimed: (change: Change) => boolean,
+  act: () => Promise<unknown>,
+): Disposable {
+  let hasActed = false;
+  return intercept(CatalogTable.prototype, 'change', (change) => {
+    return async function (this: CatalogTable, changes, timeoutMs) {
+      if (!hasActed && changes.some(isAimed)) {
+        hasActed = true;
+        await act();
+      }
+      return await change.call(this, changes, timeoutMs);
+    };
+  });
 }

@@ -74,3 +74,7 @@ test('background work catches up after a restart, and no lost team holds up anot
   const counts = await countsOf('background/sinks,background/kill');
   assert.match(counts, /progress checked after a restart.*checked while a team is down/s);
 });
+
+test('volumes are made, forked, dropped and brought back whole', async () => {
+  assert.match(await countsOf('manage,manage/races'), /fault .*restores side by side/s);
+});

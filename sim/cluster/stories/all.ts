@@ -6,6 +6,7 @@ import { CLONE_STORIES } from '../clones/story.ts';
 import { CROWDED_STORIES } from '../crowded/story.ts';
 import { DISK_STORIES } from '../disks/story.ts';
 import { RECOVERY_STORIES } from '../recovery/stories.ts';
+import { MANAGE_STORIES } from '../manage/stories.ts';
 import { LAST_COPY_STORIES } from '../renewal/last-copy.ts';
 import { RENEWAL_STORIES } from '../renewal/story.ts';
 import { SPACE_STORIES } from '../space/story.ts';
@@ -26,6 +27,7 @@ export const STORIES: readonly Story[] = [
   ...ATTACH_STORIES,
   ...ERA_STORIES,
   ...RECOVERY_STORIES,
+  ...MANAGE_STORIES,
   ...TEAM_STORIES,
   ...SCRIPTED_STORIES,
   ...BACKGROUND_STORIES,

@@ -4,13 +4,11 @@
  */
 
 import { must } from '../../../src/base/pure/assert.ts';
-import type { Change } from '../../../src/cluster/catalog/ask.ts';
-import { CatalogTable } from '../../../src/cluster/catalog/table.ts';
 import { decide, seal } from '../../../src/cluster/catalog/transitions.ts';
 import type { Recording } from '../../volume/recording.ts';
 import { insertOf } from '../../volume/sqlite-program.ts';
 import type { Cluster } from '../cluster.ts';
-import { intercept } from '../intercept.ts';
+import { beforeChange } from '../intercept.ts';
 import type { VolumeApplication } from './application.ts';
 import type { VolumeCopy } from './copy.ts';
 import { runJob } from './job.ts';
@@ -42,7 +40,7 @@ export async function tellKept(cluster: Cluster): Promise<void> {
 
   for (const step of [SEAL, DECISION])
     await restore((copy) =>
-      before(
+      beforeChange(
         ([sql]) => sql === step,
         () => runProgram(copy, commit),
       ),
@@ -53,7 +51,7 @@ export async function tellKept(cluster: Cluster): Promise<void> {
     const { id } = copy.parts.machine;
     world.deaf.add(id);
     world.clock.after(20_000, () => world.deaf.delete(id));
-    return before(
+    return beforeChange(
       ([sql]) => sql === DECISION,
       () => runProgram(copy, commit),
     );
@@ -62,27 +60,13 @@ export async function tellKept(cluster: Cluster): Promise<void> {
 
   await restore((copy) => {
     void runProgram(copy, (recording) => recording.add({ kind: 'remove', path: 'a.db' }));
-    return before(
+    return beforeChange(
       ([, , kind]) => kind === 'drop',
       () => world.sleep(8000),
     );
   });
   await world.sleep(10_000);
   await application.check();
-}
-
-/** Holds the first change of the catalog with such a statement until `act` has ended. */
-function before(isAimed: (change: Change) => boolean, act: () => Promise<unknown>): Disposable {
-  let hasActed = false;
-  return intercept(CatalogTable.prototype, 'change', (change) => {
-    return async function (this: CatalogTable, changes, timeoutMs) {
-      if (!hasActed && changes.some(isAimed)) {
-        hasActed = true;
-        await act();
-      }
-      return await change.call(this, changes, timeoutMs);
-    };
-  });
 }
 
 function commit(recording: Recording): void {

@@ -26,7 +26,7 @@ import { readVolumeRow } from '../folder-schema.ts';
 import { DatabaseReplaced } from '../group.ts';
 import type { StoreOptions, VolumeStore } from '../store.ts';
 import { pass, type PassingParts } from './passing.ts';
-import { checkAttachable, checkFormat, checkNode, VolumeInUse } from './refusals.ts';
+import { checkAttachable, checkFormat, checkNode, refusal, VolumeInUse } from './refusals.ts';
 import { type ClaimParts, VolumeClaim } from './volume-claim.ts';
 
 /** How to attach a volume. */
@@ -216,7 +216,16 @@ export class Attachments {
     scope.onStop(() => store.close(scope.signal.reason));
     store.ended.addEventListener('abort', () => scope.stop(store.ended.reason));
     // The first read waits for the headers of all databases, and refuses a newer format.
-    await abortable(() => readVolumeRow((sql) => store.folder.select(sql)), store.ended);
+    const row = await abortable(
+      () => readVolumeRow((sql) => store.folder.select(sql)),
+      store.ended,
+    );
+    // After a restore of the cluster, the settings may be newer than the files.
+    if (!request.isCreating && typeof row?.id !== 'string')
+      throw refusal(
+        `attach the volume ${name}`,
+        'it lacks its first files. Drop it, and create it again',
+      );
     return store;
   }
 

@@ -17,6 +17,7 @@ import type { Change } from '../../catalog/ask.ts';
 import { folderDatabaseOf, MAIN } from '../../catalog/names.ts';
 import type { DatabaseRecord } from '../../catalog/records.ts';
 import { begin, decide } from '../../catalog/transitions.ts';
+import { droppedFoldersIn } from '../../catalog/volume-rules.ts';
 import type { StagedOperation } from '../../control/operations.ts';
 import { STEP_MS } from '../../control/parts.ts';
 import { retiredIn } from '../../history/holders.ts';
@@ -107,7 +108,7 @@ class RestoreAttempt {
     using moment = await momentFromHistory(this.#parts, target, []);
     const { isUndrop = false } = this.#plan;
     const name = folderDatabaseOf(volume);
-    if (isUndrop) this.#parts.operations.keepFree(name);
+    if (isUndrop) this.#checkStillDropped(moment.folder.group);
     const record = isUndrop ? moment.folder.group : this.#parts.operations.get(name).record;
     if (record.lineage !== moment.folder.group.lineage)
       throw new QuorliteError('not-kept', 'another volume had the name then. Export that instead');
@@ -143,6 +144,14 @@ class RestoreAttempt {
     const load = await this.#stage(moment.folder, place);
     this.#folderLoads.push(load.token);
     return { volume, time: timeText(moment.clockMs), replaced: record.id, kept };
+  }
+
+  /** A late request must not bring back a volume that has since been back, and was changed. */
+  #checkStillDropped({ id, name }: PastRecord): void {
+    const { agent, operations } = this.#parts;
+    operations.keepFree(name);
+    if (droppedFoldersIn(agent.catalog).some((one) => one.id === id)) return;
+    throw new QuorliteError('invalid-request', 'that drop was undone already');
   }
 
   #inPlaceOf({ id, name }: DatabaseRecord): Destination {

@@ -1,0 +1,44 @@
+/** Deliberate bugs in making, forking and dropping volumes. */
+
+import type { Bug } from '../bug.ts';
+
+const CREATION = 'cluster/volume/manage/creation.ts';
+const DROP = 'cluster/volume/manage/drop.ts';
+
+/** The bugs, by name. */
+export const MANAGE_BUGS: Readonly<Record<string, Bug>> = {
+  'manage: a volume can be mounted before it has its files': {
+    story: 'manage/races',
+    edits: [[CREATION, ', unfinished: true', '']],
+  },
+  'manage: an overtaken creation succeeds': {
+    story: 'manage/races',
+    edits: [[CREATION, 'if (rows.length === 0) throw overtaken();', '']],
+  },
+  'manage: a drop takes a volume that has just been mounted': {
+    story: 'manage/races',
+    edits: [[DROP, 'SELECT NULL WHERE NOT', 'SELECT NULL WHERE false AND']],
+  },
+  'manage: a drop spares a new database': {
+    story: 'manage/races',
+    edits: [[DROP, 'OR EXISTS (SELECT 1 FROM spared)', '']],
+  },
+  'manage: one restore runs at a time': {
+    story: 'manage/races',
+    edits: [
+      ['cluster/volume/past/restore-rows.ts', "plan ->> 'attached' IS ?2 ->> 'attached'", 'true'],
+    ],
+  },
+  'manage: an undrop takes the last volume with the name': {
+    story: 'manage/calm',
+    edits: [['cluster/volume/manage/management.ts', 'one.id === id', 'true']],
+  },
+  'manage: the collector forgets a dropped volume': {
+    story: 'manage/calm',
+    edits: [['cluster/volume/blobs/collector.ts', ', ...catalog.retired.values()', '']],
+  },
+  'manage: a fork splits hard links': {
+    story: 'manage/calm',
+    edits: [['cluster/volume/manage/image.ts', 'inode.links > 1', 'false']],
+  },
+};

@@ -1,0 +1,185 @@
+// Tier: long
+
+import assert from 'node:assert/strict';
+import { openSync } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
+
+import { openFolder } from '../../src/apps/cli/volume/folder-source.ts';
+import { encodeUpload } from '../../src/cluster/volume/manage/upload.ts';
+import type { VolumesStatus } from '../../src/cluster/volume/reports.ts';
+import { until } from '../cluster/nodes.ts';
+import { Program } from '../cluster/program.ts';
+import { Machines } from '../cluster/run/machines.ts';
+import { createVolumes } from './attached-machines.ts';
+import { describe, IDLE, nextStart, processTests, sh, VOLUME } from './volume-test.ts';
+
+const test = processTests(
+  import.meta.filename,
+  'sqlite3 -version; getfattr --version; setfacl --version; setpriv --reuid 65534 true',
+);
+
+/** The database's rows are only in its WAL. */
+const FILES = `mkdir -p from/files/é from/cache; cd from; echo 1 > cache/local
+  sqlite3 app.db 'PRAGMA journal_mode = WAL; CREATE TABLE t AS SELECT 7 AS n' '.system kill -9 $PPID' || :
+  test -s app.db-wal; cd files; head -c 3000000 /dev/urandom > é/large; ln é/large link; : > empty
+  echo 2 > é.txt; ln -s é/large symlink; chown 12:34 link; setfacl -m u:56:r é.txt; mkfifo pipe`;
+
+/** Runs `quorlite` on the first machine, and checks its exit code and output, as `0: text`. */
+async function says(machines: Machines, words: string, expected = /^0: /): Promise<string> {
+  const env = { ...process.env, QUORLITE_URL: machines.url(0) };
+  await using program = new Program(words.split(' '), '', { cwd: machines.path(0), env });
+  const { code, stdout, stderr } = await program.ended();
+  assert.match(`${code}: ${stdout}${stderr}`, expected);
+  return stdout;
+}
+
+async function startAlone(...flags: string[]): Promise<Machines> {
+  const machines = await Machines.make(1);
+  machines.start(0, flags, null);
+  await createVolumes(machines, []);
+  return machines;
+}
+
+function whenListed(machines: Machines, expected: string): Promise<unknown> {
+  return until(`the list "${expected}"`, async () => {
+    const { volumes } = (await (await fetch(`${machines.url(0)}/volumes`)).json()) as VolumesStatus;
+    return volumes.map(({ volume, state }) => `${volume} ${state}`).join() === expected || null;
+  });
+}
+
+async function now(): Promise<string> {
+  const time = new Date().toISOString();
+  await delay(5);
+  return time;
+}
+
+test('a folder survives its upload, a drop, a fork and the loss of the cluster', async () => {
+  await using machines = await Machines.make(1);
+  const home = machines.path(0);
+  const archive = `file://${await sh(home, 'mkdir archive; realpath archive')}`;
+  const node = machines.start(0, ['--archive', archive], null);
+  await createVolumes(machines, []);
+  await sh(home, FILES);
+  const before = await describe(`${home}/from`);
+  await says(machines, 'volume create shop --from from --exclude cache --max-size 1GiB');
+  assert.equal(await describe(`${home}/from`), before);
+
+  const [, undo] = (await says(machines, 'volume drop shop')).trim().split('quorlite ');
+  const stranger = `setpriv --reuid 65534 bash -c 'exec 3<>/dev/tcp/127.0.0.1/${new URL(machines.url(0)).port}
+    printf "POST /volumes/undrop HTTP/1.0\\r\\n\\r\\n" >&3; head -1 <&3'`;
+  assert.match(await sh('/', stranger), / 401 /);
+  await says(machines, String(undo));
+  await says(machines, 'volume fork shop copy');
+  await says(machines, 'volume drop shop');
+  node.signal('SIGTERM');
+  await node.ended();
+
+  await sh(home, 'rm -r quorlite-data');
+  machines.start(0, ['--restore-from', archive], null);
+  await createVolumes(machines, []);
+  await says(
+    machines,
+    'volume list',
+    /EXCLUDE\ncopy +attach +free +- +2.9 MiB +1.0 GiB +- +cache\n$/,
+  );
+  await says(machines, 'volume mount copy mount');
+  assert.equal(await describe(`${home}/mount/files`), await describe(`${home}/from/files`));
+  assert.match(await sh(home, 'getfacl -n mount/files/é.txt'), /user:56:r--/);
+  assert.equal(await sh(home, 'ls mount/cache; sqlite3 mount/app.db "SELECT n FROM t"'), '7');
+  await says(machines, 'volume drop copy', /^[12]: .*in use on node m0/);
+
+  await says(machines, `volume export out --from ${archive} --volume copy`);
+  await says(machines, 'volume create back --from out --owner 5:6');
+  await using db = machines.client();
+  assert.equal((await db.database('back.app').query<{ n: number }>('SELECT n FROM t'))[0]?.n, 7);
+});
+
+test('a folder that is in use, changes or is too large makes no volume', async () => {
+  await using machines = await startAlone();
+  const home = machines.path(0);
+  await sh(home, 'mkdir from; echo 1 > from/a; head -c 40000000 /dev/zero > from/b');
+  await says(machines, 'volume create shop --from from --max-size 1MiB', /^1: .*Raise --max-size/);
+  await whenListed(machines, '');
+
+  const entries = await openFolder(`${home}/from`, [], assert.fail);
+  async function* changing(): typeof entries {
+    for await (const entry of entries) {
+      if (entry.path === 'b') {
+        await whenListed(machines, 'shop unfinished');
+        await says(machines, 'volume mount shop mount', /^[12]: .*creation has not finished/);
+        await sh(home, 'echo 2 > from/a');
+      }
+      yield entry;
+    }
+  }
+  const body = encodeUpload({ volume: 'shop' }, changing());
+  await assert.rejects(
+    fetch(`${machines.url(0)}/volumes/upload`, { method: 'POST', body, duplex: 'half' }),
+    ({ cause }: Error) => String(cause).includes('changed while it was read'),
+  );
+  await whenListed(machines, '');
+
+  openSync(`${home}/from/a`, 'a');
+  await says(machines, 'volume create shop --from from', /^[12]: .*open for writing/);
+});
+
+test('a size limit refuses growth, and still lets files and rows be deleted', async () => {
+  await using machines = await startAlone();
+  const mount = machines.path(0, 'mount');
+  await createVolumes(machines, ['shop']);
+  await says(machines, 'volume set shop --max-size 4MiB --owner 5:6');
+  await says(machines, 'volume mount shop mount');
+  assert.equal(
+    await sh(mount, 'stat -c %u:%g .; echo $(df -k --output=size . | tail -1)'),
+    '5:6\n4096',
+  );
+  const insert = (bytes: number): string => `'INSERT INTO t VALUES (randomblob(${bytes}))'`;
+  await sh(
+    mount,
+    `for mode in wal delete; do
+       sqlite3 $mode.db "PRAGMA journal_mode = $mode; CREATE TABLE t (a)" ${insert(1e6)}; done`,
+  );
+  await assert.rejects(sh(mount, 'head -c 3000000 /dev/urandom > file'), /No space left/);
+  await assert.rejects(sh(mount, 'truncate -s 5M file'), /No space left/);
+  for (const file of ['wal.db', 'delete.db']) {
+    await assert.rejects(sh(mount, `sqlite3 ${file} ${insert(1e5)}`), /disk is full/);
+    const reuse = `sqlite3 ${file} 'DELETE FROM t' ${insert(9e5)} 'PRAGMA integrity_check'`;
+    assert.equal(await sh(mount, reuse), 'ok');
+  }
+  await says(
+    machines,
+    'status',
+    /Volumes: +1, 1 mounted.*shop is at (?:99|100) % of its limit on size/s,
+  );
+  await sh(mount, 'rm wal.db; head -c 900000 /dev/urandom > second');
+  await says(machines, 'volume set shop --max-size 0');
+  await sh(mount, 'head -c 5000000 /dev/urandom > file');
+});
+
+test('a restore takes back one application, and the others go on', async () => {
+  await using machines = await Machines.make(1);
+  const home = machines.path(0);
+  const node = machines.start(0, VOLUME, IDLE);
+  await nextStart(machines);
+  await sh(home, 'echo old > data/file; sqlite3 data/quiet.db "CREATE TABLE t (a)"');
+  await says(machines, 'volume fork data shop');
+  await says(machines, 'volume drop data', /^[12]: .*--mode attach/);
+  await says(machines, 'volume mount shop mount');
+  const at = await now();
+  await sh(home, 'echo new | tee data/file mount/file');
+
+  await says(machines, `volume restore --at ${at}`, /^0: Restored the volume data .*\nTo undo/);
+  await nextStart(machines);
+  assert.equal(await sh(home, 'echo newer >> mount/file; cat data/file'), 'old');
+  await says(machines, `volume restore --at ${at} --volume shop`, /--undo --volume shop\n$/);
+  await says(machines, 'volume mount shop second --wait -- cat second/file', /^0: old\n/);
+  await says(machines, 'volume restore --undo --volume shop');
+  await says(machines, 'volume compact --volume shop');
+  await says(machines, 'volume export out --volume shop');
+  assert.equal(await sh(home, 'cat out/file'), 'new\nnewer');
+  assert.doesNotMatch(node.stdout, /started/);
+
+  const body = JSON.stringify({ volumes: ['data', 'shop'], at });
+  const both = await fetch(`${machines.url(0)}/volumes/restore`, { method: 'POST', body });
+  assert.match(await both.text(), /Name one volume/);
+});
