@@ -20,7 +20,8 @@ const test = processTests(
 
 /** The database's rows are only in its WAL. */
 const FILES = `mkdir -p from/files/é from/cache; cd from; echo 1 > cache/local
-  sqlite3 app.db 'PRAGMA journal_mode = WAL; CREATE TABLE t AS SELECT 7 AS n' '.system kill -9 $PPID' || :
+  sqlite3 app.db 'PRAGMA journal_mode = WAL; CREATE TABLE t AS SELECT 7 AS n' \
+    '.system kill -9 $PPID' || :
   test -s app.db-wal; cd files; head -c 3000000 /dev/urandom > é/large; ln é/large link; : > empty
   echo 2 > é.txt; ln -s é/large symlink; chown 12:34 link; setfacl -m u:56:r é.txt; mkfifo pipe`;
 
@@ -65,7 +66,8 @@ test('a folder survives its upload, a drop, a fork and the loss of the cluster',
   assert.equal(await describe(`${home}/from`), before);
 
   const [, undo] = (await says(machines, 'volume drop shop')).trim().split('quorlite ');
-  const stranger = `setpriv --reuid 65534 bash -c 'exec 3<>/dev/tcp/127.0.0.1/${new URL(machines.url(0)).port}
+  const { port } = new URL(machines.url(0));
+  const stranger = `setpriv --reuid 65534 bash -c 'exec 3<>/dev/tcp/127.0.0.1/${port}
     printf "POST /volumes/undrop HTTP/1.0\\r\\n\\r\\n" >&3; head -1 <&3'`;
   assert.match(await sh('/', stranger), / 401 /);
   await says(machines, String(undo));
@@ -101,7 +103,7 @@ test('a folder that is in use, changes or is too large makes no volume', async (
   await says(machines, 'volume create shop --from from --max-size 1MiB', /^1: .*Raise --max-size/);
   await whenListed(machines, '');
 
-  const entries = await openFolder(`${home}/from`, [], assert.fail);
+  const entries = await openFolder(`${home}/from`, [], (text) => assert.fail(text));
   async function* changing(): typeof entries {
     for await (const entry of entries) {
       if (entry.path === 'b') {
@@ -121,6 +123,18 @@ test('a folder that is in use, changes or is too large makes no volume', async (
 
   openSync(`${home}/from/a`, 'a');
   await says(machines, 'volume create shop --from from', /^[12]: .*open for writing/);
+});
+
+test('a new volume does not get the excluded files of a dropped one with its name', async () => {
+  await using machines = await startAlone();
+  await createVolumes(machines, ['shop'], { exclude: ['key'] });
+  await says(machines, 'volume mount shop mount -- touch mount/key');
+  const [, undo] = (await says(machines, 'volume drop shop')).trim().split('quorlite ');
+  await createVolumes(machines, ['shop'], { exclude: ['key'] });
+  await says(machines, 'volume mount shop mount -- test ! -e mount/key');
+  await says(machines, 'volume drop shop');
+  await says(machines, String(undo));
+  await says(machines, 'volume mount shop mount -- test -e mount/key');
 });
 
 test('a size limit refuses growth, and still lets files and rows be deleted', async () => {

@@ -20,6 +20,7 @@ import { foldersOf, isSealed, unmount } from '../run/volume/mounts.ts';
 import { VolumeNotices } from '../run/volume/notices.ts';
 import { ownFoldersOf } from '../run/volume/volume-options.ts';
 import { deleteFolder, MountFolders, unsealFolder } from './folders.ts';
+import { claimOwnFolder } from './own-folder.ts';
 import { mountRefusal } from './protocol.ts';
 import { type Lease, type LeaseTerms, type LeaseUser, SharedMount } from './shared-mount.ts';
 
@@ -232,6 +233,7 @@ export class LocalMounts {
     try {
       const { excluded } = attachment;
       const volume = { name, path, excluded, ...ownFoldersOf(directory, name) };
+      await claimOwnFolder(volume, attachment.store);
       await setAsideUnexcluded(volume);
       reportUnexcluded(volume, application.unprotected);
       const mark = extendMark(prefix, 'mount', [...this.#marks.values()]);

@@ -31,9 +31,12 @@ export function volumeOf({
 
 /** Returns the last group of each attached volume's folder that was dropped, and is not back. */
 export function droppedFoldersIn({ retired, volumes }: Catalog): DatabaseRecord[] {
-  const folders = RETIRED_FOLDERS.get(retired) ?? [
-    ...retired.values().filter(({ settings }) => settings.attached !== undefined),
-  ];
+  const folders =
+    RETIRED_FOLDERS.get(retired) ??
+    retired
+      .values()
+      .filter(({ settings }) => settings.attached !== undefined)
+      .toArray();
   RETIRED_FOLDERS.set(retired, folders);
   const last = new Map(folders.map((record) => [record.lineage, record]));
   for (const { name, lineage } of volumes.values()) if (name !== null) last.delete(lineage);

@@ -217,7 +217,7 @@ export class HttpPort implements Port, AsyncDisposable {
     return JSON.parse((await this.#send({ ...task, ...COPY_LIMITS })).text);
   }
 
-  /** Sends `POST /volumes/ACTION`, and returns its JSON. It never repeats what may have happened. */
+  /** Sends `POST /volumes/ACTION`, and returns its JSON. It takes effect at most once. */
   async manageVolume(
     action: string,
     body: string | AsyncIterable<Uint8Array>,

@@ -219,7 +219,7 @@ export const METRICS = {
   ],
   quorlite_volume_used: [
     'gauge',
-    'What a volume holds, by resource: bytes, files, databases, xattr_bytes. With a size limit, also size.',
+    'What a volume holds, by resource: bytes, files, databases, xattr_bytes, and size if limited.',
   ],
   quorlite_volume_limit: ['gauge', 'What a volume may hold, by resource.'],
   quorlite_volume_room_bytes: [

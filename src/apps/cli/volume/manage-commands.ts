@@ -102,7 +102,7 @@ const FORK: CommandSpec<VolumeForkOptions> = {
   name: 'fork',
   summary: 'Copy one moment of a volume to a new volume.',
   examples: ['volume fork shop shop-test --at "10m ago"'],
-  notes: `The original can stay in use. The copy has its settings, unless you give others.\n${NEEDS_ALL}`,
+  notes: `The original can stay in use. By default, the copy has its settings.\n${NEEDS_ALL}`,
   argument: NAME,
   second: { name: '<copy>', about: 'the name of the new volume' },
   options: {

@@ -1,4 +1,4 @@
-/** `quorlite volume create`, `set`, `fork`, `drop` and `undrop`. Each resolves with the exit code. */
+/** `quorlite volume create`, `set`, `fork`, `drop` and `undrop`. Each gives the exit code. */
 
 import { isOutcomeUnknown } from '../../../base/pure/error-table.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
@@ -55,9 +55,8 @@ export async function runSet(options: VolumeSetOptions, volume: string): Promise
   await using port = await connectToAll(options);
   await send(port, 'set', JSON.stringify({ volume, mode, ...settings }));
   const waits = 'owner' in settings || 'exclude' in settings;
-  return say(
-    `Changed the volume ${volume}.${waits ? ' Owner and exclusions apply from its next mount.' : ''}`,
-  );
+  const when = waits ? ' Owner and exclusions apply from its next mount.' : '';
+  return say(`Changed the volume ${volume}.${when}`);
 }
 
 /** Copies a volume within the cluster. */

@@ -111,15 +111,14 @@ export function emptyRoot(nowMs: number): SourceEntry {
   };
 }
 
-/** Gives all entries another owner, if there is one. No program then runs with that one's rights. */
+/** Gives all entries another owner, if there is one. As `chown` does, it clears set-id bits. */
 export async function* ownedBy(
   owner: VolumeSettings['owner'],
   entries: AsyncIterable<SourceEntry> | Iterable<SourceEntry>,
 ): AsyncIterable<SourceEntry> {
-  if (owner === null) return yield* entries;
   for await (const entry of entries) {
     let { mode } = entry.attributes;
-    if ((mode & MODE.type) === MODE.file) mode &= ~(MODE.setUser | MODE.setGroup);
+    if (owner !== null && (mode & MODE.type) === MODE.file) mode &= ~(MODE.setUser | MODE.setGroup);
     yield { ...entry, attributes: { ...entry.attributes, ...owner, mode } };
   }
 }
