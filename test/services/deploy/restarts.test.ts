@@ -34,6 +34,8 @@ function shipped(name: string, node: number): string {
     .replaceAll(/(?<!join = \[")10\.0\.0\.1/g, `10.0.0.${node}`)
     .replace('8080=127.0.0.1:3000', '80=unix:/run/app/http.sock')
     .replace('http://127.0.0.1:3000/', 'unix:/run/app/http.sock')
+    .replace(', "10.0.0.3:4002"', '')
+    .replace('bootstrap-expect = 3', node === 3 ? 'role = "witness"' : 'bootstrap-expect = 2')
     .replace('"n1"', `"n${node}"`)
     .replace('secret = ""', `secret = "0123456789abcdef"\nelection-timeout = "3s"`);
 }
@@ -55,7 +57,7 @@ function install(system: System): void {
   system.write('/etc/quorlite/users.json', '[{"username":"a","password":"b","perms":["all"]}]');
   for (const node of [1, 2])
     system.write(`/etc/quorlite/n${node}.toml`, shipped('run/quorlite.toml', node));
-  system.write('/etc/quorlite/n3.toml', `${shipped('systemd/quorlite.toml', 3)}role = "witness"`);
+  system.write('/etc/quorlite/n3.toml', shipped('systemd/quorlite.toml', 3));
   system.write('/etc/quorlite/n4.toml', 'data = "/var/lib/n4/data"\ndb = "/var/lib/n4/app.db"');
   const units = [
     shipped('run/quorlite-run.service', 1),

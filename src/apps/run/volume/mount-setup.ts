@@ -7,7 +7,7 @@ import path from 'node:path';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import { findSystemProgram, mountArguments } from '../../../volume/fuse/device.ts';
 import { fusermounting } from '../../../volume/fuse/fusermount.ts';
-import { failureOf } from './mounts.ts';
+import { failureOf, unmount } from './mounts.ts';
 
 /** The namespaces that a mount's process makes, and that its instance enters. */
 export interface MountSetup {
@@ -129,20 +129,17 @@ export function enterNamespacesOf(
 }
 
 async function failureOfTrial(setup: MountSetup): Promise<string | null> {
-  const directory = await fs.promises.mkdtemp(path.join(tmpdir(), 'quorlite-'));
+  const made = await fs.promises.mkdtemp(path.join(tmpdir(), 'quorlite-'));
+  const directory = await fs.promises.realpath(made);
   const failure = await failureOf(trialOf(setup, directory));
+  await unmount(directory);
   await fs.promises.rmdir(directory);
   return failure;
 }
 
 function trialOf(setup: MountSetup, directory: string): string[] {
   if (setup.usesFusermount)
-    return [
-      ...fusermounting([{ name: 'trial', path: directory }], ''),
-      'fusermount3',
-      '-uz',
-      directory,
-    ];
+    return [...fusermounting([{ name: 'trial', path: directory }], ''), 'true'];
   const entry = setup.hasOwnUts ? 'nsenter -t $$ -u -- true' : 'nsenter --version';
   const script = setup.hasOwnUts || setup.isPrivate ? `${TRIAL} && ${entry}` : TRIAL;
   const trial = ['/bin/sh', '-c', script, directory, ...mountArguments('trial', directory)];
