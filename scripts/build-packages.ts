@@ -22,7 +22,7 @@ const POSTINST = `#!/bin/sh
 set -e
 [ "$1" = configure ] || exit 0
 [ ! -e /usr/local/bin/quorlite ] ||
-  echo 'Warning: /usr/local/bin/quorlite hides this version. Replace it with a link to /usr/bin/quorlite.' >&2
+  echo 'Warning: /usr/local/bin/quorlite hides this version. Link it to /usr/bin/quorlite.' >&2
 [ ! -e /etc/quorlite/machine ] ||
   echo 'A running node keeps its version. On one machine at a time, run: systemctl restart quorlite'
 `;

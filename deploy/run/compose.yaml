@@ -1,4 +1,4 @@
-# An application with three nodes on one machine. See docs/deploy-run.md.
+# An application with three nodes on one machine. See docs/deploy.md.
 name: app
 
 x-environment: &environment

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
 
-import { ROOT } from '../../../scripts/root.ts';
+import { ROOT } from '../../../scripts/operator.ts';
 import { isolatedTest } from '../../fault/isolated.ts';
 import { Network, NETWORK_NEEDS } from '../../fault/network.ts';
 import { installed } from '../volumes/application.ts';
@@ -77,12 +77,12 @@ export class Fleet implements AsyncDisposable {
     const processor = process.arch === 'x64' ? 'amd64' : process.arch;
     const [deb] = fs.globSync(join(ROOT, `build/packages/*_${processor}.deb`));
     assert(deb, 'Run `npm run build:packages` first');
-    this.desk.write('/root/quorlite.deb', fs.readFileSync(deb));
+    this.desk.write('/operator/quorlite.deb', fs.readFileSync(deb));
     this.desk.write('/var/lib/dpkg/status', fs.readFileSync('/var/lib/dpkg/status'));
     await this.desk.boot();
   }
 
-  /** Boots a new machine at that address. Only a witness lacks PocketBase and the archive's disk. */
+  /** Boots a new machine. Only a witness lacks PocketBase and the archive's disk. */
   async provide(machine: number, role: 'data' | 'witness' = 'data'): Promise<void> {
     const network = `/run/netns/q${machine}`;
     const system = this.#makeSystem({
@@ -121,7 +121,7 @@ export class Fleet implements AsyncDisposable {
     this.commands.push(command);
     const startedMs = performance.now();
     const output = await (where === 'desk' ? this.desk : this.machine(where)).sh(
-      `cd /root; ${command}`,
+      `cd /operator; ${command}`,
     );
     console.log(
       `${where}# ${command} (${Math.round(performance.now() - startedMs)} ms)\n${output}`,
@@ -131,9 +131,11 @@ export class Fleet implements AsyncDisposable {
 
   /** Copies a folder of `init` to a machine, as scp would, and runs its script. */
   async install(machine: number, folder: string): Promise<void> {
-    const target = this.machine(machine).pathOf(`/root/${folder}`);
+    const target = this.machine(machine).pathOf(`/operator/${folder}`);
     this.commands.push(`copy ${folder}`);
-    fs.cpSync(this.desk.pathOf(`/root/quorlite-cluster/${folder}`), target, { recursive: true });
+    fs.cpSync(this.desk.pathOf(`/operator/quorlite-cluster/${folder}`), target, {
+      recursive: true,
+    });
     await this.type(machine, `sh ${folder}/install`);
     fs.rmSync(target, { recursive: true });
   }
@@ -167,7 +169,6 @@ export class Fleet implements AsyncDisposable {
           (error: unknown) =>
             failures.push(`${new Date().toISOString()} ${first}: ${String(error)}`),
         );
-        // tidy-allow words: this paces the load
         await setTimeout(100);
       } while (!done.signal.aborted);
     });
@@ -177,11 +178,13 @@ export class Fleet implements AsyncDisposable {
     return failures;
   }
 
-  /** The archive may lack the last second. This waits until it has a new file of the active machine. */
+  /** The archive may lack the last second. This waits until it has a new file. */
   async awaitArchive(active: number): Promise<void> {
     await this.machine(active).sh('quorlite exec -- touch /srv/pb_data/last');
-    const exported = 'quorlite volume export --from file:///mnt/shared/archive /root/out';
-    await this.machine(active).until(`rm -rf /root/out; ${exported} && test -e /root/out/last`);
+    const exported = 'quorlite volume export --from file:///mnt/shared/archive /operator/out';
+    await this.machine(active).until(
+      `rm -rf /operator/out; ${exported} && test -e /operator/out/last`,
+    );
   }
 
   async logs(): Promise<string> {

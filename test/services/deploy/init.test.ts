@@ -6,8 +6,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { ROOT } from '../../../scripts/operator.ts';
 import { checkout } from '../../../scripts/release/checkout.ts';
-import { ROOT } from '../../../scripts/root.ts';
 import { isolatedTest, run } from '../../fault/isolated.ts';
 import { releaseOf } from '../../releases/releases.ts';
 import { System } from './system.ts';
@@ -19,7 +19,8 @@ const LAUNCHER = '#!/bin/sh\nexec node /opt/quorlite/bin/quorlite.js "$@"';
 const RETIRE = `systemctl disable --now quorlite
   rm -r /etc/quorlite /var/lib/quorlite /etc/systemd/system/quorlite.service*`;
 
-const ON_SOCKET = `require('http').createServer((_, answer) => answer.end(JSON.stringify(process.env)))
+const ON_SOCKET = `require('http')
+  .createServer((_, answer) => answer.end(JSON.stringify(process.env)))
   .listen('/var/lib/quorlite-app/socket')`;
 
 async function exercise(system: System): Promise<void> {
@@ -63,7 +64,7 @@ async function ofLastRelease(system: System): Promise<void> {
   assert.match(await system.sh('quorlite doctor node'), /only the command will see it/);
   assert.match(await system.sh('quorlite exec -- ls /srv/old/files'), /notes\.db/);
   await system.sh('quorlite init --dir /c --renew; sh /c/update-1/n1/install');
-  await system.sh('systemctl stop quorlite; cd /root; quorlite recover --yes');
+  await system.sh('systemctl stop quorlite; cd /operator; quorlite recover --yes');
   assert.match(await system.until('curl -sf 127.0.0.1:8080'), /kept/);
   assert.equal(await system.sh('find /var/lib/quorlite -user root'), '');
 }

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 
-import { ROOT } from '../../../scripts/root.ts';
+import { ROOT } from '../../../scripts/operator.ts';
 import { until } from '../../cluster/nodes.ts';
 import { run } from '../../fault/isolated.ts';
 
@@ -49,8 +49,8 @@ export class System implements AsyncDisposable {
   /** Adds root, localhost, a log in `/run` for each service, and the start of enabled units. */
   writeBasics(): void {
     const units = '/etc/systemd/system';
-    fs.mkdirSync(this.pathOf('/root'), { mode: 0o700 });
-    this.write('/etc/passwd', 'root:x:0:0::/root:\n');
+    fs.mkdirSync(this.pathOf('/operator'), { mode: 0o700 });
+    this.write('/etc/passwd', 'root:x:0:0::/operator:\n');
     this.write('/etc/group', 'root:x:0:\n');
     this.write('/etc/hosts', '127.0.0.1 localhost\n');
     this.write(`${units}/service.d/log.conf`, '[Service]\nStandardOutput=append:/run/%N.log\n');

@@ -37,10 +37,10 @@ async function administer(fleet: Fleet): Promise<void> {
 async function upgrade(fleet: Fleet): Promise<void> {
   const unpacked = (): Promise<string> => fleet.machine(1).sh('ls /var/cache/quorlite');
   const name = await unpacked();
-  await fleet.desk.sh('cp /usr/bin/quorlite /root/next');
-  const next = fs.readFileSync(fleet.desk.pathOf('/root/next'));
+  await fleet.desk.sh('cp /usr/bin/quorlite /operator/next');
+  const next = fs.readFileSync(fleet.desk.pathOf('/operator/next'));
   next.write(`${name.slice(0, -4)}next`, next.indexOf(name));
-  fleet.desk.write('/root/next', next);
+  fleet.desk.write('/operator/next', next);
   await fleet.type('desk', 'quorlite init --executable next');
   const failures = await fleet.underLoad(ALL, async () => {
     for (const machine of ALL) await fleet.install(machine, `update-1/n${machine}`);

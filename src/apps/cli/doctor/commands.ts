@@ -34,7 +34,7 @@ export function addDoctorCommands(program: Command, onExit: (code: number) => vo
       summary: 'Check this machine and the options of a node before it starts.',
       notes:
         'On an installed machine, run it as root, without options.\n' +
-        `Elsewhere, run it as the node's system user, with the options of \`serve\` or \`run\`.\n${EXIT}`,
+        `Elsewhere, run it as the node's user, with the options of \`serve\` or \`run\`.\n${EXIT}`,
       argument: null,
       rest: { name: '[command...]', about: "the application's command, to check its program" },
       options: { ...reportOptions, running, ...runOptions },

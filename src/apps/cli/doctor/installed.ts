@@ -12,8 +12,9 @@ const OF_ANOTHER_NODE = ['config', 'data', 'id', 'http', 'peer', 'join', 'volume
  * with the exit code, or with null if the command is not about such a node.
  */
 export async function checkInstalledNode(args: readonly string[]): Promise<number | null> {
+  const own = args.includes('--') ? args.slice(0, args.indexOf('--')) : args;
   const isGiven = (name: string): boolean =>
-    args.some((word) => word.split('=')[0] === `--${name}`) ||
+    own.some((word) => word.split('=')[0] === `--${name}`) ||
     Boolean(process.env[variableName(SHARED_PREFIX, name)]);
   const machine = OF_ANOTHER_NODE.some(isGiven) ? null : findMachine();
   if (machine === null) return null;

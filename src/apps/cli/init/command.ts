@@ -18,8 +18,8 @@ export function addInitCommand(program: Command, onExit: (code: number) => void)
         'init --add 10.0.0.4',
       ],
       notes:
-        'Without machines, --options, --archive, --pass-env, --app-env and --executable change the\n' +
-        'cluster of --dir, as does --name with --renew.\n' +
+        'Without machines, --options, --archive, --pass-env, --app-env and --executable change\n' +
+        'the cluster of --dir, as does --name with --renew.\n' +
         'It contacts no machine, and overwrites no file. See quorlite help production.md.\n',
       argument: null,
       rest: {

@@ -282,9 +282,7 @@ function newKeyNote(
 ): readonly string[] {
   if (!after.keepsArchive || before.options['archive-key'] === after.options['archive-key'])
     return [];
-  return [
-    `Back up ${shown(directory)}: the archive cannot be read without its key, in cluster.json.`,
-  ];
+  return [`Back up ${shown(directory)}: its cluster.json has the archive's key.`];
 }
 
 function shapeWarning({ machines, options }: ClusterRecord): readonly string[] {

@@ -30,6 +30,7 @@ export function setUpScript(
   files: readonly string[],
 ): string {
   const { application, appUser } = record.layout;
+  const command = appUser === null || application === null ? [] : ['--', ...application.command];
   const steps = [
     `${scriptHead(record, machine)}
 as_user() (
@@ -39,7 +40,9 @@ as_user() (
   exec setpriv --reuid "$name" --regid "$(id -g "$name")" --init-groups --reset-env \\
     env CACHE_DIRECTORY=/var/cache/${SERVICE} QUORLITE_MACHINE="$etc" "$@"
 )
-is_recent() { printf '%s\\n' ${RELEASE} "$(as_user "$user" quorlite --version 2> /dev/null)" | sort -CV; }
+is_recent() {
+  printf '%s\\n' ${RELEASE} "$(as_user "$user" quorlite --version 2> /dev/null)" | sort -CV
+}
 
 if ! is_this_machine; then
   for file in "$etc"/* "$unit" ${DATA_DIRECTORY}; do
@@ -53,23 +56,25 @@ folder /var/cache/${SERVICE} "$user" 755`,
     appUser !== null && appUserStep(appUser),
     files.includes('quorlite') &&
       `if ! is_this_machine || ! is_recent; then\n${PUT_EXECUTABLE.replaceAll(/^/gm, '  ')}\nfi`,
-    `is_recent || fail 'install quorlite ${RELEASE} or later for all users first, or give init --executable'`,
+    `is_recent ||
+  fail 'install quorlite ${RELEASE} or later for all users first, or give init --executable'`,
     files.includes('node.env') &&
       `if ! is_this_machine; then\n${MERGE_VARIABLES.replaceAll(/^/gm, '  ')}\nfi`,
     `install -d -m 755 "$etc"
 echo "$machine" > machine
 place machine "$etc/machine" root 644
-for file in quorlite.toml users.json cluster-secret ca.crt node.pem${files.includes('app.env') ? ' app.env' : ''}; do
-  [ -e "$etc/$file" ] || put "$file"
+for file in quorlite.toml users.json cluster-secret ca.crt node.pem app.env; do
+  [ -e "$etc/$file" ] || [ ! -e "$file" ] || put "$file"
 done`,
     `if [ ! -e "$unit" ]; then`,
     files.includes('archive.conf') && archiveStep(record).replaceAll(/^/gm, '  '),
     `  place quorlite.service "$unit" root 644
 fi`,
     ...volumeSteps(record.layout),
-    `cd ${shellWord(application?.workdir ?? STATE_DIRECTORY)} || fail 'install the application first'
+    `cd ${shellWord(application?.workdir ?? STATE_DIRECTORY)} ||
+  fail 'install the application first'
 systemctl is-active --quiet ${SERVICE} ||
-  as_user root quorlite doctor node ||
+  as_user root quorlite doctor node ${command.map(shellWord).join(' ')} ||
   fail "correct the errors above, and repeat this. The files are in $etc"
 systemctl daemon-reload
 systemctl enable --now ${SERVICE} || fail 'the node has not started. See journalctl -u ${SERVICE}'
@@ -86,6 +91,9 @@ export function updateScript(
   machine: PlannedMachine,
   { number, steps }: { readonly number: number; readonly steps: readonly UpdateStep[] },
 ): string {
+  const noted = steps.map(
+    ({ subject, script }) => `${script}\nplace number "$etc/updates/${subject}" root 644`,
+  );
   const restart = steps.some((step) => step.needsRestart)
     ? `when all nodes are up, run \`systemctl restart ${SERVICE}\``
     : 'it needs no restart';
@@ -93,17 +101,18 @@ export function updateScript(
 is_this_machine || fail 'this folder is for another machine or cluster'
 for subject in ${steps.map(({ subject }) => subject).join(' ')}; do
   last=$(cat "$etc/updates/$subject" 2> /dev/null || echo 0)
-  [ "$last" -le ${number} ] || fail "this is update-${number}, but the machine has its $subject from update-$last"
+  [ "$last" -le ${number} ] ||
+    fail "this is update-${number}, but the machine has its $subject from update-$last"
 done
 [ ! -e cluster-secret ] || grep -qFxf cluster-secret "$etc/cluster-secret" ||
   fail 'this machine has none of these secrets. Install the updates in their order'
 echo ${number} > number
-${steps.map(({ subject, script }) => `${script}\nplace number "$etc/updates/${subject}" root 644`).join('\n')}
+${noted.join('\n')}
 echo 'Updated ${machine.id}; ${restart}. Delete this folder from the machine.'
 `;
 }
 
-/** The node sets a folder aside, so it owns the parent. Once it has run, the folder is sealed. */
+/** The node owns the parent, to set the folder aside. Once it has run, the folder is sealed. */
 function volumeSteps({ application, appUser, user }: MachineLayout): readonly string[] {
   const owner = appUser?.name ?? user;
   return (application?.volume ?? []).map(folderOf).map(
@@ -111,7 +120,8 @@ function volumeSteps({ application, appUser, user }: MachineLayout): readonly st
 if [ ! -e ${DATA_DIRECTORY} ]; then
   folder ${shellWord(posix.dirname(folder))} "$user" ${appUser === null ? 700 : 755}
   folder "$volume" ${owner}
-  as_user ${owner} test -w "$volume" || fail "${owner} cannot write $volume. Change its owner, and repeat this"
+  as_user ${owner} test -w "$volume" ||
+    fail "${owner} cannot write $volume. Change its owner, and repeat this"
 fi`,
   );
 }

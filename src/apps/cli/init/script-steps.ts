@@ -31,13 +31,14 @@ sed 's/^/^/; s/=.*/=/' node.env > node.names
 place node.merged "$defaults" root 600`;
 
 /** A new executable gets the place of the .deb's, so that it cannot hide a later package. */
-export const PUT_EXECUTABLE = `sha256sum --status -c SHA256SUMS || fail 'the executable is damaged. Copy this folder again'
+export const PUT_EXECUTABLE = `sha256sum --status -c SHA256SUMS ||
+  fail 'the executable is damaged. Copy this folder again'
 program=/usr/bin/quorlite
 [ -w /usr/bin ] && [ ! -e /usr/local/bin/quorlite ] || program=/usr/local/bin/quorlite
 install -m 755 quorlite "$program.new"
 if ! "$program.new" --version > /dev/null; then
   rm "$program.new"
-  fail "the executable does not run here. It must be for $(uname -m), and needs glibc and libstdc++"
+  fail "the executable does not run. It must be for $(uname -m), and needs glibc and libstdc++"
 fi
 commit "$program"`;
 
@@ -62,7 +63,7 @@ user=${nodeUserOf(layout)}
 etc=${CONFIG_DIRECTORY}
 unit=/etc/systemd/system/${SERVICE}.service
 
-fail() { printf '%s\\n' "Cannot install ${id} (${host}): $1" >&2; exit 1; }
+fail() { printf '%s\\n' "Cannot install ${id} (${host}): $*" >&2; exit 1; }
 is_this_machine() { grep -qsFx "$machine" "$etc/machine"; }
 # Nobody ever sees half of a file.
 commit() { sync "$1.new"; mv -f "$1.new" "$1"; sync "$(dirname "$1")"; }
@@ -74,16 +75,19 @@ folder() { [ -e "$1" ] || install -d -o "$2" -g "$(id -g "$2")" -m "\${3:-700}" 
 `;
 }
 
-/** Creates the application's user. A volume stores owners as numbers, so all machines must agree. */
+/** Creates the application's user. A volume stores owners as numbers, which must agree. */
 export function appUserStep({ name, uid, gid }: AppUser): string {
   return `if ! id ${name} > /dev/null 2>&1; then
-  { [ "$(getent group ${name} | cut -d : -f 3)" = ${gid} ] || groupadd --gid ${gid} ${name}; } &&
-    useradd --system --uid ${uid} --gid ${gid} --home-dir ${APP_HOME} --shell /usr/sbin/nologin ${name} ||
-    fail 'cannot create ${name} with the ids ${uid}:${gid}. Create that user, or run init anew with other --app-ids'
+  { [ "$(getent group ${name} | cut -d : -f 3)" = ${gid} ] ||
+    groupadd --gid ${gid} ${name}; } &&
+    useradd --system --uid ${uid} --gid ${gid} \\
+      --home-dir ${APP_HOME} --shell /usr/sbin/nologin ${name} ||
+    fail 'cannot create ${name} as ${uid}:${gid}. Do it, or run init anew with other --app-ids'
 fi
 ids=$(id -u ${name}):$(id -g ${name})
 [ "$ids" = ${uid}:${gid} ] ||
-  fail "${name} needs the ids ${uid}:${gid} on all machines. Change them, or run init anew with --app-ids $ids"
+  fail "${name} needs the ids ${uid}:${gid} on all machines." \\
+    "Change them, or run init anew with --app-ids $ids"
 folder ${APP_HOME} ${name}`;
 }
 
@@ -102,7 +106,8 @@ archive=${shellWord(directory)}
 export function extendListStep(key: string, item: string): string {
   const has = `grep '^${key} *=' "$etc/quorlite.toml" | grep -qF '"${item}"'`;
   return `if ! ${has}; then
-  { grep -q '^[^#]*\\b${key}\\W*=' "$etc/quorlite.toml" || echo '${key} = [ ]'; cat "$etc/quorlite.toml"; } |
+  { grep -q '^[^#]*\\b${key}\\W*=' "$etc/quorlite.toml" || echo '${key} = [ ]'
+    cat "$etc/quorlite.toml"; } |
     sed 's/^${key} *= *\\[/& "${item}",/' > quorlite.toml
   put quorlite.toml
   ${has} || fail "add ${item} to the list ${key} in $etc/quorlite.toml, and repeat this"

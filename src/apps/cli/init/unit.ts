@@ -22,15 +22,16 @@ TimeoutStopSec=90
 Restart=always
 OOMPolicy=continue`;
 
-const AS_ROOT = `# Do not add PrivateTmp, ProtectSystem or the like, which hide the volumes from the machine.
-RuntimeDirectory=quorlite`;
+const AS_ROOT = `RuntimeDirectory=quorlite
+# Do not add PrivateTmp, ProtectSystem or the like, which hide the volumes from the machine.`;
 
 const WITHOUT_RIGHTS = `CapabilityBoundingSet=
 NoNewPrivileges=yes
 PrivateTmp=yes
 ProtectKernelTunables=yes`;
 
-const IN_USER_NAMESPACE = `# The node mounts the volume in a user namespace. PrivateDevices would hide /dev/fuse.
+const IN_USER_NAMESPACE = `# The node mounts the volume in a user namespace.
+# PrivateDevices would hide /dev/fuse.
 DevicePolicy=closed
 DeviceAllow=/dev/fuse rw
 RestrictNamespaces=user mnt uts

@@ -1,6 +1,6 @@
 /** A name, any number of quoted parts, and then the rest of the line. */
 const ASSIGNMENT =
-  /^[ \t]*([a-z_]\w*)[ \t]*=[ \t]*((?:(?:'[^']*'|"(?:[^"\\]|\\.)*")[ \t]*)*)((?:[^\\\r\n]|\\.)*)/gims;
+  /^[ \t]*(\w+)[ \t]*=[ \t]*((?:(?:'[^']*'|"(?:[^"\\]|\\.)*")[ \t]*)*)((?:[^\\\r\n]|\\.)*)/gms;
 
 const QUOTED = /'([^']*)'|"((?:[^"\\]|\\.)*)"/gs;
 
