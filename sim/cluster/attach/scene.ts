@@ -13,7 +13,7 @@ import { firstFolder, localFolder, VOLUME } from '../volume/folders.ts';
 import { Holder, type HolderParts } from './holder.ts';
 import { AttachModel, CUT_OFF_MS } from './model.ts';
 
-/** How a caller attaches. After `patienceMs` it goes away, and its answer has the code `timeout`. */
+/** How a caller attaches. After `patienceMs` it goes away, with the code `timeout`. */
 export type Wish = Pick<AttachOptions, 'wait' | 'force'> & { readonly patienceMs?: number };
 
 /** How long the cluster may take for anything, once the faults have ended. */

@@ -30,7 +30,7 @@ export function holdingOfSubject({ active, volumeTerms }: Catalog, subject: Term
 /** Returns the fenced databases that follow the terms of a subject. */
 export function fencedBy(catalog: Catalog, subject: TermSubject): DatabaseRecord[] {
   const { term } = holdingOfSubject(catalog, subject);
-  return [...catalog.fenced.values().filter(({ header }) => header.writer === term)];
+  return [...catalog.fenced.values()].filter(({ header }) => header.writer === term);
 }
 
 /** Returns the databases of the volumes that belong to the application of `quorlite run`. */
@@ -40,5 +40,5 @@ export function inVolumesOfApplication({ attached, volumes }: Catalog): Database
     .filter(({ id, name }) => name !== null && !attached.has(id))
     .map(({ settings }) => folderVolumeOf(settings));
   const names = new Set(folders);
-  return [...volumes.values().filter((record) => names.has(volumeOf(record)))];
+  return [...volumes.values()].filter((record) => names.has(volumeOf(record)));
 }

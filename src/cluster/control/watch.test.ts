@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { APPLICATION } from '../catalog/terms.ts';
 import { decodeClaims, encodeClaims } from './watch.ts';
 
-test('encodeClaims() begins with the byte of release 0.5, and decodeClaims() reads it alone', () => {
+test('encodeClaims() begins with the byte of release 0.5, which decodeClaims() reads', () => {
   const golden = {
     '00': [],
     '01': [APPLICATION],
