@@ -71,8 +71,12 @@ export class PastModel {
     this.expected = window;
   }
 
-  /** A restore or an export has given `found`. */
-  check({ fromMs, toMs }: Window, found: Folder): string | null {
+  /** A restore or an export has given `found`. `shown` returns the part that it can know. */
+  check(
+    { fromMs, toMs }: Window,
+    found: Folder,
+    shown = (folder: Folder): Folder => folder,
+  ): string | null {
     const all = this.#seen.toSorted((a, b) => a.term - b.term);
     const first = all.findLastIndex(({ kind, timeMs }) => kind !== 'call' && timeMs < fromMs);
     const last = all.findLastIndex(({ timeMs }) => timeMs <= toMs);
@@ -83,9 +87,11 @@ export class PastModel {
       ...all.slice(Math.max(0, first), last + 1),
       ...(isNextNear ? [next].flat() : []),
     ];
-    if (possible.findLast(({ folder }) => difference(folder, found) === '') !== undefined)
+    if (possible.findLast(({ folder }) => difference(shown(folder), found) === '') !== undefined)
       return null;
-    const ends = [possible[0], possible.at(-1)].map((one) => one && difference(one.folder, found));
+    const ends = [possible[0], possible.at(-1)].map(
+      (one) => one && difference(shown(one.folder), found),
+    );
     const text = `it is none of the ${possible.length} folders of its time`;
     return `${text}. First: ${ends[0]}. Last: ${ends[1]}`;
   }

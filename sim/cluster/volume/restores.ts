@@ -4,6 +4,7 @@ import type { ArchiveSource } from '../../../src/cluster/archive/restore.ts';
 import { folderDatabaseOf } from '../../../src/cluster/catalog/names.ts';
 import { CatalogTable } from '../../../src/cluster/catalog/table.ts';
 import { finish } from '../../../src/cluster/catalog/transitions.ts';
+import type { BrowseRequest, VolumeBrowser } from '../../../src/cluster/volume/browse/browser.ts';
 import type { BlobReader } from '../../../src/cluster/volume/past/extent-contents.ts';
 import { momentFromArchive } from '../../../src/cluster/volume/past/from-archive.ts';
 import { piecesOfMoment } from '../../../src/cluster/volume/snapshot-bytes.ts';
@@ -13,6 +14,7 @@ import type { Draw } from '../../common/random.ts';
 import type { Cluster } from '../cluster.ts';
 import { intercept } from '../intercept.ts';
 import type { Running } from '../machine.ts';
+import { allChanges, asListed, browsedFolder, judgeChanges } from './browsed.ts';
 import { exportedFolder } from './exported.ts';
 import { VOLUME } from './folders.ts';
 import { PastModel, type Window } from './past-model.ts';
@@ -62,6 +64,7 @@ export class VolumeOperator {
       if (draw.percent(12))
         await this.restore(this.#hasRestored && draw.percent(40) ? null : timeMs);
       else if (world.plan.hasArchive && draw.percent(20)) await this.#exportArchive(timeMs);
+      else if (draw.percent(20)) await this.#browse(timeMs);
       else await this.#export(timeMs);
     }
     await Promise.all(others);
@@ -71,6 +74,10 @@ export class VolumeOperator {
   async check(write: () => Promise<void>): Promise<void> {
     const { world, machines } = this.#cluster;
     for (const { clock } of machines) clock.calendarAheadMs = 0;
+    for (const back of [2, 5, 20, 100]) {
+      const timeMs = this.model.times.at(-back);
+      if (timeMs !== undefined) await this.#compare(timeMs);
+    }
     if (!world.plan.hasArchive) return;
     await this.awaitArchive();
     const untilMs = world.now + 3000;
@@ -196,6 +203,46 @@ export class VolumeOperator {
     cluster.world.count(`volume export ${kind}`);
     if (kind === 'done')
       this.#violate(what, this.model.check(this.#windowOf(timeMs), exportedFolder(pieces)));
+  }
+
+  async #browse(timeMs: number): Promise<void> {
+    const at = timeText(timeMs);
+    const found = await this.#withBrowser('browse', at, browsedFolder);
+    if (found !== null)
+      this.#violate(`browse ${at}`, this.model.check(this.#windowOf(timeMs), found, asListed));
+  }
+
+  /** The application must be idle. */
+  async #compare(timeMs: number): Promise<void> {
+    const at = timeText(timeMs);
+    const found = await this.#withBrowser('diff', at, async (browser, request) => ({
+      before: await browsedFolder(browser, request),
+      now: await browsedFolder(browser, { ...request, at: null }),
+      changes: await allChanges(browser, request),
+    }));
+    if (found === null) return;
+    const { before, now, changes } = found;
+    const violation =
+      this.model.check(this.#windowOf(timeMs), before, asListed) ??
+      this.model.check({ fromMs: Infinity, toMs: Infinity }, now, asListed) ??
+      judgeChanges(changes, before, now);
+    this.#violate(`diff ${at}`, violation);
+  }
+
+  /** Returns null if the node refuses. */
+  async #withBrowser<T>(
+    verb: string,
+    at: string,
+    use: (browser: VolumeBrowser, request: BrowseRequest & { at: string }) => Promise<T>,
+  ): Promise<T | null> {
+    const cluster = this.#cluster;
+    const request = { volume: VOLUME, at, path: '', signal: new AbortController().signal };
+    const run = async ({ node }: Running): Promise<T> =>
+      use((await node.application.share()).volumes.browser, request);
+    const what = `${verb} ${at}`;
+    const answer = await cluster.ask(cluster.any(this.#draw), { client: CLIENT, what, run });
+    cluster.world.count(`volume ${verb} ${answer.kind}`);
+    return answer.kind === 'done' ? answer.value : null;
   }
 
   /** The archive may be behind by any time, but must give one moment. */

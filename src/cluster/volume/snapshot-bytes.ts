@@ -1,5 +1,6 @@
 /** The bytes in which a volume travels to `quorlite volume export`. */
 
+import { assert } from '../../base/pure/assert.ts';
 import { ByteWriter, encodeText } from '../../base/pure/bytes.ts';
 import { hasCode, messageOf } from '../../base/pure/errors.ts';
 import type { PageFile } from '../../database/history/page-file.ts';
@@ -12,6 +13,7 @@ import {
 } from '../../volume/core/protocol.ts';
 import { type BlobReader, contentsOf } from './past/extent-contents.ts';
 import { extentsIn, type FileExtent } from './past/folder-files.ts';
+import type { FolderPages } from './past/folder-sql.ts';
 import type { VolumeMoment } from './past/moment.ts';
 
 /** Begins a part of a snapshot, as JSON after its length. The pages of each database follow. */
@@ -48,15 +50,31 @@ export interface SnapshotDatabase {
 
 /** Yields one part of a snapshot. It leaves out the databases that are being filled. */
 export function* piecesOf(all: readonly SnapshotDatabase[], isLast: boolean): Iterable<Uint8Array> {
-  const whole = all.filter(
-    ({ token, pageCount, read }) => token === '' || (pageCount > 0 && isFilled(read(1, 1))),
-  );
+  const whole = all.filter(isWhole);
   const databases = whole.map(({ token, pageCount }) => ({ token, bytes: pageCount * PAGE_BYTES }));
-  const step = PIECE_BYTES / PAGE_BYTES;
   yield encodeManifest({ version: DATABASES_VERSION, databases, isLast });
-  for (const { read, pageCount } of whole)
-    for (let first = 1; first <= pageCount; first += step)
-      yield read(first, Math.min(step, pageCount + 1 - first));
+  for (const database of whole) yield* pagesOf(database);
+}
+
+/** Whether a database is not being filled. */
+export function isWhole({ token, pageCount, read }: SnapshotDatabase): boolean {
+  return token === '' || (pageCount > 0 && isFilled(read(1, 1)));
+}
+
+/** Lets SQL read a folder's database. */
+export function folderPagesOf({ pageCount, read }: SnapshotDatabase): FolderPages {
+  return {
+    pageCount,
+    view: (page) => Buffer.from(read(page, 1)),
+    write: (page) => assert(false, () => `A query has written page ${page}`),
+  };
+}
+
+/** Yields all pages of a database, in pieces. */
+export function* pagesOf({ read, pageCount }: SnapshotDatabase): Generator<Uint8Array, undefined> {
+  const step = PIECE_BYTES / PAGE_BYTES;
+  for (let first = 1; first <= pageCount; first += step)
+    yield read(first, Math.min(step, pageCount + 1 - first));
 }
 
 /** Yields the snapshot of an earlier moment. It rebuilds one SQLite file at a time. */

@@ -4,7 +4,7 @@
  * meanwhile, so that this succeeds under load; nothing but success depends on that.
  */
 
-import { assert, must } from '../../base/pure/assert.ts';
+import { must } from '../../base/pure/assert.ts';
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
@@ -34,6 +34,7 @@ import {
 } from './past/from-history.ts';
 import type { VolumeMoment } from './past/moment.ts';
 import {
+  folderPagesOf,
   piecesOf,
   piecesOfExtents,
   piecesOfMoment,
@@ -235,10 +236,7 @@ function imageOfPinned(pinned: readonly Pinned[], blobs: BlobReader): VolumeImag
 }
 
 function folderOf([first]: readonly Pinned[]): FolderPages {
-  const { pageCount, read } = databaseOf(must(first, () => 'The snapshot lacks the folder'));
-  const view = (page: number): Buffer => Buffer.from(read(page, 1));
-  const write = (page: number): void => assert(false, () => `A query has written page ${page}`);
-  return { pageCount, view, write };
+  return folderPagesOf(databaseOf(must(first, () => 'The snapshot lacks the folder')));
 }
 
 function databaseOf({ token, connection, pageCount }: Pinned): SnapshotDatabase {

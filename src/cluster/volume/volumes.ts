@@ -32,6 +32,7 @@ import {
 } from './application-identity.ts';
 import { Attachments } from './attach/attachments.ts';
 import { BlobCollector } from './blobs/collector.ts';
+import { VolumeBrowser } from './browse/browser.ts';
 import { VOLUME_SETTINGS, whenSwitched } from './databases.ts';
 import { chooseFolder, type ChosenFolder, type SurveyedFolder } from './folder-choice.ts';
 import { readVolumeRow, type VolumeRow } from './folder-schema.ts';
@@ -83,6 +84,7 @@ export class Volumes {
   readonly attachments: Attachments;
   readonly management: VolumeManagement;
   readonly snapshots: VolumeSnapshots;
+  readonly browser: VolumeBrowser;
   readonly restores: VolumeRestores;
   readonly reports: VolumeReports;
   readonly compactions: VolumeCompactions;
@@ -105,6 +107,7 @@ export class Volumes {
       isMovedIn: async (volume) => typeof (await this.#volumeRow(volume))?.id === 'string',
     });
     this.snapshots = new VolumeSnapshots(parts, this.#stores);
+    this.browser = new VolumeBrowser(parts);
     this.restores = new VolumeRestores(parts);
     const { attachments, snapshots, restores } = this;
     this.management = new VolumeManagement({ ...parts, attachments, snapshots, restores });

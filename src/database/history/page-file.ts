@@ -70,6 +70,12 @@ export class PageFile implements BaseFile, Disposable {
     this.#lazy = { source, written: new Set() };
   }
 
+  /** Instead of `fill`, begins with pages that have nothing but their number. */
+  blank(pageCount: number): void {
+    this.#bytesOf(this.#edit(1, true)).writeUInt32BE(pageCount, PAGE_COUNT_AT);
+    this.pageCount = pageCount;
+  }
+
   read(page: number, into: Uint8Array, at: number): void {
     into.set(this.view(page), at);
   }

@@ -227,6 +227,15 @@ export async function rebuild(source: Source, moment: Moment, pages: PageFile): 
   return replay.result();
 }
 
+/** Returns the size of a state, without copying it. `pages` is scratch. @throws as `rebuild` */
+export async function pageCountAt(source: Source, index: Index, pages: PageFile): Promise<number> {
+  const moment = { ...LATEST, index };
+  const start = await startOf(source, moment);
+  pages.blank(start.pageCount);
+  await forward(source, new Replay(pages, start, moment));
+  return pages.pageCount;
+}
+
 /** Returns the last entry of a removed group, if this node has its seal with that `revision`. */
 export async function sealOf(
   source: Pick<Source, 'store' | 'group' | 'pace'>,

@@ -184,6 +184,20 @@ export class HttpPort implements Port, AsyncDisposable {
     return { index, pieces: Readable.from(backupChunks(stream ?? [])) };
   }
 
+  /** Returns the bytes of `GET /volumes/NAME/PART`. The node may first rebuild a moment. */
+  async volumePart(
+    volume: string,
+    part: string,
+    query: Record<string, string>,
+    signal: AbortSignal,
+  ): Promise<AsyncIterable<Uint8Array>> {
+    const search = new URLSearchParams(query).toString();
+    const target = `/volumes/${encodeURIComponent(volume)}/${part}?${search}`;
+    const task = { method: 'GET', target, body: null, signal, streams: true } as const;
+    const { stream } = await this.#send({ ...task, ...COPY_LIMITS });
+    return backupChunks(stream === null ? [] : addAbortSignal(signal, stream), 'download');
+  }
+
   /** Returns the bytes of a volume at one moment, which `quorlite volume export` unpacks. */
   async volumeSnapshot(
     volume: string,
@@ -327,11 +341,14 @@ function backupTarget(question: BackupQuestion): string {
 }
 
 /** Yields the chunks of a backup. @throws {QuorliteError} if the transfer is interrupted */
-async function* backupChunks(pieces: AsyncIterable<Uint8Array> | []): AsyncGenerator<Uint8Array> {
+async function* backupChunks(
+  pieces: AsyncIterable<Uint8Array> | [],
+  what = 'backup',
+): AsyncGenerator<Uint8Array> {
   try {
     yield* pieces;
   } catch (cause) {
-    const text = `The node aborted the backup: ${messageOf(cause)}. See the node's log`;
+    const text = `The node aborted the ${what}: ${messageOf(cause)}. See the node's log`;
     throw new QuorliteError('no-leader', text, { cause });
   }
 }

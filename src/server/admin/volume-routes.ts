@@ -13,6 +13,7 @@ import { parseObject } from '../http/body-json.ts';
 import { bodyOf, type Handler, type Route } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
 import { decodeName } from './database-routes.ts';
+import { withFileRoutes } from './volume-file-routes.ts';
 import { managementHandlers } from './volume-management-routes.ts';
 
 /** What the routes of volumes need. */
@@ -20,7 +21,10 @@ export interface VolumeRoutesOptions {
   readonly logger: Logger;
   /** Absent on a server that has no volumes. */
   readonly volumes?: () => Promise<
-    Pick<Volumes, 'snapshots' | 'restores' | 'compactions' | 'management' | 'attachments'>
+    Pick<
+      Volumes,
+      'snapshots' | 'browser' | 'restores' | 'compactions' | 'management' | 'attachments'
+    >
   >;
   /** Returns null until the node is a member. */
   readonly volumeReports?: () => Volumes['reports'] | null;
@@ -73,7 +77,11 @@ export function volumeRoutes(
   const change: Handler = (exchange) => (changes.get(exchange.target.path) ?? restore)(exchange);
   return {
     ...(volumeReports && { '/volumes': statusRoute(answers, volumeReports) }),
-    '/volumes/*': { permissions: ['all'], methods: { GET: read, POST: change }, hasLongBody: true },
+    '/volumes/*': {
+      permissions: ['all'],
+      methods: { GET: withFileRoutes(answers, { logger, volumes }, read), POST: change },
+      hasLongBody: true,
+    },
   };
 }
 

@@ -66,6 +66,8 @@ export interface Parameters {
   readonly past: CommitsRequest;
   /** quorlite extension: the part of a volume to export, or empty for all. */
   readonly path: string;
+  /** quorlite extension: how the names of the listed files begin. */
+  readonly prefix: string;
   /** quorlite extension: which databases to list. */
   readonly page: PageOptions;
   /** quorlite extension: the kind of databases to list, or empty for all. */
@@ -279,6 +281,7 @@ function complete(values: ReadonlyMap<string, string>): Parameters {
       isSchemaOnly: values.has('schema'),
     },
     path: values.get('path') ?? '',
+    prefix: values.get('prefix') ?? '',
     page: {
       match: values.get('match'),
       after: values.get('after'),

@@ -8,6 +8,7 @@ import { type AccessOptions, accessOptions } from '../options/access.ts';
 import { option, optional, shared } from '../options/table.ts';
 import { flag, text } from '../options/value.ts';
 import type { Format } from '../output.ts';
+import { addBrowseCommands } from './browse-commands.ts';
 import { addManageCommands } from './manage-commands.ts';
 import { MOUNT, UNMOUNT } from './mount/commands.ts';
 
@@ -77,6 +78,7 @@ export function addVolumeCommands(program: Command, onExit: (code: number) => vo
   addCommand(group, MOUNT, onExit);
   addCommand(group, UNMOUNT, onExit);
   addCommand(group, COMPACT, onExit);
+  addBrowseCommands(group, onExit);
   addCommand<ExportOptions>(
     group,
     {

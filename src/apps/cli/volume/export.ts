@@ -15,7 +15,7 @@ import { interruptible } from '../interruptible.ts';
 import { Progress } from '../progress.ts';
 import type { ExportOptions } from './commands.ts';
 import { ExportReceiver } from './receive.ts';
-import { archiveSource, clusterSource, type ExportSource } from './sources.ts';
+import { archiveSource, clusterSource, type ExportSource, onlyVolume } from './sources.ts';
 import { type Unpacked, Unpacker, type UnpackTarget } from './unpack.ts';
 
 /** Holds what was received. While it is in the target, the export is not complete. */
@@ -29,7 +29,7 @@ export function exportVolume(options: ExportOptions, directory: string): Promise
     await using source = await (from === null
       ? clusterSource(options, signal)
       : archiveSource({ ...options, from, only }, signal));
-    const volume = options.volume ?? onlyVolume(await source.volumes());
+    const volume = options.volume ?? onlyVolume(await source.volumes(), 'export');
     return await write(source, volume, {
       directory,
       only,
@@ -95,14 +95,6 @@ function reportAccess({ directory, access }: UnpackTarget, mayHaveAcl: boolean):
       `quorlite: only its owner can enter ${directory}, because its files may have inherited an ` +
         'ACL there. To prevent that, install the package attr',
     );
-}
-
-function onlyVolume(volumes: readonly string[]): string {
-  const [first, second] = volumes;
-  if (first !== undefined && second === undefined) return first;
-  const reason =
-    first === undefined ? 'there is none' : `choose one with --volume: ${volumes.join(', ')}`;
-  throw new QuorliteError('configuration', `Cannot export a volume: ${reason}`);
 }
 
 /**

@@ -36,6 +36,15 @@ export function volumesIn(
   return [...new Set(folders.flatMap(({ settings }) => settings.volume ?? []))];
 }
 
+/** Returns the volume of a command without `--volume`. @throws {QuorliteError} `configuration` */
+export function onlyVolume(volumes: readonly string[], verb: string): string {
+  const [first, second] = volumes;
+  if (first !== undefined && second === undefined) return first;
+  const reason =
+    first === undefined ? 'there is none' : `choose one with --volume: ${volumes.join(', ')}`;
+  throw new QuorliteError('configuration', `Cannot ${verb} a volume: ${reason}`);
+}
+
 /** Connects to the cluster. */
 export async function clusterSource(
   options: ExportOptions,

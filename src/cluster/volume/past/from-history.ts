@@ -39,6 +39,17 @@ export type VolumeTarget = { readonly volume: string } & (
 /** A group of this cluster. */
 export type PastRecord = DatabaseRecord & PastGroup;
 
+/** The parts of a node for a request that can be cancelled. */
+type AskingParts = Parts & { readonly signal?: AbortSignal };
+
+/** A rebuilt state of a folder, of whose pages the receiver must dispose. */
+export interface PastFolder {
+  readonly folder: VolumeMoment<PastRecord>['folder'];
+  readonly moment: Moment;
+  /** Returns the history of the folder's SQLite files. */
+  readonly filesFor: (parts: AskingParts) => PastFiles<PastRecord>;
+}
+
 /** Returns the time in `text`. @throws {QuorliteError} `invalid-request` unless it has passed */
 export function parsePastTime(text: string, nowMs: number): number {
   const refusal = (reason: string): QuorliteError =>
@@ -62,15 +73,29 @@ export function parsePastTime(text: string, nowMs: number): number {
 
 /** @throws {QuorliteError} `not-kept` unless this node has all that the path needs */
 export async function momentFromHistory(
-  parts: Parts & { readonly signal?: AbortSignal },
+  parts: AskingParts,
   target: VolumeTarget,
   only: VolumePath,
 ): Promise<VolumeMoment<PastRecord>> {
-  const { node, agent } = parts;
+  const { node } = parts;
   if (node.isWitness) throw noData(null);
   const blobs = node.blobs.ofVolume(target.volume);
   using stack = new DisposableStack();
   stack.use(blobs.pin());
+  const { folder, moment, filesFor } = await folderFromHistory(parts, target);
+  const goal = { moment, only, takesLoads: true };
+  const found = stack.use(await findMoment(folder, filesFor(parts), goal));
+  await blobs.fetchAll(extentsIn(folder.pages, only).map(({ ref }) => ref));
+  const held = stack.move();
+  return { ...found, [Symbol.dispose]: () => held.dispose() };
+}
+
+/** Rebuilds only the folder's database, and pins no blob. @throws {QuorliteError} `not-kept` */
+export async function folderFromHistory(
+  parts: AskingParts,
+  target: VolumeTarget,
+): Promise<PastFolder> {
+  const { node, agent } = parts;
   await agent.catchUp(STEP_MS);
   await whenSwitched(parts, target.volume);
   const moment: Moment =
@@ -82,29 +107,34 @@ export async function momentFromHistory(
   const folder = groups.find((one) => one.id === id);
   if (folder === undefined) throw new QuorliteError('not-kept', 'its history has expired');
   const timeMs = Math.min(moment.clockMs, folder.endedMs ?? Infinity);
-  const read = async <T>(group: PastRecord, use: (source: Source) => Promise<T>): Promise<T> => {
+  const read = async <T>(
+    asking: AskingParts,
+    group: PastRecord,
+    use: (source: Source) => Promise<T>,
+  ): Promise<T> => {
     checkWindow(parts, group, timeMs);
-    return await withSource(parts, group, use);
+    return await withSource(asking, currentRecordOf(parts, group), use);
   };
   const kept = new Map(target.kind === 'undo' ? target.kept : []);
-  const past: PastFiles<PastRecord> = {
+  const filesFor: PastFolder['filesFor'] = (asking) => ({
     groups,
-    blobs,
+    blobs: node.blobs.ofVolume(target.volume),
     scan: (group, position, bounds) =>
-      read(group, (source) =>
+      read(asking, group, (source) =>
         target.kind === 'undo' ? endOf(source, kept.get(group.id)) : scan(source, position, bounds),
       ),
     rebuild: (group, index) =>
-      read(group, (source) => rebuildIn(parts, source, { ...LATEST, index })),
-  };
-  const rebuilt = await read(folder, (source) =>
+      read(asking, group, (source) => rebuildIn(parts, source, { ...LATEST, index })),
+  });
+  const rebuilt = await read(parts, folder, (source) =>
     rebuildIn(parts, source, { ...moment, floor: folder.begins }),
   );
-  const goal = { moment, only, takesLoads: true };
-  const found = stack.use(await findMoment({ ...rebuilt, group: folder }, past, goal));
-  await blobs.fetchAll(extentsIn(rebuilt.pages, only).map(({ ref }) => ref));
-  const held = stack.move();
-  return { ...found, [Symbol.dispose]: () => held.dispose() };
+  return { folder: { ...rebuilt, group: folder }, moment, filesFor };
+}
+
+/** A group may have been dropped or replaced since it was listed. Its files have moved then. */
+export function currentRecordOf({ agent }: Parts, group: PastRecord): PastRecord {
+  return { ...group, ...agent.catalog.retired.get(group.id), name: group.name };
 }
 
 /** Returns the group that had a volume's folder, or null if the catalog has forgotten it. */

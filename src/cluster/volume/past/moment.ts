@@ -68,6 +68,8 @@ export interface MomentGoal {
   readonly takesLoads: boolean;
 }
 
+type FilesGoal = Omit<MomentGoal, 'only'> & { readonly files: readonly FolderFile[] };
+
 /** A state of the folder names a state of a SQLite file that is not kept. */
 export class MissingState extends QuorliteError {
   readonly token: DatabaseToken;
@@ -101,24 +103,12 @@ export async function findMoment<G extends PastGroup>(
 ): Promise<VolumeMoment<G>> {
   const dispose = (): void => folder.pages[Symbol.dispose]();
   try {
-    const scanned = await scanFiles(folder, past, goal);
-    const wanted = scanned.filter(({ isWanted }) => isWanted);
-    const cut = latestCut(scanned);
-    if (cut === null) {
-      const missing = wanted.find(({ index }) => index === null);
-      throw new MissingState(must(missing, () => 'All positions are kept, and no cut is'));
-    }
-    const indexes = new Map(cut.included.map(({ file, index }) => [file, index]));
-    const stateOf = (file: PastFile<G>): FileState<G> => ({
-      group: must(file.group, () => `${file.name} has no group`),
-      index: must(indexes.get(file) ?? file.index, () => `${file.name} has no state`),
-    });
+    const files = filesIn(folder.pages, goal.only);
+    if (files === null) throw notMovedIn();
     return {
-      clockMs: cut.included.reduce((ms, one) => Math.max(ms, one.clockMs), folder.point.clockMs),
+      ...(await findFiles(folder, past, { ...goal, files })),
       folder,
       only: goal.only,
-      lack: lackOf(wanted, cut, goal.moment),
-      files: new Map(wanted.map((file) => [file.token, stateOf(file)])),
       blobs: past.blobs,
       rebuild: ({ group, index }) => past.rebuild(group, index),
       [Symbol.dispose]: dispose,
@@ -129,13 +119,36 @@ export async function findMoment<G extends PastGroup>(
   }
 }
 
+/** Finds the states of the wanted files of a folder. @throws as `findMoment` */
+export async function findFiles<G extends PastGroup>(
+  folder: VolumeMoment<G>['folder'],
+  past: PastFiles<G>,
+  goal: FilesGoal,
+): Promise<Pick<VolumeMoment<G>, 'clockMs' | 'lack' | 'files'>> {
+  const scanned = await scanFiles(folder, past, goal);
+  const wanted = scanned.filter(({ isWanted }) => isWanted);
+  const cut = latestCut(scanned);
+  if (cut === null) {
+    const missing = wanted.find(({ index }) => index === null);
+    throw new MissingState(must(missing, () => 'All positions are kept, and no cut is'));
+  }
+  const indexes = new Map(cut.included.map(({ file, index }) => [file, index]));
+  const stateOf = (file: PastFile<G>): FileState<G> => ({
+    group: must(file.group, () => `${file.name} has no group`),
+    index: must(indexes.get(file) ?? file.index, () => `${file.name} has no state`),
+  });
+  return {
+    clockMs: cut.included.reduce((ms, one) => Math.max(ms, one.clockMs), folder.point.clockMs),
+    lack: lackOf(wanted, cut, goal.moment),
+    files: new Map(wanted.map((file) => [file.token, stateOf(file)])),
+  };
+}
+
 async function scanFiles<G extends PastGroup>(
   folder: VolumeMoment<G>['folder'],
   past: PastFiles<G>,
-  { moment, only, takesLoads }: MomentGoal,
+  { moment, files, takesLoads }: FilesGoal,
 ): Promise<PastFile<G>[]> {
-  const files = filesIn(folder.pages, only);
-  if (files === null) throw notMovedIn();
   const groups = Map.groupBy(past.groups, ({ settings }) => settings.volume);
   const bounds = { folderIndex: folder.point.index, moment };
   // The other files' commits only help to put those of several wanted files in order.
@@ -200,6 +213,7 @@ function wasLoaded(
   return placeTime(namedMs, moment) === 'before';
 }
 
-function notMovedIn(): QuorliteError {
+/** Returns the error for a moment before a volume's first. */
+export function notMovedIn(): QuorliteError {
   return new QuorliteError('not-kept', 'its folder had not been moved in yet');
 }

@@ -60,6 +60,15 @@ export async function readRestores(table: CatalogTable): Promise<readonly Restor
   return rows as unknown as readonly RestoreRow[];
 }
 
+/** Returns what the restores have done that an undo can take back, newest first. */
+export async function readUndoable(table: CatalogTable): Promise<RestoredVolumes[]> {
+  return (await readRestores(table))
+    .filter(
+      ({ phase, plan }) => phase === 'done' && (JSON.parse(plan) as RestorePlan).isUndrop !== true,
+    )
+    .map(({ outcome }) => JSON.parse(outcome) as RestoredVolumes);
+}
+
 /** Adds a restore, unless its application has another. Returns a row if the catalog has it. */
 export function askRestore(token: string, plan: RestorePlan): Change[] {
   const old = `DELETE FROM volume_restores AS own WHERE

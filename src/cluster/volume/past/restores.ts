@@ -25,6 +25,7 @@ import {
   askRestore,
   failRestore,
   readRestores,
+  readUndoable,
   type RestoredVolumes,
   type RestorePlan,
   type RestoreRow,
@@ -106,9 +107,8 @@ export class VolumeRestores {
       const clockMs = parsePastTime(at, clock.calendar());
       return { targets: volumes.map((volume) => ({ kind: 'time', volume, clockMs })), isForced };
     }
-    for (const { phase, plan, outcome } of await readRestores(table)) {
-      if (phase !== 'done' || (JSON.parse(plan) as RestorePlan).isUndrop === true) continue;
-      const targets = (JSON.parse(outcome) as RestoredVolumes).volumes
+    for (const restored of await readUndoable(table)) {
+      const targets = restored.volumes
         .filter(({ volume }) => volumes.includes(volume))
         .map(({ volume, replaced, kept = [] }): VolumeTarget => ({
           kind: 'undo',

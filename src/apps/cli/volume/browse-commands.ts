@@ -1,0 +1,72 @@
+import type { Command } from 'commander';
+
+import { addCommand } from '../command.ts';
+import { atOption } from '../database/history-commands.ts';
+import { jsonOption } from '../options.ts';
+import { type AccessOptions, accessOptions } from '../options/access.ts';
+import { optional } from '../options/table.ts';
+import { text } from '../options/value.ts';
+import type { Format } from '../output.ts';
+
+/** Options of `quorlite volume ls`, `diff` and `cat`. */
+export interface BrowseOptions extends AccessOptions {
+  readonly volume: string | null;
+  readonly at: string | null;
+}
+
+const NOTES =
+  'A time is like 2026-01-31T23:59:59Z, or an age such as "10m ago".\n' +
+  'In a path, \\xNN is a byte and \\\\ a backslash. It needs the permission "all".\n';
+
+const volume = optional(text('name'), { about: 'the volume, if there are several' });
+const json = { ...jsonOption, about: 'print a line of JSON for each file' };
+const time = (about: string): ReturnType<typeof atOption> => ({
+  ...atOption(about),
+  placeholder: 'time',
+});
+
+/** Adds `ls`, `diff` and `cat` to the command `volume`. */
+export function addBrowseCommands(group: Command, onExit: (code: number) => void): void {
+  addCommand<BrowseOptions & Format>(
+    group,
+    {
+      name: 'ls',
+      summary: 'List the files in a directory of a volume, as they are or were.',
+      examples: ["volume ls uploads --at '10m ago'"],
+      notes: NOTES,
+      argument: { name: '[path]', about: 'a directory or a file within the volume' },
+      options: { at: time('list the files as they were then'), volume, json, ...accessOptions },
+      envPrefix: 'QUORLITE_VOLUME_LS_',
+      run: async (options, path) => (await import('./browse.ts')).printFiles(options, path ?? ''),
+    },
+    onExit,
+  );
+  addCommand<BrowseOptions & Format>(
+    group,
+    {
+      name: 'diff',
+      summary: 'List the files that were added, deleted or modified since a moment.',
+      examples: ["volume diff --at '10m ago'"],
+      notes: NOTES,
+      argument: { name: '[path]', about: 'only this directory or file' },
+      options: { at: time('the moment to compare with'), volume, json, ...accessOptions },
+      envPrefix: 'QUORLITE_VOLUME_DIFF_',
+      run: async (options, path) => (await import('./browse.ts')).printDiff(options, path ?? ''),
+    },
+    onExit,
+  );
+  addCommand<BrowseOptions>(
+    group,
+    {
+      name: 'cat',
+      summary: 'Write one file of a volume to standard output, as it is or was.',
+      examples: ["volume cat uploads/logo.png --at '10m ago' > logo.png"],
+      notes: NOTES,
+      argument: { name: '<path>', about: 'a file within the volume' },
+      options: { at: time('read the file as it was then'), volume, ...accessOptions },
+      envPrefix: 'QUORLITE_VOLUME_CAT_',
+      run: async (options, path) => (await import('./browse.ts')).printFile(options, path ?? ''),
+    },
+    onExit,
+  );
+}
