@@ -1,13 +1,12 @@
 import type { FunctionComponent } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 
-import type { Permission } from '../src/cluster/users/permission.ts';
 import { Changes } from './pages/changes.tsx';
 import { Overview } from './pages/overview.tsx';
 import { Replication } from './pages/replication.tsx';
 import { Schema } from './pages/schema.tsx';
 import { Sql } from './pages/sql.tsx';
-import { Users } from './pages/users.tsx';
+import type { Need } from './rights.ts';
 import { routeOf } from './route.ts';
 import type { PageProps } from './state.ts';
 import { lazy } from './ui/lazy.tsx';
@@ -16,41 +15,59 @@ import { lazy } from './ui/lazy.tsx';
 export interface Page {
   readonly path: string;
   readonly title: string;
-  readonly needs: Permission | null;
+  readonly needs: Need;
+  /** The keys that open the page. The menu shows the first. */
+  readonly keys: string;
   readonly View: FunctionComponent<PageProps>;
 }
 
-/** All pages, in menu order. Pressing 1 opens the first page, 2 the second, and so on. */
-export const PAGES: readonly [Page, Page, ...Page[]] = [
-  { path: 'overview', title: 'Overview', needs: 'status', View: Overview },
-  { path: 'sql', title: 'SQL', needs: 'query', View: Sql },
+/** All pages, in menu order. */
+export const PAGES: readonly [Page, ...Page[]] = [
+  { path: 'overview', keys: '1', title: 'Overview', needs: 'status', View: Overview },
+  {
+    path: 'application',
+    keys: 'a9',
+    title: 'Application',
+    needs: 'status',
+    View: lazy(() => import('./pages/application.tsx').then(({ Application }) => Application)),
+  },
+  {
+    path: 'volumes',
+    keys: 'v',
+    title: 'Volumes',
+    needs: 'status',
+    View: lazy(() => import('./pages/volume/page.tsx').then(({ Volumes }) => Volumes)),
+  },
+  { path: 'sql', keys: '2', title: 'SQL', needs: 'query', View: Sql },
   {
     path: 'data',
+    keys: '3',
     title: 'Data',
-    needs: 'query',
+    needs: 'whole database',
     View: lazy(() => import('./pages/data.tsx').then(({ Data }) => Data)),
   },
-  { path: 'schema', title: 'Schema', needs: 'query', View: Schema },
+  { path: 'schema', keys: '4', title: 'Schema', needs: 'whole database', View: Schema },
   {
     path: 'databases',
+    keys: '5',
     title: 'Databases',
     needs: null,
     View: lazy(() => import('./pages/databases.tsx').then(({ Databases }) => Databases)),
   },
-  { path: 'changes', title: 'Changes', needs: 'query', View: Changes },
-  { path: 'replication', title: 'Replication', needs: 'status', View: Replication },
-  { path: 'users', title: 'Users', needs: 'users', View: Users },
+  { path: 'changes', keys: '6', title: 'Changes', needs: 'whole database', View: Changes },
+  { path: 'replication', keys: '7', title: 'Replication', needs: 'status', View: Replication },
   {
-    path: 'application',
-    title: 'Application',
-    needs: 'status',
-    View: lazy(() => import('./pages/application.tsx').then(({ Application }) => Application)),
+    path: 'users',
+    keys: '8',
+    title: 'Users',
+    needs: 'users',
+    View: lazy(() => import('./pages/users.tsx').then(({ Users }) => Users)),
   },
 ];
 
 /**
  * Returns the parts of the URL fragment `#/PAGE/DATABASE/TABLE`. Also installs the
- * keyboard shortcuts: a digit switches pages, and Escape moves the focus out of an input field.
+ * keyboard shortcuts: a key switches pages, and Escape moves the focus out of an input field.
  */
 export function useRoute(): readonly string[] {
   const [hash, setHash] = useState(location.hash);
@@ -68,5 +85,7 @@ function onKey(event: KeyboardEvent): void {
   if (document.querySelector('dialog[open]') !== null) return;
   if (event.key === 'Escape') document.querySelector('main')?.focus();
   if ((event.target as Element).matches('input, select, .editor')) return;
-  document.querySelectorAll<HTMLElement>('nav a')[Number(event.key) - 1]?.click();
+  const page = PAGES.find(({ keys }) => keys.includes(event.key));
+  if (page !== undefined)
+    document.querySelector<HTMLElement>(`nav a[href^="#/${page.path}/"]`)?.click();
 }

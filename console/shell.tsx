@@ -1,9 +1,12 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 
+import { isFolderDatabase } from '../src/cluster/catalog/names.ts';
 import type { History } from './history.ts';
 import logo from './logo.svg';
 import { PAGES, useRoute } from './navigation.ts';
+import { meets, type Need } from './rights.ts';
+import { volumeLink } from './route.ts';
 import type { Cluster, State } from './state.ts';
 import { DatabaseField } from './ui/database-field.tsx';
 import { Empty, Notice } from './ui/parts.tsx';
@@ -29,13 +32,14 @@ export function Shell({ state, error, refresh, account, history }: ShellProps): 
   const names = session.databases.map(({ name }) => name).sort();
   const [path, named, ...rest] = useRoute();
   const db = named || (names.includes('main') ? 'main' : (names[0] ?? 'main'));
-  const page = PAGES.find((one) => one.path === path) ?? PAGES[cluster === null ? 1 : 0];
+  const database = session.databases.find(({ name }) => name === db);
+  const offered = PAGES.filter((one) =>
+    [database, ...session.databases].some((any) => meets(one.needs, session, any)),
+  );
+  const page = PAGES.find((one) => one.path === path) ?? offered[0] ?? PAGES[0];
   const { title, needs, View } = page;
-  const granted = [
-    ...session.permissions,
-    ...(session.databases.find(({ name }) => name === db)?.permissions ?? []),
-  ];
-  const given = { db, table: rest.join('/'), granted, history, refresh };
+  const isOfDatabase = needs === 'query' || needs === 'whole database';
+  const given = { db, table: rest.join('/'), database, history, refresh };
   useEffect(() => {
     document.title = `${title} · quorlite`;
   }, [title]);
@@ -50,10 +54,10 @@ export function Shell({ state, error, refresh, account, history }: ShellProps): 
           quorlite{cluster && <span class="badge">{cluster.status.store.node_id}</span>}
         </div>
         <nav>
-          {PAGES.map((one, at) => (
+          {offered.map((one) => (
             <a href={`#/${one.path}/${db}`} aria-current={one === page && 'page'}>
               {one.title}
-              <kbd aria-hidden="true">{at + 1}</kbd>
+              <kbd aria-hidden="true">{one.keys[0]}</kbd>
             </a>
           ))}
         </nav>
@@ -65,11 +69,14 @@ export function Shell({ state, error, refresh, account, history }: ShellProps): 
       <main class="stack" tabIndex={-1}>
         <header class="row between">
           <h1>{title}</h1>
-          {needs === 'query' && (
+          {isOfDatabase && (
             <label class="row muted">
               Database
               <DatabaseField
-                session={session}
+                session={{
+                  ...session,
+                  databases: session.databases.filter((one) => meets(needs, session, one)),
+                }}
                 value={db}
                 onChange={(name) => location.assign(`#/${page.path}/${name}`)}
               />
@@ -82,19 +89,53 @@ export function Shell({ state, error, refresh, account, history }: ShellProps): 
           <Lost error={error} cluster={cluster} />
         )}
         <div class={error === null || needs !== 'status' ? 'stack' : 'stack stale'}>
-          {needs === null || granted.includes(needs) ? (
+          {isOfDatabase && database?.volume !== undefined && (
+            <OfVolume volume={database.volume} isLinked={cluster !== null} />
+          )}
+          {meets(needs, session, database) ? (
             <View key={db} {...state} {...given} />
           ) : (
-            <div class="card">
-              <Empty title="You do not have access to this page">
-                It needs the permission <code>{needs}</code>
-                {needs === 'query' && ` for ${db}`}. Ask an administrator, or sign in as another
-                user.
-              </Empty>
-            </div>
+            <NoAccess needs={needs} db={db} />
           )}
         </div>
       </main>
+    </div>
+  );
+}
+
+function OfVolume({
+  volume,
+  isLinked,
+}: {
+  readonly volume: string;
+  readonly isLinked: boolean;
+}): JSX.Element {
+  return (
+    <p class="notice accent">
+      This database belongs to the volume{' '}
+      {isLinked ? (
+        <a href={volumeLink({ volume })}>
+          <u>{volume}</u>
+        </a>
+      ) : (
+        volume
+      )}
+      . Only programs that use the volume can write to it.
+    </p>
+  );
+}
+
+function NoAccess({ needs, db }: { readonly needs: Need; readonly db: string }): JSX.Element {
+  const isWhole = needs === 'whole database';
+  const permission = isWhole ? 'query' : needs;
+  const isFolder = permission === 'query' && isFolderDatabase(db);
+  return (
+    <div class="card">
+      <Empty title="You do not have access to this page">
+        It needs the permission <code>{isFolder ? 'all' : permission}</code>
+        {permission === 'query' && !isFolder && ` for ${isWhole ? 'the whole database ' : ''}${db}`}
+        . Ask an administrator, or sign in as another user.
+      </Empty>
     </div>
   );
 }

@@ -1,7 +1,7 @@
 import { useRef } from 'preact/hooks';
 
-import type { Permission } from '../src/cluster/users/permission.ts';
 import {
+  type Database,
   fetchMembers,
   fetchSession,
   type Member,
@@ -35,8 +35,8 @@ export interface PageProps extends State {
   readonly db: string;
   /** The table in the address, or an empty string. */
   readonly table: string;
-  /** The user's permissions on the selected database. */
-  readonly granted: readonly Permission[];
+  /** What the session says of the selected database, if the user can see it. */
+  readonly database: Database | undefined;
   readonly history: History;
   /** Fetches the state from the node immediately. A page calls it after making a change. */
   readonly refresh: () => void;

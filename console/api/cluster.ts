@@ -3,12 +3,19 @@ import type { Permission } from '../../src/cluster/users/permission.ts';
 import { fetchJson } from './http.ts';
 
 /**
- * A database that the user can see. The optional fields are present only if the user has the
- * `status` permission.
+ * A database that the user can see. The fields from `protocol` on are present only if the user has
+ * the `status` permission.
  */
 export interface Database {
   readonly name: string;
   readonly permissions: readonly Permission[];
+  /** The volume that it belongs to. */
+  readonly volume?: string;
+  /** It has files of a volume, so this user may not manage it. */
+  readonly isBarred?: true;
+  /** These two are present if `query` or `execute` covers only some tables. */
+  readonly readsSomeTables?: true;
+  readonly writableTables?: readonly string[];
   readonly protocol?: Protocol;
   readonly changes?: boolean;
   readonly shardLeader?: string;

@@ -18,9 +18,15 @@ const DRAW_MS = 100;
  * The Changes page. It shows a live list of changed rows. If the database does not record changes,
  * it offers to turn recording on.
  */
-export function Changes({ db, session, refresh }: PageProps): JSX.Element {
+export function Changes({ db, database, session, refresh }: PageProps): JSX.Element {
   const [error, setError] = useState<Error | null>(null);
-  if (session.databases.find(({ name }) => name === db)?.changes !== false) return <Tail db={db} />;
+  if (database?.volume !== undefined)
+    return (
+      <div class="card">
+        <Empty title="The databases of a volume cannot record changed rows" />
+      </div>
+    );
+  if (database?.changes !== false) return <Tail db={db} />;
   const enable = (): void =>
     void configure(db, { changes: true }).then(refresh, (cause: unknown) =>
       setError(cause as Error),

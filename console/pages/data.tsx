@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks';
 
 import { fetchTable } from '../api/rows.ts';
 import { fetchSchema, type SchemaObject } from '../api/schema.ts';
+import { mayWrite } from '../rights.ts';
 import type { PageProps } from '../state.ts';
 import { Await, Empty } from '../ui/parts.tsx';
 import { linkTo, Picker } from '../ui/picker.tsx';
@@ -11,14 +12,14 @@ import { Browser, type BrowserProps } from './data-browser.tsx';
 import { ImportForm } from './import-form.tsx';
 
 /** The Data page. It shows the rows of a table, and edits, imports and exports them. */
-export function Data({ db, table: chosen, granted }: PageProps): JSX.Element {
+export function Data({ db, table: chosen, database }: PageProps): JSX.Element {
   const [imports, setImports] = useState(0);
   const schema = useLoad((signal) => fetchSchema(db, signal), `${imports}`);
   /** The table that the import form suggests. It is empty for a new one, and null without a form. */
   const [target, setTarget] = useState<string | null>(null);
   const [status, setStatus] = useState('');
   const tables = (schema.value ?? []).filter(({ type }) => type === 'table' || type === 'view');
-  const mayWrite = granted.includes('execute');
+  const writable = tables.filter(({ type, name }) => type === 'table' && mayWrite(database, name));
   const onImported = (name: string, message: string): void => {
     setStatus(message);
     location.assign(linkTo('data', db, name));
@@ -28,7 +29,7 @@ export function Data({ db, table: chosen, granted }: PageProps): JSX.Element {
     setImports((count) => count + 1);
   };
   const importer = (
-    <button disabled={!mayWrite} onClick={() => setTarget('')}>
+    <button disabled={!mayWrite(database, null)} onClick={() => setTarget('')}>
       Import a file
     </button>
   );
@@ -38,7 +39,7 @@ export function Data({ db, table: chosen, granted }: PageProps): JSX.Element {
       return (
         <div class="card">
           <Empty title="No tables yet">
-            <p>
+            <p hidden={!mayWrite(database, null)}>
               Import CSV or JSON, <a href={`#/databases/${db}`}>load a SQLite file or a dump</a>, or
               write <a href={`#/sql/${db}`}>SQL</a>.
             </p>
@@ -55,7 +56,7 @@ export function Data({ db, table: chosen, granted }: PageProps): JSX.Element {
           key={`${imports} ${name}`}
           db={db}
           name={name}
-          mayWrite={mayWrite}
+          mayWrite={mayWrite(database, name)}
           onImport={() => setTarget(name)}
           onDone={setStatus}
         />
@@ -73,7 +74,7 @@ export function Data({ db, table: chosen, granted }: PageProps): JSX.Element {
       {target !== null && (
         <ImportForm
           db={db}
-          tables={tables.filter(({ type }) => type === 'table').map(({ name }) => name)}
+          tables={writable.map(({ name }) => name)}
           suggested={target}
           onDone={onImported}
           onClose={onClose}

@@ -1,9 +1,10 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 
-import type { Permission } from '../../src/cluster/users/permission.ts';
-import { fetchSession, PAGE } from '../api/cluster.ts';
+import { type Database, fetchSession, PAGE, type Session } from '../api/cluster.ts';
 import { fetchJson } from '../api/http.ts';
+import { actionsFor, type DatabaseAction, meets } from '../rights.ts';
+import { volumeLink } from '../route.ts';
 import type { PageProps } from '../state.ts';
 import { formatBytes, formatCount, formatDate } from '../ui/format.ts';
 import { Card, Empty, Table } from '../ui/parts.tsx';
@@ -13,14 +14,14 @@ import { BringBack, History, type Windows } from './database-history.tsx';
 
 type Action = (props: ActionProps) => JSX.Element;
 
-const ACTIONS: readonly (readonly [string, Permission, Action])[] = [
-  ['Back up', 'backup', Backup],
-  ['Load', 'load', Load],
-  ['Fork', 'databases', Fork],
-  ['History', 'databases', History],
-  ['Copies', 'databases', Copies],
-  ['Drop', 'databases', Drop],
-];
+const ACTIONS: Readonly<Record<DatabaseAction, Action>> = {
+  'Back up': Backup,
+  Load,
+  Fork,
+  History,
+  Copies,
+  Drop,
+};
 
 /** Maximum number of dropped databases on a page. The user can find the others with the filter. */
 const SHOWN_MAX = 100;
@@ -49,10 +50,9 @@ export function Databases({ session, cluster, refresh }: PageProps): JSX.Element
     setEnds(before);
     reload();
   };
-  const guard = (needed: Permission, more: readonly Permission[] = []): object =>
-    [...session.permissions, ...more].includes(needed)
-      ? {}
-      : { disabled: true, title: `Requires the "${needed}" permission` };
+  const guard = session.permissions.includes('databases')
+    ? {}
+    : { disabled: true, title: 'Requires the "databases" permission' };
   const open = (View: Action, name: string): void => {
     setDone('');
     setOpened({ View, name });
@@ -62,30 +62,24 @@ export function Databases({ session, cluster, refresh }: PageProps): JSX.Element
     refresh();
     reload();
   };
-  const rows = found.map(({ name, protocol, changes, permissions }) => [
-    <a href={`#/data/${name}`}>{name}</a>,
-    protocol === undefined ? '–' : <span class="badge">{protocol}</span>,
-    nodesOf(windows, name),
-    cluster === null
-      ? '–'
-      : sizeOf(cluster.scrape.values.get(`quorlite_database_bytes{database="${name}"}`)),
-    changes === undefined ? '–' : changes ? 'Recorded' : 'Off',
-    windowOf(windows, name),
-    <div class="row end">
-      {ACTIONS.map(([label, needed, View]) => (
-        <button
-          disabled={
-            (name === 'main' && (View === Drop || View === Copies)) ||
-            (View === Copies && protocol === 'chain')
-          }
-          {...guard(needed, permissions)}
-          onClick={() => open(View, name)}
-        >
-          {label}
-        </button>
-      ))}
-    </div>,
-  ]);
+  const rows = found.map((database) => {
+    const { name, protocol, changes } = database;
+    return [
+      nameOf(database, session),
+      protocol === undefined ? '–' : <span class="badge">{protocol}</span>,
+      nodesOf(windows, name),
+      cluster === null
+        ? '–'
+        : sizeOf(cluster.scrape.values.get(`quorlite_database_bytes{database="${name}"}`)),
+      changes === undefined ? '–' : changes ? 'Recorded' : 'Off',
+      windowOf(windows, name),
+      <div class="row end">
+        {actionsFor(database, session).map((label) => (
+          <button onClick={() => open(ACTIONS[label], name)}>{label}</button>
+        ))}
+      </div>,
+    ];
+  });
   const tools = (
     <>
       <input
@@ -98,7 +92,7 @@ export function Databases({ session, cluster, refresh }: PageProps): JSX.Element
           show([]);
         }}
       />
-      <button class="primary" {...guard('databases')} onClick={() => open(Create, '')}>
+      <button class="primary" {...guard} onClick={() => open(Create, '')}>
         New database
       </button>
     </>
@@ -134,11 +128,7 @@ export function Databases({ session, cluster, refresh }: PageProps): JSX.Element
           </footer>
         )}
       </Card>
-      <Dropped
-        windows={windows}
-        onPick={(name) => open(BringBack, name)}
-        guard={guard('databases')}
-      />
+      <Dropped windows={windows} onPick={(name) => open(BringBack, name)} guard={guard} />
       {opened !== null && <opened.View name={opened.name} onDone={setDone} onClose={onClose} />}
     </>
   );
@@ -153,7 +143,8 @@ function Dropped({
   readonly guard: object;
   readonly onPick: (name: string) => void;
 }): JSX.Element | null {
-  const dropped = windows?.dropped ?? [];
+  // A deleted SQLite file comes back on the page of its volume.
+  const dropped = (windows?.dropped ?? []).filter(({ volume }) => volume === undefined);
   // Of several databases with one name, a restore brings back the newest, if the name is free.
   const names = new Set(windows?.databases.map(({ name }) => name));
   const shown = dropped
@@ -178,6 +169,25 @@ function Dropped({
         ids={shown.map(({ name }) => name)}
       />
     </Card>
+  );
+}
+
+function nameOf(database: Database, session: Session): JSX.Element {
+  const { name, volume } = database;
+  return (
+    <>
+      {meets('whole database', session, database) ? <a href={`#/data/${name}`}>{name}</a> : name}
+      {volume !== undefined && (
+        <p class="muted">
+          in{' '}
+          {session.permissions.includes('status') ? (
+            <a href={volumeLink({ volume })}>{volume}</a>
+          ) : (
+            volume
+          )}
+        </p>
+      )}
+    </>
   );
 }
 

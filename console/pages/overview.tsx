@@ -1,23 +1,30 @@
 import type { ComponentChildren, JSX } from 'preact';
 
+import { INDEX_GAP } from '../../src/cluster/local/log-indexes.ts';
 import type { Member } from '../api/cluster.ts';
 import type { Cluster, PageProps } from '../state.ts';
 import { formatBytes, formatCount, formatNumber } from '../ui/format.ts';
+import { lazy } from '../ui/lazy.tsx';
 import { Await, Card, Stat, Table } from '../ui/parts.tsx';
 import type { PlotProps } from '../ui/plot.tsx';
 import { useLoad } from '../ui/use-load.ts';
 
+const Summary = lazy(() => import('./summary.tsx').then((module) => module.Summary));
+
 /**
- * The Overview page. It lists the cluster's nodes, and plots the throughput and latency of the node
- * that serves the page.
+ * The Overview page. After the problems and what is protected, it lists the cluster's nodes, and
+ * plots the SQL of the node that serves the page.
  */
-export function Overview({ cluster, session }: PageProps): JSX.Element | null {
+export function Overview(props: PageProps): JSX.Element | null {
+  const { cluster, session } = props;
+  const ofVolumes = session.databases.some(({ volume }) => volume !== undefined);
   if (cluster === null) return null;
   const { members, points, scrape } = cluster;
   const { node_id: self, leader, raft, sqlite3 } = cluster.status.store;
   const majority = Math.floor(members.filter(({ voter }) => voter).length / 2) + 1;
   return (
     <>
+      <Summary {...props} />
       <div class="stats">
         <Stat
           title="Nodes reachable"
@@ -25,18 +32,18 @@ export function Overview({ cluster, session }: PageProps): JSX.Element | null {
         >
           Writes need {formatCount(majority, 'voter')}
         </Stat>
-        <Stat title="Leader" value={leader.node_id || 'None'}>
+        <Stat title="Leader of main" value={leader.node_id || 'None'}>
           Term {raft.term}, commit index {formatNumber(raft.commit_index)}
         </Stat>
         <Stat title="Databases" value={formatNumber(session.total)}>
-          {formatBytes(sqlite3.db_size)} in main
+          {ofVolumes ? 'With those of volumes' : `${formatBytes(sqlite3.db_size)} in main`}
         </Stat>
         <Stat title="Free disk" value={formatBytes(scrape.values.get('quorlite_disk_free_bytes'))}>
           On {self}
         </Stat>
       </div>
       <div class="halves">
-        <Card title="Throughput" aside={`Per second on ${self}`}>
+        <Card title="SQL throughput" aside={`Per second on ${self}`}>
           <Plot
             points={points}
             lines={[
@@ -45,7 +52,7 @@ export function Overview({ cluster, session }: PageProps): JSX.Element | null {
             ]}
           />
         </Card>
-        <Card title="Latency" aside={`Milliseconds on ${self}`}>
+        <Card title="SQL latency" aside={`Milliseconds on ${self}`}>
           <Plot
             points={points}
             lines={[
@@ -71,6 +78,12 @@ function Plot(props: PlotProps): JSX.Element {
   return <Await loaded={module}>{(loaded) => <loaded.Plot {...props} />}</Await>;
 }
 
+/** Log indexes jump at a load or a recovery, so a larger difference counts no entries. */
+function lagText(lag: number | undefined): string {
+  if (lag === undefined) return '–';
+  return lag >= INDEX_GAP ? 'Needs a copy' : formatNumber(lag);
+}
+
 function rowOf(member: Member, { members, status, scrape }: Cluster): ComponentChildren[] {
   const { id, reachable, leader, voter, time, api_addr: url } = member;
   const votingRole = member.witness ? 'Witness' : 'Follower';
@@ -92,7 +105,7 @@ function rowOf(member: Member, { members, status, scrape }: Cluster): ComponentC
       <span class="badge bad">Unreachable</span>
     ),
     leader ? <span class="badge accent">Leader</span> : voter ? votingRole : 'Non-voter',
-    lag === undefined ? '–' : formatNumber(lag),
+    lagText(lag),
     time === undefined ? '–' : `${formatNumber(time * 1000)} ms`,
     member.version || '–',
     url === undefined ? '–' : <a href={`${url}/console/`}>{url.replace(/^\w+:\/\//, '')}</a>,

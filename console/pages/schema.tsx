@@ -4,13 +4,14 @@ import { BUILT_IN } from '../../src/base/pure/built-in.ts';
 import { textLiteral } from '../../src/sqlite/text/quote.ts';
 import { fetchSchema, type SchemaObject } from '../api/schema.ts';
 import { select, textOf } from '../api/sql.ts';
+import { mayWrite } from '../rights.ts';
 import type { PageProps } from '../state.ts';
 import { Await, Card, Empty, Table } from '../ui/parts.tsx';
 import { linkTo, Picker } from '../ui/picker.tsx';
 import { useLoad } from '../ui/use-load.ts';
 
 /** The Schema page. It shows tables and views with their columns and definitions. */
-export function Schema({ db, table: chosen }: PageProps): JSX.Element {
+export function Schema({ db, database, table: chosen }: PageProps): JSX.Element {
   const schema = useLoad((signal) => fetchSchema(db, signal));
   const show = (objects: readonly SchemaObject[]): JSX.Element => {
     const tables = objects.filter(({ type }) => type === 'table' || type === 'view');
@@ -19,8 +20,10 @@ export function Schema({ db, table: chosen }: PageProps): JSX.Element {
       return (
         <div class="card">
           <Empty title="No tables yet">
-            Create one in the <a href={`#/sql/${db}`}>SQL editor</a>, or{' '}
-            <a href={`#/databases/${db}`}>load a file</a>.
+            <p hidden={!mayWrite(database, null)}>
+              Create one in the <a href={`#/sql/${db}`}>SQL editor</a>, or{' '}
+              <a href={`#/databases/${db}`}>load a file</a>.
+            </p>
           </Empty>
         </div>
       );

@@ -17,8 +17,16 @@ export function formatBytes(bytes: number | undefined): string {
 
 /** Formats an RFC 3339 time as a local date and time, such as `31 Jan, 14:03:59`. */
 export function formatDate(time: string): string {
-  const day = new Date(time).toLocaleDateString('en-GB', { day: 'numeric', month: 'short' });
+  const date = new Date(time);
+  const year = date.getFullYear() === new Date().getFullYear() ? undefined : 'numeric';
+  const day = date.toLocaleDateString('en-GB', { day: 'numeric', month: 'short', year });
   return `${day}, ${formatTime(Date.parse(time))}`;
+}
+
+/** Like `formatDate`, with milliseconds. */
+export function formatMoment(ms: number): string {
+  const time = new Date(ms).toISOString();
+  return formatDate(time) + time.slice(-5, -1);
 }
 
 /** Formats a timestamp as a local time of day, such as `14:03:59`. */

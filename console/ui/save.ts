@@ -5,7 +5,8 @@ const SAVE_MS = 60_000;
 export function save(blob: Blob, name: string): void {
   const link = document.createElement('a');
   link.download = name;
-  link.href = URL.createObjectURL(blob);
+  // The URL has the console's origin. With this type, no browser renders what is behind it.
+  link.href = URL.createObjectURL(new Blob([blob], { type: 'application/octet-stream' }));
   link.click();
   setTimeout(() => URL.revokeObjectURL(link.href), SAVE_MS);
 }

@@ -28,6 +28,8 @@ export interface DroppedDatabase {
   readonly keptUntil: string;
   /** Set if no node that answers has reserved the space, so other history can push it out. */
   readonly mayEndEarly?: true;
+  /** The volume that it belonged to. It comes back only with that volume. */
+  readonly volume?: string;
 }
 
 /** The result of a restore. */

@@ -20,6 +20,7 @@ import { moved } from '../../database/state/failure.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { idsIn, mayHave } from '../catalog/placement/placement.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
+import { volumeOf } from '../catalog/volume-rules.ts';
 import type { Parts } from '../control/parts.ts';
 import { Peers, refuseIfSick } from '../control/peers.ts';
 import { retiredIn } from './holders.ts';
@@ -102,16 +103,18 @@ export class Undos {
       if (endedMs === null || historyMs === 0 || clock.isOlder(endedMs, historyMs)) return [];
       // If the clock was ahead, the window may end at any time.
       const untilMs = endedMs > nowMs + ABSORBED_MS ? nowMs : endedMs + historyMs;
-      return { id, name, endedMs, untilMs, rank: untilMs - historyMs };
+      const volume = volumeOf({ settings });
+      return { id, name, volume, endedMs, untilMs, rank: untilMs - historyMs };
     });
     const standings = await this.#standingsOf(all.map(({ id }) => id));
     return all
       .filter(({ id }) => standings.get(id) !== 'none')
       .sort((a, b) => b.rank - a.rank)
-      .map(({ id, name, endedMs, untilMs }) => ({
+      .map(({ id, name, volume, endedMs, untilMs }) => ({
         name,
         droppedAt: timeText(endedMs),
         keptUntil: timeText(untilMs),
+        ...(volume !== null && { volume }),
         ...(standings.get(id) === 'reserved' ? {} : { mayEndEarly: true as const }),
       }));
   }

@@ -2,12 +2,15 @@ import { readFile } from 'node:fs/promises';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { packageFile } from '../../base/system/package-files.ts';
+import { volumeOf } from '../../cluster/catalog/volume-rules.ts';
 import type { DatabaseRegistry, Where } from '../../cluster/local/registry.ts';
+import type { Access } from '../../cluster/users/access.ts';
 import {
   DATABASE_PERMISSIONS,
   type Permission,
   PERMISSIONS,
 } from '../../cluster/users/permission.ts';
+import { isBarredFrom } from '../common/gate.ts';
 import type { Handler, Route } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
 import { nodeDocument } from '../rqlite/nodes.ts';
@@ -115,11 +118,23 @@ function sessionHandler({ answers, databases, asksUsers }: ConsoleRoutesOptions)
     const visible = [...listed, ...extra].map(({ name, settings, chain }) => {
       const { protocol, changes, shardLeader } = settings;
       const details = seesAll ? { protocol, changes, shardLeader, chain } : {};
-      return { name, permissions: grantedOn(name), ...details };
+      const volume = volumeOf({ settings }) ?? undefined;
+      return { name, permissions: grantedOn(name), volume, ...limitsOn(access, name), ...details };
     });
     const paging = parameters.page.limit === undefined ? {} : { next, total };
     const session = { asksUsers: asksUsers(), permissions, databases: visible, ...paging };
     answers.json(response, session, parameters.pretty);
+  };
+}
+
+/** Says where a user's permissions on a database do not apply. */
+function limitsOn(access: Access, name: string): object {
+  const tablesFor = (use: 'query' | 'execute'): ReturnType<Access['rightsOn']> =>
+    access.permits(use, name) ? access.rightsOn(name, use) : undefined;
+  return {
+    ...(isBarredFrom(access, name) && { isBarred: true }),
+    ...(tablesFor('query') !== undefined && { readsSomeTables: true }),
+    writableTables: tablesFor('execute')?.writes,
   };
 }
 
