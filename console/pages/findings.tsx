@@ -1,4 +1,5 @@
 import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
 
 import type { Finding } from '../../src/apps/cli/doctor/finding.ts';
 import { formatCount } from '../ui/format.ts';
@@ -14,6 +15,7 @@ export function Findings({ findings }: { readonly findings: readonly Finding[] }
     unknown = [],
     ok = [],
   } = Object.groupBy(findings, ({ level }) => level);
+  const [isOpen, setOpen] = useState(false);
   const title = Object.entries({ error, warning })
     .filter(([, { length }]) => length > 0)
     .map(([noun, { length }]) => formatCount(length, noun))
@@ -21,12 +23,12 @@ export function Findings({ findings }: { readonly findings: readonly Finding[] }
   return (
     <Card title={title || 'No problem found'} aside={<code>quorlite doctor cluster</code>}>
       {title !== '' && <FindingList findings={[...error, ...warning]} />}
-      <details class="passed">
+      <details class="passed" onToggle={(event) => setOpen(event.currentTarget.open)}>
         <summary>
           {formatCount(ok.length, 'check')} passed
           {unknown.length > 0 && `, and ${unknown.length} could not run`}
         </summary>
-        <FindingList findings={[...unknown, ...ok]} />
+        {isOpen && <FindingList findings={[...unknown, ...ok]} />}
       </details>
     </Card>
   );

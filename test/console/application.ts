@@ -35,8 +35,13 @@ export async function operateApplication(user: Visitor): Promise<void> {
   await user.press('Start');
   await user.press('Start', dialog);
   await dialog.getByText('it exited with code 7').waitFor();
-  rmSync(machines.path(next, 'broken'));
   await user.press('Cancel', dialog);
+  await user.go('overview');
+  await user.page.locator('.card > .findings').getByText('The application is down').waitFor();
+  await user.shoot('application-down');
+  await user.page.keyboard.press('a');
+  await user.sees('All other files');
+  rmSync(machines.path(next, 'broken'));
   await user.sees('The application is serving');
   await user.sees('At its last failure, the application exited with code 7');
 }

@@ -17,6 +17,7 @@ import { until } from '../cluster/nodes.ts';
 import { FaultCluster, stableSpecs } from '../fault/cluster.ts';
 import { operateApplication } from './application.ts';
 import { CHROMIUM, Visitor } from './visitor.ts';
+import { browseVolume } from './volume.ts';
 
 const BUILD = path.join(import.meta.dirname, '../../dist/console');
 const SCRIPT = `CREATE TABLE city (id INTEGER PRIMARY KEY, name TEXT, area REAL, flag BLOB);
@@ -425,4 +426,8 @@ inBrowser('the console reports an unknown write outcome when its node is killed'
 
 inBrowser('the page of an application shows, moves, stops and starts it', () =>
   operateApplication(user),
+);
+
+inBrowser('a volume is browsed and restored, and no page offers what is refused', () =>
+  browseVolume(user),
 );

@@ -5,6 +5,32 @@ import { test } from 'node:test';
 
 import { parseMetrics, pointBetween, type Scrape } from '../../console/api/metrics.ts';
 import { bounded, isDestructive } from '../../console/api/statements.ts';
+import { momentAfterKey } from '../../console/pages/volume/periods.ts';
+import { mayWrite } from '../../console/rights.ts';
+
+test('the keys of the chart go from one change to the next, within the history', () => {
+  const time = (ms: number): string => new Date(ms).toISOString();
+  const times = { start: time(1000), historyFrom: time(1020), now: time(1450) };
+  const timeline = {
+    ...times,
+    stepMs: 100,
+    files: [1, 0, 0, 2, 0],
+    sqlite: [0, 5, 0, 0, 0],
+    restores: [],
+  };
+  const after = (key: string) =>
+    [1020, 1099, 1299, Infinity].map((ms) => momentAfterKey(timeline, ms, key));
+  assert.deepEqual(after('ArrowLeft'), [1020, 1099, 1099, 1299]);
+  assert.deepEqual(after('ArrowRight'), [1099, 1299, Infinity, Infinity]);
+});
+
+test('a user with rights on some tables is offered only those', () => {
+  const database = { name: 'shop', permissions: ['execute'], writableTables: ['City'] } as const;
+  assert.deepEqual(
+    ['city', 'note', null].map((table) => mayWrite(database, table)),
+    [true, false, false],
+  );
+});
 
 test('bounded() adds a LIMIT to a SELECT that has none, but never to a write', () => {
   for (const sql of ["SELECT 'limit' -- note\n", 'WITH a AS (SELECT 1 LIMIT 1) SELECT * FROM a'])

@@ -50,6 +50,20 @@ export class Visitor {
     await within.getByRole('button', { name, exact: true, disabled: false }).press('Enter');
   }
 
+  async follow(name: string): Promise<void> {
+    await this.page.getByRole('link', { name, exact: true }).click();
+  }
+
+  /** Presses a button, and returns the file that the browser then saves. */
+  async downloaded(button: string, within: Locator): Promise<Buffer> {
+    const [download] = await Promise.all([
+      this.page.waitForEvent('download'),
+      this.press(button, within),
+    ]);
+    await this.page.getByRole('dialog').waitFor({ state: 'detached' });
+    return readFileSync(await download.path());
+  }
+
   /** Fills fields by their labels, and submits their form. */
   async submit(fields: Readonly<Record<string, string>>): Promise<void> {
     const form = this.page.locator('form');
@@ -73,12 +87,7 @@ export class Visitor {
     await this.press('Export');
     const dialog = this.page.getByRole('dialog');
     await dialog.getByLabel('Format').selectOption(format);
-    const [download] = await Promise.all([
-      this.page.waitForEvent('download'),
-      this.press('Export', dialog),
-    ]);
-    await dialog.waitFor({ state: 'detached' });
-    return readFileSync(await download.path(), 'utf8');
+    return String(await this.downloaded('Export', dialog));
   }
 
   /** Replaces the text of the editor, and presses `key`. */

@@ -27,3 +27,16 @@ export async function createVolumes(
 export function volumeCommand(machines: Machines, at: number, words: readonly string[]): Program {
   return new Program(['volume', ...words], '', { cwd: machines.path(at) });
 }
+
+/** Creates an attached volume with the files of a folder. */
+export async function createVolumeFrom(
+  machines: Machines,
+  name: string,
+  folder: string,
+): Promise<void> {
+  await createVolumes(machines, []);
+  const words = ['create', name, '--from', folder, '--url', machines.url(0)];
+  await using program = volumeCommand(machines, 0, words);
+  const { code, stderr } = await program.ended();
+  assert.equal(code, 0, stderr);
+}

@@ -101,6 +101,8 @@ function Contents({
     return settled;
   };
   const kept = useLoad(tryMoment, settled, REBUILD);
+  const isInHistory =
+    status.historyFrom !== null && Date.parse(route.at) >= Date.parse(status.historyFrom);
   const onDone = (message: string): void => {
     setMessages([...messages, message]);
     location.assign(volumeLink({ volume: route.volume }));
@@ -116,7 +118,7 @@ function Contents({
         <TimeCard
           siblings={siblings}
           route={route}
-          mayRestore={kept.value === route.at}
+          mayRestore={isInHistory && kept.value === route.at}
           onAsk={setAsked}
         />
         {isSettled ? (

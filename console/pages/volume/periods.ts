@@ -7,10 +7,14 @@ export function periodStartMs({ start, stepMs }: VolumeTimeline, period: number)
   return Date.parse(start) + period * stepMs;
 }
 
-/** Returns the last moment without the changes of a period, as far as the history has it. */
+/**
+ * Returns the last moment without the changes of a period. If the history begins within the period,
+ * returns its end: the oldest moment would expire before it is used.
+ */
 export function momentBefore(timeline: VolumeTimeline, period: number): number {
   const { historyFrom, now } = timeline;
-  return Math.max(periodStartMs(timeline, period) - 1, Date.parse(historyFrom ?? now));
+  const ms = periodStartMs(timeline, period) - 1;
+  return ms < Date.parse(historyFrom ?? now) ? ms + timeline.stepMs : ms;
 }
 
 /** Returns where a time is on the chart, from 0 to 1. */
