@@ -28,6 +28,7 @@ export async function addUser(machines: Machines): Promise<void> {
  * group, and the group of the set-group-ID program that `SET_GROUP_PROGRAM` makes.
  */
 export const MACHINE_VIEW =
-  'echo $(stat -c %u /; touch /run/open/f; chgrp media /run/open/f; stat -c %g /run/open/f; /run/id -g)';
+  'echo $(stat -c %u /; touch /run/open/f; chgrp media /run/open/f; ' +
+  'stat -c %g /run/open/f; /run/id -g)';
 
 export const SET_GROUP_PROGRAM = 'mkdir -m 777 /run/open; install -g 4500 -m 2755 /usr/bin/id /run';

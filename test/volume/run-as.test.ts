@@ -15,7 +15,7 @@ const test = volumeTests(import.meta.filename, 'sqlite3 -version; setpriv --reui
 
 const WHO = 'echo "$(id -u) $(id -G) $HOME $KEY ${QUORLITE_CLUSTER_SECRET-hidden}"';
 
-test('the application and its jobs have their own user and variables, on a new volume', async () => {
+test('the application and its jobs have their own user and variables', async () => {
   await using machines = await Machines.make(1);
   await addUser(machines);
   const on = (script: string) => sh(machines.path(0), script);

@@ -12,7 +12,8 @@ import { Machines } from './machines.ts';
 const skip =
   !['systemd-notify', 'perl'].every(findSystemProgram) && 'needs systemd-notify and perl';
 
-const RECEIVER = `use Socket; $| = 1; socket(S, AF_UNIX, SOCK_DGRAM, 0); bind(S, pack_sockaddr_un(shift));
+const RECEIVER = `use Socket; $| = 1; socket(S, AF_UNIX, SOCK_DGRAM, 0);
+  bind(S, pack_sockaddr_un(shift));
   print "$_\\n" while sysread(S, $_, 4096)`;
 
 test(
@@ -29,7 +30,8 @@ test(
     await until('the socket', () => existsSync(socket) || null);
     machines.environments[0] = { NOTIFY_SOCKET: socket, WATCHDOG_USEC: '2000000' };
     const script =
-      'trap "echo reloaded" USR1; echo "[$NOTIFY_SOCKET$WATCHDOG_USEC]"; while :; do sleep 0.2; done';
+      'trap "echo reloaded" USR1; echo "[$NOTIFY_SOCKET$WATCHDOG_USEC]"; ' +
+      'while :; do sleep 0.2; done';
     // The other machine lacks the script, so this one runs it.
     writeFileSync(machines.path(0, 'app.sh'), script);
     const start = (at: number) => machines.start(at, ['--reload-signal=USR1'], ['sh', 'app.sh']);

@@ -5,7 +5,6 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout } from 'node:timers/promises';
 
 import { ROOT } from '../../../scripts/root.ts';
 import { isolatedTest, run } from '../../fault/isolated.ts';
@@ -85,7 +84,7 @@ async function exercise(system: System): Promise<void> {
   const written: string[] = [];
   const done = new AbortController();
   const writeAll = async (): Promise<void> => {
-    for (; !done.signal.aborted; await setTimeout(100)) {
+    while (!done.signal.aborted) {
       await write(`/${written.length}`);
       written.push(`/${written.length}`);
     }
@@ -98,7 +97,8 @@ async function exercise(system: System): Promise<void> {
   const pid = await system.sh('pgrep -fx "node /opt/app/start"');
   await system.sh('systemctl reload n1 n2 n3');
   await system.sh(
-    'install -d -o quorlite /var/lib/n4; install -o quorlite /dev/null /var/lib/n4/app.db; timeout 100 systemctl start n4',
+    'install -d -o quorlite /var/lib/n4; install -o quorlite /dev/null /var/lib/n4/app.db; ' +
+      'timeout 100 systemctl start n4',
   );
   assert.equal(await show('StatusText', 'n4'), 'Ready. Application: serving');
   assert.equal(await show('NRestarts', 'n3'), '0');
@@ -114,10 +114,11 @@ async function exercise(system: System): Promise<void> {
 
 isolatedTest({
   file: import.meta.filename,
-  name: 'restarts one after another fail no write, a reload kills nothing, and a hung node restarts',
+  name: 'restarts in turn fail no write, a reload kills nothing, and a hung node restarts',
   own: 'processes',
   needs:
-    'test -w /dev/fuse; test -w "$(findmnt -nft cgroup2 -o TARGET)"; test -x /lib/systemd/systemd; fusermount3 -V',
+    'test -w /dev/fuse; test -w "$(findmnt -nft cgroup2 -o TARGET)"; ' +
+    'test -x /lib/systemd/systemd; fusermount3 -V',
   scenario: async () => {
     run('ip', 'link', 'set', 'lo', 'up');
     for (const node of [1, 2, 3]) run('ip', 'address', 'add', `10.0.0.${node}/32`, 'dev', 'lo');

@@ -37,8 +37,8 @@ export function addExecCommand(program: Command, onExit: (code: number) => void)
       summary: "Run a migration, a shell or a job on the application's live data.",
       examples: ['exec -- python manage.py migrate'],
       notes:
-        "It works on the active machine, for root and for the application's user. The exit status\n" +
-        "is the command's, or 75 if the application has moved or restarted meanwhile.\n",
+        "It works on the active machine, for root and for the application's user. The exit\n" +
+        "status is the command's, or 75 if the application has moved or restarted meanwhile.\n",
       argument: null,
       rest: { name: '<command...>', about: 'the program and its arguments' },
       options: execOptions,

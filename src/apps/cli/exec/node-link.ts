@@ -79,7 +79,10 @@ async function connectToNode(directory: string): Promise<Socket> {
 
 function explain(error: NodeJS.ErrnoException, directory: string): string {
   if (error.code === 'EACCES')
-    return `only root and the node's user may use ${directory}, and the user of --run-as while the node runs`;
+    return (
+      `only root and the node's user may use ${directory}, ` +
+      'and the user of --run-as while the node runs'
+    );
   if (error.code !== 'ENOENT' && error.code !== 'ECONNREFUSED') return messageOf(error);
   return `no node of quorlite run uses ${directory}. Start it, or give its directory with --data`;
 }

@@ -71,7 +71,7 @@ export async function runApplication(
   plan: ApplicationPlan,
   use: (node: ApplicationNode) => Promise<number>,
 ): Promise<number> {
-  const { account, options, settings, words } = plan;
+  const { account, options, settings } = plan;
   if (options.appVersion !== null && options.appVersionFile !== null)
     throw refusal('give --app-version or --app-version-file, but not both');
   let started: AssembledNode | null = null;
@@ -112,34 +112,8 @@ export async function runApplication(
     await using _proxy = await openProxy(entered.proxy, options, { ...settings, signal });
     const supervise = (steps: CopySteps): Promise<number> => {
       current = steps;
-      // The supervisor starts a copy only right after a good inspection.
-      let profile: Profile | null = null;
-      const supervision: Supervision = {
-        ...steps,
-        async inspect() {
-          profile = await readProfile(account, options.appEnv);
-          return await inspect({ ...plan, profile }, { instances, ports });
-        },
-        ...healthOf(options, guard),
-        warnings: () => [...ports.warnings, ...steps.folders.notices.warnings],
-        shared: sharedOptionsOf(options, plan.volumes, account),
-        async rehearse() {
-          await steps.rehearse?.();
-          await checkPermitted({ ...plan, profile });
-        },
-        async start(term) {
-          for (const socket of socketPathsOf(options)) await removeDeadSocket(socket);
-          return await steps.start(term, { words, stopSignal: options.stopSignal }, profile);
-        },
-        idle: (term) => steps.start(term, { words: IDLE_COMMAND, stopSignal: null }, profile),
-        trouble: () => steps.folders.trouble,
-        excluded: options.exclude,
-        // Also with the drivers: the application must not start if its files are in a volume.
-        check: () => steps.folders.reporting(() => entered.volumes.check()),
-        runsEverywhere: options.active === 'all',
-        ...limitsOf(options),
-      };
-      return application.supervise(supervision, signal);
+      const parts = { instances, ports, guard, volumes: entered.volumes };
+      return application.supervise(supervisionOf(plan, steps, parts), signal);
     };
     return await use({ ...entered, application, instances, signal, supervise });
   };
@@ -148,6 +122,42 @@ export async function runApplication(
     (node) => (started = node),
     accompany,
   );
+}
+
+function supervisionOf(
+  plan: ApplicationPlan,
+  steps: CopySteps,
+  parts: LocalProcesses & Pick<ApplicationNode, 'volumes'> & { readonly guard: TargetGuard },
+): Supervision {
+  const { account, options, words } = plan;
+  const { instances, ports, guard, volumes } = parts;
+  // The supervisor starts a copy only right after a good inspection.
+  let profile: Profile | null = null;
+  return {
+    ...steps,
+    async inspect() {
+      profile = await readProfile(account, options.appEnv);
+      return await inspect({ ...plan, profile }, { instances, ports });
+    },
+    ...healthOf(options, guard),
+    warnings: () => [...ports.warnings, ...steps.folders.notices.warnings],
+    shared: sharedOptionsOf(options, plan.volumes, account),
+    async rehearse() {
+      await steps.rehearse?.();
+      await checkPermitted({ ...plan, profile });
+    },
+    async start(term) {
+      for (const socket of socketPathsOf(options)) await removeDeadSocket(socket);
+      return await steps.start(term, { words, stopSignal: options.stopSignal }, profile);
+    },
+    idle: (term) => steps.start(term, { words: IDLE_COMMAND, stopSignal: null }, profile),
+    trouble: () => steps.folders.trouble,
+    excluded: options.exclude,
+    // Also with the drivers: the application must not start if its files are in a volume.
+    check: () => steps.folders.reporting(() => volumes.check()),
+    runsEverywhere: options.active === 'all',
+    ...limitsOf(options),
+  };
 }
 
 async function inspect(

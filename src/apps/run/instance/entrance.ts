@@ -44,7 +44,7 @@ export function entering(
   ];
 }
 
-/** Returns the words of a shell. dash drops variables such as `server.port`, which bash and BusyBox pass on. */
+/** Returns a shell. dash drops variables such as `server.port`, which bash and BusyBox pass on. */
 export function shell(): readonly string[] {
   return fs.existsSync('/bin/bash') ? ['/bin/bash', '--norc', '-p'] : ['/bin/sh'];
 }

@@ -28,7 +28,8 @@ export function withRightsOf(account: UnixAccount, databases: DriverDatabases): 
     if ((await failureOf([...becoming(account), ...test])) !== null)
       throw new QuorliteError(
         'invalid-request',
-        `the user ${account.uid} cannot ${access} ${file}. Check that its folder exists, and who owns both`,
+        `the user ${account.uid} cannot ${access} ${file}. ` +
+          'Check that its folder exists, and who owns both',
       );
     if (allowed.size === REMEMBERED_MAX) allowed.clear();
     allowed.add(key);

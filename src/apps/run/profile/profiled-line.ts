@@ -1,7 +1,7 @@
 /**
  * Starts a command under its profile. Several programs run as root before the command, and a
  * variable such as LD_PRELOAD must not act on them. Every user can read a command line. So the
- * variables travel under other names, and the last shell, which has the user's rights, renames them.
+ * variables travel under other names, and the last shell, which runs as the user, renames them.
  */
 
 import { SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
@@ -10,14 +10,15 @@ import type { CommandLine } from '../instance/command.ts';
 import { shell } from '../instance/entrance.ts';
 import type { Profile } from './profile.ts';
 
-/** A shell cannot assign these. They keep their names, which mean nothing to the programs before. */
+/** A shell cannot assign these. They keep their names, which mean nothing to root's programs. */
 const UNASSIGNABLE = /[.-]|^(?:E?UID|PPID|GROUPS)$/;
 
 /** Gives the folder $1 to the owner $0 if it is root's and empty, as a new volume is. */
 const ADOPT = '[ ! -O "$1" ] || [ -n "$(ls -A "$1")" ] || chown "$0" "$1"; shift; exec "$@"';
 
 const WARN_UNLESS_WRITABLE = `[ -w "$1" ] || printf >&2 '%s\\n' "quorlite: The user $0 cannot \
-write $1. Check its parent folders, or run as root: quorlite app stop; chown -R $0 $1; quorlite app start"
+write $1. Check its parent folders, or run as root: \
+quorlite app stop; chown -R $0 $1; quorlite app start"
 shift; exec "$@"`;
 
 /** What a command gets besides its profile. */
