@@ -128,7 +128,9 @@ test('a folder that is in use, changes or is too large makes no volume', async (
 test('a new volume does not get the excluded files of a dropped one with its name', async () => {
   await using machines = await startAlone();
   await createVolumes(machines, ['shop'], { exclude: ['key'] });
-  await says(machines, 'volume mount shop mount -- touch mount/key');
+  await says(machines, 'volume list', /free +- +0 B/);
+  await says(machines, 'volume mount shop mount -- truncate -s 9 mount/key mount/file');
+  await says(machines, 'volume list', /free +- +9 B/);
   const [, undo] = (await says(machines, 'volume drop shop')).trim().split('quorlite ');
   await createVolumes(machines, ['shop'], { exclude: ['key'] });
   await says(machines, 'volume mount shop mount -- test ! -e mount/key');

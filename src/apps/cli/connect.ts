@@ -1,4 +1,5 @@
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { isOperational, nullIf } from '../../base/system/failures.ts';
 import { readPemFile } from '../../base/system/settings-file.ts';
 import { portTo } from '../../sdk/remote/connect.ts';
 import type { TlsOptions } from '../../sdk/remote/credentials.ts';
@@ -38,6 +39,16 @@ export async function connectTo(destination: Destination, database = 'main'): Pr
     await port.close();
     throw new QuorliteError('address', `Cannot connect to ${named}: ${reasons[0]}`, { cause });
   }
+}
+
+/**
+ * Like `connectTo`, for a first request that a witness refuses. If the other nodes stay unknown,
+ * that request says why.
+ */
+export async function connectToAll(destination: Destination): Promise<HttpPort> {
+  const port = await connectTo(destination);
+  await port.discover().catch(nullIf(isOperational));
+  return port;
 }
 
 /** Prompts for the password if it is missing. Further connections then need no prompt. */

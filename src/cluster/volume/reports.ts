@@ -7,6 +7,8 @@ import { nullIf } from '../../base/system/failures.ts';
 import { timeText } from '../../database/history/moment.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import type { ResourceAmounts } from '../../volume/core/figures.ts';
+import { folderDatabaseOf } from '../catalog/names.ts';
+import type { DatabaseRecord } from '../catalog/records.ts';
 import { Peers } from '../control/peers.ts';
 import type { ActivityReport } from './activity.ts';
 import { databaseBytesIn } from './databases.ts';
@@ -71,6 +73,8 @@ export class VolumeReports {
   readonly #parts: VolumeParts;
   readonly #sources: ReportSources;
   readonly #peers: Peers<null>;
+  /** What free volumes hold. Each term and each restore gives the folder another record. */
+  readonly #usages = new WeakMap<DatabaseRecord, ResourceAmounts>();
 
   constructor(parts: VolumeParts, sources: ReportSources) {
     this.#parts = parts;
@@ -125,7 +129,7 @@ export class VolumeReports {
 
   async #statusOf(entry: VolumeEntry, reports: readonly NodeVolumeReport[]): Promise<VolumeStatus> {
     // A node that is cut off may still have the mount of an earlier term.
-    const { volume, node, limits, activity, room } = reports.reduce((newest, one) =>
+    const { node, limits, activity, room } = reports.reduce((newest, one) =>
       (one.activity?.term ?? 0) > (newest.activity?.term ?? 0) ? one : newest,
     );
     const times = reports.flatMap(({ oldestMs }) => oldestMs ?? []);
@@ -137,8 +141,19 @@ export class VolumeReports {
       const { usage, ...mount } = activity;
       return { ...known, usage, sizeBytes: usage.bytes + databaseBytes, mount: { node, ...mount } };
     }
-    const usage = await this.#sources.readUsage(volume, ANSWER_MS).catch(nullIf(isRefusal));
+    const usage = await this.#usageOf(entry);
     return { ...known, usage, sizeBytes: usage && usage.bytes + databaseBytes, mount: null };
+  }
+
+  /** Reading wakes a database and visits all files, so a free volume is read once. */
+  async #usageOf({ volume, state }: VolumeEntry): Promise<ResourceAmounts | null> {
+    const folder = this.#parts.agent.named.get(folderDatabaseOf(volume))?.record;
+    if (folder === undefined) return null;
+    const usage =
+      this.#usages.get(folder) ??
+      (await this.#sources.readUsage(volume, ANSWER_MS).catch(nullIf(isRefusal)));
+    if (usage !== null && state === 'free') this.#usages.set(folder, usage);
+    return usage;
   }
 }
 

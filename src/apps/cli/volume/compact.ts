@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { CompactionProgress } from '../../../cluster/volume/space/compaction.ts';
-import { connectTo } from '../connect.ts';
+import { connectToAll } from '../connect.ts';
 import { interruptible } from '../interruptible.ts';
 import { bytesText } from '../output.ts';
 import type { VolumeCompactOptions } from './commands.ts';
@@ -10,7 +10,7 @@ import { volumesIn } from './sources.ts';
 
 /** `quorlite volume compact`: resolves with the exit code. */
 export async function compactVolumes(options: VolumeCompactOptions): Promise<number> {
-  await using port = await connectTo(options);
+  await using port = await connectToAll(options);
   const volumes =
     options.volume === null ? volumesIn(await port.databases.list()) : [options.volume];
   if (volumes.length === 0)

@@ -2,7 +2,6 @@
 
 import { isOutcomeUnknown } from '../../../base/pure/error-table.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
-import { isOperational, nullIf } from '../../../base/system/failures.ts';
 import type { Pieces } from '../../../base/system/input.ts';
 import type { DropOutcome, VolumeOutcome } from '../../../cluster/volume/manage/management.ts';
 import {
@@ -15,9 +14,8 @@ import type { HttpPort } from '../../../sdk/remote/http-port.ts';
 import { findAccount } from '../../run/instance/account.ts';
 import { doubtAbout } from '../../run/volume/exclusions.ts';
 import { visible } from '../../shell/cell.ts';
-import { connectTo } from '../connect.ts';
+import { connectToAll } from '../connect.ts';
 import { interruptible } from '../interruptible.ts';
-import type { AccessOptions } from '../options/access.ts';
 import { openFolder } from './folder-source.ts';
 import type {
   StoredOptions,
@@ -88,13 +86,6 @@ export async function runUndrop(options: VolumeUndropOptions, volume: string): P
   await using port = await connectToAll(options);
   await send(port, 'undrop', JSON.stringify({ volume, id, as }));
   return say(`Brought back the volume ${volume}${as === null ? '' : ` as ${as}`}.`);
-}
-
-/** The given node may be a witness. If the others stay unknown, the request itself says why. */
-async function connectToAll(options: AccessOptions): Promise<HttpPort> {
-  const port = await connectTo(options);
-  await port.discover().catch(nullIf(isOperational));
-  return port;
 }
 
 async function settingsOf(options: StoredOptions): Promise<Partial<VolumeSettings>> {

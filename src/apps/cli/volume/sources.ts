@@ -15,7 +15,7 @@ import type { VolumePath } from '../../../cluster/volume/volume-path.ts';
 import { LATEST, momentText, timeText } from '../../../database/history/moment.ts';
 import { PageFile } from '../../../database/history/page-file.ts';
 import type { DatabaseSettings } from '../../../sqlite/request/database-settings.ts';
-import { connectTo } from '../connect.ts';
+import { connectToAll } from '../connect.ts';
 import { openGivenArchive } from '../machine/archive.ts';
 import type { ExportOptions } from './commands.ts';
 
@@ -50,7 +50,7 @@ export async function clusterSource(
   options: ExportOptions,
   signal: AbortSignal,
 ): Promise<ExportSource> {
-  const port = await connectTo(options);
+  const port = await connectToAll(options);
   return {
     volumes: async () => volumesIn(await port.databases.list()),
     read: (volume) => port.volumeSnapshot(volume, options, signal),
