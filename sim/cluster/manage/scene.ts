@@ -168,7 +168,8 @@ export class ManageScene extends ScriptSteps {
       if (entry?.state === 'unfinished') this.world.count('manage: left unfinished');
       if (exists !== (verb === 'drop'))
         return this.expect(mayHaveHappened, `${what} was refused, and has happened`);
-      if (answer.kind === 'done' || this.world.now > deadline)
+      const isFinal = answer.kind === 'done' || this.world.plan.isCalm;
+      if (isFinal || this.world.now > deadline)
         throw new Error(`${what} has no effect: ${JSON.stringify(answer)}`);
     }
   }

@@ -13,7 +13,7 @@ import { liveThrough, liveThroughFaults, race } from './scripts.ts';
 /** One story with random faults, and two without. */
 export const MANAGE_STORIES: readonly Story[] = [
   { ...storyOf('manage', liveThroughFaults, anyCluster), weight: 20 },
-  storyOf('manage/calm', liveThrough, { roles: ['voter'] }),
+  storyOf('manage/calm', liveThrough, { roles: ['voter'], isCalm: true }),
   storyOf('manage/races', race, {}),
 ];
 
