@@ -50,7 +50,7 @@ class Browsing {
   }
 
   get(part: string, query: Record<string, string>): Promise<Response> {
-    return fetch(`${this.url}/volumes/data/${part}?${new URLSearchParams(query)}`);
+    return fetch(`${this.url}/volumes/data/${part}?${new URLSearchParams(query).toString()}`);
   }
 
   async bytes(part: string, query: Record<string, string>): Promise<Buffer> {

@@ -15,7 +15,7 @@ import { decodeName } from './database-routes.ts';
 
 const PART = /^(\/volumes\/[^/]*)\/(files|diff|file|timeline)$/;
 
-/** Anybody may have uploaded a file, and the console has this origin. A browser may only save it. */
+/** Anyone may have uploaded a file, and the console has this origin. Browsers may only save it. */
 const INERT = Object.entries({
   'Content-Security-Policy': "sandbox; default-src 'none'",
   'Cross-Origin-Resource-Policy': 'same-origin',

@@ -63,5 +63,5 @@ export const PAGE_FILES_MAX = 10_000;
 export function companionWarning({ files: [file, ...others] }: FileListing): string | null {
   const needed = others.filter(({ bytes }) => bytes !== null && bytes > 0).map(({ path }) => path);
   if (file === undefined || needed.length === 0) return null;
-  return `SQLite needs ${needed.join(' and ')} beside ${file.path}. Fetch that too, at the same moment`;
+  return `SQLite needs ${needed.join(' and ')} beside ${file.path}. Fetch that too`;
 }
