@@ -36,10 +36,11 @@ export function withProxiedCopies(given: Supervision, proxy: ApplicationProxy): 
     proxy.follow(copy.exited, copy.gate ?? NO_GATE);
     return copy;
   };
-  if (begin === undefined) return { ...given, start };
+  const proxied = { ...given, start, settle: () => proxy.settle() };
+  if (begin === undefined) return proxied;
   const retireAndBegin: typeof begin = (...opening) => {
     proxy.retire();
     return begin(...opening);
   };
-  return { ...given, start, begin: retireAndBegin };
+  return { ...proxied, begin: retireAndBegin };
 }

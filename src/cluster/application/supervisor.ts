@@ -29,6 +29,8 @@ export interface Copy {
 export interface Supervision extends CandidacyOptions, Inspection {
   /** Prepares the start of a copy. A rejection gives the term up. */
   readonly begin?: (term: Term, signal: AbortSignal) => Promise<void>;
+  /** Lets the running requests end before a planned stop. It takes at most a few seconds. */
+  readonly settle?: () => Promise<void>;
   /** Finishes the work of a copy that has ended. The node keeps the term meanwhile. */
   readonly end?: () => Promise<void>;
   /** Starts a copy. A rejection ends the supervision. */
@@ -295,6 +297,7 @@ export class Supervisor {
     const { servedMs } = health;
     this.#activity = { kind: 'stopping' };
     if ('reason' in cause) logger.warn?.('Stopping the application', { reason: cause.reason });
+    if (cause.kind === 'signalled' || cause.kind === 'ordered') await this.#options.settle?.();
     if (cause.kind !== 'exited') copy.stop(cause.kind === 'deposed' ? DEPOSED_MS : stopMs);
     const code = await copy.exited;
     if (cause.kind === 'deposed') {

@@ -16,7 +16,7 @@ import { sleep, within } from '../../base/system/waiting.ts';
 import type { Endpoint } from './endpoint.ts';
 import type { PeerStream } from './peer-stream.ts';
 import { PeerStreams, type PeerStreamsParts } from './peer-streams.ts';
-import { type AnswerGate, NO_GATE, splice } from './splice.ts';
+import { type AnswerGate, NO_GATE, splice, type SpliceSide } from './splice.ts';
 import type { ProxyRequest } from './stream-codec.ts';
 import { TurnBudget } from './turn-budget.ts';
 import { WaitingLine } from './waiting-line.ts';
@@ -55,6 +55,8 @@ export interface ProxyCounts {
 interface LocalCopy {
   readonly gate: AnswerGate;
   readonly clients: Set<Endpoint>;
+  /** Those that have got nothing since they connected, or last sent something. */
+  readonly unanswered: Set<Endpoint>;
 }
 
 /** A connection to the application. `copy` is null if that runs on another node. */
@@ -65,6 +67,9 @@ interface Reached {
 
 /** How long connections may go on after their copy has ended, or their node was asked to stop. */
 const LINGER_MS = 2000;
+
+/** How long a stopping node lets its clients wait for the application on another node. */
+const HANDOVER_MS = 10_000;
 
 /** How often a wait looks whether it still makes sense. */
 const LOOK_MS = 100;
@@ -116,7 +121,7 @@ export class ApplicationProxy {
 
   /** A copy has started on this node. */
   follow(exited: Promise<unknown>, gate: AnswerGate): void {
-    const copy = { gate, clients: new Set<Endpoint>() };
+    const copy = { gate, clients: new Set<Endpoint>(), unanswered: new Set<Endpoint>() };
     const linger = (): void => {
       if (copy.clients.size === 0) return;
       this.#scope.after(LINGER_MS, () => resetAll(copy.clients)).unref?.();
@@ -140,13 +145,28 @@ export class ApplicationProxy {
     });
   }
 
+  /**
+   * Gives a copy that gets no more connections a moment to answer. At its stop signal, a server
+   * drops the connections that it has not read yet.
+   */
+  async settle(): Promise<void> {
+    await this.#waitWhile(() => Boolean(this.#copy?.unanswered.size), LINGER_MS);
+  }
+
   /** Gives the open connections a moment to end, and resets the rest. */
   async close(): Promise<void> {
-    const { clock } = this.#parts;
-    const deadline = clock.now() + LINGER_MS;
-    while (this.#clients.size > 0 && clock.now() < deadline) await sleep(clock, LOOK_MS);
+    const waits = (): boolean => this.counts.waiting > 0;
+    await this.#waitWhile(waits, LINGER_MS);
+    await this.#waitWhile(() => waits() && this.#parts.activePeer() !== null, HANDOVER_MS);
+    await this.#waitWhile(() => this.#clients.size > this.counts.waiting, LINGER_MS);
     this.#scope.stop();
     resetAll(this.#clients);
+  }
+
+  async #waitWhile(holds: () => boolean, timeoutMs: number): Promise<void> {
+    const { clock } = this.#parts;
+    const deadline = clock.now() + timeoutMs;
+    while (holds() && clock.now() < deadline) await sleep(clock, LOOK_MS);
   }
 
   get #given(): ProxySettings {
@@ -182,11 +202,17 @@ export class ApplicationProxy {
   }
 
   async #splice(client: Endpoint, { application, copy }: Reached): Promise<void> {
-    const { bytesFrom } = this.counts;
+    const onSent = (side: SpliceSide, bytes: number): void => {
+      this.counts.bytesFrom[side] += bytes;
+      if (side === 'client') copy?.unanswered.add(client);
+      else copy?.unanswered.delete(client);
+    };
     const gate = copy?.gate ?? NO_GATE;
     copy?.clients.add(client);
-    await splice({ client, application, gate, bytesFrom, budget: this.#budget });
+    copy?.unanswered.add(client);
+    await splice({ client, application, gate, onSent, budget: this.#budget });
     copy?.clients.delete(client);
+    copy?.unanswered.delete(client);
   }
 
   /** Tries until a copy accepts. Returns null if a limit is reached first. */

@@ -19,26 +19,29 @@ export type AnswerGate = () => Promise<unknown> | null;
 /** The gate that holds nothing. */
 export const NO_GATE: AnswerGate = () => null;
 
+/** One end of a connection. */
+export type SpliceSide = 'client' | 'application';
+
 /** What `splice` connects. */
 export interface SpliceOptions {
   readonly client: Endpoint;
   readonly application: Endpoint;
   readonly gate: AnswerGate;
   readonly budget: TurnBudget;
-  /** Counts what each side has sent. */
-  readonly bytesFrom: Record<'client' | 'application', number>;
+  /** Is told how many bytes a side has sent. */
+  readonly onSent: (side: SpliceSide, bytes: number) => void;
 }
 
 /** Starts both endpoints, and resolves when both have closed. */
 export async function splice(options: SpliceOptions): Promise<void> {
-  const { client, application, gate, budget, bytesFrom } = options;
+  const { client, application, gate, budget, onSent } = options;
   const requests = new Direction({ source: client, sink: application, gate: NO_GATE, budget });
   const answers = new Direction({ source: application, sink: client, gate, budget });
-  const run = (side: keyof typeof bytesFrom, from: Direction, to: Direction): Promise<void> =>
+  const run = (side: SpliceSide, from: Direction, to: Direction): Promise<void> =>
     new Promise((resolve) => {
       options[side].start({
         onData: (bytes) => {
-          bytesFrom[side] += bytes.length;
+          onSent(side, bytes.length);
           from.onData(bytes);
         },
         onEnd: () => from.take('end'),

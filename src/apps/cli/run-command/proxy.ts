@@ -59,7 +59,7 @@ export async function withProxy(
 export async function rehearseProxy(options: RunOptions, node: NodeSettings): Promise<void> {
   check(options, node);
   const stop = await listenOnRoutes(routesOf(options), (client) => client.reset(), node.logger);
-  stop();
+  await stop();
 }
 
 /** Takes clients until `signal` is aborted. Disposing of the result ends their connections. */
@@ -74,10 +74,10 @@ export async function openProxy(
     logger,
   );
   for (const route of routesOf(options)) logger.info?.('The proxy listens', { ...route });
-  signal.addEventListener('abort', stop);
+  signal.addEventListener('abort', () => void stop());
   return {
     [Symbol.asyncDispose]: async () => {
-      stop();
+      await stop();
       await proxy.close();
     },
   };

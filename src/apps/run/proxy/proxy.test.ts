@@ -78,12 +78,12 @@ async function setUp(t: TestContext, given: Partial<Record<Node, Partial<ProxySe
     const routes = [{ listen: `${HOST}:${port}`, target }];
     const stop = await listenOnRoutes(routes, (...client) => void proxy.accept(...client), logger);
     t.after(() => {
-      stop();
+      void stop();
       calls.close();
       void proxy.close();
       return transport.close();
     });
-    return { proxy, port, transport, counts: proxy.counts };
+    return { proxy, port, stop, transport, counts: proxy.counts };
   };
   const nodes = { active: await start('active'), standby: await start('standby') };
   nodes.standby.transport.connect([{ id: 'active', address: 'active' }]);
@@ -316,4 +316,42 @@ test('many downloads put little before log entries, and nothing before heartbeat
   for (const { application } of pairs) application.write(Buffer.alloc(MIB));
   assert.ok((await settled(() => sent.bulk)) < 1.1 * MIB);
   assert.equal(sent.control, 0);
+});
+
+test('a listener takes the connections in its queue before it closes', async (t) => {
+  const { active, state, dial } = await setUp(t);
+  state.isServing = false;
+  for (let count = 0; count < 5; count++) dial('active');
+  await new Promise((resolve) => process.nextTick(resolve));
+  await active.stop();
+  assert.equal(active.counts.open, 5);
+});
+
+test('a planned stop waits for an answer, but not for an idle connection', async (t) => {
+  const { active, pair } = await setUp(t);
+  const { client, application } = await pair('active');
+  const nowMs = clock.now();
+  t.mock.method(clock, 'now', () => nowMs);
+  client.write('request');
+  await once(application, 'data');
+  const sent = active.proxy.settle().then(() => active.counts.bytesFrom.application);
+  application.write('answer');
+  assert.equal(await sent, 6);
+});
+
+test('a stopping node lets its clients wait for a slow start elsewhere', async (t) => {
+  const { standby, state, server, dial } = await setUp(t);
+  state.isServing = false;
+  const client = dial('standby').end();
+  await until(() => standby.counts.waiting === 1);
+  let nowMs = clock.now();
+  const now = t.mock.method(clock, 'now', () => nowMs);
+  const closed = standby.proxy.close();
+  nowMs += 5000;
+  const looks = now.mock.callCount();
+  await until(() => now.mock.callCount() > looks + 20 || standby.counts.open === 0);
+  server.on('connection', (application) => application.resume().end('answer'));
+  state.isServing = true;
+  assert.equal(String(await readAll(client)), 'answer');
+  await closed;
 });

@@ -2,6 +2,7 @@
 
 import { once } from 'node:events';
 import { createServer, isIPv6, type Server, type Socket } from 'node:net';
+import { setImmediate } from 'node:timers/promises';
 
 import { type HostPort, parseAddress } from '../../../base/pure/address.ts';
 import { must } from '../../../base/pure/assert.ts';
@@ -40,11 +41,20 @@ export async function listenOnRoutes(
   routes: readonly ProxyRoute[],
   accept: (client: Endpoint, request: ProxyRequest) => void,
   logger: Logger,
-): Promise<() => void> {
+): Promise<() => Promise<void>> {
   const servers: Server[] = [];
-  const stop = (): void => servers.splice(0).forEach((server) => server.close());
+  let accepted = 0;
+  // The kernel resets the connections in a closed listener's queue, so take those first.
+  const stop = async (): Promise<void> => {
+    const limit = accepted + BACKLOG;
+    await setImmediate();
+    for (let before = -1; before < accepted && accepted < limit; await setImmediate())
+      before = accepted;
+    for (const server of servers.splice(0)) server.close();
+  };
   for (const { listen, target } of routes) {
     const server = createServer({ ...SOCKET_OPTIONS, pauseOnConnect: true }, (socket) => {
+      accepted++;
       const request = requestOf(socket, target);
       if (request === null) socket.destroy();
       else accept(new SocketEndpoint(socket, STALL_MS), request);
@@ -55,8 +65,8 @@ export async function listenOnRoutes(
       backlog: BACKLOG,
       ipv6Only: leavesIpv4(listen, routes),
     };
-    await once(server.listen(options), 'listening').catch((error: unknown) => {
-      stop();
+    await once(server.listen(options), 'listening').catch(async (error: unknown) => {
+      await stop();
       throw listenError('clients', listen, error);
     });
     server.on('error', ({ message }) => {
