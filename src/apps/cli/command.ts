@@ -1,6 +1,6 @@
 import { Option, type Command } from 'commander';
 
-import { withMachineLogin } from './machine/login.ts';
+import { runAsClient } from './machine/login.ts';
 import { type AccessOptions, accessOptions } from './options/access.ts';
 import { readConfigFile } from './options/file.ts';
 import {
@@ -90,15 +90,9 @@ export function addCommand<V>(
     }
     const given = optionsOf(spec, command.opts());
     const isClient = 'url' in spec.options && spec.options.url === accessOptions.url;
-    const options = isClient ? withMachineLogin(given as V & AccessOptions) : given;
-    onExit(
-      await spec.run(
-        options,
-        argument ?? null,
-        second ?? null,
-        command.args.slice(expected.length),
-      ),
-    );
+    const run = (options: V): Promise<number> =>
+      spec.run(options, argument ?? null, second ?? null, command.args.slice(expected.length));
+    onExit(await (isClient ? runAsClient(given as V & AccessOptions, run) : run(given)));
   });
 }
 

@@ -153,7 +153,7 @@ export class Fleet implements AsyncDisposable {
       this.#notes.filter((note) => !stored.has(note)),
       [],
     );
-    console.log(`All ${this.#notes.length} acknowledged notes are there`);
+    process.stdout.write(`All ${this.#notes.length} acknowledged notes are there\n`);
   }
 
   /** Writes through each of those machines during `work`, and returns the failures. */
@@ -173,7 +173,9 @@ export class Fleet implements AsyncDisposable {
       } while (!done.signal.aborted);
     });
     await Promise.all([work().finally(() => done.abort()), ...writers]);
-    console.log(`${this.#notes.length - before} writes succeeded, and ${failures.length} failed`);
+    process.stdout.write(
+      `${this.#notes.length - before} writes succeeded, and ${failures.length} failed\n`,
+    );
     assert(this.#notes.length > before);
     return failures;
   }

@@ -61,8 +61,7 @@ folder /var/cache/${SERVICE} "$user" 755`,
     files.includes('node.env') &&
       `if ! is_this_machine; then\n${MERGE_VARIABLES.replaceAll(/^/gm, '  ')}\nfi`,
     `install -d -m 755 "$etc"
-echo "$machine" > machine
-place machine "$etc/machine" root 644
+echo "$machine" | place /dev/stdin "$etc/machine" root 644
 for file in quorlite.toml users.json cluster-secret ca.crt node.pem app.env; do
   [ -e "$etc/$file" ] || [ ! -e "$file" ] || put "$file"
 done`,
@@ -91,9 +90,7 @@ export function updateScript(
   machine: PlannedMachine,
   { number, steps }: { readonly number: number; readonly steps: readonly UpdateStep[] },
 ): string {
-  const noted = steps.map(
-    ({ subject, script }) => `${script}\nplace number "$etc/updates/${subject}" root 644`,
-  );
+  const noted = steps.map(({ subject, script }) => `${script}\nnote ${subject}`);
   const restart = steps.some((step) => step.needsRestart)
     ? `when all nodes are up, run \`systemctl restart ${SERVICE}\``
     : 'it needs no restart';
@@ -106,7 +103,7 @@ for subject in ${steps.map(({ subject }) => subject).join(' ')}; do
 done
 [ ! -e cluster-secret ] || grep -qFxf cluster-secret "$etc/cluster-secret" ||
   fail 'this machine has none of these secrets. Install the updates in their order'
-echo ${number} > number
+note() { echo ${number} | place /dev/stdin "$etc/updates/$1" root 644; }
 ${noted.join('\n')}
 echo 'Updated ${machine.id}; ${restart}. Delete this folder from the machine.'
 `;

@@ -26,9 +26,8 @@ put quorlite.toml`;
 
 /** Replaces the variables that `node.env` has, and keeps the others. */
 export const MERGE_VARIABLES: string = `defaults=/etc/default/${SERVICE}
-sed 's/^/^/; s/=.*/=/' node.env > node.names
-{ grep -sv -f node.names "$defaults" || true; cat node.env; } > node.merged
-place node.merged "$defaults" root 600`;
+names=$(sed 's/^/^/; s/=.*/=/' node.env)
+{ grep -asv "$names" "$defaults" || true; cat node.env; } | place /dev/stdin "$defaults" root 600`;
 
 /** A new executable gets the place of the .deb's, so that it cannot hide a later package. */
 export const PUT_EXECUTABLE = `sha256sum --status -c SHA256SUMS ||

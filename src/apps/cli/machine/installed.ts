@@ -14,7 +14,6 @@ import {
   variableName,
 } from '../options/table.ts';
 import { filePath } from '../options/value.ts';
-import type { RunOptions } from '../run-command/options.ts';
 import { parseUnitVariables } from './unit-variables.ts';
 
 /** Where a machine has its configuration. */
@@ -43,8 +42,8 @@ export interface InstalledMachine {
   readonly owner: { readonly uid: number; readonly gid: number };
   /** What the unit reads from `/etc/default/quorlite`. Empty if this user cannot read that. */
   readonly variables: NodeJS.ProcessEnv;
-  /** Returns an option as the node gets it, in the form of a command line. Null if it is unset. */
-  readonly setting: (name: keyof RunOptions) => string | null;
+  /** Returns the text of the node's option with that name in camel case. Null if it is unset. */
+  readonly setting: (name: string) => string | null;
 }
 
 /** The option `--data` of a command that works with a node of this machine. */

@@ -1,8 +1,27 @@
 import { loadSecrets } from '../../../base/net/cluster-secrets.ts';
+import { messageOf } from '../../../base/pure/errors.ts';
 import { silentLogger } from '../../../base/pure/logger.ts';
 import { machineTokenOf } from '../../../cluster/users/machine-token.ts';
+import { withRemedy } from '../failure.ts';
 import type { AccessOptions } from '../options/access.ts';
 import { findMachine, type InstalledMachine, mayRead } from './installed.ts';
+
+const IF_REFUSED =
+  "The node refuses this machine's login. If it still runs release 0.5, restart it, or give --user";
+
+/** Runs a client command with `withMachineLogin`, and explains a refusal of that login. */
+export async function runAsClient<V extends AccessOptions>(
+  given: V,
+  run: (options: V) => Promise<number>,
+): Promise<number> {
+  const options = withMachineLogin(given);
+  try {
+    return await run(options);
+  } catch (error) {
+    const isRefused = options.token !== given.token && messageOf(error).includes('unknown token');
+    throw withRemedy(error, isRefused, IF_REFUSED);
+  }
+}
 
 /**
  * Fills in the installed node's address, its CA and the machine's login, where the user has given
