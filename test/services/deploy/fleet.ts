@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
 
-import { ROOT } from '../../../scripts/operator.ts';
+import { ROOT } from '../../../scripts/root.ts';
 import { isolatedTest } from '../../fault/isolated.ts';
 import { Network, NETWORK_NEEDS } from '../../fault/network.ts';
 import { installed } from '../volumes/application.ts';

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { ROOT } from '../../../scripts/operator.ts';
+import { ROOT } from '../../../scripts/root.ts';
 import { checkout } from '../../../scripts/release/checkout.ts';
 import { isolatedTest, run } from '../../fault/isolated.ts';
 import { releaseOf } from '../../releases/releases.ts';

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 
-import { ROOT } from '../../../scripts/operator.ts';
+import { ROOT } from '../../../scripts/root.ts';
 import { until } from '../../cluster/nodes.ts';
 import { run } from '../../fault/isolated.ts';
 
