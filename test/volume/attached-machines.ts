@@ -11,16 +11,19 @@ export async function createVolumes(
   settings: object = {},
 ): Promise<void> {
   const url = machines.url(0);
-  await until(
-    'a ready node',
-    async () => (await fetch(`${url}/readyz`).catch(() => null))?.ok || null,
-  );
+  await untilReady(machines, 0);
   for (const volume of names) {
     const body = JSON.stringify({ volume, ...settings });
     const headers = { 'content-type': 'application/json' };
     const response = await fetch(`${url}/volumes/create`, { method: 'POST', body, headers });
     assert.ok(response.ok, await response.text());
   }
+}
+
+/** Waits until a machine's node has caught up with its cluster. */
+export async function untilReady(machines: Machines, at: number): Promise<void> {
+  const url = `${machines.url(at)}/readyz`;
+  await until('a ready node', async () => (await fetch(url).catch(() => null))?.ok || null);
 }
 
 /** Starts `quorlite volume` with `words` on a machine. */

@@ -1,10 +1,9 @@
 // Answers the kernel's requests for one volume, one at a time. A reply that must wait for the
 // cluster goes through the node to the main thread, so other calls go on meanwhile.
 
-import v8 from 'node:v8';
-import vm from 'node:vm';
 import { parentPort, workerData } from 'node:worker_threads';
 
+import { collectGarbage } from '../../base/system/garbage.ts';
 import type { CallKind } from '../core/figures.ts';
 import { holdOf } from '../core/holds.ts';
 import type { Answers, Message, Question, VolumeStart } from '../core/protocol.ts';
@@ -43,8 +42,6 @@ const GARBAGE_BYTES_MAX = 4_194_304;
 // Pages then come from the pool, which is much cheaper than memory of their own.
 Buffer.poolSize = 65_536;
 
-v8.setFlagsFromString('--expose-gc');
-const collect = vm.runInNewContext('gc') as (options: { type: 'minor' }) => void;
 let collectedAt = 0;
 
 const { plan, volume, device, requests, soleOwner, held, joined, counted } =
@@ -89,6 +86,7 @@ function serve(request: FuseRequest): void {
     channel.send({ kind: 'trace', call, thread: request.thread, error, ms, isHeld });
   }
   channel.flush();
+  if (figures.takeCollection()) collectGarbage('last-resort');
 }
 
 function drive(request: FuseRequest): Answered | null {
@@ -102,7 +100,7 @@ function drive(request: FuseRequest): Answered | null {
     const { value } = step;
     if (channel.bytes - collectedAt > GARBAGE_BYTES_MAX) {
       collectedAt = channel.bytes;
-      collect({ type: 'minor' });
+      collectGarbage('minor');
     }
     if (value.kind === 'question') {
       step = steps.next(answer(value.question));

@@ -1,9 +1,10 @@
 // Mounts the volumes of one term, and serves them until it is killed. It prints a line when they
-// are mounted. It must never touch them itself, and neither may the programs that it starts.
+// are mounted. It must never touch them itself, or block on a program that does.
 
 import { execFileSync, spawn } from 'node:child_process';
 import fs from 'node:fs';
 import { Socket } from 'node:net';
+import { setTimeout as delay } from 'node:timers/promises';
 import { inspect, promisify } from 'node:util';
 import { Worker } from 'node:worker_threads';
 
@@ -12,6 +13,7 @@ import { descriptorsOf, type MountedVolume, type MountTask, SEND_JOINED } from '
 import { mountArguments, SYSTEM_ENVIRONMENT, writeReply } from './device.ts';
 import { encodeValue, FrameSplitter } from './frames.ts';
 import { receivedDevice } from './fusermount.ts';
+import { trimWhenQuiet } from './idle-memory.ts';
 import { JOIN_MS, JoinedWrites } from './joined-writes.ts';
 import type { KernelThreadData } from './kernel-thread.ts';
 import { SharedFigures } from './shared-figures.ts';
@@ -75,10 +77,8 @@ function serve(volume: MountedVolume, index: number): number {
     Atomics.sub(held, 0, 1);
     writeReply(device, reply);
   });
-  setInterval(() => {
-    const changed = socket.writableLength === 0 ? figures.take() : null;
-    if (changed !== null) socket.write(encodeValue(changed));
-  }, FIGURES_MS);
+  void sendFigures(figures, socket);
+  void trimWhenQuiet(figures, `${volume.name}:${plan.mark}`);
   return device;
 }
 
@@ -90,6 +90,16 @@ function mount(volume: MountedVolume): number {
     env: SYSTEM_ENVIRONMENT,
   });
   return device;
+}
+
+async function sendFigures(figures: SharedFigures, socket: Socket): Promise<never> {
+  for (let sent = 0; ;) {
+    await figures.callAfter(sent);
+    await delay(FIGURES_MS);
+    if (socket.writableLength > 0) continue;
+    sent = figures.calls;
+    socket.write(encodeValue(figures.read()));
+  }
 }
 
 /** Reads a socket with `onread`, which spares each commit the work of a stream. */

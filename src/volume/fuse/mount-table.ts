@@ -1,7 +1,7 @@
 /** The mounts that a process sees, from /proc/PID/mountinfo. See proc_pid_mountinfo(5). */
 
-import { hash } from 'node:crypto';
 import fs from 'node:fs';
+import { crc32 } from 'node:zlib';
 
 /** One line of the table. */
 export interface MountEntry {
@@ -56,7 +56,7 @@ export function containerKeyOf(table: readonly MountEntry[]): string | null {
   const top = table.find(({ point }) => point === '/');
   return top === undefined
     ? null
-    : hash('sha1', JSON.stringify([top.id, top.device, top.root, top.options]));
+    : `${top.id} ${top.device} ${crc32(top.root)} ${crc32(top.options)}`;
 }
 
 function unescaped(field: string): string {

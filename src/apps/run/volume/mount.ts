@@ -22,6 +22,13 @@ import { MountRelay } from './relay.ts';
 /** How often the node looks whether its volumes are still mounted. */
 const LOOK_MS = 250;
 
+/** Each thread and each arena of malloc keeps memory, and a mount needs no certificates. */
+const LEAN_RUNTIME = {
+  NODE_OPTIONS: '--v8-pool-size=1',
+  MALLOC_ARENA_MAX: '1',
+  NODE_EXTRA_CA_CERTS: undefined,
+};
+
 /** How long the last changes of a command that has ended may take. Nobody was promised them. */
 export const DRAIN_MS = 5000;
 
@@ -48,14 +55,13 @@ export class Mount {
       ? fusermounting(plan.volumes, plan.mark)
       : makeNamespaces(plan);
     const [program = '', ...rest] = [...before, ...own];
-    const { NODE_OPTIONS: _ofApplication, ...inherited } = process.env;
     this.#scope = new Scope(ports);
     this.failed = this.#scope.signal;
     this.#plan = plan;
     this.#child = spawn(program, rest, {
       cwd: '/',
       detached: true,
-      env: { ...inherited, ...SYSTEM_ENVIRONMENT },
+      env: { ...process.env, ...SYSTEM_ENVIRONMENT, ...LEAN_RUNTIME },
       stdio: ['ignore', 'pipe', 'pipe', ...plan.volumes.flatMap(() => ['pipe', 'pipe'] as const)],
     });
     // The exit reports a broken socket.

@@ -1,0 +1,156 @@
+// npm run build && node bench/volume/attached.ts [--volumes 30] [--rounds 5] [--idle 30]
+// Measures attached volumes on three nodes: memory, idle CPU time and failovers. It needs root.
+
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+
+import { processesOf } from '../../src/apps/run/watcher/processes.ts';
+import { NODE_DEFAULTS } from '../../src/node/defaults.ts';
+import type { Program } from '../../test/cluster/program.ts';
+import { Machines } from '../../test/cluster/run/machines.ts';
+import { createVolumes, untilReady, volumeCommand } from '../../test/volume/attached-machines.ts';
+import { logs } from '../../test/volume/volume-test.ts';
+import { median } from '../statistics.ts';
+import { cpuOf, isolate, mountProcessOf, sum } from './processes.ts';
+
+const NODES = [0, 1, 2];
+const FEW = 5;
+
+/** Processes give their memory back within this time. */
+const SETTLE_MS = 20_000;
+
+/** Prints when it has the mount, adds a row and a file, and prints the number of rows. */
+const APPLICATION = `echo mounted; cd "$0"; head -c 100000 /dev/urandom > upload
+  sqlite3 app.db 'PRAGMA journal_mode = WAL; CREATE TABLE IF NOT EXISTS t (v);
+    INSERT INTO t VALUES (1); SELECT count(*) FROM t'
+  echo served; exec sleep 86400`;
+
+isolate();
+const { values } = parseArgs({
+  options: {
+    volumes: { type: 'string', default: '30' },
+    rounds: { type: 'string', default: '5' },
+    idle: { type: 'string', default: '30' },
+  },
+});
+const volumes = Array.from({ length: Math.max(FEW, Number(values.volumes)) }, (_, at) => `v${at}`);
+const starts = new Map<string, number>();
+await using machines = await Machines.make(NODES.length);
+for (const at of NODES) startNode(at);
+await createVolumes(machines, volumes.slice(0, FEW));
+await measureMemory();
+const times = [];
+for (let round = 0; round < Number(values.rounds); round++) {
+  const holder = round % NODES.length;
+  await serve(holder, 'v0');
+  times.push(await failOver(holder, ['v0']));
+}
+console.log(`failover of 1 volume: ${median(times)} ms (${times.join(', ')})`);
+await createVolumes(machines, volumes.slice(FEW));
+const unmountedMs = await idleCpuMs();
+for (const volume of volumes) await serve(0, volume);
+const mountedMs = await idleCpuMs();
+const eachMs = (mountedMs - unmountedMs) / volumes.length;
+console.log(
+  `idle CPU per second: ${unmountedMs.toFixed(1)} ms without mounts, ` +
+    `${mountedMs.toFixed(1)} ms with ${volumes.length}, so ${eachMs.toFixed(2)} ms for each`,
+);
+console.log(`failover of ${volumes.length} volumes: ${await failOver(0, volumes)} ms`);
+
+function startNode(at: number): void {
+  machines.start(at, [`--election-timeout=${NODE_DEFAULTS.electionTimeoutMs}ms`], null);
+}
+
+function mount(at: number, volume: string): Program {
+  return volumeCommand(machines, at, [
+    'mount',
+    volume,
+    volume,
+    '--wait',
+    '--',
+    'sh',
+    '-ec',
+    APPLICATION,
+    volume,
+  ]);
+}
+
+async function serve(at: number, volume: string): Promise<Program> {
+  const program = mount(at, volume);
+  await checkRows(program, volume);
+  return program;
+}
+
+/** Each start must find the rows of all earlier ones. */
+async function checkRows(program: Program, volume: string): Promise<void> {
+  const [, rows] = await program.prints(/(\d+)\nserved/);
+  starts.set(volume, (starts.get(volume) ?? 0) + 1);
+  assert.equal(Number(rows), starts.get(volume));
+}
+
+async function stopAll(programs: readonly Program[]): Promise<void> {
+  for (const program of programs) {
+    program.signal('SIGTERM');
+    await program.ended();
+  }
+}
+
+/** No `volume mount` runs meanwhile, as with the plugin. It would take a share of Node's pages. */
+async function measureMemory(): Promise<void> {
+  const places = volumes
+    .slice(0, FEW)
+    .map((volume, index) => ({ volume, at: index % NODES.length }));
+  for (const { volume, at } of places) {
+    await volumeCommand(machines, at, ['mount', volume, volume]).prints(/Mounted/);
+    await stopAll([await serve(at, volume)]);
+  }
+  await delay(SETTLE_MS);
+  const nodes = machines.programs.flatMap((node) => node?.pid ?? []);
+  console.log(
+    `PSS with ${FEW} idle volumes: ${mibOf(nodes.flatMap((node) => [...processesOf(node)]))} MiB, ` +
+      `of which the nodes have ${mibOf(nodes)}, and one mount ${mibOf(nodes.slice(0, 1).map(mountProcessOf))}`,
+  );
+  const waiting = mount(1, 'v0');
+  await delay(SETTLE_MS);
+  console.log(`PSS of a waiting volume mount: ${mibOf([waiting.pid])} MiB`);
+  await stopAll([waiting]);
+  for (const { volume, at } of places)
+    await volumeCommand(machines, at, ['unmount', volume]).prints(/Unmounted/);
+}
+
+/** Kills a node. Returns the ms until the other two run the commands of all its volumes. */
+async function failOver(holder: number, held: readonly string[]): Promise<number> {
+  const standbys = new Map<string, Program>();
+  for (const [index, volume] of held.entries()) {
+    standbys.set(volume, mount((holder + 1 + (index % 2)) % NODES.length, volume));
+    await logs(standbys.get(volume), /in use/);
+  }
+  await Promise.all(NODES.map((at) => untilReady(machines, at)));
+  const killedAt = performance.now();
+  machines.programs[holder]?.signal('SIGKILL');
+  await Promise.all(standbys.values().map((standby) => standby.prints(/mounted/)));
+  const tookMs = Math.round(performance.now() - killedAt);
+  for (const [volume, standby] of standbys) await checkRows(standby, volume);
+  await stopAll([...standbys.values()]);
+  await machines.kill(holder);
+  startNode(holder);
+  return tookMs;
+}
+
+/** Returns the CPU time per second of all nodes, mounts, keepers and commands. */
+async function idleCpuMs(): Promise<number> {
+  const seconds = Number(values.idle);
+  await delay(SETTLE_MS + NODE_DEFAULTS.sleepAfterMs);
+  const pids = [...processesOf(process.pid)].filter((pid) => pid !== process.pid);
+  const before = sum(pids.map(cpuOf));
+  await delay(seconds * 1000);
+  return (sum(pids.map(cpuOf)) - before) / 1000 / seconds;
+}
+
+function mibOf(pids: readonly number[]): number {
+  const kibOf = (pid: number): number =>
+    Number(/^Pss: +(\d+)/m.exec(fs.readFileSync(`/proc/${pid}/smaps_rollup`, 'latin1'))?.[1]);
+  return Math.round(sum(pids.map(kibOf)) / 1024);
+}

@@ -1,0 +1,49 @@
+/**
+ * Gives a mount's unused memory back. V8 does that only from an event loop, which a kernel thread
+ * never reaches. So the main thread watches for a quiet time, and then makes each thread collect.
+ */
+
+import { execFile } from 'node:child_process';
+import { setTimeout as delay } from 'node:timers/promises';
+
+import { collectGarbage } from '../../base/system/garbage.ts';
+import { SYSTEM_ENVIRONMENT } from './device.ts';
+import { readMountTable } from './mount-table.ts';
+import type { SharedFigures } from './shared-figures.ts';
+
+/** A volume is quiet after a time with so few calls. A collection would delay others. */
+const QUIET = { ms: 4000, callsMax: 50 };
+
+/** Less growth is not worth a collection. */
+const GROWTH_BYTES_MIN = 3_145_728;
+
+/** Follows one volume for ever. It sets no timer while the volume has no calls. */
+export async function trimWhenQuiet(figures: SharedFigures, source: string): Promise<never> {
+  let trimmedBytes = 0;
+  for (;;) {
+    const { calls } = figures;
+    await delay(QUIET.ms);
+    const isQuiet = (figures.calls - calls) >>> 0 <= QUIET.callsMax;
+    if (isQuiet && process.memoryUsage.rss() > trimmedBytes + GROWTH_BYTES_MIN) {
+      figures.askForCollection();
+      await wakeKernelThread(source);
+      collectGarbage('last-resort');
+      await delay(QUIET.ms);
+      trimmedBytes = process.memoryUsage.rss();
+    }
+    await figures.callAfter(calls);
+  }
+}
+
+/**
+ * Only a call on the volume wakes its thread. Another process makes it, with a time limit, because
+ * this one could not die while it waited for itself. After a failure, the next call will do.
+ */
+function wakeKernelThread(source: string): Promise<unknown> {
+  const mount = readMountTable('self').find((one) => one.source === `quorlite:${source}`);
+  if (mount === undefined) return Promise.resolve();
+  const words = ['-s', 'KILL', '2', 'stat', '-f', mount.point];
+  return Promise.allSettled([
+    new Promise((resolve) => execFile('timeout', words, { env: SYSTEM_ENVIRONMENT }, resolve)),
+  ]);
+}
