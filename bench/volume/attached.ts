@@ -18,7 +18,7 @@ import { cpuOf, isolate, mountProcessOf, sum } from './processes.ts';
 const NODES = [0, 1, 2];
 const FEW = 5;
 
-/** Processes give their memory back within this time. */
+/** Processes give their memory back, and databases fall asleep, within this time. */
 const SETTLE_MS = 20_000;
 
 /** Prints when it has the mount, adds a row and a file, and prints the number of rows. */
@@ -142,7 +142,7 @@ async function failOver(holder: number, held: readonly string[]): Promise<number
 /** Returns the CPU time per second of all nodes, mounts, keepers and commands. */
 async function idleCpuMs(): Promise<number> {
   const seconds = Number(values.idle);
-  await delay(SETTLE_MS + NODE_DEFAULTS.sleepAfterMs);
+  await delay(SETTLE_MS);
   const pids = [...processesOf(process.pid)].filter((pid) => pid !== process.pid);
   const before = sum(pids.map(cpuOf));
   await delay(seconds * 1000);

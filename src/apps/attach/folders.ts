@@ -6,6 +6,7 @@
  */
 
 import fs from 'node:fs';
+import { tmpdir } from 'node:os';
 import path from 'node:path';
 
 import { must } from '../../base/pure/assert.ts';
@@ -58,6 +59,8 @@ export class MountFolders {
     const folder = path.join(parent, path.basename(directory));
     if (`${folder}/`.startsWith(`${this.#data}/`))
       throw mountRefusal(`${folder} is in the node's data directory. Choose another folder`);
+    if (folder === tmpdir())
+      throw mountRefusal(`${folder} is the node's temporary folder. Choose another folder`);
     if (!this.#claimed.has(folder) && isServed(folder))
       throw mountRefusal(`${folder} is a folder of quorlite run. Choose another folder`);
     if (!isServed(folder) && !isMounted(folder) && isLink(folder))

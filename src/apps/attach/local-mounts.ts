@@ -9,14 +9,14 @@ import { SerialByKey } from '../../base/system/serial.ts';
 import { within } from '../../base/system/waiting.ts';
 import type { Application } from '../../cluster/application/application.ts';
 import type { Volumes } from '../../cluster/volume/volumes.ts';
-import { MOUNT_TYPE, SEAL_SOURCE } from '../../volume/fuse/device.ts';
+import { isSourceOf, MOUNT_TYPE, SEAL_SOURCE, volumeNameOf } from '../../volume/fuse/device.ts';
 import { type MountEntry, readMountTable } from '../../volume/fuse/mount-table.ts';
 import { Instances } from '../run/instance/instances.ts';
 import { extendMark } from '../run/instance/mark.ts';
 import { setAsideUnexcluded } from '../run/volume/exclusions.ts';
 import { reportUnexcluded } from '../run/volume/folder-watch.ts';
 import { findCommandMountSetup, mayBind, type MountSetup } from '../run/volume/mount-setup.ts';
-import { foldersOf, isSealed, unmount } from '../run/volume/mounts.ts';
+import { isSealed, unmount } from '../run/volume/mounts.ts';
 import { VolumeNotices } from '../run/volume/notices.ts';
 import { ownFoldersOf } from '../run/volume/volume-options.ts';
 import { deleteFolder, MountFolders, unsealFolder } from './folders.ts';
@@ -84,12 +84,17 @@ export class LocalMounts {
 
   /** Kills the users of the mounts that the node's last run has left, and removes those mounts. */
   static async open(host: MountHost): Promise<LocalMounts> {
-    const dead = foldersOf(host.prefix);
-    const volumes = dead.map((path) => ({ path, scratch: host.directory }));
+    const dead = readMountTable('self')
+      .filter((mount) => isSourceOf(mount, host.prefix))
+      .map((mount) => ({
+        path: mount.point,
+        ...ownFoldersOf(host.directory, volumeNameOf(mount)),
+      }));
     const mounts = new LocalMounts(host);
-    if (dead.length > 0) await Instances.open(host.prefix, volumes);
-    // The operator's own binds have no seal, and would become bare folders.
-    for (const folder of dead.filter(isSealed)) await unmount(folder).catch(mounts.#warn);
+    if (dead.length > 0) await Instances.open(host.prefix, dead);
+    // The operator's own binds have no cover, and would become bare folders.
+    for (const { path } of dead)
+      if (isSealed(path) || process.geteuid?.() !== 0) await unmount(path).catch(mounts.#warn);
     return mounts;
   }
 

@@ -15,7 +15,7 @@ import { Serial } from '../../base/system/serial.ts';
 import { whenAborted, within } from '../../base/system/waiting.ts';
 import type { Attachment } from '../../cluster/volume/attach/attachments.ts';
 import type { MountedVolume } from '../../volume/fuse/channel.ts';
-import type { MountEntry } from '../../volume/fuse/mount-table.ts';
+import { type MountEntry, readMountTable } from '../../volume/fuse/mount-table.ts';
 import { KILLED_MS } from '../run/instance/command.ts';
 import { Keeper } from '../run/instance/keeper.ts';
 import { extendMark } from '../run/instance/mark.ts';
@@ -114,6 +114,7 @@ export class SharedMount {
     return this.#turns.run(async () => {
       if (this.#leases.size === LEASES_MAX)
         throw mountRefusal(`it has ${LEASES_MAX} users already`);
+      this.checkFolders(readMountTable('self'));
       if (!this.#hasEnded() && !this.#folders.has(terms.path)) await this.#bind(terms.path);
       return this.#hasEnded() ? null : this.#newLease(terms);
     });
@@ -121,9 +122,8 @@ export class SharedMount {
 
   /** Ends the term if someone has unmounted one of its folders. */
   checkFolders(table: readonly MountEntry[]): void {
-    if (this.#plan.setup.isPrivate) return;
-    const [gone] = this.#folders.difference(new Set(foldersOf(this.#plan.mark, table)));
-    if (gone !== undefined) this.#plan.attachment.store.close(new Error(`${gone} was unmounted`));
+    const removal = this.#removalIn(table);
+    if (removal !== null) this.#plan.attachment.store.close(removal);
   }
 
   /** Gives the commands their time to end, then the containers, and frees the volume. */
@@ -141,6 +141,12 @@ export class SharedMount {
 
   #hasEnded(): boolean {
     return this.#mount.failed.aborted;
+  }
+
+  #removalIn(table: readonly MountEntry[]): Error | null {
+    if (this.#plan.setup.isPrivate) return null;
+    const [gone] = this.#folders.difference(new Set(foldersOf(this.#plan.mark, table)));
+    return gone === undefined ? null : new Error(`${gone} was unmounted`);
   }
 
   async #bind(folder: string): Promise<void> {
@@ -226,7 +232,8 @@ export class SharedMount {
 
   async #close(): Promise<void> {
     const { attachment, scope, volume } = this.#plan;
-    const reason: unknown = this.#mount.failed.reason;
+    // The mount's process ends by itself when its last folder is unmounted.
+    const reason: unknown = this.#removalIn(readMountTable('self')) ?? this.#mount.failed.reason;
     const fields = { volume: volume.name, reason: messageOf(reason) };
     if (!this.#isFinished)
       scope.logger.warn?.(

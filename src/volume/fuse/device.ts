@@ -36,6 +36,11 @@ export function isSourceOf({ type, source }: MountEntry, mark: string): boolean 
   return type === MOUNT_TYPE && source.split(':')[2]?.startsWith(mark) === true;
 }
 
+/** Returns the name of the volume that a mount shows. */
+export function volumeNameOf({ source }: MountEntry): string {
+  return String(source.split(':')[1]);
+}
+
 /** Waits for the next request, and returns it. @throws `ENODEV` when the mount is gone */
 export function readRequest(device: number, buffer: Buffer): Buffer {
   for (;;) {

@@ -111,7 +111,7 @@ async function runOnMount(
       ...plainSite(entrance.mark, null),
       namespaces: mayEnter ? entrance.namespaces : [],
       // The mount may cover the working directory.
-      directory: process.cwd(),
+      directory: entrance.isPrivate || process.cwd() === line.directory ? process.cwd() : null,
     },
     keepsTerminal: hasTerminal(),
     endJobs: async () => {},
