@@ -7,9 +7,9 @@
 
 import { readFileSync } from 'node:fs';
 import v8 from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 
+import { collectGarbage } from './garbage.ts';
 import { memoryBytes, memoryShare } from './memory.ts';
 
 /**
@@ -110,7 +110,6 @@ export class MemoryWatch {
 }
 
 let watch = getEnvironmentData(INHERITED) === true ? systemWatch() : null;
-let gc: ((options: object) => void) | null = null;
 let garbageBytes = 0;
 let release: NodeJS.Timeout | null = null;
 let releaseDelayMs = RELEASE_MS_MIN;
@@ -140,7 +139,7 @@ export function releaseSharedMemory(): void {
   if (watch === null) return;
   release ??= setTimeout(() => {
     const startMs = performance.now();
-    collect('regular');
+    collectGarbage('regular');
     const dueMs = (performance.now() - startMs) / RELEASE_TIME_PART;
     releaseDelayMs = Math.min(RELEASE_MS_MAX, Math.max(RELEASE_MS_MIN, dueMs));
     release = null;
@@ -156,7 +155,7 @@ export function noteBufferGarbage(bytes: number): void {
   garbageBytes += bytes;
   if (garbageBytes < GARBAGE_BYTES_MAX) return;
   garbageBytes = 0;
-  collector()({ type: 'minor' });
+  collectGarbage('minor');
 }
 
 function systemWatch(): MemoryWatch {
@@ -165,21 +164,8 @@ function systemWatch(): MemoryWatch {
     now: () => performance.now(),
     used,
     buffers: () => v8.getHeapStatistics().external_memory,
-    // This flavor also returns the heap's empty pages to the system.
-    collect: () => collect('last-resort'),
+    collect: () => collectGarbage('last-resort'),
   });
-}
-
-function collect(flavor: 'regular' | 'last-resort'): void {
-  collector()({ type: 'major', execution: 'sync', flavor });
-}
-
-function collector(): (options: object) => void {
-  if (gc !== null) return gc;
-  // Only a context that is created after the flag was set has the function.
-  v8.setFlagsFromString('--expose-gc');
-  gc = runInNewContext('gc') as (options: object) => void;
-  return gc;
 }
 
 function used(): number {
