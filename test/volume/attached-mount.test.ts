@@ -9,18 +9,20 @@ import { MAIN, type Program } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { createVolumes, volumeCommand } from './attached-machines.ts';
 import {
+  giveToNobody,
   holds,
   IDLE,
   killChildren,
   logs,
   nextStart,
+  NOBODY,
   processTests,
   sh,
   startContainer,
   VOLUME,
 } from './volume-test.ts';
 
-const test = processTests(import.meta.filename, 'runuser -s /bin/sh nobody -c true');
+const test = processTests(import.meta.filename, `script -V; ${NOBODY} unshare -Urm true`);
 
 const QUORLITE = `'${process.execPath}' '${MAIN}'`;
 const STAY = 'echo started; exec sleep 600';
@@ -130,6 +132,16 @@ test('a node of run mounts beside its application, and refuses unfit folders', a
   // The next instance makes the node search its working directory, which now has a mount.
   await fetch(`${machines.url(0)}/application/restart`, { method: 'POST' });
   await nextStart(machines);
+  const at = new Date().toISOString();
+  const wiki = await started(mount(['wiki', 'wiki'], `touch wiki/mistake; ${STAY}`));
+  await endsWith(
+    volumeCommand(machines, 0, ['restore', '--volume=wiki', '--at', at, '--url', machines.url(0)]),
+    0,
+    /wiki/,
+  );
+  await endsWith(wiki, 75, /lost the volume wiki/);
+  const inTerminal = `${QUORLITE} volume mount wiki wiki -- sh -c 'ls -am wiki > /dev/tty'`;
+  assert.equal(await sh(home, `script -qec "${inTerminal}" /dev/null`), '., ..');
   await sh(home, 'touch shop/in/alive; umount -l shop');
   await endsWith(shop, 75, /shop was unmounted/);
 });
@@ -207,4 +219,16 @@ test('no waiting call fails: known users are killed, and the calls of others han
   assert.equal(existsSync(`${home}/returned`), false);
   await sh(home, "pgrep -r S -fx 'sleep 700'; kill -9 $(pgrep -fx 'mkdir ./wiki/waits')");
   await holds(home, "test -e returned; ! pgrep -f 'sweeper.[jt]s end$'");
+});
+
+test("a node without root mounts only for its own user's commands", async () => {
+  await using machines = await Machines.make(1);
+  const home = machines.path(0);
+  const quorlite = await giveToNobody(machines);
+  await sh(home, `${quorlite} serve >log 2>&1 &`);
+  await holds(home, `${quorlite} volume create shop`);
+  const mount = `${quorlite} volume mount shop shop`;
+  assert.equal(await sh(home, `${mount} -- sh -c 'echo 1 > shop/a'; ${mount} -- cat shop/a`), '1');
+  await assert.rejects(sh(home, mount), /Start the node as root/);
+  await assert.rejects(sh(home, `${NOBODY} touch shop/lost`), /Permission denied/);
 });

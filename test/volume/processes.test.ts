@@ -4,21 +4,20 @@ import assert from 'node:assert/strict';
 import { existsSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 
-import { ROOT } from '../../scripts/root.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import {
+  giveToNobody,
   holds,
   IDLE,
   killChildren,
   logs,
   nextStart,
+  NOBODY,
   processTests,
   sh,
   startContainer,
   VOLUME,
 } from './volume-test.ts';
-
-const NOBODY = 'setpriv --reuid 65534 --regid 65534 --clear-groups';
 
 const test = processTests(import.meta.filename, `busybox true; ${NOBODY} unshare -Urm true`);
 
@@ -105,15 +104,7 @@ test('containers with the volume end before their calls fail, and bystanders liv
 test('without root, daemons end, later mounts appear, and the folder is sealed', async () => {
   await using machines = await Machines.make(1);
   const home = machines.path(0);
-  await sh(
-    machines.root,
-    `chmod 755 .; chown 65534 m0; mkdir package devices; touch node; mount --make-rshared /
-     mount --bind -o ro '${ROOT}' package; mount --bind '${process.execPath}' node
-     mount -t tmpfs none devices; mknod -m 666 devices/fuse c 10 229
-     mount --bind devices/fuse /dev/fuse`,
-  );
-  const quorlite = `${NOBODY} env -u NODE_COMPILE_CACHE -u TMPDIR \
-    ../node ../package/bin/quorlite.js`;
+  const quorlite = await giveToNobody(machines);
   writeFileSync(`${home}/app`, `${DAEMON}; exec sleep 600`);
   const pid = await sh(
     home,

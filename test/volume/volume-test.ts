@@ -1,8 +1,10 @@
 import { execFile, spawn } from 'node:child_process';
+import { relative } from 'node:path';
 import { promisify } from 'node:util';
 
+import { ROOT } from '../../scripts/root.ts';
 import { until } from '../cluster/nodes.ts';
-import type { Program } from '../cluster/program.ts';
+import { MAIN, type Program } from '../cluster/program.ts';
 import type { Machines } from '../cluster/run/machines.ts';
 import { isolatedTest, run } from '../fault/isolated.ts';
 
@@ -12,6 +14,9 @@ export const MOUNTS =
 
 /** A command that only says that it runs. The test uses the mount itself, as a cron job would. */
 export const IDLE: readonly string[] = ['sh', '-c', 'echo started $$; exec sleep 600'];
+
+/** Runs the command that follows as a user without rights. */
+export const NOBODY = 'setpriv --reuid 65534 --regid 65534 --clear-groups';
 
 /** The usual options of a node. */
 export const VOLUME: readonly string[] = ['--volume', 'data'];
@@ -102,4 +107,17 @@ export function startContainer(directory: string, bind: string, script: string):
     cwd: directory,
     stdio: 'inherit',
   }).unref();
+}
+
+/** Lets `NOBODY` use the first machine. Returns how that user calls quorlite there. */
+export async function giveToNobody(machines: Machines): Promise<string> {
+  await sh(
+    machines.root,
+    `chmod 755 .; chown 65534 m0; mkdir package devices; touch node; mount --make-rshared /
+     mount --bind -o ro '${ROOT}' package; mount --bind '${process.execPath}' node
+     mount -t tmpfs none devices; mknod -m 666 devices/fuse c 10 229
+     mount --bind devices/fuse /dev/fuse`,
+  );
+  return `${NOBODY} env -u NODE_COMPILE_CACHE -u TMPDIR \
+    ../node ../package/${relative(ROOT, MAIN)}`;
 }
