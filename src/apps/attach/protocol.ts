@@ -18,6 +18,9 @@ export const MOUNT_PROTOCOL = 1;
 /** The clients that a node serves at a time, and the leases of one volume. */
 export const LEASES_MAX = 1000;
 
+/** A machine may have many keepers of attached volumes. This is half of the default cut-off. */
+export const KEEPER_LOOK_SECONDS = 5;
+
 /** The client's first message. Paths are absolute, and times are in milliseconds. */
 export type MountOrder =
   | { readonly kind: 'unmount'; readonly directory: string }

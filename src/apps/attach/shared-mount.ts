@@ -23,7 +23,7 @@ import { unknownCallersFile } from '../run/instance/unknown-callers.ts';
 import { mayBind, type MountSetup } from '../run/volume/mount-setup.ts';
 import { DRAIN_MS, Mount } from '../run/volume/mount.ts';
 import { failureOf, foldersOf, unmount } from '../run/volume/mounts.ts';
-import { type LeaseEntrance, LEASES_MAX, mountRefusal } from './protocol.ts';
+import { KEEPER_LOOK_SECONDS, type LeaseEntrance, LEASES_MAX, mountRefusal } from './protocol.ts';
 
 /** Who uses a folder: a command of `volume mount`, containers of an engine, or any process. */
 export type LeaseUser = 'command' | 'engine' | 'anyone';
@@ -101,7 +101,7 @@ export class SharedMount {
     this.#plan = plan;
     this.#mount = mount;
     this.#folders = new Set([plan.volume.path]);
-    this.#keeper = new Keeper({ scope, scratch: null, holds });
+    this.#keeper = new Keeper({ scope, scratch: null, holds, lookSeconds: KEEPER_LOOK_SECONDS });
     this.closed = whenAborted(mount.failed).then(() => this.#close());
   }
 

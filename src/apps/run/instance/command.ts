@@ -92,11 +92,11 @@ export class Command {
   }
 
   constructor(child: ChildProcess, line: CommandLine) {
-    const { mark, namespace, volumes, scratch, holds } = line.site;
+    const { mark, namespace, volumes } = line.site;
     this.#child = child;
     this.#line = line;
     this.scope = { mark, namespace, volumes, first: this.pid };
-    this.keeper = new Keeper({ scope: this.scope, scratch, holds });
+    this.keeper = new Keeper({ ...line.site, scope: this.scope });
     // The exit reports a process that has not read its line.
     (child.stdio[3] as Socket).on('error', () => {}).end('\n');
     this.exited = this.#wait();

@@ -11,7 +11,7 @@ import { sweeperEnvironment, type SweepOrder } from './sweeper-call.ts';
  * of the node ends the instance in the same way as an order does. The first process's group is
  * stopped at once, and is killed even if the sweeper cannot start.
  *
- * Meanwhile the script looks every second whether the node is stopped, as by Ctrl-Z, and pauses the
+ * Meanwhile the script looks regularly whether the node is stopped, as by Ctrl-Z, and pauses the
  * instance for that long. Otherwise the instance would go on beside the one that replaces it. Where
  * `read` has a time limit, the script waits without a new process, on a socket that stays silent.
  */
@@ -20,7 +20,7 @@ group() { [ -z "$FIRST" ] || kill "-$1" "-$FIRST"; }
 [ -n "$HOLDS" ] || exec 3</dev/null
 exec 5<&0
 done=resume
-nap() { read -r -t 1 _ <&6 || [ "$?" -gt 128 ] || sleep 1; }
+nap() { read -r -t "$LOOK" _ <&6 || [ "$?" -gt 128 ] || sleep "$LOOK"; }
 while nap && kill -0 "$$"; do
   read -r state < "/proc/$PPID/stat" || state=$(ps -o state= -p "$PPID")
   case \${state##*") "} in T*) due=pause ;; *) due=resume ;; esac
@@ -42,6 +42,8 @@ const RESTART_MS = 500;
 /** What a keeper is responsible for. */
 export interface KeeperCharge {
   readonly scope: InstanceScope;
+  /** How often the keeper looks whether its parent is stopped. The default is each second. */
+  readonly lookSeconds?: number;
   /** A directory that must not outlive the instance. */
   readonly scratch: string | null;
   /**
@@ -98,6 +100,8 @@ export class Keeper {
     child.once('close', () => this.#onClose());
     if (child.pid === undefined) return;
     const output = child.stdout as Socket;
+    // The loop of a killed keeper would keep its output open, and so delay the replacement.
+    child.once('exit', (_code, signal) => signal !== null && output.destroy());
     createInterface(output).on('line', (line) => this.#onSurvivors(JSON.parse(line) as string[]));
     this.#input = (child.stdin as Socket).on('error', () => {});
     // A process that cannot be killed must not keep the node from exiting.
@@ -107,7 +111,7 @@ export class Keeper {
   }
 
   #spawn(): ChildProcess {
-    const { scope, scratch } = this.#charge;
+    const { scope, scratch, lookSeconds = 1 } = this.#charge;
     const holds = this.#charge.holds();
     // The id of a first process that has ended may be given to another.
     const isOver = this.#state === 'killing' || this.#orders.some(({ to }) => to === 'all');
@@ -126,6 +130,7 @@ export class Keeper {
         }),
         FIRST: String(first ?? ''),
         HOLDS: holds.length > 0 ? 'yes' : '',
+        LOOK: String(lookSeconds),
         SCRATCH: scratch ?? '',
       },
     });

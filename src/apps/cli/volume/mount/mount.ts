@@ -3,6 +3,7 @@ import { setTimeout } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 
 import {
+  KEEPER_LOOK_SECONDS,
   type LeaseEntrance,
   type MountOrder,
   mountRefusal,
@@ -109,6 +110,7 @@ async function runOnMount(
     environment: process.env,
     site: {
       ...plainSite(entrance.mark, null),
+      lookSeconds: KEEPER_LOOK_SECONDS,
       namespaces: mayEnter ? entrance.namespaces : [],
       // The mount may cover the working directory.
       directory: entrance.isPrivate || process.cwd() === line.directory ? process.cwd() : null,
