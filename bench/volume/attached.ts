@@ -108,9 +108,11 @@ async function measureMemory(): Promise<void> {
   }
   await delay(SETTLE_MS);
   const nodes = machines.programs.flatMap((node) => node?.pid ?? []);
+  const all = nodes.flatMap((node) => [...processesOf(node)]);
+  const oneMount = nodes.slice(0, 1).map(mountProcessOf);
   console.log(
-    `PSS with ${FEW} idle volumes: ${mibOf(nodes.flatMap((node) => [...processesOf(node)]))} MiB, ` +
-      `of which the nodes have ${mibOf(nodes)}, and one mount ${mibOf(nodes.slice(0, 1).map(mountProcessOf))}`,
+    `PSS with ${FEW} idle volumes: ${mibOf(all)} MiB, ` +
+      `of which the nodes have ${mibOf(nodes)}, and one mount ${mibOf(oneMount)}`,
   );
   const waiting = mount(1, 'v0');
   await delay(SETTLE_MS);

@@ -194,7 +194,8 @@ test('no waiting call fails: known users are killed, and the calls of others han
   const home = machines.path(0);
   const mount = mounterOf(machines, 0);
   const waiter = (top: string, folder: string): string =>
-    `until test -e ${top}/go; do sleep 0.05; done; mkdir ${top}/${folder}/waits; touch ${top}/returned`;
+    `until test -e ${top}/go; do sleep 0.05; done
+     mkdir ${top}/${folder}/waits; touch ${top}/returned`;
   const command = await started(
     mount(
       ['shop', 'shop', '--cut-off=10m'],

@@ -33,8 +33,8 @@ interface ClaimedFolder extends FolderUse {
 }
 
 const NOTE_TEXT =
-  'quorlite mounts an attached volume here. The volume is not mounted now, so this folder refuses\n' +
-  'writes. To use the folder for something else, run: quorlite volume unmount DIRECTORY\n';
+  'quorlite mounts an attached volume here. The volume is not mounted now, so this folder\n' +
+  'refuses writes. To use the folder for something else, run: quorlite volume unmount DIRECTORY\n';
 
 /** The folders of one node that have a mount, or wait for one. */
 export class MountFolders {

@@ -133,7 +133,7 @@ export class LocalMounts {
     if (await this.#folders.ifUnclaimed(folder, unsealFolder)) return;
     throw new QuorliteError(
       'locked',
-      `Cannot unmount ${folder}: a command or a container uses it, or waits for it. Stop that first`,
+      `Cannot unmount ${folder}: a command or container uses it, or waits for it. Stop that first`,
     );
   }
 
@@ -290,7 +290,7 @@ function checkUser({ isPrivate }: MountSetup, { user, caller }: LeaseRequest): v
   )
     return;
   throw mountRefusal(
-    'this node may mount only for a command that its own user gives after --. Start the node as root',
+    'this node mounts only for a command that its own user gives after --. Start the node as root',
   );
 }
 

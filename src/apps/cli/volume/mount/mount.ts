@@ -33,7 +33,8 @@ const PASSED_ON = ['SIGHUP', 'SIGUSR1', 'SIGUSR2'] as const;
 export async function mountVolume(given: MountLine): Promise<number> {
   if (process.platform !== 'linux') throw mountRefusal('volumes need Linux');
   const line = { ...given, directory: resolved(path.resolve(given.directory)) };
-  const absent = `no node uses ${path.resolve(line.data)}. Start it, or give its directory with --data`;
+  const data = path.resolve(line.data);
+  const absent = `no node uses ${data}. Start it, or give its directory with --data`;
   let told = '';
   const tell = (reason: string): void => {
     if (reason !== told) console.error(`quorlite: Waiting for the volume: ${reason}`);
