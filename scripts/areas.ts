@@ -18,7 +18,7 @@ export const FOLDERS: Readonly<Record<string, string>> = {
   server: 'common metrics http rqlite admin hrana changes replicas grpc driver .',
   sdk: 'api remote libsql driver+better-sqlite3+node-sqlite',
   node: 'upgrade . deprecated',
-  apps: 'import key-value resqlite sidecar cli+run+shell+demo+compat',
+  apps: 'import key-value resqlite sidecar cli+run+attach+shell+demo+compat',
 };
 
 /** The names of the areas, in their order. */
