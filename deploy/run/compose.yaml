@@ -7,6 +7,7 @@ x-environment: &environment
   QUORLITE_JOIN: n1:4002,n2:4002,n3:4002
   QUORLITE_BOOTSTRAP_EXPECT: '3'
   QUORLITE_AUTH: /run/secrets/users
+  # The secret is in a file for root, because the application gets these variables too.
   QUORLITE_CONFIG: /run/secrets/secret
 
 x-node: &node
@@ -15,7 +16,7 @@ x-node: &node
   restart: unless-stopped
   stop_grace_period: 90s
   read_only: true
-  tmpfs: [/tmp, '/run/quorlite:mode=755']
+  tmpfs: [/tmp]
   cap_drop: [ALL]
   cap_add: [SYS_ADMIN, SETUID, SETGID, KILL, CHOWN, DAC_OVERRIDE, FOWNER]
   devices: [/dev/fuse]

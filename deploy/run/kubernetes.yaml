@@ -100,11 +100,9 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/app }
             - { name: tmp, mountPath: /tmp }
-            - { name: jobs, mountPath: /run }
             - { name: secrets, mountPath: /etc/quorlite, readOnly: true }
       volumes:
         - { name: tmp, emptyDir: {} }
-        - { name: jobs, emptyDir: {} }
         - name: secrets
           secret:
             secretName: app

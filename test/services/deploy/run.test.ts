@@ -57,8 +57,7 @@ function composeCommand(): string {
     'podman run --init --read-only --tmpfs /tmp --network host --security-opt no-new-privileges',
     `--cap-drop ALL --cap-add ${capabilities} --device /dev/fuse`,
     '-v n3:/var/lib/app -w /var/lib/app -v /etc/quorlite:/etc/quorlite:ro',
-    '-e QUORLITE_CONFIG=/etc/quorlite/n3.toml localhost/app quorlite run --run-as 10001:10001',
-    '-- setpriv --no-new-privs /opt/app/start',
+    '-e QUORLITE_CONFIG=/etc/quorlite/n3.toml localhost/app quorlite run -- as-app /opt/app/start',
   ].join(' ');
 }
 
@@ -77,6 +76,7 @@ function install(system: System): void {
     '#!/bin/sh\nexec node /opt/quorlite/bin/quorlite.js "$@"',
     0o755,
   );
+  system.write('/local/bin/as-app', shipped('as-app'), 0o755);
   system.write('/etc/quorlite/app.env', '', 0o600);
   for (const name of ['bin/quorlite.js', 'package.json'])
     system.write(`/opt/quorlite/${name}`, readFileSync(join(ROOT, name)));
