@@ -4,6 +4,7 @@
 
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
 
 import { watchBinds } from '../../src/apps/attach/plugin/bind-watch.ts';
 import { callPlugin } from '../../src/apps/attach/plugin/engine.suite.ts';
@@ -48,10 +49,12 @@ test('the plugin passes a volume between nodes, and neither creates nor deletes 
     Volumes: [{ Name: 'shop', Mountpoint: folder, Status }],
   });
   await assert.rejects(mount(second), /the volume shop is in use on node m0/);
-  await first('Unmount');
+  assert.deepEqual(readdirSync(machines.path(1, 'q-mounts')), []);
+  // Swarm asks for the volume while its old task is still stopping.
+  const [next] = await Promise.all([mount(second), delay(1000).then(() => first('Unmount'))]);
   await first('Remove');
-  for (const at of [0, 1]) assert.deepEqual(readdirSync(machines.path(at, 'q-mounts')), []);
-  assert.equal(await sh(await mount(second), 'cat file'), 'kept');
+  assert.equal(existsSync(folder), false);
+  assert.equal(await sh(next, 'cat file'), 'kept');
 });
 
 test('a stopping node ends its containers gently, and a killed one leaves no usable folder', async () => {

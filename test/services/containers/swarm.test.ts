@@ -9,6 +9,13 @@ needInstalled('docker', 'huey', 'gitea', 'pocketbase');
 const STATE = '{{.Status.State}} {{.ManagerStatus.Reachability}} {{.Description.Engine.Plugins}}';
 const READY = `{ sleep 1; docker node inspect -f '${STATE}' self | grep -q '^ready reachable .*quorlite'; }`;
 
+/** `service update` fails if Swarm pauses the update. */
+const MOVE = `for service in $(docker ps --format '{{.Label "com.docker.swarm.service.name"}}'); do
+    for change in add rm; do
+      docker service update --quiet --constraint-$change node.hostname!=$HOSTNAME $service
+    done
+  done`;
+
 engineTest(
   {
     file: import.meta.filename,
@@ -30,6 +37,7 @@ engineTest(
     first.ship('stack.yaml', '/srv');
     await first.sh('docker stack deploy --compose-file /srv/stack.yaml apps');
     await runTrial(cluster, {
+      move: MOVE,
       drain: 'docker node update --availability drain $HOSTNAME',
       resume: 'docker node update --availability active $HOSTNAME',
       ready: READY,

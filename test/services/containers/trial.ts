@@ -11,14 +11,16 @@ import type { EngineMachine } from './machine.ts';
 import { checkOneWriter, checkRecords, type ProbeWrite } from './writers.ts';
 
 const FAULTS =
-  process.env.FAULTS ?? 'lose,cut,lose,restore,drain,lose,kill,roll,lose,cut,lose,reboot';
+  process.env.FAULTS ?? 'move,cut,lose,restore,drain,lose,lose,kill,lose,roll,cut,lose,reboot';
 
 /** The pause between the actions of an application that a fault should not touch. */
 const NEIGHBOUR_PAUSE_MS = { fault: 4000, restore: 200 };
 
 /** Shell commands of whatever decides where the containers run. */
 export interface Orchestration {
-  /** Moves all containers away from this machine. */
+  /** Replaces this machine's containers by new ones elsewhere, as a deployment does. */
+  readonly move: string;
+  /** Keeps all containers away from this machine, until `resume`. */
   readonly drain: string;
   readonly resume: string;
   /** Succeeds if this machine can take containers. */
@@ -72,7 +74,6 @@ class ContainerTrial {
 
   async inflict(fault: string, victim: EngineMachine): Promise<void> {
     const cluster = this.#cluster;
-    const { drain, resume } = this.#orchestration;
     switch (fault) {
       case 'lose':
         await this.#underLoad(fault, [victim], async () => {
@@ -91,11 +92,12 @@ class ContainerTrial {
         });
         cluster.heal();
         break;
+      case 'move':
       case 'drain':
         await this.#underLoad(fault, [victim], () =>
-          victim.sh(drain).then(() => this.#locate(victim)),
+          victim.sh(this.#orchestration[fault]).then(() => this.#locate(victim)),
         );
-        await victim.sh(resume);
+        await victim.sh(this.#orchestration.resume);
         break;
       case 'kill':
         await this.#underLoad(fault, [victim], () => victim.killNode().then(() => this.#locate()));

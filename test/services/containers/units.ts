@@ -18,6 +18,7 @@ export async function runUnitTrial(
     await host.sh(`systemctl enable --now ${units}`);
   }
   await runTrial(cluster, {
+    move: `systemctl restart ${units}`,
     drain: `systemctl stop ${units}; ! systemctl is-failed ${units}`,
     resume: `systemctl start ${units}`,
     ready: `! systemctl is-active ${units} | grep -vx active`,

@@ -34,7 +34,7 @@ export class ApplicationClients {
         if (at === trigger && counts[at] > 1 && !counts.includes(0)) due.resolve();
         // All clients go on when the fault begins.
         await Promise.race([
-          delay(PAUSE_MS * 2 ** counts[at]),
+          delay(PAUSE_MS * 2 ** counts[at], null, { ref: false }),
           due.promise.then(() => delay(PAUSE_MS)),
         ]);
       }

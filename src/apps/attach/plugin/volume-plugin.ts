@@ -5,7 +5,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
-import { isExternal, isTransient } from '../../../base/system/failures.ts';
+import { isTransient } from '../../../base/system/failures.ts';
 import { Scope } from '../../../base/system/scope.ts';
 import { retry, whenAborted, within } from '../../../base/system/waiting.ts';
 import type { Application } from '../../../cluster/application/application.ts';
@@ -37,7 +37,14 @@ export interface VolumePlugin {
  * its own start waits for those of its containers.
  */
 const MOUNT_MS = 45_000;
-const MOUNT_PAUSES = { pauseMs: 100, pauseMsMax: 1000 };
+
+/**
+ * How long `Mount` waits for a holder that lives. Swarm mounts the volume for a new task while the
+ * old one has 10 s to stop, and pauses an update whose task has failed.
+ */
+const HOLDER_MS = 15_000;
+
+const MOUNT_PAUSES = { pauseMs: 250, pauseMsMax: 1000 };
 
 /** How long a stopping node waits for `Unmount` after its containers have ended. */
 const LAST_CALLS_MS = 3000;
@@ -61,8 +68,8 @@ export async function startVolumePlugin(host: PluginHost): Promise<VolumePlugin>
     volumes: async () => (await application.share()).volumes.management,
     mounts: {
       pathOf: (volume) => engines.pathOf(volume),
-      mount: (volume, id, signal) =>
-        engines.mount(volume, id, AbortSignal.any([signal, host.scope.signal])),
+      mount: (volume, id, caller) =>
+        insistOnMount(host.scope, caller, (signal) => engines.mount(volume, id, signal)),
       unmount: async (volume, id) => {
         // Docker restarts a container after this answer. A refusal would then be final, but it
         // waits for a socket that is missing. A command such as Compose must not be held up.
@@ -104,26 +111,42 @@ async function prepareFolders({ socket, mounts, scope }: PluginHost): Promise<vo
   const parent = mountParentOf(socket);
   fs.mkdirSync(parent, { recursive: true, mode: 0o700 });
   for (const name of fs.readdirSync(parent))
-    await mounts.discard(path.join(parent, name)).catch(scope.tolerate(isExternal));
+    await mounts.discard(path.join(parent, name)).catch((error: unknown) => {
+      scope.logger.warn?.('Cannot delete the folder of an earlier mount', {
+        reason: messageOf(error),
+      });
+    });
+}
+
+/** Repeats `mount` while the cluster is not ready, or the holder may be about to let go. */
+function insistOnMount(
+  scope: Scope,
+  caller: AbortSignal,
+  mount: (signal: AbortSignal) => Promise<string>,
+): Promise<string> {
+  const { clock } = scope;
+  const beganMs = clock.now();
+  const signal = AbortSignal.any([caller, scope.signal]);
+  const when = (error: unknown): boolean =>
+    error instanceof VolumeInUse ? clock.now() < beganMs + HOLDER_MS : isTransient(error);
+  return retry({ ...MOUNT_PAUSES, clock, signal, when, deadline: beganMs + MOUNT_MS }, () =>
+    mount(signal),
+  );
 }
 
 /** Each lease has a new folder, so an engine that remembers an earlier one finds nothing there. */
-function acquire(host: PluginHost, volume: string, signal: AbortSignal): Promise<Lease> {
-  const { socket, mounts, scope } = host;
-  const { clock } = scope;
-  const directory = path.join(mountParentOf(socket), `${volume}.${randomBytes(4).toString('hex')}`);
-  const when = (error: unknown): boolean =>
-    isTransient(error) && !(error instanceof VolumeInUse) && !scope.isStopped;
-  // The engine has the mounts of the machine's first process.
-  const request = {
-    directory,
+function acquire(
+  { socket, mounts }: PluginHost,
+  volume: string,
+  signal: AbortSignal,
+): Promise<Lease> {
+  return mounts.acquire(volume, {
+    directory: path.join(mountParentOf(socket), `${volume}.${randomBytes(4).toString('hex')}`),
     user: 'engine',
+    // The engine has the mounts of the machine's first process.
     caller: 1,
     wait: false,
     force: false,
     signal,
-  } as const;
-  return retry({ ...MOUNT_PAUSES, clock, signal, when, deadline: clock.now() + MOUNT_MS }, () =>
-    mounts.acquire(volume, request),
-  );
+  });
 }
