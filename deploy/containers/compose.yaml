@@ -6,6 +6,8 @@ services:
     image: localhost/shop:1
     ports: ['8000:8000']
     volumes: ['shop:/data']
+    # Compose then stops the worker last, so it can finish the jobs of the last requests.
+    depends_on: [worker]
   worker:
     image: localhost/shop:1
     command: [worker]

@@ -57,7 +57,7 @@ test('the plugin passes a volume between nodes, and neither creates nor deletes 
   assert.equal(await sh(next, 'cat file'), 'kept');
 });
 
-test('a stopping node ends its containers gently, and a killed one leaves no usable folder', async () => {
+test('a node ends its containers gently, and its death leaves no usable folder', async () => {
   await using machines = await Machines.make(1);
   const home = machines.path(0);
   const node = machines.start(0, PLUGIN, null);

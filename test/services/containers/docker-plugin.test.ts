@@ -81,7 +81,11 @@ async function removeVolumes({ hosts: [first, second], shows }: EngineCluster): 
   await first.sh('docker stop shop');
   second.ship('compose.yaml', '/srv/shop');
   const edit = (change: string): string => `cd /srv/shop; sed -i 's/${change}/' compose.yaml`;
-  await shows(second, `${edit('external: true/{ driver: quorlite }')}; ! docker compose up`, /no volume shop_shop. Compose/);
+  await shows(
+    second,
+    `${edit('external: true/{ driver: quorlite }')}; ! docker compose up`,
+    /no volume shop_shop. Compose/,
+  );
   await second.sh(`${edit('{ driver/{ name: shop, driver')}; docker compose up -d`);
   await shows(second, 'cd /srv/shop; docker compose down -t 1 -v', /Volume shop +Removed/);
   await first.sh('docker start shop');

@@ -41,7 +41,8 @@ export const SHOP: ImageApplication = {
   name: 'shop',
   port: 8000,
   health: '/health',
-  command: `exec python3 -m gunicorn --threads 8 --log-level warning --bind 127.0.0.1:${PORT} shop`,
+  command: `exec python3 -m gunicorn --threads 8 --log-level warning \
+    --graceful-timeout 3 --bind 127.0.0.1:${PORT} shop`,
   databases: { shop: 'shop.db', queue: 'queue.db' },
   actions: {
     row: async (url, name) => {

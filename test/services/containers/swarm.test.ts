@@ -7,7 +7,8 @@ import { runTrial } from './trial.ts';
 needInstalled('docker', 'huey', 'gitea', 'pocketbase');
 
 const STATE = '{{.Status.State}} {{.ManagerStatus.Reachability}} {{.Description.Engine.Plugins}}';
-const READY = `{ sleep 1; docker node inspect -f '${STATE}' self | grep -q '^ready reachable .*quorlite'; }`;
+const READY = `{ sleep 1
+  docker node inspect -f '${STATE}' self | grep -q '^ready reachable .*quorlite'; }`;
 
 /** `service update` fails if Swarm pauses the update. */
 const MOVE = `for service in $(docker ps --format '{{.Label "com.docker.swarm.service.name"}}'); do

@@ -140,7 +140,8 @@ class ContainerTrial {
     );
     const mounts = new Set(writes.map(({ writer }) => writer)).size;
     this.#cluster.note(
-      `${name} has all ${clients.acknowledged.length} actions, and ${writes.length} records of ${mounts} mounts`,
+      `${name} has all ${clients.acknowledged.length} actions, ` +
+        `and ${writes.length} records of ${mounts} mounts`,
     );
   }
 
@@ -201,7 +202,8 @@ class ContainerTrial {
     const seconds = Math.round((performance.now() - beganMs) / 1000);
     await Promise.all(neighbours);
     this.#cluster.note(
-      `  all serve after ${seconds} s; ${failures.length} of ${this.#sent - sentBefore} actions of neighbours failed ${failures.slice(0, 1).join()}`,
+      `  all serve after ${seconds} s; ${failures.length} of ${this.#sent - sentBefore} ` +
+        `actions of neighbours failed ${failures.slice(0, 1).join()}`,
     );
     return failures;
   }

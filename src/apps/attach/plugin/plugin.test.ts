@@ -130,10 +130,10 @@ test('VolumeDriver denies a possible name only if a majority does', async () => 
     /quorlite volume create shop$/,
   );
   for (const malformed of ['{', 'null', '{"Name":5}', `{"Name":"${'a'.repeat(256)}"}`])
-    await assert.rejects(machine.get(malformed, leaderless), /must be JSON whose Name/);
+    await assert.rejects(machine.get(malformed, leaderless), /expected JSON whose Name/);
 });
 
-test('listenAsPlugin() has a private socket, limits bodies, and notices a caller that leaves', async () => {
+test('listenAsPlugin() is private, limits bodies, and notices a lost caller', async () => {
   using folder = fs.mkdtempDisposableSync(join(tmpdir(), 'quorlite-'));
   const socket = join(folder.path, 'new/q.sock');
   const caller = new AbortController();

@@ -85,7 +85,7 @@ export class VolumeDriver {
     if (name === '' || !isDatabaseName(folderDatabaseOf(name)))
       throw new QuorliteError(
         'invalid-request',
-        `${JSON.stringify(name)} cannot be a volume of quorlite. Use a name from: quorlite volume list`,
+        `${JSON.stringify(name)} cannot be a volume of quorlite. See: quorlite volume list`,
       );
     const found = await this.#lookUp(async (volumes) => {
       const known = volumes.list().find(({ volume }) => volume === name);
@@ -125,7 +125,7 @@ interface EngineVolume {
 }
 
 function fieldOf(body: string, field: 'Name' | 'ID'): string {
-  const problem = `the request must be JSON whose ${field} has at most ${FIELD_LENGTH_MAX} characters`;
+  const problem = `expected JSON whose ${field} has at most ${FIELD_LENGTH_MAX} characters`;
   let value: unknown;
   try {
     value = (JSON.parse(body) as Record<string, unknown> | null)?.[field];
