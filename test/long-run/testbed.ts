@@ -17,7 +17,8 @@ import type { LongRunOptions } from './options.ts';
 import { buildBrokenNode, PROGRAM_PATHS } from './programs.ts';
 import { RESULTS } from './results.ts';
 import { APPLICATION } from './workloads/application.ts';
-import { VOLUME_APPLICATION, VOLUME_ARGS } from './workloads/volume.ts';
+import { NOTES_PROGRAM } from './workloads/notes.ts';
+import { VOLUME_ARGS, VOLUME_COMMAND } from './workloads/volume.ts';
 
 /** The node that is never killed and whose disk is never filled, so that a leak shows in it. */
 export const STEADY_NODE = 0;
@@ -133,7 +134,9 @@ export class Testbed implements AsyncDisposable {
   #machine(directory: string, spec: NodeSpec, at: number): NodeSpec {
     const home = path.join(directory, spec.id);
     mkdirSync(home);
-    writeFileSync(path.join(home, 'app.cjs'), this.usesDrivers ? APPLICATION : VOLUME_APPLICATION);
+    writeFileSync(path.join(home, 'app.cjs'), APPLICATION);
+    writeFileSync(path.join(home, 'notes.cjs'), NOTES_PROGRAM);
+    const command = this.usesDrivers ? ['app.cjs'] : VOLUME_COMMAND;
     const args = [...spec.args, ...(this.usesDrivers ? [] : VOLUME_ARGS)];
     const environment = ['env', `--chdir=${home}`];
     const isBroken = this.#options.isBroken && at === this.#options.nodes - 1;
@@ -142,7 +145,7 @@ export class Testbed implements AsyncDisposable {
       program: path.join(directory, isBroken ? PROGRAM_PATHS.brokenNode : PROGRAM_PATHS.node),
       command: 'run',
       peer: spec.peer.replace(/.*:/, '127.0.0.1:'),
-      args: [...args, '--peer-advertise', spec.peer, '--', process.execPath, 'app.cjs'],
+      args: [...args, '--peer-advertise', spec.peer, '--', process.execPath, ...command],
       prefix: [
         ...spec.prefix,
         ...environment,

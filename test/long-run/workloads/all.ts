@@ -1,5 +1,6 @@
 import type { Workload } from '../scene.ts';
 import { application } from './application.ts';
+import { attached } from './attached.ts';
 import { bank } from './bank.ts';
 import { moves } from './moves.ts';
 import { registers } from './registers.ts';
@@ -17,4 +18,6 @@ export const WORKLOADS: readonly Workload[] = [
   restores,
   (scene) => (scene.testbed.usesDrivers ? application(scene) : volume(scene)),
   moves,
+  (scene) => attached(scene, { volume: 'shop', firstPort: 4100 }),
+  (scene) => attached(scene, { volume: 'wiki', firstPort: 4200 }),
 ];
