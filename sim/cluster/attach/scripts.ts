@@ -138,7 +138,9 @@ export async function passBothWays(scene: AttachScene): Promise<void> {
   const pass = (volume: string, mode: VolumeMode) =>
     scene.ask(first, `mode ${mode}`, ({ attachments }) => attachments.pass(volume, mode));
   const order = (kind: 'stop' | 'start') =>
-    scene.ask(first, kind, (_, node) => node.application.control.order({ kind }, 5000));
+    scene.ask(first, kind, (_, node) =>
+      node.application.control.order({ kind, node: null, allowsOlder: false }, 5000),
+    );
   await scene.create('shop');
   const neighbor = await scene.hold(first, 'shop');
   await scene.expectCommit(await scene.runApplication());

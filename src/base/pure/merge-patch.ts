@@ -15,7 +15,7 @@ export function mergePatch(target: unknown, patch: unknown): unknown {
 /** Returns the patch that turns `from` into `to`. It is empty if they are equal. */
 export function patchBetween(from: object, to: object): object {
   const before = new Map<string, unknown>(Object.entries(from));
-  const patch = new Map<string, unknown>(before.keys().map((name) => [name, null]));
+  const patch = new Map<string, unknown>(Object.keys(from).map((name) => [name, null]));
   for (const [name, value] of Object.entries(to) as [string, unknown][]) {
     const old = before.get(name);
     const inner = isObject(old) && isObject(value) ? patchBetween(old, value) : null;
