@@ -147,6 +147,7 @@ async function command(
     others: [],
     newer: own !== null && archive?.cluster === own.cluster ? newerInArchive(archive, own) : [],
     isArchiveGrowing: false,
+    isArchiveUnreadable: false,
     earlier: own?.archive ?? 'optional',
     acceptsLoss: acceptsLoss || purpose === 'separate',
   });

@@ -60,7 +60,10 @@ test('recover turns one of three nodes into a joinable cluster with its data', a
   }
   const refused = await runProgram(['recover', '--data', kept, '--yes']);
   assert.match(refused.stderr, /uses this data directory; stop it/);
-  await cluster.kill(0, 1);
+  await cluster.kill(0, 1, 2);
+  cluster.node(2).start();
+  const logs = async (): Promise<unknown> => (await fetch(`${third}/debug/logs`)).json();
+  await until('n3 to answer without a majority', () => logs().catch(() => null));
   const early = await runProgram(['recover', '--data', kept, '--yes']);
   assert.match(early.stdout, /^n2 +- +does not answer\nn3 +20\d\d-/m);
   assert.match(early.stderr, /a majority is left \(n1, n3\)/);

@@ -5,6 +5,7 @@ import { drawHabits } from '../../volume/programs.ts';
 import { CLUSTERS, drawFaults, drawQuiet, MILD_FAULTS, voters } from '../draw-plan.ts';
 import { Faults } from '../faults.ts';
 import type { Plan } from '../plan.ts';
+import { recoverMixed } from '../recovery/attached.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
 import { setUp } from '../work.ts';
 import { compete } from './random.ts';
@@ -51,6 +52,11 @@ export const ATTACH_STORIES: readonly Story[] = [
   storyOf('attach/leaving', leave, { roles: [...voters(3), 'witness'] }),
   storyOf('attach/upgrade', upgrade),
   storyOf('attach/recover', recoverBehind),
+  storyOf('recovery/attached', recoverMixed, {
+    skipsViews: true,
+    hasArchive: true,
+    retentionMs: 3_600_000,
+  }),
   storyOf('attach/archive', restoreCluster, { roles: voters(1), hasArchive: true }),
 ];
 

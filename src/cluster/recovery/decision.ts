@@ -28,6 +28,8 @@ export interface Remains {
   /** What only the archive has. Empty if it was not read. */
   readonly newer: readonly NewerInArchive[];
   readonly isArchiveGrowing: boolean;
+  /** Whether the archive could not be compared even with the node's own configuration. */
+  readonly isArchiveUnreadable: boolean;
   /** What an earlier recovery of this node has done with the archive. */
   readonly earlier: ArchiveUse;
   readonly acceptsLoss: boolean;
@@ -55,6 +57,8 @@ export function decideRecovery(remains: Remains): RecoveryDecision {
   }
   if (remains.isBareWitness)
     return refuse(`a witness has no data. Recover a node with data, or ${RESTORE}`);
+  if (remains.isArchiveUnreadable && earlier === 'optional')
+    return refuse('the archive may have newer data. Make it readable, or add --accept-loss');
   if (newer.length === 0 || earlier === 'given up') return { kind: 'recover', archive: earlier };
   if (earlier !== 'too late') return { kind: 'recover', archive: 'required' };
   return refuse(

@@ -3,6 +3,7 @@
  * The folder is replaced last, so an interrupted attempt finds the same moment again.
  */
 
+import { must } from '../../base/pure/assert.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { nullIf } from '../../base/system/failures.ts';
 import { LATEST, timeText } from '../../database/history/moment.ts';
@@ -46,7 +47,12 @@ export async function settleVolumes(
     using _pin = node.blobs.ofVolume(volume).pin();
     const takes = async (when: 'if newer' | 'always'): Promise<boolean> =>
       archive !== null && (await takeArchived(parts, archive, { volume, when }));
-    if (newer.has(volume) && (await takes('if newer'))) continue;
+    if (newer.has(volume)) {
+      if (await takes('if newer')) continue;
+      logger.warn?.("The archive's later changes of a volume are incomplete, and are left out", {
+        volume,
+      });
+    }
     if ((await takeOwn(parts, volume)) || (await takes('always'))) continue;
     const text = 'No whole moment of a volume is left. Its files may be of different times';
     logger.warn?.(text, { volume });
@@ -63,6 +69,14 @@ async function takeArchived(
     nullIf('not-kept', 'unknown-database'),
   );
   if (moment === null || (when === 'if newer' && !isNewer(archive, moment))) return false;
+  // The search may have gone back to a dropped volume of the same name.
+  const { lineage: wanted } =
+    parts.agent.named.get(folderDatabaseOf(volume))?.record ??
+    must(
+      archive.newer.findLast((one) => one.volume === volume),
+      () => `Nobody has ${volume}`,
+    );
+  if (groupOf(moment.folder.group.lineage) !== wanted) return false;
   await fetchBlobs(parts, archive.reader, { volume, pages: moment.folder.pages });
   await dropUnused(parts, volume, moment);
   await install(parts, { ...moment, volume }, ({ group: { key, lineage, settings } }) => ({
@@ -91,7 +105,13 @@ function isNewer({ survived }: ComparedArchive, { folder, files }: VolumeMoment<
 /** Returns false if the node has no whole moment. */
 async function takeOwn(parts: RecoveryParts, volume: string): Promise<boolean> {
   const surviving = new SurvivingVolume(parts, volume);
-  using moment = await surviving.lastMoment();
+  const searching = surviving.lastMoment();
+  if ((await searching.then(() => true, nullIf('disk-full'))) === null) {
+    const text = 'The disk has no room to check that the files of a volume are of one moment';
+    parts.logger.warn?.(text, { volume });
+    return true;
+  }
+  using moment = await searching;
   if (moment === null) return false;
   await dropUnused(parts, volume, moment);
   const folder = { group: moment.folder.group, index: moment.folder.point.index };

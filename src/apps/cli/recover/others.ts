@@ -3,6 +3,7 @@
 import { clientUrl } from '../../../base/pure/address.ts';
 import type { NodeLogs } from '../../../cluster/local/node-logs.ts';
 import { type OtherMember, otherMemberOf } from '../../../cluster/recovery/decision.ts';
+import type { Member } from '../../../replication/raft/config.ts';
 import { portFor } from '../connect.ts';
 import type { AccessOptions } from '../options/access.ts';
 
@@ -12,10 +13,13 @@ const ANSWER_MS = 5000;
 /** Returns what is at the address of each other member. */
 export function askOthers(own: NodeLogs, access: AccessOptions): Promise<OtherMember[]> {
   const others = own.config.members.filter(({ id }) => id !== own.id);
+  const isSecure = own.config.members.some((one) => one.id === own.id && hasTls(one));
   const asked = others.map(async (member): Promise<OtherMember> => {
     const { id, clientAddress } = member;
     const url = clientUrl(clientAddress);
-    const answer = clientAddress === '' ? null : await askLogs({ ...access, url });
+    // The login must not travel without the encryption that this node has.
+    const login = isSecure && !hasTls(member) ? { token: null, user: null } : {};
+    const answer = clientAddress === '' ? null : await askLogs({ ...access, ...login, url });
     if (typeof answer === 'string') return { id, kind: 'unknown', reason: answer };
     return otherMemberOf(own, member, answer);
   });
@@ -35,4 +39,8 @@ export async function askLogs(access: AccessOptions): Promise<NodeLogs | string 
   if (status === 404) return 'it runs an older release';
   // A new node or another program may have the address now.
   return status === 200 && text.startsWith('{"id":') ? (JSON.parse(text) as NodeLogs) : null;
+}
+
+function hasTls({ clientAddress }: Member): boolean {
+  return clientUrl(clientAddress).startsWith('https:');
 }

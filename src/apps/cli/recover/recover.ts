@@ -34,7 +34,11 @@ export async function recover(given: RecoverOptions): Promise<number> {
 }
 
 function optionsOn({ variables, setting }: InstalledMachine, given: RecoverOptions): Options {
-  // The archive's store reads its keys from the environment.
+  // The archive's store reads its keys from the environment. Root's own must not mix with these.
+  const isOfBucket = (name: string): boolean => name.startsWith('AWS_');
+  if (Object.keys(variables).some(isOfBucket))
+    for (const name of Object.keys(process.env).filter(isOfBucket))
+      Reflect.deleteProperty(process.env, name);
   Object.assign(process.env, { ...variables, ...process.env });
   return withMachineLogin({
     ...given,
@@ -63,7 +67,7 @@ async function recoverStopped(options: Options, isInstalled: boolean): Promise<n
   using _owner = keepOwner(data);
   const survivor = await openSurvivor(data, createLogger({ level: 'warn', format: 'auto' }));
   try {
-    const found = await examine(survivor, options);
+    const found = await examine(survivor, options, isInstalled);
     const { decision } = found;
     if (!json) process.stdout.write(describe(found, purpose));
     if (survivor.isClone && !separate) process.stderr.write(IS_CLONE);
@@ -80,7 +84,7 @@ async function recoverStopped(options: Options, isInstalled: boolean): Promise<n
   }
 }
 
-async function examine(survivor: Survivor, options: Options): Promise<Found> {
+async function examine(survivor: Survivor, options: Options, isInstalled: boolean): Promise<Found> {
   if (options.separate) {
     const decision = { kind: 'recover', archive: 'given up' } as const;
     return { ...survivor, others: [], archive: { kind: 'none' }, decision };
@@ -92,10 +96,12 @@ async function examine(survivor: Survivor, options: Options): Promise<Found> {
   ]);
   const decision = decideRecovery({
     own,
-    isBareWitness,
+    // The configuration of an installed witness lets it be nothing else.
+    isBareWitness: isInstalled ? own.isWitness : isBareWitness,
     others,
     newer: archive.kind === 'compared' ? archive.newer : [],
     isArchiveGrowing: archive.kind === 'compared' && archive.isGrowing,
+    isArchiveUnreadable: isInstalled && options.archive !== null && archive.kind === 'unchecked',
     earlier: survived?.archive ?? 'optional',
     acceptsLoss: options.acceptLoss,
   });

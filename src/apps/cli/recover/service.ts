@@ -6,9 +6,13 @@ import { setTimeout } from 'node:timers/promises';
 
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import { recoveryPathIn } from '../../../cluster/databases/recovery.ts';
+import { visible } from '../../shell/cell.ts';
 import { SERVICE } from '../machine/installed.ts';
 
 const LOOK_MS = 250;
+
+/** Ctrl-C or a lost terminal must not leave the node stopped. */
+const SIGNALS = ['SIGINT', 'SIGHUP'] as const;
 
 const LOG = `journalctl -u ${SERVICE}`;
 
@@ -25,6 +29,7 @@ export function serviceState(): 'running' | 'restarting' | 'stopped' | null {
 export async function withNodeStopped(data: string, work: () => Promise<number>): Promise<number> {
   const wasRunning = serviceState() !== 'stopped';
   const identity = (): string => readFileSync(`${data}/quorlite.json`, 'utf8');
+  for (const signal of SIGNALS) process.on(signal, ignore);
   if (wasRunning) control('stop', 'Stopping the node, to read its data.');
   const before = existsSync(`${data}/quorlite.json`) ? identity() : null;
   let isRecovered = false;
@@ -33,11 +38,13 @@ export async function withNodeStopped(data: string, work: () => Promise<number>)
     isRecovered = code === 0 && isPending(data) && identity() !== before;
     if (!isRecovered) return code;
   } finally {
+    for (const signal of SIGNALS) process.off(signal, ignore);
     if (wasRunning || isRecovered) control('start', 'Starting the node.');
   }
   for (; isPending(data); await setTimeout(LOOK_MS))
     if (serviceState() !== 'running')
       throw new QuorliteError('unavailable', `Cannot end the recovery: the node stops. See ${LOG}`);
+  for (const line of warningsOfStart()) process.stderr.write(`${visible(line)}\n`);
   process.stderr.write(`The recovery has ended. ${LOG} says what it has changed.\n`);
   return 0;
 }
@@ -46,6 +53,16 @@ export async function withNodeStopped(data: string, work: () => Promise<number>)
 export function isPending(data: string): boolean {
   return existsSync(recoveryPathIn(data));
 }
+
+/** Only the node knows whether a volume had to go back. */
+function warningsOfStart(): string[] {
+  const { stdout: id } = spawnSync('systemctl', ['show', '--value', '-p', 'InvocationID', SERVICE]);
+  const words = ['-o', 'cat', `_SYSTEMD_INVOCATION_ID=${String(id).trim()}`];
+  const lines = String(spawnSync('journalctl', words).stdout).split('\n');
+  return lines.filter((line) => /^\{"level":"(warn|error)"/.test(line));
+}
+
+function ignore(): void {}
 
 function control(verb: 'start' | 'stop', notice: string): void {
   process.stderr.write(`${notice}\n`);
