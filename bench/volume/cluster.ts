@@ -42,10 +42,12 @@ export class VolumeCluster {
     return NODES.map((at) => this.#machines.path(at, 'node'));
   }
 
+  get activePid(): number {
+    return must(this.#machines.programs[this.#active], () => 'No node is active').pid;
+  }
+
   get mountPid(): number {
-    return mountProcessOf(
-      must(this.#machines.programs[this.#active], () => 'No node is active').pid,
-    );
+    return mountProcessOf(this.activePid);
   }
 
   /** The running nodes, and the mount. */

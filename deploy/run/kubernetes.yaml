@@ -74,7 +74,7 @@ spec:
             - { name: QUORLITE_BOOTSTRAP_EXPECT, value: '3' }
             - { name: QUORLITE_AUTH, value: '/etc/quorlite/users.json' }
             - { name: QUORLITE_CONFIG, value: '/etc/quorlite/secret.toml' }
-            # The node's share of the memory. The rest is for the mount and the application.
+            # The memory of the node and its mount. The rest is for the application.
             - { name: QUORLITE_MEMORY, value: '1GiB' }
           ports:
             - { name: http, containerPort: 4001 }

@@ -9,8 +9,12 @@ import { readFileSync } from 'node:fs';
 import v8 from 'node:v8';
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 
+import type { Logger } from '../pure/logger.ts';
+import { trimAllocator } from './allocator.ts';
 import { collectGarbage } from './garbage.ts';
-import { memoryBytes, memoryShare } from './memory.ts';
+import { MemoryReturn } from './memory-return.ts';
+import { MEMORY_BYTES_MIN, memoryBytes, memoryShare } from './memory.ts';
+import { mountBytes } from './mount-memory.ts';
 
 /**
  * With `short` memory, large requests take turns. With `exhausted` memory a node runs no request,
@@ -42,6 +46,17 @@ const RELEASE_MS_MIN = 2000;
 const RELEASE_MS_MAX = 20_000;
 const RELEASE_TIME_PART = 1 / 200;
 
+/**
+ * Volumes and followers take memory without a request, which would check it. Their garbage is left
+ * to V8 until memory is exhausted, because a collection in each second would slow a transfer down.
+ */
+const CHECK_MS = 1000;
+
+/** The interval of `MemoryReturn`, and between two measurements of the mounts. */
+const RETURN_MS = 10_000;
+
+const MOUNTS_PART_MAX = 1 / 2;
+
 /** What a worker thread takes before it does any work. */
 const THREAD_BYTES = 15 * 1_048_576;
 
@@ -53,6 +68,7 @@ const INHERITED = 'quorlite:memory-watch';
 
 /** The measurements and remedies of a `MemoryWatch`. */
 export interface MemoryPort {
+  /** What the mounts leave of the budget. */
   readonly budget: number;
   now(): number;
   /** The memory that the process cannot give back to the system without freeing it. */
@@ -60,6 +76,8 @@ export interface MemoryPort {
   /** The size of this thread's buffers, garbage included. */
   buffers(): number;
   collect(): void;
+  /** Returns the allocator's free memory to the system. */
+  trim(): void;
 }
 
 /** Measures memory as often as needed. */
@@ -88,6 +106,7 @@ export class MemoryWatch {
     const hasGrown = used > Math.max(this.#usedMin + growth, SHORT_FROM * port.budget);
     if (isPiledUp || hasGrown || (this.#pressure === 'exhausted' && now >= this.#collectAt)) {
       port.collect();
+      if (port.used() > EXHAUSTED_FROM * port.budget) port.trim();
       used = port.used();
       [this.#collectAt, this.#buffersMin, this.#usedMin] = [now + COLLECT_MS, Infinity, used];
     }
@@ -109,15 +128,31 @@ export class MemoryWatch {
   }
 }
 
-let watch = getEnvironmentData(INHERITED) === true ? systemWatch() : null;
+let mountsBytes = 0;
+let watch = getEnvironmentData(INHERITED) === true ? new MemoryWatch(systemPort()) : null;
 let garbageBytes = 0;
 let release: NodeJS.Timeout | null = null;
 let releaseDelayMs = RELEASE_MS_MIN;
 
-/** Makes `checkMemory` work, in this thread and in those that it starts. Set the budget first. */
-export function watchMemory(): void {
+/**
+ * Makes `checkMemory` work, in this thread and in those that it starts, and returns the memory of
+ * each burst. Set the budget first.
+ */
+export function watchMemory(logger: Logger): void {
   setEnvironmentData(INHERITED, true);
-  watch = systemWatch();
+  const port = systemPort();
+  watch = new MemoryWatch(port);
+  const returns = new MemoryReturn({ ...port, collect: () => collectGarbage('regular') });
+  let cpu = process.cpuUsage();
+  setInterval(() => {
+    if (used() > EXHAUSTED_FROM * port.budget) checkMemory();
+  }, CHECK_MS).unref();
+  setInterval(() => {
+    const { user, system } = process.cpuUsage(cpu);
+    returns.onInterval((user + system) / 1000 / RETURN_MS);
+    measureMounts(logger);
+    cpu = process.cpuUsage();
+  }, RETURN_MS).unref();
 }
 
 /** Collects garbage if that is due, and returns the pressure. Call it wherever memory is taken. */
@@ -158,14 +193,27 @@ export function noteBufferGarbage(bytes: number): void {
   collectGarbage('minor');
 }
 
-function systemWatch(): MemoryWatch {
-  return new MemoryWatch({
-    budget: memoryBytes(),
+function measureMounts(logger: Logger): void {
+  const bytesMax = MOUNTS_PART_MAX * memoryBytes();
+  const didFit = mountsBytes <= bytesMax;
+  mountsBytes = mountBytes();
+  if (!didFit || mountsBytes <= bytesMax) return;
+  const text =
+    'The mounts take over half of the memory budget. Raise --memory, or mount fewer here';
+  logger.warn?.(text, { mountsBytes, budgetBytes: memoryBytes() });
+}
+
+function systemPort(): MemoryPort {
+  return {
+    get budget() {
+      return Math.max(MEMORY_BYTES_MIN, memoryBytes() - mountsBytes);
+    },
     now: () => performance.now(),
     used,
     buffers: () => v8.getHeapStatistics().external_memory,
     collect: () => collectGarbage('last-resort'),
-  });
+    trim: trimAllocator,
+  };
 }
 
 function used(): number {

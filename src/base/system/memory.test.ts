@@ -33,6 +33,8 @@ test("memoryShare() follows the container's limit, unless a budget was set", () 
   assert.equal(resultLimitIn(files, 256 * MIB), 8 * MIB);
   assert.equal(resultLimitIn(files, 256 * MIB, 'memory.setMemoryBytes(2 ** 36)'), 64 * MIB);
   assert.equal(resultLimitIn({}, 256 * MIB), 8 * MIB);
+  const beside = 'memory.setMemoryBytes(memory.budgetBesideApplication())';
+  assert.equal(resultLimitIn({}, 768 * MIB, beside), 16 * MIB);
 });
 
 test('memoryShare() follows the least limit of a cgroup and its parents', () => {

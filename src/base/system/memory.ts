@@ -34,7 +34,8 @@ type Share =
   | 'pages'
   | 'changedPages'
   | 'log'
-  | 'logOfRequest';
+  | 'logOfRequest'
+  | 'scratch';
 
 const SHARES: Readonly<Record<Share, readonly [divisor: number, max: number]>> = {
   /** One request body, and all that are being received or parsed. */
@@ -68,6 +69,8 @@ const SHARES: Readonly<Record<Share, readonly [divisor: number, max: number]>> =
   /** The log of one database between checkpoints, and what one request may add to it. */
   log: [32, 16 * MIB],
   logOfRequest: [8, 256 * MIB],
+  /** The WALs and journals that all mounts keep in memory. More go to disk. */
+  scratch: [8, Infinity],
 };
 
 /** The name under which worker threads inherit the budget. */
@@ -77,11 +80,13 @@ let budget = getEnvironmentData(INHERITED) as number | undefined;
 
 /** The budget in bytes: the one that was set, or else the container's or the machine's memory. */
 export function memoryBytes(): number {
-  budget ??= Math.max(
-    MEMORY_BYTES_MIN,
-    Math.min(totalmem(), cgroupMemoryBytes() ?? (process.constrainedMemory() || Infinity)),
-  );
+  budget ??= Math.max(MEMORY_BYTES_MIN, availableBytes());
   return budget;
+}
+
+/** The default budget of a node beside an application, which gets at least a third. */
+export function budgetBesideApplication(): number {
+  return Math.max(MEMORY_BYTES_MIN, Math.floor((availableBytes() * 2) / 3));
 }
 
 /** Sets the budget, before a node starts. @throws {QuorliteError} `configuration` */
@@ -118,4 +123,8 @@ export function pageCacheBytes(): number {
  */
 export function mapSharedMemory(bytes: number): SharedArrayBuffer {
   return new SharedArrayBuffer(bytes, { maxByteLength: bytes });
+}
+
+function availableBytes(): number {
+  return Math.min(totalmem(), cgroupMemoryBytes() ?? (process.constrainedMemory() || Infinity));
 }

@@ -1,3 +1,5 @@
+import { memoryBytes } from '../../base/system/memory.ts';
+import { mountBytes } from '../../base/system/mount-memory.ts';
 import type { NodeLogs } from '../../cluster/local/node-logs.ts';
 import type { BackupCounts, DatabaseReport, NodeReport } from '../../database/requests/report.ts';
 import { Exposition, type Sample } from './exposition.ts';
@@ -187,6 +189,8 @@ function writeProcess(out: Exposition, { process: measures }: MonitoringSources)
   const { user, system } = process.cpuUsage();
   out.write('process_cpu_seconds_total', (user + system) / 1e6);
   out.write('process_resident_memory_bytes', rss);
+  out.write('quorlite_memory_budget_bytes', memoryBytes());
+  out.write('quorlite_mount_memory_bytes', mountBytes());
   out.write('process_start_time_seconds', performance.timeOrigin / 1000);
   out.write('nodejs_heap_size_total_bytes', heapTotal);
   out.write('nodejs_heap_size_used_bytes', heapUsed);

@@ -260,6 +260,8 @@ export const METRICS = {
   quorlite_cluster_secrets: ['gauge', 'Cluster secrets that this node accepts.'],
   process_cpu_seconds_total: ['counter', 'CPU time used by the process.'],
   process_resident_memory_bytes: ['gauge', 'Resident memory.'],
+  quorlite_memory_budget_bytes: ['gauge', 'The memory budget of the node and its mounts.'],
+  quorlite_mount_memory_bytes: ['gauge', 'Memory of all mount processes, without the program.'],
   process_start_time_seconds: ['gauge', 'Start time of the process, in seconds since 1970.'],
   nodejs_heap_size_total_bytes: ['gauge', 'Total JavaScript heap size.'],
   nodejs_heap_size_used_bytes: ['gauge', 'JavaScript heap in use.'],

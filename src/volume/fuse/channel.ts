@@ -64,6 +64,8 @@ const UNCOUNTED: ReadonlySet<MountRequest['kind']> = new Set([
 export interface MountTask extends MountPlan {
   /** The mark of the instance. It ends the source of each mount, and so of each bind of that. */
   readonly mark: string;
+  /** How much of its scratch files each volume may keep in memory. */
+  readonly scratchBytes: number;
 }
 
 /** Returns the descriptors of the two sockets of the volume at `index` in the plan. */

@@ -6,29 +6,34 @@
 import { execFile } from 'node:child_process';
 import { setTimeout as delay } from 'node:timers/promises';
 
+import { trimAllocator } from '../../base/system/allocator.ts';
 import { collectGarbage } from '../../base/system/garbage.ts';
 import { SYSTEM_ENVIRONMENT } from './device.ts';
 import { readMountTable } from './mount-table.ts';
 import type { SharedFigures } from './shared-figures.ts';
 
-/** A volume is quiet after a time with so few calls. A collection would delay others. */
-const QUIET = { ms: 4000, callsMax: 50 };
+const QUIET_MS = 4000;
 
-/** Less growth is not worth a collection. */
-const GROWTH_BYTES_MIN = 3_145_728;
+/** A collection delays calls. The more of them come in that time, the more growth it must undo. */
+const WORTHWHILE = [
+  { callsMax: 50, growthBytesMin: 3_145_728 },
+  { callsMax: 4000, growthBytesMin: 16_777_216 },
+];
 
 /** Follows one volume for ever. It sets no timer while the volume has no calls. */
 export async function trimWhenQuiet(figures: SharedFigures, source: string): Promise<never> {
   let trimmedBytes = 0;
   for (;;) {
     const { calls } = figures;
-    await delay(QUIET.ms);
-    const isQuiet = (figures.calls - calls) >>> 0 <= QUIET.callsMax;
-    if (isQuiet && process.memoryUsage.rss() > trimmedBytes + GROWTH_BYTES_MIN) {
+    await delay(QUIET_MS);
+    const count = (figures.calls - calls) >>> 0;
+    const growthBytes = process.memoryUsage.rss() - trimmedBytes;
+    if (WORTHWHILE.some((one) => count <= one.callsMax && growthBytes > one.growthBytesMin)) {
       figures.askForCollection();
       await wakeKernelThread(source);
       collectGarbage('last-resort');
-      await delay(QUIET.ms);
+      await delay(QUIET_MS);
+      trimAllocator();
       trimmedBytes = process.memoryUsage.rss();
     }
     await figures.callAfter(calls);

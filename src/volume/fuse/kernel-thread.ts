@@ -9,7 +9,7 @@ import { holdOf } from '../core/holds.ts';
 import type { Answers, Message, Question, VolumeStart } from '../core/protocol.ts';
 import { Volume } from '../core/volume.ts';
 import { type Answered, FuseCalls, isWriteCall } from './calls.ts';
-import { BlockingChannel, type MountedVolume, type MountPlan } from './channel.ts';
+import { BlockingChannel, type MountedVolume, type MountTask } from './channel.ts';
 import { readRequest, writeReply } from './device.ts';
 import { DirectReads } from './direct-reads.ts';
 import { ExcludedDirectory } from './excluded-directory.ts';
@@ -23,7 +23,7 @@ import { WritingContainers } from './writing-containers.ts';
 
 /** What the thread is started with. */
 export interface KernelThreadData {
-  readonly plan: MountPlan;
+  readonly plan: MountTask;
   readonly volume: MountedVolume;
   readonly device: number;
   readonly requests: number;
@@ -49,7 +49,7 @@ const { plan, volume, device, requests, soleOwner, held, joined, counted } =
 const beginTimer = (): void => parentPort?.postMessage(null, []);
 const channel = new BlockingChannel(requests, new JoinedWrites(joined), beginTimer);
 const gate = plan.holdsAnswers ? new MountGate(volume, plan.isGated ? plan.volumes : []) : null;
-const scratch = new ScratchFiles(volume.scratch);
+const scratch = new ScratchFiles(volume.scratch, plan.scratchBytes);
 const excluded = volume.excluded.length === 0 ? null : new ExcludedDirectory(volume, scratch);
 const core = new Volume(channel.receive() as VolumeStart, { scratch, excluded, nowNs });
 const calls = new FuseCalls(core, soleOwner);

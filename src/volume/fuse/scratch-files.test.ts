@@ -12,7 +12,7 @@ const MIB = 1_048_576;
 function scratchOf(t: TestContext): { directory: string; scratch: ScratchFiles } {
   const directory = fs.mkdtempSync(join(tmpdir(), 'quorlite-scratch-'));
   t.after(() => fs.rmSync(directory, { recursive: true }));
-  return { directory, scratch: new ScratchFiles(directory) };
+  return { directory, scratch: new ScratchFiles(directory, 16 * MIB) };
 }
 
 test('a scratch file keeps its bytes and holes while it grows from memory to the disk', (t) => {

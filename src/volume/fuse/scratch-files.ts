@@ -8,8 +8,8 @@ import { MemoryFile } from './memory-file.ts';
 /** More files are closed, and opened again when they are needed. */
 const OPEN_MAX = 128;
 
-/** The most memory for one file, and for all. A WAL has 4 MiB at SQLite's automatic checkpoint. */
-const MEMORY_BYTES_MAX = { file: 6_291_456, all: 16_777_216 };
+/** The most memory for one file. A WAL has 4 MiB at SQLite's automatic checkpoint. */
+const FILE_BYTES_MAX = 6_291_456;
 
 const EMPTY = new MemoryFile();
 
@@ -19,9 +19,11 @@ export class ScratchFiles implements Scratch {
   readonly #open = new Map<InodeNumber, number>();
   readonly #inMemory = new Map<InodeNumber, MemoryFile>();
   readonly #onDisk = new Set<InodeNumber>();
+  readonly #memoryBytesMax: number;
   #memoryBytes = 0;
 
-  constructor(directory: string) {
+  constructor(directory: string, memoryBytesMax: number) {
+    this.#memoryBytesMax = memoryBytesMax;
     this.#directory = directory;
   }
 
@@ -44,7 +46,7 @@ export class ScratchFiles implements Scratch {
     const file = this.#inMemory.get(ino) ?? new MemoryFile();
     const capacity = file.capacityFor(position + data.length);
     const memoryBytes = this.#memoryBytes + capacity - file.capacity;
-    if (capacity <= MEMORY_BYTES_MAX.file && memoryBytes <= MEMORY_BYTES_MAX.all) {
+    if (capacity <= FILE_BYTES_MAX && memoryBytes <= this.#memoryBytesMax) {
       this.#memoryBytes = memoryBytes;
       this.#inMemory.set(ino, file);
       return file.write(position, data);

@@ -4,6 +4,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 import type { Logger } from '../../../base/pure/logger.ts';
+import { budgetBesideApplication, setMemoryBytes } from '../../../base/system/memory.ts';
 import { programFile } from '../../../base/system/package-files.ts';
 import { checkName } from '../../../cluster/catalog/names.ts';
 import { checkSettings } from '../../../node/check.ts';
@@ -35,6 +36,7 @@ const REMEDY =
 export async function runCommand(options: RunOptions, words: readonly string[]): Promise<number> {
   if (options.role === 'witness') throw refusal('a witness has no data. Start it with serve');
   const logger = createLogger({ level: options.logLevel, format: options.logFormat });
+  if (options.memory === null) setMemoryBytes(budgetBesideApplication());
   warnIfInside(options.data, logger);
   if (options.volume.length > 0)
     return await runOnVolumes(options, settingsOf(options, logger), words);

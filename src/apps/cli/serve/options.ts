@@ -392,7 +392,9 @@ export const serveOptions: OptionTable<ServeOptions> = {
   }),
   memory: optional(size({ min: sizeText(MEMORY_BYTES_MIN), max: '1024GiB' }), {
     group: TUNING,
-    about: "memory that the node may use (default: the container's limit, or the machine's memory)",
+    about:
+      "memory for the node and its mounts (default: the container's or the machine's, " +
+      'and two thirds of that beside an application)',
   }),
   compactBytes: optional(size({ min: '64KiB', max: '64GiB' }), {
     group: TUNING,

@@ -7,7 +7,11 @@ import { isLoopback } from '../../../base/pure/address.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
 import { watchMemory } from '../../../base/system/memory-watch.ts';
-import { memoryShare, setMemoryBytes } from '../../../base/system/memory.ts';
+import {
+  budgetBesideApplication,
+  memoryShare,
+  setMemoryBytes,
+} from '../../../base/system/memory.ts';
 import { type AssembledNode, assembleNode } from '../../../node/assemble.ts';
 import { checkSettings, type OptionNames } from '../../../node/check.ts';
 import { NODE_DEFAULTS } from '../../../node/defaults.ts';
@@ -92,7 +96,7 @@ export async function runNode(
   exitWithParent();
   limitNewSpace();
   limitOldSpace();
-  watchMemory();
+  watchMemory(settings.logger);
   const asked = stopOnSignals();
   using manager = ServiceManager.find({ hasCommand: companion !== null, logger: settings.logger });
   asked.addEventListener('abort', () => manager?.onStopping());
@@ -175,6 +179,7 @@ async function startNode(
 export function settingsOf(options: ServeOptions, logger: Logger): NodeSettings {
   checkJoinOptions(options);
   if (options.memory !== null) setMemoryBytes(options.memory);
+  else if (options.volumePlugin !== null) setMemoryBytes(budgetBesideApplication());
   return {
     directory: options.data,
     id: options.id,

@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 
 import { must } from '../../../base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
+import { countMount, scratchBytesFor } from '../../../base/system/mount-memory.ts';
 import { programFile } from '../../../base/system/package-files.ts';
 import { Scope, type ScopePorts } from '../../../base/system/scope.ts';
 import type { VolumeStore } from '../../../cluster/volume/store.ts';
@@ -24,7 +25,7 @@ const LOOK_MS = 250;
 
 /** Each thread and each arena of malloc keeps memory, and a mount needs no certificates. */
 const LEAN_RUNTIME = {
-  NODE_OPTIONS: '--v8-pool-size=1',
+  NODE_OPTIONS: '--v8-pool-size=1 --disable-warning=ExperimentalWarning',
   MALLOC_ARENA_MAX: '1',
   NODE_EXTRA_CA_CERTS: undefined,
 };
@@ -49,7 +50,8 @@ export class Mount {
   #closing: Promise<void> | null = null;
 
   /** Starts the process. Calls on its volumes wait until `serve`. */
-  constructor(plan: MountTask & MountSetup, ports: ScopePorts) {
+  constructor(given: Omit<MountTask, 'scratchBytes'> & MountSetup, ports: ScopePorts) {
+    const plan = { ...given, scratchBytes: scratchBytesFor(given.volumes.length) };
     const own = [process.execPath, fileURLToPath(programFile('run/mount')), JSON.stringify(plan)];
     const before = plan.usesFusermount
       ? fusermounting(plan.volumes, plan.mark)
@@ -64,6 +66,7 @@ export class Mount {
       env: { ...process.env, ...SYSTEM_ENVIRONMENT, ...LEAN_RUNTIME },
       stdio: ['ignore', 'pipe', 'pipe', ...plan.volumes.flatMap(() => ['pipe', 'pipe'] as const)],
     });
+    countMount(this.#child, plan.scratchBytes * plan.volumes.length);
     // The exit reports a broken socket.
     for (const socket of this.#child.stdio) socket?.on('error', () => {});
     this.#mounted = new Promise((resolve) => this.#socket(1).once('data', resolve));
