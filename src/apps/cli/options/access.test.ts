@@ -44,11 +44,15 @@ test('the shared variables serve the client commands, and change no other', () =
   const readers = readersIn(makeProgram(() => {}));
   assert.equal(
     [...new Set(readers.map(([name]) => name))].sort().join(' '),
-    'app backup bench cluster database doctor import load shell status ' +
+    'app backup bench cluster database doctor import load recover shell status ' +
       'tail token user verify volume',
   );
-  for (const [name, options] of readers)
-    assert.partialDeepStrictEqual(options, resolve({}), `${name} ignores a variable`);
+  // `recover` finds the members' addresses in the data directory.
+  const { url, ...login } = resolve({});
+  for (const [name, options] of readers) {
+    const expected = name === 'recover' ? login : { ...login, url };
+    assert.partialDeepStrictEqual(options, expected, `${name} ignores a variable`);
+  }
 });
 
 test("a flag overrides the command's variable, which overrides the shared one", () => {
