@@ -216,7 +216,8 @@ test('no waiting call fails: known users are killed, and the calls of others han
   await endsWith(command, 75, /lost the volume/);
   for (const at of [0, 1]) machines.start(at, [], null);
   await until('the removal of dead mounts', () => !isMounted(`${home}/wiki`) || null);
-  await endsWith(mount(['wiki', 'wiki', '--wait'], 'touch wiki/new'), 0, /^/);
+  // The sweeps of the dead mounts go on, and must spare the new command.
+  await endsWith(mount(['wiki', 'wiki', '--wait'], 'sleep 1; touch wiki/new'), 0, /^/);
   assert.equal(existsSync(`${home}/returned`), false);
   await sh(home, "pgrep -r S -fx 'sleep 700'; kill -9 $(pgrep -fx 'mkdir ./wiki/waits')");
   await holds(home, "test -e returned; ! pgrep -f 'sweeper.[jt]s end$'");

@@ -9,9 +9,15 @@ import { SerialByKey } from '../../base/system/serial.ts';
 import { within } from '../../base/system/waiting.ts';
 import type { Application } from '../../cluster/application/application.ts';
 import type { Volumes } from '../../cluster/volume/volumes.ts';
-import { isSourceOf, MOUNT_TYPE, SEAL_SOURCE, volumeNameOf } from '../../volume/fuse/device.ts';
+import {
+  isSourceOf,
+  markOf,
+  MOUNT_TYPE,
+  SEAL_SOURCE,
+  volumeNameOf,
+} from '../../volume/fuse/device.ts';
 import { type MountEntry, readMountTable } from '../../volume/fuse/mount-table.ts';
-import { Instances } from '../run/instance/instances.ts';
+import { Keeper } from '../run/instance/keeper.ts';
 import { extendMark } from '../run/instance/mark.ts';
 import { setAsideUnexcluded } from '../run/volume/exclusions.ts';
 import { reportUnexcluded } from '../run/volume/folder-watch.ts';
@@ -22,7 +28,13 @@ import { ownFoldersOf } from '../run/volume/volume-options.ts';
 import { deleteFolder, MountFolders, unsealFolder } from './folders.ts';
 import { claimOwnFolder } from './own-folder.ts';
 import { mountRefusal } from './protocol.ts';
-import { type Lease, type LeaseTerms, type LeaseUser, SharedMount } from './shared-mount.ts';
+import {
+  type Lease,
+  type LeaseTerms,
+  type LeaseUser,
+  SharedMount,
+  SWEEP_MS,
+} from './shared-mount.ts';
 
 /** The node that mounts. */
 export interface MountHost {
@@ -84,16 +96,12 @@ export class LocalMounts {
 
   /** Kills the users of the mounts that the node's last run has left, and removes those mounts. */
   static async open(host: MountHost): Promise<LocalMounts> {
-    const dead = readMountTable('self')
-      .filter((mount) => isSourceOf(mount, host.prefix))
-      .map((mount) => ({
-        path: mount.point,
-        ...ownFoldersOf(host.directory, volumeNameOf(mount)),
-      }));
+    const dead = readMountTable('self').filter((mount) => isSourceOf(mount, host.prefix));
     const mounts = new LocalMounts(host);
-    if (dead.length > 0) await Instances.open(host.prefix, dead);
+    const terms = Map.groupBy(dead, markOf);
+    await Promise.all(terms.entries().map(([mark, entries]) => mounts.#killUsers(mark, entries)));
     // The operator's own binds have no cover, and would become bare folders.
-    for (const { path } of dead)
+    for (const { point: path } of dead)
       if (isSealed(path) || process.geteuid?.() !== 0) await unmount(path).catch(mounts.#warn);
     return mounts;
   }
@@ -150,6 +158,18 @@ export class LocalMounts {
   /** Resolves when all requests and leases so far have ended. */
   async idle(): Promise<void> {
     await Promise.all(this.#unfinished);
+  }
+
+  /** The sweep lasts as long as a call hangs, so it must match no mark of a later mount. */
+  async #killUsers(mark: string, dead: readonly MountEntry[]): Promise<void> {
+    const { directory, scope } = this.#host;
+    const volumes = dead.map((mount) => ({
+      path: mount.point,
+      ...ownFoldersOf(directory, volumeNameOf(mount)),
+    }));
+    for (const mount of dead) this.#marks.set(volumeNameOf(mount), mark);
+    const keeper = Keeper.killLeftovers(mark, volumes);
+    await within(scope.clock, SWEEP_MS, keeper.killed);
   }
 
   async #acquire(volume: string, request: LeaseRequest): Promise<Lease> {

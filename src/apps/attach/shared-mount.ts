@@ -66,7 +66,7 @@ interface LeaseEnds {
 }
 
 /** How long the search for a term's processes may take, as when many volumes end together. */
-const SWEEP_MS = 30_000;
+export const SWEEP_MS = 30_000;
 
 /** No proxy stands before an attached volume. */
 const CALL_RULES = { holdsAnswers: false, isGated: false, logsCalls: false };

@@ -36,6 +36,11 @@ export function isSourceOf({ type, source }: MountEntry, mark: string): boolean 
   return type === MOUNT_TYPE && source.split(':')[2]?.startsWith(mark) === true;
 }
 
+/** Returns the mark of the instance that a volume's mount belongs to. */
+export function markOf({ source }: MountEntry): string {
+  return String(source.split(':')[2]);
+}
+
 /** Returns the name of the volume that a mount shows. */
 export function volumeNameOf({ source }: MountEntry): string {
   return String(source.split(':')[1]);

@@ -26,9 +26,7 @@ export class Instances {
    */
   static async open(prefix: string, volumes: InstanceScope['volumes']): Promise<Instances> {
     const instances = new Instances(prefix);
-    const scope = { mark: instances.prefix, first: null, namespace: null, volumes };
-    const keeper = new Keeper({ scope, scratch: null, holds: () => [] });
-    keeper.kill();
+    const keeper = Keeper.killLeftovers(prefix, volumes);
     instances.#follow(keeper);
     await within(SYSTEM_CLOCK, LEFTOVERS_MS, keeper.ended);
     return instances;

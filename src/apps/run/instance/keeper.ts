@@ -63,6 +63,14 @@ export class Keeper {
   #state: 'keeping' | 'killing' | 'ended' = 'keeping';
   #input: Socket | null = null;
 
+  /** Kills the processes whose marks begin with `mark`, and new ones too until it has `ended`. */
+  static killLeftovers(mark: string, volumes: InstanceScope['volumes']): Keeper {
+    const scope = { mark, first: null, namespace: null, volumes };
+    const keeper = new Keeper({ scope, scratch: null, holds: () => [] });
+    keeper.kill();
+    return keeper;
+  }
+
   constructor(charge: KeeperCharge) {
     this.#charge = charge;
     this.#start();
