@@ -6,8 +6,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { ROOT } from '../../../scripts/root.ts';
 import { checkout } from '../../../scripts/release/checkout.ts';
+import { ROOT } from '../../../scripts/root.ts';
 import { isolatedTest, run } from '../../fault/isolated.ts';
 import { releaseOf } from '../../releases/releases.ts';
 import { System } from './system.ts';
@@ -36,6 +36,7 @@ async function onlySql(system: System): Promise<void> {
   await system.sh('. /run/a/client.env; sh /run/a/n1/install; quorlite doctor cluster');
   await system.sh(`cd /run; mkdir -p /etc/default '/5% $a'; echo KEPT=1 > /etc/default/quorlite
     KEY=' a"$b\\ #' quorlite init --dir a --archive 'file:///5%25 $a/b' --pass-env KEY
+    sh a/update-1/n1/install; test ! -e '/5% $a/b'; mount -t tmpfs none '/5% $a'
     sh a/update-1/n1/install; systemctl restart quorlite`);
   const variables = await system.sh('cat /proc/$(systemctl show -P MainPID quorlite)/environ');
   assert(variables.includes('KEPT=1\0KEY= a"$b\\ #\0'), variables);

@@ -136,6 +136,7 @@ test('init writes nothing for a command line that cannot work', async (t) => {
     ['a --app-user app', /command after --/],
     ['a --app-user app --app-ids 0 --volume /srv/a -- go', /numbers from 1/],
     ['a --app-user app --volume /var/lib/quorlite/a -- go', /cannot have a volume/],
+    ['a --app-user app --volume /var/lib/quorlite-app/a -- go', /cannot have a volume/],
     ['a --app-env missing --volume /srv/a -- go', /with --app-user/],
     ['a --containers --volume /srv/a -- go', /only one form/],
     ['a --archive /backups', /must be file:/],
@@ -201,7 +202,12 @@ test('a witness founds no cluster, and gets nothing of the application', async (
   fs.writeFileSync(`${dir}.toml`, 'exclude = ["/srv/a/cache"]\nmemory = "1GiB"');
   fs.writeFileSync(`${dir}.env`, 'KEY=value');
   const given = ['--options', `${dir}.toml`, '--app-env', `${dir}.env`];
-  await init('a b --witness c --app-user app --volume /srv/a', ...given, '--', 'go');
+  await init(
+    'a b --witness c --pass-env PATH --app-user app --volume /srv/a',
+    ...given,
+    '--',
+    'go',
+  );
   const founders = ['a:4002', 'b:4002'];
   assert.partialDeepStrictEqual(options('n2'), {
     join: founders,
@@ -215,6 +221,7 @@ test('a witness founds no cluster, and gets nothing of the application', async (
   });
   assert.doesNotMatch(read('n3/quorlite.toml'), /\/srv\/a/);
   assert.match(read('n3/quorlite.service'), /^User=quorlite\nExecStart=.* serve /m);
+  assert(files().includes('n2/node.env') && !files().includes('n3/node.env'));
   await init('--app-env', `${dir}.env`);
   const holders = files().filter((name) => read(name) === 'KEY=value');
   assert.deepEqual(holders.map(dirname).toSorted(), ['n1', 'n2', 'update-1/n1', 'update-1/n2']);

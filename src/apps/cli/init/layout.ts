@@ -160,7 +160,14 @@ function applicationOf(request: InitRequest): MachineLayout['application'] {
       throw initError(`give ${folder} as an absolute path on the machines`);
   for (const folder of folders.map((one) => posix.join(one, '/'))) {
     const data = `${appUser === null ? DATA_DIRECTORY : STATE_DIRECTORY}/`;
-    if (CLOSED_FOLDER.test(folder) || data.startsWith(folder) || folder.startsWith(data))
+    // The application's user could put a link in the place of root's mount point.
+    const isInHome = appUser !== null && posix.join(folder, '../').startsWith(`${APP_HOME}/`);
+    if (
+      isInHome ||
+      CLOSED_FOLDER.test(folder) ||
+      data.startsWith(folder) ||
+      folder.startsWith(data)
+    )
       throw initError(`the service cannot have a volume at ${folder}. Use a folder in /srv`);
   }
   if (request.workdir === null && /^[^/].*\//.test(program))

@@ -3,7 +3,7 @@
 import { isIP } from 'node:net';
 
 import { formatAddress } from '../../../base/pure/address.ts';
-import { kebabCase } from '../options/table.ts';
+import { kebabCase, SHARED_PREFIX } from '../options/table.ts';
 import { serveOptions } from '../serve/options.ts';
 import { certifyNode, type Signer } from './certificates.ts';
 import { commonSectionOf, configurationOf, type FirstStart } from './configuration.ts';
@@ -107,7 +107,8 @@ function* changesOf(
     const files = { 'archive.conf': archiveUnitOf(record) };
     yield atRestart('archive', files, archiveStep(record), 'systemctl daemon-reload');
   }
-  if (changes.variables) yield atRestart('variables', variableFiles(record), MERGE_VARIABLES);
+  if (changes.variables && Object.keys(record.variables).length > 0)
+    yield atRestart('variables', variableFiles(record), MERGE_VARIABLES);
   if (changes.appEnv && record.appEnv !== null)
     yield atRestart('app.env', { 'app.env': record.appEnv }, 'put app.env');
   if (certificate !== null) {
@@ -122,13 +123,17 @@ function* changesOf(
   yield atOnce('peers', {}, STOP_FOUNDING, ...joined.map((one) => extendListStep('join', one)));
 }
 
-/** A witness runs `serve`, and gets nothing of the application. */
+/** A witness runs `serve`, and gets neither the application nor the keys of a bucket. */
 function recordFor(record: ClusterRecord, { isWitness }: PlannedMachine): ClusterRecord {
   if (!isWitness) return record;
   const keys = Object.keys(serveOptions).map(kebabCase);
   const options = Object.entries(record.options).filter(([key]) => keys.includes(key));
+  const variables = Object.entries(record.variables).filter(([name]) =>
+    name.startsWith(SHARED_PREFIX),
+  );
   return {
     ...record,
+    variables: Object.fromEntries(variables),
     layout: { ...record.layout, application: null, appUser: null, hasContainers: false },
     options: Object.fromEntries(options),
     appEnv: null,

@@ -1,7 +1,7 @@
 /** The steps that the scripts `install` are made of. Each can be repeated. */
 
 import { VERSION } from '../../../base/pure/version.ts';
-import { CONFIG_DIRECTORY, SERVICE } from '../machine/installed.ts';
+import { CONFIG_DIRECTORY, SERVICE, STATE_DIRECTORY } from '../machine/installed.ts';
 import { COMMON_MARKS } from './configuration.ts';
 import type { ClusterRecord } from './folder.ts';
 import { APP_HOME, type AppUser, nodeUserOf, type PlannedMachine } from './layout.ts';
@@ -90,15 +90,19 @@ ids=$(id -u ${name}):$(id -g ${name})
 folder ${APP_HOME} ${name}`;
 }
 
-/** Installs the unit's drop-in. A missing parent of the archive is probably a missing mount. */
+/** Installs the unit's drop-in. It never creates the archive beneath a missing mount. */
 export function archiveStep(record: ClusterRecord): string {
   const dropIn = 'place archive.conf "$unit.d/archive.conf" root 644';
   const directory = archiveDirectoryOf(record);
   if (directory === null) return dropIn;
   return `${dropIn}
 archive=${shellWord(directory)}
-[ -d "$(dirname "$archive")" ] && folder "$archive" "$user" ||
-  printf 'Warning: the archive %s is missing. Mount its disk on this machine.\\n' "$archive" >&2`;
+case $(findmnt -nfo TARGET -T "$(dirname "$archive")" || true) in
+  '' | / | "$(findmnt -nfo TARGET -T ${STATE_DIRECTORY})") ;;
+  *) folder "$archive" "$user" || true ;;
+esac
+[ -d "$archive" ] ||
+  printf 'Warning: the archive %s is missing. Mount its disk, and create it.\\n' "$archive" >&2`;
 }
 
 /** Adds a host or an address to a list in `quorlite.toml`, and keeps the operator's edits. */

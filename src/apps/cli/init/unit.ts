@@ -74,7 +74,8 @@ export function archiveUnitOf(record: ClusterRecord): string {
   const head = '# quorlite init replaces this file when the options change.\n';
   const directory = archiveDirectoryOf(record);
   if (directory === null) return head;
-  const mounts = `${head}[Unit]\nRequiresMountsFor=${pathWord(directory)}\n`;
+  // All machines share that disk. If they required it, its failure would stop the cluster.
+  const mounts = `${head}[Unit]\nAfter=remote-fs.target\n`;
   if (nodeUserOf(record.layout) === 'root') return mounts;
   return `${mounts}\n[Service]\nReadWritePaths=${pathWord(`-${directory}`)}\n`;
 }
