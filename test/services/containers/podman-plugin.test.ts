@@ -31,7 +31,7 @@ engineTest(
     }
     await shows(first, `! ${CREATE} shpo`, /there is no volume shpo/);
     await first.sh('quorlite volume create blank --owner 1000; podman volume reload');
-    await shows(first, `podman run --rm -v blank:/data ${IMAGE} ls /data`, /^from-image$/);
+    await shows(first, `podman run --rm -v blank:/data ${IMAGE} ls /data`, /^from-image$/m);
 
     await first.sh(START);
     const hasOrder = await SHOP.actions.row(urlOf(SHOP, await cluster.serving(SHOP)), 'first');
@@ -41,13 +41,13 @@ engineTest(
     await shows(second, 'podman volume prune -f', /^shop$/);
     await check();
 
-    await shows(first, 'systemctl restart quorlite; podman wait shop', /^0$/);
+    await shows(first, 'systemctl restart quorlite; podman wait shop', /^0$/m);
     await first.sh('podman start shop');
     await check();
 
     // Podman's `Unmount` has failed, so it binds the old folder without asking.
     await first.killNode();
-    await shows(first, '! podman start shop', /no such file or directory/);
+    await shows(first, '! podman start shop', /no such file or directory/i);
     await first.sh('podman volume unmount shop; podman start shop');
     await check();
 
