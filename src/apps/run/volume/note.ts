@@ -4,6 +4,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 
 import { syncDirectory } from '../../../base/disk/sync-directory.ts';
+import { QuorliteError } from '../../../base/pure/errors.ts';
 import { AccessCopier } from '../../../volume/fuse/copy-access.ts';
 import { attributesAt, pathUnder } from '../../../volume/fuse/disk-files.ts';
 import { readXattrs, removeAcls } from '../../../volume/fuse/disk-xattrs.ts';
@@ -73,8 +74,11 @@ export async function strayNames(folder: string): Promise<string[] | null> {
 /** Notes, durably, that the files of a folder will be moved away, and where. */
 export async function beginNote(folder: string, of: Omit<VolumeNote, 'aside'>): Promise<void> {
   const aside = (await ownNames(folder)).length === 0 ? null : await makeAside(folder);
-  fs.writeFileSync(path.join(folder, UNFINISHED), noteText({ ...of, aside }), { flush: true });
-  fs.renameSync(path.join(folder, UNFINISHED), path.join(folder, MOVING));
+  const unfinished = path.join(folder, UNFINISHED);
+  // The folder's owner may have left a link under that name.
+  await fs.promises.rm(unfinished, { force: true });
+  fs.writeFileSync(unfinished, noteText({ ...of, aside }), { flag: 'wx', flush: true });
+  fs.renameSync(unfinished, path.join(folder, MOVING));
   syncDirectory(folder);
 }
 
@@ -86,6 +90,7 @@ export async function finishNote(folder: string): Promise<string | null> {
   if (!fs.existsSync(path.join(folder, MOVING))) return null;
   const aside = readNote(folder)?.aside ?? null;
   if (aside !== null) {
+    checkAside(folder, aside);
     for (const name of await ownNames(folder))
       if (!fs.existsSync(pathUnder(aside, name)))
         await fs.promises.rename(pathUnder(folder, name), pathUnder(aside, name));
@@ -94,6 +99,18 @@ export async function finishNote(folder: string): Promise<string | null> {
   fs.renameSync(path.join(folder, MOVING), path.join(folder, NOTE));
   syncDirectory(folder);
   return aside;
+}
+
+/** The folder's owner can write any note, and the node may be root. */
+function checkAside(folder: string, aside: string): void {
+  const real = fs.realpathSync(folder);
+  const unnumbered = fs.realpathSync(aside).replace(/-\d+$/, '');
+  if ([real + ASIDE, path.join(real, ASIDE)].includes(unnumbered)) return;
+  throw new QuorliteError(
+    'configuration',
+    `Cannot set the files of ${folder} aside: ${MOVING} names another folder than ` +
+      `${real}${ASIDE}. Move the files away, and rename the note to ${NOTE}`,
+  );
 }
 
 /** Makes a directory beside the folder. It stays inside if nothing can be moved out of that. */
