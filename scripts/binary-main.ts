@@ -82,8 +82,8 @@ function unpack(parent: string): string {
   try {
     fs.chmodSync(root, 0o755);
     for (const [file, size] of files) {
-      fs.mkdirSync(path.dirname(path.join(root, file)), { recursive: true });
-      fs.writeFileSync(path.join(root, file), bytes.subarray(at, at + size));
+      fs.mkdirSync(path.dirname(path.join(root, file)), { recursive: true, mode: 0o755 });
+      fs.writeFileSync(path.join(root, file), bytes.subarray(at, at + size), { mode: 0o644 });
       at += size;
     }
   } catch (error) {

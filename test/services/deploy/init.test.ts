@@ -64,6 +64,7 @@ async function ofLastRelease(system: System): Promise<void> {
   assert.match(await system.sh('quorlite status'), /serving on n1/);
   assert.match(await system.sh('quorlite doctor node'), /only the command will see it/);
   assert.match(await system.sh('quorlite exec -- ls /srv/old/files'), /notes\.db/);
+  assert.equal(await system.sh('quorlite exec -- printenv HOME'), '/var/lib/quorlite');
   await system.sh('quorlite init --dir /c --renew; sh /c/update-1/n1/install');
   await system.sh('systemctl stop quorlite; cd /operator; quorlite recover --yes');
   assert.match(await system.until('curl -sf 127.0.0.1:8080'), /kept/);

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 
 import { programFile } from '../../../base/system/package-files.ts';
 import { becoming, findAccount } from '../../run/instance/account.ts';
+import { loginVariablesOf } from '../../run/profile/profile.ts';
 import { type InstalledMachine, SERVICE } from './installed.ts';
 
 /** Whether this process is root, and the installed node has another user. */
@@ -21,11 +22,13 @@ export async function runAsOwner(
   args: readonly string[],
 ): Promise<number> {
   const { owner, variables } = machine;
-  const user = isRootFor(machine) ? becoming(await findAccount(`${owner.uid}:${owner.gid}`)) : [];
+  const account = isRootFor(machine) ? await findAccount(`${owner.uid}:${owner.gid}`) : null;
+  const user = account === null ? [] : becoming(account);
+  const login = account === null ? {} : loginVariablesOf(account);
   const program = [process.execPath, fileURLToPath(programFile('cli/main'))];
   const child = spawn('/usr/bin/env', [...user, ...program, ...args], {
     stdio: 'inherit',
-    env: { ...variables, ...process.env, CACHE_DIRECTORY: `/var/cache/${SERVICE}` },
+    env: { ...variables, ...process.env, ...login, CACHE_DIRECTORY: `/var/cache/${SERVICE}` },
   });
   for (const name of ['SIGTERM', 'SIGHUP'] as const) process.on(name, () => child.kill(name));
   // The terminal sends these to the child too.

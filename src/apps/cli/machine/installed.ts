@@ -129,6 +129,14 @@ export function mayRead(file: string): boolean {
 
 /** The application's user cannot read the configuration, but `exec` needs only the path. */
 function usualData(): string {
-  if (fs.existsSync(USUAL_DATA) || installedDirectory() === null) return path.resolve(USUAL_DATA);
-  return findMachine()?.data ?? DATA_DIRECTORY;
+  const usual = path.resolve(USUAL_DATA);
+  if (installedDirectory() === null) return usual;
+  if (!fs.existsSync(usual)) return findMachine()?.data ?? DATA_DIRECTORY;
+  // Jobs start in the application's folders, and a socket in the directory decides what they run.
+  if (fs.lstatSync(usual).uid === process.getuid?.()) return usual;
+  throw new QuorliteError(
+    'configuration',
+    `Cannot choose between the installed node and ${usual}, which belongs to another user. ` +
+      'Give --data',
+  );
 }

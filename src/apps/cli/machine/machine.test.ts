@@ -10,7 +10,7 @@ import { parseUser } from '../../../cluster/users/user.ts';
 import { Users } from '../../../cluster/users/users.ts';
 import { accessOptions } from '../options/access.ts';
 import { resolveOptions } from '../options/table.ts';
-import { findMachine, machineAt } from './installed.ts';
+import { findMachine, machineAt, nodeDataOption } from './installed.ts';
 import { withMachineLogin } from './login.ts';
 import { parseUnitVariables } from './unit-variables.ts';
 
@@ -89,4 +89,16 @@ test("a machine's login needs an installed node, and ends when its secret is dro
 test('parseUnitVariables() follows the rules of systemd', () => {
   const text = '# A=1\n;B=2\nexport C=3\n D = a#b "c" \r\nE="x\\"\\$\\n\nF=1"\nG=\'\\\'y\\\nz\nH=';
   assert.deepEqual(parseUnitVariables(text), { D: 'a#b "c"', E: 'x"$\\n\nF=1', G: '\\yz', H: '' });
+});
+
+test("on an installed machine, --data does not default to another user's folder", (t) => {
+  install(t);
+  const before = process.cwd();
+  t.after(() => process.chdir(before));
+  process.chdir(String(process.env['QUORLITE_MACHINE']));
+  assert.equal(nodeDataOption.missing(), '/srv/node');
+  fs.mkdirSync('quorlite-data');
+  assert.equal(nodeDataOption.missing(), join(process.cwd(), 'quorlite-data'));
+  t.mock.method(process as { getuid: () => number }, 'getuid', () => 4321);
+  assert.throws(nodeDataOption.missing, /another user.*--data/);
 });

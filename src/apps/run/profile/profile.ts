@@ -47,7 +47,7 @@ export async function readProfile(
   file: string | null,
 ): Promise<Profile | null> {
   if (account === null && file === null) return null;
-  const ofUser = account === null ? ownVariables(OF_USER) : variablesOf(account);
+  const ofUser = account === null ? ownVariables(OF_USER) : loginVariablesOf(account);
   const ofFile = file === null ? {} : await readVariables(file);
   return { account, variables: { ...ownVariables(OF_MACHINE), ...ofUser, ...ofFile } };
 }
@@ -57,7 +57,8 @@ export function ownVariables(names: RegExp): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => names.test(name)));
 }
 
-function variablesOf({ login }: UnixAccount): NodeJS.ProcessEnv {
+/** Returns the variables that a login gives that user. */
+export function loginVariablesOf({ login }: UnixAccount): NodeJS.ProcessEnv {
   if (login === null) return { HOME: '/' };
   return { HOME: login.home, USER: login.name, LOGNAME: login.name, SHELL: login.shell };
 }
