@@ -78,6 +78,7 @@ test('under the drivers, the user reaches its own databases and no others', asyn
   machines.scripts[0] = `${machines.root}/package/bin/quorlite.js`;
   machines.start(0, ['--run-as', 'app'], ['sleep', '600']);
   await logs(machines.programs[0], /Started the application/);
+  await logs(machines.programs[0], /can change .* in the path of --data/);
   const query = (caller: string, file: string, sql: string) =>
     on(`${caller} ${QUORLITE} exec -- ../node -p \
       "new (require('better-sqlite3'))('${file}').prepare('${sql}').pluck().get()"`);

@@ -10,7 +10,8 @@ import { placeholderText, readPlaceholder } from '../../cluster/application/plac
 import { isAlwaysLocal, isLocal } from '../../sdk/driver/store/link.ts';
 import { isDatabase } from '../../sqlite/load/file-header.ts';
 import { readUserFile } from '../../sqlite/load/user-file.ts';
-import type { Owner } from '../../volume/fuse/messages.ts';
+import type { UnixAccount } from './instance/account.ts';
+import { makeFolderAs, pinInFolder } from './profile/user-folders.ts';
 import { FOLDERS_MAX, foldersUnder, isLink, withoutLinks } from './watcher/folders.ts';
 
 /** What the user has said about files. */
@@ -18,8 +19,8 @@ export interface FileChoices {
   readonly names: readonly (readonly [path: string, database: string])[];
   /** Patterns of the absolute paths that stay ordinary files. */
   readonly excluded: readonly string[];
-  /** The user of `--run-as`, who gets the files and folders that the node makes. */
-  readonly owner: Owner | null;
+  /** The user of `--run-as`. The node writes only where that user can, and gives it the files. */
+  readonly owner: UnixAccount | null;
 }
 
 /** What is known about a file for as long as it has the stamp. */
@@ -38,13 +39,17 @@ const PAGE_BYTES_MIN = 512;
 /** Ends the name of a file that was loaded. */
 const SET_ASIDE = '.before-quorlite';
 
+/** Like the flag `w`, but fails on a symbolic link. */
+const OVERWRITE =
+  fs.constants.O_WRONLY | fs.constants.O_CREAT | fs.constants.O_TRUNC | fs.constants.O_NOFOLLOW;
+
 const NO_CHOICES: FileChoices = { names: [], excluded: [], owner: null };
 
 /** The application's files on this machine's disk. */
 export class DiskFiles implements LocalFiles {
   readonly names: ReadonlyMap<string, string>;
   readonly #excluded: readonly string[];
-  readonly #owner: Owner | null;
+  readonly #owner: UnixAccount | null;
   readonly #directory: string;
   readonly #logger: Logger;
   readonly #examined = new Map<string, Examined>();
@@ -129,7 +134,8 @@ export class DiskFiles implements LocalFiles {
   }
 
   async write(file: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {
-    const real = this.locate(file);
+    using pinned = pinInFolder(this.locate(file), this.#owner);
+    const real = pinned.path;
     using temporary = temporaryBeside(real);
     await fs.promises.writeFile(temporary.path, pieces, { flush: true, mode: modeOf(real) });
     this.#handOver(temporary.path);
@@ -138,14 +144,15 @@ export class DiskFiles implements LocalFiles {
   }
 
   mark(file: string, { database, cluster, replaces, setsAside }: Marking): void {
-    const real = this.locate(file);
+    const located = this.locate(file);
+    makeFolderAs(path.dirname(located), this.#owner);
+    using pinned = pinInFolder(located, this.#owner);
+    const real = pinned.path;
     const text = placeholderText(database, cluster);
     const isReplaceable = stampOf(real) === null || readPlaceholder(real) !== null;
     if (isReplaceable) {
-      const topmost = fs.mkdirSync(path.dirname(real), { recursive: true }) ?? real;
-      fs.writeFileSync(real, text);
-      for (let made = real; made.startsWith(topmost); made = path.dirname(made))
-        this.#handOver(made);
+      overwrite(real, text);
+      this.#handOver(real);
       return;
     }
     if (replaces.kind !== 'sqlite' || replaces.stamp !== stampOf(real))
@@ -161,7 +168,9 @@ export class DiskFiles implements LocalFiles {
 
   unmark(file: string): void {
     const real = this.locate(file);
-    if (readPlaceholder(real) !== null) fs.rmSync(real);
+    if (readPlaceholder(real) === null) return;
+    using pinned = pinInFolder(real, this.#owner);
+    fs.unlinkSync(pinned.path);
   }
 
   #handOver(file: string): void {
@@ -178,7 +187,11 @@ export class DiskFiles implements LocalFiles {
     try {
       fs.rmSync(`${aside}-wal`, { force: true });
       if (fs.existsSync(`${real}-wal`)) {
-        fs.copyFileSync(`${real}-wal`, `${aside}-wal`, fs.constants.COPYFILE_FICLONE);
+        fs.copyFileSync(
+          `${real}-wal`,
+          `${aside}-wal`,
+          fs.constants.COPYFILE_FICLONE | fs.constants.COPYFILE_EXCL,
+        );
         sync(`${aside}-wal`);
         syncFolderOf(real);
       }
@@ -187,7 +200,9 @@ export class DiskFiles implements LocalFiles {
       for (const ending of ['', '-wal']) fs.rmSync(aside + ending, { force: true });
       throw error;
     }
-    this.#logger.info?.('Set aside a file that was loaded. It is no longer used', { path: aside });
+    this.#logger.info?.('Set aside a file that was loaded. It is no longer used', {
+      path: this.locate(aside),
+    });
   }
 
   async #examine(real: string): Promise<Examined> {
@@ -221,6 +236,15 @@ function mayBeDatabase(file: string): boolean {
   if (!fs.existsSync(file)) return false;
   const found = fs.statSync(file, { throwIfNoEntry: false });
   return found?.isFile() === true && found.size > 0 && found.size % PAGE_BYTES_MIN === 0;
+}
+
+function overwrite(file: string, text: string): void {
+  const descriptor = fs.openSync(file, OVERWRITE);
+  try {
+    fs.writeFileSync(descriptor, text);
+  } finally {
+    fs.closeSync(descriptor);
+  }
 }
 
 function modeOf(file: string): number {

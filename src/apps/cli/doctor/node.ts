@@ -25,6 +25,7 @@ import { isMounted } from '../../run/volume/mounts.ts';
 import { checkedVolumes } from '../../run/volume/volume-options.ts';
 import { measureSyncs } from '../bench/syncs.ts';
 import { addressSpaceLimit, foreignFile } from '../obstacles.ts';
+import { EXPOSED_REMEDY, exposedPaths } from '../run-command/exposed-paths.ts';
 import type { RunOptions } from '../run-command/options.ts';
 import { routesOf } from '../run-command/proxy-options.ts';
 import { rehearseProxy } from '../run-command/proxy.ts';
@@ -115,16 +116,20 @@ async function checkCommand(
   options: RunOptions,
   words: readonly string[],
 ): Promise<readonly Finding[]> {
-  const profile = await readProfile(await accountToRunAs(options.runAs), options.appEnv);
+  const account = await accountToRunAs(options.runAs);
+  const profile = await readProfile(account, options.appEnv);
   if (options.appVersionFile !== null) await readVersion(options.appVersionFile);
-  if (words.length === 0) return [];
-  // The node makes a missing folder at its start.
-  const volumes = checkedVolumes({ ...options, own: {} }).filter(
-    (one) => isMounted(one.path) || existsSync(one.path),
+  // Without a command, the working directory need not be the application's.
+  const given = words.length === 0 ? [] : checkedVolumes({ ...options, own: {} });
+  const exposed = exposedPaths(account, options, given).map((text) =>
+    judge('application', text, [true, 'warning', EXPOSED_REMEDY]),
   );
+  if (words.length === 0) return exposed;
+  // The node makes a missing folder at its start.
+  const volumes = given.filter((one) => isMounted(one.path) || existsSync(one.path));
   await checkInstalled({ words, volumes, profile });
   await checkPermitted({ words, volumes, profile });
-  return [judge('application', `${words[0]} is installed`)];
+  return [judge('application', `${words[0]} is installed`), ...exposed];
 }
 
 function checkSecrets(options: ServeOptions): readonly Finding[] {

@@ -23,6 +23,7 @@ import { removeDeadSocket } from '../../run/proxy/targets.ts';
 import type { FolderWatch } from '../../run/volume/folder-watch.ts';
 import type { GivenVolume } from '../../run/volume/volume-options.ts';
 import { runNode } from '../serve/serve.ts';
+import { EXPOSED_REMEDY, exposedPaths } from './exposed-paths.ts';
 import type { RunOptions } from './options.ts';
 import { openProxy, type TargetGuard, withProxy } from './proxy.ts';
 import { sharedOptionsOf, socketPathsOf, targetsOf } from './shared-options.ts';
@@ -74,6 +75,8 @@ export async function runApplication(
   const { account, options, settings } = plan;
   if (options.appVersion !== null && options.appVersionFile !== null)
     throw refusal('give --app-version or --app-version-file, but not both');
+  for (const text of exposedPaths(account, options, plan.volumes))
+    settings.logger.warn?.(text, { remedy: EXPOSED_REMEDY });
   let started: AssembledNode | null = null;
   const isActive = (): boolean => started?.application.isActive === true;
   using _balancers =

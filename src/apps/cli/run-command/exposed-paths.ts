@@ -1,0 +1,61 @@
+/** Finds the paths that root trusts, although the user of `--run-as` can replace them. */
+
+import fs from 'node:fs';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+import { packageFile } from '../../../base/system/package-files.ts';
+import type { UnixAccount } from '../../run/instance/account.ts';
+import { isMounted } from '../../run/volume/mounts.ts';
+import type { GivenVolume } from '../../run/volume/volume-options.ts';
+import { withoutLinks } from '../../run/watcher/folders.ts';
+import { kebabCase } from '../options/table.ts';
+import type { RunOptions } from './options.ts';
+
+/** What to do about a result of `exposedPaths`. */
+export const EXPOSED_REMEDY =
+  "The application could get root's rights or secrets. Use a path that only root can change.";
+
+const TRUSTED = ['data', 'config', 'appEnv', 'auth', 'clusterSecretFile', 'functions'] as const;
+
+/** In such a folder, as in /tmp, users can replace only their own files. */
+const STICKY = 0o1000;
+
+/** Returns a sentence for each such path. ACLs and supplementary groups are not considered. */
+export function exposedPaths(
+  account: UnixAccount | null,
+  options: Pick<RunOptions, (typeof TRUSTED)[number]>,
+  volumes: readonly Pick<GivenVolume, 'given' | 'path'>[],
+): string[] {
+  if (account === null || account.uid === 0) return [];
+  const parents = new Set(volumes.flatMap((one) => [one.given, one.path].map(path.dirname)));
+  const trusted: (readonly [what: string, file: string | null])[] = [
+    ...TRUSTED.map((name) => [`--${kebabCase(name)}`, options[name]] as const),
+    ...parents.values().map((parent) => ['--volume', parent] as const),
+    ['quorlite itself', fileURLToPath(packageFile(''))],
+    ['Node', process.execPath],
+  ];
+  return trusted.flatMap(([what, file]) => {
+    const open = file === null ? undefined : stepsTo(file).find((one) => mayChange(account, one));
+    if (open === undefined) return [];
+    return `The user of --run-as can change ${open}, which is in the path of ${what}`;
+  });
+}
+
+/** Returns the folders and links on the way to a file, and the file. It touches no volume. */
+function stepsTo(file: string): string[] {
+  const steps: string[] = [];
+  withoutLinks(path.resolve(file), (step) => {
+    if (isMounted(step) || !fs.existsSync(step)) return true;
+    steps.push(step);
+    return false;
+  });
+  return steps;
+}
+
+function mayChange(account: UnixAccount, file: string): boolean {
+  const { uid, gid, mode } = fs.lstatSync(file);
+  if (uid === account.uid) return true;
+  if ((mode & fs.constants.S_IFMT) === fs.constants.S_IFLNK || (mode & STICKY) !== 0) return false;
+  return (mode & (gid === account.gid ? fs.constants.S_IWGRP : fs.constants.S_IWOTH)) !== 0;
+}
