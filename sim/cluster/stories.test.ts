@@ -76,5 +76,6 @@ test('background work catches up after a restart, and no lost team holds up anot
 });
 
 test('volumes are made, forked, dropped and brought back whole', async () => {
-  assert.match(await countsOf('manage,manage/races'), /fault .*restores side by side/s);
+  const counts = await countsOf('manage,manage/races,manage/guards');
+  assert.match(counts, /fault .*guards met.*restores side by side/s);
 });

@@ -33,6 +33,18 @@ export const MANAGE_BUGS: Readonly<Record<string, Bug>> = {
     story: 'manage/calm',
     edits: [['cluster/volume/manage/management.ts', 'one.id === id', 'true']],
   },
+  'manage: no guard against a late undrop': {
+    story: 'manage/guards',
+    edits: [['cluster/volume/past/restore-attempt.ts', 'one.id === id', 'true']],
+  },
+  'manage: no guard against settings that are newer than the files': {
+    story: 'manage/guards',
+    edits: [['cluster/volume/attach/attachments.ts', "typeof row?.id !== 'string'", 'false']],
+  },
+  'manage: no guard against a half-restored cluster': {
+    story: 'manage/guards',
+    edits: [['cluster/volume/attach/attachments.ts', 'checkRestored(this.#parts);', '']],
+  },
   'manage: the collector forgets a dropped volume': {
     story: 'manage/calm',
     edits: [['cluster/volume/blobs/collector.ts', ', ...catalog.retired.values()', '']],

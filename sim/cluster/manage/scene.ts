@@ -22,7 +22,8 @@ export interface DroppedLife {
   readonly life: VolumeLife;
 }
 
-type VolumeCall<T> = (volumes: Volumes, node: AssembledNode) => Promise<T>;
+/** A request to one node. */
+export type VolumeCall<T> = (volumes: Volumes, node: AssembledNode) => Promise<T>;
 
 /** Each request succeeds within this time, because each fault ends. */
 const SOON_MS = 180_000;

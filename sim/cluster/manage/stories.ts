@@ -7,14 +7,16 @@ import { Faults } from '../faults.ts';
 import { PHASES, type Plan } from '../plan.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
 import { setUp } from '../work.ts';
+import { meetGuards } from './guards.ts';
 import { ManageScene } from './scene.ts';
 import { liveThrough, liveThroughFaults, race } from './scripts.ts';
 
-/** One story with random faults, and two without. */
+/** One story with random faults, and three without. */
 export const MANAGE_STORIES: readonly Story[] = [
   { ...storyOf('manage', liveThroughFaults, anyCluster), weight: 20 },
   storyOf('manage/calm', liveThrough, { roles: ['voter'], isCalm: true }),
   storyOf('manage/races', race, {}),
+  storyOf('manage/guards', meetGuards, { roles: ['voter'], isCalm: true }),
 ];
 
 function storyOf(

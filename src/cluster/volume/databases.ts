@@ -13,7 +13,7 @@ import { emptyFirstPage, isFilled } from '../../sqlite/pages/first-page.ts';
 import { type DatabaseSettings, NEW_SETTINGS } from '../../sqlite/request/database-settings.ts';
 import { type DatabaseToken, ROOT } from '../../volume/core/protocol.ts';
 import { namesFor, namesInVolume } from '../catalog/file-names.ts';
-import { folderDatabaseOf, isFolderDatabase, MAIN } from '../catalog/names.ts';
+import { folderDatabaseOf, isFolderDatabase, MAIN, notRestored } from '../catalog/names.ts';
 import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
 import { configure } from '../catalog/transitions.ts';
 import { volumeOfOperation } from '../catalog/volume-rules.ts';
@@ -87,6 +87,17 @@ export function checkVolume({ named }: Agent, volume: string): void {
     'unknown-database',
     `there is no volume ${JSON.stringify(volume.slice(0, 128))}`,
   );
+}
+
+/**
+ * The catalog does not say to which volume a database will belong that the archive has yet to bring
+ * back. Only a node with `--restore-from` waits for those by itself.
+ *
+ * @throws {QuorliteError} `not-ready` while there is any
+ */
+export function checkRestored({ agent }: Parts): void {
+  const [name] = agent.catalog.planned.keys();
+  if (name !== undefined) throw notRestored(name);
 }
 
 /** Whether a restore has sealed a volume, or may have replaced only some of its databases. */

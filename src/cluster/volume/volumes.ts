@@ -33,7 +33,7 @@ import {
 import { Attachments } from './attach/attachments.ts';
 import { BlobCollector } from './blobs/collector.ts';
 import { VolumeBrowser } from './browse/browser.ts';
-import { VOLUME_SETTINGS, whenSwitched } from './databases.ts';
+import { checkRestored, VOLUME_SETTINGS, whenSwitched } from './databases.ts';
 import { chooseFolder, type ChosenFolder, type SurveyedFolder } from './folder-choice.ts';
 import { readVolumeRow, type VolumeRow } from './folder-schema.ts';
 import { FolderTable } from './folder-table.ts';
@@ -390,10 +390,10 @@ export class Volumes {
   }
 
   async #volumeRow(volume: string): Promise<VolumeRow | null> {
-    const { agent, operations } = this.#parts;
+    const { agent } = this.#parts;
     const name = folderDatabaseOf(volume);
     await agent.catchUp(STEP_MS);
-    operations.checkNotPlanned(name);
+    checkRestored(this.#parts);
     const record = agent.named.get(name)?.record;
     if (record === undefined) return null;
     if (record.settings.volume !== volume)

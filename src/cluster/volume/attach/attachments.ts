@@ -21,7 +21,7 @@ import type { Catalog } from '../../catalog/records.ts';
 import type { VolumeMode } from '../../catalog/volume-terms.ts';
 import { STEP_MS } from '../../control/parts.ts';
 import type { Term } from '../../control/term.ts';
-import { whenSwitched } from '../databases.ts';
+import { checkRestored, whenSwitched } from '../databases.ts';
 import { readVolumeRow } from '../folder-schema.ts';
 import { DatabaseReplaced } from '../group.ts';
 import type { StoreOptions, VolumeStore } from '../store.ts';
@@ -91,6 +91,7 @@ export class Attachments {
   async checkFit(attempt: string): Promise<void> {
     checkNode(this.#parts, attempt);
     await checkFormat(this.#parts, attempt);
+    checkRestored(this.#parts);
   }
 
   /** See `pass`. */

@@ -43,7 +43,6 @@ export function checkNode(parts: VolumeParts, attempt: string): void {
 export function checkAttachable(parts: VolumeParts, volume: string, isCreating: boolean): void {
   const { agent, operations } = parts;
   const attempt = `attach the volume ${volume}`;
-  operations.checkNotPlanned(folderDatabaseOf(volume));
   checkVolume(agent, volume);
   const { attached } = operations.get(folderDatabaseOf(volume)).record.settings;
   if (attached === undefined)
