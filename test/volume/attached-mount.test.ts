@@ -173,7 +173,7 @@ test('a waiting machine takes over after a kill, a stop, or by force', async () 
   await logs(stopped, /Waiting for the volume: no node/);
   const node = machines.start(0, [], null);
   await started(stopped);
-  await endsWith(forced, 75, /lost the volume shop/);
+  await endsWith(forced, 75, /lost the volume shop: it was taken by force/);
   await sh(machines.path(1), "touch wiki/alive; pgrep -r S -fx 'sleep 700'");
   await killChildren(machines, 1, 'mount(-process.ts|.js)');
   await endsWith(neighbour, 75, /the process of its mount has ended/);

@@ -7,7 +7,7 @@
 
 import fs from 'node:fs';
 
-import { messageOf } from '../../base/pure/errors.ts';
+import { hasCode, messageOf } from '../../base/pure/errors.ts';
 import { abortable } from '../../base/system/abortable.ts';
 import { isExternal } from '../../base/system/failures.ts';
 import type { Scope } from '../../base/system/scope.ts';
@@ -233,7 +233,8 @@ export class SharedMount {
   async #close(): Promise<void> {
     const { attachment, scope, volume } = this.#plan;
     // The mount's process ends by itself when its last folder is unmounted.
-    const reason: unknown = this.#removalIn(readMountTable('self')) ?? this.#mount.failed.reason;
+    const reason: unknown =
+      this.#removalIn(readMountTable('self')) ?? inWordsOfVolumes(this.#mount.failed.reason);
     const fields = { volume: volume.name, reason: messageOf(reason) };
     if (!this.#isFinished)
       scope.logger.warn?.(
@@ -261,4 +262,12 @@ export class SharedMount {
       this.#plan.scope.logger.error?.(messageOf(error)),
     );
   }
+}
+
+/** The refusal of an ended term speaks of the application of `quorlite run`. */
+function inWordsOfVolumes(cause: unknown): unknown {
+  if (!hasCode(cause, 'forbidden')) return cause;
+  return new Error('it was taken by force, for a restore, or while this node was silent', {
+    cause,
+  });
 }
