@@ -2,12 +2,14 @@ import { addAbortListener } from 'node:events';
 import fs from 'node:fs';
 import { hostname } from 'node:os';
 
+import { must } from '../../base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { abortable } from '../../base/system/abortable.ts';
 import type { Scope } from '../../base/system/scope.ts';
 import { SerialByKey } from '../../base/system/serial.ts';
 import { within } from '../../base/system/waiting.ts';
 import type { Application } from '../../cluster/application/application.ts';
+import { readVolumeRow } from '../../cluster/volume/folder-schema.ts';
 import type { Volumes } from '../../cluster/volume/volumes.ts';
 import {
   isSourceOf,
@@ -19,14 +21,13 @@ import {
 import { type MountEntry, readMountTable } from '../../volume/fuse/mount-table.ts';
 import { Keeper } from '../run/instance/keeper.ts';
 import { extendMark } from '../run/instance/mark.ts';
-import { setAsideUnexcluded } from '../run/volume/exclusions.ts';
 import { reportUnexcluded } from '../run/volume/folder-watch.ts';
 import { findCommandMountSetup, mayBind, type MountSetup } from '../run/volume/mount-setup.ts';
 import { isSealed, unmount } from '../run/volume/mounts.ts';
 import { VolumeNotices } from '../run/volume/notices.ts';
+import { claimOwnFolder } from '../run/volume/own-folder.ts';
 import { ownFoldersOf } from '../run/volume/volume-options.ts';
 import { deleteFolder, MountFolders, unsealFolder } from './folders.ts';
-import { claimOwnFolder } from './own-folder.ts';
 import { mountRefusal } from './protocol.ts';
 import {
   type Lease,
@@ -258,8 +259,9 @@ export class LocalMounts {
     try {
       const { excluded } = attachment;
       const volume = { name, path, excluded, ...ownFoldersOf(directory, name) };
-      await claimOwnFolder(volume, attachment.store);
-      await setAsideUnexcluded(volume);
+      const row = await readVolumeRow((sql) => attachment.store.folder.select(sql));
+      const id = must(row?.id, () => `The attached volume ${name} has no id`);
+      await claimOwnFolder(volume, id, scope.logger);
       reportUnexcluded(volume, application.unprotected);
       const mark = extendMark(prefix, 'mount', [...this.#marks.values()]);
       this.#marks.set(name, mark);

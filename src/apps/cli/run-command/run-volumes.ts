@@ -8,7 +8,7 @@ import type { NodeSettings } from '../../../node/node-settings.ts';
 import { isLocal } from '../../../sdk/driver/store/link.ts';
 import { accountToRunAs } from '../../run/profile/profile.ts';
 import { DiskFolder } from '../../run/volume/disk-folder.ts';
-import { doubtAbout, setAsideUnexcluded } from '../../run/volume/exclusions.ts';
+import { doubtAbout } from '../../run/volume/exclusions.ts';
 import { FolderSeal } from '../../run/volume/folder-seal.ts';
 import { FolderWatch } from '../../run/volume/folder-watch.ts';
 import { findCommandMountSetup, mayBind, rehearseMount } from '../../run/volume/mount-setup.ts';
@@ -59,7 +59,6 @@ export async function runOnVolumes(
     const report = application.unprotected;
     for (const { scratch } of given)
       await fs.promises.rm(scratch, { recursive: true, force: true });
-    for (const volume of given) await setAsideUnexcluded(volume);
     const isIgnored = ignoredBy(options, given);
     await using watcher = await SqliteWatcher.start({
       directory: process.cwd(),

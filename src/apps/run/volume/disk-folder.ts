@@ -25,6 +25,7 @@ import { Progress } from '../../cli/progress.ts';
 import { exclusionUnder, keepExcluded } from './exclusions.ts';
 import { isMounted } from './mounts.ts';
 import { beginNote, finishNote, isReserved, readNote, type VolumeNote } from './note.ts';
+import { claimOwnFolder } from './own-folder.ts';
 import { layoutOf, readXattrsOf, withXattrs } from './source-access.ts';
 import { entriesOf, filesUnder, type FoundFile, readPieces } from './source-files.ts';
 import { type GivenVolume, relativeIn } from './volume-options.ts';
@@ -131,6 +132,7 @@ export class DiskFolder implements LocalFolder {
   }
 
   async setAside(id: string): Promise<void> {
+    await claimOwnFolder(this.#volume, id, this.#logger);
     if (readNote(this.path) === null) {
       await keepExcluded(this.#volume, this.#logger);
       await beginNote(this.path, { volume: this.#volume.name, id });

@@ -59,13 +59,14 @@ export class VolumeLauncher implements AsyncDisposable {
     const { plan, volumes, folders, instances } = this.#launch;
     await this.#mount?.close();
     await folders.findStrays();
-    for (const { scratch } of plan.volumes) fs.mkdirSync(scratch, { recursive: true, mode: 0o700 });
     const stores = await volumes.open({
       term,
       signal,
       onNotice: (folder, notice) => folders.notices.onNotice(folder.path, notice),
     });
     try {
+      for (const { scratch } of plan.volumes)
+        fs.mkdirSync(scratch, { recursive: true, mode: 0o700 });
       await folders.seal();
       signal.throwIfAborted();
     } catch (error) {
