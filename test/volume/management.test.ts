@@ -90,7 +90,11 @@ test('a folder survives its upload, a drop, a fork and the loss of the cluster',
   assert.equal(await sh(home, 'ls mount/cache; sqlite3 mount/app.db "SELECT n FROM t"'), '7');
   await says(machines, 'volume drop copy', /^[12]: .*in use on node m0/);
 
-  await says(machines, `volume export out --from ${archive} --volume copy`);
+  await says(
+    machines,
+    `volume export out --from ${archive} --volume copy`,
+    /^0: .*: quorlite volume set copy --exclude=cache --max-size=1GiB\n/s,
+  );
   await says(machines, 'volume create back --from out --owner 5:6');
   await using db = machines.client();
   assert.equal((await db.database('back.app').query<{ n: number }>('SELECT n FROM t'))[0]?.n, 7);
@@ -121,6 +125,7 @@ test('a folder that is in use, changes or is too large makes no volume', async (
   );
   await whenListed(machines, '');
 
+  await says(machines, 'volume create shop --from mount', /^[12]: .*its files are in a volume/);
   openSync(`${home}/from/a`, 'a');
   await says(machines, 'volume create shop --from from', /^[12]: .*open for writing/);
 });
@@ -137,13 +142,19 @@ test('a new volume does not get the excluded files of a dropped one with its nam
   await says(machines, 'volume drop shop');
   await says(machines, String(undo));
   await says(machines, 'volume mount shop mount -- test -e mount/key');
+  await says(machines, 'volume drop shop');
+  machines.programs[0]?.signal('SIGTERM');
+  await machines.programs[0]?.ended();
+  machines.start(0, ['--volume', 'data=shop', '--exclude', 'data/key'], IDLE);
+  await nextStart(machines);
+  assert.equal(await sh(machines.path(0), 'ls data'), '');
 });
 
 test('a size limit refuses growth, and still lets files and rows be deleted', async () => {
   await using machines = await startAlone();
   const mount = machines.path(0, 'mount');
   await createVolumes(machines, ['shop']);
-  await says(machines, 'volume set shop --max-size 4MiB --owner 5:6');
+  await says(machines, 'volume set shop --max-size 4MiB --owner 5:6', /^0: .*only the top/s);
   await says(machines, 'volume mount shop mount');
   assert.equal(
     await sh(mount, 'stat -c %u:%g .; echo $(df -k --output=size . | tail -1)'),

@@ -7,6 +7,7 @@ import { loggerOfWarnings } from '../../../base/pure/logger.ts';
 import { type SourceEntry, unchangedEntries } from '../../../cluster/volume/local-folder.ts';
 import { DiskFolder } from '../../run/volume/disk-folder.ts';
 import { isMounted } from '../../run/volume/mounts.ts';
+import { NOTE } from '../../run/volume/note.ts';
 
 const FORK = 'Use "quorlite volume fork" or "quorlite volume export"';
 
@@ -30,7 +31,12 @@ export async function openFolder(
     const folder = new DiskFolder(volume, { words: [], hostname: null, logger });
     const ignored = new Set<string>();
     const state = await folder.state(ignored);
-    if (state.kind === 'moved in') throw new Error(`its files have moved into a volume. ${FORK}`);
+    // The note of an attached volume has no id.
+    if (
+      state.kind === 'moved in' ||
+      (state.fingerprint === null && fs.existsSync(`${path}/${NOTE}`))
+    )
+      throw new Error(`its files are in a volume. ${FORK}`);
     return unchangedEntries(folder, ignored, state.fingerprint);
   } catch (cause) {
     if (cause instanceof QuorliteError) throw cause;

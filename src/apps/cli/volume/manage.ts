@@ -52,9 +52,11 @@ export async function runSet(options: VolumeSetOptions, volume: string): Promise
     );
   await using port = await connectToAll(options);
   await send(port, 'set', JSON.stringify({ volume, mode, ...settings }));
-  const waits = 'owner' in settings || 'exclude' in settings;
-  const when = waits ? ' Owner and exclusions apply from its next mount.' : '';
-  return say(`Changed the volume ${volume}.${when}`);
+  say(`Changed the volume ${volume}.`);
+  if (settings.owner)
+    say('The next mount gives only the top directory this owner. For its files, use chown -R.');
+  if (settings.exclude) say('The exclusions apply from the next mount.');
+  return 0;
 }
 
 /** Copies a volume within the cluster. */

@@ -8,6 +8,7 @@ import { QuorliteError } from '../../../base/pure/errors.ts';
 import { momentIn } from '../../../cluster/archive/choose.ts';
 import { explained } from '../../../cluster/archive/restore.ts';
 import { isFolderDatabase } from '../../../cluster/catalog/names.ts';
+import { volumeSettingsOf } from '../../../cluster/volume/manage/listing.ts';
 import { momentFromArchive } from '../../../cluster/volume/past/from-archive.ts';
 import { parsePastTime } from '../../../cluster/volume/past/from-history.ts';
 import { piecesOfMoment } from '../../../cluster/volume/snapshot-bytes.ts';
@@ -15,8 +16,11 @@ import type { VolumePath } from '../../../cluster/volume/volume-path.ts';
 import { LATEST, momentText, timeText } from '../../../database/history/moment.ts';
 import { PageFile } from '../../../database/history/page-file.ts';
 import type { DatabaseSettings } from '../../../sqlite/request/database-settings.ts';
+import { visible } from '../../shell/cell.ts';
 import { connectToAll } from '../connect.ts';
+import { shellWord } from '../init/script-steps.ts';
 import { openGivenArchive } from '../machine/archive.ts';
+import { sizeText } from '../options/value.ts';
 import type { ExportOptions } from './commands.ts';
 
 /** The volumes of a cluster or an archive. */
@@ -89,6 +93,7 @@ export async function archiveSource(
     console.error(
       `${moment.warning ?? `The volume ${volume} is as of ${timeText(moment.clockMs)}`}.`,
     );
+    if (only.length === 0) reportSettings(volume, moment.folder.group.settings);
     yield* piecesOfMoment(moment);
   }
   return {
@@ -96,4 +101,16 @@ export async function archiveSource(
     read: (volume, scratch) => Promise.resolve(read(volume, scratch)),
     [Symbol.asyncDispose]: () => Promise.resolve(),
   };
+}
+
+/** A folder cannot carry them, and no other command shows those of an archive. */
+function reportSettings(volume: string, settings: Partial<DatabaseSettings>): void {
+  const { owner, exclude, maxBytes } = volumeSettingsOf(settings);
+  const flags: string[] = [];
+  if (owner !== null) flags.push(`--owner=${owner.uid}:${owner.gid}`);
+  if (exclude.length > 0) flags.push(`--exclude=${shellWord(exclude.join(','))}`);
+  if (maxBytes !== null) flags.push(`--max-size=${sizeText(maxBytes)}`);
+  if (flags.length === 0) return;
+  const command = `quorlite volume set ${shellWord(volume)} ${flags.join(' ')}`;
+  console.error(visible(`To give a new volume its settings: ${command}`));
 }

@@ -57,7 +57,10 @@ export function listDropped({ agent, node }: Parts): DroppedVolume[] {
 }
 
 /** Interprets the settings of a folder's database. */
-export function volumeSettingsOf({ attached, volumeMaxBytes }: DatabaseSettings): VolumeSettings {
+export function volumeSettingsOf({
+  attached,
+  volumeMaxBytes,
+}: Partial<DatabaseSettings>): VolumeSettings {
   return {
     owner: attached?.owner ?? null,
     exclude: attached?.exclude ?? [],
