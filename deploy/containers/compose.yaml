@@ -1,4 +1,4 @@
-# A web application and its worker on the replicated volume `shop`. See docs/containers.md.
+# A web application and its worker on the replicated volume `shop`. See docs/protect/containers.md.
 # shop-compose.service runs this project on one machine at a time, and restarts it. So the services
 # need no `restart`.
 services:

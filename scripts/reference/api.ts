@@ -67,7 +67,7 @@ const OBJECTS: Readonly<Record<string, Types>> = {
 
 const INTRODUCTION = `# Reference of \`open()\` and \`connect()\`
 
-[The library](library.md) has examples, and the type declarations have the details of each method.
+[The library](../develop/library.md) has examples, and the type declarations have the details of each method.
 Times are in milliseconds. \`open()\` requires only \`directory\`, and \`connect()\` only
 \`nodes\`. A server requires \`listen\`, and its TLS \`cert\` and \`key\`. \`grpc\` has no
 \`allowOrigin\` or \`writeQueue\`.

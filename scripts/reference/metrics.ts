@@ -1,11 +1,11 @@
 import { METRICS } from '../../src/server/metrics/table.ts';
 
-/** Returns docs/metrics.md. */
+/** Returns docs/reference/metrics.md. */
 export function metricsPage(): string {
   return [
     '# Metrics',
     '',
-    'A node serves these at `GET /metrics`. [Monitoring](monitoring.md) says how to collect them.',
+    'A node serves these at `GET /metrics`. [Monitoring](../production/monitoring.md) says how to collect them.',
     '',
     '| metric | kind | what it says |',
     '| --- | --- | --- |',

@@ -27,7 +27,7 @@ const TABLE = `CREATE TABLE city (id INTEGER PRIMARY KEY, name TEXT UNIQUE);
   INSERT INTO city (name) VALUES ('Oslo'), ('Bergen')`;
 
 /** This page needs other people's packages, so test/compat runs it. */
-export const RECIPES = 'docs/recipes.md';
+export const RECIPES = 'docs/develop/recipes.md';
 
 /**
  * Runs the code blocks of a documentation page. Rejects if a block fails, or if its output differs

@@ -1,6 +1,6 @@
 // Tier: service
 
-// Installs the tarball, and runs a cluster and a volume on each platform of docs/limits.md.
+// Installs the tarball, and runs a cluster and a volume on each platform of docs/start/limits.md.
 
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';

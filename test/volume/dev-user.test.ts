@@ -35,7 +35,7 @@ test('without root, a key fails the example over while a browser shows it', asyn
   const user = new Visitor(await browser.newPage());
   const [, first] = await terminal.matches(/Press k to kill (n\d)/);
   await user.page.goto(`http://127.0.0.1:${listen}/`);
-  await user.page.locator('[type=file]').setInputFiles(join(ROOT, 'docs/console.png'));
+  await user.page.locator('[type=file]').setInputFiles(join(ROOT, 'docs/images/console.png'));
   await user.submit({ Message: '<b>Hello</b>' });
   await user.sees('<b>Hello</b>');
 

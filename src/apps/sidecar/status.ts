@@ -8,7 +8,7 @@ import { keyColumns } from './schema/columns.ts';
 import { listsMigrations } from './schema/objects.ts';
 import type { Tracked } from './schema/tracked.ts';
 
-/** The section `sidecar` of `/status`; docs/sidecar-operations.md explains the fields. */
+/** The section `sidecar` of `/status`; docs/sidecar/sidecar-operations.md explains the fields. */
 export interface SidecarStatus {
   readonly state: 'starting' | 'repairing' | 'copying' | 'scanning' | 'replicating';
   /** `peer` if all nodes write. */

@@ -53,7 +53,7 @@ interface Joined {
 
 type Attempt = (joined: Joined, timeoutMs: number, answer: Answer) => void;
 
-/** One node of a cluster that replicates a `StateMachine`. See docs/raft.md. */
+/** One node of a cluster that replicates a `StateMachine`. See docs/building-blocks/raft.md. */
 export class RaftNode implements AsyncDisposable {
   readonly #stopped = Promise.withResolvers<Error | null>();
   #opened: OpenedNode | null = null;

@@ -51,7 +51,7 @@ export interface Cluster {
    */
   transferLeadership(to?: string): Promise<void>;
   /**
-   * Reports where the databases with `copies` are. See docs/placement.md.
+   * Reports where the databases with `copies` are. See docs/production/placement.md.
    *
    * @example
    * const { remaining, problems } = await db.cluster.placement();

@@ -1,4 +1,4 @@
-/** Parses responses of libSQL's Hrana protocol, with the extensions in docs/hrana.md. */
+/** Parses responses of libSQL's Hrana protocol, with the extensions in docs/develop/hrana.md. */
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Value } from '../../base/pure/value.ts';

@@ -5,9 +5,9 @@ import { test } from 'node:test';
 import { Client } from './client.suite.ts';
 import { type PragmaUse, usePragma } from './pragmas.ts';
 
-/** Each PRAGMA in the table in docs/sql.md, with its documented effect. */
+/** Each PRAGMA in the table in docs/develop/sql.md, with its documented effect. */
 const DOCUMENTED: readonly (readonly [name: string, effect: string])[] = readFileSync(
-  new URL('../../../docs/sql.md', import.meta.url),
+  new URL('../../../docs/develop/sql.md', import.meta.url),
   'utf8',
 )
   .split('\n')
@@ -16,7 +16,7 @@ const DOCUMENTED: readonly (readonly [name: string, effect: string])[] = readFil
     return [...names.matchAll(/`(\w+)`/g)].map(([, name = '']) => [name, effect.trim()] as const);
   });
 
-/** How docs/sql.md starts its description for each kind of PRAGMA. */
+/** How docs/develop/sql.md starts its description for each kind of PRAGMA. */
 const EFFECTS: Readonly<Record<PragmaUse['kind'], RegExp>> = {
   setting: /^Holds for the session, or without one for the whole database/,
   request: /^Holds for the session, or without one until the request ends/,
@@ -42,7 +42,7 @@ const VALUES: Readonly<Record<string, string>> = {
   wal_checkpoint: 'TRUNCATE',
 };
 
-test('docs/sql.md documents the effect of every PRAGMA', () => {
+test('docs/develop/sql.md documents the effect of every PRAGMA', () => {
   const names = DOCUMENTED.map(([name]) => name);
   const known = new Client().rows('SELECT name FROM pragma_pragma_list').flat().map(String);
   // This SQLite build supports only UTF-8, so it does not list PRAGMA encoding.

@@ -1,6 +1,6 @@
 // Tier: service
 
-// What docs/systemd.md promises, with the shipped units. It needs `npm run build`.
+// What docs/production/systemd.md promises, with the shipped units. It needs `npm run build`.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
