@@ -1,4 +1,4 @@
-// Writes docs/{options,errors,api,metrics}.md from the source. With --check, it only
+// Writes the pages of docs/reference from the source. With --check, it only
 // compares them. `npm run fix` and `npm run check` run it.
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
@@ -19,10 +19,10 @@ const pages = {
   metrics: metricsPage(),
 };
 for (const [name, page] of Object.entries(pages)) {
-  const [path, text] = [join(ROOT, `docs/${name}.md`), NOTE + page];
+  const [path, text] = [join(ROOT, `docs/reference/${name}.md`), NOTE + page];
   if (!process.argv.includes('--check')) writeFileSync(path, text);
   else if (!existsSync(path) || readFileSync(path, 'utf8') !== text) {
-    console.error(`docs/${name}.md is out of date: run \`npm run fix -- reference\``);
+    console.error(`docs/reference/${name}.md is out of date: run \`npm run fix -- reference\``);
     process.exitCode = 1;
   }
 }

@@ -32,8 +32,8 @@ export function standaloneFiles(): string[] {
     .flatMap((directory) => readdirSync(directory, { recursive: true, withFileTypes: true }))
     .filter((entry) => entry.isFile() && !UNUSED.test(entry.name))
     .map(({ parentPath, name }) => relative(ROOT, join(parentPath, name)).replaceAll(sep, '/'));
-  const manual = globSync(['docs/*.md', 'docs/runbook/*.md'], { cwd: ROOT }).map((page) =>
-    page.replaceAll(sep, '/'),
+  const manual = globSync('docs/**/*.md', { cwd: ROOT, exclude: ['docs/internals/**'] }).map(
+    (page) => page.replaceAll(sep, '/'),
   );
   return [...new Set(['package.json', 'LICENSE', ...manual, ...files])].toSorted();
 }

@@ -1,8 +1,8 @@
 /** Requests to the node that served the page. */
 
 /**
- * A failed request. `code` is a server error code from docs/develop/http.md, or one that the console
- * assigns itself, such as `unreachable`.
+ * A failed request. `code` is a server error code from docs/develop/http.md, or one that the
+ * console assigns itself, such as `unreachable`.
  */
 export class ApiError extends Error {
   readonly code: string;

@@ -67,7 +67,8 @@ const OBJECTS: Readonly<Record<string, Types>> = {
 
 const INTRODUCTION = `# Reference of \`open()\` and \`connect()\`
 
-[The library](../develop/library.md) has examples, and the type declarations have the details of each method.
+[The library](../develop/library.md) has examples, and the type declarations
+have the details of each method.
 Times are in milliseconds. \`open()\` requires only \`directory\`, and \`connect()\` only
 \`nodes\`. A server requires \`listen\`, and its TLS \`cert\` and \`key\`. \`grpc\` has no
 \`allowOrigin\` or \`writeQueue\`.
@@ -126,7 +127,7 @@ function oneLine(code: string): string {
 
 function markdownOf(comment: string): string {
   const [text = ''] = comment.replaceAll(/(?:\n *\*?)+ */g, ' ').split(/ @\w+ /);
-  return text.trim().replaceAll(/docs\/([\w-]+\.md)/g, '[$1]($1)');
+  return text.trim().replaceAll(/docs\/([\w-]+)\/([\w-]+\.md)/g, '[$2](../$1/$2)');
 }
 
 /** Shows an option with its type, or with the names of its fields if the type has no name. */

@@ -5,7 +5,8 @@ export function metricsPage(): string {
   return [
     '# Metrics',
     '',
-    'A node serves these at `GET /metrics`. [Monitoring](../production/monitoring.md) says how to collect them.',
+    'A node serves these at `GET /metrics`. ' +
+      '[Monitoring](../production/monitoring.md) says how to collect them.',
     '',
     '| metric | kind | what it says |',
     '| --- | --- | --- |',

@@ -10,7 +10,8 @@ test('checkPages() reports a message with the path of a page, or with a missing 
     'say(`${text}; see docs/a.md`);',
     "say('See quorlite help b.md.');",
   ];
-  const findings = checkPages(makeRepository({ 'docs/a.md': '', 'src/a.ts': lines.join('\n') }));
+  const pages = { 'docs/start/a.md': '', 'docs/internals/b.md': '' };
+  const findings = checkPages(makeRepository({ ...pages, 'src/a.ts': lines.join('\n') }));
   assert.deepEqual(
     findings.map(({ line, message }) => `${line}: ${message}`),
     ['2: users have no docs/: write "quorlite help a.md"', '3: there is no page docs/b.md'],

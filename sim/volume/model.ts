@@ -1,8 +1,8 @@
 /**
- * The promise of docs/protect/volumes.md: after a failover, the volume is as it was after some call, no
- * earlier than the last commit, `fsync`, `close` of a written file or change of a name that
- * returned. It is also no earlier than the last answer that a client of the proxy has got. Under
- * the gate, only that holds.
+ * The promise of docs/protect/volumes.md: after a failover, the volume is as it was after some
+ * call, no earlier than the last commit, `fsync`, `close` of a written file or change of a name
+ * that returned. It is also no earlier than the last answer that a client of the proxy has got.
+ * Under the gate, only that holds.
  */
 
 import { isDeepStrictEqual } from 'node:util';

@@ -133,7 +133,9 @@ export interface OpenOptions extends Partial<Defaults> {
    * module on all nodes. See docs/develop/functions.md.
    */
   readonly functions?: string | URL;
-  /** Configuration file of automatic backups, in rqlite's format: see docs/production/backups.md. */
+  /**
+   * Configuration file of automatic backups, in rqlite's format: see docs/production/backups.md.
+   */
   readonly autoBackup?: string;
   /** Path of a configuration file that says which backup to restore when a cluster is created. */
   readonly autoRestore?: string;

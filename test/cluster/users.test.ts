@@ -333,7 +333,7 @@ async function askUntilReady(url: string): Promise<Response> {
   });
 }
 
-test('quorlite user: the examples in docs/production/security.md take effect on all nodes', async () => {
+test('quorlite user: the examples in security.md take effect on all nodes', async () => {
   await using cluster = await startCluster(3, ELECTION_ARGS);
   const [first = '', second = '', third = ''] = cluster.urls;
   await using anonymous = connect({ nodes: [first] });

@@ -2,13 +2,20 @@
 
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
 import { test } from 'node:test';
 
 import { ROOT } from '../../scripts/root.ts';
+import { readPage } from '../../src/apps/cli/help/manual.ts';
 import { readPages } from './pages.ts';
 
 const pages = new Map(readPages().map(({ path, prose }) => [path, prose]));
+
+/** The manual, without the folders that have their own index, and without forwarding files. */
+const manual = [...pages]
+  .filter(([path]) => /^docs\/(?!internals\/|runbook\/)/.test(path))
+  .filter(([, prose]) => !prose.startsWith('This page has moved'))
+  .map(([path]) => path);
 
 test('each relative link leads to a file and a heading that exist', () => {
   const broken: string[] = [];
@@ -35,10 +42,16 @@ test('each source file mentioned in the documentation exists', () => {
 
 test('the table of contents lists each page', () => {
   const contents = pages.get('docs/README.md') ?? '';
-  const unlisted = [...pages.keys()].filter(
-    (path) => dirname(path) === 'docs' && !contents.includes(`(${basename(path)})`),
-  );
+  const unlisted = manual.filter((path) => !contents.includes(`(${relative('docs', path)})`));
   assert.deepEqual(unlisted, ['docs/README.md']);
+});
+
+test('quorlite help finds each page by its file name, and by a link from another folder', () => {
+  for (const path of manual) {
+    const title = /^# .*/m.exec(pages.get(path) ?? '')?.[0] ?? assert.fail(path);
+    for (const topic of [basename(path), path.replace('docs', '..')])
+      assert.equal(readPage(topic)?.split('\n')[0], title, topic);
+  }
 });
 
 /** The anchors that GitHub creates for the headings of a page. */

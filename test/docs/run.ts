@@ -22,7 +22,7 @@ const SEPARATOR = '-- next block --';
  * A page that contains this link assumes the cluster and the table from getting-started.md. The
  * test creates them before it runs the page's examples.
  */
-const NEEDS_CLUSTER = /\[example cluster\]\((?:docs\/)?getting-started\.md/;
+const NEEDS_CLUSTER = /\[example cluster\]\([\w./]*getting-started\.md/;
 const TABLE = `CREATE TABLE city (id INTEGER PRIMARY KEY, name TEXT UNIQUE);
   INSERT INTO city (name) VALUES ('Oslo'), ('Bergen')`;
 

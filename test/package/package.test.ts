@@ -76,7 +76,7 @@ test('The installed command and library run', async () => {
 });
 
 test('The installed command prints the pages that its messages name', async () => {
-  for (const page of ['clones.md', 'runbook/QuorliteDiskFull.md']) {
+  for (const page of ['volumes.md', 'clones.md', 'runbook/QuorliteDiskFull.md']) {
     const args = ['node_modules/.bin/quorlite', 'help', page];
     assert.match(await run(application, process.execPath, args), /^# /);
   }

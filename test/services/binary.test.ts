@@ -27,6 +27,7 @@ test('the single executable runs a node and the console without Node', async (t)
   const options = { cwd: home.path, env: { HOME: home.path, PATH: '', QUORLITE_MACHINE: 'none' } };
   const run = (...args: string[]): string => String(execFileSync(binary, args, options));
   assert.equal(run('--version'), `${VERSION}\n`);
+  for (const page of ['volumes.md', 'deploy-run.md']) assert.match(run('help', page), /^# /);
   // A damaged copy is replaced, and a cache that cannot be made is not needed.
   const cache = join(home.path, '.cache/quorlite');
   writeFileSync(join(cache, readdirSync(cache).join(), 'dist/cli/main.js'), '');

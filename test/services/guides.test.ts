@@ -41,7 +41,7 @@ for (const name of ['node', 'pocketbase', 'django', 'gitea', 'rails'])
 
 async function follow(name: string): Promise<void> {
   const pages = readPages().filter(({ path }) =>
-    [`docs/${name}.md`, 'docs/protect/volumes.md'].includes(path),
+    [`docs/protect/${name}.md`, 'docs/protect/volumes.md'].includes(path),
   );
   const blocks = pages.flatMap((page) => page.blocks);
   const step = (which: string): string =>

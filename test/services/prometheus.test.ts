@@ -25,7 +25,7 @@ interface Rule {
 
 /** Returns the first block of a language in a page of the manual. */
 function blockOf(page: string, language: string): string {
-  const text = readFileSync(join(ROOT, 'docs', page), 'utf8');
+  const text = readFileSync(join(ROOT, 'docs/production', page), 'utf8');
   return new RegExp(`\`\`\`${language}\n(.*?)\`\`\``, 's').exec(text)?.[1] ?? assert.fail(page);
 }
 

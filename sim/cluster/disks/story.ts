@@ -1,6 +1,6 @@
 /**
- * The story of a sick disk, as docs/production/slow-disks.md promises it. One disk hangs or crawls, or all do,
- * or a machine only stalls. Afterwards a node joins whose copies are held up.
+ * The story of a sick disk, as docs/production/slow-disks.md promises it. One disk hangs or crawls,
+ * or all do, or a machine only stalls. Afterwards a node joins whose copies are held up.
  */
 
 import { must } from '../../../src/base/pure/assert.ts';

@@ -1,6 +1,6 @@
 /**
- * The promise of docs/protect/volume-restore.md: a volume "at a time" is as it was after some call, no
- * earlier than the last one that had returned by then. An undo gives what a failover would have.
+ * The promise of docs/protect/volume-restore.md: a volume "at a time" is as it was after some call,
+ * no earlier than the last one that had returned by then. An undo gives what a failover would have.
  */
 
 import { must } from '../../../src/base/pure/assert.ts';

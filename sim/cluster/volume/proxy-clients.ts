@@ -1,7 +1,7 @@
 /**
- * The promises of docs/protect/proxy.md. Every node reaches the application. A client gets a beginning of
- * what that has sent, and an end only if it has sent one. After a failover, the volume is no older
- * than any answer that a client has got.
+ * The promises of docs/protect/proxy.md. Every node reaches the application. A client gets a
+ * beginning of what that has sent, and an end only if it has sent one. After a failover, the volume
+ * is no older than any answer that a client has got.
  */
 
 import { decodeText } from '../../../src/base/pure/bytes.ts';

@@ -1,7 +1,7 @@
 /**
- * Large files leave the cluster by each way. The promises of docs/protect/volume-files.md: every copy is
- * whole. The archive never names a byte that it lacks, gets each byte once, replaces lost objects,
- * and deletes what no moment needs.
+ * Large files leave the cluster by each way. The promises of docs/protect/volume-files.md: every
+ * copy is whole. The archive never names a byte that it lacks, gets each byte once, replaces lost
+ * objects, and deletes what no moment needs.
  */
 
 import { must } from '../../../src/base/pure/assert.ts';

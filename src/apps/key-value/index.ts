@@ -1,4 +1,7 @@
-/** `quorlite/craq`: a versioned key-value store with chain replication. See docs/building-blocks/key-value.md. */
+/**
+ * `quorlite/craq`: a versioned key-value store with chain replication. See
+ * docs/building-blocks/key-value.md.
+ */
 
 export { type ErrorCode, QuorliteError } from '../../base/pure/errors.ts';
 export type { Consistency, KeyValue, Transaction, Value, Write } from './key-value.ts';

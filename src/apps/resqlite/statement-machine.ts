@@ -1,6 +1,7 @@
 /**
  * An example for `quorlite/raft` that replicates SQL statements. Each command is SQL text that
- * every node executes. docs/building-blocks/raft.md lists what could make nodes diverge, and how it is prevented.
+ * every node executes. docs/building-blocks/raft.md lists what could make nodes diverge, and how it
+ * is prevented.
  */
 
 import { ByteReader, ByteWriter, decodeText, encodeText } from '../../base/pure/bytes.ts';

@@ -22,7 +22,8 @@ import { step } from './step.ts';
 export type ChainRefusal = 'not-leader' | 'transferring' | 'overloaded' | 'short-chain';
 
 /**
- * Implements chain replication with apportioned queries (CRAQ) on one node; see docs/building-blocks/craq.md.
+ * Implements chain replication with apportioned queries (CRAQ) on one node; see
+ * docs/building-blocks/craq.md.
  *
  * Like `Raft`, this class does no I/O itself, but tells its caller what to store and send. The same
  * calling code works with both classes. The first node of the chain (the head) corresponds to the

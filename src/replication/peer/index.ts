@@ -1,4 +1,7 @@
-/** `quorlite/transport`: the API for custom transports between nodes. See docs/building-blocks/transports.md. */
+/**
+ * `quorlite/transport`: the API for custom transports between nodes. See
+ * docs/building-blocks/transports.md.
+ */
 
 export { channelOf } from './codec.ts';
 export type { TcpOptions as TransportOptions } from './tcp.ts';

@@ -1,4 +1,7 @@
-/** Signs that a data directory is not the one that the cluster expects. See docs/production/clones.md. */
+/**
+ * Signs that a data directory is not the one that the cluster expects. See
+ * docs/production/clones.md.
+ */
 
 /** For how long each kind is reported after it was last seen. Most recur at each redial. */
 const REPORTED_MS = {

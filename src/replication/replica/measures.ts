@@ -3,7 +3,8 @@ import { IdentityProblems } from './identity-problems.ts';
 
 /**
  * The node's counters since startup. They are kept per node and not per database, so no counts are
- * lost when an idle database is closed. docs/production/monitoring.md lists the metrics that export them.
+ * lost when an idle database is closed. docs/production/monitoring.md lists the metrics that export
+ * them.
  */
 export class Measures {
   /** Execution times of read requests, including any wait for a worker thread. */

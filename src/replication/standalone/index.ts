@@ -1,4 +1,7 @@
-/** `quorlite/raft` lets other programs use quorlite's Raft implementation. See docs/building-blocks/raft.md. */
+/**
+ * `quorlite/raft` lets other programs use quorlite's Raft implementation. See
+ * docs/building-blocks/raft.md.
+ */
 
 // The high-level API: `RaftNode`, which replicates a state machine that the program supplies.
 export { type ErrorCode, QuorliteError } from '../../base/pure/errors.ts';

@@ -1,4 +1,7 @@
-/** All metrics. `/metrics` writes them, `doctor` reads them, and docs/reference/metrics.md lists them. */
+/**
+ * All metrics. `/metrics` writes them, `doctor` reads them, and docs/reference/metrics.md lists
+ * them.
+ */
 
 /** The name of a metric of one of the kinds `Kind`. */
 export type MetricName<Kind = 'counter' | 'gauge' | 'histogram'> = {

@@ -38,7 +38,10 @@ export const DEFER_KEYS = 'defer_foreign_keys';
 
 /** The state of one client's session. */
 export interface SessionState {
-  /** Whether the session stands in for a connection of libSQL. docs/develop/sql.md says what differs. */
+  /**
+   * Whether the session stands in for a connection of libSQL. docs/develop/sql.md says what
+   * differs.
+   */
   readonly isLibsql: boolean;
   /** The session's own `PRAGMA foreign_keys`, or null to use the database's. */
   readonly foreignKeys: boolean | null;

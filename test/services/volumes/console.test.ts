@@ -1,6 +1,6 @@
 // Tier: service
 
-// With QUORLITE_PICTURES=docs, the first test also renews the pictures of the manual.
+// With QUORLITE_PICTURES=docs/images, the first test also renews the pictures of the manual.
 
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
