@@ -8,7 +8,7 @@ import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { ROOT } from '../../scripts/root.ts';
-import { isolatedTest } from '../fault/isolated.ts';
+import { isolatedTest, run } from '../fault/isolated.ts';
 import { MOUNTS, sh } from '../volume/volume-test.ts';
 
 const PACKAGES = join(ROOT, 'build/packages');
@@ -46,7 +46,8 @@ isolatedTest({
       );
     await sh(root.path, `ip link set lo up; ${EMULATE}`);
     assert.equal(await sh(root.path, `x64/quorlite ${START}`), '1');
-    assert.equal(await sh(root.path, `./emulated ${START}`), '1 2');
+    // On a busy machine, the emulator needs more time than `sh` allows.
+    assert.equal(run('sh', '-ec', `cd "$0"; ./emulated ${START}`, root.path), '1 2\n');
     assert.equal(await sh(root.path, `x64/quorlite ${START}`), '1 2 3');
   },
 });
