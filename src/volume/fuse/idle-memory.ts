@@ -20,6 +20,12 @@ const WORTHWHILE = [
   { callsMax: 4000, growthBytesMin: 16_777_216 },
 ];
 
+/**
+ * The ways in which `stat` reaches a volume. The thread answers the first by itself. BusyBox has
+ * only the second, during which all other calls wait for the node.
+ */
+const WAKING_FLAGS = [['--cached=never', '-c', '%Y'], ['-f']];
+
 /** Follows one volume for ever. It sets no timer while the volume has no calls. */
 export async function trimWhenQuiet(figures: SharedFigures, source: string): Promise<never> {
   let trimmedBytes = 0;
@@ -44,11 +50,14 @@ export async function trimWhenQuiet(figures: SharedFigures, source: string): Pro
  * Only a call on the volume wakes its thread. Another process makes it, with a time limit, because
  * this one could not die while it waited for itself. After a failure, the next call will do.
  */
-function wakeKernelThread(source: string): Promise<unknown> {
+async function wakeKernelThread(source: string): Promise<void> {
   const mount = readMountTable('self').find((one) => one.source === `quorlite:${source}`);
-  if (mount === undefined) return Promise.resolve();
-  const words = ['-s', 'KILL', '2', 'stat', '-f', mount.point];
-  return Promise.allSettled([
-    new Promise((resolve) => execFile('timeout', words, { env: SYSTEM_ENVIRONMENT }, resolve)),
-  ]);
+  if (mount === undefined) return;
+  for (const flags of WAKING_FLAGS) {
+    const words = ['-s', 'KILL', '2', 'stat', ...flags, mount.point];
+    const [outcome] = await Promise.allSettled([
+      new Promise((resolve) => execFile('timeout', words, { env: SYSTEM_ENVIRONMENT }, resolve)),
+    ]);
+    if (outcome.status === 'fulfilled' && outcome.value === null) return;
+  }
 }
