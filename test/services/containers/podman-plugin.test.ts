@@ -48,7 +48,7 @@ engineTest(
     // Podman's `Unmount` has failed, so it binds the old folder without asking.
     await first.killNode();
     await shows(first, '! podman start shop', /no such file or directory/i);
-    await first.sh('podman volume unmount shop; podman start shop');
+    await first.sh(`podman volume rm --force shop; ${CREATE} shop; ${START}`);
     await check();
 
     cluster.cutOff(first);
