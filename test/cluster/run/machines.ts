@@ -142,6 +142,9 @@ export class Machines implements AsyncDisposable {
         if (response?.status === 200 && (await this.pid(at)) !== null) return at;
       }
       return null;
+    }).catch((cause: unknown) => {
+      const logs = this.programs.map((program) => program?.stderr.slice(-2000));
+      throw new Error(`No machine is active:\n${logs.join('\n')}`, { cause });
     });
   }
 
