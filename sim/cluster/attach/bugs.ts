@@ -5,6 +5,7 @@ import type { Bug } from '../bug.ts';
 const ATTACHMENTS = 'cluster/volume/attach/attachments.ts';
 const CLAIM = 'cluster/volume/attach/volume-claim.ts';
 const REFUSALS = 'cluster/volume/attach/refusals.ts';
+const STAGING = 'cluster/control/staging.ts';
 const TERMS = 'cluster/catalog/terms.ts';
 const VOLUMES = 'cluster/volume/volumes.ts';
 const WATCH = 'cluster/control/watch.ts';
@@ -101,6 +102,14 @@ export const ATTACH_BUGS: Readonly<Record<string, Bug>> = {
         "[subject, ''].flatMap((one) => skipTerm({ subject: one, number }))",
       ],
     ],
+  },
+  'attach: a guest has no vote for its load': {
+    story: 'attach/non-voters',
+    edits: [[STAGING, 'GuestVote.of(parts, id)', 'null']],
+  },
+  'attach: a guest keeps its vote': {
+    story: 'attach/non-voters',
+    edits: [[STAGING, 'guest.giveUp();', 'return;']],
   },
   'attach: a recovery repeats terms': {
     story: 'attach/recover',

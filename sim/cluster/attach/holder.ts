@@ -5,6 +5,7 @@ import { Serial } from '../../../src/base/system/serial.ts';
 import { sleep, whenAborted } from '../../../src/base/system/waiting.ts';
 import type { Attachment } from '../../../src/cluster/volume/attach/attachments.ts';
 import type { AssembledNode } from '../../../src/node/assemble.ts';
+import type { VolumeLimits } from '../../../src/volume/core/protocol.ts';
 import { Programs } from '../../volume/programs.ts';
 import type { Recording } from '../../volume/recording.ts';
 import { insertOf } from '../../volume/sqlite-program.ts';
@@ -34,6 +35,8 @@ export class Holder implements Held {
   readonly machine: Machine;
   /** How many calls have got `ENOSPC`. */
   refusals = 0;
+  /** Limits that replace the node's. Set them before the first call. */
+  limits: Partial<VolumeLimits> = {};
   readonly #parts: HolderParts;
   readonly #calls = new Serial();
   #programs: Programs | null = null;
@@ -108,11 +111,13 @@ export class Holder implements Held {
 
   async #start(): Promise<Programs> {
     const { world, model, machine, node, store, term } = this.#parts;
+    const contents = model.contentsOf(this.volume).modelOf(store.folder.id);
+    const start = await store.start();
     const programs = await Programs.start({
       term,
       store,
-      model: model.contentsOf(this.volume).modelOf(store.folder.id),
-      start: await store.start(),
+      model: contents,
+      start: { ...start, limits: { ...start.limits, ...this.limits } },
       habits: must(world.plan.volume, () => 'The plan has no habits'),
       draw: world.drawFor(`holder ${term}`),
       nowNs: () => BigInt(Math.floor(node.clock.calendar())) * 1_000_000n,

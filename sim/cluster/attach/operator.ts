@@ -95,7 +95,7 @@ async function order<T>(
 ): Promise<Answer<T>> {
   let answer: Answer<T> = { kind: 'unknown' };
   await scene.expectSoon(`${what} keeps failing`, async () => {
-    answer = await scene.ask(scene.draw.pick(scene.hosts), what, run);
+    answer = await scene.ask(scene.operatorAt ?? scene.draw.pick(scene.hosts), what, run);
     if (answer.kind !== 'refused') return answer.kind === 'done';
     const code = knownCode(answer.code);
     return code !== null && CONSEQUENCES[code].retry === 'never';

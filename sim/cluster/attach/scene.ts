@@ -22,6 +22,8 @@ export const SOON_MS = 90_000;
 /** The steps of the stories about attached volumes. They use only what a node offers its mounts. */
 export class AttachScene extends ScriptSteps implements Disposable {
   readonly model: AttachModel = new AttachModel(this.world);
+  /** The node that gets the operator's requests, or null for any. */
+  operatorAt: Machine | null = null;
   readonly #holders: Holder[] = [];
 
   /** The members that have data. */
@@ -61,8 +63,11 @@ export class AttachScene extends ScriptSteps implements Disposable {
 
   tryToCreate(volume: string): Promise<Answer<unknown>> {
     this.model.contentsOf(volume).expect(new Set([firstFolder()]));
-    return this.ask(this.draw.pick(this.hosts), `create ${volume}`, ({ management }) =>
-      management.create({ volume, settings: {}, source: localFolder(true).walk(new Set()) }),
+    return this.ask(
+      this.operatorAt ?? this.draw.pick(this.hosts),
+      `create ${volume}`,
+      ({ management }) =>
+        management.create({ volume, settings: {}, source: localFolder(true).walk(new Set()) }),
     );
   }
 

@@ -8,6 +8,7 @@ import type { Plan } from '../plan.ts';
 import { recoverMixed } from '../recovery/attached.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
 import { setUp } from '../work.ts';
+import { holdWithoutVote } from './non-voters.ts';
 import { compete } from './random.ts';
 import { AttachScene } from './scene.ts';
 import {
@@ -50,6 +51,10 @@ export const ATTACH_STORIES: readonly Story[] = [
   storyOf('attach/passing', passBothWays),
   storyOf('attach/neighbors', spareNeighbors),
   storyOf('attach/leaving', leave, { roles: [...voters(3), 'witness'] }),
+  storyOf('attach/non-voters', holdWithoutVote, (draw) => ({
+    roles: [...voters(2), draw.pick(['voter', 'witness'] as const), 'replica', 'standby'],
+    skipsViews: true,
+  })),
   storyOf('attach/upgrade', upgrade),
   storyOf('attach/recover', recoverBehind),
   storyOf('recovery/attached', recoverMixed, {

@@ -3,7 +3,7 @@
 import type { Caller } from '../../base/pure/caller.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
-import { isTransient } from '../../base/system/failures.ts';
+import { isOperational, isTransient } from '../../base/system/failures.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import type { SnapshotBlobs } from '../../database/blobs/node-blobs.ts';
 import type { VolumeBlobs } from '../../database/blobs/volume-blobs.ts';
@@ -13,6 +13,7 @@ import type { Index } from '../../replication/raft/entry.ts';
 import { folderVolumeOf } from '../../sqlite/request/database-settings.ts';
 import { foundersOn } from '../catalog/placement/placement.ts';
 import type { OperationKind } from '../catalog/records.ts';
+import { GuestVote } from './guest-vote.ts';
 import { type Parts, STEP_MS } from './parts.ts';
 
 /** Timeout for replicating a new database to the other nodes. */
@@ -60,7 +61,8 @@ export async function stage(parts: Parts, id: GroupId, content: Content): Promis
   };
   current();
   const placement = agent.catalog.databases.get(id)?.placement ?? null;
-  const team = placement === null ? undefined : foundersOn(placement.nodes, node.members);
+  using guest = GuestVote.of(parts, id);
+  const team = placement === null ? guest?.founders : foundersOn(placement.nodes, node.members);
   let pin = null as SnapshotBlobs | null;
   const writeWhole: WriteCopy = async (path) => {
     const original = originalBlobsOf(parts, id);
@@ -75,7 +77,7 @@ export async function stage(parts: Parts, id: GroupId, content: Content): Promis
     await whenReplicated(
       parts,
       id,
-      { isConversion: kind === 'convert', blobBytes: pin?.bytes ?? 0 },
+      { isConversion: kind === 'convert', blobBytes: pin?.bytes ?? 0, guest },
       current,
     );
   } finally {
@@ -104,30 +106,45 @@ function originalBlobsOf({ agent, node }: Parts, id: GroupId): VolumeBlobs | nul
   return volume === null || node.blobs.mayHave(id) ? null : node.blobs.ofVolume(volume);
 }
 
+interface Replication {
+  readonly isConversion: boolean;
+  readonly blobBytes: number;
+  readonly guest: GuestVote | null;
+}
+
 /** Waits until a new database is replicated. Only its leader can tell, so this node stays that. */
 async function whenReplicated(
   { clock, node, scope }: Parts,
   id: GroupId,
-  { isConversion, blobBytes }: { readonly isConversion: boolean; readonly blobBytes: number },
+  { isConversion, blobBytes, guest }: Replication,
   current: () => HeldDatabase,
 ): Promise<void> {
-  await current().use((database) => database.caughtUp(CHECK_MS));
+  await current().use((database) => {
+    guest?.keep();
+    return database.caughtUp(CHECK_MS);
+  });
   const sendingMs = (current().status().databaseBytes + blobBytes) / SLOW_BYTES_PER_MS;
   const deadline = clock.now() + (isConversion ? CONVERT_MS : CHECK_MS) + sendingMs;
+  // Another leader may have taken a guest's vote, and then refuses the transfer.
+  const isExpected = guest === null ? isTransient : isOperational;
   let since: number | null = null;
   for (; ; await sleep(clock, CHECK_INTERVAL_MS)) {
+    if (guest?.isGivenUp === true) return;
     await current().use(async (database) => {
       if ((database.leader()?.id ?? node.id) === node.id) return;
-      await database.transferLeadership(node.id, STEP_MS).catch(scope.tolerate(isTransient));
+      await database.transferLeadership(node.id, STEP_MS).catch(scope.tolerate(isExpected));
     });
     if (node.lacksNodes(id)) {
       const text = 'Cannot create the database: its replication chain has too few members';
       throw new QuorliteError('unavailable', `${text}. Start the nodes that are down`);
     }
     // A conversion deletes the old copies, so it must not leave the data on one disk.
-    const share = node.replicated(id, isConversion);
+    const share = node.replicated(id, isConversion, guest?.voter);
     since = share > 0.5 ? (since ?? clock.now()) : null;
-    if (share === 1 || (since !== null && clock.now() - since > OTHERS_MS)) return;
+    if (share === 1 || (since !== null && clock.now() - since > OTHERS_MS)) {
+      if (guest === null) return;
+      guest.giveUp();
+    }
     if (since === null && clock.now() > deadline) {
       const text = 'Cannot create the database: the other nodes did not receive its data in time';
       throw new QuorliteError('timeout', `${text}. Check their logs and their disk space`);

@@ -25,7 +25,7 @@ import { HeldDatabase } from '../../database/requests/held-database.ts';
 import { NO_DATA } from '../../database/requests/no-data.ts';
 import { sickDisk } from '../../database/requests/outcome-errors.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
-import { replicatedPart } from '../../database/requests/replicated-part.ts';
+import { replicatedPart, withoutVoter } from '../../database/requests/replicated-part.ts';
 import { type NodeReport, reportOf, type ReportParts } from '../../database/requests/report.ts';
 import type { DatabaseStatus } from '../../database/requests/request.ts';
 import { RELEASE_FORMAT } from '../../database/state/entry.ts';
@@ -356,13 +356,13 @@ export class DatabaseNode {
    * Returns the fraction of voters that have a group's whole log. In Raft only the leader tracks
    * this, so a follower returns 0. With `needsData`, a witness stands in for no other node.
    */
-  replicated(group: GroupId, needsData: boolean): number {
+  replicated(group: GroupId, needsData: boolean, ignored?: NodeId): number {
     const core = this.host.groups.replica(group)?.core;
     if (core?.protocol === 'chain') return Number(core.report().hasBegun);
     if (core?.role !== 'leader') return 0;
     const { progress, last, config } = core.status();
     const peers = new Set(this.#node.transport.connected().map(({ id }) => id));
-    return replicatedPart(config, {
+    return replicatedPart(withoutVoter(config, ignored), {
       has: (id) => progress.every((one) => one.id !== id || one.match >= last),
       isConnected: (id) => needsData || peers.has(id),
     });

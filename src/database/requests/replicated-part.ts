@@ -22,3 +22,8 @@ export function replicatedPart({ members, voters }: Config, view: ReplicationVie
   const have = voting.filter(({ id, role }) => view.has(id) && (role !== 'witness' || !isMissing));
   return have.length / voters.length;
 }
+
+/** Returns a configuration in which the vote of node `id`, if given, does not count. */
+export function withoutVoter(config: Config, id?: NodeId): Config {
+  return { ...config, voters: config.voters.filter((one) => one !== id) };
+}

@@ -87,6 +87,7 @@ export class Membership {
   #team: TeamNodes | null = null;
   /** The latest term in which this leader has made sure that `#team` is no older than the term. */
   #informedIn: Term = 0;
+  #keepsVotes = false;
 
   constructor(
     options: MembershipPort & {
@@ -198,6 +199,11 @@ export class Membership {
     this.#follow();
     this.#yield();
     this.#watch();
+  }
+
+  /** Sets whether this node, as the leader, leaves the votes as they are whatever the roles say. */
+  keepVotes(keeps: boolean): void {
+    this.#keepsVotes = keeps;
   }
 
   close(): void {
@@ -380,7 +386,7 @@ export class Membership {
 
   #care(): void {
     const { config } = this;
-    if (!this.#replica.isLeader || isJoint(config) || this.#yield()) return;
+    if (!this.#replica.isLeader || this.#keepsVotes || isJoint(config) || this.#yield()) return;
     const view = this.#view;
     const isGoing = config.members.some(({ id, role }) => role === 'leaving' && view.isFree(id));
     const isFew = this.#hasSpares && !isGoing;
