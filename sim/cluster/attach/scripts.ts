@@ -1,8 +1,10 @@
 /** Each script aims at one part of the promise. */
 
 import { must } from '../../../src/base/pure/assert.ts';
+import { ApplicationControl } from '../../../src/cluster/application/control.ts';
 import { folderDatabaseOf } from '../../../src/cluster/catalog/names.ts';
 import type { VolumeMode } from '../../../src/cluster/catalog/volume-terms.ts';
+import { portOf } from '../../../src/node/node-port.ts';
 import { NodeHost } from '../../../src/replication/host/node-host.ts';
 import { TOPIC } from '../../../src/replication/replica/topics.ts';
 import { restoreAll } from '../archived.ts';
@@ -204,13 +206,15 @@ export async function leave(scene: AttachScene): Promise<void> {
   scene.expectRefused(await scene.attach(witness, 'shop', { wait: true }), 'is a witness');
   const leaver = scene.draw.pick(scene.hosts.slice(1));
   const holder = await scene.hold(leaver, 'shop');
-  const evacuation = await scene.ask(first, 'evacuate', (_, node) =>
-    node.application.control.evacuate(leaver.id, 1000),
+  const removal = await scene.ask(first, 'remove', (_, node) =>
+    portOf(node, true).cluster.remove(leaver.id),
   );
-  scene.expectRefused(evacuation, 'it has mounted shop');
+  scene.expectRefused(removal, 'it has mounted shop');
   using _taking = scene.model.allowTaking('shop');
   const waiting = scene.hold(first, 'shop', { wait: true });
   leaver.isDismissed = true;
+  // A node can attach a volume between that check and its removal.
+  using _late = intercept(ApplicationControl.prototype, 'evacuate', () => () => Promise.resolve());
   await scene.insist(first, 'remove', ({ db }) => db.cluster.remove(leaver.id));
   await waiting;
   scene.expect(!holder.isLive, 'a removed node holds a volume');
