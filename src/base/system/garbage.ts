@@ -12,3 +12,10 @@ export function collectGarbage(flavor: 'minor' | 'regular' | 'last-resort'): voi
   }
   gc(flavor === 'minor' ? { type: 'minor' } : { type: 'major', execution: 'sync', flavor });
 }
+
+/** Collects all generations, and waits until the dead buffers are freed. */
+export function collectBuffers(): void {
+  collectGarbage('regular');
+  // Buffers are freed in the background, and the next collection waits for that.
+  collectGarbage('minor');
+}

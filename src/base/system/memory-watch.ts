@@ -11,7 +11,7 @@ import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 
 import type { Logger } from '../pure/logger.ts';
 import { trimAllocator } from './allocator.ts';
-import { collectGarbage } from './garbage.ts';
+import { collectBuffers, collectGarbage } from './garbage.ts';
 import { MemoryReturn } from './memory-return.ts';
 import { MEMORY_BYTES_MIN, memoryBytes, memoryShare } from './memory.ts';
 import { mountBytes } from './mount-memory.ts';
@@ -46,10 +46,7 @@ const RELEASE_MS_MIN = 2000;
 const RELEASE_MS_MAX = 20_000;
 const RELEASE_TIME_PART = 1 / 200;
 
-/**
- * Volumes and followers take memory without a request, which would check it. Their garbage is left
- * to V8 until memory is exhausted, because a collection in each second would slow a transfer down.
- */
+/** Followers and background work take memory without a request, which would check it. */
 const CHECK_MS = 1000;
 
 /** The interval of `MemoryReturn`, and between two measurements of the mounts. */
@@ -106,7 +103,7 @@ export class MemoryWatch {
     const hasGrown = used > Math.max(this.#usedMin + growth, SHORT_FROM * port.budget);
     if (isPiledUp || hasGrown || (this.#pressure === 'exhausted' && now >= this.#collectAt)) {
       port.collect();
-      if (port.used() > EXHAUSTED_FROM * port.budget) port.trim();
+      if (port.used() > SHORT_FROM * port.budget) port.trim();
       used = port.used();
       [this.#collectAt, this.#buffersMin, this.#usedMin] = [now + COLLECT_MS, Infinity, used];
     }
@@ -142,11 +139,9 @@ export function watchMemory(logger: Logger): void {
   setEnvironmentData(INHERITED, true);
   const port = systemPort();
   watch = new MemoryWatch(port);
-  const returns = new MemoryReturn({ ...port, collect: () => collectGarbage('regular') });
+  const returns = new MemoryReturn({ ...port, collect: collectBuffers });
   let cpu = process.cpuUsage();
-  setInterval(() => {
-    if (used() > EXHAUSTED_FROM * port.budget) checkMemory();
-  }, CHECK_MS).unref();
+  setInterval(checkMemory, CHECK_MS).unref();
   setInterval(() => {
     const { user, system } = process.cpuUsage(cpu);
     returns.onInterval((user + system) / 1000 / RETURN_MS);
@@ -211,7 +206,11 @@ function systemPort(): MemoryPort {
     now: () => performance.now(),
     used,
     buffers: () => v8.getHeapStatistics().external_memory,
-    collect: () => collectGarbage('last-resort'),
+    collect(): void {
+      // The thorough flavor also discards compiled code, which would slow a transfer down.
+      if (used() > EXHAUSTED_FROM * this.budget) collectGarbage('last-resort');
+      else collectBuffers();
+    },
     trim: trimAllocator,
   };
 }

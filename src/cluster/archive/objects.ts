@@ -7,6 +7,7 @@ import { ByteReader, ByteWriter, decodeText, encodeText } from '../../base/pure/
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Random } from '../../base/pure/prng.ts';
 import { markHandled } from '../../base/system/failures.ts';
+import { memoryBytes } from '../../base/system/memory.ts';
 import { KeptReplies } from '../../database/state/kept-replies.ts';
 import { type BaseFile, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import type { Base } from './manifest.ts';
@@ -21,6 +22,9 @@ const CHUNK_PAGES = 1024;
 
 /** How many requests run at the same time. */
 const AHEAD = 4;
+
+/** An object under way takes about five times its size, so each needs this much of the budget. */
+const BUDGET_PER_OBJECT = 268_435_456;
 
 const ZSTD = { params: { [zlib.constants.ZSTD_c_compressionLevel]: 1 } };
 
@@ -117,7 +121,7 @@ export async function readBase(
 export async function* ahead<T, R>(
   items: Iterable<T> | AsyncIterable<T>,
   work: (item: T) => Promise<R>,
-  count: number = AHEAD,
+  count: number = objectsAtOnce(),
 ): AsyncGenerator<R> {
   const running: Promise<R>[] = [];
   const all = async function* (): AsyncGenerator<() => Promise<R>> {
@@ -163,4 +167,8 @@ function* chunksOf({ id, pageCount }: Pick<Base, 'id' | 'pageCount'>) {
     const count = Math.min(CHUNK_PAGES, pageCount - first + 1);
     yield { name: `base/${id}-${(first - 1) / CHUNK_PAGES}`, first, count };
   }
+}
+
+function objectsAtOnce(): number {
+  return Math.max(1, Math.min(AHEAD, Math.floor(memoryBytes() / BUDGET_PER_OBJECT)));
 }

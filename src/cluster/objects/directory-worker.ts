@@ -10,6 +10,7 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { syncDirectory } from '../../base/disk/sync-directory.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import { whileBusy } from '../../base/system/blocked-threads.ts';
+import { checkMemory } from '../../base/system/memory-watch.ts';
 import { checkNoJournal } from '../../base/system/save-file.ts';
 import type { Creation, Range } from './object-store.ts';
 
@@ -85,6 +86,8 @@ const CALLS: DirectoryCalls = {
 
 // Null ends the thread.
 parentPort?.on('message', (message: [keyof DirectoryCalls, unknown[]] | null) => {
+  // This thread makes few objects, so V8 would seldom free the buffers of earlier calls.
+  checkMemory();
   whileBusy(isBusy, () => {
     if (message === null) {
       for (const name of unfinished) answer('remove', [name]);

@@ -16,6 +16,7 @@ import { ExcludedDirectory } from './excluded-directory.ts';
 import { MountGate } from './gate-counter.ts';
 import { JoinedWrites } from './joined-writes.ts';
 import { BUFFER_BYTES, errorInReply, FuseRequest, type Owner } from './messages.ts';
+import { OldBuffers } from './old-buffers.ts';
 import { callKindOf } from './opcodes.ts';
 import { ScratchFiles } from './scratch-files.ts';
 import { SharedFigures } from './shared-figures.ts';
@@ -43,6 +44,7 @@ const GARBAGE_BYTES_MAX = 4_194_304;
 Buffer.poolSize = 65_536;
 
 let collectedAt = 0;
+const oldBuffers = new OldBuffers();
 
 const { plan, volume, device, requests, soleOwner, held, joined, counted } =
   workerData as KernelThreadData;
@@ -86,6 +88,7 @@ function serve(request: FuseRequest): void {
     channel.send({ kind: 'trace', call, thread: request.thread, error, ms, isHeld });
   }
   channel.flush();
+  oldBuffers.onCall();
   if (figures.takeCollection()) collectGarbage('last-resort');
 }
 

@@ -3,6 +3,7 @@ import { getSystemErrorName } from 'node:util';
 
 import { shareReads } from '../../../base/net/shared-reads.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
+import { checkMemory } from '../../../base/system/memory-watch.ts';
 import type { VolumeStore } from '../../../cluster/volume/store.ts';
 import type { MountFigures } from '../../../volume/core/figures.ts';
 import type { Question } from '../../../volume/core/protocol.ts';
@@ -69,6 +70,7 @@ export class MountRelay {
 
   #onData(chunk: Buffer): void {
     const { store, requests } = this.#parts;
+    checkMemory();
     const isBusy = this.#frames.length > 0;
     this.#frames.push(...this.#splitter.add(chunk));
     if (isBusy) requests.pause();
