@@ -123,8 +123,8 @@ export class Fleet implements AsyncDisposable {
     const output = await (where === 'desk' ? this.desk : this.machine(where)).sh(
       `cd /operator; ${command}`,
     );
-    console.log(
-      `${where}# ${command} (${Math.round(performance.now() - startedMs)} ms)\n${output}`,
+    process.stdout.write(
+      `${where}# ${command} (${Math.round(performance.now() - startedMs)} ms)\n${output}\n`,
     );
     return output;
   }

@@ -28,7 +28,9 @@ export function exposedPaths(
   volumes: readonly Pick<GivenVolume, 'given' | 'path'>[],
 ): string[] {
   if (account === null || account.uid === 0) return [];
-  const parents = new Set(volumes.flatMap((one) => [one.given, one.path].map(path.dirname)));
+  const parents = new Set(
+    volumes.flatMap((one) => [one.given, one.path].map((file) => path.dirname(file))),
+  );
   const trusted: (readonly [what: string, file: string | null])[] = [
     ...TRUSTED.map((name) => [`--${kebabCase(name)}`, options[name]] as const),
     ...parents.values().map((parent) => ['--volume', parent] as const),
