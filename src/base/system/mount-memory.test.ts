@@ -3,12 +3,15 @@ import type { ChildProcess } from 'node:child_process';
 import { EventEmitter } from 'node:events';
 import { test } from 'node:test';
 
-import { setMemoryBytes } from './memory.ts';
+import { memoryBytes, setMemoryBytes } from './memory.ts';
 import { countMount, scratchBytesFor } from './mount-memory.ts';
 
 const MIB = 1_048_576;
 
-test('scratchBytesFor() keeps any number of mounts within an eighth of the budget', () => {
+test('scratchBytesFor() keeps any number of mounts within an eighth of the budget', (context) => {
+  // Other test files share this process.
+  const before = memoryBytes();
+  context.after(() => setMemoryBytes(before));
   setMemoryBytes(256 * MIB);
   const children = Array.from({ length: 100 }, (_, pid) =>
     Object.assign(new EventEmitter(), { pid }),
