@@ -79,3 +79,7 @@ test('volumes are made, forked, dropped and brought back whole', async () => {
   const counts = await countsOf('manage,manage/races,manage/guards');
   assert.match(counts, /fault .*guards met.*restores side by side/s);
 });
+
+test('a recovery takes the newest whole state of each database and volume', async () => {
+  assert.match(await countsOf('recovery/'), /recoveries/);
+});

@@ -45,7 +45,7 @@ export async function tellTornVolume(cluster: Cluster): Promise<void> {
     }
     await work();
   }
-  operator.model.onRecovery({ fromMs, toMs: Infinity });
+  operator.onRecovery(fromMs);
   await recover(cluster, survivor);
   bucket.isReadOnly = false;
   await interruptStart(world, survivor);

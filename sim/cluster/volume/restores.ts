@@ -37,6 +37,8 @@ export class VolumeOperator {
   readonly #draw: Draw;
   #requests = 0;
   #hasRestored = false;
+  /** The times whose changes a recovery may have lost. */
+  #lost: Window | null = null;
 
   constructor(cluster: Cluster) {
     const { world } = cluster;
@@ -83,6 +85,12 @@ export class VolumeOperator {
     const untilMs = world.now + 3000;
     await Promise.all([write(), this.#followArchive(() => world.now < untilMs)]);
     await this.awaitArchive();
+  }
+
+  /** A recovery keeps what was there at `fromMs`. A later time may show any state since then. */
+  onRecovery(fromMs: number): void {
+    this.#lost = { fromMs, toMs: this.#cluster.world.clock.calendar() };
+    this.model.onRecovery({ fromMs, toMs: Infinity });
   }
 
   /** The archive of an idle volume comes to have its last state. */
@@ -149,7 +157,9 @@ export class VolumeOperator {
 
   #windowOf(timeMs: number): Window {
     if (this.#cluster.world.clocks.anyIsWrong(0)) return { fromMs: 0, toMs: Infinity };
-    return { fromMs: timeMs - this.#skewMs, toMs: timeMs + this.#skewMs };
+    const lost = this.#lost;
+    const isLost = lost !== null && timeMs > lost.fromMs && timeMs <= lost.toMs;
+    return { fromMs: (isLost ? lost.fromMs : timeMs) - this.#skewMs, toMs: timeMs + this.#skewMs };
   }
 
   /** Null undoes the last restore. */
