@@ -42,7 +42,10 @@ test('a volume is restored under random faults', async () => {
 });
 
 test('a volume has one past, across gaps and with the databases that a restore keeps', async () => {
-  assert.match(await countsOf('volume/gaps,volume/kept'), /export refused.*volume undo done/s);
+  assert.match(
+    await countsOf('volume/gaps,volume/kept,volume/browse'),
+    /export refused.*volume undo done/s,
+  );
 });
 
 test('an attached volume has one holder, and leaves its neighbors alone', async () => {

@@ -54,7 +54,8 @@ export async function tellTornVolume(cluster: Cluster): Promise<void> {
   await application.check();
 }
 
-function commit(path: string): Program {
+/** Returns a program that adds a row to a SQLite file. */
+export function commit(path: string): Program {
   return (recording) =>
     recording.withSqlite((open) => {
       const connection = open(path);

@@ -11,6 +11,7 @@ import { LAST_COPY_STORIES } from '../renewal/last-copy.ts';
 import { RENEWAL_STORIES } from '../renewal/story.ts';
 import { SPACE_STORIES } from '../space/story.ts';
 import type { Story } from '../story.ts';
+import { BROWSE_STORY } from '../volume/browse-story.ts';
 import { APPLICATION_STORIES } from './applications.ts';
 import { CLIENT_STORIES } from './clients.ts';
 import { ERA_STORIES } from './eras.ts';
@@ -27,6 +28,7 @@ export const STORIES: readonly Story[] = [
   ...ATTACH_STORIES,
   ...ERA_STORIES,
   ...RECOVERY_STORIES,
+  BROWSE_STORY,
   ...MANAGE_STORIES,
   ...TEAM_STORIES,
   ...SCRIPTED_STORIES,

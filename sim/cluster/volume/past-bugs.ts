@@ -9,11 +9,11 @@ export const VOLUME_PAST_BUGS: Readonly<Record<string, Bug>> = {
     edits: [['cluster/volume/past/index-search.ts', 'before = index;', 'return index;']],
   },
   'browsing: a diff overlooks the commits to a SQLite file': {
-    story: 'volume/restores',
+    story: 'volume/browse',
     edits: [['cluster/volume/browse/diff.ts', 'now.index <= before.index', 'true']],
   },
   'browsing: a kept moment answers for another time': {
-    story: 'volume/restores',
+    story: 'volume/browse',
     edits: [['cluster/volume/browse/past-views.ts', '`${clockMs} ${volume}`', 'volume']],
   },
   'one past: a gap leaves a database as it was': {

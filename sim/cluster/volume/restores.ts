@@ -78,7 +78,7 @@ export class VolumeOperator {
     for (const { clock } of machines) clock.calendarAheadMs = 0;
     for (const back of [2, 5, 20, 100]) {
       const timeMs = this.model.times.at(-back);
-      if (timeMs !== undefined) await this.#compare(timeMs);
+      if (timeMs !== undefined) await this.compare(timeMs);
     }
     if (!world.plan.hasArchive) return;
     await this.awaitArchive();
@@ -223,7 +223,7 @@ export class VolumeOperator {
   }
 
   /** The application must be idle. */
-  async #compare(timeMs: number): Promise<void> {
+  async compare(timeMs: number): Promise<void> {
     const at = timeText(timeMs);
     const found = await this.#withBrowser('diff', at, async (browser, request) => ({
       before: await browsedFolder(browser, request),
