@@ -47,9 +47,9 @@ for (const [name, reads] of Object.entries(rows)) {
     if (round > 0) rounds.push({ own, native });
   }
   const us = median(rounds.map(({ own }) => (1e6 * own.seconds) / reads.count))?.toFixed(1);
-  const time = median(rounds.map(({ own, native }) => own.seconds / native.seconds))?.toFixed(2);
-  const cpu = median(rounds.map(({ own, native }) => own.cpuSeconds / native.cpuSeconds));
-  console.log(`${name}: ${us} us, ${time} times the native time, ${cpu?.toFixed(2)} times its CPU`);
+  const speed = median(rounds.map(({ own, native }) => native.seconds / own.seconds))?.toFixed(2);
+  const cpu = median(rounds.map(({ own, native }) => native.cpuSeconds / own.cpuSeconds));
+  console.log(`${name}: ${us} us, ${speed} times the native speed, ${cpu?.toFixed(2)} by CPU time`);
 }
 
 async function measure(job: Parameters<typeof read>[1]): Promise<Usage & { last: unknown }> {

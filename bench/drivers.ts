@@ -52,8 +52,8 @@ async function speed(machines: Machines): Promise<void> {
   for (const name of Object.keys(own[0] ?? {})) {
     const of = (all: readonly Times[]): number => median(all.map((one) => one[name] ?? NaN)) ?? NaN;
     const ratios = others.map((other, at) => {
-      const ratio = (of(own) / of(other)).toFixed(2);
-      return `${ratio} times the ${of(other).toFixed(1)} us of ${files[at + 1]}`;
+      const ratio = (of(other) / of(own)).toFixed(2);
+      return `${ratio} times the speed of ${files[at + 1]} (${of(other).toFixed(1)} us)`;
     });
     console.log(`${name}: ${of(own).toFixed(1)} us, ${ratios.join(', ')}`);
   }

@@ -43,11 +43,11 @@ export async function measureLongScan(
 export function formatLongScan(times: ScanTimes): string {
   const plain = times[PLAIN] ?? [];
   return formatTable(
-    ['scan of a million rows', 'ms', `time / ${PLAIN}`],
+    ['scan of a million rows', 'ms', `speed / ${PLAIN}`],
     Object.entries(times).map(([name, all]) => [
       name,
       formatNumber(median(all), 0),
-      formatNumber(median(all.map((ms, round) => ms / (plain[round] ?? Number.NaN))), 2),
+      formatNumber(median(all.map((ms, round) => (plain[round] ?? Number.NaN) / ms)), 2),
     ]),
   );
 }

@@ -84,8 +84,8 @@ function mediansOf(row: string, rounds: readonly ShopRound[]): Record<string, nu
     disk: medianBy(({ diskBytes }) => diskBytes / shopBytes),
     MiB: medianBy(({ memoryBytes }) => Math.round(memoryBytes / 2 ** 20)),
     ...(rounds !== ours.rounds && {
-      'our time ×': medianBy((sample, our) => our.seconds / sample.seconds),
-      'our CPU ×': medianBy((sample, our) => our.cpuSeconds / sample.cpuSeconds),
+      'our speed ×': medianBy((sample, our) => sample.seconds / our.seconds),
+      'our work per CPU s ×': medianBy((sample, our) => sample.cpuSeconds / our.cpuSeconds),
     }),
   };
 }

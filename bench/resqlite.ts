@@ -107,7 +107,7 @@ export function formatFiles(files: readonly FileSamples[]): string {
 }
 
 function ratioOf({ samples }: FileSamples): number {
-  return medianOf(samples, ({ plain, ours }) => ours / plain) ?? Infinity;
+  return medianOf(samples, ({ plain, ours }) => plain / ours) ?? 0;
 }
 
 async function measureFile(file: BenchmarkFile, cluster: Cluster, run: Run): Promise<FileSamples> {

@@ -111,10 +111,10 @@ async function measureTriggers(directory: string): Promise<SidecarFigure[]> {
     };
     const ratios = Array.from({ length: TRIGGER_ROUNDS }, () => {
       file.exec(`DELETE FROM ${LOG}`);
-      return time(captured) / time(plain);
+      return time(plain) / time(captured);
     });
     return [
-      `${load.rows}-row transactions, time with triggers / without`,
+      `${load.rows}-row transactions, rate with triggers / without`,
       formatNumber(median(ratios), 2),
     ];
   });

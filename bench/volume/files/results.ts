@@ -10,7 +10,7 @@ export interface RoundResult {
   readonly figures: RowFigures;
 }
 
-/** A figure of a row, divided by that of another system or row in the same round. */
+/** Compares a figure with that of another system or row in the same round. Above 1 is faster. */
 type Ratio = readonly [row: string, unit: string, over: { system: string } | { row: string }];
 
 const RATIOS: readonly Ratio[] = [
@@ -38,10 +38,13 @@ export function resultLines(results: readonly RoundResult[]): string[] {
       Object.keys(units).map((unit) => line(`${row}: ${unit}`, row, (one) => one.figures[unit])),
   );
   const ratios = RATIOS.map(([row, unit, over]) =>
-    line(`${row}: ${unit}, times ${Object.values(over).join()}`, row, (one) => {
+    line(`${row}: speed by ${unit}, times ${Object.values(over).join()}`, row, (one) => {
       const key = keyOf({ ...one, ...over });
       const base = results.find((other) => keyOf(other) === key);
-      return base && Number(one.figures[unit]) / Number(base.figures[unit]);
+      if (base === undefined) return undefined;
+      const quotient = Number(one.figures[unit]) / Number(base.figures[unit]);
+      const isRate = unit.endsWith('/s');
+      return isRate ? quotient : 1 / quotient;
     }),
   );
   const known = ratios.filter((cells) => cells.slice(1).some((cell) => cell !== '-'));
