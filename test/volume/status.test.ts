@@ -69,7 +69,9 @@ test('any node reports the use of a volume, and where its calls have waited', as
 
   assert.equal((await fetch(`${url}/application/stop`, { method: 'POST' })).status, 200);
   await machines.kill(active);
-  assert.equal((await statusWith(url, 24)).mount, null);
+  // The next active node mounts the volume, although the application is stopped.
+  const next = await until('the next mount', async () => (await statusWith(url, 24)).mount);
+  assert.notEqual(next.node, `m${active}`);
   assert.deepEqual((JSON.parse((await status('--json')).stdout) as VolumesStatus).unanswered, [
     `m${active}`,
   ]);
