@@ -3,6 +3,7 @@
 //   npm test                          the quick tests
 //   npm run test:long                 the files that begin with "// Tier: long"
 //   npm test -- --ci .                both; a skip fails, unless the kernel lacks a feature
+//   npm test -- --take-turns .        of the slowest files, only those of this commit's turn
 //   npm test -- src/sdk               only the tests in the given folder or file
 //   npm test -- --jitter test/grpc    with random delays between nodes, to find flaky tests
 //   npm test -- --test-only src/sdk   other flags go to `node --test`
@@ -19,8 +20,9 @@ import { type Job, jobsOf, planTests } from './testing/plan.ts';
 import type { Report } from './testing/reporter.ts';
 import { measureCapacity, runJobs } from './testing/schedule.ts';
 import { type Skip, describeSkip, isExcused } from './testing/skips.ts';
-import { listTests } from './testing/tiers.ts';
+import { listTests, type TestFile } from './testing/tiers.ts';
 import { describeTime } from './testing/times.ts';
+import { countCommits, waitingFiles } from './testing/turns.ts';
 
 const FIXED_SEED = `--import=${import.meta.resolve('./testing/seed.ts')}`;
 
@@ -48,9 +50,14 @@ const JITTER = {
   NODE_OPTIONS: `--import=${import.meta.resolve('./testing/jitter.ts')}`,
 };
 
-const given = process.argv.slice(2).filter((arg) => arg !== '--jitter' && arg !== '--ci');
+const OWN_FLAGS = new Set(['--jitter', '--ci', '--take-turns']);
+
+const given = process.argv.slice(2).filter((arg) => !OWN_FLAGS.has(arg));
+const waiting = new Set(process.argv.includes('--take-turns') ? waitingFiles(countCommits()) : []);
+const listDue = (root: string): TestFile[] =>
+  listTests(root).filter(({ path }) => !waiting.has(path));
 const capacity = measureCapacity();
-const plan = planTests(given, listTests, capacity.cores);
+const plan = planTests(given, listDue, capacity.cores);
 const startedMs = performance.now();
 let counts = NO_COUNTS;
 const skips: Skip[] = [];
@@ -60,6 +67,7 @@ const { background = [], scheduled = [] } = Object.groupBy(jobsOf(plan), ({ kind
 );
 await Promise.all([scheduled, background].map((jobs) => runJobs(jobs, runJob, capacity)));
 
+for (const file of waiting) console.log(`↷ ${file} has its turn at another commit`);
 for (const skip of skips) {
   if (process.argv.includes('--ci') && !isExcused(skip)) failures.push(describeSkip(skip));
   else console.log(`↷ ${describeSkip(skip)}`);

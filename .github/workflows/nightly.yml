@@ -102,6 +102,19 @@ jobs:
       - run: npm ci --no-audit --no-fund
       - run: npm run ${{ matrix.command }}
 
+  all-turns:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 150
+    container:
+      image: node:24-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: .ci/run --all
+
   services:
     runs-on: ubuntu-24.04
     timeout-minutes: 350

@@ -21,7 +21,7 @@ defaults:
 jobs:
   package:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 150
     # The tests need Debian's packages, and root for namespaces and mounts.
     container:
       image: node:24-bookworm
@@ -38,7 +38,7 @@ jobs:
           version=$(node -p 'require("./package.json").version')
           test "$GITHUB_REF" = "refs/tags/v$version"
           grep -E "^## $version \([0-9-]{10}\)$" CHANGELOG.md
-      - run: .ci/run
+      - run: .ci/run --all
       # Trusted publishing demands that the package names the repository that publishes it.
       - run: npm pkg set repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
       - run: npm pack

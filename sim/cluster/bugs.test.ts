@@ -1,20 +1,16 @@
 // Tier: long
 
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 
+import { countCommits } from '../../scripts/testing/turns.ts';
 import { simulate } from './search/simulate.ts';
 
 /** So many commits in a row search for all bugs. A turn takes about a minute of CPU. */
 const TURNS = 20;
 
 test('the deliberate bugs of this commit are found', async () => {
-  const commits = execFileSync('git', ['rev-list', '--count', 'HEAD'], {
-    cwd: import.meta.dirname,
-    encoding: 'utf8',
-  });
-  const args = ['--bugs', '--turn', `${(Number(commits) % TURNS) + 1}/${TURNS}`];
+  const args = ['--bugs', '--turn', `${(countCommits() % TURNS) + 1}/${TURNS}`];
   const output = await simulate(args);
   const message = `npm run sim:cluster -- ${args.join(' ')}\n${output}`;
   assert.match(output, /^(\d+) of \1 deliberate bugs found in /m, message);
