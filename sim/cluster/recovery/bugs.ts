@@ -18,6 +18,20 @@ export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
     story: 'script/newer-archive',
     edits: [['cluster/recovery/decision.ts', "earlier !== 'too late'", 'true']],
   },
+  'recovery: a database shows its old content for a later time': {
+    story: 'recovery/databases',
+    edits: [['cluster/recovery/take-archive.ts', 'missedBy(survived, reader.manifest)', '[]']],
+  },
+  'recovery: a lost period has no end': {
+    story: 'recovery/databases',
+    edits: [['cluster/recovery/finish.ts', ', ...endLostPeriods(nowMs)', '']],
+  },
+  'recovery: a volume shows files of a lost period': {
+    story: 'recovery/volume',
+    edits: [
+      ['cluster/recovery/volumes.ts', 'await noteLostPeriod(parts, volume, moment.clockMs);', ''],
+    ],
+  },
   'recovery: a volume keeps the end of each log': {
     story: 'recovery/volume',
     edits: [['cluster/recovery/volumes.ts', '(state) => surviving.isCurrent(state)', '() => true']],

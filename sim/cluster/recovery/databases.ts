@@ -1,6 +1,7 @@
 /**
  * The survivor of a cluster is behind the archive, except in one database. After the recovery, the
- * cluster must have all that it had: rows, names, settings and users.
+ * cluster must have all that it had: rows, names, settings and users. The survivor's old
+ * content must not pass for that of a later time.
  */
 
 import type { Cluster } from '../cluster.ts';
@@ -23,6 +24,7 @@ const MISSED: readonly Change[] = [
   ({ db }) => db.databases.rename('left', 'between'),
   ({ db }) => db.databases.rename('right', 'left'),
   ({ db }) => db.databases.rename('between', 'right'),
+  ({ db }) => append(db.database('dropped'), 14, false),
   ({ db }) => db.databases.drop('dropped'),
   ({ db }) => db.databases.fork('main', 'forked'),
   ({ db }) => db.databases.load('loaded', upload(fileWith(12))),
@@ -55,6 +57,7 @@ export async function tellLaggingSurvivor(cluster: Cluster, states: States): Pro
   await steps.pause(1000);
   const expected = await contentOf(steps, other);
   const { cluster: owner } = (await bucket.read()).manifest;
+  const lostAt = new Date(world.clock.calendar());
   lag[Symbol.dispose]();
   await recover(cluster, survivor);
   bucket.isReadOnly = false;
@@ -65,6 +68,28 @@ export async function tellLaggingSurvivor(cluster: Cluster, states: States): Pro
   const takeover = async (): Promise<string | null> =>
     (await bucket.read()).manifest.cluster === owner ? 'the archive is not taken over' : null;
   world.violate('archive', await world.eventually(60_000, takeover));
+  await checkPast(steps, survivor, lostAt);
+}
+
+async function checkPast(steps: ScriptSteps, survivor: Machine, lostAt: Date): Promise<void> {
+  const { world } = steps;
+  const recoveredAt = new Date(world.clock.calendar());
+  for (const name of ['main', 'left', 'right', 'loaded', 'ahead'])
+    for (const at of [lostAt, recoveredAt]) {
+      const copy = `${name}-${at.getTime()}`;
+      const what = `fork ${name} at ${at.toISOString()}`;
+      const run: Change = async ({ db }) => {
+        await db.databases.fork(name, copy, { at });
+        const found = (await idsIn(db.database(copy))).join();
+        const expected = (await idsIn(db.database(name))).join();
+        if (found !== expected) world.violate('restored', `${what} has ${found}, not ${expected}`);
+      };
+      if (at === recoveredAt || name === 'ahead') await steps.demand(survivor, what, run);
+      else await steps.cluster.ask(survivor, { client: 'script', what, run });
+    }
+  const run: Change = ({ db }) => db.databases.restore('dropped');
+  const answer = await steps.cluster.ask(survivor, { client: 'script', what: 'undrop', run });
+  if (answer.kind === 'done') world.violate('restored', 'a database is back without its last row');
 }
 
 async function contentOf(steps: ScriptSteps, machine: Machine): Promise<string> {

@@ -1,7 +1,8 @@
 /**
  * The survivor of a cluster has some logs of a volume, and lacks the end of the others. After the
  * recovery, the volume must be as it was after some call. That is no earlier than the last one that
- * the survivor had whole, or that the archive had. `past-model.ts` judges this.
+ * the survivor had whole, or that the archive had. `past-model.ts` judges this, and that
+ * each earlier time gives its own state or a refusal.
  */
 
 import { must } from '../../../src/base/pure/assert.ts';
@@ -21,10 +22,14 @@ export async function tellTornVolume(cluster: Cluster): Promise<void> {
   const application = await startIdle(cluster);
   const operator = must(application.operator, () => 'The plan has no restores');
   const copy = must(await application.idleCopy(), () => 'No copy runs');
+  const times: number[] = [];
   const work = async (): Promise<number> => {
     const deletion = draw.percent(30) ? [commit('job.db'), unlink('job.db')] : [];
-    for (const program of [...draw.shuffle([...PROGRAMS, ...PROGRAMS]).slice(2), ...deletion])
+    for (const program of [...draw.shuffle([...PROGRAMS, ...PROGRAMS]).slice(2), ...deletion]) {
       await runProgram(await application.idleCopy(), (recording) => program(recording, draw));
+      await world.sleep(10);
+      times.push(world.clock.calendar() - 5);
+    }
     await world.sleep(1000);
     return world.clock.calendar();
   };
@@ -45,11 +50,15 @@ export async function tellTornVolume(cluster: Cluster): Promise<void> {
     }
     await work();
   }
-  operator.onRecovery(fromMs);
+  operator.model.onRecovery(fromMs);
   await recover(cluster, survivor);
   bucket.isReadOnly = false;
   await interruptStart(world, survivor);
   await application.idleCopy();
+  for (const timeMs of times) {
+    const isShown = await operator.browse(timeMs);
+    if (!isShown && timeMs === times[0]) world.violate('volume', 'a whole moment is refused');
+  }
   cluster.add('voter');
   await application.check();
 }

@@ -34,6 +34,8 @@ export class PastModel {
   readonly #seen: Seen[] = [];
   /** The model of each group that has had the folder, oldest first. */
   readonly #models = new Map<GroupId, VolumeModel>();
+  /** The times whose changes a recovery may have lost. */
+  #lost: Window | null = null;
 
   constructor(nowMs: () => number) {
     this.#nowMs = nowMs;
@@ -65,10 +67,11 @@ export class PastModel {
     return model;
   }
 
-  /** The next term must find a folder of this window, even in the same group. */
-  onRecovery(window: Window): void {
+  /** The next term must find the folder of `fromMs` or a later one, even in the same group. */
+  onRecovery(fromMs: number): void {
     this.#models.clear();
-    this.expected = window;
+    this.#lost = { fromMs, toMs: this.#nowMs() };
+    this.expected = { fromMs, toMs: Infinity };
   }
 
   /** A restore or an export has given `found`. `shown` returns the part that it can know. */
@@ -86,6 +89,7 @@ export class PastModel {
     const possible = [
       ...all.slice(Math.max(0, first), last + 1),
       ...(isNextNear ? [next].flat() : []),
+      ...this.#recoveredFor(toMs),
     ];
     if (possible.findLast(({ folder }) => difference(shown(folder), found) === '') !== undefined)
       return null;
@@ -94,6 +98,13 @@ export class PastModel {
     );
     const text = `it is none of the ${possible.length} folders of its time`;
     return `${text}. First: ${ends[0]}. Last: ${ends[1]}`;
+  }
+
+  /** A time whose changes are lost may show the folder with which the volume has continued. */
+  #recoveredFor(timeMs: number): Seen[] {
+    const lost = this.#lost;
+    if (lost === null || timeMs <= lost.fromMs || timeMs > lost.toMs) return [];
+    return this.#seen.filter((one) => one.kind === 'found' && one.timeMs > lost.toMs).slice(0, 1);
   }
 }
 

@@ -37,8 +37,6 @@ export class VolumeOperator {
   readonly #draw: Draw;
   #requests = 0;
   #hasRestored = false;
-  /** The times whose changes a recovery may have lost. */
-  #lost: Window | null = null;
 
   constructor(cluster: Cluster) {
     const { world } = cluster;
@@ -66,7 +64,7 @@ export class VolumeOperator {
       if (draw.percent(12))
         await this.restore(this.#hasRestored && draw.percent(40) ? null : timeMs);
       else if (world.plan.hasArchive && draw.percent(20)) await this.#exportArchive(timeMs);
-      else if (draw.percent(20)) await this.#browse(timeMs);
+      else if (draw.percent(20)) await this.browse(timeMs);
       else await this.#export(timeMs);
     }
     await Promise.all(others);
@@ -85,12 +83,6 @@ export class VolumeOperator {
     const untilMs = world.now + 3000;
     await Promise.all([write(), this.#followArchive(() => world.now < untilMs)]);
     await this.awaitArchive();
-  }
-
-  /** A recovery keeps what was there at `fromMs`. A later time may show any state since then. */
-  onRecovery(fromMs: number): void {
-    this.#lost = { fromMs, toMs: this.#cluster.world.clock.calendar() };
-    this.model.onRecovery({ fromMs, toMs: Infinity });
   }
 
   /** The archive of an idle volume comes to have its last state. */
@@ -157,9 +149,7 @@ export class VolumeOperator {
 
   #windowOf(timeMs: number): Window {
     if (this.#cluster.world.clocks.anyIsWrong(0)) return { fromMs: 0, toMs: Infinity };
-    const lost = this.#lost;
-    const isLost = lost !== null && timeMs > lost.fromMs && timeMs <= lost.toMs;
-    return { fromMs: (isLost ? lost.fromMs : timeMs) - this.#skewMs, toMs: timeMs + this.#skewMs };
+    return { fromMs: timeMs - this.#skewMs, toMs: timeMs + this.#skewMs };
   }
 
   /** Null undoes the last restore. */
@@ -215,11 +205,13 @@ export class VolumeOperator {
       this.#violate(what, this.model.check(this.#windowOf(timeMs), exportedFolder(pieces)));
   }
 
-  async #browse(timeMs: number): Promise<void> {
+  /** Returns false if the node refuses. */
+  async browse(timeMs: number): Promise<boolean> {
     const at = timeText(timeMs);
     const found = await this.#withBrowser('browse', at, browsedFolder);
     if (found !== null)
       this.#violate(`browse ${at}`, this.model.check(this.#windowOf(timeMs), found, asListed));
+    return found !== null;
   }
 
   /** The application must be idle. */

@@ -4,6 +4,7 @@ import { must } from '../../base/pure/assert.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { type Moment, timeText } from '../../database/history/moment.ts';
 import { folderVolumeOf } from '../../sqlite/request/database-settings.ts';
+import type { LostSince } from '../catalog/lost-periods.ts';
 import { hashOfUsers, type Survived, type SurvivedLog } from '../catalog/survived.ts';
 import { volumeOf } from '../catalog/volume-rules.ts';
 import { type Archived, groupOf, keyOf, lastWritten, type Manifest } from './manifest.ts';
@@ -56,6 +57,23 @@ export function newerInArchive(manifest: Manifest, survived: Survived): NewerInA
   if (isLater && hashOfUsers(users) !== survived.usersHash)
     newer.push({ kind: 'users', name: '(users)', volume: null, lineage: 0, timeMs });
   return newer;
+}
+
+/** Returns the survivor's groups that lack a change of their content or name, and since when. */
+export function missedBy(survived: Survived, manifest: Manifest): LostSince[] {
+  const lineages = lineagesIn(manifest, survived);
+  const missed: LostSince[] = [];
+  for (const [lineage, own] of namedLogsOf(survived)) {
+    const archived = lineages.get(lineage)?.find(({ id }) => id >= own.id);
+    if (archived === undefined) continue;
+    const end = archived.spans.at(-1)?.end;
+    const lacksWrites = !own.hasCopy || (end && lacksState(survived, archived.id, end));
+    if (lacksWrites) missed.push([own.id, own.clockMs]);
+    const changes = [...archived.renames.map(({ untilMs }) => untilMs), archived.endedMs ?? 0];
+    const changedMs = changes.find((ms) => ms > survived.catalogMs);
+    if (changedMs !== undefined) missed.push([own.id, changedMs - 1]);
+  }
+  return missed;
 }
 
 /** Whether the archive is right about names, settings and users. These have no log position. */

@@ -15,6 +15,7 @@ import {
 import { noData } from '../../database/requests/no-data.ts';
 import { moved } from '../../database/state/failure.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
+import { checkNotLost } from '../catalog/lost-periods.ts';
 import { checkName, unknownDatabase } from '../catalog/names.ts';
 import { holdersFirst } from '../catalog/placement/placement.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
@@ -215,6 +216,7 @@ export class TimeTravel {
         'it exists, so give the time or the log index as "at"',
       );
     const { record, last, within } = this.#find(timeline, name, moment);
+    await checkNotLost(parts.table, record.id, moment);
     const isOther = isOtherDatabase(record, lastHolder);
     const ofSource =
       isOther && question.kind === 'restore' ? checkOtherSource(name, this.#hasTenant) : [];

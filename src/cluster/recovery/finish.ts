@@ -11,6 +11,7 @@ import { isPassing } from '../archive/restore-cluster.ts';
 import { openArchive } from '../archive/restore.ts';
 import type { Access } from '../archive/sealed-store.ts';
 import { noted, notedStart } from '../catalog/archive-notes.ts';
+import { endLostPeriods } from '../catalog/lost-periods.ts';
 import { STEP_MS } from '../control/parts.ts';
 import type { ClusterParts } from '../databases/cluster-parts.ts';
 import { endRecovery, type Recovery } from '../databases/recovery.ts';
@@ -88,6 +89,8 @@ async function attempt(
   await takeCatalog(parts, archive);
   const takenThrough = lastWritten(archive.reader.manifest);
   const survived = JSON.stringify({ ...archive.survived, archive: 'too late', takenThrough });
-  await table.change([...noted({ survived }), ...notedStart(clock.calendar())], STEP_MS);
+  const nowMs = clock.calendar();
+  const changes = [...noted({ survived }), ...notedStart(nowMs), ...endLostPeriods(nowMs)];
+  await table.change(changes, STEP_MS);
   await agent.catchUp(STEP_MS);
 }

@@ -13,7 +13,9 @@ import { blocksOf, forward, type Source, startsOf } from '../../database/history
 import { checkpointOf } from '../../database/history/recorder.ts';
 import { stateOf } from '../../database/state/metadata.ts';
 import type { Index } from '../../replication/raft/entry.ts';
+import { beginLostPeriods } from '../catalog/lost-periods.ts';
 import { folderDatabaseOf } from '../catalog/names.ts';
+import { STEP_MS } from '../control/parts.ts';
 import { rebuildIn, withSource } from '../history/local-history.ts';
 import type { Scanned } from '../volume/past/cut.ts';
 import { groupsOf, type PastRecord } from '../volume/past/from-history.ts';
@@ -114,6 +116,23 @@ export class SurvivingVolume {
       return scanned ?? (isBeyond ? MISSING : { ...saved, startsLate: true });
     });
   }
+}
+
+/** Returns the time of the node's last whole moment of a volume, or 0 if none is found. */
+export async function lastWholeMs(parts: RecoveryParts, volume: string): Promise<number> {
+  const searching = new SurvivingVolume(parts, volume).lastMoment();
+  using moment = await searching.catch(nullIf('disk-full', 'not-kept', 'corrupt'));
+  return moment?.clockMs ?? 0;
+}
+
+/** Closes a volume's history after `wholeMs`. Call it before the folder is replaced or dropped. */
+export async function noteLostPeriod(
+  { agent, table }: RecoveryParts,
+  volume: string,
+  wholeMs: number,
+): Promise<void> {
+  const folder = agent.named.get(folderDatabaseOf(volume))?.record;
+  if (folder !== undefined) await table.change(beginLostPeriods([[folder.id, wholeMs]]), STEP_MS);
 }
 
 /** The node may have heard of the end of a group without getting its last entries. */

@@ -7,9 +7,10 @@ import { moved } from '../../database/state/failure.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 import { chooseByName } from '../archive/choose.ts';
-import { hasLaterCatalog, lineagesIn, type NewerInArchive } from '../archive/newer.ts';
+import { hasLaterCatalog, lineagesIn, missedBy, type NewerInArchive } from '../archive/newer.ts';
 import { type ArchiveSource, rebuildFrom } from '../archive/restore.ts';
 import type { Change } from '../catalog/ask.ts';
+import { beginLostPeriods } from '../catalog/lost-periods.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import type { Survived } from '../catalog/survived.ts';
 import { configure } from '../catalog/transitions.ts';
@@ -18,6 +19,7 @@ import { type Parts, STEP_MS } from '../control/parts.ts';
 import { settingsAnew } from '../history/publish.ts';
 import { recordsOf } from '../volume/databases.ts';
 import { drop, giveName, isMadeAnew, type RecoveryParts, replace } from './replace.ts';
+import { lastWholeMs, noteLostPeriod } from './surviving-volume.ts';
 
 /** The archive of a recovered node. */
 export interface ComparedArchive extends ArchiveSource {
@@ -33,9 +35,11 @@ export async function takeDatabases(parts: RecoveryParts, archive: ComparedArchi
   const { agent, logger } = parts;
   const { reader, survived, newer } = archive;
   const own = byLineage(parts);
+  await parts.table.change(beginLostPeriods(missedBy(survived, reader.manifest)), STEP_MS);
   for (const { kind, lineage, volume } of newer) {
     const record = own.get(lineage);
     if (kind !== 'drop' || record === undefined) continue;
+    if (volume !== null) await noteLostPeriod(parts, volume, await lastWholeMs(parts, volume));
     const files = volume === null ? [] : recordsOf(agent.catalog, volume).values();
     for (const one of [...files, record]) await drop(parts, one);
     logger.info?.('Dropped a database, as the archive says', { database: String(record.name) });

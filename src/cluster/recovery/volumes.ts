@@ -22,7 +22,7 @@ import type { FileState, VolumeMoment } from '../volume/past/moment.ts';
 import { KEEP_JOURNALS } from '../volume/past/restore-attempt.ts';
 import { storePositions } from '../volume/positions.ts';
 import { drop, isMadeAnew, type RecoveryParts, replace } from './replace.ts';
-import { SurvivingVolume } from './surviving-volume.ts';
+import { lastWholeMs, noteLostPeriod, SurvivingVolume } from './surviving-volume.ts';
 import type { ComparedArchive } from './take-archive.ts';
 
 /** Where the state of a database comes from. `isCurrent` if the database has that state now. */
@@ -78,6 +78,7 @@ async function takeArchived(
     );
   if (groupOf(moment.folder.group.lineage) !== wanted) return false;
   await fetchBlobs(parts, archive.reader, { volume, pages: moment.folder.pages });
+  await noteLostPeriod(parts, volume, await lastWholeMs(parts, volume));
   await dropUnused(parts, volume, moment);
   await install(parts, { ...moment, volume }, ({ group: { key, lineage, settings } }) => ({
     id: groupOf(key),
@@ -116,6 +117,7 @@ async function takeOwn(parts: RecoveryParts, volume: string): Promise<boolean> {
   await dropUnused(parts, volume, moment);
   const folder = { group: moment.folder.group, index: moment.folder.point.index };
   if ([folder, ...moment.files.values()].every((state) => surviving.isCurrent(state))) return true;
+  await noteLostPeriod(parts, volume, moment.clockMs);
   await install(parts, { ...moment, volume }, (state) => ({
     id: state.group.id,
     isFirst: state.group.id === state.group.lineage,

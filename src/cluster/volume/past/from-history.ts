@@ -15,6 +15,7 @@ import { forward, type Source, startsOf } from '../../../database/history/past.t
 import { checkpointOf } from '../../../database/history/recorder.ts';
 import { noData } from '../../../database/requests/no-data.ts';
 import type { Index } from '../../../replication/raft/entry.ts';
+import { checkNotLost } from '../../catalog/lost-periods.ts';
 import { folderDatabaseOf } from '../../catalog/names.ts';
 import type { DatabaseRecord } from '../../catalog/records.ts';
 import { volumeOf } from '../../catalog/volume-rules.ts';
@@ -106,6 +107,7 @@ export async function folderFromHistory(
   const groups = await groupsOf(parts, target.volume);
   const folder = groups.find((one) => one.id === id);
   if (folder === undefined) throw new QuorliteError('not-kept', 'its history has expired');
+  await checkNotLost(parts.table, folder.id, moment);
   const timeMs = Math.min(moment.clockMs, folder.endedMs ?? Infinity);
   const read = async <T>(
     asking: AskingParts,
