@@ -1,5 +1,5 @@
 /**
- * The survivor of a cluster is behind the archive, except in one database. After the recovery, the
+ * The survivor of a cluster is behind the archive, except in two databases. After the recovery, the
  * cluster must have all that it had: rows, names, settings and users. The survivor's old
  * content must not pass for that of a later time.
  */
@@ -16,7 +16,7 @@ import { starve } from './starve.ts';
 
 type Change = (running: Running) => Promise<unknown>;
 
-const NAMES = ['ahead', 'left', 'right', 'dropped', 'loaded'];
+const NAMES = ['ahead', 'left', 'right', 'dropped', 'loaded', 'whole'];
 
 const MISSED: readonly Change[] = [
   ({ db }) => append(db, 10, false),
@@ -24,6 +24,7 @@ const MISSED: readonly Change[] = [
   ({ db }) => db.databases.rename('left', 'between'),
   ({ db }) => db.databases.rename('right', 'left'),
   ({ db }) => db.databases.rename('between', 'right'),
+  ({ db }) => db.databases.rename('whole', 'renamed'),
   ({ db }) => append(db.database('dropped'), 14, false),
   ({ db }) => db.databases.drop('dropped'),
   ({ db }) => db.databases.fork('main', 'forked'),
@@ -46,9 +47,9 @@ export async function tellLaggingSurvivor(cluster: Cluster, states: States): Pro
   }
   await steps.pause(3000);
   world.hasLostEntries = true;
-  const ahead = steps.partsOf(other).operations.get('ahead').record.id;
+  const fed = ['ahead', 'whole'].map((name) => steps.partsOf(other).operations.get(name).record.id);
   const knowsCatalog = steps.draw.percent(30);
-  const lag = starve(survivor, (group) => group !== ahead && !(group === 0 && knowsCatalog));
+  const lag = starve(survivor, (group) => !fed.includes(group) && !(group === 0 && knowsCatalog));
   await steps.pause(3000);
   for (const change of MISSED) await steps.insist(other, 'change', change);
   await steps.pause(30_000);
@@ -74,7 +75,7 @@ export async function tellLaggingSurvivor(cluster: Cluster, states: States): Pro
 async function checkPast(steps: ScriptSteps, survivor: Machine, lostAt: Date): Promise<void> {
   const { world } = steps;
   const recoveredAt = new Date(world.clock.calendar());
-  for (const name of ['main', 'left', 'right', 'loaded', 'ahead'])
+  for (const name of ['main', 'left', 'right', 'loaded', 'renamed', 'ahead'])
     for (const at of [lostAt, recoveredAt]) {
       const copy = `${name}-${at.getTime()}`;
       const what = `fork ${name} at ${at.toISOString()}`;
@@ -87,9 +88,12 @@ async function checkPast(steps: ScriptSteps, survivor: Machine, lostAt: Date): P
       if (at === recoveredAt || name === 'ahead') await steps.demand(survivor, what, run);
       else await steps.cluster.ask(survivor, { client: 'script', what, run });
     }
-  const run: Change = ({ db }) => db.databases.restore('dropped');
-  const answer = await steps.cluster.ask(survivor, { client: 'script', what: 'undrop', run });
-  if (answer.kind === 'done') world.violate('restored', 'a database is back without its last row');
+  const run: Change = async ({ db }) => {
+    await db.databases.restore('dropped');
+    const found = await idsIn(db.database('dropped'));
+    if (!found.includes(14)) world.violate('restored', 'a database is back without its last row');
+  };
+  await steps.cluster.ask(survivor, { client: 'script', what: 'undrop', run });
 }
 
 async function contentOf(steps: ScriptSteps, machine: Machine): Promise<string> {
