@@ -17,14 +17,14 @@ const LAST_RELEASE = join(await checkout(releaseOf('0.5').commit), 'dist/cli/mai
 const LAUNCHER = '#!/bin/sh\nexec node /opt/quorlite/bin/quorlite.js "$@"';
 
 const RETIRE = `systemctl disable --now quorlite
-  rm -r /etc/quorlite /var/lib/quorlite /etc/systemd/system/quorlite.service*`;
+  rm -rf /etc/quorlite /var/lib/quorlite /etc/systemd/system/quorlite.service*`;
 
 const ON_SOCKET = `require('http')
   .createServer((_, answer) => answer.end(JSON.stringify(process.env)))
   .listen('/var/lib/quorlite-app/socket')`;
 
 async function exercise(system: System): Promise<void> {
-  for (const form of [onlySql, sharedUser, ofLastRelease, ownUser, forContainers]) {
+  for (const form of [onlySql, sharedUser, ofLastRelease, copiedUnit, ownUser, forContainers]) {
     await form(system);
     await system.sh(RETIRE);
   }
@@ -69,6 +69,20 @@ async function ofLastRelease(system: System): Promise<void> {
   await system.sh('systemctl stop quorlite; cd /operator; quorlite recover --yes');
   assert.match(await system.until('curl -sf 127.0.0.1:8080'), /kept/);
   assert.equal(await system.sh('find /var/lib/quorlite -user root'), '');
+}
+
+/** The unit is the one that release 0.5 offered for copying. */
+async function copiedUnit(system: System): Promise<void> {
+  const unit = `${releaseOf('0.5').commit}:deploy/run/quorlite-run.service`;
+  system.write('/etc/systemd/system/quorlite.service', run('git', '-C', ROOT, 'show', unit));
+  system.write(
+    '/etc/quorlite/quorlite.toml',
+    'data = "/var/lib/app/node"\nvolume = ["/var/lib/app/files"]\n',
+  );
+  await system.sh('useradd app; systemctl daemon-reload; systemctl start quorlite');
+  await system.until('curl -sf -X POST 127.0.0.1:3000/first');
+  await system.sh('systemctl restart quorlite');
+  assert.match(await system.until('curl -sf 127.0.0.1:3000'), /first bye$/);
 }
 
 async function ownUser(system: System): Promise<void> {
