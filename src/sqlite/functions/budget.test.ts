@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { GCProfiler } from 'node:v8';
 
 import { cpuMsOf } from '../../base/pure/cpu-time.suite.ts';
 import { Client, statementOf } from '../execute/client.suite.ts';
@@ -82,13 +83,22 @@ function workOf(sql: string): ConnectionWork {
   return { statements: [statementOf(sql)], transaction: false, rows: true, format, mode: 'read' };
 }
 
+/** Leaves out full garbage collections, whose time depends on the other tests in this process. */
+function ownCpuMsOf(work: () => void): number {
+  const profiler = new GCProfiler();
+  profiler.start();
+  const ms = cpuMsOf(work);
+  const full = profiler.stop().statistics.filter(({ gcType }) => gcType === 'MarkSweepCompact');
+  return full.reduce((left, { cost }) => left - cost / 1000, ms);
+}
+
 test('every function leaves the main thread soon after its budget is spent', () => {
   for (const [name, calls] of Object.entries(CALLS))
     for (const [at, call] of calls.entries())
       // SQLite does not look at the budget between the columns of a row.
       for (const count of [1, Math.min(100, Math.ceil(9000 / call.length))]) {
         const sql = `SELECT ${times(count, `length(${call})`)} FROM given`;
-        const ms = cpuMsOf(() => main.run(workOf(sql), limits));
+        const ms = ownCpuMsOf(() => main.run(workOf(sql), limits));
         assert(ms < CPU_MS_MAX, `${count} of call ${at} of ${name} took ${ms} ms`);
       }
 });
