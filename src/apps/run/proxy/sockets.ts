@@ -29,6 +29,12 @@ const CONNECT_MS = 2000;
 /** How many new connections may wait for the node. The kernel lowers it to `somaxconn`. */
 const BACKLOG = 65_535;
 
+/** After a longer turn of the event loop, new clients are likely to be in a listener's queue. */
+const SHORT_TURN_MS = 1;
+
+/** A node that stays busy closes its listeners after so many long turns. */
+const LONG_TURNS_MAX = 100;
+
 /** How long a client may take no bytes, or stay silent after the application has closed. */
 const STALL_MS = 300_000;
 
@@ -46,10 +52,7 @@ export async function listenOnRoutes(
   let accepted = 0;
   // The kernel resets the connections in a closed listener's queue, so take those first.
   const stop = async (): Promise<void> => {
-    const limit = accepted + BACKLOG;
-    await setImmediate();
-    for (let before = -1; before < accepted && accepted < limit; await setImmediate())
-      before = accepted;
+    await whenQueuesEmpty(() => accepted);
     for (const server of servers.splice(0)) server.close();
   };
   for (const { listen, target } of routes) {
@@ -106,6 +109,21 @@ export async function connectToTarget(
 export function proxyHeaderOf({ client, listener }: Omit<ProxyRequest, 'target'>): string {
   const family = client.host.includes(':') ? 'TCP6' : 'TCP4';
   return `PROXY ${family} ${client.host} ${listener.host} ${client.port} ${listener.port}\r\n`;
+}
+
+/** Resolves at the end of a short turn of the event loop in which no client was accepted. */
+async function whenQueuesEmpty(countAccepted: () => number): Promise<void> {
+  const limit = countAccepted() + BACKLOG;
+  let longTurns = 0;
+  await setImmediate();
+  while (countAccepted() < limit && longTurns < LONG_TURNS_MAX) {
+    const before = countAccepted();
+    const startedMs = performance.now();
+    await setImmediate();
+    if (countAccepted() > before) continue;
+    if (performance.now() - startedMs < SHORT_TURN_MS) return;
+    longTurns++;
+  }
 }
 
 /** `[::]` takes IPv4 clients too, unless another route has an IPv4 address on its port. */
