@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 
 import { must } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
-import type { Logger } from '../../base/pure/logger.ts';
+import { Pace } from '../../database/history/pace.ts';
 import { emptyFirstPage } from '../../sqlite/pages/first-page.ts';
 import type { FileAccess } from '../../volume/core/acl.ts';
 import { HostNameCheck } from '../../volume/core/host-names.ts';
@@ -19,6 +19,7 @@ import type { Change } from '../catalog/ask.ts';
 import { type KnownApplication, storeApplication } from './application-identity.ts';
 import { DROP_BLOBS } from './blobs/extents.ts';
 import { bytesOfName, FOLDER_TABLES, PLAIN_FOLDER_FORMAT } from './folder-schema.ts';
+import type { VolumeParts } from './group.ts';
 import type { LocalFolder, SourceEntry } from './local-folder.ts';
 import { LostXattrs } from './lost-xattrs.ts';
 import type { VolumeStore } from './store.ts';
@@ -53,24 +54,34 @@ export class MoveIn {
   readonly #usage = { bytes: 0, inodes: 0, databases: 0, xattrBytes: 0 };
   readonly #hostNames: HostNameCheck;
   readonly #lost: LostXattrs;
+  readonly #pace: Pace;
   readonly #directories = new Map<string, Inode>();
   /** The files with several names, by their identity. */
   readonly #linked = new Map<string | null, Inode>();
   #keptAsBytes = 0;
 
-  constructor(store: VolumeStore, source: MoveInSource, logger: Logger) {
+  constructor(
+    store: VolumeStore,
+    source: MoveInSource,
+    { clock, logger }: Pick<VolumeParts, 'clock' | 'logger'>,
+  ) {
     this.#store = store;
     this.#source = source;
     this.#limits = store.limits;
     this.#hostNames = new HostNameCheck(source.folder.hostNames);
     this.#lost = new LostXattrs(source.folder.path, logger);
+    this.#pace = new Pace(clock, null);
   }
 
   /** Returns the id of the volume. @throws {QuorliteError} `configuration` */
   async run(): Promise<string> {
     const { entries, driven, applications } = this.#source;
     await this.#reset();
-    for await (const entry of entries) await this.#add(entry);
+    for await (const entry of entries) {
+      // A socket delivers thousands of small files in one turn, which would delay the heartbeats.
+      if (this.#pace.isDue) await this.#pace.pause();
+      await this.#add(entry);
+    }
     for (const [path, name] of driven) await this.#adopt(path, name);
     this.#lost.finish();
     await this.#store.durable();

@@ -275,7 +275,7 @@ export class Volumes {
           'folders. The volume gets those of this node',
         { ...fields, nodes: source.preparedOtherwise },
       );
-    return await new MoveIn(store, source, logger).run();
+    return await new MoveIn(store, source, this.#parts).run();
   }
 
   /** Asks all nodes for their folders. Rejects unless this node's is the one to move in. */

@@ -140,7 +140,7 @@ async function createFolder(parts: CreationParts, wanted: NewVolume): Promise<Da
 }
 
 async function fill(
-  { attachments }: CreationParts,
+  { attachments, clock }: CreationParts,
   folder: DatabaseRecord,
   { volume, entries, signal }: NewVolume,
 ): Promise<string[]> {
@@ -163,7 +163,7 @@ async function fill(
     takesXattrs: true,
   };
   try {
-    await new MoveIn(store, source, logger).run();
+    await new MoveIn(store, source, { clock, logger }).run();
   } catch (cause) {
     if (!attachment.over.aborted || signal.aborted) throw cause;
     const text = `this node has lost the volume (${messageOf(cause)}). Try again`;
