@@ -1,6 +1,6 @@
 import type { CommandSpec } from '../../command.ts';
 import { nodeDataOption } from '../../machine/installed.ts';
-import { option } from '../../options/table.ts';
+import { option, shared } from '../../options/table.ts';
 import { flag } from '../../options/value.ts';
 import { type SupervisionOptions, supervisionOptions } from '../../run-command/options.ts';
 
@@ -31,7 +31,7 @@ export const MOUNT: CommandSpec<MountOptions> = {
   second: { name: '<directory>', about: 'a new or empty folder' },
   rest: { name: '[command...]', about: 'after --, the program for which the mount lasts' },
   options: {
-    data: nodeDataOption,
+    data: shared(nodeDataOption),
     wait: option(flag(), {
       about: 'wait for the node, and until no other machine has the volume',
       default: 'false',
@@ -61,7 +61,7 @@ export const UNMOUNT: CommandSpec<UnmountOptions> = {
   notes: '',
   argument: { name: '<directory>', about: 'the folder that was given to volume mount' },
   options: {
-    data: nodeDataOption,
+    data: shared(nodeDataOption),
     force: option(flag(), { about: 'even if a file is open for writing', default: 'false' }),
   },
   envPrefix: 'QUORLITE_UNMOUNT_',
