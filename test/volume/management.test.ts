@@ -130,6 +130,23 @@ test('a folder that is in use, changes or is too large makes no volume', async (
   await says(machines, 'volume create shop --from from', /^[12]: .*open for writing/);
 });
 
+test('a copy names the links that still lead to its original', async () => {
+  await using machines = await startAlone();
+  await sh(
+    machines.path(0),
+    'mkdir -p from/d; cd from; ln -s "$PWD/d" absolute; ln -s ../../from d/up; ln -s ../d d/within',
+  );
+  const warned = /^0: (?!.*d\/within).*leads out.*\/absolute".*leads out.*\/d\/up"/s;
+  await says(machines, 'volume create shop --from from', warned);
+  await says(machines, 'volume fork shop copy', warned);
+});
+
+test('an interrupted export makes no volume', async () => {
+  await using machines = await startAlone();
+  await sh(machines.path(0), 'mkdir -p from/QUORLITE-EXPORT-UNFINISHED');
+  await says(machines, 'volume create shop --from from', /^[12]: .*export that has not finished/);
+});
+
 test('a new volume does not get the excluded files of a dropped one with its name', async () => {
   await using machines = await startAlone();
   await createVolumes(machines, ['shop'], { exclude: ['key'] });

@@ -53,7 +53,7 @@ export interface LocalFolder {
   readonly path: string;
   readonly application: ApplicationIdentity;
   readonly hostNames: HostNames | null;
-  /** Returns where in the folder a file of the drivers is, or null if it is elsewhere. */
+  /** Returns where in the folder a file of the drivers, or a link's target, is. Else null. */
   relativeOf(driverPath: string): string | null;
   /** Returns the access and the owner of such a file, or null if this machine has none. */
   accessOf(path: string): Promise<(FileAccess & Pick<Attributes, 'uid' | 'gid'>) | null>;

@@ -8,7 +8,7 @@ import { emptyRoot, ownedBy } from './manage/creation.ts';
 import { MoveIn } from './move-in.ts';
 import type { VolumeStore } from './store.ts';
 
-test('MoveIn lets the node send heartbeats while neither the source nor the store waits', async () => {
+test('MoveIn lets heartbeats pass while neither the source nor the store waits', async () => {
   let nowMs = 0;
   let turnStartMs = 0;
   const clock = {
@@ -30,7 +30,12 @@ test('MoveIn lets the node send heartbeats while neither the source nor the stor
   const root = emptyRoot(0);
   const directories = Array.from({ length: 100 }, (_, at) => ({ ...root, path: `d${at}` }));
   const source = {
-    folder: { path: 'data', hostNames: null, accessOf: () => Promise.resolve(null) },
+    folder: {
+      path: 'data',
+      hostNames: null,
+      accessOf: () => Promise.resolve(null),
+      relativeOf: () => null,
+    },
     entries: ownedBy(null, [root, ...directories]),
     fingerprint: null,
     driven: new Map<string, string>(),

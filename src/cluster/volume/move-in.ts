@@ -2,6 +2,7 @@ import { posix } from 'node:path';
 
 import { must } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
+import type { Logger } from '../../base/pure/logger.ts';
 import { Pace } from '../../database/history/pace.ts';
 import { emptyFirstPage } from '../../sqlite/pages/first-page.ts';
 import type { FileAccess } from '../../volume/core/acl.ts';
@@ -26,7 +27,7 @@ import type { VolumeStore } from './store.ts';
 
 /** What is moved in. */
 export interface MoveInSource {
-  readonly folder: Pick<LocalFolder, 'path' | 'hostNames' | 'accessOf'>;
+  readonly folder: Pick<LocalFolder, 'path' | 'hostNames' | 'accessOf' | 'relativeOf'>;
   /** The folder itself, and then each directory before its entries. */
   readonly entries: AsyncIterable<SourceEntry>;
   readonly fingerprint: string | null;
@@ -38,7 +39,7 @@ export interface MoveInSource {
   readonly takesXattrs: boolean;
 }
 
-/** Further SQLite files that stay bytes are not named in the log. */
+/** Further SQLite files that stay bytes, and links that lead out, are not named in the log. */
 const NOTICES_MAX = 100;
 
 const UNITS = { bytes: 'bytes', inodes: 'inodes', xattrBytes: 'bytes of extended attributes' };
@@ -54,11 +55,13 @@ export class MoveIn {
   readonly #usage = { bytes: 0, inodes: 0, databases: 0, xattrBytes: 0 };
   readonly #hostNames: HostNameCheck;
   readonly #lost: LostXattrs;
+  readonly #logger: Logger;
   readonly #pace: Pace;
   readonly #directories = new Map<string, Inode>();
   /** The files with several names, by their identity. */
   readonly #linked = new Map<string | null, Inode>();
   #keptAsBytes = 0;
+  #outwardLinks = 0;
 
   constructor(
     store: VolumeStore,
@@ -70,6 +73,7 @@ export class MoveIn {
     this.#limits = store.limits;
     this.#hostNames = new HostNameCheck(source.folder.hostNames);
     this.#lost = new LostXattrs(source.folder.path, logger);
+    this.#logger = logger;
     this.#pace = new Pace(clock, null);
   }
 
@@ -118,6 +122,7 @@ export class MoveIn {
     const { path, attributes, xattrs, identity } = entry;
     if (this.#hostNames.shouldReport(posix.basename(path), attributes.target))
       await this.#store.handle({ kind: 'notice', path, subject: 'host name' });
+    this.#warnOfLink(entry);
     const known = this.#linked.get(identity);
     if (known !== undefined) return await this.#link(path, known);
     const inode = await this.#create(path, { ...attributes, xattrs });
@@ -128,6 +133,23 @@ export class MoveIn {
     if (entry.isSqlite && inode.database === null && this.#keptAsBytes++ < NOTICES_MAX)
       await this.#store.handle({ kind: 'notice', path, subject: 'kept as bytes' });
     await this.#link(path, inode);
+  }
+
+  /** A link that passes through the folder's own path stays inside only if the mount is there. */
+  #warnOfLink({ path, attributes }: SourceEntry): void {
+    if (attributes.target === null) return;
+    const { folder } = this.#source;
+    const name = bytesOfName(path).toString();
+    const target = bytesOfName(attributes.target).toString();
+    const fromTop = posix.isAbsolute(target) ? target : posix.join(posix.dirname(name), target);
+    if (!/^(?:\.\.)?\//.test(`${fromTop}/`)) return;
+    if (folder.relativeOf(posix.resolve('/', folder.path, fromTop)) !== null) return;
+    if (this.#outwardLinks++ >= NOTICES_MAX) return;
+    this.#logger.warn?.(
+      'A link leads out of its volume, so writes through it can change files that the volume ' +
+        'does not protect. For a target inside the volume, use a relative link that stays inside',
+      { path: posix.join(folder.path, name), target },
+    );
   }
 
   /** Makes the file of a database that the cluster has, with any directories that it lacks. */

@@ -10,6 +10,7 @@ import { withMode } from '../../../volume/core/acl.ts';
 import { AccessCopier } from '../../../volume/fuse/copy-access.ts';
 import { pathUnder } from '../../../volume/fuse/disk-files.ts';
 import { removeAcls } from '../../../volume/fuse/disk-xattrs.ts';
+import { UNFINISHED_EXPORT } from '../../run/volume/note.ts';
 import { visible } from '../../shell/cell.ts';
 import { interruptible } from '../interruptible.ts';
 import { Progress } from '../progress.ts';
@@ -17,9 +18,6 @@ import type { ExportOptions } from './commands.ts';
 import { ExportReceiver } from './receive.ts';
 import { archiveSource, clusterSource, type ExportSource, onlyVolume } from './sources.ts';
 import { type Unpacked, Unpacker, type UnpackTarget } from './unpack.ts';
-
-/** Holds what was received. While it is in the target, the export is not complete. */
-const UNFINISHED = 'QUORLITE-EXPORT-UNFINISHED';
 
 /** `quorlite volume export`: resolves with the exit code. A failure leaves the folder empty. */
 export function exportVolume(options: ExportOptions, directory: string): Promise<number> {
@@ -42,7 +40,7 @@ export function exportVolume(options: ExportOptions, directory: string): Promise
 async function write(source: ExportSource, volume: string, target: UnpackTarget): Promise<number> {
   const { directory, access } = target;
   const top = pathUnder(directory, '');
-  const received = path.join(directory, UNFINISHED);
+  const received = path.join(directory, UNFINISHED_EXPORT);
   const mayHaveAcl = await prepare(directory);
   const progress = new Progress(process.stderr, null);
   try {
@@ -107,7 +105,7 @@ async function prepare(directory: string): Promise<boolean> {
     if (ownNames(directory).length > 0) throw new Error('it is not empty. Name a new folder');
     fs.chmodSync(directory, 0o700);
     const hasNoAcl = await removeAcls(pathUnder(directory, ''));
-    fs.mkdirSync(path.join(directory, UNFINISHED));
+    fs.mkdirSync(path.join(directory, UNFINISHED_EXPORT));
     return !hasNoAcl;
   } catch (cause) {
     throw new QuorliteError('configuration', `Cannot export to ${directory}: ${messageOf(cause)}`, {

@@ -10,7 +10,6 @@ import {
   type ApplicationIdentity,
   digestsOfCommand,
 } from '../../../cluster/volume/application-identity.ts';
-import { bytesOfName } from '../../../cluster/volume/folder-schema.ts';
 import type {
   FolderLayout,
   FolderState,
@@ -24,7 +23,14 @@ import { canReadXattrs } from '../../../volume/fuse/disk-xattrs.ts';
 import { Progress } from '../../cli/progress.ts';
 import { exclusionUnder, keepExcluded } from './exclusions.ts';
 import { isMounted } from './mounts.ts';
-import { beginNote, finishNote, isReserved, readNote, type VolumeNote } from './note.ts';
+import {
+  beginNote,
+  finishNote,
+  isReserved,
+  readNote,
+  UNFINISHED_EXPORT,
+  type VolumeNote,
+} from './note.ts';
 import { claimOwnFolder } from './own-folder.ts';
 import { layoutOf, readXattrsOf, withXattrs } from './source-access.ts';
 import { entriesOf, filesUnder, type FoundFile, readPieces } from './source-files.ts';
@@ -92,6 +98,7 @@ export class DiskFolder implements LocalFolder {
   async state(ignored: ReadonlySet<string>): Promise<FolderState> {
     const note = this.#readNote();
     if (note !== null) return { kind: 'moved in', id: note.id };
+    this.#checkComplete();
     const { stamp, count } = await this.#measure(ignored);
     if (count === 0) return { kind: 'own', fingerprint: null };
     await this.#checkUnused();
@@ -118,10 +125,8 @@ export class DiskFolder implements LocalFolder {
       );
     const progress = new Progress(process.stderr, bytes);
     try {
-      for await (const entry of entriesOf(withXattrs(this.#files(ignored)))) {
-        this.#warnOfLink(entry);
+      for await (const entry of entriesOf(withXattrs(this.#files(ignored))))
         yield { ...entry, read: () => progress.count(entry.read()) };
-      }
       if (count > 0)
         progress.finish(
           `Loaded ${this.path} (${count} ${count === 1 ? 'file' : 'files'}, ${progress.counted})`,
@@ -148,21 +153,18 @@ export class DiskFolder implements LocalFolder {
     return readNote(this.path);
   }
 
+  #checkComplete(): void {
+    if (!fs.existsSync(path.join(this.path, UNFINISHED_EXPORT))) return;
+    const reason = `${UNFINISHED_EXPORT} marks an export that has not finished. Export again`;
+    throw new QuorliteError('configuration', `Cannot move ${this.path} in: ${reason}`);
+  }
+
   /** Later writes of such a program would go to the files that are set aside. */
   async #checkUnused(): Promise<void> {
     const writer = await findWriter(this.path);
     if (writer === null) return;
     const reason = `process ${writer.pid} has ${writer.file} open for writing. Stop it first`;
     throw new QuorliteError('configuration', `Cannot move ${this.path} in: ${reason}`);
-  }
-
-  #warnOfLink({ path: name, attributes: { target } }: SourceEntry): void {
-    if (target === null) return;
-    const link = path.join(this.path, bytesOfName(name).toString());
-    const leadsTo = path.resolve(path.dirname(link), bytesOfName(target).toString());
-    const text = 'A link leads out of its volume. Its target is protected only if it is in another';
-    if (relativeIn(this.#volume, leadsTo) === null)
-      this.#logger.warn?.(text, { path: link, target: leadsTo });
   }
 
   async #measure(ignored: ReadonlySet<string>): Promise<Measured> {

@@ -20,6 +20,9 @@ export interface VolumeNote {
 /** The name of the note. */
 export const NOTE = 'QUORLITE-VOLUME.txt';
 
+/** Holds what an export has received. While it is in a folder, the export is not complete. */
+export const UNFINISHED_EXPORT = 'QUORLITE-EXPORT-UNFINISHED';
+
 /** The name of the note until all files are moved, and its name while it is written. */
 const MOVING = `${NOTE}.moving`;
 const UNFINISHED = `${NOTE}.new`;

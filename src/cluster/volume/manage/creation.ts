@@ -155,7 +155,13 @@ async function fill(
   signal.addEventListener('abort', () => store.close(signal.reason), { signal: store.ended });
   signal.throwIfAborted();
   const source = {
-    folder: { path: volume, hostNames: null, accessOf: () => Promise.resolve(null) },
+    folder: {
+      path: volume,
+      hostNames: null,
+      accessOf: () => Promise.resolve(null),
+      // An attached volume can be mounted anywhere, so no path of a machine is known to be in it.
+      relativeOf: () => null,
+    },
     entries,
     fingerprint: null,
     driven: new Map(),
