@@ -139,6 +139,7 @@ test('a copy names the links that still lead to its original', async () => {
   const warned = /^0: (?!.*d\/within).*leads out.*\/absolute".*leads out.*\/d\/up"/s;
   await says(machines, 'volume create shop --from from', warned);
   await says(machines, 'volume fork shop copy', warned);
+  await says(machines, 'volume export --volume shop out', /^0: .*export: absolute, d\/up$/ms);
 });
 
 test('an interrupted export makes no volume', async () => {

@@ -24,6 +24,7 @@ import type { VolumeParts } from './group.ts';
 import type { LocalFolder, SourceEntry } from './local-folder.ts';
 import { LostXattrs } from './lost-xattrs.ts';
 import type { VolumeStore } from './store.ts';
+import { outwardTargetOf } from './volume-path.ts';
 
 /** What is moved in. */
 export interface MoveInSource {
@@ -141,8 +142,8 @@ export class MoveIn {
     const { folder } = this.#source;
     const name = bytesOfName(path).toString();
     const target = bytesOfName(attributes.target).toString();
-    const fromTop = posix.isAbsolute(target) ? target : posix.join(posix.dirname(name), target);
-    if (!/^(?:\.\.)?\//.test(`${fromTop}/`)) return;
+    const fromTop = outwardTargetOf(name, target);
+    if (fromTop === null) return;
     if (folder.relativeOf(posix.resolve('/', folder.path, fromTop)) !== null) return;
     if (this.#outwardLinks++ >= NOTICES_MAX) return;
     this.#logger.warn?.(

@@ -19,6 +19,9 @@ import { ExportReceiver } from './receive.ts';
 import { archiveSource, clusterSource, type ExportSource, onlyVolume } from './sources.ts';
 import { type Unpacked, Unpacker, type UnpackTarget } from './unpack.ts';
 
+/** A warning names at most so many links. */
+const LINKS_MAX = 10;
+
 /** `quorlite volume export`: resolves with the exit code. A failure leaves the folder empty. */
 export function exportVolume(options: ExportOptions, directory: string): Promise<number> {
   const only = parseVolumePath(options.path ?? '', 'configuration');
@@ -45,7 +48,7 @@ async function write(source: ExportSource, volume: string, target: UnpackTarget)
   const progress = new Progress(process.stderr, null);
   try {
     const input = new Input(progress.count(await source.read(volume, received)));
-    const { root, files, lacking } = await unpack(
+    const { root, files, lacking, outwardLinks } = await unpack(
       new ExportReceiver(input, progress),
       received,
       target,
@@ -59,6 +62,7 @@ async function write(source: ExportSource, volume: string, target: UnpackTarget)
     );
     for (const { file, reason } of lacking)
       console.error(visible(`quorlite: ${file} is left out: ${reason}`));
+    reportLinks(outwardLinks);
     reportAccess(target, mayHaveAcl);
     return lacking.length + access.incomplete === 0 ? 0 : 1;
   } catch (cause) {
@@ -75,6 +79,15 @@ async function write(source: ExportSource, volume: string, target: UnpackTarget)
 function reportLost(file: Buffer, names: readonly string[]): void {
   const list = bytesOfName(names.join(', ')).toString();
   console.error(visible(`quorlite: ${file.toString()} lacks ${list}`));
+}
+
+function reportLinks(links: readonly string[]): void {
+  if (links.length === 0) return;
+  const more = links.length > LINKS_MAX ? ` and ${links.length - LINKS_MAX} more` : '';
+  console.error(
+    'quorlite: some links lead out of the export, and may reach the live files. Check them before ' +
+      `a program uses the export: ${visible(links.slice(0, LINKS_MAX).join(', '))}${more}`,
+  );
 }
 
 function reportAccess({ directory, access }: UnpackTarget, mayHaveAcl: boolean): void {

@@ -19,6 +19,7 @@ import {
   xattrsColumn,
   xattrsOf,
 } from '../../../cluster/volume/folder-schema.ts';
+import { outwardTargetOf } from '../../../cluster/volume/volume-path.ts';
 import { MODE } from '../../../volume/core/inode.ts';
 import {
   type DatabaseLink,
@@ -43,6 +44,8 @@ export interface Unpacked {
   readonly files: number;
   /** The files that are left out, because their contents were not there. */
   readonly lacking: readonly { readonly file: string; readonly reason: string }[];
+  /** The symbolic links that lead out of the export. */
+  readonly outwardLinks: readonly string[];
 }
 
 /** Where to write, and what. */
@@ -68,6 +71,7 @@ export class Unpacker implements Disposable {
   /** The directories, each after those in it. They get their owners last. */
   readonly #directories: (readonly [Buffer, OriginalFile])[] = [];
   readonly #lacking: Unpacked['lacking'][number][] = [];
+  readonly #outwardLinks: string[] = [];
   /** Why large files could not be read. */
   readonly #lost = new Map<InodeNumber, string>();
   #files = 0;
@@ -108,6 +112,7 @@ export class Unpacker implements Disposable {
       root: originalOf(must(root, () => 'The volume has no root')),
       files: this.#files,
       lacking: this.#lacking,
+      outwardLinks: this.#outwardLinks,
     };
   }
 
@@ -196,7 +201,7 @@ export class Unpacker implements Disposable {
     const reason = lacksDatabase ? 'the cluster lacks its database' : this.#lost.get(ino);
     if (reason !== undefined)
       return void this.#lacking.push({ file: bytesOfName(path).toString(), reason });
-    if (target !== null) fs.symlinkSync(bytesOfName(target), file);
+    if (target !== null) this.#writeLink(path, target);
     else if (first !== undefined) fs.linkSync(first, file);
     else if ((mode & MODE.type) === MODE.directory) return await this.#writeDirectory(inode, path);
     else if ((mode & MODE.type) !== MODE.file) return;
@@ -205,6 +210,12 @@ export class Unpacker implements Disposable {
     if (inode.links > 1) this.#written.set(ino, file);
     if (first === undefined || target !== null) await this.#access.add(file, inode);
     this.#files++;
+  }
+
+  #writeLink(path: string, target: string): void {
+    fs.symlinkSync(bytesOfName(target), pathUnder(this.#target, path));
+    if (outwardTargetOf(path, target) !== null)
+      this.#outwardLinks.push(bytesOfName(path).toString());
   }
 
   async #writeDirectory(inode: OriginalFile, path: string): Promise<void> {
