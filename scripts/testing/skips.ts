@@ -5,9 +5,9 @@ export interface Skip {
   readonly reason: string;
 }
 
-/** Whether CI accepts a skip. It can install every program, but cannot change its kernel. */
+/** Whether CI accepts a skip. It can install programs, but not change its kernel or registry. */
 export function isExcused({ reason }: Skip): boolean {
-  return reason.startsWith('the kernel lacks ');
+  return reason.startsWith('the kernel lacks ') || reason.startsWith('the registry refuses ');
 }
 
 /** Returns the line that reports a skip. */

@@ -1,8 +1,9 @@
 // Tier: service
 
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { test } from 'node:test';
 
 import { isolatedTest } from '../fault/isolated.ts';
 import { NETWORK_NEEDS } from '../fault/network.ts';
@@ -13,17 +14,17 @@ import { runTrial } from './applications/trial.ts';
 const FOLDER = process.env.APPLICATIONS ?? '';
 const GHOST = join(FOLDER, 'ghost');
 const ACTUAL = join(FOLDER, 'node_modules/@actual-app/sync-server');
+const REFUSAL = join(FOLDER, 'ghost-refused.txt');
 const INSTALL =
-  'This test needs APPLICATIONS=FOLDER, and in that folder: npm install @actual-app/sync-server; ' +
-  'npm pack ghost; tar xf ghost-*.tgz; mv package ghost; npx pnpm --dir ghost install --prod';
+  'This test needs APPLICATIONS=FOLDER, test/services/applications/install-ghost, ' +
+  'and in that folder: npm install @actual-app/sync-server';
 
-for (const [name, application, installed] of [
-  ['Ghost', ghost(GHOST), join(GHOST, 'node_modules/knex')],
-  ['Actual', actual(ACTUAL), ACTUAL],
-] as const)
+const CLAIM = 'keeps every acknowledged action through ten kills and three cut-offs';
+
+function declareTrial(name: string, application: ReturnType<typeof ghost>, installed: string) {
   isolatedTest({
     file: import.meta.filename,
-    name: `${name} keeps every acknowledged action through ten kills and three cut-offs`,
+    name: `${name} ${CLAIM}`,
     own: 'network',
     needs: NETWORK_NEEDS,
     scenario: () => {
@@ -31,3 +32,10 @@ for (const [name, application, installed] of [
       return runTrial(application);
     },
   });
+}
+
+if (existsSync(REFUSAL)) {
+  const skip = `the registry refuses Ghost: ${readFileSync(REFUSAL, 'utf8').trim()}`;
+  test(`Ghost ${CLAIM}`, { skip });
+} else declareTrial('Ghost', ghost(GHOST), join(GHOST, 'node_modules/knex'));
+declareTrial('Actual', actual(ACTUAL), ACTUAL);
