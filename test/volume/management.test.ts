@@ -228,3 +228,18 @@ test('a restore takes back one application, and the others go on', async () => {
   const both = await fetch(`${machines.url(0)}/volumes/restore`, { method: 'POST', body });
   assert.match(await both.text(), /Name one volume/);
 });
+
+test('the printed undo takes back the volume that was named', async () => {
+  await using machines = await Machines.make(1);
+  const home = machines.path(0);
+  machines.start(0, [...VOLUME, '--volume', 'more'], IDLE);
+  await nextStart(machines);
+  await sh(home, 'echo old | tee data/file more/file');
+  const at = await now();
+  await sh(home, 'echo new | tee data/file more/file');
+  const printed = await says(machines, `volume restore --at ${at} --volume data`);
+  await says(machines, `volume restore --at ${at} --volume more`);
+  await says(machines, printed.replace(/^.*To undo this: quorlite /s, '').trim());
+  await says(machines, 'volume cat file --volume data', /^0: new/);
+  await says(machines, 'volume cat file --volume more', /^0: old/);
+});

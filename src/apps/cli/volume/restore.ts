@@ -53,7 +53,7 @@ export async function restoreVolumes(options: VolumeRestoreOptions): Promise<num
   for (const warning of answer.warnings) console.error(`quorlite: ${visible(warning)}`);
   for (const one of answer.volumes)
     process.stdout.write(`Restored the volume ${one.volume} to its state of ${one.time}.\n`);
-  const named = attached.includes(first) ? ` --volume ${first}` : '';
+  const named = volume === null ? '' : ` --volume ${volume}`;
   if (answer.warnings.length === 0)
     process.stdout.write(`To undo this: quorlite volume restore --undo${named}\n`);
   return 0;
