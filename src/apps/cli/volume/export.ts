@@ -85,8 +85,8 @@ function reportLinks(links: readonly string[]): void {
   if (links.length === 0) return;
   const more = links.length > LINKS_MAX ? ` and ${links.length - LINKS_MAX} more` : '';
   console.error(
-    'quorlite: some links lead out of the export, and may reach the live files. Check them before ' +
-      `a program uses the export: ${visible(links.slice(0, LINKS_MAX).join(', '))}${more}`,
+    'quorlite: some links lead out of the export, and may reach the live files. Check them ' +
+      `before a program uses the export: ${visible(links.slice(0, LINKS_MAX).join(', '))}${more}`,
   );
 }
 
