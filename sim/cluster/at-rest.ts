@@ -8,15 +8,23 @@ import { idsIn } from './rows.ts';
 /** How long the cluster may take to repair itself, and to let idle databases sleep. */
 const REPAIR_MS = 60_000;
 
+/** The manual lets a node keep so many browsed moments on its disk, each for so long. */
+const BROWSED_MOMENTS = 2;
+const BROWSED_MS = 300_000;
+
 /** Checks copies, files and sleep without any request. Then uses every database. */
 export async function checkAtRest(cluster: Cluster): Promise<void> {
   const { world } = cluster;
-  const looks = { copies: lackingCopy, files: strayFiles, sleep: wronglyAwake } as const;
+  const moments = world.plan.restores === undefined ? 0 : BROWSED_MOMENTS;
+  const files = (): string | null => strayFiles(cluster, moments);
+  const looks = { copies: lackingCopy, files, sleep: wronglyAwake } as const;
   const all = async (): Promise<string | null> =>
-    (await lackingCopy(cluster)) ?? strayFiles(cluster) ?? wronglyAwake(cluster);
+    (await lackingCopy(cluster)) ?? files() ?? wronglyAwake(cluster);
   if ((await world.eventually(REPAIR_MS, all)) !== null)
     for (const name of ['copies', 'files', 'sleep'] as const)
       world.violate(name, await looks[name](cluster));
+  if (moments > 0)
+    world.violate('files', await world.eventually(BROWSED_MS, () => strayFiles(cluster, 0)));
   for (const { name } of databasesOf(cluster)) await checkUsable(cluster, name);
 }
 
@@ -78,13 +86,17 @@ async function lackingCopy(cluster: Cluster): Promise<string | null> {
   return null;
 }
 
-function strayFiles(cluster: Cluster): string | null {
+/** Each node may have the files of `moments` rebuilt moments. */
+function strayFiles(cluster: Cluster, moments: number): string | null {
   for (const { id, disk } of cluster.members) {
     const own = databasesOf(cluster).filter(
       (one) => one.settings.copies === 0 || one.nodes.includes(id),
     );
     const known = new Set([0, ...own.map((one) => one.id)]);
-    const stray = [...disk.directories(), ...disk.files()].find((path) => {
+    const paths = [...disk.directories(), ...disk.files()];
+    const allowed = paths.filter((path) => path.endsWith('-past.tmp')).slice(0, moments);
+    const stray = paths.find((path) => {
+      if (allowed.includes(path)) return false;
       const group = new RegExp(`^${DATA}/(?:databases|snapshots)/(\\d+)`).exec(path)?.[1];
       return path.includes('/upload-') || (group !== undefined && !known.has(Number(group)));
     });

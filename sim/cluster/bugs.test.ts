@@ -14,4 +14,5 @@ test('the deliberate bugs of this commit are found', async () => {
   const output = await simulate(args);
   const message = `npm run sim:cluster -- ${args.join(' ')}\n${output}`;
   assert.match(output, /^(\d+) of \1 deliberate bugs found in /m, message);
+  assert.doesNotMatch(output, /fails without a bug/, message);
 });

@@ -22,8 +22,8 @@ export function selectBugs({ text, turn, turns }: BugSelection): ReadonlyMap<str
 }
 
 /**
- * Searches for bugs, and prints a line for each. Returns whether all were found. Call it once, and
- * before anything has imported `src`.
+ * Searches for bugs, and prints a line for each. Returns whether all were found, and no run has
+ * failed without a bug. Call it once, and before anything has imported `src`.
  */
 export async function searchBugs(
   bugs: ReadonlyMap<string, Bug>,
@@ -45,7 +45,7 @@ export async function searchBugs(
     if (failure !== null) console.log(`${run} fails without a bug: ${failure.message}`);
   const totalSeconds = Math.round(process.uptime());
   console.log(`${found} of ${bugs.size} deliberate bugs found in ${totalSeconds} s`);
-  return found === bugs.size;
+  return found === bugs.size && finder.controls.values().every((failure) => failure === null);
 }
 
 /** Finds seeds that fail with a bug, and pass without it. */
