@@ -147,6 +147,8 @@ for name in ['lock.mdb', 'data.mdb', 'unsynced']:
 sys.stdin.read()`;
   using mapper = spawn('python3', ['-c', script], { cwd: node.folder });
   await logs(node.programs[0], /unsynced/);
+  // An excluded cache comes back outdated, and Berkeley DB then overwrites newer commits.
+  assert.match(node.programs[0]?.stderr ?? '', /unless the application rebuilds it at each start/);
   assert.doesNotMatch(node.programs[0]?.stderr ?? '', /\.mdb/);
   const isReported = async (): Promise<boolean> =>
     (await (await fetch(`${node.url(0)}/status`)).text()).includes('shared mapping');

@@ -23,7 +23,10 @@ const DAMAGED = {
 
 const MAPPED = {
   reason: 'it is written through a shared mapping, which the kernel passes on only now and then',
-  remedy: 'Let the application call msync or fsync, or exclude the file',
+  remedy:
+    'Let the application call msync or fsync, or run its crash recovery at each start. Do not ' +
+    'exclude the file unless the application rebuilds it at each start; see: ' +
+    'quorlite help volumes.md',
 };
 
 /** The pages of an `msync` or a `close` arrive first, and the call itself within this time. */
@@ -31,9 +34,10 @@ const MAPPED_MS = 10_000;
 
 const WARNINGS = {
   'host name':
-    "A name in a volume contains this machine's host name, so the application may not find or " +
-    'accept it on another machine. Give all nodes the same --hostname. On an attached ' +
-    'volume, run the application in a container with a fixed name',
+    "A name or a link's target in a volume contains this machine's host name, so the application " +
+    'may not find or accept it on another machine. Give all nodes the same --hostname. On an ' +
+    'attached volume, run the application in a container with a fixed name. If the file is a ' +
+    'lock, you can instead delete it at the start of the command',
   'kept as bytes':
     'A SQLite file is replicated as bytes, which is slower, and SQL from outside cannot read it. ' +
     'A database needs plain pages of 4096 bytes, UTF-8, and free space of three times its size',
