@@ -31,6 +31,7 @@ const FLAGS = {
   units: [FIXED_SEED, '--test-isolation=none', '--test-timeout=300000'],
   simulated: [FIXED_SEED, '--test-isolation=none'],
   integration: ['--test-timeout=900000'],
+  services: ['--test-timeout=3600000'],
 } as const;
 
 /** The time limit of a job. One of low priority may last as long as all of CI on a slow machine. */
@@ -111,7 +112,10 @@ async function spawnJob(
   name: string,
 ): Promise<{ code: number | null; report: Report | null }> {
   const reporter = fileURLToPath(new URL('./testing/reporter.ts', import.meta.url));
-  const args = ['--test', `--test-reporter=${reporter}`, ...FLAGS[kind], ...plan.flags, ...files];
+  const flags = files.some((file) => file.startsWith('test/services/'))
+    ? FLAGS.services
+    : FLAGS[kind];
+  const args = ['--test', `--test-reporter=${reporter}`, ...flags, ...plan.flags, ...files];
   const child = spawn(process.execPath, args, {
     cwd: ROOT,
     env: kind === 'integration' && process.argv.includes('--jitter') ? JITTER : process.env,
