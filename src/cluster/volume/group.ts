@@ -58,6 +58,10 @@ export function persist<T>(parts: TermParts, attempt: () => Promise<T>): Promise
     signal.throwIfAborted();
     if (term.isOver(agent.catalog)) throw deposed();
     return attempt();
+  }).catch((error: unknown) => {
+    // A failure that may pass is not the reason why the volume was closed.
+    if (mayPass(error)) signal.throwIfAborted();
+    throw error;
   });
 }
 
