@@ -56,9 +56,17 @@ export class AttachScene extends ScriptSteps implements Disposable {
     });
   }
 
-  /** Makes volumes with the same files. */
+  /** Makes volumes with the same files. A node that has just joined refuses until it has copies. */
   async create(...volumes: readonly string[]): Promise<void> {
-    for (const volume of volumes) valueOf(await this.tryToCreate(volume));
+    for (const volume of volumes) {
+      const complaint = await this.world.eventually(SOON_MS, async () => {
+        const answer = await this.tryToCreate(volume);
+        if (answer.kind === 'refused' && answer.code === 'not-ready') return answer.message;
+        valueOf(answer);
+        return null;
+      });
+      this.world.violate('available', complaint);
+    }
   }
 
   tryToCreate(volume: string): Promise<Answer<unknown>> {
