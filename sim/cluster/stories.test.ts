@@ -43,7 +43,7 @@ test('a volume is restored under random faults', async () => {
 
 test('a volume has one past, across gaps and with the databases that a restore keeps', async () => {
   assert.match(
-    await countsOf('volume/gaps,volume/kept,volume/browse'),
+    await countsOf('volume/gaps,volume/kept,volume/late-creation,volume/browse'),
     /export refused.*volume undo done/s,
   );
 });

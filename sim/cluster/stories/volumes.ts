@@ -7,6 +7,7 @@ import { FAULT_KINDS, PHASES, type Plan } from '../plan.ts';
 import { type Story, variant } from '../story.ts';
 import { tellGaps } from '../volume/gaps.ts';
 import { tellKept } from '../volume/kept.ts';
+import { tellLateCreation } from '../volume/late-creation.ts';
 import { tellWhole } from '../volume/whole.ts';
 import { tellWork } from '../work.ts';
 
@@ -58,6 +59,9 @@ export const VOLUME_STORIES: readonly Story[] = [
     retentionMs: 20_000,
   }),
   variant({ ...BASE, script: tellKept }, 'volume/kept', BRIEF, { restores: { skewMs: 0 } }),
+  variant({ ...BASE, script: tellLateCreation }, 'volume/late-creation', BRIEF, {
+    restores: { skewMs: 0 },
+  }),
 ];
 
 function drawVolume(seed: number, draw: Draw): Plan {

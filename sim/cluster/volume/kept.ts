@@ -5,14 +5,12 @@
 
 import { must } from '../../../src/base/pure/assert.ts';
 import { decide, seal } from '../../../src/cluster/catalog/transitions.ts';
-import type { Recording } from '../../volume/recording.ts';
-import { insertOf } from '../../volume/sqlite-program.ts';
 import type { Cluster } from '../cluster.ts';
 import { beforeChange } from '../intercept.ts';
 import type { VolumeApplication } from './application.ts';
 import type { VolumeCopy } from './copy.ts';
 import { runJob } from './job.ts';
-import { runProgram, startIdle } from './scripted-application.ts';
+import { commitRow, runProgram, startIdle } from './scripted-application.ts';
 
 const SEAL = seal('')[0]?.[0];
 const DECISION = decide('', 0)[0]?.[0];
@@ -35,14 +33,14 @@ export async function tellKept(cluster: Cluster): Promise<void> {
   await restore(() => null);
   if ((await groupOfQuiet(application)) !== group)
     world.violate('volume', 'a restore has loaded a database that had not changed');
-  await runProgram(await application.idleCopy(), commit);
+  await runProgram(await application.idleCopy(), commitRow);
   await operator.restore(null);
 
   for (const step of [SEAL, DECISION])
     await restore((copy) =>
       beforeChange(
         ([sql]) => sql === step,
-        () => runProgram(copy, commit),
+        () => runProgram(copy, commitRow),
       ),
     );
 
@@ -53,7 +51,7 @@ export async function tellKept(cluster: Cluster): Promise<void> {
     world.clock.after(20_000, () => world.deaf.delete(id));
     return beforeChange(
       ([sql]) => sql === DECISION,
-      () => runProgram(copy, commit),
+      () => runProgram(copy, commitRow),
     );
   });
   await world.sleep(20_000);
@@ -67,14 +65,6 @@ export async function tellKept(cluster: Cluster): Promise<void> {
   });
   await world.sleep(10_000);
   await application.check();
-}
-
-function commit(recording: Recording): void {
-  recording.withSqlite((open) => {
-    const connection = open('a.db');
-    connection.exec(insertOf({ rows: 1, bytes: 10 }));
-    connection.close();
-  });
 }
 
 async function groupOfQuiet(application: VolumeApplication): Promise<unknown> {

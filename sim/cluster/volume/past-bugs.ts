@@ -54,6 +54,10 @@ export const VOLUME_PAST_BUGS: Readonly<Record<string, Bug>> = {
     story: 'volume/kept',
     edits: [['cluster/volume/databases.ts', 'folder: this.#folder.id, ', '']],
   },
+  'one past: a late creation outlives a restore': {
+    story: 'volume/late-creation',
+    edits: [['cluster/catalog/terms.ts', 'id = ${folder} AND NOT sealed', 'true']],
+  },
   'one past: an undo leaves a kept database alone': {
     story: 'volume/kept',
     edits: [['cluster/volume/past/from-history.ts', 'keptIndex ?? ', '']],

@@ -1,5 +1,6 @@
 import { must } from '../../../src/base/pure/assert.ts';
 import type { Recording } from '../../volume/recording.ts';
+import { insertOf } from '../../volume/sqlite-program.ts';
 import type { Cluster } from '../cluster.ts';
 import { setUp } from '../work.ts';
 import { VolumeApplication } from './application.ts';
@@ -26,4 +27,13 @@ export async function runProgram(
     recording.promise();
   };
   return (await parts.machine.ask(() => programs.perform(promised))).kind === 'done';
+}
+
+/** A program that adds a row to `a.db`. */
+export function commitRow(recording: Recording): void {
+  recording.withSqlite((open) => {
+    const connection = open('a.db');
+    connection.exec(insertOf({ rows: 1, bytes: 10 }));
+    connection.close();
+  });
 }

@@ -24,6 +24,12 @@ export interface TermId {
   readonly number: number;
 }
 
+/** The number of a term, and the group of the volume's folder that the term has opened. */
+export interface FolderHolder {
+  readonly term: number;
+  readonly folder: GroupId;
+}
+
 /** Creates the tables that are missing. */
 export const TERM_TABLES: readonly Change[] = [
   ['CREATE TABLE IF NOT EXISTS active_copy (term INTEGER NOT NULL, node TEXT) STRICT'],
@@ -129,9 +135,13 @@ export function termOf(subject: string): string {
     ifnull((SELECT term FROM volume_terms WHERE volume = ${subject}), 0))`;
 }
 
-/** Returns the SQL condition that no later term of the same subject follows a term. */
-export function isLastTerm(number: string): string {
-  return `${number} IN (SELECT term FROM active_copy UNION ALL SELECT term FROM volume_terms)`;
+/**
+ * Returns the SQL condition that a term still has its folder: no later term of the same subject
+ * has begun, and the folder is not being replaced. A restore can replace the folder within a term.
+ */
+export function holdsFolder({ term, folder }: FolderHolder): string {
+  return `${term} IN (SELECT term FROM active_copy UNION ALL SELECT term FROM volume_terms)
+    AND EXISTS (SELECT 1 FROM databases WHERE id = ${folder} AND NOT sealed)`;
 }
 
 /** Returns the SQL condition that a volume exists, and is marked as attached. */

@@ -14,7 +14,7 @@ import { MAIN } from './names.ts';
 import type { Site } from './placement/placement.ts';
 import { placeNew } from './placement/transitions.ts';
 import type { DatabaseRecord, Operation, OperationKind } from './records.ts';
-import { isLastTerm } from './terms.ts';
+import { type FolderHolder, holdsFolder } from './terms.ts';
 
 /** Returns the statements that the first change needs. `main` gets `stored` as its settings. */
 export function schemaOf(stored: string): Change[] {
@@ -113,18 +113,18 @@ interface EmptyDatabase {
   readonly like: GroupId | null;
   readonly settings: object;
   readonly site: Site | null;
-  /** Unless 0, nothing is created once a later term has followed this one. */
-  readonly term?: number | undefined;
+  /** If given, the database is created only while that term has its folder. */
+  readonly holder?: FolderHolder | undefined;
 }
 
 /** Creates an empty database, and returns its row. Founders that are leaving are left out. */
 export function create(
   name: string,
   founders: readonly Member[],
-  { like, settings, site, term = 0 }: EmptyDatabase,
+  { like, settings, site, holder }: EmptyDatabase,
 ): Change[] {
-  const inTerm = term === 0 ? '' : ` AND ${isLastTerm(String(term))}`;
-  const isAllowed = isFree('?1') + inTerm;
+  const isHeld = holder === undefined ? 'true' : holdsFolder(holder);
+  const isAllowed = `${isFree('?1')} AND ${isHeld}`;
   const staying = `(SELECT iif(count(*) = 0, ?2, json_group_array(json(value))) FROM json_each(?2)
     WHERE value ->> 'incarnation' NOT IN (SELECT incarnation FROM departures))`;
   const sql = `INSERT INTO databases(name, founders, settings)

@@ -1,5 +1,5 @@
 import type { GroupId } from '../../base/pure/ids.ts';
-import { deposed } from '../../database/state/failure.ts';
+import { moved } from '../../database/state/failure.ts';
 import { foundersIn } from '../../replication/host/membership/founding.ts';
 import {
   checkSettings,
@@ -11,11 +11,11 @@ import { checkName } from '../catalog/names.ts';
 import { unlessOutdated } from '../catalog/placement/check.ts';
 import { foundersOn } from '../catalog/placement/placement.ts';
 import { type DatabaseRecord, recordOf, settingsOf } from '../catalog/records.ts';
+import type { FolderHolder } from '../catalog/terms.ts';
 import { create } from '../catalog/transitions.ts';
 import { checkLocalUsers } from '../catalog/volume-rules.ts';
 import { checkMinimum, checkNames } from '../control/chains.ts';
 import { checkCopies, copiesOfNew, siteOfNew } from '../control/sites.ts';
-import type { Term } from '../control/term.ts';
 import type { DatabaseInfo } from '../local/registry.ts';
 import type { ClusterParts } from './cluster-parts.ts';
 import { storeKeys } from './configure.ts';
@@ -26,15 +26,20 @@ export interface Creation {
   readonly like: GroupId | null;
   readonly settings: Partial<DatabaseSettings>;
   readonly timeoutMs: number;
-  /** The term that needs the database. After its end, nothing would use or drop that database. */
-  readonly term?: Term;
+  /** The term that needs the database for a file. Only its folder leads others to the database. */
+  readonly holder?: FolderHolder;
 }
 
-/** Creates an empty database. @throws {QuorliteError} `name-taken`, `too-large` */
+/**
+ * Creates an empty database.
+ *
+ * @throws {QuorliteError} `name-taken`, `too-large`, or `moved` if the `holder` has to check that
+ *   it still has its folder
+ */
 export async function createDatabase(
   parts: Omit<ClusterParts, 'catalog'>,
   name: string,
-  { like, settings, timeoutMs, term }: Creation,
+  { like, settings, timeoutMs, holder }: Creation,
 ): Promise<DatabaseRecord> {
   const { node, table, agent, operations, reconciler } = parts;
   mergeSettings({}, settings);
@@ -42,7 +47,6 @@ export async function createDatabase(
   for (let isFirst = true; ; isFirst = false) {
     if (!isFirst || !agent.catalog.isUpgraded) {
       await operations.settle([name], timeoutMs);
-      if (term?.isOver(agent.catalog) === true) throw deposed();
       operations.keepFree(name);
       await operations.upgrade();
     }
@@ -50,8 +54,9 @@ export async function createDatabase(
     // A chain gets its members later.
     const voters = settings.protocol === 'chain' ? [] : foundersIn(node.host.config);
     const founders = site === null ? voters : foundersOn(site.nodes, node.members);
-    const change = create(name, founders, { like, settings, site, term: term?.number });
+    const change = create(name, founders, { like, settings, site, holder });
     const [row] = (await table.change(change, timeoutMs).catch(unlessOutdated)).rows;
+    if (row === undefined && holder !== undefined) throw moved();
     if (row === undefined) continue;
     await agent.tryCatchUp(timeoutMs);
     return recordOf(row, true);

@@ -178,7 +178,8 @@ export class VolumeDatabases {
       statementTimeoutMs: former.statementTimeoutMs,
     };
     const settings = { ...this.#newSettings(), ...kept, volume: `${this.#volume}/${token}` };
-    const creation = { like: null, settings, timeoutMs: STEP_MS, term: this.#parts.term };
+    const holder = { term: this.#parts.term.number, folder: this.#folder.id };
+    const creation = { like: null, settings, timeoutMs: STEP_MS, holder };
     let name = wanted;
     await persist(this.#parts, async () => {
       while ((await this.#current(token)) === null) {

@@ -15,18 +15,13 @@ import { writeCopy } from '../../sqlite/pages/copy.ts';
 import { toPlain } from '../../sqlite/pages/first-page.ts';
 import { type DatabaseToken, PAGE_BYTES } from '../../volume/core/protocol.ts';
 import type { Change } from '../catalog/ask.ts';
-import { isLastTerm } from '../catalog/terms.ts';
+import { type FolderHolder, holdsFolder } from '../catalog/terms.ts';
 import { decide } from '../catalog/transitions.ts';
 import type { StagedOperation } from '../control/operations.ts';
 import { STEP_MS } from '../control/parts.ts';
 import { makePages } from '../history/local-history.ts';
 import { type Publication, publish } from '../history/publish.ts';
 import { persist, type TermParts, type VolumeGroup } from './group.ts';
-
-/** Fails its transaction unless the term ?2 is the last, and the folder ?3 is not replaced. */
-const CHECK_TERM = `UPDATE operations SET phase = NULL WHERE token = ?1 AND NOT (
-  ${isLastTerm('?2')} AND
-  EXISTS (SELECT 1 FROM databases WHERE id = ?3 AND NOT sealed))`;
 
 const MARK = "UPDATE databases SET settings = json_set(settings, '$.volumeLoad', ?) WHERE id = ?";
 
@@ -94,7 +89,7 @@ export class Reload implements Disposable {
       ['UPDATE token SET holder = ? WHERE token = ?', BigInt(made), this.token],
     ]);
     const changes: Change[] = [
-      [CHECK_TERM, token, BigInt(term.number), BigInt(folder.id)],
+      checkHolder(token, { term: term.number, folder: folder.id }),
       [MARK, BigInt(begins), BigInt(made)],
       ...decide(token, begins),
     ];
@@ -103,4 +98,10 @@ export class Reload implements Disposable {
     });
     if (rows[0]?.['phase'] !== 'decided') throw moved();
   }
+}
+
+/** Fails the transaction that decides an operation, unless the term still has its folder. */
+function checkHolder(token: string, holder: FolderHolder): Change {
+  const sql = `UPDATE operations SET phase = NULL WHERE token = ? AND NOT (${holdsFolder(holder)})`;
+  return [sql, token];
 }
