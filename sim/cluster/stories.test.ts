@@ -43,9 +43,13 @@ test('a volume is restored under random faults', async () => {
 
 test('a volume has one past, across gaps and with the databases that a restore keeps', async () => {
   assert.match(
-    await countsOf('volume/gaps,volume/kept,volume/late-creation,volume/browse'),
+    await countsOf('volume/gaps,volume/kept,volume/browse'),
     /export refused.*volume undo done/s,
   );
+});
+
+test('a restore leaves no database that the application has made meanwhile', async () => {
+  assert.match(await countsOf('volume/late-creation,volume/late-revival'), /volume restore done/);
 });
 
 test('an attached volume has one holder, and leaves its neighbors alone', async () => {

@@ -7,7 +7,7 @@ import { FAULT_KINDS, PHASES, type Plan } from '../plan.ts';
 import { type Story, variant } from '../story.ts';
 import { tellGaps } from '../volume/gaps.ts';
 import { tellKept } from '../volume/kept.ts';
-import { tellLateCreation } from '../volume/late-creation.ts';
+import { tellLateCreation, tellLateRevival } from '../volume/late-databases.ts';
 import { tellWhole } from '../volume/whole.ts';
 import { tellWork } from '../work.ts';
 
@@ -60,6 +60,9 @@ export const VOLUME_STORIES: readonly Story[] = [
   }),
   variant({ ...BASE, script: tellKept }, 'volume/kept', BRIEF, { restores: { skewMs: 0 } }),
   variant({ ...BASE, script: tellLateCreation }, 'volume/late-creation', BRIEF, {
+    restores: { skewMs: 0 },
+  }),
+  variant({ ...BASE, script: tellLateRevival }, 'volume/late-revival', BRIEF, {
     restores: { skewMs: 0 },
   }),
 ];

@@ -58,6 +58,10 @@ export const VOLUME_PAST_BUGS: Readonly<Record<string, Bug>> = {
     story: 'volume/late-creation',
     edits: [['cluster/catalog/terms.ts', 'id = ${folder} AND NOT sealed', 'true']],
   },
+  'one past: a restore overlooks a database without a name': {
+    story: 'volume/late-revival',
+    edits: [['cluster/volume/past/restore-rows.ts', 'AND name IS NOT', 'AND name <>']],
+  },
   'one past: an undo leaves a kept database alone': {
     story: 'volume/kept',
     edits: [['cluster/volume/past/from-history.ts', 'keptIndex ?? ', '']],

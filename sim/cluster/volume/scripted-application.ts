@@ -29,10 +29,10 @@ export async function runProgram(
   return (await parts.machine.ask(() => programs.perform(promised))).kind === 'done';
 }
 
-/** A program that adds a row to `a.db`. */
-export function commitRow(recording: Recording): void {
+/** A program that adds a row to a SQLite file. */
+export function commitRow(recording: Recording, path = 'a.db'): void {
   recording.withSqlite((open) => {
-    const connection = open('a.db');
+    const connection = open(path);
     connection.exec(insertOf({ rows: 1, bytes: 10 }));
     connection.close();
   });

@@ -15,9 +15,9 @@ import type { Index } from '../../../replication/raft/entry.ts';
 import type { DatabaseToken } from '../../../volume/core/protocol.ts';
 import type { Change } from '../../catalog/ask.ts';
 import { folderDatabaseOf, MAIN } from '../../catalog/names.ts';
-import type { DatabaseRecord } from '../../catalog/records.ts';
+import type { Catalog, DatabaseRecord } from '../../catalog/records.ts';
 import { begin, decide } from '../../catalog/transitions.ts';
-import { droppedFoldersIn } from '../../catalog/volume-rules.ts';
+import { droppedFoldersIn, volumeOfOperation } from '../../catalog/volume-rules.ts';
 import type { StagedOperation } from '../../control/operations.ts';
 import { STEP_MS } from '../../control/parts.ts';
 import { retiredIn } from '../../history/holders.ts';
@@ -213,6 +213,8 @@ class RestoreAttempt {
     const warnings: string[] = [];
     await agent.catchUp(STEP_MS);
     for (const { volume } of volumes) {
+      // A copy that the application has just decided can be dropped only once it has its name.
+      await agent.until((catalog) => !hasDecidedOperation(catalog, volume), STEP_MS);
       for (const old of recordsOf(agent.catalog, volume).values()) {
         if (this.#replaced.has(old.id) || this.#kept.has(old.id) || old.name === MAIN) continue;
         const token = hexadecimal(random, 32);
@@ -244,4 +246,10 @@ class RestoreAttempt {
     const replaced = all.filter(({ id }) => !this.#kept.has(id));
     return await reserveUndos(this.#parts, replaced, this.#plan.isForced);
   }
+}
+
+function hasDecidedOperation(catalog: Catalog, volume: string): boolean {
+  return catalog.operations.some(
+    (one) => one.phase === 'decided' && volumeOfOperation(catalog, one) === volume,
+  );
 }

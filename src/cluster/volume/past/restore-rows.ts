@@ -95,21 +95,23 @@ export function failRestore(token: string, error: QuorliteError): Change[] {
 /**
  * Ends the transaction that decides the `operations` of a restore. It fails, and with it that
  * transaction, unless the restore is still wanted, all are decided, and they spare only the kept
- * databases. No other operation may have taken one of those away.
+ * databases. No other operation may have taken one of those away, or have decided a copy that still
+ * waits for its name.
  */
 export function confirmRestore(
   token: string,
   operations: readonly string[],
   outcome: RestoredVolumes,
 ): Change {
-  const sql = `WITH decided AS (SELECT old FROM operations
+  const sql = `WITH decided AS (SELECT old, made FROM operations
       WHERE phase = 'decided' AND token IN (SELECT value FROM json_each(?2))),
     kept AS (SELECT one.value ->> 0 AS id
       FROM json_each(?3, '$.volumes') AS volume, json_each(volume.value, '$.kept') AS one),
     lost AS (SELECT id FROM kept EXCEPT SELECT id FROM databases WHERE NOT sealed),
     spared AS (SELECT 1 FROM databases AS d, json_each(?3, '$.volumes')
-      WHERE name <> '${MAIN}' AND instr(settings ->> 'volume', (value ->> 'volume') || '/') = 1
-      AND d.id NOT IN kept AND d.id NOT IN (SELECT old FROM decided WHERE old NOT NULL))
+      WHERE maker IS NULL AND name IS NOT '${MAIN}'
+      AND instr(settings ->> 'volume', (value ->> 'volume') || '/') = 1
+      AND d.id NOT IN kept AND NOT EXISTS (SELECT 1 FROM decided WHERE d.id IN (old, made)))
     UPDATE volume_restores SET outcome = ?3, phase = iif(phase = 'asked'
       AND (SELECT count(*) FROM decided) = json_array_length(?2)
       AND NOT EXISTS (SELECT 1 FROM lost)

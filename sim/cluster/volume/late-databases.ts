@@ -1,0 +1,89 @@
+/**
+ * A restore that keeps no database is decided while the application's term goes on. Here the
+ * application makes a database at the worst moments. The last check finds one that has no file.
+ */
+
+import { must } from '../../../src/base/pure/assert.ts';
+import { decide, finish } from '../../../src/cluster/catalog/transitions.ts';
+import { inodeAt } from '../../volume/folder.ts';
+import type { Recording } from '../../volume/recording.ts';
+import type { Cluster } from '../cluster.ts';
+import { beforeChange } from '../intercept.ts';
+import type { World } from '../world.ts';
+import type { VolumeCopy } from './copy.ts';
+import { runJob } from './job.ts';
+import { commitRow, runProgram, startIdle } from './scripted-application.ts';
+
+const DECISION = decide('', 0)[0]?.[0];
+const FINISH = finish('', [])[0]?.[0];
+
+/** Prepares a restore's meeting with the application. The stack gets the interceptions. */
+type Meeting = (world: World, copy: VolumeCopy, stack: DisposableStack) => Promise<void>;
+
+/** The creation of a database reaches the catalog after the decision, and before the next term. */
+export function tellLateCreation(cluster: Cluster): Promise<void> {
+  return restoreAt(cluster, async (world, copy, stack) => {
+    const creating = Promise.withResolvers<void>();
+    const nextTerm = Promise.withResolvers<void>();
+    const holdCreation = (): Promise<void> => {
+      creating.resolve();
+      return nextTerm.promise;
+    };
+    const holdTerm = (): Promise<void> => {
+      nextTerm.resolve();
+      return world.sleep(1000);
+    };
+    stack.use(beforeChange(([, name]) => name === 'job', holdCreation));
+    void runProgram(copy, runJob);
+    await creating.promise;
+    stack.use(beforeChange(([sql]) => sql.startsWith('UPDATE term_counter'), holdTerm));
+  });
+}
+
+/** A database is brought back just before the decision, and has no name yet. */
+export function tellLateRevival(cluster: Cluster): Promise<void> {
+  return restoreAt(cluster, async (world, copy, stack) => {
+    const finishing = Promise.withResolvers<void>();
+    const holdFinish = (): Promise<void> => {
+      finishing.resolve();
+      return world.sleep(1000);
+    };
+    const revive = (): Promise<void> => {
+      stack.use(beforeChange(([sql]) => sql === FINISH, holdFinish));
+      void runProgram(copy, refillJob);
+      return finishing.promise;
+    };
+    await runProgram(copy, runJob);
+    await runProgram(copy, emptyJob);
+    await world.sleep(1000);
+    stack.use(beforeChange(([sql]) => sql === DECISION, revive));
+  });
+}
+
+async function restoreAt(cluster: Cluster, prepare: Meeting): Promise<void> {
+  const { world } = cluster;
+  const application = await startIdle(cluster);
+  const operator = must(application.operator, () => 'The plan has no restores');
+  const copy = must(await application.idleCopy(), () => 'No copy runs');
+  await world.sleep(100);
+  const timeMs = world.clock.calendar() - 50;
+  await runProgram(copy, commitRow);
+  using stack = new DisposableStack();
+  await prepare(world, copy, stack);
+  await operator.restore(timeMs);
+  await application.check();
+}
+
+/** Truncates `job.db`, which drops its database. */
+function emptyJob(recording: Recording): void {
+  recording.add({ kind: 'resize', handle: recording.open('job.db'), size: 0 });
+}
+
+/** Copies `a.db` over `job.db` and commits there, which brings that database back. */
+function refillJob(recording: Recording): void {
+  const { content } = inodeAt(recording.folder, 'a.db');
+  const handle = recording.open('job.db');
+  recording.write(handle, 0, content.read(0, content.size));
+  recording.add({ kind: 'close', handle });
+  commitRow(recording, 'job.db');
+}
