@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect, createServer } from 'node:net';
 import { test } from 'node:test';
 
 import { parseUser } from '../cluster/users/user.ts';
 import { Users } from '../cluster/users/users.ts';
 import { VolumeAccess } from '../cluster/users/volume-access.ts';
-import { openVolumesOf } from './local-users.ts';
+import { openVolumesOf, peerScreenOf } from './local-users.ts';
 import type { NodeSettings } from './node-settings.ts';
 
 const HTTP = { tls: null, allowAnonymous: false };
@@ -40,5 +42,26 @@ test(
       const open = openVolumesOf({ ...NODE, ...node } as NodeSettings, users);
       assert.match(open.map(({ remedy }) => remedy).join(), expected);
     }
+  },
+);
+
+test(
+  'peerScreenOf() does not take a node that has hung up for one of another user',
+  { skip: process.platform !== 'linux' },
+  async () => {
+    const warnings: string[] = [];
+    const logger = { warn: (text) => warnings.push(text) };
+    const screen = peerScreenOf({ ...NODE, clusterSecret: null, logger }, new Users([]));
+    await using server = createServer({ pauseOnConnect: true }).listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    const client = connect(server.address().port, '127.0.0.1');
+    const [[socket]] = await Promise.all([once(server, 'connection'), once(client, 'connect')]);
+    client.destroy();
+    await once(client, 'close');
+
+    const isAdmitted = await screen.admits(socket);
+    socket.destroy();
+    assert.equal(isAdmitted, false);
+    assert.deepEqual(warnings, []);
   },
 );

@@ -1,6 +1,6 @@
 /** Keeps the other Unix users of a machine out of the volumes, and says where it does not. */
 
-import { isRootOrOwnUser, KNOWS_LOCAL_USERS } from '../base/net/local-owner.ts';
+import { hasHungUp, isRootOrOwnUser, KNOWS_LOCAL_USERS } from '../base/net/local-owner.ts';
 import { folderDatabaseOf } from '../cluster/catalog/names.ts';
 import type { Users } from '../cluster/users/users.ts';
 import type { PeerScreen } from '../replication/peer/context.ts';
@@ -31,9 +31,9 @@ export function peerScreenOf(settings: NodeSettings, { volumes }: Users): PeerSc
     isNeeded: () => volumes.isClosed,
     admits: async (socket) => {
       if (await isRootOrOwnUser(socket)) return true;
-      if (hasWarned || !socket.readable) return false;
+      if (await hasHungUp(socket)) return false;
+      if (!hasWarned) settings.logger.warn?.(OTHER_USER);
       hasWarned = true;
-      settings.logger.warn?.(OTHER_USER);
       return false;
     },
   };

@@ -20,3 +20,10 @@ export function isRootOrOwnUser(socket: Socket): boolean | Promise<boolean> {
   answers.set(socket, answer);
   return answer;
 }
+
+/** Whether a client has closed its end. A paused socket does not show that by itself. */
+export async function hasHungUp(socket: Socket): Promise<boolean> {
+  if (!socket.readable) return true;
+  const isLocal = socket.remoteAddress === socket.localAddress;
+  return isLocal && (await ownerOfClient(socket)) === null;
+}
