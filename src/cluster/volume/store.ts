@@ -29,6 +29,7 @@ import type { FolderBatch } from './folder-batch.ts';
 import { storeRootOwner } from './folder-schema.ts';
 import { FolderTable } from './folder-table.ts';
 import { DatabaseReplaced, type TermParts, VolumeGroup, type VolumeParts } from './group.ts';
+import { becomeLastHolder } from './last-holder.ts';
 import { volumeLimits } from './limits.ts';
 import { Filling } from './page-parts.ts';
 import { Positions } from './positions.ts';
@@ -170,6 +171,11 @@ export class VolumeStore {
       limits: this.limits,
       tokenPrefix: this.newToken(),
     };
+  }
+
+  /** Records this node's mount. Returns whether another holder or a restore came since its last. */
+  becomeLastHolder(): Promise<boolean> {
+    return becomeLastHolder(this.folder, this.#parts.node.id);
   }
 
   /** Returns a token that no other term can have. */

@@ -4,7 +4,9 @@ import fs from 'node:fs';
 import path from 'node:path';
 
 import type { Logger } from '../../../base/pure/logger.ts';
+import { bytesOfName } from '../../../cluster/volume/folder-schema.ts';
 import { LostXattrs } from '../../../cluster/volume/lost-xattrs.ts';
+import type { VolumeStore } from '../../../cluster/volume/store.ts';
 import { modeWithoutAcls } from '../../../volume/core/acl.ts';
 import { companionOf } from '../../../volume/core/sqlite-format.ts';
 import { isExcluded } from '../../../volume/core/tree.ts';
@@ -15,6 +17,11 @@ import { ExcludedXattrs } from '../../../volume/fuse/excluded-xattrs.ts';
 import { isReserved } from './note.ts';
 import { withXattrs } from './source-access.ts';
 import { filesUnder, type FoundFile } from './source-files.ts';
+
+const OUTDATED =
+  'The excluded files on this machine may be outdated, because another machine has had the ' +
+  'volume, or it was restored. That does no harm to logs. If the application trusts an excluded ' +
+  'cache or index, delete that at the start of the command; see: quorlite help volumes.md';
 
 /** Returns the test whether a file under `root` is excluded. A journal goes with its database. */
 export function exclusionUnder(
@@ -64,6 +71,22 @@ export async function keepExcluded(
     xattrs.set(name, access);
   }
   lost.finish();
+}
+
+/** Warns if a mount is about to show excluded files that have not followed their volume. */
+export async function warnIfOutdated(
+  { path: folder, local, excluded }: MountedVolume,
+  store: VolumeStore,
+  logger: Logger,
+): Promise<void> {
+  if (excluded.length === 0) return;
+  const hasMovedOn = await store.becomeLastHolder();
+  if (!hasMovedOn || !fs.existsSync(local)) return;
+  for await (const found of filesUnder(local, () => false)) {
+    if (found.type === 'directory') continue;
+    logger.warn?.(OUTDATED, { example: path.join(folder, bytesOfName(found.path).toString()) });
+    return;
+  }
 }
 
 /** Returns why a pattern may not do on a volume what its author expects, or null. */

@@ -16,6 +16,7 @@ import { fusermounting } from '../../../volume/fuse/fusermount.ts';
 import { GateCounter } from '../../../volume/fuse/gate-counter.ts';
 import type { InstanceSite } from '../instance/command.ts';
 import type { JobAccess } from '../jobs/protocol.ts';
+import { warnIfOutdated } from './exclusions.ts';
 import { enterNamespacesOf, makeNamespaces, type MountSetup } from './mount-setup.ts';
 import { foldersOf, isMounted, unmount } from './mounts.ts';
 import { MountRelay } from './relay.ts';
@@ -177,6 +178,7 @@ export class Mount {
         logger: this.#scope.logger,
       });
       if (this.#plan.holdsAnswers) this.#counters.set(relay, new GateCounter(volume));
+      await warnIfOutdated(volume, store, this.#scope.logger);
       await relay.start();
     }
     await Promise.race([this.#mounted, this.#exited]);
