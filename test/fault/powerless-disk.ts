@@ -55,7 +55,8 @@ export class PowerlessDisk implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     run('umount', this.at);
-    run('umount', this.#images);
+    // The loop device keeps its image open until the last mount namespace with the disk has ended.
+    run('umount', '--lazy', this.#images);
     await rm(this.#folder, { recursive: true, force: true });
   }
 }
