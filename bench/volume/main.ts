@@ -1,10 +1,11 @@
 // npm run build && QUORLITE_TEST_BUILT=1 unshare -m node bench/volume/main.ts \
-//   [--rows commit,django-write] [--litefs FILE] [--seconds 2] [--warm-up 5]
+//   [--rows commit,django-write] [--litefs FILE] [--against COMMIT] [--seconds 2] [--warm-up 5]
 // Measures applications on a volume of three nodes, beside a local folder. It needs root.
 
 import { parseArgs } from 'node:util';
 
 import { must } from '../../src/base/pure/assert.ts';
+import { checkout } from '../../scripts/release/checkout.ts';
 import { DJANGO, type MeasuredApplication, PLAIN, POCKETBASE } from './applications.ts';
 import { compareSites } from './rounds.ts';
 import { litefsSite, localSite, volumeSite } from './sites.ts';
@@ -19,6 +20,7 @@ const { values } = parseArgs({
   options: {
     rows: { type: 'string', default: ROWS.join() },
     litefs: { type: 'string' },
+    against: { type: 'string' },
     seconds: { type: 'string', default: '2' },
     'warm-up': { type: 'string', default: '5' },
   },
@@ -37,6 +39,11 @@ async function measure(application: MeasuredApplication): Promise<void> {
   const sites = [await localSite(stack, application.command)];
   if (values.litefs !== undefined && rows.some(([row]) => row === LITEFS_ROW))
     sites.push(await litefsSite(stack, values.litefs));
+  if (values.against !== undefined) {
+    const script = `${await checkout(values.against)}/bin/quorlite.js`;
+    const earlier = await volumeSite(stack, application.command, { script });
+    sites.push({ ...earlier, name: values.against });
+  }
   sites.push(await volumeSite(stack, application.command));
   const prepared = [];
   for (const site of sites)
