@@ -12,12 +12,19 @@ import { SYSTEM_ENVIRONMENT } from './device.ts';
 import { readMountTable } from './mount-table.ts';
 import type { SharedFigures } from './shared-figures.ts';
 
-const QUIET_MS = 4000;
+/**
+ * How long a mount must be quiet before its first collection, and before later ones. A collection
+ * also discards compiled code, which an application with short pauses would need again each time.
+ */
+const QUIET_MS = { first: 4000, later: 30_000 };
+
+/** The time between a collection and the return of what it has freed. */
+const TRIM_DELAY_MS = 4000;
 
 /** A collection delays calls. The more of them come in that time, the more growth it must undo. */
 const WORTHWHILE = [
-  { callsMax: 50, growthBytesMin: 3_145_728 },
-  { callsMax: 4000, growthBytesMin: 16_777_216 },
+  { callsPerSecondMax: 12, growthBytesMin: 3_145_728 },
+  { callsPerSecondMax: 1000, growthBytesMin: 16_777_216 },
 ];
 
 /**
@@ -29,18 +36,20 @@ const WAKING_FLAGS = [['--cached=never', '-c', '%Y'], ['-f']];
 /** Follows one volume for ever. It sets no timer while the volume has no calls. */
 export async function trimWhenQuiet(figures: SharedFigures, source: string): Promise<never> {
   let trimmedBytes = 0;
+  let quietMs = QUIET_MS.first;
   for (;;) {
     const { calls } = figures;
-    await delay(QUIET_MS);
-    const count = (figures.calls - calls) >>> 0;
+    await delay(quietMs);
+    const rate = ((figures.calls - calls) >>> 0) / (quietMs / 1000);
     const growthBytes = process.memoryUsage.rss() - trimmedBytes;
-    if (WORTHWHILE.some((one) => count <= one.callsMax && growthBytes > one.growthBytesMin)) {
+    if (WORTHWHILE.some((one) => rate <= one.callsPerSecondMax && growthBytes > one.growthBytesMin)) {
       figures.askForCollection();
       await wakeKernelThread(source);
       collectGarbage('last-resort');
-      await delay(QUIET_MS);
+      await delay(TRIM_DELAY_MS);
       trimAllocator();
       trimmedBytes = process.memoryUsage.rss();
+      quietMs = QUIET_MS.later;
     }
     await figures.callAfter(calls);
   }
