@@ -28,7 +28,8 @@ const RAISED_LIMITS = /^(?:Limit|OOMScoreAdjust|ExecStartPre=.*modprobe).*\n/gm;
 /** The network namespace outlives a boot, so this removes what the engine has put there. */
 const RESET_NETWORK = `ip -o link | cut -d' ' -f2 | grep -oP '^(?!lo:|eth0@)[^:@]+' |
     xargs -rn1 ip link delete || true
-  for table in nat filter; do iptables -t $table -F; iptables -t $table -X; done`;
+  for table in nat filter; do iptables -t $table -F; iptables -t $table -X; done
+  conntrack --flush 2>/dev/null`;
 
 /** Its clients reach only its own engine, because `/run` is its own. */
 export class EngineMachine extends System {
