@@ -4,8 +4,8 @@
 
 import { parseArgs } from 'node:util';
 
-import { must } from '../../src/base/pure/assert.ts';
 import { checkout } from '../../scripts/release/checkout.ts';
+import { must } from '../../src/base/pure/assert.ts';
 import { DJANGO, type MeasuredApplication, PLAIN, POCKETBASE } from './applications.ts';
 import { compareSites } from './rounds.ts';
 import { litefsSite, localSite, volumeSite } from './sites.ts';

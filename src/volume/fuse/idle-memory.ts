@@ -42,7 +42,10 @@ export async function trimWhenQuiet(figures: SharedFigures, source: string): Pro
     await delay(quietMs);
     const rate = ((figures.calls - calls) >>> 0) / (quietMs / 1000);
     const growthBytes = process.memoryUsage.rss() - trimmedBytes;
-    if (WORTHWHILE.some((one) => rate <= one.callsPerSecondMax && growthBytes > one.growthBytesMin)) {
+    const isWorthwhile = WORTHWHILE.some(
+      (one) => rate <= one.callsPerSecondMax && growthBytes > one.growthBytesMin,
+    );
+    if (isWorthwhile) {
       figures.askForCollection();
       await wakeKernelThread(source);
       collectGarbage('last-resort');
