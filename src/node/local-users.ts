@@ -31,7 +31,7 @@ export function peerScreenOf(settings: NodeSettings, { volumes }: Users): PeerSc
     isNeeded: () => volumes.isClosed,
     admits: async (socket) => {
       if (await isRootOrOwnUser(socket)) return true;
-      if (await hasHungUp(socket)) return false;
+      if (hasWarned || (await hasHungUp(socket))) return false;
       if (!hasWarned) settings.logger.warn?.(OTHER_USER);
       hasWarned = true;
       return false;
