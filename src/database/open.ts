@@ -95,6 +95,7 @@ export interface OpenDatabaseOptions {
   readonly logger: Logger;
   readonly writeTimeoutMs: number;
   readonly limits: DatabaseMachineOptions['limits'];
+  readonly isInternal?: DatabaseMachineOptions['isInternal'];
   readonly makeRecorder?: DatabaseMachineOptions['makeRecorder'];
   readonly refusalOfBlobs?: DatabaseMachineOptions['refusalOfBlobs'];
   readonly handOverChanges?: DatabaseMachineOptions['handOverChanges'];
@@ -142,6 +143,7 @@ function machineOn(main: MainFile, options: OpenDatabaseOptions): DatabaseMachin
     spillBytesMax: SPILL_BYTES_MAX,
     writeTimeoutMs,
     limits,
+    isInternal: options.isInternal,
     makeRecorder: options.makeRecorder,
     refusalOfBlobs: options.refusalOfBlobs,
     handOverChanges: options.handOverChanges,

@@ -4,6 +4,7 @@ import type { Bug } from '../bug.ts';
 
 const CANDIDACY = 'cluster/application/candidacy.ts';
 const HEALTH = 'cluster/application/health.ts';
+const INSTALLATION = 'cluster/application/installation.ts';
 const ORDERS = 'cluster/application/next-orders.ts';
 const SUPERVISOR = 'cluster/application/supervisor.ts';
 const TRANSITIONS = 'cluster/catalog/application-transitions.ts';
@@ -25,6 +26,18 @@ export const LIFECYCLE_BUGS: Readonly<Record<string, Bug>> = {
   'lifecycle: misses a deployment before the start': {
     story: 'lifecycle/calm',
     edits: [[SUPERVISOR, ' || installed.version !== version', '']],
+  },
+  'lifecycle: a slow inspection is an obstacle': {
+    story: 'script/slow-single-node',
+    edits: [[INSTALLATION, 'extendedMs(OVERDUE_MS, this.#parts.node)', '10_000']],
+  },
+  'lifecycle: a report waits for a slow inspection': {
+    story: 'script/slow-inspection',
+    edits: [[INSTALLATION, 'INSPECT_MS, this.inspect()', 'OVERDUE_MS, this.inspect()']],
+  },
+  'lifecycle: a hanging inspection keeps the term': {
+    story: 'script/hung-inspection',
+    edits: [[SUPERVISOR, 'installed = this.#isAlone', 'installed = true']],
   },
   'lifecycle: a move ends a stop': {
     story: 'script/stopped-move',

@@ -1,6 +1,7 @@
 /** Scripts about the orders, the versions and the health of an application that does no work. */
 
 import { must } from '../../../src/base/pure/assert.ts';
+import { sleep } from '../../../src/base/system/waiting.ts';
 import type { OrderRequest } from '../../../src/cluster/application/next-orders.ts';
 import type { Supervision } from '../../../src/cluster/application/supervisor.ts';
 import type { Term } from '../../../src/cluster/control/term.ts';
@@ -10,6 +11,7 @@ import { SHARED } from '../sessions.ts';
 import type { ScriptSteps } from './steps.ts';
 
 const TIMEOUT_MS = 20_000;
+const SLOW_INSPECTION_MS = 15_000;
 
 /** A stopped application stays stopped when it moves. */
 export async function moveWhileStopped(steps: ScriptSteps): Promise<void> {
@@ -48,6 +50,37 @@ export async function claimLate(steps: ScriptSteps): Promise<void> {
   await slow.ask(async () => checked.resolve());
   await steps.pause(3000);
   if (terms.length > 0) world.violate('application', 'version 1.9 has started after 1.10');
+}
+
+/** Each inspection takes longer than a step may. That delays the start, and is no obstacle. */
+export async function inspectSlowly(steps: ScriptSteps): Promise<void> {
+  const { first, world } = steps;
+  const { application, clock } = must(first.running, () => `${first.id} is down`).node;
+  const inspect = (): Promise<string> => sleep(clock, SLOW_INSPECTION_MS).then(() => '1.0');
+  const terms = await supervise(steps, first, { inspect });
+  await steps.pause(4 * SLOW_INSPECTION_MS);
+  if (terms.length !== 1) world.violate('application', `it has started ${terms.length} times`);
+  world.violate('application', application.copy?.obstacle?.message ?? null);
+  world.violate('application', first.lines.find((line) => line.includes('not start')) ?? null);
+  await steps.demand(steps.cluster.members.at(-1) ?? first, 'app status', async ({ node }) => {
+    const { state } = await node.application.control.report();
+    if (state !== 'serving') world.violate('application', `the report says that it is ${state}`);
+  });
+}
+
+/** An inspection hangs after its node has got the term. The node says so, and another starts. */
+export async function hangInInspection(steps: ScriptSteps): Promise<void> {
+  const { first, world } = steps;
+  let result = Promise.resolve(null);
+  const begin = async (): Promise<void> => {
+    result = new Promise(() => {});
+  };
+  await supervise(steps, first, { begin, inspect: () => result });
+  const terms = await supervise(steps, steps.otherThan(first));
+  await steps.pause(75_000);
+  if (terms.length === 0) world.violate('application', 'no other node has taken over');
+  if (!first.lines.some((line) => line.includes('a disk hangs')))
+    world.violate('application', 'an inspection hangs in silence');
 }
 
 /** A copy cannot answer while its node has no majority. That is no failure of the copy. */

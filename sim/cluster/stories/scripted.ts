@@ -42,6 +42,8 @@ import {
 } from '../scripted/databases.ts';
 import {
   claimLate,
+  hangInInspection,
+  inspectSlowly,
   lockAfterRestart,
   moveToLostHost,
   moveWhileStopped,
@@ -90,6 +92,9 @@ export const SCRIPTED_STORIES: readonly Story[] = [
   scripted('script/stopped-move', {}, moveWhileStopped),
   scripted('script/lost-target', {}, moveToLostHost),
   scripted('script/late-claim', {}, claimLate),
+  scripted('script/slow-inspection', {}, inspectSlowly),
+  scripted('script/slow-single-node', { roles: ['voter'] }, inspectSlowly),
+  scripted('script/hung-inspection', {}, hangInInspection),
   scripted('script/cut-off-probe', {}, probeWithoutMajority),
   scripted('script/late-lock', { roles: ['voter'] }, lockAfterRestart),
   scripted('script/busy-conversion', { hasChains: true }, useDuringConversion),

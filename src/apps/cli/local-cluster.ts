@@ -8,6 +8,9 @@ import { localCluster, NodeProcess, type NodeEvents, type NodeSpec } from './pro
 /** Time a node gets to transfer leadership and shut down before it is killed. */
 const STOP_MS = 5000;
 
+/** The limit for a step of a local cluster that is not measured, such as its start. */
+export const SLOW_CLUSTER_MS = 600_000;
+
 /** A cluster of child processes, and the directory that holds their data. */
 export interface LocalCluster extends AsyncDisposable {
   readonly nodes: readonly NodeProcess[];

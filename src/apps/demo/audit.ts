@@ -1,9 +1,9 @@
 import { readRows } from '../cli/ask.ts';
+import { SLOW_CLUSTER_MS } from '../cli/local-cluster.ts';
 import type { Audit, FoundWrite, Ledger } from './ledger.ts';
 import { MONEY, MONEY_TOTAL, pageStatement, TOTAL } from './schema.ts';
 
 const PAGE_ROWS = 10_000;
-const TIMEOUT_MS = 20_000;
 
 /** The result of checking the database at the end of the demo against the clients' writes. */
 export interface FinalCheck {
@@ -29,7 +29,7 @@ export async function checkAtRest(
     for await (const write of writesOf(url, writer)) found.push(write);
   }
   const rows = found.reduce((sum, { copies }) => sum + copies, 0);
-  const target = { url, timeoutMs: TIMEOUT_MS };
+  const target = { url, timeoutMs: SLOW_CLUSTER_MS };
   const results = await readRows(target, 'linearizable', [TOTAL, MONEY]);
   const [total = NaN, money = NaN] = results.map((result) => result[0]?.[0]);
   const violations: string[] = [];
@@ -41,7 +41,7 @@ export async function checkAtRest(
 }
 
 async function* writesOf(url: string, writer: number): AsyncGenerator<FoundWrite> {
-  const target = { url, timeoutMs: TIMEOUT_MS };
+  const target = { url, timeoutMs: SLOW_CLUSTER_MS };
   for (let from = 0, more = true; more;) {
     const statement = pageStatement({ writer, sequence: from }, PAGE_ROWS);
     const [rows = []] = await readRows(target, 'linearizable', [statement]);

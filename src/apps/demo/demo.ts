@@ -84,7 +84,7 @@ async function run(settings: Run): Promise<Summary> {
   };
   try {
     await heal(cluster.nodes, signals.run);
-    await setMainProtocol(cluster.urls, protocol);
+    await setMainProtocol(cluster.urls, protocol, signals.run);
     if (protocol === 'chain') await wholeChain(cluster.nodes, signals.run);
     await setUp(cluster.urls, signals.run);
     await traffic(settings);

@@ -3,6 +3,7 @@ import { below, type Random } from '../../base/pure/prng.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import { chainOf, isReady, leaderOf } from '../cli/ask.ts';
+import { SLOW_CLUSTER_MS } from '../cli/local-cluster.ts';
 import type { NodeProcess } from '../cli/processes.ts';
 import type { Outages, Role } from './outages.ts';
 import { drawMember, type Position, positionsOf } from './positions.ts';
@@ -12,11 +13,9 @@ const LEADER_KILLS_OF_TEN = 7;
 /** Upper bound of the random pause between a recovery and the next kill. */
 const PAUSE_MS_MAX = 200;
 const POLL_MS = 20;
-const REQUEST_MS = 1000;
-/**
- * How long to wait for the cluster to recover after a kill. This is enough for an election or a
- * restart, even on a busy machine.
- */
+/** A node that is down refuses at once, so only a slow one uses this time. */
+const REQUEST_MS = 30_000;
+/** How long to wait for a write after a kill, before the node starts again anyway. */
 const RECOVERY_MS_MAX = 30_000;
 
 /** A node to kill. */
@@ -167,10 +166,10 @@ export async function until(
   signal: AbortSignal,
   holds: () => Promise<boolean>,
 ): Promise<void> {
-  const deadlineMs = performance.now() + RECOVERY_MS_MAX;
+  const deadlineMs = performance.now() + SLOW_CLUSTER_MS;
   while (!signal.aborted && !(await holds())) {
     if (performance.now() > deadlineMs) {
-      throw new Error(`Timed out after ${RECOVERY_MS_MAX / 1000} s waiting until ${what}`);
+      throw new Error(`Timed out after ${SLOW_CLUSTER_MS / 1000} s waiting until ${what}`);
     }
     await sleep(SYSTEM_CLOCK, POLL_MS, signal);
   }

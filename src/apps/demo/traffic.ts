@@ -2,6 +2,7 @@ import { isOutcomeUnknown } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Quorlite } from '../../sdk/api/quorlite.ts';
 import { connect, portTo } from '../../sdk/remote/connect.ts';
+import { SLOW_CLUSTER_MS } from '../cli/local-cluster.ts';
 import type { Outcome } from './ledger.ts';
 import { SETUP } from './schema.ts';
 import type { NodeHash } from './summary.ts';
@@ -9,8 +10,6 @@ import type { Write } from './writer.ts';
 
 /** Write timeout. It is long enough for a write to wait while the cluster elects a new leader. */
 const WRITE_MS = 10_000;
-const SETUP_MS = 20_000;
-const VERIFY_MS = 20_000;
 
 /** A client that writes, and closes its connections when disposed of. */
 export interface WriterConnection extends AsyncDisposable {
@@ -39,14 +38,14 @@ export function connectWriter(urls: readonly string[]): WriterConnection {
  * @throws {QuorliteError} if the tables cannot be created
  */
 export async function setUp(urls: readonly string[], signal: AbortSignal): Promise<void> {
-  await using db = connect({ nodes: urls, timeoutMs: SETUP_MS });
+  await using db = connect({ nodes: urls, timeoutMs: SLOW_CLUSTER_MS });
   await db.batch(SETUP, { signal });
 }
 
 /** Returns the content hash of each node at the same log index. */
 export async function compareNodes(urls: readonly string[]): Promise<readonly NodeHash[]> {
   await using port = portTo({ nodes: urls });
-  const { nodes } = await port.administration.verify({ timeoutMs: VERIFY_MS });
+  const { nodes } = await port.administration.verify({ timeoutMs: SLOW_CLUSTER_MS });
   return nodes.map(({ id, hash, error }) => ({ id, hash, error }));
 }
 

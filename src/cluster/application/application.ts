@@ -170,7 +170,7 @@ export class Application {
     const supervisor = this.#supervisor;
     if (supervisor === null) return null;
     if (question === 'rehearse') await supervisor.installation.rehearse();
-    await supervisor.installation.inspect();
+    await supervisor.installation.refresh();
     const entered = await this.#entered.promise;
     const volumes = entered.volumes.movedIn;
     const { hasRoom } = entered.successors;

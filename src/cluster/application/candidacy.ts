@@ -4,8 +4,9 @@
  */
 
 import type { NodeId } from '../../base/pure/ids.ts';
+import { extendedMs } from '../../base/pure/silence.ts';
 import { isTransient } from '../../base/system/failures.ts';
-import { sleep } from '../../base/system/waiting.ts';
+import { sleep, within } from '../../base/system/waiting.ts';
 import { FORMAT_OF } from '../../database/state/entry.ts';
 import { admit, claim } from '../catalog/application-transitions.ts';
 import { fencedBy } from '../catalog/holdings.ts';
@@ -126,13 +127,17 @@ export class Candidacy {
     await this.giveUp();
     const isDecided = ({ orders }: Catalog): boolean =>
       orders.revision !== revision || orders.target === null;
-    if (!(await this.#parts.agent.until(isDecided, TARGET_MS))) this.#missedRevision = revision;
+    const limitMs = extendedMs(TARGET_MS, this.#parts.node);
+    if (!(await this.#parts.agent.until(isDecided, limitMs))) this.#missedRevision = revision;
   }
 
   /** Returns the version that this node would start. Rejects if it may not under `orders`. */
   async #qualify(orders: ApplicationOrders): Promise<string | null> {
     await this.#checkData();
-    const installed = await this.#parts.installation.inspect();
+    const { clock, installation, node } = this.#parts;
+    // Other nodes get their turn after this limit. The next attempt joins the same inspection.
+    const installed = await within(clock, extendedMs(STEP_MS, node), installation.inspect());
+    if (installed === undefined) throw new Error('its files and ports are still being inspected');
     const obstacle = obstacleOf(installed, orders.version);
     if (obstacle !== null) throw new Error(obstacle.message);
     if (!this.#options.runsEverywhere) await this.#options.check?.(this.hosts);

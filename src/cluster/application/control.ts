@@ -2,6 +2,7 @@ import type { ApplicationReport, HostReport } from '../../base/pure/application-
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
+import { extendedMs } from '../../base/pure/silence.ts';
 import { isTransient } from '../../base/system/failures.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import { FORMAT_OF } from '../../database/state/entry.ts';
@@ -16,8 +17,8 @@ import { Peers } from '../control/peers.ts';
 import { FileRecords } from './file-records.ts';
 import { nextOrders, type OrderRequest, progressOf } from './next-orders.ts';
 
-/** A node that takes longer to report counts as unreachable. */
-const ASK_MS = 3000;
+/** A node that takes longer to report counts as unreachable. It waits 2 s for each slow step. */
+const ASK_MS = { inspect: 3000, rehearse: 5000 };
 
 const LOOK_MS = 100;
 
@@ -176,7 +177,8 @@ export class ApplicationControl {
   /** Returns a node's report, or null if it has no command. Rejects if it does not answer. */
   async reportOf(id: NodeId, question: ReportQuestion = null): Promise<HostReport | null> {
     if (id === this.#parts.node.id) return await this.#own(question);
-    const answer = await this.#peers.ask(id, question, { timeoutMs: ASK_MS });
+    const timeoutMs = extendedMs(ASK_MS[question ?? 'inspect'], this.#parts.node);
+    const answer = await this.#peers.ask(id, question, { timeoutMs });
     return JSON.parse(decodeText(answer)) as HostReport | null;
   }
 }

@@ -4,8 +4,9 @@ import type {
   StartObstacle,
 } from '../../base/pure/application-report.ts';
 import { messageOf } from '../../base/pure/errors.ts';
-import { sleep, within, withTimeout } from '../../base/system/waiting.ts';
-import { type Parts, STEP_MS } from '../control/parts.ts';
+import { extendedMs } from '../../base/pure/silence.ts';
+import { sleep, within } from '../../base/system/waiting.ts';
+import type { Parts } from '../control/parts.ts';
 import { type ComparingParts, OptionComparison } from './option-comparison.ts';
 import { FULL_DISK, type Successors } from './successors.ts';
 import { isOlder } from './versions.ts';
@@ -31,7 +32,15 @@ export interface Installed {
 
 type InstallationParts = Parts & ComparingParts & { readonly successors: Successors };
 
+/** The pause between inspections, and how long a report waits for one. */
 const INSPECT_MS = 2000;
+
+/** After this long, an inspection is reported as an obstacle. Its result is still awaited. */
+const OVERDUE_MS = 60_000;
+
+const OVERDUE =
+  "The inspection of the application's files and ports has not ended. " +
+  'Check whether a disk hangs, or the processor is overloaded';
 
 /** How long a good rehearsal counts, and how long a failed start blocks its node. */
 const REHEARSE_MS = 30_000;
@@ -40,9 +49,10 @@ const REHEARSE_MS = 30_000;
 export class Installation {
   readonly #parts: InstallationParts;
   readonly #inspection: Inspection;
-  #latest: Installed = { version: null, problem: null };
+  /** Null until the first inspection has ended. */
+  #latest: Installed | null = null;
   /** An inspection that has not ended. On a disk that hangs, each would occupy a thread. */
-  #pending: Promise<string | null> | null = null;
+  #pending: Promise<Installed> | null = null;
   readonly #comparison: OptionComparison | null;
   #rehearsal: { readonly problem: string | null; readonly at: number };
   #rehearsing: Promise<void> | null = null;
@@ -58,14 +68,14 @@ export class Installation {
 
   /** As of the latest inspection. */
   get report(): Required<Pick<CopyReport, 'version' | 'obstacle' | 'warnings' | 'options'>> {
-    const { version } = this.#latest;
+    const version = this.#latest?.version ?? null;
     const problem =
-      this.#latest.problem ??
+      this.#latest?.problem ??
       this.#inspection.trouble?.() ??
       this.#failedStart ??
       this.#parts.node.problem ??
       (this.#parts.successors.haveMoreRoom ? FULL_DISK : null);
-    const required = this.#parts.agent.catalog.orders.version;
+    const required = this.#latest && this.#parts.agent.catalog.orders.version;
     return {
       version,
       obstacle: obstacleOf({ version, problem }, required),
@@ -75,6 +85,11 @@ export class Installation {
       ],
       options: this.#inspection.shared ?? {},
     };
+  }
+
+  /** How long an inspection may take before this node counts as blocked. */
+  get overdueMs(): number {
+    return extendedMs(OVERDUE_MS, this.#parts.node);
   }
 
   /** Reports this node as blocked until the next rehearsal, or until a start succeeds. */
@@ -94,18 +109,15 @@ export class Installation {
     await within(this.#parts.clock, INSPECT_MS, this.#rehearsing);
   }
 
-  /** Never rejects. */
-  async inspect(): Promise<Installed> {
-    const { inspect } = this.#inspection;
-    if (inspect === undefined) return this.#latest;
-    this.#pending ??= inspect().finally(() => (this.#pending = null));
-    const pending = this.#pending;
-    const limit = { clock: this.#parts.clock, timeoutMs: STEP_MS };
-    this.#latest = await withTimeout(limit, () => pending).then(
-      (version) => ({ version, problem: this.#rehearsal.problem }),
-      (error: unknown) => ({ version: null, problem: messageOf(error) }),
-    );
-    return this.#latest;
+  /** Begins an inspection or joins one, and waits for it without a limit. Never rejects. */
+  inspect(): Promise<Installed> {
+    this.#pending ??= this.#inspectOnce().finally(() => (this.#pending = null));
+    return this.#pending;
+  }
+
+  /** Updates `report`, which keeps the last result if the inspection is slow. Never rejects. */
+  async refresh(): Promise<void> {
+    await within(this.#parts.clock, INSPECT_MS, this.inspect());
   }
 
   /** Inspects again and again until `signal` is aborted, and logs each change. */
@@ -116,8 +128,10 @@ export class Installation {
     while (!signal.aborted) {
       const { problem, at } = this.#rehearsal;
       if (problem !== null || clock.now() - at >= REHEARSE_MS) await this.rehearse();
-      const installed = await this.inspect();
-      const reason = obstacleOf(installed, agent.catalog.orders.version)?.message ?? null;
+      await this.refresh();
+      if (signal.aborted) return;
+      const obstacle = this.#latest && obstacleOf(this.#latest, agent.catalog.orders.version);
+      const reason = obstacle?.message ?? null;
       if (reason !== told && reason !== null)
         logger.warn?.('This node could not start the application', { reason });
       else if (reason !== told) logger.info?.('This node can start the application again');
@@ -128,6 +142,20 @@ export class Installation {
       warned = warnings;
       await sleep(clock, INSPECT_MS, signal);
     }
+  }
+
+  async #inspectOnce(): Promise<Installed> {
+    const overdue = this.#parts.scope.after(this.overdueMs, () => {
+      this.#latest = { version: this.#latest?.version ?? null, problem: OVERDUE };
+    });
+    try {
+      const version = (await this.#inspection.inspect?.()) ?? null;
+      this.#latest = { version, problem: this.#rehearsal.problem };
+    } catch (error) {
+      this.#latest = { version: null, problem: messageOf(error) };
+    }
+    overdue.cancel();
+    return this.#latest;
   }
 
   async #rehearseOnce(): Promise<void> {

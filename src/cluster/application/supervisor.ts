@@ -3,7 +3,7 @@ import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { RetryPauses } from '../../base/pure/polling.ts';
 import { abortable } from '../../base/system/abortable.ts';
 import { isExternal } from '../../base/system/failures.ts';
-import { sleep } from '../../base/system/waiting.ts';
+import { sleep, whenAborted, within } from '../../base/system/waiting.ts';
 import type { Catalog } from '../catalog/records.ts';
 import type { Term } from '../control/term.ts';
 import type { Watch } from '../control/watch.ts';
@@ -157,11 +157,11 @@ export class Supervisor {
    * @throws {QuorliteError} `configuration` if a single node cannot start the command
    */
   async run(signal: AbortSignal): Promise<number> {
-    const { problem } = await this.installation.inspect();
-    if (problem !== null && this.#isAlone) throw new QuorliteError('configuration', problem);
     const watching = this.#parts.scope.child();
     watching.spawn(this.installation.watch(watching.signal));
     try {
+      const first = await Promise.race([this.installation.inspect(), whenAborted(signal)]);
+      if (first?.problem && this.#isAlone) throw new QuorliteError('configuration', first.problem);
       for (;;) {
         const claimed = await this.#nextTerm(signal);
         if (claimed === null) return 0;
@@ -261,8 +261,12 @@ export class Supervisor {
       throw failure;
     }
     this.installation.onStart();
-    const installed = await this.installation.inspect();
-    if (installed.problem !== null || installed.version !== version) return false;
+    const inspecting = abortable(() => this.installation.inspect(), signal);
+    // Only a node that has no successor may keep the term while its inspection hangs.
+    const installed = this.#isAlone
+      ? await inspecting
+      : await within(this.#parts.clock, this.installation.overdueMs, inspecting);
+    if (installed?.problem !== null || installed.version !== version) return false;
     return !this.#hasNewOrder(this.#parts.agent.catalog);
   }
 

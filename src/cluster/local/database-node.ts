@@ -174,7 +174,7 @@ export class DatabaseNode {
         const past = opened().#pastOf(group, place.directory);
         const refusalOfBlobs = (field: Uint8Array) => opened().blobs.refusalOf(group, field);
         const given = { ...place, ...common, ...past, limits, refusalOfBlobs };
-        const machine = await openDatabase(given);
+        const machine = await openDatabase({ ...given, isInternal: group === CLUSTER_GROUP });
         machines.set(group, machine);
         return machine;
       },

@@ -123,6 +123,7 @@ export class DatabaseMachine implements Machine {
       now,
       limits,
       sqlite,
+      isInternal: options.isInternal === true,
     });
     this.#transactionParts = {
       ...options,

@@ -26,6 +26,8 @@ export interface DatabaseMachineOptions {
   readonly writeTimeoutMs: number;
   /** Returns the limits in force, given those in the database's header. */
   readonly limits: (stored: DatabaseLimits | null) => DatabaseLimits;
+  /** See `LocalSqliteOptions`. Default: false. */
+  readonly isInternal?: boolean | undefined;
   /** Returns the free disk space. Default: there is always enough. */
   readonly freeBytes?: () => number;
   readonly makeLongWork: (versions: PageVersions) => LongWork;

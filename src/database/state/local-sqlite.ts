@@ -33,6 +33,12 @@ const REQUEST_MS = 10;
 const FIRST_WRITE_MS = 200;
 
 /**
+ * The limit for the node's own statements, whose work the other limits bound. They are late only
+ * on a starved node, where the start of a worker would take much longer.
+ */
+const INTERNAL_MS = 10_000;
+
+/**
  * A request moves to a worker thread if it uses a text or blob larger than this. An SQL function
  * cannot be interrupted, so a call on large values would block the main thread. For example,
  * `instr` or `replace` can take 50 ms on arguments of 16 KB, and minutes on arguments of 1 MB.
@@ -85,6 +91,8 @@ export interface LocalSqliteOptions {
   readonly now: () => number;
   readonly limits: () => DatabaseLimits;
   readonly sqlite: SharedSqlite;
+  /** Whether all statements are the node's own, as in the catalog. */
+  readonly isInternal: boolean;
 }
 
 /** How a request of an interactive transaction runs. */
@@ -128,6 +136,7 @@ export class LocalSqlite {
   readonly #reading: LazyRunner;
   readonly #makeTrial: () => Trial;
   #trial: Trial | null = null;
+  readonly #requestMs: number;
   readonly #writeLimits: Limits;
   readonly #openLimits: Limits;
   readonly #readLimits: Limits;
@@ -142,7 +151,9 @@ export class LocalSqlite {
   /** Whether the next log entry includes a write whose changed rows were not recorded. */
   #hasUnrecorded = false;
 
-  constructor({ versions, base, calendar, now, limits, sqlite }: LocalSqliteOptions) {
+  constructor({ versions, base, calendar, now, limits, sqlite, isInternal }: LocalSqliteOptions) {
+    const ms = isInternal ? INTERNAL_MS : REQUEST_MS;
+    this.#requestMs = ms;
     this.#versions = versions;
     this.#base = base;
     this.#reader = new PageReader(versions.share, versions.readers.add(), base);
@@ -166,11 +177,12 @@ export class LocalSqlite {
     });
     this.#makeTrial = () => new Trial({ versions, base, sqlite, now });
     this.#writeLimits = withBudget(limitsOf(WRITE_STEPS, WRITE_RESULT_BYTES_MAX), {
+      ms,
       movedBytesMax: MOVED_BYTES_MAX,
       hasWrittenTooMuch: () => versions.changedPages > CHANGED_PAGES_MAX,
     });
     this.#openLimits = { ...this.#writeLimits, isRepeatable: true };
-    this.#readLimits = limitsOf(READ_STEPS, READ_RESULT_BYTES_MAX);
+    this.#readLimits = withBudget(limitsOf(READ_STEPS, READ_RESULT_BYTES_MAX), { ms });
   }
 
   /**
@@ -188,7 +200,7 @@ export class LocalSqlite {
     const isFirst = !this.#sqlite.written.has(kind);
     if (isFirst) this.#sqlite.written.add(kind);
     const limits = isFirst
-      ? withBudget(this.#writeLimits, { ms: FIRST_WRITE_MS })
+      ? withBudget(this.#writeLimits, { ms: Math.max(FIRST_WRITE_MS, this.#requestMs) })
       : this.#writeLimits;
     const outcome = this.#run(this.#writing, work, limits, { settings });
     if (text !== undefined)
@@ -338,7 +350,7 @@ export class LocalSqlite {
     const text = onlyText(work);
     if (text !== undefined && this.#forThreads.size > 0 && this.#forThreads.has(text)) return null;
     const { functionCalls } = this.#sqlite;
-    this.#base.setLimit(REQUEST_MS);
+    this.#base.setLimit(this.#requestMs);
     this.#sqlite.calendar = clockMs === undefined ? this.#calendar : (): number => clockMs;
     try {
       if (!runner.isOpen && !this.#opens(runner)) return null;

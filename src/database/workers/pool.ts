@@ -44,6 +44,9 @@ const IDLE_MS = 60_000;
 /** The same while memory is short. A start costs as much as hundreds of small jobs. */
 const SHORT_IDLE_MS = 500;
 
+/** Only a module of SQL functions can hang in a start. A starved node needs a minute for one. */
+const START_MS = 300_000;
+
 /** Maximum number of a database's jobs that wait for a thread. */
 const WAITING_MAX = 1024;
 
@@ -160,7 +163,10 @@ export class WorkerPool {
     const leftMs = Math.max(0, task.deadline - clock.now());
     const waitMs = task.kind === 'stream' ? Math.min(leftMs, STREAM_WAIT_MS) : leftMs;
     task.timer = clock.after(waitMs, () => {
-      this.#fail(task, new QuorliteError('timeout', 'Cannot run SQL: no thread was free in time'));
+      const isStarting = this.#threads.some(({ activity }) => activity.kind === 'starting');
+      const cause = isStarting ? '. One is still starting, so the processor may be overloaded' : '';
+      const text = `Cannot run SQL: no thread was free in time${cause}`;
+      this.#fail(task, new QuorliteError('timeout', text));
     });
   }
 
@@ -329,7 +335,7 @@ export class WorkerPool {
     const activity = { kind: 'starting', queue: null } as const;
     const thread: Thread = { worker, open: new Map(), activity, timer: null };
     this.#threads.push(thread);
-    this.#after(thread, IDLE_MS, () => {
+    this.#after(thread, START_MS, () => {
       this.#stop(thread, new QuorliteError('timeout', 'A worker thread did not start in time'));
     });
   }

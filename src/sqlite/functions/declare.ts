@@ -28,10 +28,10 @@ export interface DeclaringData {
 export type Declared = readonly FunctionDeclaration[] | string;
 
 /**
- * Time limit for loading the module of user-defined SQL functions. Every worker thread loads that
- * module when it starts, so loading must be fast.
+ * Time limit for loading the module of user-defined SQL functions. It ends the wait for a module
+ * that hangs, and includes the start of a thread, which is slow on a starved node.
  */
-const LOAD_MS = 10_000;
+const LOAD_MS = 120_000;
 
 /**
  * Lists the functions that the module at `url` exports. A worker loads the module, because user

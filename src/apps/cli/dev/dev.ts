@@ -18,7 +18,8 @@ import { DEFAULT_DATA, type DevOptions } from './options.ts';
 import { friendly, printLine, say } from './screen.ts';
 
 const POLL_MS = 50;
-const REQUEST_MS = 1000;
+/** A node that is down refuses at once, so only a slow one uses this time. */
+const REQUEST_MS = 30_000;
 
 /** `quorlite dev`: resolves with the exit code once the cluster has stopped. */
 export async function dev(options: DevOptions, words: readonly string[]): Promise<number> {
@@ -88,6 +89,7 @@ async function announce(
     await setMainProtocol(
       nodes.map(({ url }) => url),
       protocol,
+      signal,
     );
     roles = await rolesWhenReady(nodes, signal);
   }

@@ -170,7 +170,7 @@ async function inspect(
   const { appVersion, appVersionFile } = plan.options;
   await checkInstalled(plan);
   await ports.look();
-  const obstacle = instances.obstacle ?? ports.obstacle;
+  const obstacle = (await instances.findObstacle()) ?? ports.obstacle;
   if (obstacle !== null) throw refusal(obstacle);
   return appVersionFile === null ? appVersion : await readVersion(appVersionFile);
 }

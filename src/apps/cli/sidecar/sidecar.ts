@@ -128,10 +128,11 @@ function companionOf(own: Sidecar, words: readonly string[], options: SidecarOpt
     const supervision = {
       ...steps,
       ...limitsOf(options),
-      inspect: (): Promise<null> =>
-        instances.obstacle === null
-          ? Promise.resolve(null)
-          : Promise.reject(refusal(instances.obstacle)),
+      async inspect(): Promise<null> {
+        const obstacle = await instances.findObstacle();
+        if (obstacle !== null) throw refusal(obstacle);
+        return null;
+      },
       runsEverywhere: false,
       sidecarFile: options.db,
     };

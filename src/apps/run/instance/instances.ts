@@ -36,13 +36,14 @@ export class Instances {
     this.prefix = prefix;
   }
 
-  /** Why no further instance may start, or null. */
-  get obstacle(): string | null {
+  /** Resolves with why no further instance may start, or with null. It awaits a slow search. */
+  async findObstacle(): Promise<string | null> {
+    for (const keeper of this.#unfinished) await keeper.searched;
     if (this.#unfinished.size === 0) return null;
     const names = [...this.#unfinished].flatMap(({ survivors }) => survivors).slice(0, NAMES_MAX);
     if (names.length === 0)
       return (
-        'the search for processes of its earlier instance has not finished. ' +
+        'the search for processes of its earlier instance has failed. ' +
         'If quorlite or Node was moved, restart the node'
       );
     return `its earlier instance still has processes: ${names.join(', ')}. Kill them as root`;

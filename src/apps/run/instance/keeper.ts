@@ -57,6 +57,7 @@ export class Keeper {
   /** The processes that have not ended since they were killed. It is empty before that is known. */
   survivors: readonly string[] = [];
   readonly #charge: KeeperCharge;
+  readonly #searched = Promise.withResolvers<void>();
   readonly #killed = Promise.withResolvers<void>();
   readonly #ended = Promise.withResolvers<void>();
   readonly #orders: SweepOrder[] = [];
@@ -81,6 +82,11 @@ export class Keeper {
    */
   get killed(): Promise<void> {
     return this.#killed.promise;
+  }
+
+  /** Resolves when `survivors` is known, or the sweeper has failed. A slow one is awaited. */
+  get searched(): Promise<void> {
+    return this.#searched.promise;
   }
 
   /** Resolves when the instance has no process left. That follows `kill`, or an order to all. */
@@ -147,13 +153,16 @@ export class Keeper {
   #onSurvivors(survivors: readonly string[]): void {
     this.survivors = survivors;
     this.#killed.resolve();
-    if (survivors.length > 0) return;
-    this.#state = 'ended';
-    this.#ended.resolve();
+    if (survivors.length === 0) {
+      this.#state = 'ended';
+      this.#ended.resolve();
+    }
+    this.#searched.resolve();
   }
 
   #onClose(): void {
     this.#input = null;
+    if (this.#state === 'killing') this.#searched.resolve();
     // tidy-allow scopes: nothing may stop a keeper before its processes have ended
     if (this.#state !== 'ended') setTimeout(() => this.#start(), RESTART_MS).unref();
   }

@@ -29,7 +29,8 @@ type ListenerVerdict =
 /** A stranger may open other files later, so it is examined again after this time. */
 const AGAIN_MS = 30_000;
 
-const SEARCH_MS = 60_000;
+/** Ends a search that hangs. On a starved machine, the start of its process takes a minute. */
+const SEARCH_MS = 600_000;
 
 /** Knows who listens at the application's ports. Only a new socket costs a search of /proc. */
 export class PortWatch {
