@@ -7,7 +7,7 @@ import { holdOf } from '../../src/volume/core/holds.ts';
 import { FileError, MODE } from '../../src/volume/core/inode.ts';
 import type { ListedEntry } from '../../src/volume/core/listing.ts';
 import type { FileHandle } from '../../src/volume/core/open-files.ts';
-import type { Scratch } from '../../src/volume/core/ports.ts';
+import type { Scratch, VolumePorts } from '../../src/volume/core/ports.ts';
 import {
   type Answers,
   type Attributes,
@@ -49,9 +49,15 @@ export class SimulatedKernel {
   /** The inodes that the current call has looked up. */
   #known: InodeNumber[] = [];
 
-  constructor(store: StorePort, start: VolumeStart, nowNs: () => bigint) {
+  /** With only a clock for `ports`, scratch files are in memory and nothing is excluded. */
+  constructor(store: StorePort, start: VolumeStart, ports: VolumePorts | VolumePorts['nowNs']) {
     this.#store = store;
-    this.#volume = new Volume(start, { scratch: memoryScratch(), excluded: null, nowNs });
+    this.#volume = new Volume(
+      start,
+      typeof ports === 'function'
+        ? { scratch: memoryScratch(), excluded: null, nowNs: ports }
+        : ports,
+    );
   }
 
   /** Resolves when the call returns, with the bytes of a read. */
@@ -70,6 +76,11 @@ export class SimulatedKernel {
       if (last !== null) markHandled(last);
     }
     await last;
+  }
+
+  /** The local part of a directory's `fsync`. */
+  async syncDirectory(path: string): Promise<void> {
+    this.#volume.syncDirectory(await this.#run(this.#find(path)));
   }
 
   /** Reads the whole volume. */

@@ -72,12 +72,17 @@ export class Names {
     yield* this.#sqlite.beforeNaming(inode, to);
     yield* this.#publishUnlessExcluded(inode, pathOf(to));
     if (inode.home === 'store') yield* this.#tree.publish(to.parent);
+    const changesBothHomes =
+      inode.home === 'store' ? inode.isDirectory : replaced?.home === 'store';
     if (replaced !== null) {
       yield* this.#sqlite.beforeRemoval(replaced);
       this.#tree.unlink(to, replaced);
       this.#tree.collect(replaced);
     }
     this.#context.excluded?.move(pathOf(from), pathOf(to));
+    // The store's half will be durable. Without the local half, synced files would be out of reach.
+    if (changesBothHomes)
+      for (const { parent } of [to, from]) this.#context.excluded?.syncDirectory(parent.path);
     this.#tree.unlink(from, inode);
     this.#arrive(to, inode);
     yield* this.#sqlite.onArrived(to);

@@ -3,7 +3,7 @@
 import type { FileAccess } from './acl.ts';
 import type { Attributes, InodeNumber } from './protocol.ts';
 
-/** One local file for each inode that needs it. None is synced, or read in a later term. */
+/** One local file for each inode that needs it. Only excluded files outlast the term. */
 export interface Scratch {
   /** Returns exactly `length` bytes. What was never written reads as zeros. */
   read(ino: InodeNumber, range: ByteRange): Uint8Array;
@@ -35,6 +35,10 @@ export interface ExcludedFiles {
   move(from: string, to: string): void;
   /** Removes whatever is at `path`, if anything. */
   remove(path: string): void;
+  /** Makes a regular file survive a power failure, with its attributes and its path. */
+  syncFile(path: string, ino: InodeNumber): void;
+  /** Does the same for a directory and the names in it, if this machine has that directory. */
+  syncDirectory(path: string): void;
 }
 
 /** The ports of a volume's core. */

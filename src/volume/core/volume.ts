@@ -295,9 +295,9 @@ export class Volume {
     if (outbox.hasCommit) yield* files.end(file, 'ended');
   }
 
-  /** `fsync` of a file. */
+  /** `fsync` or `fdatasync` of a file. The kernel also calls it after a write with `O_SYNC`. */
   *sync(handle: FileHandle): Steps {
-    const { files } = this.#context;
+    const { files, excluded } = this.#context;
     const file = files.get(handle);
     const { inode } = file;
     const isCommit = files.isCommitting(file);
@@ -306,11 +306,15 @@ export class Volume {
     if (isCommit) yield* this.#conversions.toDatabaseIfWhole(inode.ownSlot);
     yield* this.#mappings.onSynced(inode);
     if (file.state !== 'opened') file.state = 'synced';
+    if (inode.home === 'excluded' && inode.links > 0) excluded?.syncFile(inode.path, inode.ino);
     this.#call = { kind: 'sync', inode };
   }
 
+  /** `fsync` of a directory. A stored one can have excluded entries too. */
   syncDirectory(ino: InodeNumber): void {
-    this.#call = { kind: 'sync', inode: this.#tree.get(ino) };
+    const inode = this.#tree.get(ino);
+    if (inode.links > 0) this.#context.excluded?.syncDirectory(inode.path);
+    this.#call = { kind: 'sync', inode };
   }
 
   /** Each `close` of a file. */

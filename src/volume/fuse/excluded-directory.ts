@@ -1,6 +1,7 @@
 import fs from 'node:fs';
 import { posix } from 'node:path';
 
+import { makeDurableDirectory, syncPath } from '../../base/disk/durable.ts';
 import { type FileAccess, modeWithoutAcls } from '../core/acl.ts';
 import { MODE } from '../core/inode.ts';
 import type { ExcludedFiles } from '../core/ports.ts';
@@ -41,6 +42,8 @@ export class ExcludedDirectory implements ExcludedFiles {
   readonly #root: string;
   readonly #scratch: ScratchFiles;
   readonly #xattrs: ExcludedXattrs;
+  /** The directories that have not changed since their last sync. The root is ".". */
+  readonly #synced = new Set<string>();
 
   constructor({ local, excluded }: MountedVolume, scratch: ScratchFiles) {
     this.matches = matcherOf(excluded);
@@ -65,7 +68,7 @@ export class ExcludedDirectory implements ExcludedFiles {
     const { ino, mode, target } = attributes;
     if (!this.#fits(path)) return;
     this.remove(path);
-    fs.mkdirSync(this.#at(posix.dirname(path)), { recursive: true });
+    this.#prepareParent(path);
     if (target !== null) fs.symlinkSync(Buffer.from(target, 'latin1'), this.#at(path));
     else if ((mode & MODE.type) === MODE.directory) fs.mkdirSync(this.#at(path));
     else if ((mode & MODE.type) === MODE.file) {
@@ -83,16 +86,21 @@ export class ExcludedDirectory implements ExcludedFiles {
 
   update(path: string, attributes: Attributes & FileAccess): void {
     if (this.#find(path) === undefined) return;
+    this.#synced.delete(path);
     applyAttributes(this.#at(path), { ...attributes, mode: modeWithoutAcls(attributes) });
     this.#xattrs.set(path, attributes);
   }
 
   move(from: string, to: string): void {
-    this.remove(to);
-    if (!this.#fits(to)) this.remove(from);
-    if (this.#find(from) === undefined) return;
-    fs.mkdirSync(this.#at(posix.dirname(to)), { recursive: true });
+    if (!this.#fits(to)) return this.remove(from);
+    const found = this.#find(from);
+    if (found === undefined) return this.remove(to);
+    // One file replaces another in a single step, so that a crash leaves one of them.
+    if (found.isDirectory() || this.#find(to)?.isDirectory() === true) this.remove(to);
+    this.#prepareParent(to);
+    this.#beforeLeaving(from, found);
     fs.renameSync(this.#at(from), this.#at(to));
+    this.#xattrs.remove(to);
     this.#xattrs.move(from, to);
   }
 
@@ -100,8 +108,40 @@ export class ExcludedDirectory implements ExcludedFiles {
     const found = this.#find(path);
     if (found === undefined) return;
     this.#xattrs.remove(path);
+    this.#beforeLeaving(path, found);
     if (found.isDirectory()) fs.rmSync(this.#at(path), { recursive: true });
     else fs.unlinkSync(this.#at(path));
+  }
+
+  syncFile(path: string, ino: InodeNumber): void {
+    this.#scratch.sync(ino);
+    this.syncDirectory(posix.dirname(path));
+  }
+
+  /** It syncs the parents too, because the application cannot know which of them are new here. */
+  syncDirectory(path: string): void {
+    if (this.#find(path)?.isDirectory() !== true) return;
+    this.#xattrs.sync();
+    for (let directory = posix.normalize(path); ; directory = posix.dirname(directory)) {
+      if (!this.#synced.has(directory)) syncPath(this.#at(directory));
+      this.#synced.add(directory);
+      if (directory === '.') return;
+    }
+  }
+
+  /** Makes the directory in which `path` is about to appear. */
+  #prepareParent(path: string): void {
+    const parent = posix.dirname(path);
+    this.#synced.delete(parent);
+    if (this.#find(parent) !== undefined) return;
+    makeDurableDirectory(this.#root);
+    fs.mkdirSync(this.#at(parent), { recursive: true });
+    this.#synced.clear();
+  }
+
+  #beforeLeaving(path: string, found: fs.Stats): void {
+    if (found.isDirectory()) this.#synced.clear();
+    else this.#synced.delete(posix.dirname(path));
   }
 
   #read(path: string): Attributes & FileAccess {

@@ -57,6 +57,11 @@ export class ExcludedXattrs implements Disposable {
     this.#database?.prepare(`DELETE FROM xattr WHERE ${SUBTREE}`).run({ path });
   }
 
+  /** Makes all changes durable. Without any, it does not touch the disk. */
+  sync(): void {
+    this.#database?.exec('PRAGMA wal_checkpoint(FULL)');
+  }
+
   [Symbol.dispose](): void {
     this.#database?.close();
   }

@@ -63,6 +63,11 @@ export class ScratchFiles implements Scratch {
     else this.#inMemory.get(ino)?.cut(size);
   }
 
+  /** Syncs a file of `keepOnDisk`. */
+  sync(ino: InodeNumber): void {
+    if (this.#onDisk.has(ino)) fs.fsyncSync(this.#descriptor(ino));
+  }
+
   remove(ino: InodeNumber): void {
     if (!this.#onDisk.delete(ino)) return this.#freeMemory(ino);
     this.#close(ino);
