@@ -8,6 +8,7 @@ import path from 'node:path';
 import { getAsset } from 'node:sea';
 import { brotliDecompressSync } from 'node:zlib';
 
+import { syncTree } from '../src/base/disk/durable.ts';
 import { messageOf } from '../src/base/pure/errors.ts';
 
 const { name, files } = JSON.parse(getAsset('index', 'utf8')) as {
@@ -20,12 +21,16 @@ if (/[/\\]dist[/\\]cli[/\\]main\.js$/.test(script)) process.argv.splice(2, 1);
 const helper = /\/dist\/run\/[\w-]+\.js$/.exec(script)?.[0];
 // An upgrade may have replaced this file under a running node, whose helpers must keep its version.
 const isUnpacked = helper !== undefined && fs.existsSync(script);
-const entry = isUnpacked ? path.resolve(script) : path.join(findPackage(), helper ?? 'start.cjs');
-// Code in the executable cannot import a file, but a module that it requires can.
-createRequire(entry)(entry);
+if (isUnpacked) start(path.resolve(script));
+else void findPackage().then((root) => start(path.join(root, helper ?? 'start.cjs')));
+
+/** Code in the executable cannot import a file, but a module that it requires can. */
+function start(entry: string): void {
+  createRequire(entry)(entry);
+}
 
 /** Returns the unpacked package: in a cache, or else in a directory that lasts until the exit. */
-function findPackage(): string {
+async function findPackage(): Promise<string> {
   try {
     const { CACHE_DIRECTORY: all, XDG_CACHE_HOME: shared } = process.env;
     // systemd joins the entries of CacheDirectory= with colons.
@@ -37,6 +42,8 @@ function findPackage(): string {
     if (isWhole(target)) return target;
     const fresh = unpack(cache);
     try {
+      // Otherwise a power failure can leave files with the right sizes and wrong bytes.
+      await syncTree(fresh);
       if (!isWhole(target)) fs.rmSync(target, { recursive: true, force: true });
       fs.renameSync(fresh, target);
     } catch (error) {
@@ -67,7 +74,7 @@ function checkOwner(file: string): void {
   else if (process.getuid?.() === 0 && owner !== 0) throw new Error(`${file} is not root's`);
 }
 
-/** A power failure or a cleaner of caches can leave files empty or missing. */
+/** A cleaner of caches can leave files empty or missing. */
 function isWhole(root: string): boolean {
   const sizeOf = (file: string): number | undefined =>
     fs.statSync(path.join(root, file), { throwIfNoEntry: false })?.size;

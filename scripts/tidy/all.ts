@@ -16,6 +16,7 @@ import {
 import { checkScopes } from './scopes.ts';
 import { checkSizes } from './sizes.ts';
 import { checkWords } from './words.ts';
+import { checkWriters } from './writers.ts';
 
 /** All checks, by the name that a suppression comment uses to refer to them. */
 export const CHECKS: Readonly<Record<string, Check>> = {
@@ -30,6 +31,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
   scopes: checkScopes,
   sizes: checkSizes,
   words: checkWords,
+  writers: checkWriters,
 };
 
 /**

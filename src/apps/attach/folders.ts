@@ -9,6 +9,7 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
+import { makeDurableDirectory, syncPathSoon } from '../../base/disk/durable.ts';
 import { must } from '../../base/pure/assert.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
@@ -131,12 +132,13 @@ export async function deleteFolder(folder: string): Promise<void> {
 }
 
 async function writeNote(folder: string): Promise<void> {
-  await fs.promises.mkdir(folder, { recursive: true });
+  makeDurableDirectory(folder);
   if ((await ownNames(folder)).length > 0)
     throw mountRefusal(
       `${folder} has files, which the volume would hide. Move them away, or choose an empty ` +
         'folder. To make a volume of them, use quorlite volume create --from',
     );
-  if (!fs.existsSync(`${folder}/${NOTE}`))
-    await fs.promises.writeFile(`${folder}/${NOTE}`, NOTE_TEXT);
+  if (fs.existsSync(`${folder}/${NOTE}`)) return;
+  await fs.promises.writeFile(`${folder}/${NOTE}`, NOTE_TEXT);
+  for (const file of [`${folder}/${NOTE}`, folder]) await syncPathSoon(file);
 }

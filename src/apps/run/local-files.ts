@@ -2,6 +2,7 @@ import { createHash, randomUUID } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 
+import { syncName, syncPath } from '../../base/disk/durable.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { readKeepingLocks } from '../../base/system/read-keeping-locks.ts';
@@ -139,8 +140,9 @@ export class DiskFiles implements LocalFiles {
     using temporary = temporaryBeside(real);
     await fs.promises.writeFile(temporary.path, pieces, { flush: true, mode: modeOf(real) });
     this.#handOver(temporary.path);
+    syncPath(temporary.path);
     fs.renameSync(temporary.path, real);
-    syncFolderOf(real);
+    syncName(real);
   }
 
   mark(file: string, { database, cluster, replaces, setsAside }: Marking): void {
@@ -158,11 +160,12 @@ export class DiskFiles implements LocalFiles {
     if (replaces.kind !== 'sqlite' || replaces.stamp !== stampOf(real))
       throw new Error('another program is writing it');
     using temporary = temporaryBeside(real);
-    fs.writeFileSync(temporary.path, text, { flush: true, mode: modeOf(real) });
+    fs.writeFileSync(temporary.path, text, { mode: modeOf(real) });
     this.#handOver(temporary.path);
+    syncPath(temporary.path);
     if (setsAside) this.#setAside(real);
     fs.renameSync(temporary.path, real);
-    syncFolderOf(real);
+    syncName(real);
     for (const ending of ['-wal', '-shm', '-journal']) fs.rmSync(real + ending, { force: true });
   }
 
@@ -192,8 +195,8 @@ export class DiskFiles implements LocalFiles {
           `${aside}-wal`,
           fs.constants.COPYFILE_FICLONE | fs.constants.COPYFILE_EXCL,
         );
-        sync(`${aside}-wal`);
-        syncFolderOf(real);
+        syncPath(`${aside}-wal`);
+        syncName(real);
       }
       fs.renameSync(real, aside);
     } catch (error) {
@@ -254,19 +257,6 @@ function modeOf(file: string): number {
 function temporaryBeside(file: string): Disposable & { readonly path: string } {
   const temporary = path.join(path.dirname(file), `.quorlite-${randomUUID()}`);
   return { path: temporary, [Symbol.dispose]: () => fs.rmSync(temporary, { force: true }) };
-}
-
-function syncFolderOf(file: string): void {
-  sync(path.dirname(file));
-}
-
-function sync(file: string): void {
-  const descriptor = fs.openSync(file, 'r');
-  try {
-    fs.fsyncSync(descriptor);
-  } finally {
-    fs.closeSync(descriptor);
-  }
 }
 
 async function headOf(file: string): Promise<Buffer> {

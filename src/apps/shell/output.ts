@@ -1,5 +1,6 @@
-import { closeSync, openSync, writeFileSync } from 'node:fs';
+import { closeSync, openSync, statSync, writeFileSync } from 'node:fs';
 
+import { syncName, syncPath } from '../../base/disk/durable.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Progress } from '../cli/progress.ts';
 
@@ -59,8 +60,23 @@ export class Output {
     else if (this.#until === 'next') this.#until = 'last';
   }
 
-  /** Closes the output file, if any, and switches back to standard output. */
+  /**
+   * Syncs and closes the output file, if any, and switches back to standard output.
+   *
+   * @throws {QuorliteError} `disk`
+   */
   close(): void {
+    const { file } = this;
+    // The output may go to a pipe or a terminal, or its file may have been moved away.
+    if (file !== null && statSync(file, { throwIfNoEntry: false })?.isFile() === true)
+      this.#try(() => {
+        syncPath(file);
+        syncName(file);
+      });
+    this.#release();
+  }
+
+  #release(): void {
     if (this.#descriptor !== null) closeSync(this.#descriptor);
     this.#descriptor = null;
     this.file = null;
@@ -72,7 +88,7 @@ export class Output {
     try {
       return use();
     } catch (cause) {
-      this.close();
+      this.#release();
       throw new QuorliteError('disk', `Cannot write ${file}: ${messageOf(cause)}`, { cause });
     }
   }

@@ -34,6 +34,7 @@ export async function shell(options: ShellOptions): Promise<number> {
   const parts: Shell = { session, client, commands: COMMANDS, absent: ABSENT, isOver: false };
   if (isTyped) await runTerminal(parts);
   else await interruptible((signal) => runAll(parts, { ...options, signal }));
+  session.output.close();
   return 0;
 }
 

@@ -7,6 +7,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { parentPort, workerData } from 'node:worker_threads';
 
+import { makeDurableDirectory } from '../../base/disk/durable.ts';
 import { syncDirectory } from '../../base/disk/sync-directory.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import { whileBusy } from '../../base/system/blocked-threads.ts';
@@ -120,8 +121,7 @@ function read(name: string, { offset, bytes }: Range): Uint8Array {
 
 function makeFolder(folder: string): void {
   if (unlessAbsent(() => fs.statSync(folder)) !== null) return;
-  fs.mkdirSync(folder, { recursive: true, mode: 0o700 });
-  syncDirectory(path.dirname(folder));
+  makeDurableDirectory(folder, 0o700);
 }
 
 /** Returns null for a missing file. A missing directory may be a drive that is not mounted. */

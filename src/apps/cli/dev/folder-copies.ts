@@ -9,6 +9,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 
+import { makeDurableDirectory, syncName, syncTree } from '../../../base/disk/durable.ts';
 import { must } from '../../../base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
@@ -51,10 +52,12 @@ export async function copyFolder(
     for (const node of others) fs.mkdirSync(copyOf(node, volume), { recursive: true });
     if (fs.existsSync(copy)) return false;
     await removeTree(unfinished);
-    fs.mkdirSync(path.dirname(copy), { recursive: true });
+    makeDurableDirectory(path.dirname(copy));
     const words = ['-a', volume.path, unfinished];
     await promisify(execFile)('cp', words, { env: SYSTEM_ENVIRONMENT, signal });
+    await syncTree(unfinished);
     fs.renameSync(unfinished, copy);
+    syncName(copy);
     return true;
   } catch (cause) {
     const reason = (cause as { stderr?: string }).stderr?.split('\n')[0] || messageOf(cause);

@@ -6,6 +6,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 
+import { makeDurableDirectory, syncName } from '../../../base/disk/durable.ts';
 import { messageOf } from '../../../base/pure/errors.ts';
 import { initError, type MachineLayout, type PlannedMachine } from './layout.ts';
 
@@ -41,16 +42,18 @@ const RECORD = 'cluster.json';
 
 /** Creates `directory`, which only this user can read. It leaves nothing behind if that fails. */
 export function writeFolder(directory: string, files: FolderFiles, record: ClusterRecord): void {
-  fs.mkdirSync(path.dirname(directory), { recursive: true });
+  makeDurableDirectory(path.dirname(directory));
   fs.mkdirSync(directory, { mode: 0o700 });
   try {
     const all = { ...files, [RECORD]: `${JSON.stringify(record, null, 2)}\n` };
     for (const [name, text] of Object.entries(all)) {
       const file = path.join(directory, name);
       const mode = path.basename(name) === 'install' ? 0o700 : 0o600;
-      fs.mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });
+      makeDurableDirectory(path.dirname(file), 0o700);
       fs.writeFileSync(file, text, { flag: 'wx', mode, flush: true });
+      syncName(file);
     }
+    syncName(directory);
   } catch (error) {
     fs.rmSync(directory, { recursive: true });
     throw initError(messageOf(error));

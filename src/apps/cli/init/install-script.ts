@@ -15,6 +15,9 @@ import {
   shellWord,
 } from './script-steps.ts';
 
+/** New directories and the links of `systemctl enable` must be durable before the source goes. */
+const SYNC_ALL = `sync -f "$etc" "$(dirname "$unit")" ${posix.dirname(STATE_DIRECTORY)}`;
+
 /** One change of an update. */
 export interface UpdateStep {
   /** What it replaces. A machine refuses to replace that with an earlier update's. */
@@ -77,6 +80,7 @@ systemctl is-active --quiet ${SERVICE} ||
   fail "correct the errors above, and repeat this. The files are in $etc"
 systemctl daemon-reload
 systemctl enable --now ${SERVICE} || fail 'the node has not started. See journalctl -u ${SERVICE}'
+${SYNC_ALL}
 echo 'Started ${machine.id}. Delete this folder from the machine.'
 echo 'To see the cluster, run as root: quorlite status'
 `,
@@ -105,6 +109,7 @@ done
   fail 'this machine has none of these secrets. Install the updates in their order'
 note() { echo ${number} | place /dev/stdin "$etc/updates/$1" root 644; }
 ${noted.join('\n')}
+${SYNC_ALL}
 echo 'Updated ${machine.id}; ${restart}. Delete this folder from the machine.'
 `;
 }

@@ -1,6 +1,8 @@
 import fs from 'node:fs';
 import path from 'node:path';
 
+import { syncPath } from '../../../base/disk/durable.ts';
+
 /**
  * Lets root work in the data directory of another user. Disposing the result gives that user the
  * files that root has made there, also in an interrupted run.
@@ -12,7 +14,10 @@ export function keepOwner(data: string): Disposable | null {
     const status = fs.lstatSync(file);
     // A link may lead to a file of root outside the directory.
     const isOwn = status.isDirectory() || (status.isFile() && status.nlink === 1);
-    if (isOwn && status.uid === 0) fs.lchownSync(file, owner.uid, owner.gid);
+    if (isOwn && status.uid === 0) {
+      fs.lchownSync(file, owner.uid, owner.gid);
+      syncPath(file);
+    }
     for (const name of status.isDirectory() ? fs.readdirSync(file) : [])
       if (!FOREIGN.has(name)) giveBack(path.join(file, name));
   };

@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 
-import { syncDirectory } from '../../../base/disk/sync-directory.ts';
+import { makeDurableDirectory, syncPath } from '../../../base/disk/durable.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { Input } from '../../../base/system/input.ts';
 import { bytesOfName } from '../../../cluster/volume/folder-schema.ts';
@@ -54,9 +54,9 @@ async function write(source: ExportSource, volume: string, target: UnpackTarget)
       target,
     );
     fs.rmSync(received, { recursive: true });
-    syncDirectory(directory);
     await access.add(top, mayHaveAcl ? { ...root, ...withMode(root, root.mode & ~0o77) } : root);
     await access.flush();
+    syncPath(directory);
     progress.finish(
       `Exported ${files} ${files === 1 ? 'file' : 'files'} of the volume ${volume} to ${directory}`,
     );
@@ -114,11 +114,12 @@ function reportAccess({ directory, access }: UnpackTarget, mayHaveAcl: boolean):
  */
 async function prepare(directory: string): Promise<boolean> {
   try {
-    fs.mkdirSync(directory, { recursive: true });
+    makeDurableDirectory(directory);
     if (ownNames(directory).length > 0) throw new Error('it is not empty. Name a new folder');
     fs.chmodSync(directory, 0o700);
     const hasNoAcl = await removeAcls(pathUnder(directory, ''));
     fs.mkdirSync(path.join(directory, UNFINISHED_EXPORT));
+    syncPath(directory);
     return !hasNoAcl;
   } catch (cause) {
     throw new QuorliteError('configuration', `Cannot export to ${directory}: ${messageOf(cause)}`, {

@@ -6,6 +6,7 @@
 import fs from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 
+import { syncTree } from '../../../base/disk/durable.ts';
 import { must } from '../../../base/pure/assert.ts';
 import type { Row } from '../../../cluster/catalog/records.ts';
 import {
@@ -105,6 +106,8 @@ export class Unpacker implements Disposable {
     await this.#writeEntries(ROOT, '');
     for (const [file, inode] of this.#directories) await this.#access.add(file, inode);
     await this.#access.flush();
+    // The contents were synced while any mode still allowed that. Owners and modes have come since.
+    await syncTree(this.#target);
     const [root] = this.#select(
       `SELECT *, ${xattrsColumn(this.#format)} FROM inode WHERE ino = ${ROOT}`,
     );

@@ -1,5 +1,6 @@
-import { existsSync, mkdirSync, renameSync } from 'node:fs';
+import { existsSync, renameSync } from 'node:fs';
 
+import { makeDurableDirectory, syncName } from '../../../base/disk/durable.ts';
 import { parseAddress } from '../../../base/pure/address.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import type { Address } from '../../../base/pure/ids.ts';
@@ -21,7 +22,7 @@ export async function takePeers(
   { id, logger }: { readonly id: string | null; readonly logger: Logger },
 ): Promise<readonly Address[]> {
   const directory = `${data}/raft`;
-  mkdirSync(directory, { recursive: true });
+  makeDurableDirectory(directory);
   const file = `${directory}/peers.json`;
   if (!existsSync(file)) return [];
   const peers = parse(file);
@@ -37,6 +38,8 @@ export async function takePeers(
     }
   }
   renameSync(file, `${directory}/peers.info`);
+  // If the file came back, the node would leave the cluster that has grown around it since.
+  syncName(file);
   return peers.map(({ address }) => address);
 }
 

@@ -3,6 +3,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 
+import { makeDurableDirectory, syncTree } from '../../../base/disk/durable.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
 import { bytesOfName } from '../../../cluster/volume/folder-schema.ts';
 import { LostXattrs } from '../../../cluster/volume/lost-xattrs.ts';
@@ -41,7 +42,7 @@ export function exclusionUnder(
   };
 }
 
-/** Copies the excluded files of a folder to where its mount finds them. */
+/** Copies the excluded files of a folder to where its mount finds them, durably. */
 export async function keepExcluded(
   { path: folder, local, excluded }: MountedVolume,
   logger: Logger,
@@ -71,6 +72,8 @@ export async function keepExcluded(
     xattrs.set(name, access);
   }
   lost.finish();
+  xattrs.sync();
+  if (fs.existsSync(local)) await syncTree(local);
 }
 
 /** Warns if a mount is about to show excluded files that have not followed their volume. */
@@ -117,8 +120,12 @@ export async function setAsideUnexcluded(volume: MountedVolume): Promise<void> {
   const files: FoundFile[] = [];
   for await (const found of filesUnder(local, exclusionUnder(local, excluded)))
     if (found.type !== 'directory') files.push(found);
+  if (files.length === 0) return;
+  makeDurableDirectory(aside);
   for (const { path: name, file } of files) {
     fs.mkdirSync(pathUnder(aside, path.dirname(name)), { recursive: true });
     await fs.promises.rename(file, pathUnder(aside, name));
   }
+  await syncTree(aside);
+  await syncTree(local);
 }

@@ -6,6 +6,7 @@
 
 import fs from 'node:fs';
 
+import { syncPathSoon } from '../../../base/disk/durable.ts';
 import { messageOf } from '../../../base/pure/errors.ts';
 import { type Logger, LogLimit } from '../../../base/pure/logger.ts';
 import { Serial } from '../../../base/system/serial.ts';
@@ -91,6 +92,7 @@ export class FolderSeal {
     if (change(mode) === mode) return;
     await fs.promises
       .chmod(this.#path, change(mode))
+      .then(() => syncPathSoon(this.#path))
       .catch((error: unknown) => this.#warn(messageOf(error)));
   }
 

@@ -3,7 +3,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 
-import { syncDirectory } from '../../../base/disk/sync-directory.ts';
+import { syncName } from '../../../base/disk/durable.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
 import type { MountedVolume } from '../../../volume/fuse/channel.ts';
 import { setAsideUnexcluded } from './exclusions.ts';
@@ -30,8 +30,11 @@ function switchTo(own: string, id: string, logger: Logger): void {
       path: aside,
     });
   }
-  if (fs.existsSync(`${own}@${id}`)) return fs.renameSync(`${own}@${id}`, own);
-  fs.mkdirSync(own, { recursive: true, mode: 0o700 });
-  fs.writeFileSync(note, id, { flush: true });
-  syncDirectory(own);
+  if (fs.existsSync(`${own}@${id}`)) fs.renameSync(`${own}@${id}`, own);
+  else {
+    fs.mkdirSync(own, { recursive: true, mode: 0o700 });
+    fs.writeFileSync(note, id, { flush: true });
+  }
+  // Both directories may have been made for scratch files, without a sync.
+  for (const file of [note, own, path.dirname(own)]) syncName(file);
 }

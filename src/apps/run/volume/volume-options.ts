@@ -4,6 +4,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
+import { makeDurableDirectory } from '../../../base/disk/durable.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { packageFile } from '../../../base/system/package-files.ts';
 import type { MountedVolume } from '../../../volume/fuse/channel.ts';
@@ -50,7 +51,7 @@ export async function prepareVolumes(options: VolumeOptions): Promise<GivenVolum
   for (const volume of volumes) await removeDeadMounts(volume.path);
   for (const { path: folder, given } of volumes) {
     try {
-      fs.mkdirSync(folder, { recursive: true });
+      makeDurableDirectory(folder);
       // A folder whose files have moved in is sealed.
       if (readNote(folder) === null) fs.accessSync(folder, fs.constants.R_OK | fs.constants.W_OK);
     } catch (error) {

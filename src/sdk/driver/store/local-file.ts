@@ -1,17 +1,21 @@
 import fs from 'node:fs';
+import { resolve } from 'node:path';
 
+import { syncName } from '../../../base/disk/durable.ts';
 import { type Heap, OPEN, type VirtualFile } from '../../../sqlite/wasm/files.ts';
 
 /** The target of a backup or of VACUUM INTO. It has no locks, so nothing else may be using it. */
 export class LocalFile implements VirtualFile {
   readonly #heap: Heap;
   readonly #descriptor: number;
+  readonly #path: string;
 
   /** `flags` has the bits of `OPEN`. @throws the error of the file system */
   constructor(heap: Heap, path: string, flags: number) {
     const { O_RDONLY, O_RDWR, O_CREAT } = fs.constants;
     const access = (flags & OPEN.readOnly) === 0 ? O_RDWR : O_RDONLY;
     this.#heap = heap;
+    this.#path = resolve(path);
     this.#descriptor = fs.openSync(path, access | ((flags & OPEN.create) === 0 ? 0 : O_CREAT));
   }
 
@@ -33,8 +37,10 @@ export class LocalFile implements VirtualFile {
     return fs.fstatSync(this.#descriptor).size;
   }
 
+  /** SQLite syncs a directory only for a journal, and this file has none beside it. */
   sync(): void {
     fs.fsyncSync(this.#descriptor);
+    syncName(this.#path);
   }
 
   lock(): boolean {
