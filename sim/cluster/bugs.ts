@@ -9,6 +9,7 @@ import type { Bug } from './bug.ts';
 import { CLONE_BUGS } from './clones/bugs.ts';
 import { DISK_BUGS } from './disks/bugs.ts';
 import { ERA_BUGS } from './eras/bugs.ts';
+import { FACT_BUGS } from './fact-bugs.ts';
 import { HISTORY_BUGS } from './history-bugs.ts';
 import { LIFECYCLE_BUGS } from './lifecycle/bugs.ts';
 import { MANAGE_BUGS } from './manage/bugs.ts';
@@ -50,6 +51,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
       ],
     ],
   },
+  ...FACT_BUGS,
   ...HISTORY_BUGS,
   ...BACKGROUND_BUGS,
   ...ERA_BUGS,

@@ -6,7 +6,7 @@ import { silentLogger } from '../../base/pure/logger.ts';
 import { ManualClock } from '../../base/pure/manual-clock.ts';
 import { Scope } from '../../base/system/scope.ts';
 import { holdOf, PACE_BYTES } from '../../volume/core/holds.ts';
-import { type Message, PAGE_BYTES } from '../../volume/core/protocol.ts';
+import { type FolderChange, type Message, PAGE_BYTES } from '../../volume/core/protocol.ts';
 import { VolumeQueue } from './queue.ts';
 
 /** A queue with a write and a commit of page 2. A read returns the kinds of what was stored. */
@@ -129,4 +129,29 @@ test('a writer is not paced while its update is held', async () => {
   await write(PACE_BYTES);
   assert.deepEqual(returned, ['write']);
   assert.deepEqual(queue.backlog, { bytes: PAGE_BYTES + PACE_BYTES, transactions: 1, ageMs: 0 });
+});
+
+test('a read sees the held changes of its own file, and of no other', async () => {
+  const data = Buffer.from('XYZ');
+  const cases: [FolderChange, string][] = [
+    [{ kind: 'cut', ino: 2, size: 12, oldSize: 20 }, 'ab\0\0'],
+    [{ kind: 'cut', ino: 2, size: 9, oldSize: 20 }, '\0\0\0\0'],
+    [{ kind: 'write', ino: 2, position: 8, data }, 'Zbcd'],
+    [{ kind: 'write', ino: 2, position: 13, data }, 'abcX'],
+    [{ kind: 'write', ino: 2, position: 15, data }, 'abcd'],
+  ];
+  for (const [change, expected] of cases) {
+    const queue = new VolumeQueue({
+      scope: new Scope({ clock: new ManualClock(), logger: silentLogger }),
+      send: () => assert.fail('The update is not held'),
+      read: () => Promise.resolve(Buffer.from('abcd')),
+    });
+    queue.take({ kind: 'update', ino: 2, state: 'rewrite', token: null });
+    queue.take({ kind: 'changes', changes: [change] });
+    const read = (ino: number) => queue.answer({ kind: 'bytes', ino, position: 10, length: 4 });
+    assert.equal(String(await read(2)), expected);
+    assert.equal(String(await read(3)), 'abcd');
+    // With an extent, the mount would read the old bytes from their blob.
+    assert.equal(await queue.answer({ kind: 'extent', ino: 2, position: 10 }), null);
+  }
 });

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { Readable } from 'node:stream';
 import { test } from 'node:test';
 
 import { SYSTEM_CLOCK, SystemRandom } from '../../../base/system/system.ts';
@@ -15,10 +14,10 @@ import {
   pieceAfter,
 } from '../../../volume/blobs/format.ts';
 import { nextKeys, openKeys } from '../keys.ts';
+import { KEYS, memoryStore } from '../log.suite.ts';
 import type { Base } from '../manifest.ts';
 import { compress } from '../objects.ts';
 import { SealedStore } from '../sealed-store.ts';
-import type { ArchiveStore } from '../store.ts';
 import { ArchivedBlobs } from './archived-blobs.ts';
 import { readBlobList } from './base-blobs.ts';
 import { readRange, writeRange } from './range-objects.ts';
@@ -27,22 +26,11 @@ import { type BlobSource, BlobUploader } from './uploader.ts';
 
 const TOKEN = '0123456789abcdef';
 const ID = blobIdOf(TOKEN, 42);
-const KEYS = `{"format":2,"id":"${'a'.repeat(32)}","keys":null}`;
 
 /** An archive in memory, whose writer's node `b` gets each blob from the node `a`. */
 function makeArchive() {
   const objects = new Map<string, Uint8Array>();
-  const plain: ArchiveStore = {
-    place: 'memory',
-    has: (name) => Promise.resolve(objects.has(name)),
-    get: (name) => Promise.resolve(objects.get(name) ?? null),
-    put: async (name, content) =>
-      void objects.set(name, await content.read({ offset: 0, bytes: content.bytes })),
-    create: () => assert.fail(),
-    remove: (name) => Promise.resolve(void objects.delete(name)),
-    list: () => Readable.from([[...objects.keys()]]),
-  };
-  const store = new SealedStore(plain, openKeys('keys/1', KEYS, []));
+  const store = new SealedStore(memoryStore(objects), openKeys('keys/1', KEYS, []));
   const output = { store, random: new SystemRandom(), compress };
   const uploader = new BlobUploader(output, new AbortController().signal);
   const { a, b } = makeBlobNodes();
