@@ -8,12 +8,15 @@ import { afterChmod, afterCreation, afterSetting, type ModelXattrs } from './xat
 
 const CHUNK_BYTES = 4096;
 
+/** A missing chunk has zeros. Each write copies the list, which is far cheaper than for a map. */
+type Chunks = readonly (Uint8Array | undefined)[];
+
 /** The bytes of a file. Versions share their unchanged chunks. */
 export class Content {
   readonly size: number;
-  readonly #chunks: ReadonlyMap<number, Uint8Array>;
+  readonly #chunks: Chunks;
 
-  constructor(size = 0, chunks: ReadonlyMap<number, Uint8Array> = new Map()) {
+  constructor(size = 0, chunks: Chunks = []) {
     this.size = size;
     this.#chunks = chunks;
   }
@@ -28,30 +31,27 @@ export class Content {
     const bytes = new Uint8Array(length);
     for (let at = 0; at < bytes.length; at += CHUNK_BYTES - ((position + at) % CHUNK_BYTES)) {
       const start = (position + at) % CHUNK_BYTES;
-      const chunk = this.#chunks.get(Math.floor((position + at) / CHUNK_BYTES));
+      const chunk = this.#chunks[Math.floor((position + at) / CHUNK_BYTES)];
       if (chunk !== undefined) bytes.set(chunk.subarray(start, start + bytes.length - at), at);
     }
     return bytes;
   }
 
   written(position: number, data: Uint8Array): Content {
-    const chunks = new Map(this.#chunks);
+    const chunks = this.#chunks.slice();
     for (let at = 0; at < data.length; at += CHUNK_BYTES - ((position + at) % CHUNK_BYTES)) {
       const start = (position + at) % CHUNK_BYTES;
       const index = Math.floor((position + at) / CHUNK_BYTES);
-      const chunk = chunks.get(index)?.slice() ?? new Uint8Array(CHUNK_BYTES);
+      const chunk = chunks[index]?.slice() ?? new Uint8Array(CHUNK_BYTES);
       chunk.set(data.subarray(at, at + CHUNK_BYTES - start), start);
-      chunks.set(index, chunk);
+      chunks[index] = chunk;
     }
     return new Content(Math.max(this.size, position + data.length), chunks);
   }
 
   resized(size: number): Content {
     const zeroed = this.written(size, new Uint8Array(CHUNK_BYTES));
-    return new Content(
-      size,
-      new Map([...zeroed.#chunks].filter(([index]) => index * CHUNK_BYTES < size)),
-    );
+    return new Content(size, zeroed.#chunks.slice(0, Math.ceil(size / CHUNK_BYTES)));
   }
 }
 

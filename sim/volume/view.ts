@@ -20,10 +20,12 @@ const checksums = new WeakMap<Content, number>();
 
 /** Returns a line for each name. Journals and WALs show only in their databases. */
 export function viewOf(folder: Folder): readonly string[] {
+  const known = views.get(folder);
+  if (known !== undefined) return known;
   const paths = [...folder.names.keys()]
     .filter((path) => !/\.db-(?:wal|journal)$/.test(path))
     .sort();
-  const view = views.get(folder) ?? paths.map((path) => lineOf(folder, path, paths));
+  const view = paths.map((path) => lineOf(folder, path, paths));
   views.set(folder, view);
   return view;
 }
