@@ -12,13 +12,6 @@ const isCheckout = fs.existsSync(source);
 const needed = isCheckout ? [24, 0] : [22, 15];
 const [major, minor] = process.versions.node.split('.').map(Number);
 
-// Hide Node 22's warning that node:sqlite is experimental. A node uses that module only to lock its
-// data directory.
-const emitWarning = process.emitWarning;
-process.emitWarning = (warning, ...rest) => {
-  if (!/^SQLite is an experimental/.test(warning)) emitWarning.call(process, warning, ...rest);
-};
-
 if (!isCheckout && !fs.existsSync(built)) {
   fail(
     'This copy of quorlite is not built. An installation from Git must be allowed to run ' +

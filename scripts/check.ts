@@ -22,6 +22,7 @@ const CHECK: readonly Step[] = [
   { name: 'format', args: [OXFMT, '--check'] },
   { name: 'lint', args: OXLINT },
   { name: 'types', args: [TSC, '-p', 'tsconfig.source.json'] },
+  { name: 'oldest', args: ['scripts/oldest-node.ts'] },
   { name: 'pure', args: [TSC, '-p', 'tsconfig.pure.json'] },
   { name: 'console', args: [TSC, '-b', 'console'] },
   { name: 'tidy', args: ['scripts/tidy.ts'] },

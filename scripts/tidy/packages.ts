@@ -34,7 +34,7 @@ function checkVersions(repository: Repository): Finding[] {
   const { dependencies, devDependencies, optionalDependencies } = readManifest(repository);
   return Object.entries({ ...dependencies, ...devDependencies, ...optionalDependencies })
     .filter(([, version]) => !version.startsWith('file:'))
-    .filter(([, version]) => !/^\d+\.\d+\.\d+(?:-[\w.]+)?$/.test(version))
+    .filter(([, version]) => !/^(?:npm:.+@)?\d+\.\d+\.\d+(?:-[\w.]+)?$/.test(version))
     .map(([name, version]) =>
       inManifest(repository, name, `pin one exact version instead of ${version}`),
     );

@@ -1,5 +1,5 @@
 /** A stack of cleanup steps, run in reverse order. (Node 22 has no `AsyncDisposableStack`.) */
-export class Undo {
+export class Undo implements AsyncDisposable {
   readonly #steps: (() => void | Promise<void>)[] = [];
 
   /** Calls `open` and, if it throws, runs the cleanup steps that it registered. */
@@ -20,6 +20,15 @@ export class Undo {
     this.#steps.push(step);
   }
 
+  /** Registers the disposal of a resource. */
+  use(resource: Disposable | AsyncDisposable): void {
+    this.defer(async () =>
+      Symbol.asyncDispose in resource
+        ? resource[Symbol.asyncDispose]()
+        : resource[Symbol.dispose](),
+    );
+  }
+
   /**
    * Runs the cleanup steps, newest first. Each step runs only once, even if `run` is repeated. If a
    * step throws, the remaining steps still run, and the first error is thrown at the end.
@@ -34,5 +43,9 @@ export class Undo {
       }
     }
     if (errors.length > 0) throw errors[0];
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.run();
   }
 }

@@ -4,6 +4,7 @@
  * later leader goes on where an earlier one has stopped, and no client can take one meanwhile.
  */
 
+import { CleanupStack } from '../../base/pure/cleanup-stack.ts';
 import { isOutcomeUnknown, isWorthRetry } from '../../base/pure/error-table.ts';
 import { hasCode, messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { below, type Random } from '../../base/pure/prng.ts';
@@ -89,7 +90,7 @@ export class ClusterRestore {
   async run(): Promise<void> {
     const { agent, clock, logger, scope } = this.#parts;
     let tellAt = clock.now() + PATIENCE_MS;
-    using pins = new DisposableStack();
+    using pins = new CleanupStack();
     const pinned = new Set<VolumeBlobs>();
     for (; !agent.isStopped; await scope.sleep(LOOK_MS)) {
       // No database names the blobs of an interrupted attempt, but the next attempt needs them.

@@ -6,6 +6,7 @@
 import { checkFreeSpace } from '../../base/disk/free-space.ts';
 import { finished } from '../../base/disk/task.ts';
 import { must } from '../../base/pure/assert.ts';
+import { CleanupStack } from '../../base/pure/cleanup-stack.ts';
 import { type ErrorCode, QuorliteError } from '../../base/pure/errors.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
 import { liveBlobsIn } from '../../database/blobs/rows.ts';
@@ -54,8 +55,9 @@ export class WholeCopies {
     machine: Pick<DatabaseEngine, 'backup' | 'pinPages'>,
     content: BackupContent,
   ): BegunBackup {
-    using stack = new DisposableStack();
-    const source = stack.adopt(machine.pinPages(), (pages) => pages.release());
+    using stack = new CleanupStack();
+    const source = machine.pinPages();
+    stack.defer(() => source.release());
     if (!mayHaveExtents(source)) return machine.backup(content);
     const held = stack.move();
     const ending = new AbortController();
@@ -89,7 +91,7 @@ export class WholeCopies {
     const update = await pull({ ...request, revision: revision.replace(INLINED_REVISION, '') });
     if (update.pages?.length === 0)
       return { ...update, revision, pageCount: Number(inlinedPages ?? update.pageCount) };
-    using stack = new DisposableStack();
+    using stack = new CleanupStack();
     stack.defer(update.release);
     if (!mayHaveExtents(update)) {
       stack.move();
@@ -115,7 +117,7 @@ export class WholeCopies {
   async rewrite(blobs: VolumeBlobs, path: string, signal: AbortSignal): Promise<void> {
     const { disk, clock } = this.#place;
     const copy = await finished(openCopy({ disk, clock, path }));
-    using opened = new DisposableStack();
+    using opened = new CleanupStack();
     opened.defer(() => copy.file.close());
     if (!mayHaveExtents(copy.pages)) return;
     using pages = await this.#copy(copy.pages, blobs, signal);

@@ -5,6 +5,7 @@ import path from 'node:path';
 import { isLoopback, isWildcard, parseAddress } from '../../../base/pure/address.ts';
 import { must } from '../../../base/pure/assert.ts';
 import type { Address } from '../../../base/pure/ids.ts';
+import { Undo } from '../../../base/pure/undo.ts';
 import { checkInstalled } from '../../run/inspection.ts';
 import { findMountSetup } from '../../run/volume/mount-setup.ts';
 import { checkedVolumes } from '../../run/volume/volume-options.ts';
@@ -40,7 +41,7 @@ export async function devApplication(given: DevOptions, words: readonly string[]
   });
   const ports = await freePortsOf(options);
   const routes = await routesOf(options, ports);
-  await using cleanup = new AsyncDisposableStack();
+  await using cleanup = new Undo();
   const directory = path.resolve(options.data ?? (await mkdtemp(`${tmpdir()}/quorlite-dev-`)));
   if (options.data === null) cleanup.defer(() => removeTree(directory));
   const volumes = checkedVolumes({ ...options, data: directory, own: {} });

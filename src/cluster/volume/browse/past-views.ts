@@ -4,6 +4,7 @@
  */
 
 import { must } from '../../../base/pure/assert.ts';
+import { CleanupStack } from '../../../base/pure/cleanup-stack.ts';
 import type { Timer } from '../../../base/pure/clock.ts';
 import { messageOf } from '../../../base/pure/errors.ts';
 import { nullIf } from '../../../base/system/failures.ts';
@@ -101,7 +102,7 @@ class KeptMoment {
   #users = 1;
 
   constructor(parts: VolumeParts, past: PastFolder) {
-    using stack = new DisposableStack();
+    using stack = new CleanupStack();
     const pages = stack.use(past.folder.pages);
     const files = filesIn(pages, []);
     if (files === null) throw notMovedIn();
@@ -149,7 +150,7 @@ class KeptMoment {
   async #open(token: DatabaseToken, signal: AbortSignal): ReturnType<VolumeView['open']> {
     const { group, index } = await this.#stateOf(token, signal);
     const { pages } = await this.#past.filesFor({ ...this.#parts, signal }).rebuild(group, index);
-    using opening = new DisposableStack();
+    using opening = new CleanupStack();
     const database = databaseOf(token, opening.use(pages));
     if (!isWhole(database)) throw lacksDatabase();
     const held = opening.move();

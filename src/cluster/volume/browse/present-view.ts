@@ -1,3 +1,4 @@
+import { CleanupStack } from '../../../base/pure/cleanup-stack.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import { moved } from '../../../database/state/failure.ts';
 import type { DatabaseToken } from '../../../volume/core/protocol.ts';
@@ -20,7 +21,7 @@ export async function presentView(parts: VolumeParts, volume: string): Promise<V
   await agent.catchUp(STEP_MS);
   await whenSwitched(parts, volume);
   checkVolume(agent, volume);
-  using stack = new DisposableStack();
+  using stack = new CleanupStack();
   const pages = folderPagesOf(stack.use(await pin(parts, folderDatabaseOf(volume), '')));
   if (filesIn(pages, []) === null)
     throw new QuorliteError('invalid-request', 'its folder is still being moved in');
@@ -33,7 +34,7 @@ export async function presentView(parts: VolumeParts, volume: string): Promise<V
     const record = recordsOf(agent.catalog, volume).get(token);
     if (record === undefined) throw lacksDatabase();
     const name = String(record.name);
-    using opening = new DisposableStack();
+    using opening = new CleanupStack();
     const database = opening.use(await pin(parts, name, token));
     const machine = node.machines.get(record.id);
     if (machine === undefined || agent.named.get(name)?.record.id !== record.id) throw moved();

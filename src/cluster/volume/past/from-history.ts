@@ -1,5 +1,6 @@
 /** A volume's earlier moments, from this node's history. */
 
+import { CleanupStack } from '../../../base/pure/cleanup-stack.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { GroupId } from '../../../base/pure/ids.ts';
 import { ABSORBED_MS } from '../../../base/pure/readings.ts';
@@ -81,7 +82,7 @@ export async function momentFromHistory(
   const { node } = parts;
   if (node.isWitness) throw noData(null);
   const blobs = node.blobs.ofVolume(target.volume);
-  using stack = new DisposableStack();
+  using stack = new CleanupStack();
   stack.use(blobs.pin());
   const { folder, moment, filesFor } = await folderFromHistory(parts, target);
   const goal = { moment, only, takesLoads: true };
