@@ -286,3 +286,15 @@ test('forget has no reply, and an unknown call is refused', async () => {
   const refusal = { errno: ENOSYS, body: Buffer.alloc(0), waits: false };
   assert.deepEqual(await mount.call('ioctl', ROOT), refusal);
 });
+
+test('readdir fits its reply, although a kernel with large pages offers more room', async () => {
+  const mount = new Mount();
+  const { ino } = await mount.create('file');
+  for (let n = 0; n < 4000; n++)
+    await mount.call('link', ROOT, BigInt(ino), String(n).padStart(255, 'x'));
+  const first = await mount.call('readdir', ROOT, 0n, 0n, 4 * 2 ** 20);
+  const entryBytes = 24 + 256;
+  const offset = first.body.readBigInt64LE(first.body.length - entryBytes + 8);
+  const rest = await mount.call('readdir', ROOT, 0n, offset, 4 * 2 ** 20);
+  assert.equal(first.body.length + rest.body.length, 3 * 32 + 4000 * entryBytes);
+});

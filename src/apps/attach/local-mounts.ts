@@ -14,7 +14,7 @@ import type { Volumes } from '../../cluster/volume/volumes.ts';
 import {
   isSourceOf,
   markOf,
-  MOUNT_TYPE,
+  isVolumeMount,
   SEAL_SOURCE,
   volumeNameOf,
 } from '../../volume/fuse/device.ts';
@@ -191,7 +191,7 @@ export class LocalMounts {
         setup,
         terms: { path, user, stopMs, onClosed },
       });
-      checkVisible(path, caller, ({ type }) => type === MOUNT_TYPE);
+      checkVisible(path, caller, isVolumeMount);
       signal.throwIfAborted();
       lease.ended.throwIfAborted();
       return lease;

@@ -258,9 +258,11 @@ export class FuseCalls {
   *#list(request: FuseRequest): Steps {
     const reply = this.#reply;
     const entries = yield* this.#volume.list(request.ino, request.u64(READ_IN.offset));
+    // `max_read` does not limit the room that the kernel offers for a listing.
+    const bytesMax = Math.min(request.u32(READ_IN.size), PIECE_BYTES);
     for (const { name, offset, inode } of entries) {
       const padding = -name.length & 7;
-      if (reply.length + 24 + name.length + padding > request.u32(READ_IN.size)) return;
+      if (reply.length + 24 + name.length + padding > bytesMax) return;
       reply.u64(inode.ino).u64(offset);
       reply.u32(name.length).u32(inode.mode >> 12);
       reply.text(name).zeros(padding);

@@ -2,13 +2,22 @@
 
 import fs from 'node:fs';
 
+import { PIECE_BYTES } from '../core/protocol.ts';
 import type { MountEntry } from './mount-table.ts';
 
-/** The type of a volume in the table of mounts. */
-export const MOUNT_TYPE = 'fuse.quorlite';
-
-/** The options of every mount of a volume. */
-export const MOUNT_FLAGS = 'default_permissions,noatime,nosuid,nodev';
+/**
+ * The options of every mount of a volume. The subtype is an option, because util-linux 2.39 and
+ * later drop the one in `-t fuse.quorlite`. Without `max_read`, the kernel limits a read only by a
+ * number of pages, and pages above 4 KiB would overflow the reply.
+ */
+export const MOUNT_FLAGS: string = [
+  'subtype=quorlite',
+  `max_read=${PIECE_BYTES}`,
+  'default_permissions',
+  'noatime',
+  'nosuid',
+  'nodev',
+].join(',');
 
 /** The source of the read-only mount that covers the bare folder of a volume. */
 export const SEAL_SOURCE = 'quorlite-seal';
@@ -28,12 +37,17 @@ export function findSystemProgram(name: string): string | null {
 export function mountArguments(name: string, path: string): string[] {
   const owner = `user_id=${process.geteuid?.()},group_id=${process.getegid?.()}`;
   const options = `fd=3,rootmode=40000,${owner},allow_other,${MOUNT_FLAGS}`;
-  return ['-n', '-i', '-t', MOUNT_TYPE, '-o', options, `quorlite:${name}`, path];
+  return ['-n', '-i', '-t', 'fuse', '-o', options, `quorlite:${name}`, path];
+}
+
+/** Whether a mount is a volume. Dead mounts of release 0.6 can lack the subtype. */
+export function isVolumeMount({ type, source }: MountEntry): boolean {
+  return type === 'fuse.quorlite' || (type === 'fuse' && source.startsWith('quorlite:'));
 }
 
 /** Whether a mount is a volume of an instance whose mark begins with `mark`. */
-export function isSourceOf({ type, source }: MountEntry, mark: string): boolean {
-  return type === MOUNT_TYPE && source.split(':')[2]?.startsWith(mark) === true;
+export function isSourceOf(mount: MountEntry, mark: string): boolean {
+  return isVolumeMount(mount) && mount.source.split(':')[2]?.startsWith(mark) === true;
 }
 
 /** Returns the mark of the instance that a volume's mount belongs to. */

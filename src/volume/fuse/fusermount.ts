@@ -50,7 +50,7 @@ export function fusermounting(
 ): string[] {
   const flags = mayAllowOthers() ? `allow_other,${MOUNT_FLAGS}` : MOUNT_FLAGS;
   const mounts = volumes.flatMap(({ name, path }) => [
-    `subtype=quorlite,fsname=quorlite:${name}:${mark},${flags}`,
+    `fsname=quorlite:${name}:${mark},${flags}`,
     path,
   ]);
   const perl = ['env', 'PERL_BADLANG=0', 'PERL5OPT=', 'perl', '-e', SCRIPT];

@@ -98,8 +98,12 @@ function checkOptions(options: ServeOptions): readonly Finding[] {
   ];
 }
 
-async function checkMount({ volume, hostname }: RunOptions): Promise<readonly Finding[]> {
-  if (volume.length === 0) return [];
+async function checkMount({
+  volume,
+  volumePlugin,
+  hostname,
+}: RunOptions): Promise<readonly Finding[]> {
+  if (volume.length === 0 && volumePlugin === null) return [];
   const { isPrivate, usesFusermount } = await findCommandMountSetup(hostname);
   if (usesFusermount) return [judge('volume', 'A volume can be mounted with fusermount3')];
   const viewers = isPrivate ? 'only the command' : 'the whole machine';

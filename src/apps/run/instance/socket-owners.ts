@@ -5,7 +5,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 
-import { MOUNT_TYPE, SEAL_SOURCE } from '../../../volume/fuse/device.ts';
+import { isVolumeMount, SEAL_SOURCE } from '../../../volume/fuse/device.ts';
 import { type MountEntry, readMountTable } from '../../../volume/fuse/mount-table.ts';
 import { allProcesses, readProcess, withDescendants } from '../watcher/processes.ts';
 import { markIn } from './mark.ts';
@@ -102,7 +102,7 @@ async function bareFileOf(
 /** Returns how the places of the files in a bare folder begin, and of those that were set aside. */
 function barePlacesOf(folder: string): string[] {
   const disk = readMountTable('self')
-    .filter(({ type, source }) => type !== MOUNT_TYPE && source !== SEAL_SOURCE)
+    .filter((mount) => !isVolumeMount(mount) && mount.source !== SEAL_SOURCE)
     .filter(({ point }) => `${folder}/`.startsWith(path.join(point, '/')))
     .sort((a, b) => a.point.length - b.point.length)
     .at(-1);

@@ -4,10 +4,11 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-import { QuorliteError } from '../../../base/pure/errors.ts';
+import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { findSystemProgram, mountArguments } from '../../../volume/fuse/device.ts';
 import { fusermounting } from '../../../volume/fuse/fusermount.ts';
-import { failureOf, unmount } from './mounts.ts';
+import { parseMountTable } from '../../../volume/fuse/mount-table.ts';
+import { foldersOf, runSystemProgram, unmount } from './mounts.ts';
 
 /** The namespaces that a mount's process makes, and that its instance enters. */
 export interface MountSetup {
@@ -31,8 +32,16 @@ const PLAIN: MountSetup = {
 /** The machine's later mounts reach a `slave`. */
 const PRIVATE = ['--map-current-user', '--mount', '--propagation', 'slave', '--keep-caps'];
 
-/** Mounts the directory $0 with the arguments that follow, and unmounts it. */
-const TRIAL = 'exec 3<>/dev/fuse && mount "$@" && exec 3>&- && umount -l "$0"';
+/** The name of the trial's volume, and its mark, which no instance has. */
+const TRIAL_NAME = 'trial';
+
+const PRINT_MOUNTS = ['cat', '/proc/self/mountinfo'];
+
+/** Mounts the directory $0 with the arguments that follow, prints all mounts, and unmounts it. */
+const TRIAL = `set -e
+mount "$@" 3<>/dev/fuse
+${PRINT_MOUNTS.join(' ')}
+umount -l "$0"`;
 
 const ALTERNATIVES =
   'Without --volume, quorlite run protects the databases of a Node application, and ' +
@@ -131,18 +140,29 @@ export function enterNamespacesOf(
 async function failureOfTrial(setup: MountSetup): Promise<string | null> {
   const made = await fs.promises.mkdtemp(path.join(tmpdir(), 'quorlite-'));
   const directory = await fs.promises.realpath(made);
-  const failure = await failureOf(trialOf(setup, directory));
+  const failure = await runTrial(setup, directory).then(() => null, messageOf);
   await unmount(directory);
   await fs.promises.rmdir(directory);
   return failure;
 }
 
+/** Mounts a directory, and looks for the mount in the way that a node looks for its volumes. */
+async function runTrial(setup: MountSetup, directory: string): Promise<void> {
+  const table = parseMountTable(await runSystemProgram(trialOf(setup, directory)));
+  if (!foldersOf(TRIAL_NAME, table).includes(directory))
+    throw new Error(
+      'the mount program has succeeded, but /proc/self/mountinfo shows no volume. ' +
+        'Use the mount of util-linux or BusyBox',
+    );
+}
+
 function trialOf(setup: MountSetup, directory: string): string[] {
   if (setup.usesFusermount)
-    return [...fusermounting([{ name: 'trial', path: directory }], ''), 'true'];
+    return [...fusermounting([{ name: TRIAL_NAME, path: directory }], TRIAL_NAME), ...PRINT_MOUNTS];
   const entry = setup.hasOwnUts ? 'nsenter -t $$ -u -- true' : 'nsenter --version';
-  const script = setup.hasOwnUts || setup.isPrivate ? `${TRIAL} && ${entry}` : TRIAL;
-  const trial = ['/bin/sh', '-c', script, directory, ...mountArguments('trial', directory)];
+  const script = setup.hasOwnUts || setup.isPrivate ? `${TRIAL}\n${entry}` : TRIAL;
+  const mounting = mountArguments(`${TRIAL_NAME}:${TRIAL_NAME}`, directory);
+  const trial = ['/bin/sh', '-c', script, directory, ...mounting];
   return [...makeNamespaces(setup), ...trial];
 }
 

@@ -7,11 +7,14 @@ import { promisify } from 'node:util';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import {
   isSourceOf,
-  MOUNT_TYPE,
+  isVolumeMount,
   SEAL_SOURCE,
   SYSTEM_ENVIRONMENT,
 } from '../../../volume/fuse/device.ts';
 import { type MountEntry, readMountTable } from '../../../volume/fuse/mount-table.ts';
+
+/** The longest output is a table of mounts, of which Linux allows 100,000. */
+const OUTPUT_BYTES_MAX = 256 * 2 ** 20;
 
 /**
  * Removes the mounts at `directory` whose process has died, and the seal beneath them.
@@ -59,7 +62,7 @@ async function detach(directory: string, isThere: (directory: string) => boolean
 
 /** Whether a volume is mounted at the absolute path `directory`. It does not touch that. */
 export function isMounted(directory: string): boolean {
-  return mountsAt(directory).some(({ type }) => type === MOUNT_TYPE);
+  return mountsAt(directory).some(isVolumeMount);
 }
 
 /** Whether a read-only mount covers the bare folder at the absolute path `directory`. */
@@ -80,15 +83,20 @@ function mountsAt(directory: string): MountEntry[] {
 }
 
 /** Runs a program of the system. Returns the first line of its complaint, or null. */
-export async function failureOf(
+export function failureOf(words: readonly string[], signal?: AbortSignal): Promise<string | null> {
+  return runSystemProgram(words, signal).then(() => null, messageOf);
+}
+
+/** Returns the output of a program of the system. @throws the first line of its complaint */
+export async function runSystemProgram(
   [program = '', ...rest]: readonly string[],
   signal?: AbortSignal,
-): Promise<string | null> {
+): Promise<string> {
+  const options = { env: SYSTEM_ENVIRONMENT, cwd: '/', maxBuffer: OUTPUT_BYTES_MAX, signal };
   try {
-    await promisify(execFile)(program, rest, { env: SYSTEM_ENVIRONMENT, cwd: '/', signal });
-    return null;
-  } catch (error) {
-    const text = (error as { stderr?: string }).stderr || messageOf(error);
-    return text.replace(/\.?\n.*/s, '');
+    return (await promisify(execFile)(program, rest, options)).stdout;
+  } catch (cause) {
+    const text = (cause as { stderr?: string }).stderr || messageOf(cause);
+    throw new Error(text.replace(/\.?\n.*/s, ''), { cause });
   }
 }
