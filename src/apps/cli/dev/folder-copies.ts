@@ -19,8 +19,14 @@ import { readNote } from '../../run/volume/note.ts';
 import type { GivenVolume } from '../../run/volume/volume-options.ts';
 import type { NodeSpec } from '../processes.ts';
 
-/** Binds the pairs of paths before `--`, and runs the words after it. */
-const BIND = 'while [ "$1" != -- ]; do mount --bind "$1" "$2"; shift 2; done; shift; exec "$@"';
+/**
+ * Binds the pairs of paths before `--`, and runs the words after it. It enters the working
+ * directory $0 anew, because a copy may cover that.
+ */
+const BIND = `while [ "$1" != -- ]; do mount --bind "$1" "$2"; shift 2; done
+shift
+cd -P "$0"
+exec "$@"`;
 
 /** Takes back the right to mount, so that the node has only the rights of its user. */
 const DROP_RIGHTS = ['setpriv', '--inh-caps=-all', '--ambient-caps=-all'];
@@ -75,12 +81,19 @@ export function coveringPrefix(
   const system = ['/usr/bin/env', `PATH=${SYSTEM_ENVIRONMENT['PATH']}`];
   const unshare = isPrivate ? makeNamespaces(setup) : ['unshare', '--mount'];
   const pairs = volumes.flatMap((volume) => [copyOf(node, volume), volume.path]);
-  const bind = ['sh', '-ec', BIND, 'sh', ...pairs, '--', ...(isPrivate ? DROP_RIGHTS : [])];
+  const bind = [
+    'sh',
+    '-ec',
+    BIND,
+    process.cwd(),
+    ...pairs,
+    '--',
+    ...(isPrivate ? DROP_RIGHTS : []),
+  ];
   const restored = Object.entries(process.env)
     .filter(([name]) => name === 'PATH' || !SHELL_NAME.test(name))
     .map(([name, value]) => `${name}=${value}`);
-  // The working directory is entered anew, because a copy may cover it.
-  return [...system, ...unshare, ...bind, 'env', '-C', process.cwd(), '--', ...restored];
+  return [...system, ...unshare, ...bind, 'env', '--', ...restored];
 }
 
 /** Deletes a directory if it exists, also one with folders that are not writable. */

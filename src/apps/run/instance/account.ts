@@ -76,7 +76,10 @@ async function lookUp(table: 'passwd' | 'group', key: string): Promise<string[] 
     const { stdout } = await promisify(execFile)('getent', [table, key], options);
     return stdout.trimEnd().split(':');
   } catch (error) {
-    if ((error as { code?: unknown }).code === NOT_FOUND) return null;
+    const { code } = error as { code?: unknown };
+    if (code === NOT_FOUND) return null;
+    if (code === 'ENOENT')
+      throw new Error('it needs the program getent. Install that', { cause: error });
     throw error;
   }
 }
