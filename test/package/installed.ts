@@ -14,6 +14,8 @@ const NOT_COPIED = /^(?:\.git$|test\/|sim\/)/;
 /** Variables of the test run, and of a Git hook that may have started it. */
 const NOT_INHERITED = /^(?:QUORLITE_TEST_BUILT$|NODE_TEST_CONTEXT$|GIT_)/;
 
+type InstallSource = 'git' | 'tarball' | { readonly built: string };
+
 /** Runs a program in `cwd`, and returns its output. The error of a failure contains the output. */
 export async function run(cwd: string, file: string, args: readonly string[]): Promise<string> {
   const env = Object.fromEntries(
@@ -45,13 +47,14 @@ export class Installed implements AsyncDisposable {
     this.#repository = join(root, 'repository');
   }
 
-  /** Commits the files of this checkout to a new repository, and installs it or its tarball. */
-  static async from(source: 'git' | 'tarball'): Promise<Installed> {
+  /**
+   * Commits the files of this checkout to a new repository, and installs it or its tarball. With
+   * `built`, installs the tarball of that other checkout instead.
+   */
+  static async from(source: InstallSource): Promise<Installed> {
     const installed = new Installed(await mkdtemp(join(tmpdir(), 'quorlite-package-')));
     try {
-      await installed.#commit();
-      const url = `git+${pathToFileURL(installed.#repository).href}`;
-      await installed.#install(source === 'git' ? url : await installed.#tarball());
+      await installed.#install(await installed.#prepare(source));
     } catch (error) {
       await installed[Symbol.asyncDispose]();
       throw error;
@@ -67,6 +70,16 @@ export class Installed implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await rm(this.root, { recursive: true, force: true });
+  }
+
+  /** Returns the argument of `npm install`. */
+  async #prepare(source: InstallSource): Promise<string> {
+    if (typeof source === 'object') {
+      const args = ['pack', '--silent', '--ignore-scripts', '--pack-destination', this.root];
+      return join(this.root, (await run(source.built, 'npm', args)).trim());
+    }
+    await this.#commit();
+    return source === 'git' ? `git+${pathToFileURL(this.#repository).href}` : this.#tarball();
   }
 
   async #commit(): Promise<void> {
