@@ -1,23 +1,22 @@
 // Tier: service
 
-// Installs the tarball, and runs a cluster and a volume on each platform of docs/start/limits.md.
+// Installs the tarball, and runs a cluster and a volume across x64 and an emulated arm64.
 
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync } from 'node:fs';
-import { homedir } from 'node:os';
+import { existsSync, mkdirSync, mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { after } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 
-import { ROOT } from '../../scripts/root.ts';
 import { until } from '../cluster/nodes.ts';
 import { isolatedTest } from '../fault/isolated.ts';
 import { Installed, run } from '../package/installed.ts';
+import { LARGE_WRITE, READ } from '../platforms/cluster-story.ts';
+import { DOWNLOADS } from '../platforms/platform.ts';
 import { MOUNTS, sh } from '../volume/volume-test.ts';
 
-const RUNTIMES = join(homedir(), '.cache/quorlite/platforms');
-const ARM64 = join(RUNTIMES, 'arm64/node');
+const ARM64 = join(DOWNLOADS, 'arm64/node');
 const NODES = [1, 2, 3];
 
 /** An emulated node on a busy machine needs minutes to start. */
@@ -29,53 +28,15 @@ const START = `cd data
     INSERT INTO start VALUES (randomblob(50000))'
   sqlite3 app.db 'SELECT count(*) FROM start' >> starts`;
 
-/** This write needs a worker thread and compression. */
-const LARGE_WRITE = `CREATE TABLE t AS
-  WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 20000)
-  SELECT i, printf('row %050d', i) AS text FROM n`;
-
-/** `LIKE` and the distance use the processor's vector instructions. */
-const READ = `SELECT count(*), sum(i), sum(text LIKE '%12345%'),
-  vector_distance_l2(vector('[0,0,0,0]'), vector('[0,3,0,4]')) FROM t`;
-
 // Each isolated test runs this file again, and finds the installation in the environment.
 if (process.env.INSTALLED_APPLICATION === undefined) {
   assert(existsSync(ARM64), 'This test needs test/services/platforms-install');
   const installed = await Installed.from('tarball');
   after(() => installed[Symbol.asyncDispose]());
   process.env.INSTALLED_APPLICATION = installed.application;
-
-  test('the oldest Node is the one that package.json names', async () => {
-    const { engines } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
-    const version = await run(ROOT, `${RUNTIMES}/oldest/node`, ['--version']);
-    assert.equal(version.trim(), `${engines.node.replace('>=', 'v')}.0`);
-  });
 }
 const application = process.env.INSTALLED_APPLICATION;
 const launcher = join(application, 'node_modules/.bin/quorlite');
-
-for (const which of ['oldest', 'newest'])
-  platformTest(`rows and a volume survive a killed leader on the ${which} Node`, async (root) => {
-    const node = join(RUNTIMES, which, 'node');
-    await run(root, node, [launcher, 'init', ...NODES.map(hostOf)]);
-    const command = `${START}; exec python3 -m http.server --bind 127.0.0.1 3000`;
-    const processes = NODES.map((n) => {
-      const files = `../quorlite-cluster/n${n}`;
-      const options = wordsOf(`--volume data --proxy ${hostOf(n)}:8080=127.0.0.1:3000
-        --peer-cert ${files}/node.pem --peer-key ${files}/node.pem --peer-ca ${files}/ca.crt`);
-      const words = ['run', ...membership(n), ...options, '--', 'sh', '-ec', command];
-      return start(node, join(root, `n${n}`), words);
-    });
-    for (const n of NODES) assert.equal(await answerOf(`${hostOf(n)}:8080/starts`), '1\n');
-    const roles = await Promise.all(NODES.map((n) => fetch(`http://${hostOf(n)}:4001/active`)));
-
-    const others = await writeAndKill(processes, NODES[roles.findIndex(({ ok }) => ok)]);
-    for (const n of others) assert.equal(await answerOf(`${hostOf(n)}:8080/starts`), '1\n2\n');
-    const url = `http://${hostOf(others[0])}:4001`;
-    await run(root, node, [launcher, 'volume', 'export', 'out', '--url', url]);
-    const check = "sqlite3 out/app.db 'PRAGMA integrity_check; SELECT count(*) FROM start'";
-    assert.equal(await sh(root, check), 'ok\n2');
-  });
 
 // Only one node is emulated, because three miss their timeouts on a small machine.
 platformTest('nodes on x64 have the rows of a killed leader on arm64', async (root) => {

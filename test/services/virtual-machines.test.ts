@@ -1,0 +1,162 @@
+// Tier: service
+
+// Boots Debian's own kernels under QEMU, without a network, and runs the files of
+// `npm run build:packages` on them. It needs root, and `platforms-install`.
+
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { promisify } from 'node:util';
+
+import { ROOT } from '../../scripts/root.ts';
+import { DOWNLOADS } from '../platforms/platform.ts';
+import { checkingScript, PROC_CHECKS } from '../platforms/system-uses.ts';
+import { sh } from '../volume/volume-test.ts';
+
+const PACKAGES = process.env.PACKAGES ?? join(ROOT, 'build/packages');
+
+/** This limit only ends a machine that hangs. */
+const BOOT_MS = 20 * 60_000;
+
+const QEMU_OPTIONS = `-accel tcg -m 2048 -nodefaults -nic none -display none -serial stdio \
+  -no-reboot -drive file=disk,format=raw,if=virtio,cache=unsafe`;
+
+const KERNEL_OPTIONS = 'quiet mitigations=off no_timer_check cryptomgr.notests panic=-1';
+
+/** Begins a guest's script, which reports facts with `fact NAME VALUE`. */
+const HEAD = `#!/bin/sh
+set -e
+export PATH=/usr/bin:/usr/sbin HOME=/var/tmp
+fact() { echo "FACT $*."; }
+describe_kernel() {
+  fact kernel "$(uname -r)"
+  fact lacking "$(set +e; exec 2> /dev/null; ${checkingScript(PROC_CHECKS)})"
+}`;
+
+/** Each start adds a line, and then says so in the journal. */
+const APPLICATION = `#!/bin/sh
+set -e
+echo start >> /srv/app/data/lines
+sync /srv/app/data/lines
+echo "The application runs as $(id -un)"
+exec sleep 3600`;
+
+/** The first boot follows the manual. Each boot ends with a power cut. */
+const OPERATOR = `${HEAD}
+trap 'journalctl --no-pager -o cat -u quorlite; sleep 1; systemctl poweroff -ff --no-sync' EXIT
+describe_kernel
+if [ ! -e /etc/quorlite ]; then
+  dpkg -i /*.deb
+  quorlite init 127.0.0.1 --app-user app --volume /srv/app/data -- /srv/app/start
+  chown -R 707:707 /srv/app/data
+  sync
+  quorlite-cluster/n1/install
+fi
+until journalctl -b -u quorlite | grep -q 'The application runs as app'; do sleep 5; done
+fact type "$(findmnt -n -o FSTYPE /srv/app/data | tail -n 1)"
+fact lines $(cat /srv/app/data/lines)
+fact restarts "$(systemctl show --value -p NRestarts quorlite)"
+quorlite app status`;
+
+const OPERATOR_UNIT = `[Service]
+ExecStart=/operator
+StandardOutput=tty
+TTYPath=/dev/ttyS0`;
+
+for (const { system, kernel } of [
+  { system: 'debian-12', kernel: /^6\.1\./ },
+  { system: 'debian-13', kernel: /^6\.12\./ },
+])
+  test(`the .deb boots into its service with a volume, on ${system}`, async (t) => {
+    using folder = await copySystem(system, {
+      operator: OPERATOR,
+      'srv/app/start': APPLICATION,
+      'srv/app/data/lines': 'old',
+      'etc/systemd/system/operator.service': OPERATOR_UNIT,
+    });
+    await sh(folder.path, `cp '${PACKAGES}'/*_amd64.deb system; mkfs.ext4 -q -d system disk 4G`);
+    const qemu = `qemu-system-x86_64 -cpu Westmere ${QEMU_OPTIONS} \
+      -kernel system/boot/vmlinuz-* -initrd system/boot/initrd.img-* \
+      -append '${KERNEL_OPTIONS} console=ttyS0 root=/dev/vda rw \
+        systemd.wants=operator.service systemd.mask=serial-getty@ttyS0.service'`;
+    for (const lines of ['old start', 'old start start']) {
+      const expected = { lacking: '', type: 'fuse.quorlite', lines, restarts: '0' };
+      const version = await boot(folder.path, qemu, expected);
+      assert.match(version, kernel);
+      t.diagnostic(`Linux ${version}: ${lines}`);
+    }
+  });
+
+/** The reads and the write are larger than a request of 256 pages with 4 KiB each. */
+const DIRECT_CALLS = `${HEAD}
+if [ ! -e data/random ]; then
+  dd if=random of=data/random oflag=direct conv=fsync bs=4M
+  truncate -s 4M data/sparse
+fi
+fact "$1-sparse" "$(dd if=data/sparse iflag=direct bs=2M | wc -c)"
+if [ "$(dd if=data/random iflag=direct bs=4M | cksum)" = "$(cksum < random)" ]; then
+  fact "$1-random" equal
+fi`;
+
+const ARM64_INIT = `${HEAD}
+trap 'busybox poweroff -f' EXIT
+mkdir -p /dev /proc /sys /tmp /disk /var/tmp
+mount -t devtmpfs none /dev; mount -t proc none /proc; mount -t sysfs none /sys
+modprobe -a virtio_pci virtio_blk crc32c_generic ext4 fuse
+busybox ip link set lo up
+describe_kernel
+fact pages $(grep -m 1 KernelPageSize /proc/self/smaps | cut -d : -f 2)
+mount -t ext4 /dev/vda /disk; cd /disk
+head -c 8M /dev/urandom > random
+for start in first second; do
+  /quorlite run --data node --volume data --restarts 0 -- /direct-calls $start
+done`;
+
+test('the executable for arm64 runs a volume with pages of 16 KiB', async (t) => {
+  using folder = await copySystem('arm64-16k', { init: ARM64_INIT, 'direct-calls': DIRECT_CALLS });
+  await sh(
+    folder.path,
+    `mkfs.ext4 -q disk 2G; mv system/boot .; cd system
+     tar -xf '${PACKAGES}/quorlite-linux-arm64.tar.gz' quorlite
+     find . | cpio --quiet -o -H newc > ../initrd`,
+  );
+  const qemu = `qemu-system-aarch64 -M virt -cpu cortex-a76 ${QEMU_OPTIONS} \
+    -kernel boot/vmlinuz-* -initrd initrd -append '${KERNEL_OPTIONS} console=ttyAMA0'`;
+  const version = await boot(folder.path, qemu, {
+    lacking: '',
+    pages: '16 kB',
+    'first-sparse': '4194304',
+    'first-random': 'equal',
+    'second-sparse': '4194304',
+    'second-random': 'equal',
+  });
+  t.diagnostic(`Linux ${version}`);
+});
+
+/** Returns a temporary folder whose subfolder `system` has a downloaded system and these files. */
+async function copySystem(name: string, files: Readonly<Record<string, string>>) {
+  const source = join(DOWNLOADS, `vm-${name}`);
+  assert(fs.existsSync(source), 'This test needs test/services/platforms-install');
+  const folder = fs.mkdtempDisposableSync(join(tmpdir(), 'quorlite-vm-'));
+  await sh(folder.path, `cp -a '${source}' system`);
+  for (const [path, text] of Object.entries(files)) {
+    const file = join(folder.path, 'system', path);
+    fs.mkdirSync(join(file, '..'), { recursive: true });
+    fs.writeFileSync(file, `${text}\n`, { mode: text.startsWith('#!') ? 0o755 : 0o644 });
+  }
+  return folder;
+}
+
+/** Runs a machine until it is off, checks its facts, and returns the version of its kernel. */
+async function boot(cwd: string, qemu: string, expected: Record<string, string>): Promise<string> {
+  const words = ['-c', `exec ${qemu} < /dev/null > console`];
+  await promisify(execFile)('sh', words, { cwd, timeout: BOOT_MS });
+  const output = fs.readFileSync(join(cwd, 'console'), 'utf8');
+  const facts = output.matchAll(/FACT (\S+) (.*)\./g).map(([, name, value]) => [name, value]);
+  const { kernel, ...others } = Object.fromEntries(facts);
+  assert.deepEqual(others, expected, output);
+  return kernel;
+}
