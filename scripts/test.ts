@@ -3,7 +3,7 @@
 //   npm test                          the quick tests
 //   npm run test:long                 the files that begin with "// Tier: long"
 //   npm test -- --ci .                both; a skip fails, unless the kernel lacks a feature
-//   npm test -- --take-turns .        of the slowest files, only those of this commit's turn
+//   npm test -- --take-turns .        of the slowest files, those of this turn or of this change
 //   npm test -- src/sdk               only the tests in the given folder or file
 //   npm test -- --jitter test/grpc    with random delays between nodes, to find flaky tests
 //   npm test -- --test-only src/sdk   other flags go to `node --test`
@@ -15,6 +15,7 @@ import { fileURLToPath } from 'node:url';
 
 import { bundle } from './bundle.ts';
 import { ROOT } from './root.ts';
+import { changedPaths, countCommits } from './testing/commits.ts';
 import { NO_COUNTS, addCounts, closingLines } from './testing/counts.ts';
 import { type Job, jobsOf, planTests } from './testing/plan.ts';
 import type { Report } from './testing/reporter.ts';
@@ -22,7 +23,7 @@ import { measureCapacity, runJobs } from './testing/schedule.ts';
 import { type Skip, describeSkip, isExcused } from './testing/skips.ts';
 import { listTests, type TestFile } from './testing/tiers.ts';
 import { describeTime } from './testing/times.ts';
-import { countCommits, waitingFiles } from './testing/turns.ts';
+import { outOfTurn } from './testing/turns.ts';
 
 const FIXED_SEED = `--import=${import.meta.resolve('./testing/seed.ts')}`;
 
@@ -36,6 +37,9 @@ const FLAGS = {
 
 /** The time limit of a job. One of low priority may last as long as all of CI on a slow machine. */
 const JOB_MINUTES_MAX = 80;
+
+/** Files out of turn start last, and not after this time, because CI is stopped at 90 minutes. */
+const OUT_OF_TURN_MINUTES_MAX = 68;
 
 // Without this cache, every process and thread compiles hundreds of TypeScript files again.
 process.env['NODE_COMPILE_CACHE'] ??= join(ROOT, 'node_modules/.cache/quorlite-test');
@@ -54,21 +58,27 @@ const JITTER = {
 const OWN_FLAGS = new Set(['--jitter', '--ci', '--take-turns']);
 
 const given = process.argv.slice(2).filter((arg) => !OWN_FLAGS.has(arg));
-const waiting = new Set(process.argv.includes('--take-turns') ? waitingFiles(countCommits()) : []);
+const { covering, waiting } = process.argv.includes('--take-turns')
+  ? outOfTurn(countCommits(), changedPaths(ROOT, process.env['CI_BASE'] ?? null))
+  : { covering: [], waiting: [] };
 const listDue = (root: string): TestFile[] =>
-  listTests(root).filter(({ path }) => !waiting.has(path));
+  listTests(root).filter(({ path }) => !waiting.includes(path));
 const capacity = measureCapacity();
 const plan = planTests(given, listDue, capacity.cores);
 const startedMs = performance.now();
 let counts = NO_COUNTS;
 const skips: Skip[] = [];
 const failures: string[] = [];
+const late: string[] = [];
 const { background = [], scheduled = [] } = Object.groupBy(jobsOf(plan), ({ kind }) =>
   kind === 'simulated' ? 'background' : 'scheduled',
 );
+scheduled.sort((a, b) => Number(isOutOfTurn(a)) - Number(isOutOfTurn(b)));
 await Promise.all([scheduled, background].map((jobs) => runJobs(jobs, runJob, capacity)));
 
 for (const file of waiting) console.log(`↷ ${file} has its turn at another commit`);
+for (const file of late)
+  console.log(`↷ ${file} covers the change, but no time is left. Run: npm test -- ${file}`);
 for (const skip of skips) {
   if (process.argv.includes('--ci') && !isExcused(skip)) failures.push(describeSkip(skip));
   else console.log(`↷ ${describeSkip(skip)}`);
@@ -83,8 +93,16 @@ if (process.argv.length === 2) {
 }
 process.exitCode = failures.length === 0 ? 0 : 1;
 
+function isOutOfTurn({ files }: Job): boolean {
+  return files.every((file) => covering.includes(file));
+}
+
 /** Runs a job, prints its times, and adds its results to the totals. */
 async function runJob(job: Job): Promise<void> {
+  if (isOutOfTurn(job) && performance.now() - startedMs > OUT_OF_TURN_MINUTES_MAX * 60_000) {
+    late.push(...job.files);
+    return;
+  }
   const isShared = job.files.length > 1;
   const name = isShared ? `${job.files.length} files (${job.kind})` : job.files.join();
   const jobStartedMs = performance.now();

@@ -1,55 +1,155 @@
-/** The slowest test files take turns by commit in CI, so that a slow machine ends in time. */
+/**
+ * The slowest test files take turns by commit in CI, so that a slow machine ends in time. A file
+ * also runs out of turn if it covers a change.
+ */
 
-import { execFileSync } from 'node:child_process';
+import { posix } from 'node:path';
 
-import { ROOT } from '../root.ts';
+/** Slow test files, each with the files and folders that it covers. */
+type Turn = Readonly<Record<string, readonly string[]>>;
 
-/** The files of each turn. All turns need about the same CPU time. */
-export const TURNS: readonly (readonly string[])[] = [
-  ['sim/cluster/stories.test.ts', 'test/volume/restore.test.ts'],
-  [
-    'test/relay/suites.test.ts',
-    'test/fault/kill.test.ts',
-    'test/releases/0.3/archive.test.ts',
-    'test/volume/gate.test.ts',
-  ],
-  [
-    'test/docs/blocks.test.ts',
-    'test/fault/leave.test.ts',
-    'test/fault/clones.test.ts',
-    'test/releases/upgrade.test.ts',
-    'test/cluster/users.test.ts',
-    'test/volume/management.test.ts',
-    'test/volume/carry.test.ts',
-  ],
-  [
-    'test/fault/full-disk.test.ts',
-    'test/fault/load.test.ts',
-    'test/releases/surface/surface.test.ts',
-    'test/sidecar/kill.test.ts',
-    'test/relay/features.test.ts',
-    'test/volume/failover.test.ts',
-    'test/volume/move-in.test.ts',
-  ],
-  [
-    'test/package/package.test.ts',
-    'test/fault/sleep.test.ts',
-    'test/fault/memory.test.ts',
-    'test/fault/partition.test.ts',
-    'test/releases/0.3/cluster.test.ts',
-    'test/console/browser.test.ts',
-    'test/compat/pushes.test.ts',
-    'test/volume/attached-mount.test.ts',
-  ],
+const VOLUMES = ['src/volume', 'src/cluster/volume', 'src/apps/run/volume', 'src/database/blobs'];
+const APPLICATIONS = ['src/cluster/application', 'src/cluster/control', 'src/apps/run'];
+const RELAY = ['src/database/relay', 'src/database/session', 'src/cluster/placement'];
+
+/** All turns need about the same CPU time. */
+export const TURNS: readonly Turn[] = [
+  {
+    'sim/cluster/stories.test.ts': [
+      'sim/cluster',
+      'sim/common',
+      'sim/volume',
+      'src/cluster',
+      'src/database',
+      'src/replication',
+      'src/node',
+      'src/volume/core',
+      'src/volume/blobs',
+    ],
+    'test/volume/restore.test.ts': [
+      ...VOLUMES,
+      'src/cluster/history',
+      'src/cluster/past',
+      'src/cluster/archive',
+      'src/apps/cli/volume',
+    ],
+  },
+  {
+    'test/relay/suites.test.ts': RELAY,
+    'test/fault/kill.test.ts': [
+      'src/replication/raft',
+      'src/replication/journal',
+      'src/replication/replica',
+      'src/database/state',
+      'src/sqlite/pages',
+      'src/base/disk',
+    ],
+    'test/releases/0.3/archive.test.ts': [
+      'src/cluster/archive',
+      'src/cluster/objects',
+      'src/apps/cli/archive',
+    ],
+    'test/volume/gate.test.ts': [...VOLUMES, 'src/cluster/proxy', 'src/apps/run/proxy'],
+  },
+  {
+    'test/docs/blocks.test.ts': ['docs', 'README.md', 'examples', 'src/apps/cli', 'src/apps/shell'],
+    'test/fault/leave.test.ts': ['src/replication/host/membership'],
+    'test/fault/clones.test.ts': [
+      'src/replication/host/identity',
+      'src/replication/replica/identity-problems.ts',
+      'src/cluster/recovery',
+    ],
+    'test/releases/upgrade.test.ts': [
+      'src/replication',
+      'src/cluster/catalog',
+      'src/database/requests',
+      'src/node/upgrade',
+    ],
+    'test/cluster/users.test.ts': ['src/cluster/users', 'src/apps/cli/user', 'src/server/common'],
+    'test/volume/management.test.ts': ['src/cluster/volume/manage', 'src/apps/cli/volume'],
+    'test/volume/carry.test.ts': [...VOLUMES, 'src/apps/cli/volume'],
+  },
+  {
+    'test/fault/full-disk.test.ts': [
+      'src/base/disk',
+      'src/replication/journal',
+      'src/replication/host/space-watch.ts',
+    ],
+    'test/fault/load.test.ts': ['src/database/load', 'src/sqlite/load', 'src/apps/cli/load'],
+    'test/releases/surface/surface.test.ts': [
+      'src/index.ts',
+      'src/sdk',
+      'src/node',
+      'src/server',
+      'src/apps/cli',
+      'proto',
+    ],
+    'test/sidecar/kill.test.ts': ['src/apps/sidecar'],
+    'test/relay/features.test.ts': RELAY,
+    'test/volume/failover.test.ts': [...VOLUMES, ...APPLICATIONS],
+    'test/volume/move-in.test.ts': ['src/cluster/volume', 'src/apps/run/volume'],
+  },
+  {
+    'test/package/package.test.ts': [
+      'package.json',
+      'package-lock.json',
+      'bin',
+      'scripts/build.ts',
+      'scripts/bundle.ts',
+      'scripts/prepare.js',
+      'src/base/system/package-files.ts',
+    ],
+    'test/fault/sleep.test.ts': [
+      'src/replication/host/groups',
+      'src/cluster/local',
+      'src/cluster/background',
+    ],
+    'test/fault/memory.test.ts': ['src/base/system', 'src/database/workers', 'src/server/http'],
+    'test/fault/partition.test.ts': ['src/replication/raft', 'src/replication/peer'],
+    'test/releases/0.3/cluster.test.ts': [
+      'src/node/upgrade',
+      'src/replication/journal',
+      'src/database/history',
+      'src/cluster/history',
+      'src/cluster/catalog',
+    ],
+    'test/console/browser.test.ts': ['console', 'src/server/admin'],
+    'test/compat/pushes.test.ts': [
+      'src/server/replicas',
+      'src/database/replicas',
+      'src/server/hrana',
+    ],
+    'test/volume/attached-mount.test.ts': [
+      ...VOLUMES,
+      'src/apps/attach',
+      'src/apps/cli/volume',
+      'src/cluster/control',
+    ],
+  },
 ];
 
-/** Returns the number of commits up to the one that is checked out. */
-export function countCommits(): number {
-  const args = ['rev-list', '--count', 'HEAD'];
-  return Number(execFileSync('git', args, { cwd: ROOT, encoding: 'utf8' }));
+/** The slow files that do not have their turn. */
+export interface OutOfTurn {
+  /** These cover a change, and run too. */
+  readonly covering: readonly string[];
+  readonly waiting: readonly string[];
 }
 
-/** Returns the files that do not run at the commit with this number. */
-export function waitingFiles(commit: number): string[] {
-  return TURNS.toSpliced(commit % TURNS.length, 1).flat();
+/** Sorts the files of the other turns, for the commit with this number and the changed paths. */
+export function outOfTurn(commit: number, changed: readonly string[]): OutOfTurn {
+  const others = TURNS.toSpliced(commit % TURNS.length, 1).flatMap((turn) => Object.entries(turn));
+  const covering: string[] = [];
+  const waiting: string[] = [];
+  for (const [file, subjects] of others) {
+    const list = changed.some((path) => covers(file, subjects, path)) ? covering : waiting;
+    list.push(file);
+  }
+  return { covering, waiting };
+}
+
+/** A test covers itself, the helpers beside it and its subjects, but no other test. */
+function covers(file: string, subjects: readonly string[], path: string): boolean {
+  if (path.endsWith('.test.ts')) return path === file;
+  if (posix.dirname(path) === posix.dirname(file)) return true;
+  return subjects.some((subject) => `${path}/`.startsWith(`${subject}/`));
 }

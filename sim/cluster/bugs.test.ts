@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { countCommits } from '../../scripts/testing/turns.ts';
+import { countCommits } from '../../scripts/testing/commits.ts';
 import { simulate } from './search/simulate.ts';
 
 /** So many commits in a row search for all bugs. A turn takes about a minute of CPU. */
