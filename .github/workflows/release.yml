@@ -19,78 +19,39 @@ defaults:
     shell: bash
 
 jobs:
-  package:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 150
-    # The tests need Debian's packages, and root for namespaces and mounts.
-    container:
-      image: node:24-bookworm
-      options: --privileged --init
-    steps:
-      - uses: actions/checkout@v5
-        with:
-          # The tests build earlier releases from their commits.
-          fetch-depth: 0
-      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - name: The tag is the version, and the changelog has its date
-        if: github.ref_type == 'tag' || inputs.publish
-        run: |
-          version=$(node -p 'require("./package.json").version')
-          test "$GITHUB_REF" = "refs/tags/v$version"
-          grep -E "^## $version \([0-9-]{10}\)$" CHANGELOG.md
-      - run: .ci/run --all
-      # Trusted publishing demands that the package names the repository that publishes it.
-      - run: npm pkg set repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
-      - run: npm pack
-      - run: npx --yes publint@0.3.25 run --strict quorlite-*.tgz
-      # The package has only ES modules, which `require` also loads in every supported Node.
-      - run: npx --yes @arethetypeswrong/cli@0.18.5 --profile esm-only quorlite-*.tgz
-      - uses: actions/upload-artifact@v7
-        with:
-          name: package
-          path: quorlite-*.tgz
+  parts:
+    uses: ./.github/workflows/parts.yml
 
-  machine:
+  image:
     runs-on: ${{ matrix.os }}
     timeout-minutes: 20
     strategy:
       matrix:
-        include:
-          - { os: ubuntu-24.04, arch: x64 }
-          - { os: ubuntu-24.04-arm, arch: arm64 }
-    env:
-      ARCH: ${{ matrix.arch }}
+        os: [ubuntu-24.04, ubuntu-24.04-arm]
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
           node-version: 24
-      - run: npm ci --no-audit --no-fund && npm run build:packages -- "$ARCH"
-      - run: sudo apt-get install --yes ./build/packages/*.deb
-      - run: docker build -f deploy/docker/Dockerfile -t "quorlite:$ARCH" .
-      - name: The executable and the image each serve a write
-        run: |
-          timeout 120 quorlite serve --data "$RUNNER_TEMP/data" &
-          docker run --detach --network host "quorlite:$ARCH" serve --http 127.0.0.1:4003 --peer 127.0.0.1:4004
-          for port in 4001 4003; do
-            curl -fsS --retry 30 --retry-delay 1 --retry-all-errors "127.0.0.1:$port/readyz"
-            curl -fsS "127.0.0.1:$port/db/execute" --json '["CREATE TABLE t (a)", "INSERT INTO t VALUES (1)"]' | grep '"rows_affected":1'
-          done
-      - run: |
-          mv build/packages/quorlite* .
-          docker save --output "image-$ARCH.tar" "quorlite:$ARCH"
+      - run: npm run release -- version
+        if: github.ref_type == 'tag' || inputs.publish
+        env:
+          RELEASE_REF: ${{ github.ref }}
+      - run: npm run release -- packages/image
+      - uses: actions/upload-artifact@v7
+        if: always()
+        with:
+          name: results-${{ matrix.os }}
+          path: build/release
       - uses: actions/upload-artifact@v7
         with:
-          name: linux-${{ matrix.arch }}
-          path: |
-            quorlite-linux-*.tar.gz
-            quorlite_*.deb
-            image-*.tar
+          name: files-${{ matrix.os }}
+          path: build/image
 
   # This job publishes the files that were checked, and runs no code of the repository.
   publish:
     if: inputs.publish
-    needs: [package, machine]
+    needs: [parts, image]
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     environment: release
@@ -101,7 +62,9 @@ jobs:
     steps:
       - uses: actions/download-artifact@v8
         with:
+          pattern: files-*
           merge-multiple: true
+      - run: mv npm/* packages/* .
       - uses: actions/setup-node@v5
         with:
           node-version: 24

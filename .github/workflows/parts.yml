@@ -1,0 +1,62 @@
+# Runs `npm run release`, divided among machines. Only `version` and the image are left to Release.
+name: Parts of a release
+
+on:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+  workflow_call:
+
+permissions:
+  contents: read
+
+jobs:
+  parts:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 350
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { name: tests, parts: check tests power }
+          - { name: simulators, parts: bugs soak }
+          - { name: packages, parts: packages/npm packages/executables platforms }
+          - { name: services, parts: services }
+          - { name: long-run, parts: long-run }
+    # The tests need Debian's packages, and root for namespaces and mounts.
+    container:
+      image: node:24-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The tests build earlier releases from their commits.
+          fetch-depth: 0
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/setup-go@v6
+        if: matrix.name == 'long-run'
+        with:
+          go-version: stable
+          cache-dependency-path: test/long-run/porcupine/go.sum
+      - uses: mamba-org/setup-micromamba@v2
+        if: matrix.name == 'services'
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: npm run release -- ${{ matrix.parts }}
+        env:
+          REPOSITORY: ${{ github.server_url }}/${{ github.repository }}
+      - uses: actions/upload-artifact@v7
+        if: always()
+        with:
+          name: results-${{ matrix.name }}
+          path: |
+            build/release
+            build/long-run
+      - uses: actions/upload-artifact@v7
+        if: matrix.name == 'packages'
+        with:
+          name: files-packages
+          path: |
+            build/npm/quorlite*
+            build/packages/quorlite*

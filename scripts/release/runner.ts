@@ -1,0 +1,61 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import fs from 'node:fs';
+import { relative } from 'node:path';
+
+import { ROOT } from '../root.ts';
+import type { ReleasePart } from './parts.ts';
+import type { PartResult, ReleaseResults } from './results.ts';
+
+/** The exit code of a part that cannot run on this machine, as in Automake's tests. */
+const SKIPPED = 77;
+
+/** `npm test` begins a line with this for each test that has not run. */
+const SKIP_MARK = '↷ ';
+
+interface RunnerOptions {
+  readonly results: ReleaseResults;
+  readonly print: (line: string) => void;
+  /** Throws if the files are not those of the commit. */
+  readonly checkFiles: () => void;
+}
+
+/** Runs the parts that have not passed, one at a time. A failure stops only its dependents. */
+export async function runParts(
+  parts: readonly ReleasePart[],
+  { results, print, checkFiles }: RunnerOptions,
+): Promise<void> {
+  checkFiles();
+  for (const { name, command, needs } of parts) {
+    if (results.hasPassed(name)) continue;
+    const missing = needs.find((needed) => !results.hasPassed(needed));
+    if (missing !== undefined) {
+      results.skip(name, `it needs ${missing}`);
+      continue;
+    }
+    const log = results.fileOf(name, 'log');
+    print(`▶ ${name} (${relative(ROOT, log)})`);
+    const result = await runCommand(command, log);
+    checkFiles();
+    results.record(name, result);
+    print(`  ${result.outcome} after ${result.seconds} s`);
+  }
+}
+
+async function runCommand(command: string, log: string): Promise<PartResult> {
+  const startedMs = performance.now();
+  await using output = await fs.promises.open(log, 'w');
+  const child = spawn('bash', ['-euo', 'pipefail', '-c', command], {
+    cwd: ROOT,
+    stdio: ['ignore', output.fd, output.fd],
+  });
+  const [code] = (await once(child, 'exit')) as [number | null];
+  const seconds = Math.round((performance.now() - startedMs) / 1000);
+  const lines = fs.readFileSync(log, 'utf8').trimEnd().split('\n');
+  const pointer = `see ${relative(ROOT, log)}`;
+  if (code === SKIPPED) return { outcome: 'skipped', seconds, note: String(lines.at(-1)) };
+  if (code !== 0) return { outcome: 'failed', seconds, note: pointer };
+  const skips = lines.filter((line) => line.startsWith(SKIP_MARK)).length;
+  if (skips > 0) return { outcome: 'skipped', seconds, note: `${skips} of its tests; ${pointer}` };
+  return { outcome: 'passed', seconds, note: '' };
+}
