@@ -14,10 +14,11 @@ export const RELEASES: readonly Release[] = [
   { version: '0.3', commit: 'a0cd063abcaeb6df9d7ccef8a772eddebb9eaf6f' },
   { version: '0.4', commit: '44e92d869eb4d9f51c602448293fde3b1b130e5c' },
   { version: '0.5', commit: '271b510a0713b7690aff88ef42873f55c5ce47dc' },
+  { version: '0.6', commit: 'bc293ffeabdc678e0f640830d4083352476896a2' },
 ];
 
 /** The release from which a cluster can be upgraded while it runs. */
-export const PREVIOUS: Release = releaseOf('0.5');
+export const PREVIOUS: Release = releaseOf('0.6');
 
 /** Returns the release with this version, or throws if there is none. */
 export function releaseOf(version: string): Release {
