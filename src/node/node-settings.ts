@@ -7,6 +7,7 @@ import type { ProxySettings } from '../cluster/proxy/proxy.ts';
 import type { LocalFolder } from '../cluster/volume/local-folder.ts';
 import type { HistoryPart } from '../database/changes/history-files.ts';
 import type { Exposition } from '../server/metrics/exposition.ts';
+import type { OwnFile } from './own-file.ts';
 import type { GrpcSettings, HttpSettings } from './server-settings.ts';
 
 /** An application that runs inside a node, and adds to what the node shows. */
@@ -52,6 +53,8 @@ export interface NodeSettings
   readonly isInstalled?: boolean;
   /** Path of the socket at which the command line serves container engines. */
   readonly volumePlugin?: string | undefined;
+  /** The files over which the command line mounts no attached volume. */
+  readonly ownFiles?: readonly OwnFile[];
   /** TLS for connections between nodes; null for no encryption. */
   readonly tls: PeerTlsSettings | null;
   /** Whether stopping removes the node from its cluster, so that it restarts as a new node. */

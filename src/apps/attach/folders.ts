@@ -6,7 +6,6 @@
  */
 
 import fs from 'node:fs';
-import { tmpdir } from 'node:os';
 import path from 'node:path';
 
 import { makeDurableDirectory, syncPathSoon } from '../../base/disk/durable.ts';
@@ -15,9 +14,11 @@ import { messageOf } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { isSystemError } from '../../base/system/failures.ts';
 import { SerialByKey } from '../../base/system/serial.ts';
+import type { OwnFile } from '../../node/own-file.ts';
 import { FolderSeal } from '../run/volume/folder-seal.ts';
 import { isMounted, removeDeadMounts } from '../run/volume/mounts.ts';
 import { NOTE, ownNames, readNote } from '../run/volume/note.ts';
+import { type GivenVolume, relativeIn } from '../run/volume/volume-options.ts';
 import { isLink, isServed, markServed, withoutLinks } from '../run/watcher/folders.ts';
 import { mountRefusal } from './protocol.ts';
 
@@ -60,8 +61,6 @@ export class MountFolders {
     const folder = path.join(parent, path.basename(directory));
     if (`${folder}/`.startsWith(`${this.#data}/`))
       throw mountRefusal(`${folder} is in the node's data directory. Choose another folder`);
-    if (folder === tmpdir())
-      throw mountRefusal(`${folder} is the node's temporary folder. Choose another folder`);
     if (!this.#claimed.has(folder) && isServed(folder))
       throw mountRefusal(`${folder} is a folder of quorlite run. Choose another folder`);
     if (!isServed(folder) && !isMounted(folder) && isLink(folder))
@@ -115,6 +114,21 @@ export class MountFolders {
     await seal.leave();
     return { ...use, served: markServed(folder), claims: 0 };
   }
+}
+
+/**
+ * Refuses a folder that has the place of one of the node's files, even if that file is missing.
+ * Only the paths are compared, because a running node must not wait for an archive's drive.
+ *
+ * @throws {QuorliteError} `configuration`
+ */
+export function checkNoOwnFile(
+  folder: Pick<GivenVolume, 'path' | 'given'>,
+  own: readonly OwnFile[],
+): void {
+  for (const { path: file, what, use } of own)
+    if (use === 'trusted' && relativeIn(folder, file) !== null)
+      throw mountRefusal(`${folder.path} contains ${what}. Choose another folder`);
 }
 
 /** Removes the dead mounts, the seal and the note of a folder. A note of `run` stays. */

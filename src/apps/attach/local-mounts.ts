@@ -11,6 +11,7 @@ import { within } from '../../base/system/waiting.ts';
 import type { Application } from '../../cluster/application/application.ts';
 import { readVolumeRow } from '../../cluster/volume/folder-schema.ts';
 import type { Volumes } from '../../cluster/volume/volumes.ts';
+import type { OwnFile } from '../../node/own-file.ts';
 import {
   isSourceOf,
   markOf,
@@ -27,7 +28,7 @@ import { isSealed, unmount } from '../run/volume/mounts.ts';
 import { VolumeNotices } from '../run/volume/notices.ts';
 import { claimOwnFolder } from '../run/volume/own-folder.ts';
 import { ownFoldersOf } from '../run/volume/volume-options.ts';
-import { deleteFolder, MountFolders, unsealFolder } from './folders.ts';
+import { checkNoOwnFile, deleteFolder, MountFolders, unsealFolder } from './folders.ts';
 import { mountRefusal } from './protocol.ts';
 import {
   type Lease,
@@ -41,6 +42,7 @@ import {
 export interface MountHost {
   readonly application: Application;
   readonly directory: string;
+  readonly ownFiles: readonly OwnFile[];
   /** How the marks of its mounts begin. */
   readonly prefix: string;
   /** Stops when the node is to stop. */
@@ -178,6 +180,7 @@ export class LocalMounts {
     const setup = await this.#findSetup();
     checkUser(setup, request);
     const path = this.#folders.resolve(request.directory);
+    checkNoOwnFile({ path, given: request.directory }, this.#host.ownFiles);
     const use = { volume, isTemporary: user === 'engine', mayCover: mayBind(setup) };
     await this.#folders.claim(path, use);
     const onClosed = (): Promise<void> => this.#folders.drop(path).catch(this.#warn);

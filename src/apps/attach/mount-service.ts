@@ -23,7 +23,7 @@ export interface MountService extends AsyncDisposable {
 /** Listens for `volume mount` and for engines. The users of volumes begin to end with `signal`. */
 export async function startMounts(
   { application, clock }: AssembledNode,
-  { directory, logger, volumePlugin: socket }: NodeSettings,
+  { directory, logger, ownFiles = [], volumePlugin: socket }: NodeSettings,
   signal: AbortSignal,
 ): Promise<MountService> {
   const scope = new Scope({ clock, logger });
@@ -31,7 +31,7 @@ export async function startMounts(
   let loaded: Promise<LocalMounts> | null = null;
   const load = async (): Promise<LocalMounts> => {
     const { LocalMounts } = await import('./local-mounts.ts');
-    return await LocalMounts.open({ application, directory, prefix, scope });
+    return await LocalMounts.open({ application, directory, ownFiles, prefix, scope });
   };
   const mounts = (): Promise<LocalMounts> => abortable(() => (loaded ??= load()), scope.signal);
   const server = createServer((client) =>

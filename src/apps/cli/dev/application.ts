@@ -11,6 +11,7 @@ import { findMountSetup } from '../../run/volume/mount-setup.ts';
 import { checkedVolumes } from '../../run/volume/volume-options.ts';
 import { optionsOf } from '../command.ts';
 import { withRemedy } from '../failure.ts';
+import { ownFilesOf } from '../options/own-files.ts';
 import { findFreePorts, isPortFree } from '../ports.ts';
 import { localCluster, type NodeSpec } from '../processes.ts';
 import { runOptions } from '../run-command/options.ts';
@@ -18,7 +19,7 @@ import { balance } from './balancer.ts';
 import { copyFolder, coveringPrefix, removeTree, unsealCopies } from './folder-copies.ts';
 import { listenForKeys } from './keys.ts';
 import { catchSignals, freePortsOf, startError, stopNodes } from './nodes.ts';
-import type { DevOptions } from './options.ts';
+import { type DevOptions, devOptions } from './options.ts';
 import { friendly } from './screen.ts';
 import { Trial, type TrialTexts } from './trial.ts';
 
@@ -44,7 +45,8 @@ export async function devApplication(given: DevOptions, words: readonly string[]
   await using cleanup = new Undo();
   const directory = path.resolve(options.data ?? (await mkdtemp(`${tmpdir()}/quorlite-dev-`)));
   if (options.data === null) cleanup.defer(() => removeTree(directory));
-  const volumes = checkedVolumes({ ...options, data: directory, own: {} });
+  const own = ownFilesOf(devOptions, { ...options, data: directory });
+  const volumes = checkedVolumes({ ...options, data: directory, own });
   await checkInstalled({ words, volumes: [] });
   const specs = localCluster({ directory, ports, args: flagsOf(options) }).map(
     (spec, at): NodeSpec => ({

@@ -35,12 +35,14 @@ export const devOptions: OptionTable<DevOptions> = {
   options: optional(filePath('file'), {
     group,
     about: 'TOML file with further options of quorlite run',
+    ownFile: { what: 'the configuration' },
   }),
   nodes: option(count({ min: 1, max: NODES_MAX }), { about: 'number of nodes', default: '3' }),
   data: optional(filePath('directory'), {
     about:
       `data directory, kept between runs (default: ${DEFAULT_DATA}; ` +
       'with --volume, a temporary one)',
+    ownFile: { what: 'the data directory' },
   }),
   protocol: optional(oneOf(['raft', 'chain']), {
     about: 'replication protocol of database "main" (default: same as the last run, else raft)',

@@ -25,8 +25,10 @@ import { isMounted } from '../../run/volume/mounts.ts';
 import { checkedVolumes } from '../../run/volume/volume-options.ts';
 import { measureSyncs } from '../bench/syncs.ts';
 import { addressSpaceLimit, foreignFile } from '../obstacles.ts';
+import { ownFilesOf } from '../options/own-files.ts';
 import { EXPOSED_REMEDY, exposedPaths } from '../run-command/exposed-paths.ts';
-import type { RunOptions } from '../run-command/options.ts';
+import { checkOptionConflicts } from '../run-command/option-conflicts.ts';
+import { type RunOptions, runOptions } from '../run-command/options.ts';
 import { routesOf } from '../run-command/proxy-options.ts';
 import { rehearseProxy } from '../run-command/proxy.ts';
 import type { ServeOptions } from '../serve/options.ts';
@@ -120,12 +122,14 @@ async function checkCommand(
   options: RunOptions,
   words: readonly string[],
 ): Promise<readonly Finding[]> {
+  if (words.length > 0) checkOptionConflicts(options);
+  const own = ownFilesOf(runOptions, options);
+  // Without a command, the working directory need not be the application's.
+  const given = words.length === 0 ? [] : checkedVolumes({ ...options, own });
   const account = await accountToRunAs(options.runAs);
   const profile = await readProfile(account, options.appEnv);
   if (options.appVersionFile !== null) await readVersion(options.appVersionFile);
-  // Without a command, the working directory need not be the application's.
-  const given = words.length === 0 ? [] : checkedVolumes({ ...options, own: {} });
-  const exposed = exposedPaths(account, options, given).map((text) =>
+  const exposed = exposedPaths(account, own, given).map((text) =>
     judge('application', text, [true, 'warning', EXPOSED_REMEDY]),
   );
   if (words.length === 0) return exposed;

@@ -4,6 +4,7 @@
  * variable, shared variable, configuration file, default.
  */
 import { QuorliteError, messageOf } from '../../../base/pure/errors.ts';
+import type { OwnFileUse } from '../../../node/own-file.ts';
 import type { ConfigFile } from './file.ts';
 import { ValueError, type ValueType } from './value.ts';
 
@@ -27,6 +28,17 @@ export interface OptionSpec<V> {
   readonly missing: () => V;
   /** Present if the option also has a shared variable. See `shared`. */
   readonly shared?: { readonly unless: readonly string[] };
+  readonly ownFile?: OwnFileSpec<unknown> | undefined;
+}
+
+/** Declares that an option names a file which the node itself opens. See `ownFilesOf`. */
+export interface OwnFileSpec<V> {
+  /** What a message calls the file, such as `the key of tokens`. */
+  readonly what: string;
+  /** The default is `trusted`. */
+  readonly use?: OwnFileUse;
+  /** Returns the paths in a value. By default, the value is the path. */
+  pathsIn?(value: V): readonly string[];
 }
 
 /** The option definitions of one command. `V` is the type of the parsed options. */
@@ -51,10 +63,15 @@ export interface OptionText {
   readonly short?: string;
 }
 
+/** What a row of a table says beside its type. */
+export interface OptionRow<V> extends OptionText {
+  readonly ownFile?: OwnFileSpec<NoInfer<V>>;
+}
+
 /** Defines an option with a default, which is written as on the command line, such as `30s`. */
 export function option<V>(
   type: ValueType<V>,
-  settings: OptionText & { readonly default: string },
+  settings: OptionRow<V> & { readonly default: string },
 ): OptionSpec<V> {
   return {
     about: settings.about,
@@ -64,6 +81,7 @@ export function option<V>(
     limit: type.limit,
     isSecret: type.isSecret ?? false,
     defaultText: settings.default,
+    ownFile: settings.ownFile,
     parse: (text) => type.parse(text),
     missing: () => type.parse(settings.default),
   };
@@ -83,7 +101,7 @@ export function shared<V>(spec: OptionSpec<V>, unless: readonly string[] = []): 
 }
 
 /** Defines an option without a default. Its value is null if the user does not set it. */
-export function optional<V>(type: ValueType<V>, settings: OptionText): OptionSpec<V | null> {
+export function optional<V>(type: ValueType<V>, settings: OptionRow<V>): OptionSpec<V | null> {
   return {
     about: settings.about,
     short: settings.short ?? '',
@@ -92,6 +110,7 @@ export function optional<V>(type: ValueType<V>, settings: OptionText): OptionSpe
     limit: type.limit,
     isSecret: type.isSecret ?? false,
     defaultText: '',
+    ownFile: settings.ownFile,
     parse: (text) => type.parse(text),
     missing: () => null,
   };

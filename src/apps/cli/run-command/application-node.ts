@@ -22,9 +22,10 @@ import { type Profile, readProfile } from '../../run/profile/profile.ts';
 import { removeDeadSocket } from '../../run/proxy/targets.ts';
 import type { FolderWatch } from '../../run/volume/folder-watch.ts';
 import type { GivenVolume } from '../../run/volume/volume-options.ts';
+import { ownFilesOf } from '../options/own-files.ts';
 import { runNode } from '../serve/serve.ts';
 import { EXPOSED_REMEDY, exposedPaths } from './exposed-paths.ts';
-import type { RunOptions } from './options.ts';
+import { type RunOptions, runOptions } from './options.ts';
 import { openProxy, type TargetGuard, withProxy } from './proxy.ts';
 import { sharedOptionsOf, socketPathsOf, targetsOf } from './shared-options.ts';
 import { limitsOf, passSignals, refusal } from './supervised.ts';
@@ -73,9 +74,7 @@ export async function runApplication(
   use: (node: ApplicationNode) => Promise<number>,
 ): Promise<number> {
   const { account, options, settings } = plan;
-  if (options.appVersion !== null && options.appVersionFile !== null)
-    throw refusal('give --app-version or --app-version-file, but not both');
-  for (const text of exposedPaths(account, options, plan.volumes))
+  for (const text of exposedPaths(account, ownFilesOf(runOptions, options), plan.volumes))
     settings.logger.warn?.(text, { remedy: EXPOSED_REMEDY });
   let started: AssembledNode | null = null;
   const isActive = (): boolean => started?.application.isActive === true;

@@ -3,7 +3,10 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 
+import { ownFilesOf } from '../options/own-files.ts';
+import { resolveOptions } from '../options/table.ts';
 import { exposedPaths } from './exposed-paths.ts';
+import { runOptions } from './options.ts';
 
 const skip = process.platform !== 'linux' && '--run-as needs Linux';
 
@@ -13,10 +16,11 @@ test("exposedPaths() follows links, and allows a volume's own folder", { skip },
   fs.mkdirSync(open);
   fs.chmodSync(open, 0o777);
   fs.symlinkSync('open', `${root.path}/link`);
-  const unset = { config: null, auth: null, clusterSecretFile: null, functions: null };
-  const options = { ...unset, data: `${root.path}/node`, appEnv: `${root.path}/link/.env` };
+  const flags = { data: `${root.path}/node`, appEnv: `${root.path}/link/.env` };
+  const options = resolveOptions(runOptions, { flags, env: {}, envPrefix: '', file: null });
+  const own = ownFilesOf(runOptions, options);
   const volumes = [open, `${open}/files`].map((path) => ({ path, given: path }));
-  const found = exposedPaths({ uid: 4321, gid: 4321, login: null }, options, volumes);
+  const found = exposedPaths({ uid: 4321, gid: 4321, login: null }, own, volumes);
   assert.deepEqual(
     found.filter((text) => text.includes('path of --')),
     ['--app-env', '--volume'].map(

@@ -2,21 +2,16 @@
 
 import fs from 'node:fs';
 import path from 'node:path';
-import { fileURLToPath } from 'node:url';
 
-import { packageFile } from '../../../base/system/package-files.ts';
+import type { OwnFile } from '../../../node/own-file.ts';
 import type { UnixAccount } from '../../run/instance/account.ts';
 import { isMounted } from '../../run/volume/mounts.ts';
 import type { GivenVolume } from '../../run/volume/volume-options.ts';
 import { withoutLinks } from '../../run/watcher/folders.ts';
-import { kebabCase } from '../options/table.ts';
-import type { RunOptions } from './options.ts';
 
 /** What to do about a result of `exposedPaths`. */
 export const EXPOSED_REMEDY =
   "The application could get root's rights or secrets. Use a path that only root can change.";
-
-const TRUSTED = ['data', 'config', 'appEnv', 'auth', 'clusterSecretFile', 'functions'] as const;
 
 /** In such a folder, as in /tmp, users can replace only their own files. */
 const STICKY = 0o1000;
@@ -24,23 +19,21 @@ const STICKY = 0o1000;
 /** Returns a sentence for each such path. ACLs and supplementary groups are not considered. */
 export function exposedPaths(
   account: UnixAccount | null,
-  options: Pick<RunOptions, (typeof TRUSTED)[number]>,
+  own: readonly OwnFile[],
   volumes: readonly Pick<GivenVolume, 'given' | 'path'>[],
 ): string[] {
   if (account === null || account.uid === 0) return [];
   const parents = new Set(
     volumes.flatMap((one) => [one.given, one.path].map((file) => path.dirname(file))),
   );
-  const trusted: (readonly [what: string, file: string | null])[] = [
-    ...TRUSTED.map((name) => [`--${kebabCase(name)}`, options[name]] as const),
-    ...parents.values().map((parent) => ['--volume', parent] as const),
-    ['quorlite itself', fileURLToPath(packageFile(''))],
-    ['Node', process.execPath],
+  const trusted = [
+    ...own.filter(({ use }) => use !== 'from-application'),
+    ...parents.values().map((parent) => ({ source: '--volume', path: parent })),
   ];
-  return trusted.flatMap(([what, file]) => {
-    const open = file === null ? undefined : stepsTo(file).find((one) => mayChange(account, one));
+  return trusted.flatMap(({ source, path: file }) => {
+    const open = stepsTo(file).find((one) => mayChange(account, one));
     if (open === undefined) return [];
-    return `The user of --run-as can change ${open}, which is in the path of ${what}`;
+    return `The user of --run-as can change ${open}, which is in the path of ${source}`;
   });
 }
 

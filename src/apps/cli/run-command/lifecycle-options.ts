@@ -2,7 +2,7 @@ import type { Address } from '../../../base/pure/ids.ts';
 import { isVersion, VERSION_FORM } from '../../../cluster/application/versions.ts';
 import { option, optional, type OptionTable } from '../options/table.ts';
 import { address, duration, filePath, ValueError, type ValueType } from '../options/value.ts';
-import { checkSocketTarget } from './proxy-options.ts';
+import { checkSocketTarget, socketIn } from './proxy-options.ts';
 
 const group = 'Application:';
 
@@ -47,6 +47,7 @@ export const lifecycleOptions: OptionTable<LifecycleOptions> = {
   health: optional(HEALTH_URL, {
     group,
     about: 'the application serves only while this http, https, tcp or unix address answers',
+    ownFile: { what: 'the socket of the health check', pathsIn: socketIn, use: 'from-application' },
   }),
   healthTimeout: option(duration({ min: '1s', max: '24h' }), {
     group,
@@ -69,5 +70,6 @@ export const lifecycleOptions: OptionTable<LifecycleOptions> = {
   appVersionFile: optional(filePath('file'), {
     group,
     about: 'read that version before each start, from a line of text or a package.json',
+    ownFile: { what: 'the file of the version', use: 'from-application' },
   }),
 };

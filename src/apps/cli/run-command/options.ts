@@ -138,6 +138,7 @@ export const runOptions: OptionTable<RunOptions> = {
   appEnv: optional(filePath('file'), {
     group,
     about: "give them the NAME=value lines of this file, instead of the node's variables",
+    ownFile: { what: 'the file of variables' },
   }),
   hostname: optional(HOSTNAME, {
     group,

@@ -30,6 +30,11 @@ export const proxyOptions: OptionTable<ProxyOptions> = {
       'pass TCP from "listen" (host:port) on this node to "target" (host:port or unix:/path) ' +
       'on the active one',
     default: '',
+    ownFile: {
+      what: 'the socket of the application',
+      pathsIn: (routes) => routes.flatMap(({ target }) => socketIn(target)),
+      use: 'from-application',
+    },
   }),
   proxyWait: option(duration({ min: '1s', max: '1h' }), {
     group,
@@ -82,6 +87,11 @@ export function checkSocketTarget(target: string): void {
       'write a socket as unix:/run/app/http.sock: an absolute path of at most 103 bytes, ' +
         'without ":", "%", "?" or "#"',
     );
+}
+
+/** Returns the path in `unix:/path` or `unix:/path:/page`, and nothing for another address. */
+export function socketIn(target: string): string[] {
+  return /^unix:(\/[^:]*)/.exec(target)?.slice(1) ?? [];
 }
 
 function routeList(): ValueType<readonly GivenRoute[]> {

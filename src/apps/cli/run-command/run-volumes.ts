@@ -1,7 +1,5 @@
 import fs from 'node:fs';
-import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { fileURLToPath } from 'node:url';
 
 import { checkSettings } from '../../../node/check.ts';
 import type { NodeSettings } from '../../../node/node-settings.ts';
@@ -21,11 +19,10 @@ import {
 } from '../../run/volume/volume-options.ts';
 import { markServed } from '../../run/watcher/folders.ts';
 import { SqliteWatcher } from '../../run/watcher/sqlite-watcher.ts';
+import { ownFilesOf } from '../options/own-files.ts';
 import { FLAGS } from '../serve/serve.ts';
 import { type ApplicationNode, runApplication } from './application-node.ts';
-import type { RunOptions } from './options.ts';
-import { socketPathsOf } from './shared-options.ts';
-import { refusal } from './supervised.ts';
+import { type RunOptions, runOptions } from './options.ts';
 
 const REMEDY =
   'Move it into a volume, or add --volume for its folder. If it may be lost, name it in --exclude';
@@ -105,37 +102,9 @@ function callRulesOf({ proxy, proxyNoHold, gate, logFileCalls }: RunOptions) {
 }
 
 async function volumesOf(options: RunOptions, settings: NodeSettings): Promise<GivenVolume[]> {
-  const { archive, directory, logger } = settings;
-  if (options.active === 'all')
-    throw refusal('a volume has one active instance. Leave out --active all');
-  if (options.file.length > 0)
-    throw refusal(
-      '--file is for the drivers, which are off with --volume. Leave it out: its database ' +
-        'keeps its name',
-    );
+  const { directory, logger } = settings;
   checkSettings(settings, FLAGS);
-  const own = {
-    'the archive': archive?.startsWith('file:') === true ? fileURLToPath(archive) : null,
-    'the configuration (--config)': options.config,
-    'the file of the version (--app-version-file)': options.appVersionFile,
-    ...Object.fromEntries(socketPathsOf(options).map((file) => [`the socket ${file}`, file])),
-    'the file of variables (--app-env)': options.appEnv,
-    'the file of users (--auth)': settings.auth,
-    'the cluster secret (--cluster-secret-file)': options.clusterSecretFile,
-    'the certificate for other nodes': settings.tls?.cert,
-    'the certificate for clients': settings.http?.tls?.cert,
-    'the key for other nodes (--peer-key)': options.peerKey,
-    'the key for clients (--http-key)': options.httpKey,
-    'the authority of other nodes (--peer-ca)': options.peerCa,
-    'the authority of clients (--http-ca)': options.httpCa,
-    'the key of tokens (--jwt-key)': ifFile(options.jwtKey),
-    'the SQL functions (--functions)': options.functions,
-    'the settings of --auto-backup': ifFile(options.autoBackup),
-    'the settings of --auto-restore': ifFile(options.autoRestore),
-    'the settings of --cdc-config': ifFile(options.cdcConfig),
-    "Node's cache (NODE_COMPILE_CACHE)": process.env['NODE_COMPILE_CACHE'] || null,
-    "the node's temporary folder (TMPDIR)": tmpdir(),
-  };
+  const own = ownFilesOf(runOptions, options);
   const volumes = await prepareVolumes({ ...options, data: directory, own });
   for (const pattern of options.exclude)
     if (volumes.every((volume) => patternIn(volume, pattern) === null))
@@ -147,11 +116,6 @@ async function volumesOf(options: RunOptions, settings: NodeSettings): Promise<G
     if (reason !== null) logger.warn?.('Check a pattern of --exclude', { pattern, reason });
   }
   return volumes;
-}
-
-/** Some options take either a file or a value, such as a URL. */
-function ifFile(value: string | null): string | null {
-  return value !== null && fs.existsSync(value) ? value : null;
 }
 
 /** Returns the test for the paths where no unprotected file is looked for. */

@@ -19,6 +19,7 @@ import { SqliteWatcher } from '../../run/watcher/sqlite-watcher.ts';
 import { createLogger } from '../logger.ts';
 import { FLAGS, settingsOf } from '../serve/serve.ts';
 import { type ApplicationNode, runApplication } from './application-node.ts';
+import { checkOptionConflicts } from './option-conflicts.ts';
 import type { RunOptions } from './options.ts';
 import { runOnVolumes } from './run-volumes.ts';
 import { refusal } from './supervised.ts';
@@ -34,14 +35,12 @@ const REMEDY =
 
 /** `quorlite run`: resolves with the exit code once the command and the node have stopped. */
 export async function runCommand(options: RunOptions, words: readonly string[]): Promise<number> {
-  if (options.role === 'witness') throw refusal('a witness has no data. Start it with serve');
+  checkOptionConflicts(options);
   const logger = createLogger({ level: options.logLevel, format: options.logFormat });
   if (options.memory === null) setMemoryBytes(budgetBesideApplication());
   warnIfInside(options.data, logger);
   if (options.volume.length > 0)
     return await runOnVolumes(options, settingsOf(options, logger), words);
-  if (options.logFileCalls) throw refusal('--log-file-calls needs --volume');
-  if (options.hostname !== null) throw refusal('--hostname needs --volume');
   const account = await accountToRunAs(options.runAs);
   if (account !== null) await checkDriversReadable(account);
   const names = options.file.map(mappingOf);

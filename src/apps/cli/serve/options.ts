@@ -8,6 +8,7 @@ import { TRANSPORT_NAMES, type TransportName } from '../../../replication/peer/t
 import { atOption } from '../database/history-commands.ts';
 import { copyCount } from '../database/protocol-options.ts';
 import { LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel, NODES_MAX } from '../options.ts';
+import { directoryOfUrl, existingFile } from '../options/own-files.ts';
 import { option, optional, type OptionTable } from '../options/table.ts';
 import {
   address,
@@ -113,11 +114,15 @@ export const serveOptions: OptionTable<ServeOptions> = {
   data: option(filePath('directory'), {
     about: 'data directory of this node',
     default: './quorlite-data',
+    ownFile: { what: 'the data directory' },
   }),
   id: optional(nodeId(), {
     about: 'permanent id of this node (default: the stored id, or a generated one)',
   }),
-  config: optional(filePath('file'), { about: 'TOML configuration file' }),
+  config: optional(filePath('file'), {
+    about: 'TOML configuration file',
+    ownFile: { what: 'the configuration' },
+  }),
   logLevel: option(oneOf(LOG_LEVELS), {
     about: 'minimum level of messages logged to stderr',
     default: 'info',
@@ -188,6 +193,7 @@ export const serveOptions: OptionTable<ServeOptions> = {
     about:
       'file with the secret that authenticates nodes; needed if --peer is not a loopback ' +
       'address. It is read again when it changes',
+    ownFile: { what: 'the cluster secret' },
   }),
   clusterSecret: optional(secret('secret'), {
     group: CLUSTER,
@@ -235,10 +241,12 @@ export const serveOptions: OptionTable<ServeOptions> = {
   auth: optional(filePath('file'), {
     group: SECURITY,
     about: "JSON file with users and their permissions, in rqlite's format",
+    ownFile: { what: 'the file of users' },
   }),
   jwtKey: optional(filePath('file'), {
     group: SECURITY,
     about: 'Ed25519 keys of signed tokens; all clients must then log in',
+    ownFile: { what: 'the key of tokens', pathsIn: existingFile },
   }),
   allowAnonymous: option(flag(), {
     group: SECURITY,
@@ -260,15 +268,22 @@ export const serveOptions: OptionTable<ServeOptions> = {
   discoveryConfig: optional(text('json|file'), {
     group: CLUSTER,
     about: "discovery service settings in rqlite's format: a JSON object or a JSON file",
+    ownFile: { what: 'the settings of discovery', pathsIn: existingFile },
   }),
   httpCert: optional(filePath('file'), {
     group: TLS,
     about: 'PEM certificate that this node presents to clients; enables HTTPS',
+    ownFile: { what: 'the certificate for clients' },
   }),
-  httpKey: optional(filePath('file'), { group: TLS, about: 'private key of --http-cert' }),
+  httpKey: optional(filePath('file'), {
+    group: TLS,
+    about: 'private key of --http-cert',
+    ownFile: { what: 'the key for clients' },
+  }),
   httpCa: optional(filePath('file'), {
     group: TLS,
     about: 'CA certificate used to verify clients (default: the CAs that Node.js trusts)',
+    ownFile: { what: 'the authority of clients' },
   }),
   httpVerifyClient: option(flag(), {
     group: TLS,
@@ -282,11 +297,17 @@ export const serveOptions: OptionTable<ServeOptions> = {
   peerCert: optional(filePath('file'), {
     group: TLS,
     about: 'certificate that this node presents to other nodes; set it on all nodes or on none',
+    ownFile: { what: 'the certificate for other nodes' },
   }),
-  peerKey: optional(filePath('file'), { group: TLS, about: 'private key of --peer-cert' }),
+  peerKey: optional(filePath('file'), {
+    group: TLS,
+    about: 'private key of --peer-cert',
+    ownFile: { what: 'the key for other nodes' },
+  }),
   peerCa: optional(filePath('file'), {
     group: TLS,
     about: 'CA certificate used to verify nodes (default: the CAs that Node.js trusts)',
+    ownFile: { what: 'the authority of other nodes' },
   }),
   peerVerifyClient: option(flag(), {
     group: TLS,
@@ -308,11 +329,13 @@ export const serveOptions: OptionTable<ServeOptions> = {
   }),
   functions: optional(filePath('file'), {
     about: 'JavaScript module with user-defined SQL functions; set it on all nodes',
+    ownFile: { what: 'the SQL functions' },
   }),
   volumePlugin: optional(filePath('socket'), {
     about:
       'offer volumes to Docker and Podman at this socket, usually ' +
       '/run/docker/plugins/quorlite.sock',
+    ownFile: { what: 'the socket for container engines' },
   }),
   historySize: optional(size({ min: '0', max: '64TiB' }), {
     group: BACKUPS,
@@ -324,6 +347,7 @@ export const serveOptions: OptionTable<ServeOptions> = {
     group: BACKUPS,
     about:
       'continuously copy all databases and users to file:///DIRECTORY or s3://BUCKET/PREFIX; set it on all nodes',
+    ownFile: { what: 'the archive', pathsIn: directoryOfUrl },
   }),
   archiveKey: optional(secret('key'), {
     group: BACKUPS,
@@ -338,6 +362,7 @@ export const serveOptions: OptionTable<ServeOptions> = {
   restoreFrom: optional(text('url'), {
     group: BACKUPS,
     about: 'fill a new cluster from this archive; set it on all initial nodes',
+    ownFile: { what: 'the archive to restore', pathsIn: directoryOfUrl, use: 'before-mounts' },
   }),
   restoreAt: {
     ...atOption('the time to which --restore-from restores (default: the last state)'),
@@ -351,15 +376,18 @@ export const serveOptions: OptionTable<ServeOptions> = {
   autoBackup: optional(filePath('file'), {
     group: BACKUPS,
     about: "JSON file with the backup target and interval, in rqlite's format; set it on all nodes",
+    ownFile: { what: 'the settings of backups', pathsIn: existingFile },
   }),
   autoRestore: optional(filePath('file'), {
     group: BACKUPS,
     about: 'JSON file naming the backup to restore into a new cluster; set it on all initial nodes',
+    ownFile: { what: 'the settings of the restore', pathsIn: existingFile },
   }),
   cdcConfig: optional(text('url|stdout|file'), {
     about:
       'destination for change data capture, which reports the row changes in database "main"; ' +
       'use the same value on all nodes',
+    ownFile: { what: 'the settings of the sink', pathsIn: existingFile },
   }),
   electionTimeout: option(duration({ min: '20ms', max: '10m' }), {
     group: TUNING,

@@ -26,9 +26,10 @@ import { unblock } from '../log-output.ts';
 import { createLogger } from '../logger.ts';
 import { isInstalledConfig } from '../machine/installed.ts';
 import { foreignFile } from '../obstacles.ts';
+import { ownFilesOf } from '../options/own-files.ts';
 import { SUPERVISED_VARIABLE } from '../processes.ts';
 import { limitNewSpace, limitOldSpace } from './heap.ts';
-import type { ServeOptions } from './options.ts';
+import { type ServeOptions, serveOptions } from './options.ts';
 import { secretsOf } from './secrets.ts';
 import { ServiceManager } from './service-manager.ts';
 import { httpTlsOf, peerTlsOf } from './tls.ts';
@@ -203,6 +204,7 @@ export function settingsOf(options: ServeOptions, logger: Logger): NodeSettings 
     tls: peerTlsOf(options),
     functions: options.functions === null ? null : pathToFileURL(options.functions).href,
     volumePlugin: options.volumePlugin ?? undefined,
+    ownFiles: ownFilesOf(serveOptions, options),
     autoBackup: options.autoBackup,
     autoRestore: options.autoRestore,
     historyBytesMax: options.historySize,

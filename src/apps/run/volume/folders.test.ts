@@ -44,7 +44,10 @@ test('prepareVolumes() refuses folders that could not work', async () => {
       volume: folders.map(at),
       exclude: [at('cache/**')],
       data: at('state/node'),
-      own: { 'the key': at('links/key') },
+      own: [
+        { what: 'the key', source: '--key', path: at('links/key'), use: 'trusted' },
+        { what: 'the data directory', source: '--data', path: at('state/node'), use: 'trusted' },
+      ] as const,
     };
     await assert.rejects(prepareVolumes(options), { code: 'configuration', message });
   }

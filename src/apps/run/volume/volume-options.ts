@@ -2,11 +2,10 @@
 
 import fs from 'node:fs';
 import path from 'node:path';
-import { fileURLToPath } from 'node:url';
 
 import { makeDurableDirectory } from '../../../base/disk/durable.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
-import { packageFile } from '../../../base/system/package-files.ts';
+import type { OwnFile } from '../../../node/own-file.ts';
 import type { MountedVolume } from '../../../volume/fuse/channel.ts';
 import { withoutLinks } from '../watcher/folders.ts';
 import { isMounted, removeDeadMounts } from './mounts.ts';
@@ -26,8 +25,8 @@ export interface VolumeOptions {
   readonly exclude: readonly string[];
   /** The node's data directory. */
   readonly data: string;
-  /** The other files that the node itself uses, by what a message calls them. */
-  readonly own: Readonly<Record<string, string | null | undefined>>;
+  /** The files that the node itself uses, including that directory. */
+  readonly own: readonly OwnFile[];
 }
 
 /** Each volume has a thread in the mount's process. */
@@ -156,14 +155,8 @@ function checkApart(volume: GivenVolume, other: GivenVolume): void {
 
 /** The node serves the volume, so it would wait for itself if it used a file in it. */
 function checkOutside(volume: GivenVolume, { data, own }: VolumeOptions): void {
-  const files = {
-    ...own,
-    'the data directory (--data)': data,
-    'quorlite itself': fileURLToPath(packageFile('')),
-    Node: process.execPath,
-  };
-  for (const [what, file] of Object.entries(files))
-    if (typeof file === 'string' && leadsThrough([volume], file))
+  for (const { what, path: file, use } of own)
+    if (use !== 'before-mounts' && leadsThrough([volume], file))
       throw refusal(
         volume.given,
         `it contains ${what}. Move that elsewhere, or name a smaller folder`,

@@ -1,0 +1,25 @@
+import type { RunOptions } from './options.ts';
+import { refusal } from './supervised.ts';
+
+/**
+ * Checks that the options of `run` fit together. `doctor node` calls this too.
+ *
+ * @throws {QuorliteError} `configuration`
+ */
+export function checkOptionConflicts(options: RunOptions): void {
+  if (options.role === 'witness') throw refusal('a witness has no data. Start it with serve');
+  if (options.appVersion !== null && options.appVersionFile !== null)
+    throw refusal('give --app-version or --app-version-file, but not both');
+  if (options.volume.length === 0) {
+    if (options.logFileCalls) throw refusal('--log-file-calls needs --volume');
+    if (options.hostname !== null) throw refusal('--hostname needs --volume');
+    return;
+  }
+  if (options.active === 'all')
+    throw refusal('a volume has one active instance. Leave out --active all');
+  if (options.file.length > 0)
+    throw refusal(
+      '--file is for the drivers, which are off with --volume. Leave it out: its database ' +
+        'keeps its name',
+    );
+}
