@@ -5,10 +5,11 @@
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
 
 import { VERSION } from '../src/base/pure/version.ts';
+import { guideFiles } from './guide-files.ts';
 import { runTool, writeExecutable, writePayload } from './release/executable.ts';
 import { ROOT } from './root.ts';
 
@@ -16,6 +17,9 @@ import { ROOT } from './root.ts';
 const PROCESSORS: Readonly<Record<string, string>> = { x64: 'amd64', arm64: 'arm64' };
 
 const OUT = join(ROOT, 'build/packages');
+
+/** The archive's folder with the manual and its files. */
+const GUIDES = 'quorlite-doc';
 
 /** It restarts nothing, because the machines of a cluster may all be upgraded at once. */
 const POSTINST = `#!/bin/sh
@@ -45,6 +49,7 @@ for (const processor of wanted) {
   writeExecutable(join(folder, 'quorlite'), { node: join(node, 'bin/node'), payload });
   fs.writeFileSync(join(folder, 'LICENSE'), fs.readFileSync(join(ROOT, 'LICENSE')));
   fs.writeFileSync(join(folder, 'LICENSE.node'), fs.readFileSync(join(node, 'LICENSE')));
+  writeGuides(join(folder, GUIDES));
   writeArchive(folder, processor);
   writeDeb(folder, processor);
 }
@@ -75,6 +80,16 @@ function nodePackage(processor: string): string {
   return join(folder, 'package');
 }
 
+/** The modes do not depend on the umask of the checkout. */
+function writeGuides(folder: string): void {
+  for (const file of guideFiles()) {
+    const source = join(ROOT, file);
+    const mode = (fs.statSync(source).mode & fs.constants.S_IXUSR) === 0 ? 0o644 : 0o755;
+    fs.mkdirSync(dirname(join(folder, file)), { recursive: true });
+    fs.writeFileSync(join(folder, file), fs.readFileSync(source), { mode });
+  }
+}
+
 function writeArchive(folder: string, processor: string): void {
   const file = join(OUT, `quorlite-linux-${processor}.tar.gz`);
   const how = ['--owner=0', '--group=0', '-I', values.fast ? 'gzip -1' : 'gzip'];
@@ -84,11 +99,14 @@ function writeArchive(folder: string, processor: string): void {
 /** Moves the files of the archive to their places in a system. */
 function writeDeb(folder: string, processor: string): void {
   const version = VERSION.replace('-', '~');
+  const sizeKiB = fs
+    .readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .reduce((sum, name) => sum + Math.ceil(fs.statSync(join(folder, name)).size / 1024), 0);
   const control = `Package: quorlite
 Version: ${version}
 Architecture: ${PROCESSORS[processor]}
 Maintainer: The quorlite authors
-Installed-Size: ${Math.ceil(fs.statSync(join(folder, 'quorlite')).size / 1024)}
+Installed-Size: ${sizeKiB}
 Depends: libc6 (>= 2.28), libgcc-s1, libstdc++6, mount, passwd
 Recommends: attr
 Section: database
@@ -98,8 +116,9 @@ Description: SQLite that survives the loss of machines
  The package starts no service. See "quorlite help production.md".
 `;
   const documents = 'usr/share/doc/quorlite';
-  for (const name of ['DEBIAN', 'usr/bin', documents])
+  for (const name of ['DEBIAN', 'usr/bin', dirname(documents)])
     fs.mkdirSync(join(folder, name), { recursive: true });
+  fs.renameSync(join(folder, GUIDES), join(folder, documents));
   fs.renameSync(join(folder, 'quorlite'), join(folder, 'usr/bin/quorlite'));
   fs.renameSync(join(folder, 'LICENSE'), join(folder, documents, 'copyright'));
   fs.renameSync(join(folder, 'LICENSE.node'), join(folder, documents, 'LICENSE.node'));

@@ -1,6 +1,7 @@
-import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 
+import { guideFiles } from './guide-files.ts';
 import { ROOT } from './root.ts';
 
 /** The optional package that is left out, because it has a native library for each platform. */
@@ -28,14 +29,11 @@ export function standaloneFiles(): string[] {
       if (name !== NATIVE && !name.startsWith('@types/')) packages.add(find(name, directory));
   }
   packages.delete(ROOT);
-  const files = [...['bin', 'dist', 'proto'].map((name) => join(ROOT, name)), ...packages]
+  const files = [...['bin', 'dist'].map((name) => join(ROOT, name)), ...packages]
     .flatMap((directory) => readdirSync(directory, { recursive: true, withFileTypes: true }))
     .filter((entry) => entry.isFile() && !UNUSED.test(entry.name))
     .map(({ parentPath, name }) => relative(ROOT, join(parentPath, name)).replaceAll(sep, '/'));
-  const manual = globSync('docs/**/*.md', { cwd: ROOT, exclude: ['docs/internals/**'] }).map(
-    (page) => page.replaceAll(sep, '/'),
-  );
-  return [...new Set(['package.json', 'LICENSE', ...manual, ...files])].toSorted();
+  return [...new Set(['package.json', ...guideFiles(), ...files])].toSorted();
 }
 
 /** Finds the package `name` as Node does for code in `directory`. */

@@ -44,7 +44,7 @@ const EXEMPT: Readonly<Record<string, readonly string[]>> = {
     'volume/fuse/device',
     'volume/fuse/mount-process',
   ],
-  'they promise nothing': ['apps/shell/history'],
+  'they promise nothing': ['apps/cli/help/guide-files', 'apps/shell/history'],
 };
 
 const MESSAGE =

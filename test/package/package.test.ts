@@ -10,6 +10,7 @@ import { after, test } from 'node:test';
 
 import { build } from 'rolldown';
 
+import { guideFiles } from '../../scripts/guide-files.ts';
 import { ROOT } from '../../scripts/root.ts';
 import { VERSION } from '../../src/base/pure/version.ts';
 import { LibraryCluster } from '../library/nodes.ts';
@@ -52,6 +53,12 @@ test('An installation from Git has the same files as the tarball', async () => {
   for (const file of filesIn(packed))
     assert.ok(readFileSync(join(fromGit, file)).equals(readFileSync(join(packed, file))), file);
   assert.ok(existsSync(join(packed, 'dist/console/index.html')));
+});
+
+test('An installation has the manual and its files, as the other packages do', () => {
+  const files = filesIn(join(modules, 'quorlite'));
+  const guides = files.filter((file) => !/^(?:bin\/|dist\/|package\.json$)/.test(file));
+  assert.deepEqual(guides.toSorted(), guideFiles());
 });
 
 test('An installation is smaller than 60 MB, and has no Node binary', () => {

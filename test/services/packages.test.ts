@@ -44,6 +44,15 @@ isolatedTest({
         tar -xf '${PACKAGES}/quorlite-linux-${name}.tar.gz' -C ${name} &&
         cmp ${name}/quorlite ${name}/usr/bin/quorlite`,
       );
+    await sh(
+      root.path,
+      `x64/quorlite help --copy-to copied
+      x64/quorlite help shop-compose.service | cmp - copied/deploy/containers/shop-compose.service
+      for folder in copied */quorlite-doc */usr/share/doc/quorlite; do
+        diff -r -x copyright -x LICENSE.node copied $folder
+        test -x $folder/deploy/run/as-app
+      done`,
+    );
     await sh(root.path, `ip link set lo up; ${EMULATE}`);
     assert.equal(await sh(root.path, `x64/quorlite ${START}`), '1');
     // On a busy machine, the emulator needs more time than `sh` allows.

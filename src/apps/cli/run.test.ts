@@ -122,9 +122,24 @@ test('run() prints a page of the manual, and no other file', async () => {
   assert.match((await runAndListen(['help', 'docs/deploy-run.md'])).stdout, /## HAProxy/);
   assert.match((await runAndListen(['help', 'applications.md'])).stdout, /## Deploy a new version/);
   assert.match((await runAndListen(['help', 'QuorliteDiskFull'])).stdout, /^# QuorliteDiskFull/);
-  for (const topic of ['nothing', 'runbook/../../README.md', 'console.png', '']) {
+  for (const topic of [
+    'nothing',
+    'runbook/../../README.md',
+    'console.png',
+    'deploy/../tsconfig.json',
+    'main.ts',
+    '',
+  ]) {
     const { code, stderr } = await runAndListen(['help', topic]);
     assert.equal(code, 2);
     assert.match(stderr, /no command or page .*see quorlite help --help/);
   }
+});
+
+test('run() prints a file of the guides, unless its name fits several', async () => {
+  assert.match((await runAndListen(['help', 'shop-compose.service'])).stdout, /^ExecStart=/m);
+  assert.match((await runAndListen(['help', 'docker/compose.yaml'])).stdout, /^# Three nodes/);
+  const { code, stdout, stderr } = await runAndListen(['help', 'compose.yaml']);
+  assert.deepEqual([code, stdout], [2, '']);
+  assert.match(stderr, /deploy\/containers\/compose.yaml, deploy\/docker\/compose.yaml/);
 });
