@@ -1,5 +1,3 @@
-// A run bans real timers, so each has a process of its own.
-
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { test } from 'node:test';
@@ -9,12 +7,6 @@ import { intercept, undoIntercepts } from './intercept.ts';
 import { ALL_BUGS, editedSources } from './search/bug-sources.ts';
 import { simulate } from './search/simulate.ts';
 import { selectStories, STORIES, storyNamed } from './stories/all.ts';
-
-test('a seed breaks no promise, and has the same trace twice', async () => {
-  const output = await simulate(['--story', 'clients/names', '--seed', '3']);
-  // A violation or another trace would add a line to the plan.
-  assert.equal((JSON.parse(output) as { seed: number }).seed, 3);
-});
 
 test('every deliberate bug still fits the source', () => {
   for (const [name, { edits }] of Object.entries(ALL_BUGS))

@@ -1,35 +1,3 @@
-import assert from 'node:assert/strict';
-import { readdirSync, readFileSync } from 'node:fs';
-import { test } from 'node:test';
+import { testRegressions } from './regressions.suite.ts';
 
-import { drawPlan, type Plan } from './plan.ts';
-import { run } from './run.ts';
-
-/** A simulation scenario that once violated an invariant, with a description of the bug. */
-interface Regression {
-  readonly story: string;
-  readonly plan: Plan;
-}
-
-const directory = new URL('regressions/', import.meta.url);
-
-for (const name of readdirSync(directory).sort()) {
-  const text = readFileSync(new URL(name, directory), 'utf8');
-  const { story, plan } = JSON.parse(text) as Regression;
-  test(`regression ${name}: ${story}`, () => {
-    const { failure } = run(plan);
-    assert.equal(failure, null, failure?.message);
-  });
-}
-
-for (const [seed, protocol, story] of [
-  [160_000_834, 'raft', 'a clock that slows down while its process is blocked does not go back'],
-  [162_000_043, 'chain', 'a node that is still joining after the faults may extend its chain'],
-  [162_000_128, 'chain', 'periodic reads do not count as one that is stuck'],
-  [166_000_021, 'chain', 'a node joins while another is leaving, which waits for it'],
-  [166_000_597, 'chain', 'a beat carries the last heartbeat of a leader that steps down'],
-] as const)
-  test(story, () => {
-    const { failure } = run(drawPlan(seed, { protocol }));
-    assert.equal(failure, null, failure?.message);
-  });
+testRegressions(new URL('regressions/', import.meta.url));

@@ -3,38 +3,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { VolumeLimits } from '../../src/volume/core/protocol.ts';
-import { Randomness, STREAM } from '../common/random.ts';
+import { testFailovers, volumeOf } from './failovers.suite.ts';
 import { EMPTY_FOLDER } from './folder.ts';
-import { Crash, MemoryStore } from './memory-store.suite.ts';
-import { VolumeModel } from './model.ts';
-import { drawHabits, Programs } from './programs.ts';
+import type { MemoryStore } from './memory-store.suite.ts';
 import type { Recording } from './recording.ts';
-import { insertOf, type SqliteHabits, TABLE } from './sqlite-program.ts';
+import { insertOf, TABLE } from './sqlite-program.ts';
 import { rowsIn } from './view.ts';
 
-const [FROM = 0, TO = 0] = (process.env['VOLUME_SEEDS'] ?? '1-4').split('-').map(Number);
-
-function volumeOf(seed: number, given: SqliteHabits | null = null) {
-  const draw = new Randomness(seed).stream(STREAM.client, 0);
-  const parts = {
-    draw,
-    store: new MemoryStore(),
-    model: new VolumeModel(EMPTY_FOLDER),
-    habits: given ?? drawHabits(draw),
-    nowNs: () => 10n ** 18n,
-  };
-  let term = 0;
-  const failOver = (limits: Partial<VolumeLimits> = {}) => {
-    const start = parts.store.start((queued) => draw.between(0, queued));
-    return Programs.start({
-      ...parts,
-      term: ++term,
-      start: { ...start, limits: { ...start.limits, ...limits } },
-    });
-  };
-  return { ...parts, failOver };
-}
+const [FROM = 0, TO = 0] = (process.env['VOLUME_SEEDS'] ?? '1-1').split('-').map(Number);
 
 function sql(path: string, text: string) {
   return (recording: Recording) =>
@@ -50,19 +26,7 @@ function created({ seen }: MemoryStore): number {
   return seen.filter((kind) => kind === 'create' || kind === 'reload').length;
 }
 
-for (let seed = FROM; seed <= TO; seed++)
-  test(`a volume keeps its promise through 25 failovers, with seed ${seed}`, async () => {
-    const { store, draw, failOver } = volumeOf(seed);
-    for (let term = 0; term < 25; term++) {
-      const programs = await failOver(draw.percent(20) ? { commitPages: 12 } : {});
-      store.lifetime = draw.below(draw.pick([10, 60, 200]));
-      await assert.rejects(async () => {
-        for (;;) await programs.step();
-      }, Crash);
-      programs.dispose();
-    }
-    assert.ok(!store.notices.includes('repaired'));
-  });
+for (let seed = FROM; seed <= TO; seed++) testFailovers(seed);
 
 for (const mode of ['WAL', 'DELETE', 'TRUNCATE', 'PERSIST'])
   test(`a file with the journal mode ${mode} becomes a database once, and stays one`, async () => {

@@ -1,3 +1,5 @@
+// Tier: long
+
 // Every request of these tests goes to the mock on loopback, including the lookups of credentials.
 
 import assert from 'node:assert/strict';

@@ -1,3 +1,5 @@
+// Tier: long
+
 import * as original from 'node:sqlite';
 import { test } from 'node:test';
 

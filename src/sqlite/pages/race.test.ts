@@ -1,3 +1,5 @@
+// Tier: long
+
 /**
  * Tests that reader threads get the right page versions while another thread changes the pages.
  * SQLite is not involved. The environment variable `HAMMER_SECONDS` sets each test's duration.

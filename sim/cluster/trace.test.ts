@@ -1,0 +1,14 @@
+// Tier: long
+
+// A run bans real timers, so each has a process of its own.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { simulate } from './search/simulate.ts';
+
+test('a seed breaks no promise, and has the same trace twice', async () => {
+  const output = await simulate(['--story', 'clients/names', '--seed', '3']);
+  // A violation or another trace would add a line to the plan.
+  assert.equal((JSON.parse(output) as { seed: number }).seed, 3);
+});
