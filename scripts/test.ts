@@ -24,13 +24,14 @@ import { type Skip, describeSkip, isExcused } from './testing/skips.ts';
 import { listTests, type TestFile } from './testing/tiers.ts';
 import { describeTime } from './testing/times.ts';
 import { outOfTurn } from './testing/turns.ts';
+import { V8_FLAGS } from './testing/v8-flags.ts';
 
 const FIXED_SEED = `--import=${import.meta.resolve('./testing/seed.ts')}`;
 
 // The time limits only end tests that hang. They are far above what a busy machine needs.
 const FLAGS = {
-  units: [FIXED_SEED, '--test-isolation=none', '--test-timeout=300000'],
-  simulated: [FIXED_SEED, '--test-isolation=none'],
+  units: [...V8_FLAGS, FIXED_SEED, '--test-isolation=none', '--test-timeout=300000'],
+  simulated: [...V8_FLAGS, FIXED_SEED, '--test-isolation=none'],
   integration: ['--test-timeout=900000'],
   services: ['--test-timeout=3600000'],
 } as const;

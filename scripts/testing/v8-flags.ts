@@ -1,0 +1,25 @@
+/** Options of V8 that save CPU time in processes that run many tests. */
+
+/**
+ * Each instance of SQLite has 8 MiB outside the heap. Without this flag, Node 24 marks the whole
+ * heap after every few instances. A V8 that lacks the flag would refuse to start.
+ */
+const FEWER_COLLECTIONS = process.versions.v8.startsWith('13.6.')
+  ? ['--external-memory-accounted-in-global-limit']
+  : [];
+
+/** Most code is hot only for one test, which ends before the optimized version pays off. */
+const LATER_OPTIMIZING = [
+  '--invocation-count-for-turbofan=30000',
+  '--wasm-tiering-budget=200000000',
+];
+
+/** A large young generation is seldom collected. The old one may only double, to save memory. */
+const HEAP_SIZES = ['--min-semi-space-size=32', '--heap-growing-percent=100'];
+
+/** For unit tests and simulations. Integration tests keep the settings that users have. */
+export const V8_FLAGS: readonly string[] = [
+  ...FEWER_COLLECTIONS,
+  ...LATER_OPTIMIZING,
+  ...HEAP_SIZES,
+];
