@@ -23,6 +23,7 @@ const FAULTS: Readonly<Record<string, Record<string, string>>> = {
   },
   sizes: { 'sim/a.ts': 'a;\n'.repeat(501) },
   words: { 'sim/a.ts': 'private a;' },
+  writers: { 'src/apps/cli/main.ts': "import fs from 'node:fs';\nfs.renameSync(a, b);" },
 };
 
 test('checkAll() runs every check', () => {
