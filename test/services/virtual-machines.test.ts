@@ -46,7 +46,7 @@ exec sleep 3600`;
 
 /** The first boot follows the manual. Each boot ends with a power cut. */
 const OPERATOR = `${HEAD}
-trap 'journalctl --no-pager -o cat -u quorlite; sleep 1; systemctl poweroff -ff --no-sync' EXIT
+trap 'journalctl --no-pager -o cat -u quorlite; sleep 1; echo b > /proc/sysrq-trigger' EXIT
 describe_kernel
 if [ ! -e /etc/quorlite ]; then
   dpkg -i /*.deb
@@ -105,6 +105,7 @@ const ARM64_INIT = `${HEAD}
 trap 'busybox poweroff -f' EXIT
 mkdir -p /dev /proc /sys /tmp /disk /var/tmp
 mount -t devtmpfs none /dev; mount -t proc none /proc; mount -t sysfs none /sys
+mount -t cgroup2 none /sys/fs/cgroup
 modprobe -a virtio_pci virtio_blk crc32c_generic ext4 fuse
 busybox ip link set lo up
 describe_kernel
