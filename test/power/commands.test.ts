@@ -11,6 +11,13 @@ import { describe } from '../volume/volume-test.ts';
 import { POWER_NEEDS, PowerMachine } from './machine.ts';
 import { node, QUORLITE } from './stories.ts';
 
+const PUT_OBJECT = `import { SYSTEM_CLOCK as clock } from '${ROOT}/src/base/system/system.ts';
+  import { DirectoryStore } from '${ROOT}/src/cluster/objects/directory-store.ts';
+  const end = new AbortController();
+  const store = new DirectoryStore('archive', { clock, signal: end.signal, place: 'archive' });
+  await store.create('a/b/c/object', Buffer.from('content'));
+  end.abort();`;
+
 /** Lets the executable's entry point read its assets from the working directory. */
 const ASSETS = `require('node:sea').getAsset = require('node:fs').readFileSync;
   import(${JSON.stringify(`${ROOT}/scripts/binary-main.ts`)});`;
@@ -36,31 +43,42 @@ machineTest(
 );
 
 machineTest(
-  'an archive syncs each of its directories, and commands sync their output',
+  'a backup, a dump and an export are durable when their commands end',
   async (machine) => {
     const { disk } = machine;
-    fs.mkdirSync(`${disk}/archive`);
+    fs.mkdirSync(`${disk}/out`);
+    fs.writeFileSync(`${disk}/script`, `.output ${disk}/out/dump.sql\n.dump\n`);
+    await machine.runUntil('idle', node(3));
     machine.beginCuts();
-    await machine.runUntil('idle', node(3, '--archive file://$disk/archive'));
     const commands = [
-      'volume export $disk/out/a/export',
       'backup $disk/out/backup.db',
       'shell --file $disk/script',
+      'volume export $disk/out/new/export',
     ].map((words) => `${QUORLITE} ${words}`);
-    fs.writeFileSync(`${disk}/script`, `.output ${disk}/out/dump.sql\n.dump\n`);
     await machine.runUntil('done', `${commands.join(' && ')} && report done`);
-    const directories = run('find', `${disk}/archive`, `${disk}/out`, '-type', 'd')
-      .trim()
-      .split('\n');
-    for (const directory of directories)
-      await machine.until(`a sync of ${directory}`, () =>
-        machine.cuts.some(({ file }) => file === directory),
-      );
+    const unsynced = unsyncedDirectories(machine, `${disk}/out`);
     const written = await describe(`${disk}/out`);
     await machine.bootFrom(await machine.cutNow());
     assert.equal(await describe(`${disk}/out`), written);
+    assert.deepEqual(unsynced, []);
   },
 );
+
+machineTest('an archive in a directory syncs each new parent of an object', async (machine) => {
+  const { disk } = machine;
+  fs.mkdirSync(`${disk}/archive`);
+  fs.writeFileSync(`${disk}/put.mjs`, PUT_OBJECT);
+  machine.beginCuts();
+  await machine.runUntil('done', `cd $disk && '${process.execPath}' put.mjs && report done`);
+  assert.equal(fs.readFileSync(`${disk}/archive/a/b/c/object`, 'utf8'), 'content');
+  assert.deepEqual(unsyncedDirectories(machine, `${disk}/archive`), []);
+});
+
+/** A cut does not show these, because XFS commits the changes of all directories together. */
+function unsyncedDirectories({ cuts }: PowerMachine, root: string): string[] {
+  const directories = run('find', root, '-type', 'd').trim().split('\n');
+  return directories.filter((directory) => !cuts.some(({ file }) => file === directory));
+}
 
 function machineTest(name: string, use: (machine: PowerMachine) => Promise<void>): void {
   const scenario = async (): Promise<void> => {
