@@ -4,6 +4,7 @@ import { Command, type CommandLine } from './command.ts';
 import { Keeper } from './keeper.ts';
 import { newMark } from './mark.ts';
 import type { InstanceScope } from './members.ts';
+import { lackOfSweeper } from './sweeper-call.ts';
 
 /** How long a node waits at its start for the processes of its earlier instances to end. */
 const LEFTOVERS_MS = 30_000;
@@ -39,7 +40,7 @@ export class Instances {
   /** Resolves with why no further instance may start, or with null. It awaits a slow search. */
   async findObstacle(): Promise<string | null> {
     for (const keeper of this.#unfinished) await keeper.searched;
-    if (this.#unfinished.size === 0) return null;
+    if (this.#unfinished.size === 0) return await lackOfSweeper();
     const names = [...this.#unfinished].flatMap(({ survivors }) => survivors).slice(0, NAMES_MAX);
     if (names.length === 0)
       return (

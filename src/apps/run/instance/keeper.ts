@@ -2,9 +2,13 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 
+import { runtimeDescriptor } from '../../../base/system/runtime.ts';
 import { shell } from './entrance.ts';
 import type { InstanceScope } from './members.ts';
 import { sweeperEnvironment, type SweepOrder } from './sweeper-call.ts';
+
+/** The script's descriptor of the executable, which an upgrade may delete at any time. */
+const HELD_RUNTIME = 7;
 
 /**
  * Waits for a line or the end of its input, and then passes the input to the sweeper. So the death
@@ -17,6 +21,7 @@ import { sweeperEnvironment, type SweepOrder } from './sweeper-call.ts';
  */
 const SCRIPT = `
 group() { [ -z "$FIRST" ] || kill "-$1" "-$FIRST"; }
+find_runtime() { [ -x "$RUNTIME" ] || RUNTIME=/proc/self/fd/${HELD_RUNTIME}; }
 [ -n "$HOLDS" ] || exec 3</dev/null
 exec 5<&0
 done=resume
@@ -24,11 +29,12 @@ nap() { read -r -t "$LOOK" _ <&6 || [ "$?" -gt 128 ] || sleep "$LOOK"; }
 while nap && kill -0 "$$"; do
   read -r state < "/proc/$PPID/stat" || state=$(ps -o state= -p "$PPID")
   case \${state##*") "} in T*) due=pause ;; *) due=resume ;; esac
-  [ "$due" = "$done" ] || "$RUNTIME" "$SWEEPER" "$due"
+  [ "$due" = "$done" ] || { find_runtime; "$RUNTIME" "$SWEEPER" "$due"; }
   done=$due
 done 6<&1 >/dev/null 3<&- 5<&- &
 trap '' TERM HUP INT
 read -r _ || group STOP
+find_runtime
 "$RUNTIME" "$SWEEPER" end <&5 &
 exec 3<&-
 wait "$!" || group KILL
@@ -131,10 +137,12 @@ export class Keeper {
     const isOver = this.#state === 'killing' || this.#orders.some(({ to }) => to === 'all');
     const first = isOver ? null : scope.first;
     const [program = '/bin/sh', ...flags] = process.platform === 'linux' ? shell() : [];
+    const used = ['pipe', 'pipe', 'ignore', ...holds] as const;
+    const unused = Array.from({ length: HELD_RUNTIME - used.length }, () => 'ignore' as const);
     return spawn(program, [...flags, '-c', SCRIPT, 'keeper'], {
       cwd: '/',
       detached: true,
-      stdio: ['pipe', 'pipe', 'ignore', ...holds],
+      stdio: [...used, ...unused, runtimeDescriptor()],
       env: {
         // So may the name of a namespace that is no longer reserved.
         ...sweeperEnvironment({

@@ -8,6 +8,7 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 
 import { must } from '../../../base/pure/assert.ts';
+import { runtimeDescriptor, runtimePath } from '../../../base/system/runtime.ts';
 import { placeOfTarget, type TargetAddress } from '../proxy/targets.ts';
 import { type ListeningSocket, socketsAt } from '../watcher/listening-sockets.ts';
 import type { Instances } from './instances.ts';
@@ -142,14 +143,15 @@ export class PortWatch {
 /** Takes the first line as the answer, because a read that is stuck delays the sweeper's exit. */
 async function askOwners(question: SocketQuestion): Promise<SocketOwner[]> {
   const env = sweeperEnvironment(question);
-  const child = spawn(process.execPath, [env.SWEEPER, 'sockets'], {
+  const child = spawn(runtimePath(3), [env.SWEEPER, 'sockets'], {
     cwd: '/',
     env,
-    stdio: ['ignore', 'pipe', 'inherit'],
+    stdio: ['ignore', 'pipe', 'inherit', runtimeDescriptor()],
     timeout: SEARCH_MS,
     killSignal: 'SIGKILL',
   });
   await once(child, 'spawn');
-  for await (const line of createInterface(child.stdout)) return JSON.parse(line) as SocketOwner[];
+  const output = must(child.stdout, () => 'The sweeper has no output');
+  for await (const line of createInterface(output)) return JSON.parse(line) as SocketOwner[];
   throw new Error("Cannot find out who listens on the application's ports: the search has failed");
 }

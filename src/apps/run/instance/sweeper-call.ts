@@ -1,8 +1,11 @@
 /** How the node calls the program in sweeper.ts. */
 
+import fs from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 
+import { isSystemError, nullIf } from '../../../base/system/failures.ts';
 import { programFile } from '../../../base/system/package-files.ts';
+import { runtimeDescriptor } from '../../../base/system/runtime.ts';
 import { SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
 
 /** A line of the sweeper's input. The end of the input kills all processes. */
@@ -30,4 +33,13 @@ export function sweeperEnvironment(
     // Each read that is stuck occupies a thread.
     UV_THREADPOOL_SIZE: '32',
   };
+}
+
+/** Resolves with why the sweeper cannot start, or with null. */
+export async function lackOfSweeper(): Promise<string | null> {
+  const runtime = runtimeDescriptor() === 'ignore' ? [process.execPath] : [];
+  for (const file of [...runtime, fileURLToPath(programFile('run/sweeper'))])
+    if ((await fs.stat(file).catch(nullIf(isSystemError))) === null)
+      return `${file} is missing, as after an upgrade of quorlite or Node. Restart the node`;
+  return null;
 }

@@ -8,6 +8,7 @@ import { must } from '../../../base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { countMount, scratchBytesFor } from '../../../base/system/mount-memory.ts';
 import { programFile } from '../../../base/system/package-files.ts';
+import { runtimeDescriptor, runtimePath } from '../../../base/system/runtime.ts';
 import { Scope, type ScopePorts } from '../../../base/system/scope.ts';
 import type { VolumeStore } from '../../../cluster/volume/store.ts';
 import { descriptorsOf, type MountTask } from '../../../volume/fuse/channel.ts';
@@ -53,7 +54,10 @@ export class Mount {
   /** Starts the process. Calls on its volumes wait until `serve`. */
   constructor(given: Omit<MountTask, 'scratchBytes'> & MountSetup, ports: ScopePorts) {
     const plan = { ...given, scratchBytes: scratchBytesFor(given.volumes.length) };
-    const own = [process.execPath, fileURLToPath(programFile('run/mount')), JSON.stringify(plan)];
+    const sockets = plan.volumes.flatMap(() => ['pipe', 'pipe'] as const);
+    const stdio = ['ignore', 'pipe', 'pipe', ...sockets] as const;
+    const runtime = runtimePath(stdio.length);
+    const own = [runtime, fileURLToPath(programFile('run/mount')), JSON.stringify(plan)];
     const before = plan.usesFusermount
       ? fusermounting(plan.volumes, plan.mark)
       : makeNamespaces(plan);
@@ -65,7 +69,7 @@ export class Mount {
       cwd: '/',
       detached: true,
       env: { ...process.env, ...SYSTEM_ENVIRONMENT, ...LEAN_RUNTIME },
-      stdio: ['ignore', 'pipe', 'pipe', ...plan.volumes.flatMap(() => ['pipe', 'pipe'] as const)],
+      stdio: [...stdio, runtimeDescriptor()],
     });
     countMount(this.#child, plan.scratchBytes * plan.volumes.length);
     // The exit reports a broken socket.
