@@ -271,6 +271,7 @@ export class Machine {
       ...(this.#world.plan.replicas && { trailingBytes: 512 }),
       ...(trailingBytes !== undefined && { trailingBytes }),
       compactBytes: this.#world.plan.compactBytes ?? NODE_DEFAULTS.compactBytes,
+      electionTimeoutMs: this.#world.plan.electionTimeoutMs ?? NODE_DEFAULTS.electionTimeoutMs,
       applicationFiles: this.applicationFiles,
       ...(this.#world.plan.volume && { volumeFolders: new Map([[VOLUME, this.#folder]]) }),
       ...(this.#world.plan.proxy && { proxy: proxyOf(this.#world, this.id) }),

@@ -117,6 +117,8 @@ export interface Plan {
   readonly trailingBytes?: number;
   /** The size at which a log is compacted. */
   readonly compactBytes?: number;
+  /** With this election timeout, holders have the default cut-off. */
+  readonly electionTimeoutMs?: number;
   /** Whether the cluster makes automatic backups. */
   readonly hasBackups?: boolean;
   /**

@@ -43,7 +43,7 @@ export function portsOf(world: World, place: Place): NodePorts {
     clock,
     random: randomness.stream(STREAM.node, lifetime.serial),
     disk,
-    transport: ({ hello }) => network.attach(lifetime, hello),
+    transport: ({ hello, limits }) => network.attach(lifetime, hello, limits),
     sql: sqlOf(world, lifetime, { clock, disk }),
     makeArchive: (settings) => place.bucket.serviceFor(lifetime, settings),
     backups: world.plan.hasBackups ? backupPortsOf(world, lifetime) : null,

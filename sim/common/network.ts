@@ -5,6 +5,7 @@
  */
 import type { Address, NodeId } from '../../src/base/pure/ids.ts';
 import { channelOf } from '../../src/replication/peer/codec.ts';
+import { DEFAULT_LIMITS, type PeerLimits } from '../../src/replication/peer/limits.ts';
 import { refusalOfPeer } from '../../src/replication/peer/same-node.ts';
 import type {
   Hello,
@@ -12,14 +13,12 @@ import type {
   Transport,
   TransportEvents,
 } from '../../src/replication/peer/transport.ts';
+import { type Attempts, type ConnectionOf, type EndOf, newEnd } from './connection.ts';
 import type { Events } from './events.ts';
 import type { Lifetime } from './lifetime.ts';
 import type { NetworkConditions } from './network-conditions.ts';
 import { type Randomness, type Draw, STREAM, toBelow, toExponential } from './random.ts';
 import { isConsensusPacket, throughCodec } from './wire.ts';
-
-/** A connection is closed after this long without traffic (as in `replication/peer/limits.ts`). */
-const SILENCE_MS = 5000;
 
 /** The initial delay between connection attempts. */
 const BACKOFF_MS_MIN = 20;
@@ -43,27 +42,16 @@ export interface NetworkObserver {
   onLink(what: 'connected' | 'disconnected' | 'refused', from: Lifetime, to: NodeId): void;
 }
 
-/** One end of a connection, as its process sees it. */
-interface End {
-  readonly transport: SimulatedTransport;
-  open: boolean;
-  /** The arrival time of the last packet on each channel, used to keep packets in order. */
-  readonly lastArrival: { control: number; bulk: number };
-}
-
-/** A connection between two processes. */
-interface Connection {
-  readonly dialler: End;
-  readonly acceptor: End;
-  /** True if the connecting side timed out during the handshake. */
-  givenUp: boolean;
-}
+type End = EndOf<SimulatedTransport>;
+type Connection = ConnectionOf<SimulatedTransport>;
 
 /** The network that connects all simulated machines. */
 export class Network {
   readonly events: Events;
   readonly conditions: NetworkConditions;
   readonly observer: NetworkObserver;
+  /** A connection is closed after this long without traffic. All nodes have the same limit. */
+  silenceMs: number = DEFAULT_LIMITS.silenceMsMax;
   readonly #randomness: Randomness;
   readonly #listening = new Map<Address, SimulatedTransport>();
   readonly #counts = new Map<number, number>();
@@ -81,7 +69,8 @@ export class Network {
   }
 
   /** Creates the transport of a newly started process. */
-  attach(lifetime: Lifetime, hello: Hello): SimulatedTransport {
+  attach(lifetime: Lifetime, hello: Hello, limits: Partial<PeerLimits> = {}): SimulatedTransport {
+    this.silenceMs = limits.silenceMsMax ?? DEFAULT_LIMITS.silenceMsMax;
     return new SimulatedTransport(this, lifetime, {
       hello,
       draw: this.#randomness.stream(STREAM.connection, lifetime.serial),
@@ -127,10 +116,33 @@ export class Network {
 
   /** Times out the connections between two machines if their link stays cut. */
   onCut(a: number, b: number): void {
-    const at = this.events.now + SILENCE_MS;
+    const at = this.events.now + this.silenceMs;
     this.events.at(at, null, () => {
-      if (this.conditions.isCut(a, b) || this.conditions.isCut(b, a)) this.reset(a, b);
+      if (!this.conditions.isCut(a, b) && !this.conditions.isCut(b, a)) return;
+      for (const transport of this.transports())
+        if (transport.lifetime.node === b) transport.noteSilence(a);
+      this.reset(a, b);
     });
+  }
+
+  /** Lets the peers of a process time its connections out, if it stays paused. */
+  onPause(lifetime: Lifetime): void {
+    const at = this.events.now + this.silenceMs;
+    if (lifetime.busyUntil <= at) return;
+    this.events.at(at, null, () => {
+      for (const transport of this.transports()) {
+        transport.noteSilence(lifetime.node);
+        transport.resetTo(lifetime.node);
+      }
+    });
+  }
+
+  /** Whether the machine at `address` tells the node `from` that no process listens there. */
+  refuses(address: Address, from: number): boolean {
+    const last = this.#listening.get(address);
+    if (last === undefined || last.lifetime.alive || last.isSwitchedOff) return false;
+    const to = last.lifetime.node;
+    return !this.conditions.isCut(from, to) && !this.conditions.isCut(to, from);
   }
 }
 
@@ -140,12 +152,16 @@ export class Network {
  */
 export class SimulatedTransport implements Transport {
   readonly lifetime: Lifetime;
+  /** Whether the process has ended with its machine. */
+  isSwitchedOff = false;
   readonly #network: Network;
   readonly #draw: Draw;
   #hello: Hello;
   #events: TransportEvents | null = null;
   readonly #peers = new Map<NodeId, { readonly connection: Connection; readonly hello: Hello }>();
-  #wanted = new Map<Address, { attempt: number; dialling: boolean }>();
+  #wanted = new Map<Address, Attempts>();
+  /** The peers whose last connection has timed out. */
+  readonly #silent = new Set<NodeId>();
   #outbox: { readonly to: NodeId; readonly packet: Packet }[] = [];
   #flushSoon = false;
 
@@ -173,9 +189,12 @@ export class SimulatedTransport implements Transport {
   connect(peers: readonly { readonly id: NodeId | null; readonly address: Address }[]): void {
     const before = this.#wanted;
     this.#wanted = new Map();
-    for (const { address } of peers) {
+    for (const { id, address } of peers) {
       if (address === this.#hello.peerAddress) continue;
-      this.#wanted.set(address, before.get(address) ?? { attempt: 0, dialling: false });
+      const first = { id, attempt: 0, dialling: false, hasNoListener: false };
+      const attempts = before.get(address) ?? first;
+      attempts.id = id;
+      this.#wanted.set(address, attempts);
       this.#dialLater(address, 0);
     }
     const addresses = new Set(peers.map(({ address }) => address));
@@ -220,6 +239,12 @@ export class SimulatedTransport implements Transport {
     return [...this.#peers.values()].map(({ hello }) => hello);
   }
 
+  isDown(peer: NodeId): boolean {
+    if (this.#peers.has(peer)) return false;
+    const all = [...this.#wanted.values()].filter(({ id }) => id === peer);
+    return this.#silent.has(peer) || (all.length > 0 && all.every((one) => one.hasNoListener));
+  }
+
   disconnect(peer: NodeId, reason: string): void {
     void reason;
     const known = this.#peers.get(peer);
@@ -236,12 +261,14 @@ export class SimulatedTransport implements Transport {
    * find out only when the connection times out.
    */
   abandon(silently: boolean): void {
+    this.isSwitchedOff = silently;
     for (const { connection } of this.#peers.values()) {
       const other = this.#otherEnd(connection);
       this.#ownEnd(connection).open = false;
       const { lifetime } = other.transport;
       const cut = this.#network.conditions.isCut(this.lifetime.node, lifetime.node);
-      const after = silently || cut ? SILENCE_MS : 0.2 + this.#draw.exponential(0.5);
+      other.isSilent = silently || cut;
+      const after = other.isSilent ? this.#network.silenceMs : 0.2 + this.#draw.exponential(0.5);
       this.#network.events.at(this.#network.events.now + after, lifetime, () => {
         other.transport.onEnded(connection);
       });
@@ -255,6 +282,13 @@ export class SimulatedTransport implements Transport {
     }
   }
 
+  /** Notes that the connection to a node is about to end because that is silent. */
+  noteSilence(node: number): void {
+    for (const { connection } of this.#peers.values())
+      if (this.#otherEnd(connection).transport.lifetime.node === node)
+        this.#ownEnd(connection).isSilent = true;
+  }
+
   /** Handles the closing of `connection` by the other side. */
   onEnded(connection: Connection): void {
     const end = this.#ownEnd(connection);
@@ -263,6 +297,7 @@ export class SimulatedTransport implements Transport {
     for (const [id, known] of this.#peers) {
       if (known.connection !== connection) continue;
       this.#peers.delete(id);
+      if (end.isSilent) this.#silent.add(id);
       this.#network.observer.onLink('disconnected', this.lifetime, id);
       this.#events?.onDisconnected(id);
       this.#dialLater(known.hello.peerAddress, BACKOFF_MS_MIN);
@@ -287,6 +322,8 @@ export class SimulatedTransport implements Transport {
     }
     this.#ownEnd(connection).open = true;
     this.#peers.set(hello.id, { connection, hello });
+    this.#silent.delete(hello.id);
+    for (const one of this.#wanted.values()) if (one.id === hello.id) one.hasNoListener = false;
     this.#network.observer.onLink('connected', this.lifetime, hello.id);
     this.#events?.onConnected(hello);
   }
@@ -361,11 +398,12 @@ export class SimulatedTransport implements Transport {
     });
   }
 
-  #dial(address: Address, attempts: { attempt: number }): void {
+  #dial(address: Address, attempts: Attempts): void {
     const other = this.#network.at(address);
     const { conditions, events } = this.#network;
     const here = this.lifetime.node;
     const there = other?.lifetime.node ?? -1;
+    attempts.hasNoListener = this.#network.refuses(address, here);
     if (other !== null && this.#isConnectedTo(other)) return;
     if (other === null || conditions.isCut(here, there) || conditions.isCut(there, here)) {
       attempts.attempt++;
@@ -441,8 +479,4 @@ export class SimulatedTransport implements Transport {
   #otherEnd(connection: Connection): End {
     return connection.dialler.transport === this ? connection.acceptor : connection.dialler;
   }
-}
-
-function newEnd(transport: SimulatedTransport): End {
-  return { transport, open: false, lastArrival: { control: 0, bulk: 0 } };
 }

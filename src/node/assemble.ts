@@ -276,8 +276,8 @@ async function shutDown(
 ): Promise<void> {
   const drained = server.stop(GRACE_MS);
   try {
-    const { role } = node.database.status();
-    if (role === 'leader') await node.database.transferLeadership(null, HAND_OVER_MS);
+    const { role, peers } = node.database.status();
+    if (role === 'leader' && peers > 0) await node.database.transferLeadership(null, HAND_OVER_MS);
   } catch (error) {
     // No follower could take over. Any remaining nodes will elect a leader themselves.
     logger.info?.('Stopping without transferring leadership', { reason: messageOf(error) });

@@ -51,8 +51,7 @@ export async function openNode(
         Promise.all([databases.recovering, options.onEntered?.(parts)]).catch(
           async (error: unknown) => {
             if (stopping.signal.aborted) return;
-            await node.stop();
-            leave(messageOf(error));
+            await node.stop(() => leave(messageOf(error)));
             ended.resolve(QuorliteError.from(error, 'disk'));
           },
         );
@@ -85,8 +84,7 @@ export async function openNode(
     },
     leaveCluster: () => node.leaveCluster(),
     stop: async () => {
-      await node.stop();
-      leave('shutdown was requested');
+      await node.stop(() => leave('shutdown was requested'));
       ended.resolve(null);
     },
   };

@@ -71,7 +71,31 @@ export const ATTACH_BUGS: Readonly<Record<string, Bug>> = {
   },
   'attach: an election ends a holder': {
     story: 'attach/cut-off',
-    edits: [[CLAIM, '>= this.#options.cutOffMs', '>= 250']],
+    edits: [[CLAIM, 'parts, options.cutOffMs', 'parts, 0']],
+  },
+  'attach: silence: connections ignore the election timeout': {
+    story: 'attach/long-pauses',
+    edits: [['replication/host/open-node.ts', 'limits: limitsFor(options),', '']],
+  },
+  'attach: silence: the cut-off ignores the election timeout': {
+    story: 'attach/paused-leader',
+    edits: [['cluster/control/cut-off.ts', 'defaultCutOffMs(node)', '10_000']],
+  },
+  'attach: silence: a reset counts as a death': {
+    story: 'attach/resets',
+    edits: [[WATCH, 'node.opened.transport.isDown?.(holder) === true', 'true']],
+  },
+  'attach: silence: a pause of the leader counts': {
+    story: 'attach/paused-leader',
+    edits: [[WATCH, ' && clock.now() < dueAt + HOLD_MS', '']],
+  },
+  'attach: silence: a killed node is awaited': {
+    story: 'attach/replaced',
+    edits: [[WATCH, 'node.opened.transport.isDown?.(holder) === true', 'false']],
+  },
+  'attach: silence: a lost machine gets its time twice': {
+    story: 'attach/replaced',
+    edits: [[WATCH, 'wasSilent ?', 'false ?']],
   },
   'attach: a waiting node polls': {
     story: 'attach/failover',

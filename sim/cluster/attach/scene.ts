@@ -87,7 +87,7 @@ export class AttachScene extends ScriptSteps implements Disposable {
       const caller = new AbortController();
       const leave = (): void => caller.abort(new QuorliteError('timeout', 'the caller has gone'));
       node.clock.after(wish.patienceMs ?? SOON_MS, leave);
-      const options = { ...wish, signal: caller.signal, cutOffMs: CUT_OFF_MS };
+      const options = { ...wish, signal: caller.signal, cutOffMs: this.#cutOffMs };
       return this.#add({ ...(await attachments.attach(volume, options)), machine, node }, after);
     });
     this.world.count(`attach: ${answer.kind === 'refused' ? answer.code : answer.kind}`);
@@ -148,6 +148,10 @@ export class AttachScene extends ScriptSteps implements Disposable {
     for (const holder of this.#holders) holder.dispose();
   }
 
+  get #cutOffMs(): number | null {
+    return this.world.plan.electionTimeoutMs === undefined ? CUT_OFF_MS : null;
+  }
+
   #add(parts: Omit<HolderParts, 'world' | 'model'>, after: number): Holder {
     const holder = new Holder({ ...parts, world: this.world, model: this.model });
     this.model.onHeld(holder, after);
@@ -176,7 +180,7 @@ export class AttachScene extends ScriptSteps implements Disposable {
     };
     return {
       runsEverywhere: false,
-      cutOffMs: CUT_OFF_MS,
+      cutOffMs: this.#cutOffMs,
       stopMs: 500,
       restarts: Infinity,
       check: () => volumes.check(),

@@ -24,6 +24,7 @@ import {
   spareNeighbors,
   upgrade,
 } from './scripts.ts';
+import { pauseHolders, pauseLeader, replaceHolders, resetConnections } from './silences.ts';
 
 const SCRIPTED: Partial<Plan> = {
   volume: { journalModes: [], handlesFiles: false },
@@ -32,6 +33,8 @@ const SCRIPTED: Partial<Plan> = {
 
 const WITH_RUN: Partial<Plan> = { application: 'one' };
 const WITNESSED: Partial<Plan> = { roles: ['voter', 'voter', 'witness'] };
+const USUAL_TIMEOUT: Partial<Plan> = { electionTimeoutMs: 1000, skipsViews: true };
+const LONG_TIMEOUT: Partial<Plan> = { electionTimeoutMs: 15_000, skipsViews: true };
 
 /** The stories with random callers, and the scripted ones. */
 export const ATTACH_STORIES: readonly Story[] = [
@@ -47,6 +50,11 @@ export const ATTACH_STORIES: readonly Story[] = [
   ),
   storyOf('attach/thirty', (scene) => failOver(scene, 30), { skipsViews: true }),
   storyOf('attach/cut-off', cutOff),
+  storyOf('attach/pauses', pauseHolders, mixedRoles, USUAL_TIMEOUT),
+  storyOf('attach/long-pauses', pauseHolders, mixedRoles, LONG_TIMEOUT),
+  storyOf('attach/resets', resetConnections, mixedRoles, USUAL_TIMEOUT),
+  storyOf('attach/paused-leader', pauseLeader, { roles: ['voter', 'replica'] }, LONG_TIMEOUT),
+  storyOf('attach/replaced', replaceHolders, LONG_TIMEOUT),
   storyOf('attach/unfit', avoidUnfit, { sync: 'background' }),
   storyOf('attach/passing', passBothWays),
   storyOf('attach/neighbors', spareNeighbors),
@@ -76,6 +84,10 @@ function storyOf(
     await tell(scene);
   };
   return variant({ plan: drawQuiet, script }, name, SCRIPTED, ...changes);
+}
+
+function mixedRoles(draw: Draw): Partial<Plan> {
+  return { roles: [...voters(draw.pick([1, 3])), 'replica'] };
 }
 
 function busy(draw: Draw): Partial<Plan> {

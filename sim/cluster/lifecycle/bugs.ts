@@ -39,6 +39,16 @@ export const LIFECYCLE_BUGS: Readonly<Record<string, Bug>> = {
     story: 'script/hung-inspection',
     edits: [[SUPERVISOR, 'installed = this.#isAlone', 'installed = true']],
   },
+  'lifecycle: a starved node repeats its warning': {
+    story: 'script/starved',
+    edits: [['replication/host/starvation-watch.ts', '!this.isStarved && ', '']],
+  },
+  'lifecycle: a stopping node reads its closed catalog': {
+    story: 'script/quiet-stop',
+    edits: [
+      ['replication/host/open-node.ts', 'onClosing?.();', 'await undo.run(); onClosing?.();'],
+    ],
+  },
   'lifecycle: a move ends a stop': {
     story: 'script/stopped-move',
     edits: [[ORDERS, "kind === 'move' && orders.isStopped", 'false']],

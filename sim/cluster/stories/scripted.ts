@@ -67,6 +67,7 @@ import {
   readThroughOldLeader,
 } from '../scripted/teams.ts';
 import { cutOffBefore, delayOwner, loseFolderReplies, regrowBlock } from '../scripted/volumes.ts';
+import { starve, stopQuietly } from '../scripted/warnings.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
 import { type FaultScript, tellWork } from '../work.ts';
 
@@ -95,6 +96,8 @@ export const SCRIPTED_STORIES: readonly Story[] = [
   scripted('script/slow-inspection', {}, inspectSlowly),
   scripted('script/slow-single-node', { roles: ['voter'] }, inspectSlowly),
   scripted('script/hung-inspection', {}, hangInInspection),
+  scripted('script/starved', {}, starve),
+  scripted('script/quiet-stop', {}, stopQuietly),
   scripted('script/cut-off-probe', {}, probeWithoutMajority),
   scripted('script/late-lock', { roles: ['voter'] }, lockAfterRestart),
   scripted('script/busy-conversion', { hasChains: true }, useDuringConversion),

@@ -31,7 +31,8 @@ export type MountOrder =
       readonly user: 'command' | 'anyone';
       readonly wait: boolean;
       readonly force: boolean;
-      readonly cutOffMs: number;
+      /** Left out for the node's default. */
+      readonly cutOffMs?: number;
       readonly stopMs: number;
       /** The client's process id, and the namespace in which that counts. */
       readonly caller: number;

@@ -123,6 +123,7 @@ export interface DemoOptions {
   readonly nodes: number;
   readonly data: string | null;
   readonly seed: number | null;
+  readonly electionTimeout: number | null;
 }
 
 /** The option `--json` of a command that prints a list. */
@@ -130,6 +131,12 @@ export const jsonOption: OptionSpec<boolean> = option(flag(), {
   about: 'print JSON',
   default: 'false',
 });
+
+/** The option `--election-timeout` of a command that starts a local cluster. */
+export const localElectionTimeout: OptionSpec<number | null> = optional(
+  duration({ min: '200ms', max: '10m' }),
+  { about: 'election timeout of the nodes; raise it on a slow machine (default: 1s)' },
+);
 
 const db = option(text('name'), { about: 'database name', default: 'main' });
 
@@ -263,4 +270,5 @@ export const demoOptions: OptionTable<DemoOptions> = {
   seed: optional(count({ min: 0, max: 2 ** 32 - 1 }), {
     about: 'random seed that determines which nodes are killed, and when',
   }),
+  electionTimeout: localElectionTimeout,
 };

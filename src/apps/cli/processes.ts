@@ -12,6 +12,7 @@ import { fileURLToPath } from 'node:url';
 
 import type { Address, NodeId } from '../../base/pure/ids.ts';
 import { programFile } from '../../base/system/package-files.ts';
+import { runtimeDescriptor, runtimePath } from '../../base/system/runtime.ts';
 
 /** The settings with which one node process is started. */
 export interface NodeSpec {
@@ -86,6 +87,11 @@ export function localCluster(settings: {
   }));
 }
 
+/** Returns the arguments that give a node an election timeout. Null leaves it as it is. */
+export function electionArguments(timeoutMs: number | null): string[] {
+  return timeoutMs === null ? [] : [`--election-timeout=${timeoutMs}ms`];
+}
+
 /** Returns the script path and arguments that start a node. */
 export function nodeCommand(spec: NodeSpec): readonly string[] {
   const program = spec.program ?? fileURLToPath(programFile('cli/main'));
@@ -135,10 +141,10 @@ export class NodeProcess {
    */
   start(): void {
     if (this.#child !== null) return;
-    const words = [...this.spec.prefix, process.execPath, ...nodeCommand(this.spec)];
+    const words = [...this.spec.prefix, runtimePath(4), ...nodeCommand(this.spec)];
     const [program = process.execPath, ...args] = words;
     const child = spawn(program, args, {
-      stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+      stdio: ['ignore', 'pipe', 'pipe', 'ipc', runtimeDescriptor()],
       detached: true,
       env: childEnvironment(path.join(path.dirname(this.spec.directory), CODE_CACHE)),
     });

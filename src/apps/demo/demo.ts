@@ -5,9 +5,11 @@ import { messageOf } from '../../base/pure/errors.ts';
 import { Sfc32 } from '../../base/pure/prng.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { sleep } from '../../base/system/waiting.ts';
+import { STARVED } from '../../replication/host/starvation-watch.ts';
 import { makeLocalCluster, type LocalCluster } from '../cli/local-cluster.ts';
 import { setMainProtocol } from '../cli/main-protocol.ts';
 import type { DemoOptions } from '../cli/options.ts';
+import { electionArguments, type NodeLine } from '../cli/processes.ts';
 import { checkAtRest } from './audit.ts';
 import { heal, runKiller, wholeChain } from './killer.ts';
 import { Ledger } from './ledger.ts';
@@ -52,13 +54,25 @@ export async function demo(options: DemoOptions): Promise<number> {
   await using cluster = await makeLocalCluster({
     nodes: options.nodes,
     directory: options.data,
-    args: ['--log-level', 'error', '--log-format', 'pretty'],
-    events: { onLine: () => undefined, onExit: () => undefined },
+    args: [
+      '--log-level',
+      'warn',
+      '--log-format',
+      'pretty',
+      ...electionArguments(options.electionTimeout),
+    ],
+    events: { onLine: printIfStarved, onExit: () => undefined },
   });
   console.log(`${options.nodes} nodes in ${cluster.directory}, seed ${seed}`);
   const summary = await run({ ...options, cluster, record, signals, seed });
   process.stdout.write(formatSummary(summary));
   return isSound(summary) ? 0 : 1;
+}
+
+/** The kills cause all other warnings. */
+function printIfStarved({ id, text }: NodeLine): void {
+  if (text.includes(STARVED.message))
+    console.log(`  ${id}: ${STARVED.message}. ${STARVED.remedy}.`);
 }
 
 interface Run {

@@ -5,6 +5,7 @@ import { abortable } from '../../base/system/abortable.ts';
 import { isExternal } from '../../base/system/failures.ts';
 import { sleep, whenAborted, within } from '../../base/system/waiting.ts';
 import type { Catalog } from '../catalog/records.ts';
+import { CutOffTimer } from '../control/cut-off.ts';
 import type { Term } from '../control/term.ts';
 import type { Watch } from '../control/watch.ts';
 import type { ClusterParts } from '../databases/cluster-parts.ts';
@@ -42,8 +43,8 @@ export interface Supervision extends CandidacyOptions, Inspection {
   readonly excluded?: readonly string[];
   /** The file that a sidecar replicates, for reports. */
   readonly sidecarFile?: string | null;
-  /** How long the active copy goes on while its node has no majority. */
-  readonly cutOffMs: number;
+  /** How long the active copy goes on while its node has no majority. Null takes the default. */
+  readonly cutOffMs: number | null;
   /** How long a copy may take to end when its node is asked to stop. */
   readonly stopMs: number;
   /** How many crashes in a row are followed by a restart. Null leaves it to the cluster's size. */
@@ -359,14 +360,15 @@ export class Supervisor {
     signal: AbortSignal,
     onBadDisk?: (state: 'slow' | 'full') => void,
   ): Promise<string | null> {
-    const { agent, catalog, clock, node, scope, successors } = this.#parts;
+    const { agent, catalog, node, scope, successors } = this.#parts;
     const { cutOffMs, runsEverywhere } = this.#options;
     const isOver = (now: Catalog): boolean => term.isOver(now);
-    for (let contactAt = clock.now(); !signal.aborted;) {
+    const cutOff = new CutOffTimer(this.#parts, cutOffMs);
+    while (!signal.aborted) {
       if (agent.isStopped) return 'its node has stopped';
       if (isOver(agent.catalog)) return 'another node takes over';
-      if (runsEverywhere || catalog.leader() !== null) contactAt = clock.now();
-      if (clock.now() - contactAt >= cutOffMs) return 'its node has lost the majority';
+      const hasContact = runsEverywhere || catalog.leader() !== null;
+      if (cutOff.checkExpired(hasContact)) return 'its node has lost the majority';
       if (successors.canTakeOver && node.opened.disks.hangs) {
         // The next term must not wait for a process that may be stuck in the disk.
         scope.spawn(this.#candidacy.giveUp());

@@ -308,7 +308,8 @@ export class Agent {
     const saved = saveLayouts(this.#parts.table, layouts).then(() => this.#refresh());
     saved.then(done, (error: unknown) => {
       const fields = { reason: messageOf(error) };
-      this.#parts.logger.warn?.('Cannot save the member list of a replication chain', fields);
+      if (!this.isStopped)
+        this.#parts.logger.warn?.('Cannot save the member list of a replication chain', fields);
       done();
     });
   };

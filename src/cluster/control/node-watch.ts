@@ -1,6 +1,7 @@
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { GroupId, Incarnation } from '../../base/pure/ids.ts';
+import { extendedMs } from '../../base/pure/silence.ts';
 import { isOperational } from '../../base/system/failures.ts';
 import type { Alarm } from '../../base/system/scope.ts';
 import { FORMAT_OF } from '../../database/state/entry.ts';
@@ -196,7 +197,9 @@ export class NodeWatch {
     const cursor = contact.report?.cursor ?? null;
     try {
       const body =
-        id === node.id ? null : await this.#peers.ask(id, cursor, { timeoutMs: ANSWER_MS });
+        id === node.id
+          ? null
+          : await this.#peers.ask(id, cursor, { timeoutMs: extendedMs(ANSWER_MS, node) });
       const { sizes, ...report } =
         body === null ? this.#local.report(cursor) : (JSON.parse(decodeText(body)) as UsageReport);
       if (report.cursor.process !== cursor?.process) contact.sizes.clear();

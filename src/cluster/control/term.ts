@@ -1,5 +1,6 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
+import { extendedMs } from '../../base/pure/silence.ts';
 import { isOperational } from '../../base/system/failures.ts';
 import { type Located, PageConnection } from '../../database/pages/page-connection.ts';
 import { lostName } from '../../database/requests/database-gate.ts';
@@ -67,7 +68,7 @@ export class Term {
       this.#moving.add(id);
       // Until a later attempt succeeds, commits are forwarded to the leader.
       void held
-        .use((database) => database.transferLeadership(node.id, TRANSFER_MS))
+        .use((database) => database.transferLeadership(node.id, extendedMs(TRANSFER_MS, node)))
         .catch(this.#parts.scope.tolerate(isOperational))
         .then(() => this.#moving.delete(id));
     }

@@ -1,7 +1,8 @@
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
-import { isOperational, isTransient } from '../../base/system/failures.ts';
+import { SILENT_TIMEOUTS } from '../../base/pure/silence.ts';
+import { isExpected, isOperational, isTransient } from '../../base/system/failures.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import type { Catalog } from '../catalog/records.ts';
 import { APPLICATION, type TermId, type TermSubject, vacate } from '../catalog/terms.ts';
@@ -14,11 +15,8 @@ export const RESIGN_MS = 1000;
 /** A node holds its answer for this long, so that a broken connection is noticed at once. */
 const HOLD_MS = 250;
 
-/** The time for a broken connection to be made again. */
-const RECONNECT_MS = 60;
-
-/** A node may be silent for this many election timeouts. A new copy costs more than a leader. */
-const SILENCE = 2;
+/** The pause between questions to a node whose connection is broken. */
+const AGAIN_MS = 20;
 
 /**
  * While this node leads the catalog, asks each node that has terms again and again which it still
@@ -38,13 +36,13 @@ export class Watch {
   constructor(parts: Parts) {
     const { node, clock } = parts;
     this.#parts = parts;
-    this.#connectedAt = clock.now() + SILENCE * node.electionTimeoutMs;
+    this.#connectedAt = clock.now() + SILENT_TIMEOUTS * node.electionTimeoutMs;
     this.#peers = new Peers(node, TOPIC.activeCopy, async () => encodeClaims(await this.#answer()));
   }
 
   /** How long a holder may be silent. */
   get silenceMs(): number {
-    return HOLD_MS + SILENCE * this.#parts.node.electionTimeoutMs;
+    return HOLD_MS + SILENT_TIMEOUTS * this.#parts.node.electionTimeoutMs;
   }
 
   /** Resolves when the node has stopped. Never rejects. */
@@ -58,22 +56,37 @@ export class Watch {
     }
   }
 
-  /** Returns what a node has claimed, or nothing if this node cannot reach it. */
+  /** Returns what a node has claimed, or nothing if it is down or has been silent for too long. */
   async claimsOf(holder: NodeId): Promise<readonly TermSubject[]> {
-    const { agent, node, clock, scope } = this.#parts;
+    const { node, clock, scope } = this.#parts;
     if (holder === node.id) return await this.#answer();
-    const timeoutMs = this.silenceMs;
-    const askedAt = clock.now();
-    for (let isFirst = true; !scope.isStopped; isFirst = false) {
-      const answer = await this.#peers
-        .ask(holder, agent.catalog.active.term, { timeoutMs })
-        .catch(scope.tolerate(isOperational));
-      if (answer !== null) return decodeClaims(answer);
-      const isSilent = clock.now() >= askedAt + timeoutMs;
-      if (isSilent || (!isFirst && clock.now() >= this.#connectedAt)) break;
-      await scope.sleep(RECONNECT_MS);
+    const dueAt = clock.now() + this.silenceMs;
+    let claims = await this.#ask(holder);
+    // An earlier failure is a broken connection, and a much later one is a pause of this node.
+    // Neither shows that the holder was silent, so its time begins then.
+    const wasSilent = clock.now() >= dueAt && clock.now() < dueAt + HOLD_MS;
+    const deadline = wasSilent ? dueAt : clock.now() + this.silenceMs;
+    while (claims === null && clock.now() < deadline && !scope.isStopped) {
+      await scope.sleep(AGAIN_MS);
+      claims = await this.#ask(holder);
     }
-    return [];
+    return claims ?? [];
+  }
+
+  /** Returns null if the node has not answered, but may live. */
+  async #ask(holder: NodeId): Promise<readonly TermSubject[] | null> {
+    const { agent, node, clock, scope } = this.#parts;
+    const patience = { timeoutMs: this.silenceMs };
+    try {
+      return decodeClaims(await this.#peers.ask(holder, agent.catalog.active.term, patience));
+    } catch (error) {
+      scope.expect(error, isOperational);
+      // A process that starts or stops answers with an error, and holds nothing.
+      const hasRefused = !isExpected(error, ['unavailable', 'unknown-outcome']);
+      const isMember = node.members.some(({ id }) => id === holder);
+      const isGone = hasRefused || !isMember || node.opened.transport.isDown?.(holder) === true;
+      return isGone && clock.now() >= this.#connectedAt ? [] : null;
+    }
   }
 
   #termsToWatch(): ReadonlyMap<NodeId, readonly TermId[]> {

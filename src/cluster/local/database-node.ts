@@ -466,9 +466,9 @@ export class DatabaseNode {
     if (error !== null) throw decodeError(error, 'membership');
   }
 
-  /** Stops the node, first transferring leadership if it is a leader. */
-  async stop(): Promise<void> {
-    await this.#node.stop();
+  /** Stops the node, first transferring leadership if it is a leader. See `OpenedNode.stop`. */
+  async stop(onClosing?: () => void): Promise<void> {
+    await this.#node.stop(onClosing);
     this.blobs.close();
     this.history.close();
     this.clock.stop();

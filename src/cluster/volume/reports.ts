@@ -3,6 +3,7 @@
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
+import { extendedMs } from '../../base/pure/silence.ts';
 import { nullIf } from '../../base/system/failures.ts';
 import { timeText } from '../../database/history/moment.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
@@ -123,7 +124,9 @@ export class VolumeReports {
   }
 
   async #ask(id: NodeId): Promise<NodeVolumeReport[]> {
-    const answer = await this.#peers.ask(id, null, { timeoutMs: ANSWER_MS });
+    const answer = await this.#peers.ask(id, null, {
+      timeoutMs: extendedMs(ANSWER_MS, this.#parts.node),
+    });
     return JSON.parse(decodeText(answer)) as NodeVolumeReport[];
   }
 

@@ -106,6 +106,7 @@ export interface TestNodeOptions {
   readonly spillPath: string;
   readonly writeTimeoutMs: number;
   readonly functions: FunctionsFile;
+  readonly isInternal: boolean;
   /** The thread of the default runner. Default: one of its own. */
   readonly thread: RunnerThread;
   /** Creates the runner for long jobs. By default, jobs wait until the test calls `work.run()`. */
@@ -144,6 +145,7 @@ export class TestNode {
       spillBytesMax: 2 ** 28,
       writeTimeoutMs,
       limits: () => this.limits,
+      isInternal: given.isInternal,
       sqlite: new SharedSqlite({ functions: given.functions ?? null }),
       makeLongWork: (versions) =>
         given.makeLongWork?.(versions, main) ?? this.#hold(versions, main),

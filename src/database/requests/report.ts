@@ -22,6 +22,8 @@ export interface NodeReport {
   readonly diskFreeBytes: number;
   /** Whether writes are being rejected because the disk is full. */
   readonly diskLow: boolean;
+  /** Whether the process runs too seldom for its election timeout. */
+  readonly starved: boolean;
   /** Whether the disk hangs or crawls, unlike those of the other nodes. */
   readonly diskSick: boolean;
   /** How long the pending sync has taken. */
@@ -132,6 +134,7 @@ export function reportOf({ node, machines, threads, nameOf }: ReportParts): Node
     journalBytes: storage.journal.status().bytes,
     diskFreeBytes: space.freeBytes,
     diskLow: space.low,
+    starved: node.starvation.isStarved,
     diskSick: node.disks.problem !== null,
     syncWaitedMs: node.disks.waitedMs,
     identityProblems: host.measures.identityProblems.at(node.clock.now()),

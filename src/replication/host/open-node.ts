@@ -16,12 +16,13 @@ import type { DataDirectory } from '../journal/directory.ts';
 import { SnapshotStore, type SnapshotStoreOptions } from '../journal/snapshots.ts';
 import { Calls } from '../peer/calls.ts';
 import type { PeerScreen } from '../peer/context.ts';
+import { limitsFor } from '../peer/limits.ts';
 import type { Hello, Transport } from '../peer/transport.ts';
 import { loadTransport, type TransportFactory, type TransportName } from '../peer/transports.ts';
 import type { PersistOptions } from '../replica/compaction.ts';
 import type { Machine } from '../replica/machine.ts';
 import { DelayedDisk } from './delayed-disk.ts';
-import { DiskWatch } from './disks/disk-watch.ts';
+import { DiskWatch, type DiskWatchParts } from './disks/disk-watch.ts';
 import type { InitialData } from './groups/found-on-copy.ts';
 import { membersIn } from './groups/hosted-group.ts';
 import { Machines } from './groups/machines.ts';
@@ -35,6 +36,7 @@ import { NodeHost } from './node-host.ts';
 import { CLUSTER_GROUP, type NodeHostOptions, type NodePorts } from './node-ports.ts';
 import { type NodeStorage, openStorage, type StorageOptions } from './open-storage.ts';
 import { SpaceWatch } from './space-watch.ts';
+import { StarvationWatch } from './starvation-watch.ts';
 import type { SystemPorts } from './system-ports.ts';
 
 /** How long a leader that is shutting down waits for another node to take over. */
@@ -134,6 +136,7 @@ export interface OpenedNode {
   readonly snapshots: SnapshotStore;
   readonly space: SpaceWatch;
   readonly disks: DiskWatch;
+  readonly starvation: StarvationWatch;
   /** Returns the replication groups that have files on this node, including unused groups. */
   groupsStored(): readonly GroupId[];
   /** @throws {QuorliteError} `disk-full` if writing `bytes` would leave too little free space */
@@ -151,7 +154,8 @@ export interface OpenedNode {
    * be a member.
    */
   leaveCluster(): Promise<string | null>;
-  stop(): Promise<void>;
+  /** Calls `onClosing` after the handover, before any request fails because of the stop. */
+  stop(onClosing?: () => void): Promise<void>;
 }
 
 /**
@@ -245,8 +249,7 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
   host.refuseWrites(space.low);
   late.host = host;
   undo.defer(() => host.close());
-  const disks = new DiskWatch({ ...ports, host, disk, journal }, options);
-  undo.defer(() => disks.close());
+  const watches = watchMachine({ ...ports, host, disk, journal }, options, undo);
   if (late.failure !== null) throw late.failure;
   return {
     host,
@@ -256,14 +259,15 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
     transport,
     storage,
     space,
-    disks,
+    ...watches,
     snapshots,
     groupsStored: () => [...storage.groups, ...directory.groups, ...snapshots.groups],
     checkFreeSpace: (bytes) => checkFreeSpace(disk, directory.snapshotsPath, bytes),
     start: () => host.start(options.peerAdvertise ?? transport.address ?? ownAddress(options)),
     leaveCluster: () => leave(host, { directory, clock }),
-    stop: async () => {
+    stop: async (onClosing) => {
       await handOver(host);
+      onClosing?.();
       await undo.run();
     },
   };
@@ -282,6 +286,18 @@ interface Late {
 function failLate(late: Late, error: Error): void {
   if (late.host === null) late.failure ??= error;
   else late.host.fail(error);
+}
+
+function watchMachine(
+  parts: DiskWatchParts,
+  options: HostOptions,
+  undo: Undo,
+): Pick<OpenedNode, 'disks' | 'starvation'> {
+  const disks = new DiskWatch(parts, options);
+  undo.defer(() => disks.close());
+  const starvation = new StarvationWatch({ ...parts, disks }, options);
+  undo.defer(() => starvation.close());
+  return { disks, starvation };
 }
 
 function watchSpace(
@@ -418,6 +434,7 @@ function transportOptions(
     secrets: options.clusterSecrets,
     screen: options.peerScreen,
     tls: options.peerTls,
+    limits: limitsFor(options),
     logger: options.logger,
     hello: {
       ...identityOf(storage),

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
+import { retry } from '../../base/system/waiting.ts';
 import { decodePreamble } from './handshake.ts';
 import { Proxy } from './proxy.suite.ts';
 import { TcpTransport } from './tcp.ts';
@@ -47,4 +49,19 @@ test('a node keeps dialling an address that at first led back to the node itself
   };
   a.transport.connect([{ id: 'b', address: proxy.address }]);
   await a.until(() => a.isConnectedTo('b'), 'a connection');
+});
+
+test('isDown() is false after a reset, and true once the port of the peer is closed', async () => {
+  await using nodes = stage();
+  const [a, b] = [await nodes.start('a'), await nodes.start('b')];
+  a.transport.connect([{ id: 'b', address: b.address }]);
+  await a.until(() => a.isConnectedTo('b'), 'a connection');
+  a.transport.disconnect('b', 'a reset');
+  assert.equal(a.transport.isDown?.('b'), false);
+  await b.transport.close();
+  const when = (error: unknown): boolean => error instanceof assert.AssertionError;
+  const deadline = SYSTEM_CLOCK.now() + 30_000;
+  await retry({ clock: SYSTEM_CLOCK, deadline, when, pauseMs: 5, pauseMsMax: 50 }, () =>
+    assert.equal(a.transport.isDown?.('b'), true),
+  );
 });

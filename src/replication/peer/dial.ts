@@ -65,6 +65,8 @@ const CONFIRM = encodeSignal(CONNECTION_KINDS.confirm);
  */
 export class Link implements ConnectionOwner {
   target: LinkTarget;
+  /** Whether the latest attempt has found that no process listens at the address. */
+  hasNoListener = false;
   readonly #context: PeerContext;
   readonly #events: LinkEvents;
   #control: Connection | null = null;
@@ -251,9 +253,7 @@ export class Link implements ConnectionOwner {
     const preamble = makePreamble(this.#context, channel);
     const transcript = { dialler: preamble, acceptor: new Uint8Array(0) };
     this.#handshake = { channel, transcript, hello: new Uint8Array(0) };
-    this.#wait(limits.connectTimeoutMs, () =>
-      this.#failed('the connection attempt timed out', 'soon'),
-    );
+    this.#awaitListener(socket);
     const begin = (): void => {
       if (stream !== null) tunnel?.dial(socket, stream, authorityOf(this.target.address));
       connection.say(preamble);
@@ -268,6 +268,15 @@ export class Link implements ConnectionOwner {
       const problem = tls?.problem(secure, at) ?? null;
       if (problem === null) begin();
       else this.#onInvalidCertificate(problem);
+    });
+  }
+
+  #awaitListener(socket: Socket): void {
+    socket.once('connect', () => (this.hasNoListener = false));
+    socket.once('error', (error) => (this.hasNoListener = isPortClosed(error)));
+    this.#wait(this.#context.limits.connectTimeoutMs, () => {
+      this.hasNoListener = false;
+      this.#failed('the connection attempt timed out', 'soon');
     });
   }
 
@@ -355,6 +364,13 @@ export class Link implements ConnectionOwner {
     this.#timer?.cancel();
     this.#timer = this.#context.clock.after(delayMs, then);
   }
+}
+
+/** A name can have several addresses. The peer may listen at one that has not answered in time. */
+function isPortClosed(error: Error): boolean {
+  const errors = error instanceof AggregateError ? error.errors : [error];
+  const codes = new Set(errors.map(({ code }: NodeJS.ErrnoException) => code));
+  return codes.has('ECONNREFUSED') && !codes.has('ETIMEDOUT');
 }
 
 /** Converts an address to ASCII, for use in an HTTP header. */

@@ -1,3 +1,5 @@
+import { extendedMs } from '../../base/pure/silence.ts';
+
 /** Size limits and timeouts of the connections between nodes. */
 export interface PeerLimits {
   /** Maximum size of a frame, excluding its header. */
@@ -48,3 +50,12 @@ export const DEFAULT_LIMITS: PeerLimits = {
   refusedBackoffMsMax: 5000,
   handshakesMax: 128,
 };
+
+/** Returns the limits with which a connection outlasts each pause that its node may make. */
+export function limitsFor(timing: { readonly electionTimeoutMs: number }): Partial<PeerLimits> {
+  return {
+    handshakeTimeoutMs: extendedMs(DEFAULT_LIMITS.handshakeTimeoutMs, timing),
+    connectTimeoutMs: extendedMs(DEFAULT_LIMITS.connectTimeoutMs, timing),
+    silenceMsMax: extendedMs(DEFAULT_LIMITS.silenceMsMax, timing),
+  };
+}

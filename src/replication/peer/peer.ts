@@ -29,6 +29,8 @@ export interface PeerEvents {
  */
 export class Peer implements ConnectionOwner {
   readonly id: NodeId;
+  /** Whether silence has ended the connection, and no handshake has followed. */
+  isSilent = false;
   readonly #self: NodeId;
   readonly #events: PeerEvents;
   #identity: Identity | null = null;
@@ -174,6 +176,7 @@ export class Peer implements ConnectionOwner {
   }
 
   #setIdentity(identity: Identity): void {
+    this.isSilent = false;
     if (this.#identity !== null && this.#identity.session !== identity.session) {
       this.end('another process connected with the same node id', 'soon');
     }

@@ -326,6 +326,16 @@ test('an idle connection stays open', async () => {
   assert.deepEqual([a.log, b.log], [['+b'], ['+a']]);
 });
 
+test('a peer is down once its silence has ended the connection', async () => {
+  const clock = new ManualClock();
+  await using nodes = new Stage(arena({ clock, limits: { pingIntervalMs: 10, silenceMsMax: 60 } }));
+  const [a] = await nodes.pair();
+  assert.equal(a.transport.isDown?.('b'), false);
+  // No ping arrives while this loop runs.
+  while (a.transport.connected().length > 0) clock.advance(10);
+  assert.equal(a.transport.isDown?.('b'), true);
+});
+
 test('a corrupted byte closes the connection, and the packet is not delivered', async () => {
   await using nodes = new Stage(arena());
   const [a, b, proxy] = await proxied(nodes);

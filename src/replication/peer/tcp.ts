@@ -171,6 +171,14 @@ export class TcpTransport implements Transport {
     return hellos;
   }
 
+  isDown(id: NodeId): boolean {
+    const peer = this.#peers.get(id);
+    if (peer?.hasIncoming === true) return false;
+    if (peer?.isSilent === true) return true;
+    const links = [...this.#links.values()].filter((link) => link.id === id);
+    return links.length > 0 && links.every((link) => link.hasNoListener);
+  }
+
   disconnect(peer: NodeId, reason: string): void {
     this.#context.logger.warn?.('Closing the connection to a peer', { peer, reason });
     this.#peers.get(peer)?.end(reason, 'slow');
@@ -344,8 +352,9 @@ export class TcpTransport implements Transport {
         if (connection.renewal?.checkRevoked() === true)
           this.disconnect(peer.id, 'it knows only a cluster secret that this node has removed');
         const silent = connection.isSilent(nowMs, limits.silenceMsMax);
-        if (silent && !stalled)
-          peer.end(`the peer sent nothing for ${limits.silenceMsMax} ms`, 'soon');
+        if (!silent || stalled) continue;
+        peer.isSilent = true;
+        peer.end(`the peer sent nothing for ${limits.silenceMsMax} ms`, 'soon');
       }
       if (peer.checkDialBackTimeout()) this.#warnOneWay(peer.id);
     }

@@ -110,6 +110,12 @@ export interface Transport {
   /** Returns the hello messages of the connected peers. */
   connected(): readonly Hello[];
   /**
+   * Whether a peer that is not connected is known to be down: its address refuses connections, or
+   * its silence has ended the last one. A reset proves nothing. Without this method, a node is
+   * replaced only after the longest silence that is allowed.
+   */
+  isDown?(peer: NodeId): boolean;
+  /**
    * Closes the connection to `peer`, for example after a protocol error. The two nodes may connect
    * again later.
    */

@@ -80,6 +80,7 @@ function writeNode(out: Exposition, node: NodeReport): void {
   out.write('quorlite_disk_low', Number(node.diskLow));
   out.write('quorlite_disk_sick', Number(node.diskSick));
   out.write('quorlite_disk_wait_seconds', node.syncWaitedMs / 1000);
+  out.write('quorlite_processor_starved', Number(node.starved));
   out.write('quorlite_checkpoints_total', measures.checkpoints);
   out.write('quorlite_log_compactions_total', measures.compactions);
   out.write('quorlite_threads', node.threads);

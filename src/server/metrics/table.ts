@@ -47,6 +47,10 @@ export const METRICS = {
     '1 while the disk hangs or is far slower than those of the other nodes.',
   ],
   quorlite_disk_wait_seconds: ['gauge', 'How long the pending sync of the disk has taken.'],
+  quorlite_processor_starved: [
+    'gauge',
+    '1 while the node gets too little processor time for its election timeout.',
+  ],
   quorlite_checkpoints_total: [
     'counter',
     'Checkpoints, which write recent changes to the database file.',

@@ -21,6 +21,7 @@ const RETRY_MS = 500;
 const NOT_READY =
   'The node is starting, restoring, or waiting for its cluster. ' +
   'If that lasts, check its log and its --join';
+const NO_ANSWER = 'The node may be paused, or starved of processor time. See its log';
 const NO_LEADER = 'A majority of the voters must run. If they are lost, see quorlite recover';
 const MAY_GO_ON = 'The removal may go on. To wait for it, repeat the command';
 
@@ -122,7 +123,10 @@ export async function askAny(port: HttpPort, target: string, timeoutMs: number):
     const outcome = await port.ask(node, target, timeoutMs);
     if (outcome.kind !== 'answered') {
       const { reason: cause } = outcome;
-      throw new QuorliteError('address', `Cannot ask ${node}: ${cause.message}`, { cause });
+      const failure = new QuorliteError('address', `Cannot ask ${node}: ${cause.message}`, {
+        cause,
+      });
+      throw withRemedy(failure, outcome.kind === 'lost' && outcome.timedOut, NO_ANSWER);
     }
     const refusal = refusalOf(outcome);
     if (refusal === null) return JSON.parse(outcome.text) as unknown;

@@ -13,7 +13,7 @@ import { optionsOf } from '../command.ts';
 import { withRemedy } from '../failure.ts';
 import { ownFilesOf } from '../options/own-files.ts';
 import { findFreePorts, isPortFree } from '../ports.ts';
-import { localCluster, type NodeSpec } from '../processes.ts';
+import { electionArguments, localCluster, type NodeSpec } from '../processes.ts';
 import { runOptions } from '../run-command/options.ts';
 import { balance } from './balancer.ts';
 import { copyFolder, coveringPrefix, removeTree, unsealCopies } from './folder-copies.ts';
@@ -111,10 +111,18 @@ async function routesOf(
   return routes;
 }
 
-function flagsOf({ volume, exclude, health, options, logLevel }: DevOptions): string[] {
+function flagsOf({
+  volume,
+  exclude,
+  health,
+  options,
+  logLevel,
+  electionTimeout,
+}: DevOptions): string[] {
   return [
     `--log-level=${logLevel}`,
     '--log-format=pretty',
+    ...electionArguments(electionTimeout),
     ...volume.map((folder) => `--volume=${folder}`),
     ...exclude.map((pattern) => `--exclude=${pattern}`),
     ...(health === null ? [] : [`--health=${health}`]),

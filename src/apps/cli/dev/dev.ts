@@ -8,6 +8,7 @@ import { chainOf, isReady, leaderOf } from '../ask.ts';
 import { setMainProtocol } from '../main-protocol.ts';
 import {
   describeExit,
+  electionArguments,
   localCluster,
   nodeCommand,
   NodeProcess,
@@ -41,6 +42,7 @@ async function devServers(options: DevOptions): Promise<number> {
   const kept = await exists(directory);
   const stop = new AbortController();
   const args = ['--log-level', options.logLevel, '--log-format', 'pretty'];
+  args.push(...electionArguments(options.electionTimeout));
   const specs = localCluster({ directory, ports, args });
   const nodes: NodeProcess[] = specs.map(
     (spec) =>

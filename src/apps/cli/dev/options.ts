@@ -1,5 +1,5 @@
 import type { Protocol } from '../../../base/pure/chain-policy.ts';
-import { LOG_LEVELS, type LogLevel, NODES_MAX } from '../options.ts';
+import { localElectionTimeout, LOG_LEVELS, type LogLevel, NODES_MAX } from '../options.ts';
 import { option, optional, type OptionTable } from '../options/table.ts';
 import { count, filePath, oneOf } from '../options/value.ts';
 import { type RunOptions, runOptions } from '../run-command/options.ts';
@@ -16,6 +16,7 @@ export interface DevOptions extends Pick<RunOptions, 'volume' | 'proxy' | 'healt
   readonly data: string | null;
   readonly protocol: Protocol | null;
   readonly httpBase: number;
+  readonly electionTimeout: number | null;
   readonly logLevel: LogLevel;
 }
 
@@ -51,5 +52,6 @@ export const devOptions: OptionTable<DevOptions> = {
     about: 'HTTP port of the first node; each node uses two consecutive ports',
     default: '4001',
   }),
+  electionTimeout: localElectionTimeout,
   logLevel: option(oneOf(LOG_LEVELS), { about: 'log level of the nodes', default: 'warn' }),
 };

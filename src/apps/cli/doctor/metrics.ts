@@ -41,7 +41,11 @@ const OF_VOLUMES = [
   'volume_used',
 ] as const;
 
-type Checked<Kind> = (typeof CHECKED | typeof OF_VOLUMES)[number] & Unprefixed<MetricName<Kind>>;
+/** Release 0.6 lacks these, which is no problem of a cluster that is being upgraded. */
+type Recent = 'processor_starved';
+
+type Checked<Kind> = ((typeof CHECKED | typeof OF_VOLUMES)[number] | Recent) &
+  Unprefixed<MetricName<Kind>>;
 
 /** A series that a check may read, without `quorlite_`. */
 export type CheckedSeries =

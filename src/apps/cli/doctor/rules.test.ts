@@ -85,3 +85,13 @@ test('judgeNode() does not take a missing metric for a healthy one', () => {
     'Some checks could not run: the node lacks quorlite_disk_sick',
   ]);
 });
+
+test('judgeNode() names the processor and the election timeout of a starved node', () => {
+  const adviceAt = (value: number): string | null | undefined => {
+    const metrics = `quorlite_members 1\nquorlite_processor_starved ${value}`;
+    const findings = judgeNode({ status, metrics, offsetMs: 0, roundTripMs: 1 });
+    return findings.find(({ check }) => check === 'processor')?.advice;
+  };
+  assert.equal(adviceAt(0), undefined);
+  assert.match(String(adviceAt(1)), /more processor time.*--election-timeout/);
+});

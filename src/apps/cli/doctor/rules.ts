@@ -1,6 +1,7 @@
 import type { UnprotectedFile } from '../../../base/pure/application-report.ts';
 import { AGREED_MS } from '../../../cluster/clock/agreement.ts';
 import type { OpenVolume } from '../../../node/local-users.ts';
+import { STARVED } from '../../../replication/host/starvation-watch.ts';
 import type { NodeInfo } from '../../../sdk/remote/administration.ts';
 import { problemsOf, type Reported } from '../../sidecar/health.ts';
 import { judgeCredentials } from './credentials.ts';
@@ -79,6 +80,7 @@ export function judgeNode(observation: Observation): readonly Finding[] {
     ...judgeIdentity(metrics),
     ...judgeClock(one('clock_offset_seconds'), one('clock_steps_back_total')),
     judgeProgress(one('disk_sick') > 0, one('disk_wait_seconds')),
+    judgeProcessor(one('processor_starved') > 0),
     judge('space', 'The node rejects writes because its disk is almost full', [
       one('disk_low') > 0,
       'error',
@@ -183,6 +185,11 @@ function judgeProgress(isSick: boolean, waitedS: number): Finding {
     : `The disk hangs: a sync has taken ${Math.round(waitedS)} s so far`;
   const advice = `Check the disk, or replace the node. ${runbook('DiskSick')}`;
   return judge('sync', message, [isSick || waitedS > SYNC_S_MAX, 'error', advice]);
+}
+
+function judgeProcessor(isStarved: boolean): Finding {
+  const advice = `${STARVED.remedy}. See quorlite help production/slow-machines.md.`;
+  return judge('processor', STARVED.message, [isStarved, 'warning', advice]);
 }
 
 function judgeClock(aheadS: number, stepsBack: number): readonly Finding[] {

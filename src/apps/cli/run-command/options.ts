@@ -59,7 +59,7 @@ const HOSTNAME: ValueType<string> = {
 
 /** Options of a node that runs a command. Times are in milliseconds. */
 export interface SupervisionOptions {
-  readonly cutOff: number;
+  readonly cutOff: number | null;
   readonly stopTimeout: number;
   readonly stopSignal: NodeJS.Signals | null;
   readonly reloadSignal: NodeJS.Signals | 'none' | null;
@@ -68,10 +68,11 @@ export interface SupervisionOptions {
 
 /** Definitions of the options that `run` and `sidecar` share. */
 export const supervisionOptions: OptionTable<SupervisionOptions> = {
-  cutOff: option(duration({ min: '100ms', max: '24h' }), {
+  cutOff: optional(duration({ min: '100ms', max: '24h' }), {
     group,
-    about: 'stop the application when its node has had no majority for this long',
-    default: '10s',
+    about:
+      'stop the application when its node has had no majority for this long ' +
+      '(default: 10s, or three election timeouts if that is longer)',
   }),
   stopTimeout: option(duration({ min: '0', max: '1h' }), {
     group,

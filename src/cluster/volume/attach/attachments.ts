@@ -37,8 +37,8 @@ export interface AttachOptions extends Partial<Pick<StoreOptions, 'hostNames' | 
   readonly wait?: boolean;
   /** Whether to take the volume from a holder on another node, even if that lives. */
   readonly force?: boolean;
-  /** How long the attachment lasts while this node has no majority. */
-  readonly cutOffMs?: number;
+  /** How long the attachment lasts while this node has no majority. Null takes the default. */
+  readonly cutOffMs?: number | null;
   /** Whether the volume may be unfinished, because the caller moves its files in. */
   readonly isCreating?: boolean;
   /** Gets each new reason for waiting. */
@@ -64,8 +64,6 @@ type AttachmentParts = ClaimParts &
   };
 
 type AttachRequest = Required<AttachOptions> & { readonly volume: string };
-
-const CUT_OFF_MS = 10_000;
 
 const LOOK_MS = 250;
 
@@ -245,7 +243,7 @@ export class Attachments {
 
 function requestOf(volume: string, options: AttachOptions): AttachRequest {
   const { signal, wait = false, force = false, isCreating = false } = options;
-  const { cutOffMs = CUT_OFF_MS, hostNames = null, onNotice = () => {} } = options;
+  const { cutOffMs = null, hostNames = null, onNotice = () => {} } = options;
   let told = '';
   const onWait = (reason: string): void => {
     if (reason !== told) options.onWait?.(reason);

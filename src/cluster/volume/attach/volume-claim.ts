@@ -5,6 +5,7 @@ import type { Scope } from '../../../base/system/scope.ts';
 import { whenAborted } from '../../../base/system/waiting.ts';
 import { resign } from '../../catalog/terms.ts';
 import { claimVolume } from '../../catalog/volume-terms.ts';
+import { CutOffTimer } from '../../control/cut-off.ts';
 import { STEP_MS } from '../../control/parts.ts';
 import { Term } from '../../control/term.ts';
 import { RESIGN_MS, type Watch } from '../../control/watch.ts';
@@ -19,7 +20,7 @@ export interface ClaimOptions {
   readonly volume: string;
   /** The term before it. */
   readonly seen: number;
-  readonly cutOffMs: number;
+  readonly cutOffMs: number | null;
 }
 
 /** The node has given a volume up, because the cluster may have given it to another. */
@@ -35,13 +36,13 @@ export class VolumeClaim {
   readonly #options: ClaimOptions;
   readonly #request: Promise<Term | null>;
   #term: Term | null = null;
-  #contactAt: number;
+  readonly #cutOff: CutOffTimer;
 
   /** Sends the request. A node may have one claim of a volume at a time. */
   constructor(parts: ClaimParts, options: ClaimOptions) {
     this.#parts = parts;
     this.#options = options;
-    this.#contactAt = parts.clock.now();
+    this.#cutOff = new CutOffTimer(parts, options.cutOffMs);
     this.scope = parts.scope.child();
     parts.watch.claimed.add(options.volume);
     this.#request = this.#send();
@@ -55,10 +56,9 @@ export class VolumeClaim {
 
   /** Call it regularly: the leaders and the disk change without the catalog. */
   look(): void {
-    const { catalog, clock } = this.#parts;
+    const { catalog } = this.#parts;
     const hangs = hasHangingDisk(this.#parts);
-    if (catalog.leader() !== null && !hangs) this.#contactAt = clock.now();
-    if (clock.now() - this.#contactAt >= this.#options.cutOffMs) {
+    if (this.#cutOff.checkExpired(catalog.leader() !== null && !hangs)) {
       const reason = hangs ? 'the disk of its node hangs' : 'its node has lost the majority';
       this.scope.stop(new CutOff('no-leader', reason));
     }

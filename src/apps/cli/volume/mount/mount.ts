@@ -71,7 +71,7 @@ function orderOf({
     user: words.length === 0 ? 'anyone' : 'command',
     wait,
     force,
-    cutOffMs: cutOff,
+    ...(cutOff !== null && { cutOffMs: cutOff }),
     stopMs: stopTimeout,
     caller: process.pid,
     pidNamespace: ownPidNamespace(),
