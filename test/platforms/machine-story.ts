@@ -71,13 +71,18 @@ async function runAsRoot(platform: Platform): Promise<void> {
   assert.doesNotMatch(await platform.run('cat /proc/self/mountinfo'), /named\/data/);
 }
 
-/** A folder of another user keeps its owner and its extended attributes. */
+/**
+ * A folder of another user keeps its owner and its extended attributes. It has so many files that
+ * the garbage collector runs during the export.
+ */
 async function moveInAndOut(platform: Platform): Promise<void> {
   await platform.run(`mkdir -p moved/data; cd moved; app data old
+    bash -ec 'mkdir -p data/many/{1..80}; for one in data/many/{1..80}/{1..100}; do : > $one; done'
     setfattr -n user.note -v kept data/old; chown -R 65534:65534 data`);
   const node = platform.start('moved', `${NODE} --run-as 65534 -- app data --serve`);
   assert.equal(await answerOf('127.0.0.1:3000/new'), 'old new');
   await platform.run('quorlite volume export out');
+  assert.equal(await platform.run('set -- out/many/*/*; echo $#'), '8000');
   const shown = 'app out; stat -c %u out/new; getfattr --only-values -n user.note out/old';
   assert.equal(await platform.run(shown), 'old new\n65534\nkept');
   await stop(node, 'SIGTERM');

@@ -8,6 +8,7 @@ import { NodeDisk } from '../../../base/disk/node-disk.ts';
 import { hasCode, messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { nodeSqlite } from '../../../base/system/originals.ts';
 import { checkNoJournal, putInPlace } from '../../../base/system/save-file.ts';
+import { iterateRows } from '../../../base/system/sqlite-rows.ts';
 import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
 import { nameOfRange } from '../../../cluster/archive/blobs/range-objects.ts';
 import { BlobRefSet } from '../../../cluster/archive/blobs/ref-set.ts';
@@ -239,7 +240,7 @@ function checkFile(file: string): string[] {
     // Constraints may call the functions of the cluster, which are not here.
     database.exec('PRAGMA ignore_check_constraints = ON');
     const check = function* (limit: number): Generator<string> {
-      for (const row of database.prepare(`PRAGMA quick_check(${limit})`).iterate())
+      for (const row of iterateRows(database.prepare(`PRAGMA quick_check(${limit})`), []))
         yield String(row['quick_check']);
     };
     const damage = firstDamage(check, () => false);

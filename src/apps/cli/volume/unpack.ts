@@ -8,6 +8,7 @@ import { DatabaseSync } from 'node:sqlite';
 
 import { syncTree } from '../../../base/disk/durable.ts';
 import { must } from '../../../base/pure/assert.ts';
+import { iterateRows } from '../../../base/system/sqlite-rows.ts';
 import type { Row } from '../../../cluster/catalog/records.ts';
 import {
   BLOCK_BYTES,
@@ -274,7 +275,7 @@ export class Unpacker implements Disposable {
   *#select(sql: string, ...values: (bigint | Uint8Array)[]): Iterable<Row> {
     const statement = this.#folder.prepare(sql);
     statement.setReadBigInts(true);
-    yield* statement.iterate(...values);
+    yield* iterateRows(statement, values);
   }
 }
 
