@@ -8,7 +8,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 
-import { makeDurableDirectory, syncPathSoon } from '../../base/disk/durable.ts';
+import { syncPathSoon } from '../../base/disk/durable.ts';
 import { must } from '../../base/pure/assert.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
@@ -103,7 +103,7 @@ export class MountFolders {
 
   async #prepare(folder: string, use: FolderUse): Promise<ClaimedFolder> {
     if (isMounted(folder)) await removeDeadMounts(folder);
-    await writeNote(folder).catch((error: unknown) => {
+    await writeNote(folder, use).catch((error: unknown) => {
       if (!isSystemError(error)) throw error;
       throw mountRefusal(
         `${folder} must be a folder that the node can write (${messageOf(error)})`,
@@ -145,8 +145,9 @@ export async function deleteFolder(folder: string): Promise<void> {
   if (fs.existsSync(folder)) fs.rmdirSync(folder);
 }
 
-async function writeNote(folder: string): Promise<void> {
-  makeDurableDirectory(folder);
+/** Makes a folder with the note. A busy disk must not hold up the node, so no sync blocks. */
+async function writeNote(folder: string, { isTemporary }: FolderUse): Promise<void> {
+  const firstMade = await fs.promises.mkdir(folder, { recursive: true });
   if ((await ownNames(folder)).length > 0)
     throw mountRefusal(
       `${folder} has files, which the volume would hide. Move them away, or choose an empty ` +
@@ -154,5 +155,9 @@ async function writeNote(folder: string): Promise<void> {
     );
   if (fs.existsSync(`${folder}/${NOTE}`)) return;
   await fs.promises.writeFile(`${folder}/${NOTE}`, NOTE_TEXT);
-  for (const file of [`${folder}/${NOTE}`, folder]) await syncPathSoon(file);
+  if (isTemporary) return;
+  const top = path.dirname(firstMade ?? folder);
+  for (let file = `${folder}/${NOTE}`; file.length > top.length; file = path.dirname(file))
+    await syncPathSoon(file);
+  await syncPathSoon(top);
 }

@@ -2,6 +2,9 @@
  * The syncs of all code that writes files beside the `Disk` port. A file survives a power failure
  * once it was synced, and so was each directory above it that has a new name on its path.
  * `scripts/tidy/writers.ts` checks that no writer is forgotten.
+ *
+ * These functions take users' paths, and pass over what cannot be synced. Those of
+ * `sync-directory.ts` fail instead, as the journal and the archive must.
  */
 
 import childProcess from 'node:child_process';
@@ -74,8 +77,8 @@ export async function syncTree(root: string): Promise<void> {
 /** Like `syncPath`, in the background. */
 export async function syncPathSoon(file: string | Buffer): Promise<void> {
   try {
-    const handle = await fs.promises.open(file, OPEN_FLAGS);
-    await promisify(fs.fsync)(handle.fd).finally(() => handle.close());
+    await using handle = await fs.promises.open(file, OPEN_FLAGS);
+    await promisify(fs.fsync)(handle.fd);
   } catch (error) {
     throwUnlessImpossible(error);
   }
