@@ -20,6 +20,11 @@ const BUG_SHARES = 5;
 
 const SOAK_SECONDS = 1800;
 
+/** Debian 12 has no Go that is recent enough for the long run's checker. */
+const NEED_GO = `go version | grep -E ' go1\\.(2[1-9]|[3-9][0-9])' && exit
+echo 'install Go 1.21 or newer'
+exit 77`;
+
 const LONG_RUN = 'npm run long-run -- --duration 2h';
 
 const BROKEN_RUN = `npm run long-run -- --duration 2m --broken --out build/long-run/broken && exit 1
@@ -39,6 +44,7 @@ export function releaseParts(tests: readonly TestFile[]): ReleasePart[] {
   const shares = Array.from({ length: BUG_SHARES }, (_, at) => at + 1);
   return [
     { name: 'install/tests', command: 'bash .ci/install', needs: [] },
+    { name: 'install/go', command: NEED_GO, needs: [] },
     part('check', 'npm run check'),
     ...[...folders].map((path) => part(`tests/${shortNameOf(path)}`, `npm test -- --ci ${path}`)),
     part('power', 'node test/power/run.ts --cuts 500'),
@@ -67,9 +73,9 @@ export function releaseParts(tests: readonly TestFile[]): ReleasePart[] {
     part('soak/cluster', `npm run sim:cluster -- --seconds ${SOAK_SECONDS}`),
     part('soak/sidecar', `npm run sim:sidecar -- --seconds ${SOAK_SECONDS}`),
     part('soak/volume', VOLUME_SOAK),
-    part('long-run/broken', BROKEN_RUN),
-    part('long-run/volumes', `${LONG_RUN} --out build/long-run/volumes`),
-    part('long-run/drivers', `${LONG_RUN} --drivers --out build/long-run/drivers`),
+    part('long-run/broken', BROKEN_RUN, ['install/go']),
+    part('long-run/volumes', `${LONG_RUN} --out build/long-run/volumes`, ['install/go']),
+    part('long-run/drivers', `${LONG_RUN} --drivers --out build/long-run/drivers`, ['install/go']),
     { name: 'version', command: 'bash .ci/version', needs: [] },
   ];
 }

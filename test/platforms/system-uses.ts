@@ -14,6 +14,7 @@ export const PROGRAM_CHECKS: Readonly<Record<string, string>> = {
   cut: 'test "$(echo a:b:c | cut -d : -f 3)" = c',
   dirname: 'test "$(dirname -- d/f)" = d',
   env: 'env -- a.b=c env | grep -qFx a.b=c',
+  findmnt: 'test "$(findmnt -nfo TARGET -T /proc/self)" = /proc',
   fusermount3: 'fusermount3 -V',
   getent: 'getent passwd 0 | grep -q ^root:; getent group no-such-group || test $? = 2',
   getfattr: 'getfattr -h -d -m - -e hex --absolute-names -- f',
