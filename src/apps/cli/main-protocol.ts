@@ -1,4 +1,5 @@
 import type { Protocol } from '../../base/pure/chain-policy.ts';
+import { abortable } from '../../base/system/abortable.ts';
 import { isTransient } from '../../base/system/failures.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { retry } from '../../base/system/waiting.ts';
@@ -22,6 +23,6 @@ export async function setMainProtocol(
   const deadline = clock.now() + SLOW_CLUSTER_MS;
   // A slow cluster can lose its leader again. To set the protocol twice does no harm.
   await retry({ ...PAUSES, clock, deadline, signal, when: isTransient }, () =>
-    db.databases.configure('main', { protocol }),
+    abortable(() => db.databases.configure('main', { protocol }), signal),
   );
 }

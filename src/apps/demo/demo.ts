@@ -3,6 +3,7 @@ import { randomInt } from 'node:crypto';
 import type { Protocol } from '../../base/pure/chain-policy.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import { Sfc32 } from '../../base/pure/prng.ts';
+import { abortable } from '../../base/system/abortable.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import { STARVED } from '../../replication/host/starvation-watch.ts';
@@ -106,8 +107,11 @@ async function run(settings: Run): Promise<Summary> {
     await heal(cluster.nodes, signals.all);
     if (protocol === 'chain') await wholeChain(cluster.nodes, signals.all);
     if (signals.all.aborted) return withRecord({ ...summary, problem: 'interrupted' }, record);
-    const hashes = await compareNodes(cluster.urls);
-    const check = await checkAtRest(cluster.urls[0] ?? '', record.ledger, WRITERS);
+    const hashes = await abortable(() => compareNodes(cluster.urls), signals.all);
+    const check = await abortable(
+      () => checkAtRest(cluster.urls[0] ?? '', record.ledger, WRITERS),
+      signals.all,
+    );
     record.reads.violations.push(...check.violations);
     return withRecord({ ...summary, audit: check.audit, hashes, problem: record.problem }, record);
   } catch (error) {
