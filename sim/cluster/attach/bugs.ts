@@ -87,7 +87,7 @@ export const ATTACH_BUGS: Readonly<Record<string, Bug>> = {
   },
   'attach: silence: a pause of the leader counts': {
     story: 'attach/paused-leader',
-    edits: [[WATCH, ' && clock.now() < dueAt + HOLD_MS', '']],
+    edits: [[WATCH, ' && clock.now() < dueAt + LATE_SHARE * this.silenceMs', '']],
   },
   'attach: silence: a killed node is awaited': {
     story: 'attach/replaced',

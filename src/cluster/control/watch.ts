@@ -15,6 +15,9 @@ export const RESIGN_MS = 1000;
 /** A node holds its answer for this long, so that a broken connection is noticed at once. */
 const HOLD_MS = 250;
 
+/** A timeout that is late by this part of its length shows that this node has paused. */
+const LATE_SHARE = 1 / 9;
+
 /** The pause between questions to a node whose connection is broken. */
 const AGAIN_MS = 20;
 
@@ -64,7 +67,7 @@ export class Watch {
     let claims = await this.#ask(holder);
     // An earlier failure is a broken connection, and a much later one is a pause of this node.
     // Neither shows that the holder was silent, so its time begins then.
-    const wasSilent = clock.now() >= dueAt && clock.now() < dueAt + HOLD_MS;
+    const wasSilent = clock.now() >= dueAt && clock.now() < dueAt + LATE_SHARE * this.silenceMs;
     const deadline = wasSilent ? dueAt : clock.now() + this.silenceMs;
     while (claims === null && clock.now() < deadline && !scope.isStopped) {
       await scope.sleep(AGAIN_MS);
