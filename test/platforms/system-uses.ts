@@ -64,6 +64,7 @@ export const PROC_CHECKS: Readonly<Record<string, string>> = {
   cgroup: `grep -qE '^[0-9]+:[^:]*:/' /proc/self/cgroup`,
   cmdline: 'grep -aq word /proc/self/cmdline',
   environ: 'A=word grep -aq A=word /proc/self/environ',
+  exe: 'test -x /proc/self/exe',
   fd: 'test "$(cat /proc/self/fd/3/f 3< .)" = text',
   fdinfo: `test "$(grep -cE '^(flags|mnt_id):' /proc/self/fdinfo/0)" = 2`,
   limits: `test "$(grep -cE '^Max (open files|file locks) ' /proc/self/limits)" = 2`,
