@@ -1,7 +1,7 @@
 /** Scripts about what a node logs when it is starved, and when it stops. */
 
+import { STARVED } from '../../../src/base/pure/starvation.ts';
 import { CatalogTable } from '../../../src/cluster/catalog/table.ts';
-import { STARVED } from '../../../src/replication/host/starvation-watch.ts';
 import { intercept } from '../intercept.ts';
 import type { Machine } from '../machine.ts';
 import type { ScriptSteps } from './steps.ts';

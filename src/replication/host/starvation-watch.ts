@@ -1,13 +1,6 @@
+import { STARVED } from '../../base/pure/starvation.ts';
 import { Scope, type ScopePorts } from '../../base/system/scope.ts';
 import type { DiskWatch } from './disks/disk-watch.ts';
-
-/** What the log, `status` and `doctor` say about a starved node. */
-export const STARVED: { readonly message: string; readonly remedy: string } = {
-  message: 'The node is starved of processor time, so it answers late and can lose elections',
-  remedy:
-    'Give it more processor time, check that its machine does not swap, ' +
-    'or raise --election-timeout on all nodes',
-};
 
 /** The timer's period is half an election timeout, but short delays harm no node. */
 const PERIOD_MS_MIN = 500;

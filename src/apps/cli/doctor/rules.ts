@@ -1,7 +1,7 @@
 import type { UnprotectedFile } from '../../../base/pure/application-report.ts';
+import { STARVED } from '../../../base/pure/starvation.ts';
 import { AGREED_MS } from '../../../cluster/clock/agreement.ts';
 import type { OpenVolume } from '../../../node/local-users.ts';
-import { STARVED } from '../../../replication/host/starvation-watch.ts';
 import type { NodeInfo } from '../../../sdk/remote/administration.ts';
 import { problemsOf, type Reported } from '../../sidecar/health.ts';
 import { judgeCredentials } from './credentials.ts';
