@@ -40,7 +40,7 @@ const FLAGS = {
 const JOB_MINUTES_MAX = 80;
 
 /** Files out of turn start last, and not after this time, because CI is stopped at 90 minutes. */
-const OUT_OF_TURN_MINUTES_MAX = 68;
+const OUT_OF_TURN_MINUTES_MAX = 60;
 
 // Without this cache, every process and thread compiles hundreds of TypeScript files again.
 process.env['NODE_COMPILE_CACHE'] ??= join(ROOT, 'node_modules/.cache/quorlite-test');
