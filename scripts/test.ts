@@ -23,7 +23,7 @@ import { measureCapacity, runJobs } from './testing/schedule.ts';
 import { type Skip, describeSkip, isExcused } from './testing/skips.ts';
 import { listTests, type TestFile } from './testing/tiers.ts';
 import { describeTime } from './testing/times.ts';
-import { outOfTurn } from './testing/turns.ts';
+import { outOfTurn, TURNS } from './testing/turns.ts';
 import { V8_FLAGS } from './testing/v8-flags.ts';
 
 const FIXED_SEED = `--import=${import.meta.resolve('./testing/seed.ts')}`;
@@ -71,10 +71,10 @@ let counts = NO_COUNTS;
 const skips: Skip[] = [];
 const failures: string[] = [];
 const late: string[] = [];
-const { background = [], scheduled = [] } = Object.groupBy(jobsOf(plan), ({ kind }) =>
-  kind === 'simulated' ? 'background' : 'scheduled',
+const { background = [], scheduled = [] } = Object.groupBy(jobsOf(plan), (job) =>
+  isBackground(job) ? 'background' : 'scheduled',
 );
-scheduled.sort((a, b) => Number(isOutOfTurn(a)) - Number(isOutOfTurn(b)));
+scheduled.sort((a, b) => Number(isPostponed(a)) - Number(isPostponed(b)));
 await Promise.all([scheduled, background].map((jobs) => runJobs(jobs, runJob, capacity)));
 
 for (const file of waiting) console.log(`↷ ${file} has its turn at another commit`);
@@ -94,13 +94,19 @@ if (process.argv.length === 2) {
 }
 process.exitCode = failures.length === 0 ? 0 : 1;
 
-function isOutOfTurn({ files }: Job): boolean {
-  return files.every((file) => covering.includes(file));
+/** Whether a job runs at low priority. A slow simulation would then end long after all others. */
+function isBackground({ kind, files }: Job): boolean {
+  return kind === 'simulated' && !files.some((file) => TURNS.some((turn) => file in turn));
+}
+
+/** Whether a job starts last. A slow simulation takes too long for that. */
+function isPostponed({ kind, files }: Job): boolean {
+  return kind === 'integration' && files.every((file) => covering.includes(file));
 }
 
 /** Runs a job, prints its times, and adds its results to the totals. */
 async function runJob(job: Job): Promise<void> {
-  if (isOutOfTurn(job) && performance.now() - startedMs > OUT_OF_TURN_MINUTES_MAX * 60_000) {
+  if (isPostponed(job) && performance.now() - startedMs > OUT_OF_TURN_MINUTES_MAX * 60_000) {
     late.push(...job.files);
     return;
   }
@@ -127,9 +133,10 @@ async function runJob(job: Job): Promise<void> {
 
 /** Runs a job in a child process. Returns its exit code, and its report if it sent one. */
 async function spawnJob(
-  { kind, files }: Job,
+  job: Job,
   name: string,
 ): Promise<{ code: number | null; report: Report | null }> {
+  const { kind, files } = job;
   const reporter = fileURLToPath(new URL('./testing/reporter.ts', import.meta.url));
   const flags = files.some((file) => file.startsWith('test/services/'))
     ? FLAGS.services
@@ -140,7 +147,7 @@ async function spawnJob(
     env: kind === 'integration' && process.argv.includes('--jitter') ? JITTER : process.env,
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
   });
-  if (kind === 'simulated' && child.pid !== undefined)
+  if (isBackground(job) && child.pid !== undefined)
     setPriority(child.pid, Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
   let report: Report | null = null;
   child.on('message', (message) => {
