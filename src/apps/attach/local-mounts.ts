@@ -8,17 +8,17 @@ import { abortable } from '../../base/system/abortable.ts';
 import type { Scope } from '../../base/system/scope.ts';
 import { SerialByKey } from '../../base/system/serial.ts';
 import { within } from '../../base/system/waiting.ts';
-import type { Application } from '../../cluster/application/application.ts';
+import type { UnprotectedFiles } from '../../cluster/application/unprotected.ts';
 import { readVolumeRow } from '../../cluster/volume/folder-schema.ts';
 import type { Volumes } from '../../cluster/volume/volumes.ts';
 import type { OwnFile } from '../../node/own-file.ts';
 import {
   isSourceOf,
-  markOf,
   isVolumeMount,
+  markOf,
   SEAL_SOURCE,
   volumeNameOf,
-} from '../../volume/fuse/device.ts';
+} from '../../volume/fuse/mount-sources.ts';
 import { type MountEntry, readMountTable } from '../../volume/fuse/mount-table.ts';
 import { Keeper } from '../run/instance/keeper.ts';
 import { extendMark } from '../run/instance/mark.ts';
@@ -38,9 +38,16 @@ import {
   SWEEP_MS,
 } from './shared-mount.ts';
 
+/** What attaching needs from the node's part in the cluster. */
+export interface VolumeSource {
+  readonly unprotected: UnprotectedFiles;
+  /** Resolves once the node is a member and knows the current catalog. */
+  share(): Promise<{ readonly volumes: Volumes }>;
+}
+
 /** The node that mounts. */
 export interface MountHost {
-  readonly application: Application;
+  readonly application: VolumeSource;
   readonly directory: string;
   readonly ownFiles: readonly OwnFile[];
   /** How the marks of its mounts begin. */

@@ -7,7 +7,8 @@ import { messageOf } from '../../base/pure/errors.ts';
 import type { Address } from '../../base/pure/ids.ts';
 import type { Owner } from '../../volume/fuse/messages.ts';
 import { proxyHeaderOf } from './proxy/sockets.ts';
-import { dialTarget, parseTarget, placeOfTarget, type TargetAddress } from './proxy/targets.ts';
+import { dialTarget } from './proxy/targets.ts';
+import { parseTarget, placeOfTarget, type TargetAddress } from './watcher/target-address.ts';
 
 /**
  * Asks the address of `--health` once, on a new connection. Rejects unless it accepts a

@@ -15,3 +15,6 @@ export type GroupId = number;
 
 /** A network address in the form `host:port`. */
 export type Address = string;
+
+/** The inode number of a volume's top directory. */
+export const ROOT_INODE = 1;

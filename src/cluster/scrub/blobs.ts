@@ -1,10 +1,9 @@
 import { hasCode } from '../../base/pure/errors.ts';
-import type { GroupId } from '../../base/pure/ids.ts';
+import { type GroupId, ROOT_INODE } from '../../base/pure/ids.ts';
 import type { VolumeBlobs } from '../../database/blobs/volume-blobs.ts';
 import { Pace } from '../../database/history/pace.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import type { BlobId } from '../../volume/blobs/format.ts';
-import { ROOT } from '../../volume/core/protocol.ts';
 import { askAll } from '../catalog/ask.ts';
 import { STEP_MS } from '../control/parts.ts';
 import { changing, type ScrubParts } from './groups.ts';
@@ -173,5 +172,5 @@ function pathsOf(ids: readonly BlobId[]): string {
     SELECT parent, CAST(name AS TEXT) FROM blob CROSS JOIN entry USING (ino)
     WHERE id IN (${list.join()})
     UNION SELECT entry.parent, name || '/' || path FROM up CROSS JOIN entry ON ino = up.parent)
-  SELECT path FROM up WHERE parent = ${ROOT} ORDER BY path LIMIT ${NAMED_MAX}`;
+  SELECT path FROM up WHERE parent = ${ROOT_INODE} ORDER BY path LIMIT ${NAMED_MAX}`;
 }

@@ -3,6 +3,7 @@
  * survives a failure is a beginning of them. An answer includes the effect of all earlier messages.
  */
 
+import { ROOT_INODE } from '../../base/pure/ids.ts';
 import type { HostNames } from './host-names.ts';
 import type { Xattrs } from './xattrs.ts';
 
@@ -10,7 +11,7 @@ import type { Xattrs } from './xattrs.ts';
 export type InodeNumber = number;
 
 /** The inode of the volume's own directory. */
-export const ROOT: InodeNumber = 1;
+export const ROOT: InodeNumber = ROOT_INODE;
 
 /** The only page size with which a SQLite file becomes a database. */
 export const PAGE_BYTES = 4096;

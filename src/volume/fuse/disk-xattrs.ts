@@ -7,6 +7,7 @@ import { spawn } from 'node:child_process';
 import { buffer } from 'node:stream/consumers';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { SYSTEM_ENVIRONMENT } from '../../base/system/system-programs.ts';
 import {
   ACCESS_ACL,
   aclsFirst,
@@ -15,7 +16,6 @@ import {
   NO_XATTRS,
   type Xattrs,
 } from '../core/xattrs.ts';
-import { SYSTEM_ENVIRONMENT } from './device.ts';
 
 /** How many files a caller passes at once. Their attributes are in memory together. */
 export const XATTR_BATCH_FILES = 500;

@@ -8,7 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 
 import { trimAllocator } from '../../base/system/allocator.ts';
 import { collectGarbage } from '../../base/system/garbage.ts';
-import { SYSTEM_ENVIRONMENT } from './device.ts';
+import { SYSTEM_ENVIRONMENT } from '../../base/system/system-programs.ts';
 import { readMountTable } from './mount-table.ts';
 import type { SharedFigures } from './shared-figures.ts';
 

@@ -7,9 +7,10 @@ import { Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { inspect, promisify } from 'node:util';
 
+import { SYSTEM_ENVIRONMENT } from '../../base/system/system-programs.ts';
 import { startWorker } from '../../base/system/threads.ts';
 import { descriptorsOf, type MountedVolume, type MountTask, SEND_JOINED } from './channel.ts';
-import { mountArguments, SYSTEM_ENVIRONMENT, writeReply } from './device.ts';
+import { mountArguments, writeReply } from './device.ts';
 import { encodeValue, FrameSplitter } from './frames.ts';
 import { receivedDevice } from './fusermount.ts';
 import { trimWhenQuiet } from './idle-memory.ts';

@@ -5,7 +5,7 @@ import { spawn } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 
-import { findSystemProgram } from '../../../src/volume/fuse/device.ts';
+import { findSystemProgram } from '../../../src/base/system/system-programs.ts';
 import { until } from '../nodes.ts';
 import { Machines } from './machines.ts';
 

@@ -8,9 +8,8 @@ import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { isTransient } from '../../../base/system/failures.ts';
 import { Scope } from '../../../base/system/scope.ts';
 import { retry, whenAborted, within } from '../../../base/system/waiting.ts';
-import type { Application } from '../../../cluster/application/application.ts';
 import { VolumeInUse } from '../../../cluster/volume/attach/refusals.ts';
-import type { LocalMounts } from '../local-mounts.ts';
+import type { LocalMounts, VolumeSource } from '../local-mounts.ts';
 import type { Lease } from '../shared-mount.ts';
 import { watchBinds } from './bind-watch.ts';
 import { EngineMounts } from './engine-mounts.ts';
@@ -20,7 +19,7 @@ import { VolumeDriver } from './volume-driver.ts';
 /** The node that serves the plugin. */
 export interface PluginHost {
   readonly socket: string;
-  readonly application: Application;
+  readonly application: VolumeSource;
   readonly mounts: LocalMounts;
   /** Stops when the node is to stop. */
   readonly scope: Scope;

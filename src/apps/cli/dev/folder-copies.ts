@@ -12,7 +12,7 @@ import { promisify } from 'node:util';
 import { makeDurableDirectory, syncName, syncTree } from '../../../base/disk/durable.ts';
 import { must } from '../../../base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
-import { SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
+import { SYSTEM_ENVIRONMENT } from '../../../base/system/system-programs.ts';
 import { makeNamespaces, type MountSetup } from '../../run/volume/mount-setup.ts';
 import { isMounted } from '../../run/volume/mounts.ts';
 import { readNote } from '../../run/volume/note.ts';

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 
-import { entering } from '../../run/instance/entrance.ts';
+import { entering, type JobAccess } from '../../run/instance/entrance.ts';
 import { Job } from '../../run/jobs/job.ts';
-import type { JobAccess, JobEntrance } from '../../run/jobs/protocol.ts';
+import type { JobEntrance } from '../../run/jobs/protocol.ts';
 import { ownVariables } from '../../run/profile/profile.ts';
 import { profiledLine } from '../../run/profile/profiled-line.ts';
 import { enterNamespacesOf } from '../../run/volume/mount-setup.ts';

@@ -8,7 +8,7 @@ import type { ApplicationProxy, ProxySettings } from '../../../cluster/proxy/pro
 import type { NodeSettings } from '../../../node/node-settings.ts';
 import type { Owner } from '../../../volume/fuse/messages.ts';
 import { connectToTarget, listenOnRoutes } from '../../run/proxy/sockets.ts';
-import { parseTarget } from '../../run/proxy/targets.ts';
+import { parseTarget } from '../../run/watcher/target-address.ts';
 import type { RunOptions } from './options.ts';
 import { mayReach, routesOf } from './proxy-options.ts';
 import { refusal } from './supervised.ts';

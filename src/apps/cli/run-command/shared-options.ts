@@ -3,8 +3,8 @@
 import type { SharedOptions } from '../../../base/pure/application-report.ts';
 import { healthAddressOf } from '../../run/health-probe.ts';
 import type { UnixAccount } from '../../run/instance/account.ts';
-import { parseTarget, type TargetAddress } from '../../run/proxy/targets.ts';
 import type { GivenVolume } from '../../run/volume/volume-options.ts';
+import { parseTarget, type TargetAddress } from '../../run/watcher/target-address.ts';
 import type { RunOptions } from './options.ts';
 
 /** Returns the options that all nodes should have. Paths and listening addresses may differ. */

@@ -10,9 +10,9 @@ import { messageOf } from '../../../base/pure/errors.ts';
 import { type Logger, LogLimit } from '../../../base/pure/logger.ts';
 import { Scope } from '../../../base/system/scope.ts';
 import { Serial } from '../../../base/system/serial.ts';
+import { findSystemProgram } from '../../../base/system/system-programs.ts';
 import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
 import type { AssembledNode } from '../../../node/assemble.ts';
-import { findSystemProgram } from '../../../volume/fuse/device.ts';
 import { isStartComplete, observeService, type ServiceState } from './service-state.ts';
 
 /** How often the node is observed, until its start is complete and afterwards. */

@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
-import { SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
+import { SYSTEM_ENVIRONMENT } from '../../../base/system/system-programs.ts';
 
 /** A user with its primary group. */
 export interface UnixAccount {

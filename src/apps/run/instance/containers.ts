@@ -1,6 +1,6 @@
 /** Decides from its mounts whether a process is in a container that was given a volume. Pure. */
 
-import { isSourceOf, SEAL_SOURCE } from '../../../volume/fuse/device.ts';
+import { isSourceOf, SEAL_SOURCE } from '../../../volume/fuse/mount-sources.ts';
 import { containerKeyOf, type MountEntry } from '../../../volume/fuse/mount-table.ts';
 
 /** What is known about the volumes of an instance. */

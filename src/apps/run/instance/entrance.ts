@@ -12,6 +12,14 @@ export interface Entrance {
   readonly directory: string | null;
 }
 
+/** What a process needs to reach the data of the active copy. */
+export type JobAccess =
+  /** The mounts are visible wherever those of the node's namespace are. */
+  | { readonly kind: 'machine'; readonly paths: readonly string[] }
+  /** They are in the namespaces of that process, which only its user can enter. */
+  | { readonly kind: 'private'; readonly pid: number; readonly uid: number }
+  | { readonly kind: 'drivers'; readonly socket: string; readonly variables: NodeJS.ProcessEnv };
+
 /** dash calls the limit `-w`, and the other shells `-x`. */
 const SET_MARK = 'ulimit -S -x "$1" 2>/dev/null || ulimit -S -w "$1"';
 

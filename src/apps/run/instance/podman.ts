@@ -8,7 +8,7 @@
 import { execFile } from 'node:child_process';
 import fs from 'node:fs';
 
-import { SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
+import { SYSTEM_ENVIRONMENT } from '../../../base/system/system-programs.ts';
 import { type ProcessStatus, readProcess } from '../watcher/processes.ts';
 import { unlessStuck } from './stuck.ts';
 

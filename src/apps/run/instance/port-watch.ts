@@ -9,8 +9,8 @@ import { createInterface } from 'node:readline';
 
 import { must } from '../../../base/pure/assert.ts';
 import { runtimeDescriptor, runtimePath } from '../../../base/system/runtime.ts';
-import { placeOfTarget, type TargetAddress } from '../proxy/targets.ts';
 import { type ListeningSocket, socketsAt } from '../watcher/listening-sockets.ts';
+import { placeOfTarget, type TargetAddress } from '../watcher/target-address.ts';
 import type { Instances } from './instances.ts';
 import type { SocketOwner, SocketQuestion } from './socket-owners.ts';
 import { sweeperEnvironment } from './sweeper-call.ts';

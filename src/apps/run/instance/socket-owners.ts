@@ -5,7 +5,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 
-import { isVolumeMount, SEAL_SOURCE } from '../../../volume/fuse/device.ts';
+import { isVolumeMount, SEAL_SOURCE } from '../../../volume/fuse/mount-sources.ts';
 import { type MountEntry, readMountTable } from '../../../volume/fuse/mount-table.ts';
 import { allProcesses, readProcess, withDescendants } from '../watcher/processes.ts';
 import { markIn } from './mark.ts';

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { isSystemError, nullIf } from '../../../base/system/failures.ts';
 import { programFile } from '../../../base/system/package-files.ts';
 import { runtimeDescriptor } from '../../../base/system/runtime.ts';
-import { SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
+import { SYSTEM_ENVIRONMENT } from '../../../base/system/system-programs.ts';
 
 /** A line of the sweeper's input. The end of the input kills all processes. */
 export interface SweepOrder {

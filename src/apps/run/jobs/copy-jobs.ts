@@ -2,7 +2,8 @@ import type { Socket } from 'node:net';
 
 import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
 import { within } from '../../../base/system/waiting.ts';
-import { encodeJobMessage, type JobAccess, type JobEntrance } from './protocol.ts';
+import type { JobAccess } from '../instance/entrance.ts';
+import { encodeJobMessage, type JobEntrance } from './protocol.ts';
 
 /** How long a job may go on after SIGTERM. The next copy waits that long. */
 export const JOB_GRACE_MS = 2000;

@@ -8,19 +8,11 @@ import { hash } from 'node:crypto';
 import path from 'node:path';
 
 import type { NodeId } from '../../../base/pure/ids.ts';
-import type { Entrance } from '../instance/entrance.ts';
+import type { Entrance, JobAccess } from '../instance/entrance.ts';
 import type { Profile } from '../profile/profile.ts';
 
 /** Changes when a message gets another meaning. */
 export const JOB_PROTOCOL = 1;
-
-/** What a process needs to reach the data of the active copy. */
-export type JobAccess =
-  /** The mounts are visible wherever those of the node's namespace are. */
-  | { readonly kind: 'machine'; readonly paths: readonly string[] }
-  /** They are in the namespaces of that process, which only its user can enter. */
-  | { readonly kind: 'private'; readonly pid: number; readonly uid: number }
-  | { readonly kind: 'drivers'; readonly socket: string; readonly variables: NodeJS.ProcessEnv };
 
 /** The mark, the namespaces and the profile of an instance. */
 export type JobEntrance = Omit<Entrance, 'directory'> & { readonly profile: Profile | null };

@@ -4,7 +4,7 @@
  * variables travel under other names, and the last shell, which runs as the user, renames them.
  */
 
-import { SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
+import { SYSTEM_ENVIRONMENT } from '../../../base/system/system-programs.ts';
 import { becoming, type UnixAccount } from '../instance/account.ts';
 import type { CommandLine } from '../instance/command.ts';
 import { shell } from '../instance/entrance.ts';

@@ -5,7 +5,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 
 import { QuorliteError } from '../../../base/pure/errors.ts';
-import { SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
+import { SYSTEM_ENVIRONMENT } from '../../../base/system/system-programs.ts';
 import { becoming, type UnixAccount } from '../instance/account.ts';
 
 /** The node waits for these programs, which the user could suspend. */

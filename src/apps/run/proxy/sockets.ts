@@ -14,8 +14,9 @@ import { within } from '../../../base/system/waiting.ts';
 import type { Endpoint } from '../../../cluster/proxy/endpoint.ts';
 import type { ProxyRequest } from '../../../cluster/proxy/stream-codec.ts';
 import type { Owner } from '../../../volume/fuse/messages.ts';
+import { parseTarget } from '../watcher/target-address.ts';
 import { SOCKET_OPTIONS, SocketEndpoint } from './socket-endpoint.ts';
-import { dialTarget, parseTarget } from './targets.ts';
+import { dialTarget } from './targets.ts';
 
 /** One `--proxy LISTEN=TARGET`. */
 export interface ProxyRoute {

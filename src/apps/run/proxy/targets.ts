@@ -1,32 +1,17 @@
-/** Where an application listens: at a TCP port, or at a Unix socket. */
+/** Connects to the port or the Unix socket of an application. */
 
 import { once } from 'node:events';
 import fs from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { promisify } from 'node:util';
 
-import { type HostPort, parseAddress } from '../../../base/pure/address.ts';
-import { must } from '../../../base/pure/assert.ts';
 import { isSystemError, nullIf } from '../../../base/system/failures.ts';
 import type { Owner } from '../../../volume/fuse/messages.ts';
+import type { TargetAddress } from '../watcher/target-address.ts';
 import { SOCKET_OPTIONS } from './socket-endpoint.ts';
-
-/** A target of the proxy or of the health check. */
-export type TargetAddress = HostPort | { readonly path: string };
 
 /** Opens any kind of file on Linux, only to refer to it. */
 const O_PATH = 0o10000000;
-
-/** Parses `host:port` or `unix:/path`, which the options have checked. */
-export function parseTarget(target: string): TargetAddress {
-  if (target.startsWith('unix:/')) return { path: target.slice('unix:'.length) };
-  return must(parseAddress(target), () => `Malformed address ${target}`);
-}
-
-/** Returns `port 80` or `socket /path`. */
-export function placeOfTarget(address: TargetAddress): string {
-  return 'path' in address ? `socket ${address.path}` : `port ${address.port}`;
-}
 
 /**
  * Returns a socket that has begun to connect. A Unix socket must belong to `user`, if given:

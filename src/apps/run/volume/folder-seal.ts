@@ -11,7 +11,7 @@ import { messageOf } from '../../../base/pure/errors.ts';
 import { type Logger, LogLimit } from '../../../base/pure/logger.ts';
 import { Serial } from '../../../base/system/serial.ts';
 import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
-import { SEAL_SOURCE } from '../../../volume/fuse/device.ts';
+import { SEAL_SOURCE } from '../../../volume/fuse/mount-sources.ts';
 import { failureOf, isMounted, isSealed, removeSeal } from './mounts.ts';
 import { NOTE, strayNames } from './note.ts';
 

@@ -5,7 +5,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
-import { findSystemProgram, mountArguments } from '../../../volume/fuse/device.ts';
+import { findSystemProgram } from '../../../base/system/system-programs.ts';
+import { mountArguments } from '../../../volume/fuse/device.ts';
 import { fusermounting } from '../../../volume/fuse/fusermount.ts';
 import { parseMountTable } from '../../../volume/fuse/mount-table.ts';
 import { foldersOf, runSystemProgram, unmount } from './mounts.ts';

@@ -10,13 +10,13 @@ import { countMount, scratchBytesFor } from '../../../base/system/mount-memory.t
 import { programFile } from '../../../base/system/package-files.ts';
 import { runtimeDescriptor, runtimePath } from '../../../base/system/runtime.ts';
 import { Scope, type ScopePorts } from '../../../base/system/scope.ts';
+import { SYSTEM_ENVIRONMENT } from '../../../base/system/system-programs.ts';
 import type { VolumeStore } from '../../../cluster/volume/store.ts';
 import { descriptorsOf, type MountTask } from '../../../volume/fuse/channel.ts';
-import { SYSTEM_ENVIRONMENT } from '../../../volume/fuse/device.ts';
 import { fusermounting } from '../../../volume/fuse/fusermount.ts';
 import { GateCounter } from '../../../volume/fuse/gate-counter.ts';
 import type { InstanceSite } from '../instance/command.ts';
-import type { JobAccess } from '../jobs/protocol.ts';
+import type { JobAccess } from '../instance/entrance.ts';
 import { warnIfOutdated } from './exclusions.ts';
 import { enterNamespacesOf, makeNamespaces, type MountSetup } from './mount-setup.ts';
 import { foldersOf, isMounted, unmount } from './mounts.ts';

@@ -5,12 +5,8 @@ import fs from 'node:fs';
 import { promisify } from 'node:util';
 
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
-import {
-  isSourceOf,
-  isVolumeMount,
-  SEAL_SOURCE,
-  SYSTEM_ENVIRONMENT,
-} from '../../../volume/fuse/device.ts';
+import { SYSTEM_ENVIRONMENT } from '../../../base/system/system-programs.ts';
+import { isSourceOf, isVolumeMount, SEAL_SOURCE } from '../../../volume/fuse/mount-sources.ts';
 import { type MountEntry, readMountTable } from '../../../volume/fuse/mount-table.ts';
 
 /** The longest output is a table of mounts, of which Linux allows 100,000. */

@@ -5,7 +5,7 @@ import { isIP, SocketAddress } from 'node:net';
 import { endianness } from 'node:os';
 
 import type { HostPort } from '../../../base/pure/address.ts';
-import { placeOfTarget, type TargetAddress } from '../proxy/targets.ts';
+import { placeOfTarget, type TargetAddress } from './target-address.ts';
 
 /** A socket that listens. */
 export type ListeningSocket = TargetAddress & {
