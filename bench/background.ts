@@ -13,7 +13,7 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 
 import { ROOT } from '../scripts/root.ts';
-import { findFreePorts } from '../src/apps/cli/ports.ts';
+import { findFreePorts } from '../src/base/net/free-ports.ts';
 import { groupsIn } from '../src/cluster/archive/holders.ts';
 import { openStore } from '../src/cluster/archive/open-store.ts';
 import { openArchive } from '../src/cluster/archive/restore.ts';

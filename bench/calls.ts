@@ -12,7 +12,7 @@ import path from 'node:path';
 import { bundle } from '../scripts/bundle.ts';
 import { checkout } from '../scripts/release/checkout.ts';
 import { ROOT } from '../scripts/root.ts';
-import { formatNumber, formatTable } from '../src/apps/cli/bench/table.ts';
+import { formatNumber, formatTable } from '../src/cli/bench/table.ts';
 import type { CallsQuestion } from './calls/process.ts';
 import { ROWS } from './calls/rows.ts';
 import { Child } from './child.ts';

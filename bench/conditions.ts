@@ -1,5 +1,5 @@
 /** Stages for what a warm cluster on one machine hides: a cold start, and a network's delay. */
-import { formatNumber } from '../src/apps/cli/bench/table.ts';
+import { formatNumber } from '../src/cli/bench/table.ts';
 import {
   checkRows,
   FAST,

@@ -9,8 +9,8 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 
-import { makeLocalCluster } from '../src/apps/cli/local-cluster.ts';
 import { programFile } from '../src/base/system/package-files.ts';
+import { makeLocalCluster } from '../src/cli/local-cluster.ts';
 
 /** A row takes about 100 bytes with its index. */
 const ROWS_PER_MB = 10_000;

@@ -145,7 +145,7 @@ async function restore(): Promise<void> {
     console.log(`1,000,000 writes in ${db.index - first} entries`);
   }
   const file = join(folder, 'restored.db');
-  const program = [process.execPath, join(import.meta.dirname, '../src/apps/cli/main.ts')];
+  const program = [process.execPath, join(import.meta.dirname, '../src/cli/main.ts')];
   const format = ['-f', 'restore: %e s, %U s user, %S s system, %M KiB resident at most'];
   spawnSync(
     '/usr/bin/time',

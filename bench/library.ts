@@ -1,4 +1,4 @@
-import { formatNumber, formatRate, formatTable } from '../src/apps/cli/bench/table.ts';
+import { formatNumber, formatRate, formatTable } from '../src/cli/bench/table.ts';
 import type { Timing } from './options.ts';
 import type { LoadProcess } from './rounds.ts';
 import { medianOf } from './statistics.ts';

@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 
-import { formatNumber, formatTable } from '../src/apps/cli/bench/table.ts';
+import { formatNumber, formatTable } from '../src/cli/bench/table.ts';
 import { median } from './statistics.ts';
 import type { ServerNode } from './systems/cluster.ts';
 import { query } from './systems/fixture.ts';

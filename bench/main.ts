@@ -3,7 +3,7 @@
 
 import { writeFileSync } from 'node:fs';
 
-import { formatTable } from '../src/apps/cli/bench/table.ts';
+import { formatTable } from '../src/cli/bench/table.ts';
 import { formatCosts } from './cost/cost.ts';
 import { CRAQ_HELP, type CraqOptions, parseCraqOptions, runCraq } from './craq/command.ts';
 import { toDocument } from './document.ts';

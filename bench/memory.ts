@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { formatNumber, formatRate, formatTable } from '../src/apps/cli/bench/table.ts';
+import { formatNumber, formatRate, formatTable } from '../src/cli/bench/table.ts';
 import type { Contender, LoadProcess } from './rounds.ts';
 import { acknowledge } from './systems/fixture.ts';
 

@@ -2,9 +2,9 @@
 
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { findFreePorts } from '../src/apps/cli/ports.ts';
-import { localCluster } from '../src/apps/cli/processes.ts';
+import { findFreePorts } from '../src/base/net/free-ports.ts';
 import { ByteReader, ByteWriter } from '../src/base/pure/bytes.ts';
+import { localCluster } from '../src/cli/processes.ts';
 import { connect } from '../src/sdk/remote/index.ts';
 import { FaultCluster } from '../test/fault/cluster.ts';
 import { readCpuMicroseconds } from './cpu.ts';

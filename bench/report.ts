@@ -1,4 +1,4 @@
-import { formatMs, formatNumber, formatRate, formatTable } from '../src/apps/cli/bench/table.ts';
+import { formatMs, formatNumber, formatRate, formatTable } from '../src/cli/bench/table.ts';
 import type { Failovers } from './failover.ts';
 import type { LoadResult } from './load/job.ts';
 import type { PlainSamples } from './plain.ts';

@@ -8,7 +8,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 
-import { formatTable } from '../src/apps/cli/bench/table.ts';
+import { formatTable } from '../src/cli/bench/table.ts';
 import { splitScript } from '../src/sqlite/text/splitter.ts';
 import { medianOf } from './statistics.ts';
 import { type BatchTarget, openGrpc, openPlain } from './systems/batches.ts';

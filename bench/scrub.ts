@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 
-import { findFreePorts } from '../src/apps/cli/ports.ts';
+import { findFreePorts } from '../src/base/net/free-ports.ts';
 import type { ScrubReport } from '../src/cluster/scrub/report.ts';
 import { open, type Quorlite } from '../src/index.ts';
 import { median } from './statistics.ts';
@@ -57,7 +57,7 @@ async function fill(folder: string, mebibytes: number): Promise<void> {
     await db.databases.create(`small${at}`);
     await db.database(`small${at}`).execute('CREATE TABLE t AS SELECT 1');
   }
-  const main = `${import.meta.dirname}/../src/apps/cli/main.ts`;
+  const main = `${import.meta.dirname}/../src/cli/main.ts`;
   const words = ['volume', 'create', 'files', '--from', `${folder}/files`];
   await promisify(execFile)(process.execPath, [main, ...words, '--url', `http://${http}`]);
 }

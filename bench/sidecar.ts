@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import type { DatabaseSync } from 'node:sqlite';
 import { setTimeout as delay } from 'node:timers/promises';
 
-import { formatMs, formatNumber, formatRate } from '../src/apps/cli/bench/table.ts';
-import { openFile } from '../src/apps/sidecar/file/install.ts';
-import { LOG } from '../src/apps/sidecar/file/layout.ts';
-import { FileReplica } from '../src/apps/sidecar/replica.ts';
 import { SystemRandom } from '../src/base/system/system.ts';
+import { formatMs, formatNumber, formatRate } from '../src/cli/bench/table.ts';
+import { openFile } from '../src/programs/sidecar/file/install.ts';
+import { LOG } from '../src/programs/sidecar/file/layout.ts';
+import { FileReplica } from '../src/programs/sidecar/replica.ts';
 import { activeOf, IDLE_COMMAND, Machines, openApp, statusWhen } from '../test/sidecar/machines.ts';
 import { readCpuMicroseconds } from './cpu.ts';
 import { median } from './statistics.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 
 import { ROOT } from '../scripts/root.ts';
-import { findFreePorts } from '../src/apps/cli/ports.ts';
+import { findFreePorts } from '../src/base/net/free-ports.ts';
 import type { Quorlite } from '../src/sdk/api/quorlite.ts';
 import { connect } from '../src/sdk/remote/connect.ts';
 import { Program } from '../test/cluster/program.ts';

@@ -6,7 +6,7 @@
 import fs from 'fs';
 
 const built = new URL('../dist/cli/main.js', import.meta.url);
-const source = new URL('../src/apps/cli/main.ts', import.meta.url);
+const source = new URL('../src/cli/main.ts', import.meta.url);
 // A checkout runs the TypeScript sources, so it needs a newer Node than the published package.
 const isCheckout = fs.existsSync(source);
 const needed = isCheckout ? [24, 0] : [22, 15];

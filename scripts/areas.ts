@@ -9,20 +9,22 @@ export const FOLDERS: Readonly<Record<string, string>> = {
   base: 'pure disk+system net',
   replication: 'raft chain journal peer replica host standalone',
   sqlite: 'result request text rows wasm+vector+functions pages execute+load',
-  volume: 'core blobs fuse',
   database:
     'state changes history blobs replicas machine requests+pages relay session load workers .',
   cluster:
     'discovery objects targets clock local catalog control users history background past scrub ' +
-    'redundancy placement databases sinks backups archive proxy volume recovery application',
+    'redundancy placement databases sinks backups archive',
+  process: '.',
+  volume: 'core fuse tables past store browse service mount attach',
+  application: 'proxy supervisor launch',
   server: 'common metrics http rqlite admin hrana changes replicas grpc driver .',
   sdk: 'api remote libsql driver+better-sqlite3+node-sqlite',
-  node: 'upgrade . deprecated',
-  apps: 'import key-value resqlite sidecar cli+run+attach+shell+demo+compat',
+  node: 'upgrade recovery . deprecated',
+  programs: 'import key-value resqlite sidecar',
 };
 
-/** The names of the areas, in their order. */
-export const AREAS: readonly string[] = Object.keys(FOLDERS);
+/** The names of the areas, in their order. The folders of `cli`, its commands, have no order. */
+export const AREAS: readonly string[] = [...Object.keys(FOLDERS), 'cli'];
 
 /** The folders that are pure and synchronous. They may import only each other. */
 export const PURE: readonly string[] = [

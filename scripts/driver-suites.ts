@@ -34,7 +34,7 @@ async function outcomesOf({ command, cwd, env, read }: Run): Promise<Outcome[]> 
   const output = openSync(join(folder, 'output'), 'w');
   const fixed = ['--restarts', '0', '--http', '127.0.0.1:0', '--peer', '127.0.0.1:0'];
   const options = ['--data', join(folder, 'data'), '--log-level', 'warn', ...fixed];
-  const main = join(ROOT, 'src/apps/cli/main.ts');
+  const main = join(ROOT, 'src/cli/main.ts');
   const child = spawn(process.execPath, [main, 'run', ...options, '--', ...command], {
     cwd,
     env: { ...process.env, ...env },

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join, posix } from 'node:path';
 import { test } from 'node:test';
 
-import { copyGuideFiles, findGuideFiles } from '../src/apps/cli/help/guide-files.ts';
+import { copyGuideFiles, findGuideFiles } from '../src/cli/help/guide-files.ts';
 import { listFiles } from './files.ts';
 import { guideFiles } from './guide-files.ts';
 import { ROOT } from './root.ts';

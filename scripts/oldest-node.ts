@@ -7,7 +7,7 @@ import { ROOT } from './root.ts';
 /** Code that uses a newer Node on purpose, as patterns of the compiler's errors. */
 const GUARDED: readonly RegExp[] = [
   // The sidecar and the upgrade from 0.1 refuse to start without the newer node:sqlite.
-  /^src\/apps\/sidecar\/file\/app-file\.ts.*'DatabaseSync/,
+  /^src\/programs\/sidecar\/file\/app-file\.ts.*'DatabaseSync/,
   /^src\/node\/upgrade\/replay\//,
   // An older Node has no proxy in its global agent, so the client uses none.
   /^src\/sdk\/remote\/exchange\.ts.*'proxyEnv'/,

@@ -11,20 +11,20 @@ const findings = (files: Record<string, string>): string[] =>
 const FAULTS: Readonly<Record<string, Record<string, string>>> = {
   bugs: { 'docs/internals/regressions.md': '| X1 | a bug that no test names |' },
   changelog: { 'CHANGELOG.md': '# Changes' },
-  comments: { 'src/apps/cli/main.ts': 'export const a = 1;' },
+  comments: { 'src/cli/main.ts': 'export const a = 1;' },
   dead: { 'src/base/pure/a.ts': '' },
-  guest: { 'src/apps/cli/main.ts': 'new Worker(a);' },
-  imports: { 'src/apps/cli/main.ts': "import '../../../sim/a.ts';" },
+  guest: { 'src/cli/main.ts': 'new Worker(a);' },
+  imports: { 'src/cli/main.ts': "import '../../sim/a.ts';" },
   packages: { 'package.json': '{ "bin": { "a": "bin/a.js" } }' },
-  pages: { 'src/apps/cli/main.ts': "console.log('See docs/a.md');" },
+  pages: { 'src/cli/main.ts': "console.log('See docs/a.md');" },
   places: { 'README.md': ['..', 'shared'].join('/') },
   scopes: {
-    'src/apps/cli/main.ts': "import '../run/a.ts';",
-    'src/apps/run/a.ts': 'setTimeout(a);',
+    'src/cli/main.ts': "import '../process/a.ts';",
+    'src/process/a.ts': 'setTimeout(a);',
   },
   sizes: { 'sim/a.ts': 'a;\n'.repeat(501) },
   words: { 'sim/a.ts': 'private a;' },
-  writers: { 'src/apps/cli/main.ts': "import fs from 'node:fs';\nfs.renameSync(a, b);" },
+  writers: { 'src/cli/main.ts': "import fs from 'node:fs';\nfs.renameSync(a, b);" },
 };
 
 test('checkAll() runs every check', () => {

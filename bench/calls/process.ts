@@ -3,7 +3,7 @@
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { must } from '../../src/base/pure/assert.ts';
 import type * as library from '../../src/index.ts';
 import type * as libsql from '../../src/sdk/libsql/index.ts';

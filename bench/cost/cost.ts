@@ -5,7 +5,7 @@ import path from 'node:path';
 import { json } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 
-import { formatNumber, formatTable } from '../../src/apps/cli/bench/table.ts';
+import { formatNumber, formatTable } from '../../src/cli/bench/table.ts';
 import type { LoadProcess } from '../rounds.ts';
 import { findRoles, type Roles, type ServerNode, targetOf } from '../systems/cluster.ts';
 import { prepareCluster } from '../systems/fixture.ts';

@@ -33,7 +33,7 @@ const server = createServer((socket) => {
   void take().then((counts) => socket.end(JSON.stringify(counts)));
 });
 server.listen(path.join(directory, `counts-${process.pid}`)).unref();
-await import('../../src/apps/cli/main.ts');
+await import('../../src/cli/main.ts');
 
 async function take(): Promise<Counts> {
   const now = read();

@@ -1,7 +1,7 @@
 // Measures reads on rate-limited nodes, and compares them with the results in section 6 of Terrace
 // and Freedman, "Object Storage on CRAQ", USENIX ATC 2009 ("the paper" below).
 
-import { formatRate, formatTable } from '../../src/apps/cli/bench/table.ts';
+import { formatRate, formatTable } from '../../src/cli/bench/table.ts';
 import { plot } from './plot.ts';
 import { LENGTHS, MODES, type Part, type Run, type Sample, sum } from './run.ts';
 import { itemAt } from './testbed.ts';

@@ -1,5 +1,5 @@
-import { readRows } from '../../src/apps/cli/ask.ts';
-import type { NodeSpec } from '../../src/apps/cli/processes.ts';
+import { readRows } from '../../src/cli/ask.ts';
+import type { NodeSpec } from '../../src/cli/processes.ts';
 import { Connection } from '../load/connection.ts';
 import { get, post } from '../workloads/requests.ts';
 import { ask } from './testbed.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { Histogram } from '../../src/apps/cli/bench/histogram.ts';
-import type { NodeSpec } from '../../src/apps/cli/processes.ts';
+import { Histogram } from '../../src/cli/bench/histogram.ts';
+import type { NodeSpec } from '../../src/cli/processes.ts';
 import { openClient, readVersion } from './client.ts';
 import type { Usage } from './node-process.ts';
 import { type Rate, type Run, type Sample, sum } from './run.ts';

@@ -1,4 +1,4 @@
-import { formatRate, formatTable } from '../../src/apps/cli/bench/table.ts';
+import { formatRate, formatTable } from '../../src/cli/bench/table.ts';
 import { nameOf, percent, ROWS } from './capped.ts';
 import type { Messages } from './node-process.ts';
 import { MODES, type Part, type Results, type Sample, sum } from './run.ts';

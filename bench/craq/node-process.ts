@@ -1,7 +1,7 @@
 // Runs `quorlite serve` with a rate limit and counters on HTTP requests and peer messages.
 
-import { run } from '../../src/apps/cli/run.ts';
 import { SystemClock } from '../../src/base/system/system.ts';
+import { run } from '../../src/cli/run.ts';
 import { TcpTransport } from '../../src/replication/peer/tcp.ts';
 import type { Packet } from '../../src/replication/peer/transport.ts';
 import { TOPIC } from '../../src/replication/replica/topics.ts';

@@ -1,8 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { formatTable } from '../../src/apps/cli/bench/table.ts';
-import type { NodeSpec } from '../../src/apps/cli/processes.ts';
-import { until } from '../../src/apps/demo/killer.ts';
+import { formatTable } from '../../src/cli/bench/table.ts';
+import { until } from '../../src/cli/demo/killer.ts';
+import type { NodeSpec } from '../../src/cli/processes.ts';
 import { percent } from './capped.ts';
 import { openClient, readVersion } from './client.ts';
 import { type Panel, plot } from './plot.ts';

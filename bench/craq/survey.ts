@@ -1,4 +1,4 @@
-import type { NodeSpec } from '../../src/apps/cli/processes.ts';
+import type { NodeSpec } from '../../src/cli/processes.ts';
 import { measure } from './measure.ts';
 import { complete, type Results, type Run, type Sample } from './run.ts';
 import { type Context, itemAt, Testbed } from './testbed.ts';

@@ -1,10 +1,10 @@
 import { mkdtemp } from 'node:fs/promises';
 import path from 'node:path';
 
-import { chainOf, isReady, leaderOf } from '../../src/apps/cli/ask.ts';
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
-import { localCluster, nodeCommand, type NodeSpec } from '../../src/apps/cli/processes.ts';
-import { until } from '../../src/apps/demo/killer.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
+import { chainOf, isReady, leaderOf } from '../../src/cli/ask.ts';
+import { until } from '../../src/cli/demo/killer.ts';
+import { localCluster, nodeCommand, type NodeSpec } from '../../src/cli/processes.ts';
 import { NODE_DEFAULTS } from '../../src/node/defaults.ts';
 import type { Quorlite } from '../../src/sdk/api/quorlite.ts';
 import { connect } from '../../src/sdk/remote/connect.ts';

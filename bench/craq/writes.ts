@@ -1,4 +1,4 @@
-import { formatMs, formatRate, formatTable } from '../../src/apps/cli/bench/table.ts';
+import { formatMs, formatRate, formatTable } from '../../src/cli/bench/table.ts';
 import { percent } from './capped.ts';
 import { plot } from './plot.ts';
 import { LENGTHS, type Part, type Run } from './run.ts';

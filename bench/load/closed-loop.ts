@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { Histogram } from '../../src/apps/cli/bench/histogram.ts';
+import { Histogram } from '../../src/cli/bench/histogram.ts';
 import { readCpuMicroseconds } from '../cpu.ts';
 import { makeRequests, type Requests } from '../workloads/requests.ts';
 import type { Answer } from './answer.ts';

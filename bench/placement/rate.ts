@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
-import { localCluster, nodeCommand } from '../../src/apps/cli/processes.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
+import { localCluster, nodeCommand } from '../../src/cli/processes.ts';
 import { NODE_DEFAULTS } from '../../src/node/defaults.ts';
 import { SURVEY_MS } from '../../src/replication/host/groups/repairs.ts';
 import type { Quorlite } from '../../src/sdk/api/quorlite.ts';

@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 
 import { ROOT } from '../../scripts/root.ts';
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
-import { localCluster } from '../../src/apps/cli/processes.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { must } from '../../src/base/pure/assert.ts';
+import { localCluster } from '../../src/cli/processes.ts';
 import type { Quorlite } from '../../src/sdk/api/quorlite.ts';
 import { connect } from '../../src/sdk/remote/connect.ts';
 import { ELECTION_ARGS, until } from '../../test/cluster/nodes.ts';

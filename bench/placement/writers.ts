@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { type Audit, type FoundWrite, Ledger } from '../../src/apps/demo/ledger.ts';
+import { type Audit, type FoundWrite, Ledger } from '../../src/cli/demo/ledger.ts';
 import type { Quorlite } from '../../src/sdk/api/quorlite.ts';
 import { inTurns } from '../tenant-cluster.ts';
 import { DATABASES, nameOf } from './databases.ts';

@@ -1,6 +1,6 @@
 import path from 'node:path';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { Child } from '../child.ts';
 import type { Target } from '../load/connection.ts';
 import type {

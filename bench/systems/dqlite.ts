@@ -1,7 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import type { Target } from '../load/connection.ts';
 import { DqliteClient, type DqliteCluster } from '../transactions/dqlite-client.ts';
 import { problemOf, Program } from './program.ts';

@@ -1,4 +1,4 @@
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import {
   describeExit,
   localCluster,
@@ -6,7 +6,7 @@ import {
   type NodeExit,
   NodeProcess,
   type NodeSpec,
-} from '../../src/apps/cli/processes.ts';
+} from '../../src/cli/processes.ts';
 import type { Cluster, ServerNode } from './cluster.ts';
 import type { Network } from './network.ts';
 

@@ -5,9 +5,9 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
-import { ResqliteClient } from '../../src/apps/resqlite/client.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { programFile } from '../../src/base/system/package-files.ts';
+import { ResqliteClient } from '../../src/programs/resqlite/client.ts';
 import { problemOf, Program } from './program.ts';
 
 const MAIN = fileURLToPath(programFile('cli/main'));

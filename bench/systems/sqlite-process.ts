@@ -1,7 +1,7 @@
 /** Measures plain `node:sqlite`, as a baseline without HTTP and replication. */
 import { DatabaseSync } from 'node:sqlite';
 
-import { Histogram } from '../../src/apps/cli/bench/histogram.ts';
+import { Histogram } from '../../src/cli/bench/histogram.ts';
 import {
   COUNT_ROWS,
   INSERT_BATCH,

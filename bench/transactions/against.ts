@@ -1,4 +1,4 @@
-import { formatNumber, formatRate, formatTable } from '../../src/apps/cli/bench/table.ts';
+import { formatNumber, formatRate, formatTable } from '../../src/cli/bench/table.ts';
 import { medianOf } from '../statistics.ts';
 import type { Applications } from '../systems/applications.ts';
 import { WORKERS_MAX } from './increment.ts';

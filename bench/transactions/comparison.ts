@@ -1,6 +1,6 @@
 import path from 'node:path';
 
-import { formatNumber, formatRate, formatTable } from '../../src/apps/cli/bench/table.ts';
+import { formatNumber, formatRate, formatTable } from '../../src/cli/bench/table.ts';
 import { Child } from '../child.ts';
 import type { Target } from '../load/connection.ts';
 import type { Timing } from '../options.ts';

@@ -6,8 +6,8 @@ import fs from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 
-import { processesOf } from '../../src/apps/run/watcher/processes.ts';
 import { NODE_DEFAULTS } from '../../src/node/defaults.ts';
+import { processesOf } from '../../src/process/processes.ts';
 import type { Program } from '../../test/cluster/program.ts';
 import { Machines } from '../../test/cluster/run/machines.ts';
 import { createVolumes, untilReady, volumeCommand } from '../../test/volume/attached-machines.ts';

@@ -7,8 +7,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 
 import { ROOT } from '../../scripts/root.ts';
-import { columnLines } from '../../src/apps/cli/output.ts';
 import { assert } from '../../src/base/pure/assert.ts';
+import { columnLines } from '../../src/cli/output.ts';
 import { median } from '../statistics.ts';
 import { awaitRest, FileClients, MIB } from './files/clients.ts';
 import { positiveIn } from './files/options.ts';

@@ -8,7 +8,7 @@ import { parseArgs } from 'node:util';
 
 import { checkout } from '../../scripts/release/checkout.ts';
 import { ROOT } from '../../scripts/root.ts';
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { releaseOf } from '../../test/releases/releases.ts';
 import { compareSites } from './rounds.ts';
 import { type Site, volumeSite } from './sites.ts';

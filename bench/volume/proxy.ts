@@ -4,7 +4,7 @@
 
 import { parseArgs } from 'node:util';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { Network } from '../systems/network.ts';
 import { POCKETBASE, pocketBaseActions, setUpPocketBase } from './applications.ts';
 import { compareSites } from './rounds.ts';

@@ -3,7 +3,7 @@
 import fs from 'node:fs';
 import { join } from 'node:path';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { must } from '../../src/base/pure/assert.ts';
 import { until } from '../../test/cluster/nodes.ts';
 import { Machines } from '../../test/cluster/run/machines.ts';

@@ -8,20 +8,20 @@ import { parseArgs } from 'node:util';
 
 import { intercept } from '../../sim/cluster/intercept.ts';
 import { localFolder, VOLUME } from '../../sim/cluster/volume/folders.ts';
-import { resolveOptions } from '../../src/apps/cli/options/table.ts';
-import { serveOptions } from '../../src/apps/cli/serve/options.ts';
-import { settingsOf } from '../../src/apps/cli/serve/serve.ts';
 import { must } from '../../src/base/pure/assert.ts';
 import { silentLogger } from '../../src/base/pure/logger.ts';
+import { resolveOptions } from '../../src/cli/options/table.ts';
+import { serveOptions } from '../../src/cli/serve/options.ts';
+import { settingsOf } from '../../src/cli/serve/serve.ts';
 import { folderDatabaseOf } from '../../src/cluster/catalog/names.ts';
-import { BlobCollection } from '../../src/cluster/volume/blobs/collection.ts';
-import { ADD_BLOBS } from '../../src/cluster/volume/blobs/extents.ts';
-import type { VolumeStore } from '../../src/cluster/volume/store.ts';
 import { shardOf } from '../../src/database/blobs/blob-set.ts';
 import { BlobFiles } from '../../src/database/blobs/files.ts';
+import { blobIdOf } from '../../src/database/blobs/format.ts';
 import { assembleNode } from '../../src/node/assemble.ts';
 import { PAGE_BYTES } from '../../src/sqlite/pages/base-file.ts';
-import { blobIdOf } from '../../src/volume/blobs/format.ts';
+import { BlobCollection } from '../../src/volume/store/blobs/collection.ts';
+import type { VolumeStore } from '../../src/volume/store/store.ts';
+import { ADD_BLOBS } from '../../src/volume/tables/extents.ts';
 
 const MIB = 1_048_576;
 const TOKEN = '0123456789abcdef';

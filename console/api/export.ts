@@ -1,8 +1,8 @@
 /** Writes rows as CSV or JSON. */
 
-import { uniqueNames } from '../../src/apps/import/names.ts';
-import { jsonText, TextWriter } from '../../src/apps/import/spelling.ts';
 import { csvField, inertCsvField } from '../../src/base/pure/csv-field.ts';
+import { uniqueNames } from '../../src/programs/import/names.ts';
+import { jsonText, TextWriter } from '../../src/programs/import/spelling.ts';
 import { type Result, textOf, type Value } from './sql.ts';
 
 /** `exact-csv` keeps formulas as they are, and has no byte order mark. */

@@ -1,5 +1,5 @@
-import { type Examination, examine } from '../../src/apps/cli/doctor/examine.ts';
-import { type Observation, observeWith } from '../../src/apps/cli/doctor/observe.ts';
+import { type Examination, examine } from '../../src/cli/doctor/examine.ts';
+import { type Observation, observeWith } from '../../src/cli/doctor/observe.ts';
 import { type NodeInfo, toNode } from '../../src/sdk/remote/administration.ts';
 import { fetchMembers } from './cluster.ts';
 import { fetchJson, fetchText } from './http.ts';

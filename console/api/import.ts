@@ -1,8 +1,8 @@
 /** Runs an import in the browser. It includes the CSV parser, so it is loaded only when needed. */
 
-import { type ImportPlan, inspect } from '../../src/apps/import/inspect.ts';
-import type { ImportOptions } from '../../src/apps/import/terms.ts';
-import { literalsOf, write } from '../../src/apps/import/write.ts';
+import { type ImportPlan, inspect } from '../../src/programs/import/inspect.ts';
+import type { ImportOptions } from '../../src/programs/import/terms.ts';
+import { literalsOf, write } from '../../src/programs/import/write.ts';
 import { runScript, select, textOf } from './sql.ts';
 
 /** A checked file. */

@@ -3,8 +3,8 @@
  * value and preserves all digits of large integers.
  */
 
-import { realText } from '../../src/apps/import/numbers.ts';
 import type { SqlPlace } from '../../src/base/pure/sql-place.ts';
+import { realText } from '../../src/programs/import/numbers.ts';
 import { ApiError, fetchJson } from './http.ts';
 import { bounded, isRead } from './statements.ts';
 

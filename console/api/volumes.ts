@@ -2,8 +2,8 @@ import {
   companionWarning,
   type FileChanges,
   type FileListing,
-} from '../../src/cluster/volume/browse/answers.ts';
-import type { VolumesStatus } from '../../src/cluster/volume/reports.ts';
+} from '../../src/volume/browse/answers.ts';
+import type { VolumesStatus } from '../../src/volume/service/reports.ts';
 import { download, fetchJson } from './http.ts';
 
 /** A path of a volume at a time. An empty time is the present. */

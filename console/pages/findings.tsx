@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 
-import type { Finding } from '../../src/apps/cli/doctor/finding.ts';
+import type { Finding } from '../../src/cli/doctor/finding.ts';
 import { formatCount } from '../ui/format.ts';
 import { Card } from '../ui/parts.tsx';
 

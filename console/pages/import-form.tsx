@@ -1,8 +1,8 @@
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 
-import { DETECT, type ImportOptions } from '../../src/apps/import/terms.ts';
 import { foldName } from '../../src/base/pure/text.ts';
+import { DETECT, type ImportOptions } from '../../src/programs/import/terms.ts';
 import type { Check, Checked } from '../api/import.ts';
 import { Dialog } from '../ui/dialog.tsx';
 import { formatCount } from '../ui/format.ts';

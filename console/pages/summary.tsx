@@ -1,8 +1,8 @@
 import type { JSX } from 'preact';
 
-import { standbysText } from '../../src/apps/cli/doctor/application.ts';
-import type { Examination } from '../../src/apps/cli/doctor/examine.ts';
 import type { ApplicationReport } from '../../src/base/pure/application-report.ts';
+import { standbysText } from '../../src/cli/doctor/application.ts';
+import type { Examination } from '../../src/cli/doctor/examine.ts';
 import { fetchExamination } from '../api/findings.ts';
 import { fetchJson } from '../api/http.ts';
 import { fetchVolumes } from '../api/volumes.ts';

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 
-import { SPECS } from '../../src/apps/cli/command.ts';
-import { accessOptions } from '../../src/apps/cli/options/access.ts';
-import { kebabCase, optionEntries, type OptionSpec } from '../../src/apps/cli/options/table.ts';
-import { makeProgram } from '../../src/apps/cli/run.ts';
+import { SPECS } from '../../src/cli/command.ts';
+import { accessOptions } from '../../src/cli/options/access.ts';
+import { kebabCase, optionEntries, type OptionSpec } from '../../src/cli/options/table.ts';
+import { makeProgram } from '../../src/cli/run.ts';
 import { type Definition, escaped, listOf } from './markdown.ts';
 
 /** A command without subcommands. */

@@ -8,8 +8,8 @@ import { posix } from 'node:path';
 /** Slow test files, each with the files and folders that it covers. */
 type Turn = Readonly<Record<string, readonly string[]>>;
 
-const VOLUMES = ['src/volume', 'src/cluster/volume', 'src/apps/run/volume', 'src/database/blobs'];
-const APPLICATIONS = ['src/cluster/application', 'src/cluster/control', 'src/apps/run'];
+const VOLUMES = ['src/volume', 'src/database/blobs'];
+const APPLICATIONS = ['src/application', 'src/cluster/control', 'src/process'];
 const RELAY = ['src/database/relay', 'src/database/session', 'src/cluster/placement'];
 
 /** All turns need about the same CPU time. */
@@ -23,20 +23,20 @@ export const TURNS: readonly Turn[] = [
       'src/database',
       'src/replication',
       'src/node',
-      'src/volume/core',
-      'src/volume/blobs',
+      'src/volume',
+      'src/application',
     ],
     'test/volume/restore.test.ts': [
       ...VOLUMES,
       'src/cluster/history',
       'src/cluster/past',
       'src/cluster/archive',
-      'src/apps/cli/volume',
+      'src/cli/volume',
     ],
   },
   {
     'test/relay/suites.test.ts': RELAY,
-    'test/volume/witness.test.ts': ['src/replication/host', 'src/cluster/volume/blobs'],
+    'test/volume/witness.test.ts': ['src/replication/host', 'src/volume/store/blobs'],
     'test/fault/kill.test.ts': [
       'src/replication/raft',
       'src/replication/journal',
@@ -48,24 +48,24 @@ export const TURNS: readonly Turn[] = [
     'test/releases/0.3/archive.test.ts': [
       'src/cluster/archive',
       'src/cluster/objects',
-      'src/apps/cli/archive',
+      'src/cli/archive',
     ],
     'test/volume/rescue.test.ts': [...VOLUMES, 'src/cluster/control', 'src/database/history'],
-    'test/volume/gate.test.ts': [...VOLUMES, 'src/cluster/proxy', 'src/apps/run/proxy'],
+    'test/volume/gate.test.ts': [...VOLUMES, 'src/application/proxy'],
   },
   {
-    'test/docs/blocks.test.ts': ['docs', 'README.md', 'examples', 'src/apps/cli', 'src/apps/shell'],
+    'test/docs/blocks.test.ts': ['docs', 'README.md', 'examples', 'src/cli'],
     'test/fault/archive-damage.test.ts': [
       'src/cluster/archive',
       'src/cluster/objects',
-      'src/cluster/volume/past',
-      'src/apps/cli/archive',
+      'src/volume/past',
+      'src/cli/archive',
     ],
     'test/fault/leave.test.ts': ['src/replication/host/membership'],
     'test/fault/clones.test.ts': [
       'src/replication/host/identity',
       'src/replication/replica/identity-problems.ts',
-      'src/cluster/recovery',
+      'src/node/recovery',
     ],
     'test/releases/upgrade.test.ts': [
       'src/replication',
@@ -73,9 +73,9 @@ export const TURNS: readonly Turn[] = [
       'src/database/requests',
       'src/node/upgrade',
     ],
-    'test/cluster/users.test.ts': ['src/cluster/users', 'src/apps/cli/user', 'src/server/common'],
-    'test/volume/management.test.ts': ['src/cluster/volume/manage', 'src/apps/cli/volume'],
-    'test/volume/carry.test.ts': [...VOLUMES, 'src/apps/cli/volume'],
+    'test/cluster/users.test.ts': ['src/cluster/users', 'src/cli/user', 'src/server/common'],
+    'test/volume/management.test.ts': ['src/volume/service/manage', 'src/cli/volume'],
+    'test/volume/carry.test.ts': [...VOLUMES, 'src/cli/volume'],
   },
   {
     'test/fault/full-disk.test.ts': [
@@ -89,19 +89,19 @@ export const TURNS: readonly Turn[] = [
       'src/replication/journal',
       'src/replication/host/space-watch.ts',
     ],
-    'test/fault/load.test.ts': ['src/database/load', 'src/sqlite/load', 'src/apps/cli/load'],
+    'test/fault/load.test.ts': ['src/database/load', 'src/sqlite/load', 'src/cli/load'],
     'test/releases/surface/surface.test.ts': [
       'src/index.ts',
       'src/sdk',
       'src/node',
       'src/server',
-      'src/apps/cli',
+      'src/cli',
       'proto',
     ],
-    'test/sidecar/kill.test.ts': ['src/apps/sidecar'],
+    'test/sidecar/kill.test.ts': ['src/programs/sidecar'],
     'test/relay/features.test.ts': RELAY,
     'test/volume/failover.test.ts': [...VOLUMES, ...APPLICATIONS],
-    'test/volume/move-in.test.ts': ['src/cluster/volume', 'src/apps/run/volume'],
+    'test/volume/move-in.test.ts': VOLUMES,
   },
   {
     'test/package/package.test.ts': [
@@ -135,8 +135,8 @@ export const TURNS: readonly Turn[] = [
     ],
     'test/volume/attached-mount.test.ts': [
       ...VOLUMES,
-      'src/apps/attach',
-      'src/apps/cli/volume',
+      'src/process',
+      'src/cli/volume',
       'src/cluster/control',
     ],
   },

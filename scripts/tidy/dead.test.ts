@@ -23,8 +23,7 @@ test('checkDead() accepts files used by sources, tests, the simulator or as work
     'src/sqlite/worker.ts': '',
     'src/raft/b.test.ts': "import './b.ts';",
     'sim/c.ts': "import '../src/raft/c.ts';",
-    'src/apps/cli/main.ts':
-      "import '../../raft/a.ts';\nnew URL('../../sqlite/worker.js', import.meta.url);",
+    'src/cli/main.ts': "import '../raft/a.ts';\nnew URL('../sqlite/worker.js', import.meta.url);",
   };
   assert.deepEqual(dead(files), []);
 });
@@ -32,5 +31,5 @@ test('checkDead() accepts files used by sources, tests, the simulator or as work
 test('checkDead() accepts entry points', () => {
   const manifest = { exports: { '.': './dist/index.js' } };
   const files = { 'package.json': JSON.stringify(manifest), 'src/index.ts': '' };
-  assert.deepEqual(dead({ ...files, 'src/apps/cli/main.ts': '' }), []);
+  assert.deepEqual(dead({ ...files, 'src/cli/main.ts': '' }), []);
 });

@@ -14,9 +14,9 @@ test('checkGuest() reports global time and classes in the library, and raw threa
     'new Worker(file);',
     'socket.setTimeout(1); new Date(0); new WorkerPool(); class A { setTimeout(ms: number) {} }',
   ].join('\n');
-  const files = { 'src/apps/cli/a.ts': text, 'src/sdk/a.test.ts': text, 'src/sdk/a.ts': text };
+  const files = { 'src/cli/a.ts': text, 'src/sdk/a.test.ts': text, 'src/sdk/a.ts': text };
   assert.deepEqual(
     checkGuest(makeRepository(files)).map(({ file, line }) => `${file}:${line}`),
-    ['src/apps/cli/a.ts:6', ...[1, 2, 3, 4, 5, 6].map((line) => `src/sdk/a.ts:${line}`)],
+    ['src/cli/a.ts:6', ...[1, 2, 3, 4, 5, 6].map((line) => `src/sdk/a.ts:${line}`)],
   );
 });

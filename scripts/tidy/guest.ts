@@ -1,8 +1,10 @@
 import { type Finding, type Repository, isTest, lineAt } from './repository.ts';
 
 /** The code that can run on an application's thread. The rest has its process to itself. */
-const LIBRARY =
-  /^src\/(?!apps\/(?!key-value)|volume\/fuse|base\/system\/real-time|base\/pure\/realms)/;
+const LIBRARY = new RegExp(
+  '^src/(?!cli/|programs/(?!key-value)|process/|volume/(?:fuse|mount|attach)/|' +
+    'application/(?:launch/|proxy/socket)|base/system/(?:real-time|progress)|base/pure/realms)',
+);
 
 const FAKED = 'fake timers replace this: use a Clock, or base/system/system.ts';
 

@@ -24,13 +24,16 @@ test('checkImports() rejects an import of a later area, also of types and in tes
   assert.equal(findings('src/sdk/api/x.ts', "import type { T } from '../../node/t.ts';").length, 1);
   assert.equal(findings('src/sdk/api/x.ts', "let t: import('../../node/t.ts').T;").length, 1);
   assert.equal(findings('src/node/x.ts', "import '../index.ts';").length, 1);
-  assert.equal(findings('src/index.ts', "import './apps/a.ts';").length, 1);
+  assert.equal(findings('src/index.ts', "import './cli/a.ts';").length, 1);
   assert.equal(findings('src/base/x.test.ts', "import '../sqlite/a.ts';").length, 1);
 });
 
 test('checkImports() rejects imports of files outside src/', () => {
   for (const target of ['../../sim/disk.ts', '../../test/a.ts', '../../scripts/root.ts']) {
-    assert.match(findings('src/apps/cli/x.ts', `import '../${target}';`).join(), /must not import/);
+    assert.match(
+      findings('src/cli/serve/x.ts', `import '../${target}';`).join(),
+      /must not import/,
+    );
   }
 });
 

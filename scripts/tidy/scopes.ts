@@ -1,6 +1,9 @@
 import { type Finding, type Repository, isTest, lineAt } from './repository.ts';
 
-const FOLDERS = /^src\/(?:cluster|replication\/host|apps\/run)\//;
+const FOLDERS = new RegExp(
+  '^src/(?:replication/host|cluster|process|volume(?!/fuse)|' +
+    'application|node/recovery|cli/drivers)/',
+);
 
 const RULES: readonly (readonly [RegExp, string])[] = [
   [

@@ -11,7 +11,7 @@ test('checkWriters() reports a file of the product that writes and cannot sync',
     'src/b.ts': "import { writeFile } from 'node:fs/promises';\n\nawait writeFile(a, b);",
     'src/syncs.ts': `import { syncName } from './base/disk/durable.ts';\n${writes}`,
     'src/reads.ts': "import fs from 'node:fs';\nfs.readlinkSync(a); disk.rename(a, b);",
-    'src/apps/shell/history.ts': writes,
+    'src/cli/shell/history.ts': writes,
     'src/a.test.ts': writes,
     'bench/a.ts': writes,
   };

@@ -14,37 +14,33 @@ const SYNCING_MODULE = /\/(?:durable|sync-directory|save-file)\.ts$/;
 
 /** The files that need none of those modules, by the reason. */
 const EXEMPT: Readonly<Record<string, readonly string[]>> = {
-  'they sync by themselves': [
-    'base/disk/durable',
-    'volume/fuse/scratch-files',
-    'apps/cli/bench/syncs',
-  ],
+  'they sync by themselves': ['base/disk/durable', 'volume/fuse/scratch-files', 'cli/bench/syncs'],
   'nothing reads their files after a restart': [
-    'apps/attach/plugin/plugin-server',
-    'apps/attach/shared-mount',
-    'apps/cli/import/file',
-    'apps/compat/marmot/pane',
-    'apps/run/jobs/job-server',
-    'apps/run/volume/volume-launcher',
+    'volume/attach/plugin/plugin-server',
+    'volume/attach/shared-mount',
+    'cli/import/file',
+    'cli/compat/marmot/pane',
+    'application/launch/jobs/job-server',
+    'application/launch/volume-launcher',
     'replication/host/read-catalog',
     'sdk/driver/file-calls',
     'server/driver/handles',
     'sqlite/pages/spill-file',
     'volume/fuse/gate-counter',
-    'volume/fuse/writing-containers',
+    'process/writing-containers',
   ],
   'the next start makes their folders again': [
-    'apps/attach/plugin/volume-plugin',
-    'apps/run/profile/user-folders',
+    'volume/attach/plugin/volume-plugin',
+    'application/launch/profile/user-folders',
   ],
   'they write to pipes, sockets or devices': [
-    'apps/cli/log-output',
+    'cli/log-output',
     'sdk/driver/store/channel',
     'volume/fuse/channel',
     'volume/fuse/device',
     'volume/fuse/mount-process',
   ],
-  'they promise nothing': ['apps/cli/help/guide-files', 'apps/shell/history'],
+  'they promise nothing': ['cli/help/guide-files', 'cli/shell/history'],
 };
 
 const MESSAGE =

@@ -3,7 +3,7 @@
 import type { Bug } from './bug.ts';
 
 const CONNECTION = 'database/pages/page-connection.ts';
-const SUPERVISOR = 'cluster/application/supervisor.ts';
+const SUPERVISOR = 'application/supervisor/supervisor.ts';
 const TERM = 'cluster/control/term.ts';
 
 /** The bugs, by name. */
@@ -58,11 +58,11 @@ export const APPLICATION_BUGS: Readonly<Record<string, Bug>> = {
   },
   'application: starts empty while a node is away': {
     story: 'script/absent-owner',
-    edits: [['cluster/application/files.ts', 'if (mayLack || ', 'if (true || ']],
+    edits: [['application/supervisor/files.ts', 'if (mayLack || ', 'if (true || ']],
   },
   'application: a removed file keeps its database': {
     story: 'application/one',
-    edits: [['cluster/application/file-changes.ts', 'await databases.drop(record);', '']],
+    edits: [['application/supervisor/file-changes.ts', 'await databases.drop(record);', '']],
   },
   'application: a replica asks for the leadership': {
     story: 'script/replica-host',

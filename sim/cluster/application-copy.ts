@@ -1,7 +1,7 @@
+import type { Copy } from '../../src/application/supervisor/supervisor.ts';
 import { isOutcomeUnknown } from '../../src/base/pure/error-table.ts';
 import { messageOf, QuorliteError } from '../../src/base/pure/errors.ts';
 import { sleep } from '../../src/base/system/waiting.ts';
-import type { Copy } from '../../src/cluster/application/supervisor.ts';
 import type { Term } from '../../src/cluster/control/term.ts';
 import type { PageConnection, PageView } from '../../src/database/pages/page-connection.ts';
 import type { AssembledNode } from '../../src/node/assemble.ts';

@@ -1,8 +1,8 @@
 /** The SQLite of a simulated application. It works on a whole image of the database. */
 
+import type { FileEntry, LocalFiles } from '../../src/application/supervisor/local-files.ts';
 import { must } from '../../src/base/pure/assert.ts';
 import { ByteWriter, equalBytes } from '../../src/base/pure/bytes.ts';
-import type { FileEntry, LocalFiles } from '../../src/cluster/application/local-files.ts';
 import { textFrom } from '../../src/sqlite/execute/schema.ts';
 import { PAGE_BYTES } from '../../src/sqlite/pages/base-file.ts';
 import type { PagePart } from '../../src/sqlite/request/page-change.ts';

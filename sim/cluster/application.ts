@@ -1,5 +1,5 @@
+import type { Supervision } from '../../src/application/supervisor/supervisor.ts';
 import { messageOf, QuorliteError } from '../../src/base/pure/errors.ts';
-import type { Supervision } from '../../src/cluster/application/supervisor.ts';
 import type { AssembledNode } from '../../src/node/assemble.ts';
 import type { Draw } from '../common/random.ts';
 import { APPLICATION_DATABASES, SimulatedCopy } from './application-copy.ts';

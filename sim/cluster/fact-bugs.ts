@@ -53,36 +53,36 @@ export const FACT_BUGS: Readonly<Record<string, Bug>> = {
     edits: [['cluster/archive/manifest.ts', ' && archived.ending !== null', '']],
   },
   'facts: a held truncation zeroes another file': {
-    story: 'src/cluster/volume/queue.test.ts',
-    edits: [['cluster/volume/queue.ts', ' && change.ino === ino', '']],
+    story: 'src/volume/store/queue.test.ts',
+    edits: [['volume/store/queue.ts', ' && change.ino === ino', '']],
   },
   'facts: a held write shows in another file': {
-    story: 'src/cluster/volume/queue.test.ts',
-    edits: [['cluster/volume/queue.ts', ' || change.ino !== ino', '']],
+    story: 'src/volume/store/queue.test.ts',
+    edits: [['volume/store/queue.ts', ' || change.ino !== ino', '']],
   },
   'facts: a held file is read from its blob': {
-    story: 'src/cluster/volume/queue.test.ts',
-    edits: [['cluster/volume/queue.ts', 'hold?.updates.concerns(question.ino)', 'false']],
+    story: 'src/volume/store/queue.test.ts',
+    edits: [['volume/store/queue.ts', 'hold?.updates.concerns(question.ino)', 'false']],
   },
   'facts: recover misses a growing archive': {
-    story: 'src/apps/cli/recover/archive-check.test.ts',
-    edits: [['apps/cli/recover/archive-check.ts', 'later.number > manifest.number', 'false']],
+    story: 'src/cli/recover/archive-check.test.ts',
+    edits: [['cli/recover/archive-check.ts', 'later.number > manifest.number', 'false']],
   },
   'facts: recover trusts a damaged archive': {
-    story: 'src/apps/cli/recover/archive-check.test.ts',
-    edits: [['apps/cli/recover/archive-check.ts', 'damage !== null', 'false']],
+    story: 'src/cli/recover/archive-check.test.ts',
+    edits: [['cli/recover/archive-check.ts', 'damage !== null', 'false']],
   },
   "facts: recover trusts another cluster's archive": {
-    story: 'src/apps/cli/recover/archive-check.test.ts',
-    edits: [['apps/cli/recover/archive-check.ts', ' || manifest.cluster !== survived.cluster', '']],
+    story: 'src/cli/recover/archive-check.test.ts',
+    edits: [['cli/recover/archive-check.ts', ' || manifest.cluster !== survived.cluster', '']],
   },
   'facts: recover takes a refusing node for lost': {
-    story: 'src/apps/cli/recover/others.test.ts',
-    edits: [['apps/cli/recover/others.ts', ' || status === 403', '']],
+    story: 'src/cli/recover/others.test.ts',
+    edits: [['cli/recover/others.ts', ' || status === 403', '']],
   },
   'facts: recover sends its login without TLS': {
-    story: 'src/apps/cli/recover/others.test.ts',
-    edits: [['apps/cli/recover/others.ts', 'isSecure && !hasTls(member)', 'false']],
+    story: 'src/cli/recover/others.test.ts',
+    edits: [['cli/recover/others.ts', 'isSecure && !hasTls(member)', 'false']],
   },
   'facts: recover counts an unusable log': {
     story: 'src/cluster/databases/surviving-data.test.ts',
@@ -97,42 +97,40 @@ export const FACT_BUGS: Readonly<Record<string, Bug>> = {
     edits: [['cluster/databases/surviving-data.ts', ' && last.index >= record.begins', '']],
   },
   'facts: a new owner keeps the set-user-ID bit': {
-    story: 'src/cluster/volume/manage/creation.test.ts',
-    edits: [['cluster/volume/manage/creation.ts', 'MODE.setUser | ', '']],
+    story: 'src/volume/service/manage/creation.test.ts',
+    edits: [['volume/service/manage/creation.ts', 'MODE.setUser | ', '']],
   },
   'facts: a directory loses its set-group-ID bit': {
-    story: 'src/cluster/volume/manage/creation.test.ts',
-    edits: [['cluster/volume/manage/creation.ts', ' && (mode & MODE.type) === MODE.file', '']],
+    story: 'src/volume/service/manage/creation.test.ts',
+    edits: [['volume/service/manage/creation.ts', ' && (mode & MODE.type) === MODE.file', '']],
   },
   'facts: any mark makes a member': {
-    story: 'src/apps/run/instance/members.test.ts',
-    edits: [['apps/run/instance/members.ts', 'startsWith(this.#scope.mark)', "startsWith('7')"]],
+    story: 'src/process/members.test.ts',
+    edits: [['process/members.ts', 'startsWith(this.#scope.mark)', "startsWith('7')"]],
   },
   "facts: the node's ancestors are members": {
-    story: 'src/apps/run/instance/members.test.ts',
-    edits: [['apps/run/instance/members.ts', 'all.get(own.parent)', 'undefined']],
+    story: 'src/process/members.test.ts',
+    edits: [['process/members.ts', 'all.get(own.parent)', 'undefined']],
   },
   "facts: the mount's process is a member": {
-    story: 'src/apps/run/instance/members.test.ts',
-    edits: [['apps/run/instance/members.ts', ' && session !== owner', '']],
+    story: 'src/process/members.test.ts',
+    edits: [['process/members.ts', ' && session !== owner', '']],
   },
   'facts: a reused process id stays a member': {
-    story: 'src/apps/run/instance/members.test.ts',
-    edits: [['apps/run/instance/members.ts', 'new Set(members.map(({ pid }) => pid))', 'pids']],
+    story: 'src/process/members.test.ts',
+    edits: [['process/members.ts', 'new Set(members.map(({ pid }) => pid))', 'pids']],
   },
   'facts: a process ends with its first thread': {
-    story: 'src/apps/run/instance/members.test.ts',
-    edits: [['apps/run/watcher/processes.ts', 'Threads:\\t1\\n', 'Threads:']],
+    story: 'src/process/members.test.ts',
+    edits: [['process/processes.ts', 'Threads:\\t1\\n', 'Threads:']],
   },
   'facts: a container that only reads is a member': {
-    story: 'src/apps/run/instance/members.test.ts',
-    edits: [['apps/run/instance/containers.ts', ' || !mount.isWritable', '']],
+    story: 'src/process/members.test.ts',
+    edits: [['process/containers.ts', ' || !mount.isWritable', '']],
   },
   "facts: a backup's container is a member": {
-    story: 'src/apps/run/instance/members.test.ts',
-    edits: [
-      ['apps/run/instance/containers.ts', 'writers.has(String(containerKeyOf(mounts)))', 'true'],
-    ],
+    story: 'src/process/members.test.ts',
+    edits: [['process/containers.ts', 'writers.has(String(containerKeyOf(mounts)))', 'true']],
   },
   'facts: placement forgets a departure': {
     story: 'src/cluster/catalog/placement/landscape.test.ts',

@@ -12,8 +12,8 @@ import {
 } from '../../src/cluster/databases/surviving-data.ts';
 import { listedIn, moveLogEnds, optionsOf } from '../../src/cluster/databases/survivor.ts';
 import { lastWriteMsOf } from '../../src/cluster/local/node-logs.ts';
-import { decideRecovery } from '../../src/cluster/recovery/decision.ts';
 import { openDatabase } from '../../src/database/open.ts';
+import { decideRecovery } from '../../src/node/recovery/decision.ts';
 import { configIn } from '../../src/replication/host/groups/hosted-group.ts';
 import { CLUSTER_GROUP } from '../../src/replication/host/node-ports.ts';
 import { openStorage } from '../../src/replication/host/open-storage.ts';
@@ -30,7 +30,7 @@ import type { Cluster } from './cluster.ts';
 import { DATA, type Machine } from './machine.ts';
 import type { World } from './world.ts';
 // A node loads this when it needs it, and the simulated time would not wait for the file.
-import '../../src/cluster/recovery/finish.ts';
+import '../../src/node/recovery/finish.ts';
 
 /** The options of the command. */
 type RecoverFlags = {

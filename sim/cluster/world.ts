@@ -2,9 +2,9 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
+import type { Endpoint } from '../../src/application/proxy/endpoint.ts';
+import type { ProxyRequest } from '../../src/application/proxy/stream-codec.ts';
 import { sleep } from '../../src/base/system/waiting.ts';
-import type { Endpoint } from '../../src/cluster/proxy/endpoint.ts';
-import type { ProxyRequest } from '../../src/cluster/proxy/stream-codec.ts';
 import { MachineClock, SimulatedClock } from '../common/clock.ts';
 import { Events } from '../common/events.ts';
 import { Lifetime } from '../common/lifetime.ts';

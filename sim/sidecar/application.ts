@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 
-import { CONFLICTS } from '../../src/apps/sidecar/file/layout.ts';
 import { messageOf } from '../../src/base/pure/errors.ts';
+import { CONFLICTS } from '../../src/programs/sidecar/file/layout.ts';
 import type { Draw } from '../common/random.ts';
 import { Ledger } from './ledger.ts';
 import type { Site } from './site.ts';

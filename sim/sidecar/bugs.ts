@@ -2,9 +2,9 @@
 
 import type { Bug } from '../cluster/bug.ts';
 
-const REPLICA = 'apps/sidecar/replica.ts';
-const SUCCESSION = 'apps/sidecar/active/succession.ts';
-const WITHDRAW = 'apps/sidecar/active/withdraw.ts';
+const REPLICA = 'programs/sidecar/replica.ts';
+const SUCCESSION = 'programs/sidecar/active/succession.ts';
+const WITHDRAW = 'programs/sidecar/active/withdraw.ts';
 
 /** The bugs, by name. */
 export const SIDECAR_BUGS: Readonly<Record<string, Bug>> = {
@@ -49,6 +49,6 @@ export const SIDECAR_BUGS: Readonly<Record<string, Bug>> = {
   },
   'sidecar: a row keeps the key of a parent that has lost it': {
     story: 'sidecar/all',
-    edits: [['apps/sidecar/rows/merge.ts', 'if (isLost)', 'if (false)']],
+    edits: [['programs/sidecar/rows/merge.ts', 'if (isLost)', 'if (false)']],
   },
 };

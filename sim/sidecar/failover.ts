@@ -5,11 +5,11 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { stepsOf } from '../../src/apps/sidecar/active/supervision.ts';
-import { KEPT_MS } from '../../src/apps/sidecar/pruning.ts';
+import type { Copy, Supervision } from '../../src/application/supervisor/supervisor.ts';
 import { must } from '../../src/base/pure/assert.ts';
-import type { Copy, Supervision } from '../../src/cluster/application/supervisor.ts';
 import type { AssembledNode } from '../../src/node/assemble.ts';
+import { stepsOf } from '../../src/programs/sidecar/active/supervision.ts';
+import { KEPT_MS } from '../../src/programs/sidecar/pruning.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { Faults } from '../cluster/faults.ts';
 import type { Machine } from '../cluster/machine.ts';

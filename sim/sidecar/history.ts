@@ -6,7 +6,7 @@ import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { KEPT_MS } from '../../src/apps/sidecar/pruning.ts';
+import { KEPT_MS } from '../../src/programs/sidecar/pruning.ts';
 import { contentOf } from '../../test/sidecar/content.ts';
 import { Cluster } from '../cluster/cluster.ts';
 import { drawMixed } from '../cluster/draw-plan.ts';

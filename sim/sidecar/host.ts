@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict';
 
-import { nodeShards } from '../../src/apps/sidecar/cluster/node-shards.ts';
-import type { Shards } from '../../src/apps/sidecar/cluster/shards.ts';
-import { LOG, WAITING } from '../../src/apps/sidecar/file/layout.ts';
-import { scan, SCAN_START } from '../../src/apps/sidecar/rows/scan.ts';
 import { QuorliteError } from '../../src/base/pure/errors.ts';
+import { nodeShards } from '../../src/programs/sidecar/cluster/node-shards.ts';
+import type { Shards } from '../../src/programs/sidecar/cluster/shards.ts';
+import { LOG, WAITING } from '../../src/programs/sidecar/file/layout.ts';
+import { scan, SCAN_START } from '../../src/programs/sidecar/rows/scan.ts';
 import type { Machine, Running } from '../cluster/machine.ts';
 import type { World } from '../cluster/world.ts';
 import type { Draw } from '../common/random.ts';

@@ -7,7 +7,7 @@
 
 import assert from 'node:assert/strict';
 
-import { CONFLICTS } from '../../src/apps/sidecar/file/layout.ts';
+import { CONFLICTS } from '../../src/programs/sidecar/file/layout.ts';
 import { quoted } from '../../src/sqlite/text/quote.ts';
 import type { Site } from './site.ts';
 

@@ -7,8 +7,8 @@
 import assert from 'node:assert/strict';
 import { DatabaseSync } from 'node:sqlite';
 
-import { CONFLICTS } from '../../src/apps/sidecar/file/layout.ts';
 import { messageOf } from '../../src/base/pure/errors.ts';
+import { CONFLICTS } from '../../src/programs/sidecar/file/layout.ts';
 import { contentOf, rowsOf } from '../../test/sidecar/content.ts';
 import { savedBy, tokensOf } from './ledger.ts';
 import type { Site } from './site.ts';

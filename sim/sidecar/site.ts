@@ -1,12 +1,12 @@
 import { renameSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 
-import type { Shards } from '../../src/apps/sidecar/cluster/shards.ts';
-import { openFile } from '../../src/apps/sidecar/file/install.ts';
-import { Replicator, type ReplicatorOptions } from '../../src/apps/sidecar/replicator.ts';
-import { type SidecarStatus, statusOf } from '../../src/apps/sidecar/status.ts';
 import type { Clock } from '../../src/base/pure/clock.ts';
 import { type Random, Sfc32 } from '../../src/base/pure/prng.ts';
+import type { Shards } from '../../src/programs/sidecar/cluster/shards.ts';
+import { openFile } from '../../src/programs/sidecar/file/install.ts';
+import { Replicator, type ReplicatorOptions } from '../../src/programs/sidecar/replicator.ts';
+import { type SidecarStatus, statusOf } from '../../src/programs/sidecar/status.ts';
 import { rowsOf } from '../../test/sidecar/content.ts';
 import { hashText } from '../common/random.ts';
 

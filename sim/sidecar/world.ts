@@ -6,10 +6,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { nodeShards } from '../../src/apps/sidecar/cluster/node-shards.ts';
-import type { Shards } from '../../src/apps/sidecar/cluster/shards.ts';
 import type { Clock } from '../../src/base/pure/clock.ts';
 import { SYSTEM_CLOCK } from '../../src/base/system/system.ts';
+import { nodeShards } from '../../src/programs/sidecar/cluster/node-shards.ts';
+import type { Shards } from '../../src/programs/sidecar/cluster/shards.ts';
 import { decodeWork } from '../../src/sqlite/request/decode.ts';
 import { encodeWork } from '../../src/sqlite/request/encode.ts';
 import { TestCluster } from '../../test/cluster/nodes.ts';

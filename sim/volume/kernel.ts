@@ -2,7 +2,6 @@ import { posix } from 'node:path';
 
 import { assert, must, unreachable } from '../../src/base/pure/assert.ts';
 import { markHandled } from '../../src/base/system/failures.ts';
-import type { VolumeStore } from '../../src/cluster/volume/store.ts';
 import { holdOf } from '../../src/volume/core/holds.ts';
 import { FileError, MODE } from '../../src/volume/core/inode.ts';
 import type { ListedEntry } from '../../src/volume/core/listing.ts';
@@ -19,6 +18,7 @@ import {
   type VolumeStart,
 } from '../../src/volume/core/protocol.ts';
 import { type EntryName, Volume } from '../../src/volume/core/volume.ts';
+import type { VolumeStore } from '../../src/volume/store/store.ts';
 import { Content, type FileCall, type Folder, madeBy, type ModelInode } from './folder.ts';
 import { modelXattrsOf, xattrChangeOf } from './xattrs.ts';
 

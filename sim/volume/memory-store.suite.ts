@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 
-import { volumeLimits } from '../../src/cluster/volume/limits.ts';
 import { toPlain } from '../../src/sqlite/pages/first-page.ts';
 import type { HoldKind } from '../../src/volume/core/holds.ts';
 import { MODE } from '../../src/volume/core/inode.ts';
@@ -17,6 +16,7 @@ import {
 } from '../../src/volume/core/protocol.ts';
 import { statedBytes } from '../../src/volume/core/sqlite-format.ts';
 import { NO_XATTRS, xattrBytesOf, type Xattrs } from '../../src/volume/core/xattrs.ts';
+import { volumeLimits } from '../../src/volume/tables/limits.ts';
 import { Content } from './folder.ts';
 import { AMPLE } from './kernel.ts';
 

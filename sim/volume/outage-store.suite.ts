@@ -5,10 +5,6 @@ import { silentLogger } from '../../src/base/pure/logger.ts';
 import { ManualClock } from '../../src/base/pure/manual-clock.ts';
 import { Scope } from '../../src/base/system/scope.ts';
 import type { Change } from '../../src/cluster/catalog/ask.ts';
-import { FOLDER_TABLES, storeInode } from '../../src/cluster/volume/folder-schema.ts';
-import { FolderTable } from '../../src/cluster/volume/folder-table.ts';
-import { volumeLimits } from '../../src/cluster/volume/limits.ts';
-import { type Shipment, VolumeQueue } from '../../src/cluster/volume/queue.ts';
 import type { HoldKind } from '../../src/volume/core/holds.ts';
 import {
   PAGE_BYTES,
@@ -17,6 +13,10 @@ import {
   type VolumeStart,
 } from '../../src/volume/core/protocol.ts';
 import { statedBytes, viewOf } from '../../src/volume/core/sqlite-format.ts';
+import { type Shipment, VolumeQueue } from '../../src/volume/store/queue.ts';
+import { FOLDER_TABLES, storeInode } from '../../src/volume/tables/folder-schema.ts';
+import { FolderTable } from '../../src/volume/tables/folder-table.ts';
+import { volumeLimits } from '../../src/volume/tables/limits.ts';
 import { Content } from './folder.ts';
 import { AMPLE } from './kernel.ts';
 import { Crash, ROOT_INODE } from './memory-store.suite.ts';

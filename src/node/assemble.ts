@@ -1,3 +1,4 @@
+import { Application } from '../application/supervisor/application.ts';
 import { CertificateWatch } from '../base/net/certificate-watch.ts';
 import { PeerTls } from '../base/net/tls-peers.ts';
 import type { Clock } from '../base/pure/clock.ts';
@@ -6,7 +7,6 @@ import type { Address } from '../base/pure/ids.ts';
 import type { Random } from '../base/pure/prng.ts';
 import { checkPackageFiles } from '../base/system/package-files.ts';
 import { SYSTEM_CLOCK, SystemRandom } from '../base/system/system.ts';
-import { Application } from '../cluster/application/application.ts';
 import type { VolumeRestoreSteps } from '../cluster/archive/restore-cluster.ts';
 import type { ArchiveService, ArchiveSettings } from '../cluster/archive/service.ts';
 import type { AutoBackups } from '../cluster/backups/auto-backups.ts';
@@ -302,7 +302,7 @@ async function leaveCluster(node: RunningNode, logger: NodeOptions['logger']): P
 /** Like the archive's own code, this is loaded only when it is needed. */
 const VOLUME_STEPS: VolumeRestoreSteps = {
   align: async (...given) =>
-    (await import('../cluster/volume/past/align-volumes.ts')).alignVolumes(...given),
+    (await import('../volume/past/align-volumes.ts')).alignVolumes(...given),
   fetchBlobs: async (...given) =>
-    (await import('../cluster/volume/past/archived-files.ts')).fetchBlobs(...given),
+    (await import('../volume/past/archived-files.ts')).fetchBlobs(...given),
 };

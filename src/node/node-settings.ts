@@ -1,13 +1,13 @@
+import type { ProxySettings } from '../application/proxy/proxy.ts';
+import type { LocalFiles } from '../application/supervisor/local-files.ts';
 import type { PeerTlsSettings } from '../base/net/tls-settings.ts';
-import type { LocalFiles } from '../cluster/application/local-files.ts';
+import type { OwnFile } from '../base/pure/own-file.ts';
 import type { ArchiveSettings } from '../cluster/archive/service.ts';
 import type { DiscoveryOptions } from '../cluster/discovery/parse.ts';
 import type { NodeOptions, RunningNode } from '../cluster/local/node-options.ts';
-import type { ProxySettings } from '../cluster/proxy/proxy.ts';
-import type { LocalFolder } from '../cluster/volume/local-folder.ts';
 import type { HistoryPart } from '../database/changes/history-files.ts';
 import type { Exposition } from '../server/metrics/exposition.ts';
-import type { OwnFile } from './own-file.ts';
+import type { LocalFolder } from '../volume/tables/local-folder.ts';
 import type { GrpcSettings, HttpSettings } from './server-settings.ts';
 
 /** An application that runs inside a node, and adds to what the node shows. */

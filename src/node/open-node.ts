@@ -8,7 +8,7 @@ import type { Recovery } from '../cluster/databases/recovery.ts';
 import { DatabaseNode } from '../cluster/local/database-node.ts';
 import type { NodeOptions, RunningNode } from '../cluster/local/node-options.ts';
 import { Users } from '../cluster/users/users.ts';
-import { inlineExtents } from '../cluster/volume/past/inline.ts';
+import { inlineExtents } from '../volume/past/inline.ts';
 import { beginUpgrade } from './upgrade/index.ts';
 
 /**
@@ -40,7 +40,7 @@ export async function openNode(
     databases.leave(new QuorliteError('stopping', `This node has stopped: ${reason}`));
   };
   const finish = async (parts: ClusterParts, recovery: Recovery): Promise<void> => {
-    const { finishRecovery } = await import('../cluster/recovery/finish.ts');
+    const { finishRecovery } = await import('./recovery/finish.ts');
     await finishRecovery(parts, recovery, options.archiveAccess ?? null);
   };
   const complete = { ...options, inlineExtents };

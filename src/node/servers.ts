@@ -1,3 +1,4 @@
+import type { Application } from '../application/supervisor/application.ts';
 import type { CertificateWatch } from '../base/net/certificate-watch.ts';
 import { HTTP_PROTOCOLS, TlsAcceptor } from '../base/net/tls-acceptor.ts';
 import { CredentialStore } from '../base/net/tls-credentials.ts';
@@ -7,7 +8,6 @@ import type { Logger } from '../base/pure/logger.ts';
 import { VERSION } from '../base/pure/version.ts';
 import { spareDescriptors } from '../base/system/open-files.ts';
 import { loadOptional } from '../base/system/package-files.ts';
-import type { Application } from '../cluster/application/application.ts';
 import type { ArchiveService } from '../cluster/archive/service.ts';
 import type { AutoBackups } from '../cluster/backups/auto-backups.ts';
 import type { NodeDatabases } from '../cluster/databases/databases.ts';

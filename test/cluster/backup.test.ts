@@ -9,8 +9,8 @@ import { DatabaseSync } from 'node:sqlite';
 import { after, before, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 
-import { makeLocalCluster, type LocalCluster } from '../../src/apps/cli/local-cluster.ts';
-import { heal } from '../../src/apps/demo/killer.ts';
+import { heal } from '../../src/cli/demo/killer.ts';
+import { makeLocalCluster, type LocalCluster } from '../../src/cli/local-cluster.ts';
 import { connect } from '../../src/sdk/remote/index.ts';
 import { ELECTION_ARGS, until } from './nodes.ts';
 import { Program, runProgram } from './program.ts';

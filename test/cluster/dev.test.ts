@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 
-import { chainOf, isReady } from '../../src/apps/cli/ask.ts';
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
+import { chainOf, isReady } from '../../src/cli/ask.ts';
 import { until } from './nodes.ts';
 import { isAlive, Program, runProgram } from './program.ts';
 

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { silentLogger } from '../../src/base/pure/logger.ts';
 import type { NodeOptions, RunningNode } from '../../src/cluster/local/node-options.ts';
 import { openNode } from '../../src/node/open-node.ts';

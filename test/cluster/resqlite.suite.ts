@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before } from 'node:test';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
-import { ResqliteClient } from '../../src/apps/resqlite/client.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
+import { ResqliteClient } from '../../src/programs/resqlite/client.ts';
 import { until } from './nodes.ts';
 import { Program } from './program.ts';
 

@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 
-import { makeLocalCluster, type LocalCluster } from '../../src/apps/cli/local-cluster.ts';
-import { heal } from '../../src/apps/demo/killer.ts';
+import { heal } from '../../src/cli/demo/killer.ts';
+import { makeLocalCluster, type LocalCluster } from '../../src/cli/local-cluster.ts';
 import { connect } from '../../src/sdk/remote/connect.ts';
 import { ELECTION_ARGS } from './nodes.ts';
 import { runProgram, type Ended } from './program.ts';

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 
-import { makeLocalCluster, type LocalCluster } from '../../src/apps/cli/local-cluster.ts';
-import { heal } from '../../src/apps/demo/killer.ts';
+import { heal } from '../../src/cli/demo/killer.ts';
+import { makeLocalCluster, type LocalCluster } from '../../src/cli/local-cluster.ts';
 import { runProgram } from './program.ts';
 import { missingTmux, Terminal } from './terminal.ts';
 

@@ -8,12 +8,12 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { connect, type TLSSocket } from 'node:tls';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
 import {
   Authority,
   CertificateFolder,
   type CertificateOptions,
 } from '../../src/base/net/certificates.suite.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { ELECTION_ARGS, until } from './nodes.ts';
 import { Program } from './program.ts';
 

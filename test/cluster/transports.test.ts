@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { test } from 'node:test';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { must } from '../../src/base/pure/assert.ts';
 import { open, type Quorlite } from '../../src/index.ts';
 import { loadTransport, TRANSPORT_NAMES } from '../../src/replication/peer/transports.ts';

@@ -12,8 +12,8 @@ import { promisify } from 'node:util';
 
 import { WebSocket } from 'ws';
 
-import { type LocalCluster, makeLocalCluster } from '../../src/apps/cli/local-cluster.ts';
-import { heal } from '../../src/apps/demo/killer.ts';
+import { heal } from '../../src/cli/demo/killer.ts';
+import { type LocalCluster, makeLocalCluster } from '../../src/cli/local-cluster.ts';
 import { connect } from '../../src/sdk/remote/index.ts';
 import { ELECTION_ARGS, until } from './nodes.ts';
 import { MAIN, Program, runProgram } from './program.ts';

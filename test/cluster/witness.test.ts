@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { readdir } from 'node:fs/promises';
 import { test } from 'node:test';
 
-import { roleOf } from '../../src/apps/cli/cluster/members.ts';
 import { silentLogger } from '../../src/base/pure/logger.ts';
+import { roleOf } from '../../src/cli/cluster/members.ts';
 import { openSurvivor } from '../../src/cluster/databases/survivor.ts';
 import { NO_BOUNDS } from '../../src/database/requests/request.ts';
 import { toNode } from '../../src/sdk/remote/administration.ts';

@@ -12,8 +12,8 @@ import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { after, before, test } from 'node:test';
 
-import { type LocalCluster, makeLocalCluster } from '../../src/apps/cli/local-cluster.ts';
-import { currentLeader, heal } from '../../src/apps/demo/killer.ts';
+import { currentLeader, heal } from '../../src/cli/demo/killer.ts';
+import { type LocalCluster, makeLocalCluster } from '../../src/cli/local-cluster.ts';
 import type { Quorlite } from '../../src/index.ts';
 import { connect } from '../../src/sdk/remote/index.ts';
 import { until } from '../cluster/nodes.ts';

@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { open } from '../../src/index.ts';
 import { type LibsqlClient, toLibsql } from '../../src/sdk/libsql/index.ts';
 import { LibraryCluster } from '../library/nodes.ts';

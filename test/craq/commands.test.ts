@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, mock, test } from 'node:test';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
-import { run } from '../../src/apps/cli/run.ts';
-import { decodeItem } from '../../src/apps/key-value/formats.ts';
-import { CraqClient, lmdbStore } from '../../src/apps/key-value/index.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
+import { run } from '../../src/cli/run.ts';
+import { decodeItem } from '../../src/programs/key-value/formats.ts';
+import { CraqClient, lmdbStore } from '../../src/programs/key-value/index.ts';
 import { until } from '../cluster/nodes.ts';
 import { Program, runProgram } from '../cluster/program.ts';
 import { shown, upTo } from './operations.ts';
@@ -81,7 +81,7 @@ test("the client's commands print the expected output and errors", async () => {
 });
 
 test('after kill -9 under load, every store has applied each write once', async () => {
-  const memory = new URL('../../src/apps/key-value/stores/memory.ts', import.meta.url);
+  const memory = new URL('../../src/programs/key-value/stores/memory.ts', import.meta.url);
   writeFileSync(module, `export { memoryStore as default } from '${memory.href}';`);
   for (const at of [B, D]) await start(at);
   const sums: number[] = [];

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { Item, KeyValue } from '../../src/apps/key-value/index.ts';
+import type { Item, KeyValue } from '../../src/programs/key-value/index.ts';
 
 /** Formats an item as `version:value`. */
 export function shown({ version, value }: Item): string {

@@ -8,7 +8,8 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
+import { silentLogger } from '../../src/base/pure/logger.ts';
 import {
   CraqClient,
   type CraqProcess,
@@ -17,9 +18,8 @@ import {
   sqliteStore,
   startCoordinator,
   startNode,
-} from '../../src/apps/key-value/index.ts';
-import { ATTEMPT_MS } from '../../src/apps/key-value/node/protocol.ts';
-import { silentLogger } from '../../src/base/pure/logger.ts';
+} from '../../src/programs/key-value/index.ts';
+import { ATTEMPT_MS } from '../../src/programs/key-value/node/protocol.ts';
 import { until } from '../cluster/nodes.ts';
 import { ELECTION_MS } from '../fault/cluster.ts';
 import { shown, testOperations } from './operations.ts';

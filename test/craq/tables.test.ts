@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 
-import { chainOf, type KeyValue, openKeyValue } from '../../src/apps/key-value/index.ts';
-import { ChainTable } from '../../src/apps/key-value/table/chain-table.ts';
+import { chainOf, type KeyValue, openKeyValue } from '../../src/programs/key-value/index.ts';
+import { ChainTable } from '../../src/programs/key-value/table/chain-table.ts';
 import { connect, type Quorlite } from '../../src/sdk/remote/index.ts';
 import { until } from '../cluster/nodes.ts';
 import { ELECTION_MS } from '../fault/cluster.ts';

@@ -9,8 +9,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
-import { CraqClient, startCoordinator, startNode } from '../../src/apps/key-value/index.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
+import { CraqClient, startCoordinator, startNode } from '../../src/programs/key-value/index.ts';
 import { until } from '../cluster/nodes.ts';
 
 const LARGE = Buffer.alloc(2 ** 20, 'x');

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import type { Discovery } from '../../src/cluster/discovery/discovery.ts';
 import { ask } from '../../src/cluster/discovery/http.ts';
 import { parseDiscovery } from '../../src/cluster/discovery/parse.ts';

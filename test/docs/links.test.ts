@@ -6,7 +6,7 @@ import { basename, dirname, join, relative } from 'node:path';
 import { test } from 'node:test';
 
 import { ROOT } from '../../scripts/root.ts';
-import { readPage } from '../../src/apps/cli/help/manual.ts';
+import { readPage } from '../../src/cli/help/manual.ts';
 import { readPages } from './pages.ts';
 
 const pages = new Map(readPages().map(({ path, prose }) => [path, prose]));

@@ -6,9 +6,9 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 
-import { resolveOptions } from '../../src/apps/cli/options/table.ts';
-import { makeProgram } from '../../src/apps/cli/run.ts';
-import { serveOptions } from '../../src/apps/cli/serve/options.ts';
+import { resolveOptions } from '../../src/cli/options/table.ts';
+import { makeProgram } from '../../src/cli/run.ts';
+import { serveOptions } from '../../src/cli/serve/options.ts';
 
 /** Returns the arguments of each `quorlite` command in a script. Throws on a syntax error. */
 export function commandsOf(script: string): readonly (readonly string[])[] {

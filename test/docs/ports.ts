@@ -1,4 +1,4 @@
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 
 /**
  * The ports that examples in the docs may use. Tests map them to free ports in this order. Keep

@@ -27,7 +27,7 @@ registerHooks({
   },
   load(url, context, next) {
     const loaded = next(url, context);
-    if (!url.startsWith(`${ROOT}src/apps/`) && !url.startsWith(`${ROOT}dist/`)) return loaded;
+    if (!url.startsWith(`${ROOT}src/cli/`) && !url.startsWith(`${ROOT}dist/`)) return loaded;
     return { ...loaded, source: wrapPorts(readFileSync(new URL(url), 'utf8')) };
   },
 });

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import type { ArchiveStatus } from '../../src/cluster/archive/archiver.ts';
 import { until } from '../cluster/nodes.ts';
 import { type Ended, Program, runProgram } from '../cluster/program.ts';

@@ -10,7 +10,7 @@ import { test, type TestContext } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { programFile } from '../../src/base/system/package-files.ts';
 import { connect } from '../../src/sdk/remote/connect.ts';
 import { until } from '../cluster/nodes.ts';
@@ -70,7 +70,7 @@ test('a node serves and stops while its command fills their socket', { skip }, a
 
 test('a logger drops lines beyond its buffer, and says how many', { skip }, async () => {
   const program = `
-    import { createLogger } from '${import.meta.resolve('../../src/apps/cli/logger.ts')}';
+    import { createLogger } from '${import.meta.resolve('../../src/cli/logger.ts')}';
     const logger = createLogger({ level: 'info', format: 'json' });
     for (let n = 0; n < 5000; n++) logger.info('x'.repeat(1000), { n });
     console.log('done');

@@ -10,8 +10,8 @@ import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { test } from 'node:test';
 
-import type { NodeSpec } from '../../src/apps/cli/processes.ts';
 import { must } from '../../src/base/pure/assert.ts';
+import type { NodeSpec } from '../../src/cli/processes.ts';
 import { until } from '../cluster/nodes.ts';
 import { runProgram } from '../cluster/program.ts';
 import { cloneDirectory } from './clone.ts';

@@ -3,14 +3,14 @@ import os from 'node:os';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import {
   localCluster,
   type NodeExit,
   type NodeLine,
   NodeProcess,
   type NodeSpec,
-} from '../../src/apps/cli/processes.ts';
+} from '../../src/cli/processes.ts';
 import { until } from '../cluster/nodes.ts';
 import { send } from './sql.ts';
 

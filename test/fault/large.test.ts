@@ -8,8 +8,8 @@ import { DatabaseSync } from 'node:sqlite';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
-import { localCluster, type NodeSpec } from '../../src/apps/cli/processes.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
+import { localCluster, type NodeSpec } from '../../src/cli/processes.ts';
 import { until } from '../cluster/nodes.ts';
 import { FaultCluster } from './cluster.ts';
 import { isAcknowledged, numberIn, read, write } from './sql.ts';

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 
-import { judge } from '../../src/apps/cli/verify/verify.ts';
-import { checkAtRest } from '../../src/apps/demo/audit.ts';
-import { type Audit, Ledger, type Outcome } from '../../src/apps/demo/ledger.ts';
-import { Outages } from '../../src/apps/demo/outages.ts';
-import { setUp } from '../../src/apps/demo/traffic.ts';
-import { runWriter } from '../../src/apps/demo/writer.ts';
 import { SYSTEM_CLOCK } from '../../src/base/system/system.ts';
 import { sleep as pause } from '../../src/base/system/waiting.ts';
+import { checkAtRest } from '../../src/cli/demo/audit.ts';
+import { type Audit, Ledger, type Outcome } from '../../src/cli/demo/ledger.ts';
+import { Outages } from '../../src/cli/demo/outages.ts';
+import { setUp } from '../../src/cli/demo/traffic.ts';
+import { runWriter } from '../../src/cli/demo/writer.ts';
+import { judge } from '../../src/cli/verify/verify.ts';
 import { portTo } from '../../src/sdk/remote/connect.ts';
 import { until } from '../cluster/nodes.ts';
 import { isAcknowledged, write as sendWrite } from './sql.ts';

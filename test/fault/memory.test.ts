@@ -10,8 +10,8 @@ import { connect } from 'node:net';
 import { test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
-import { localCluster } from '../../src/apps/cli/processes.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
+import { localCluster } from '../../src/cli/processes.ts';
 import { until } from '../cluster/nodes.ts';
 import { FaultCluster, STABLE_LEADER } from './cluster.ts';
 import { isAcknowledged, numberIn, read, send, write } from './sql.ts';

@@ -8,7 +8,7 @@
  */
 import path from 'node:path';
 
-import type { NodeSpec } from '../../src/apps/cli/processes.ts';
+import type { NodeSpec } from '../../src/cli/processes.ts';
 import { STABLE_LEADER } from './cluster.ts';
 import { run } from './isolated.ts';
 

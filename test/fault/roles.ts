@@ -1,6 +1,6 @@
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
-import { localCluster, type NodeSpec } from '../../src/apps/cli/processes.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import type { Role } from '../../src/base/pure/role.ts';
+import { localCluster, type NodeSpec } from '../../src/cli/processes.ts';
 import { STABLE_LEADER } from './cluster.ts';
 
 /** Gives each node its role. The voters, which must come first, create the cluster. */

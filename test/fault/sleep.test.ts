@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 
-import type { NodeSpec } from '../../src/apps/cli/processes.ts';
+import type { NodeSpec } from '../../src/cli/processes.ts';
 import { until } from '../cluster/nodes.ts';
 import { FaultCluster, STABLE_LEADER } from './cluster.ts';
 import { isolatedTest } from './isolated.ts';

@@ -6,8 +6,8 @@ import { after, test } from 'node:test';
 
 import { credentials, status } from '@grpc/grpc-js';
 
-import { findFreePorts, isPortFree } from '../../src/apps/cli/ports.ts';
 import { Authority, CertificateFolder } from '../../src/base/net/certificates.suite.ts';
+import { findFreePorts, isPortFree } from '../../src/base/net/free-ports.ts';
 import { open } from '../../src/index.ts';
 import { LibraryCluster } from '../library/nodes.ts';
 import { METHOD, one } from './calls.ts';

@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { after, test } from 'node:test';
 
-import { list, restore, verify } from '../../src/apps/cli/archive/archive.ts';
+import { list, restore, verify } from '../../src/cli/archive/archive.ts';
 import { chooseByName } from '../../src/cluster/archive/choose.ts';
 import { openStore } from '../../src/cluster/archive/open-store.ts';
 import { openArchive } from '../../src/cluster/archive/restore.ts';

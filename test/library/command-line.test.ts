@@ -9,8 +9,8 @@ import { join } from 'node:path';
 import { after, mock, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 
-import type { Summary } from '../../src/apps/cli/cluster/summary.ts';
-import { run } from '../../src/apps/cli/run.ts';
+import type { Summary } from '../../src/cli/cluster/summary.ts';
+import { run } from '../../src/cli/run.ts';
 import { until } from '../cluster/nodes.ts';
 import { LibraryCluster } from './nodes.ts';
 

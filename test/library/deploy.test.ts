@@ -8,16 +8,12 @@ import { get } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-import { readConfigFile } from '../../src/apps/cli/options/file.ts';
-import {
-  type OptionSources,
-  resolveOptions,
-  variableName,
-} from '../../src/apps/cli/options/table.ts';
-import { runOptions } from '../../src/apps/cli/run-command/options.ts';
-import { serveOptions } from '../../src/apps/cli/serve/options.ts';
-import { FLAGS, settingsOf } from '../../src/apps/cli/serve/serve.ts';
 import { silentLogger } from '../../src/base/pure/logger.ts';
+import { readConfigFile } from '../../src/cli/options/file.ts';
+import { type OptionSources, resolveOptions, variableName } from '../../src/cli/options/table.ts';
+import { runOptions } from '../../src/cli/run-command/options.ts';
+import { serveOptions } from '../../src/cli/serve/options.ts';
+import { FLAGS, settingsOf } from '../../src/cli/serve/serve.ts';
 import { checkSettings } from '../../src/node/check.ts';
 import { address, Site } from '../releases/site.ts';
 

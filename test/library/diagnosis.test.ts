@@ -4,11 +4,11 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 
-import { statusLines } from '../../src/apps/cli/cluster/status.ts';
-import { summaryOf } from '../../src/apps/cli/cluster/summary.ts';
-import { survey } from '../../src/apps/cli/cluster/survey.ts';
-import { checkCluster } from '../../src/apps/cli/doctor/cluster.ts';
 import { Authority, CertificateFolder } from '../../src/base/net/certificates.suite.ts';
+import { statusLines } from '../../src/cli/cluster/status.ts';
+import { summaryOf } from '../../src/cli/cluster/summary.ts';
+import { survey } from '../../src/cli/cluster/survey.ts';
+import { checkCluster } from '../../src/cli/doctor/cluster.ts';
 import { until } from '../cluster/nodes.ts';
 import { MAIN, Program, runProgram } from '../cluster/program.ts';
 import { LibraryCluster } from './nodes.ts';

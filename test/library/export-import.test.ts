@@ -11,13 +11,13 @@ import { after, mock, test } from 'node:test';
 import fc from 'fast-check';
 
 import { fileOf } from '../../console/api/export.ts';
-import { Client } from '../../src/apps/shell/client.ts';
-import { COMMANDS } from '../../src/apps/shell/commands/all.ts';
-import { runDotCommand } from '../../src/apps/shell/commands/command.ts';
-import { Output } from '../../src/apps/shell/output.ts';
-import { PLAIN } from '../../src/apps/shell/row-format.ts';
-import { formatRows } from '../../src/apps/shell/rows.ts';
-import { Session } from '../../src/apps/shell/session.ts';
+import { Client } from '../../src/cli/shell/client.ts';
+import { COMMANDS } from '../../src/cli/shell/commands/all.ts';
+import { runDotCommand } from '../../src/cli/shell/commands/command.ts';
+import { Output } from '../../src/cli/shell/output.ts';
+import { PLAIN } from '../../src/cli/shell/row-format.ts';
+import { formatRows } from '../../src/cli/shell/rows.ts';
+import { Session } from '../../src/cli/shell/session.ts';
 import { portTo } from '../../src/sdk/remote/connect.ts';
 import { LibraryCluster } from './nodes.ts';
 

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 
-import { Client } from '../../src/apps/shell/client.ts';
+import { Client } from '../../src/cli/shell/client.ts';
 import { open } from '../../src/index.ts';
 import { toLibsql } from '../../src/sdk/libsql/index.ts';
 import { portTo } from '../../src/sdk/remote/connect.ts';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { open, type OpenOptions, sql, StatementError } from '../../src/index.ts';
 import { until } from '../cluster/nodes.ts';
 import { LibraryCluster } from './nodes.ts';

@@ -38,7 +38,10 @@ test('open() loads only what it uses, and names an optional package that is miss
   const args = ['--input-type=module', '-e', PROGRAM, directory];
   const { loaded, errors } = JSON.parse(execFileSync(process.execPath, args, { encoding: 'utf8' }));
   assert(loaded.some((url: string) => url.includes('/src/cluster/catalog/')));
-  const unwanted = /\/src\/(server|apps|cluster\/(discovery|backups|archive))\//;
+  const unwanted = new RegExp(
+    '/src/(server|programs|cli|process|volume/(mount|attach)|application/launch|' +
+      'cluster/(discovery|backups|archive))/',
+  );
   assert.deepEqual(
     loaded.filter((url: string) => unwanted.test(url)),
     [],

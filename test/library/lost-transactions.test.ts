@@ -8,7 +8,7 @@ import { after, test } from 'node:test';
 
 import { WebSocket } from 'ws';
 
-import { Client } from '../../src/apps/shell/client.ts';
+import { Client } from '../../src/cli/shell/client.ts';
 import { toLibsql } from '../../src/sdk/libsql/index.ts';
 import { portTo } from '../../src/sdk/remote/connect.ts';
 import { connect } from '../../src/sdk/remote/index.ts';

@@ -6,10 +6,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
-import { Sidecar } from '../../src/apps/sidecar/sidecar.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { silentLogger } from '../../src/base/pure/logger.ts';
 import { open } from '../../src/index.ts';
+import { Sidecar } from '../../src/programs/sidecar/sidecar.ts';
 import { Exposition } from '../../src/server/metrics/exposition.ts';
 import { METRICS } from '../../src/server/metrics/table.ts';
 

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { open, type OpenOptions, type Quorlite } from '../../src/index.ts';
 import { ELECTION_TIMEOUT_MS, until } from '../cluster/nodes.ts';
 

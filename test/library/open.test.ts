@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { after, test, type TestContext } from 'node:test';
 import { promisify } from 'node:util';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { packageFile } from '../../src/base/system/package-files.ts';
 import { realTimer } from '../../src/base/system/real-time.ts';
 import { SystemClock } from '../../src/base/system/system.ts';

@@ -5,9 +5,9 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 
-import { summaryOf } from '../../src/apps/cli/cluster/summary.ts';
-import { survey } from '../../src/apps/cli/cluster/survey.ts';
-import { checkCluster } from '../../src/apps/cli/doctor/cluster.ts';
+import { summaryOf } from '../../src/cli/cluster/summary.ts';
+import { survey } from '../../src/cli/cluster/survey.ts';
+import { checkCluster } from '../../src/cli/doctor/cluster.ts';
 import { open, type OpenOptions, type PlacementReport } from '../../src/index.ts';
 import { connect } from '../../src/sdk/remote/index.ts';
 import { until } from '../cluster/nodes.ts';

@@ -190,7 +190,7 @@ test('the client uses the proxy only with NODE_USE_ENV_PROXY, and not for loopba
   // `quorlite dev` and `quorlite demo` ask their nodes in this way.
   const script = file(
     'ready.mjs',
-    `import { isReady } from '${import.meta.resolve('../../src/apps/cli/ask.ts')}';
+    `import { isReady } from '${import.meta.resolve('../../src/cli/ask.ts')}';
      console.log(await isReady({ url: 'http://${address}', timeoutMs: 60_000 }));`,
   );
   assert.equal(await run([], script), 'true\n');

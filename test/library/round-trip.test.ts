@@ -12,12 +12,12 @@ import { zstdCompressSync } from 'node:zlib';
 
 import fc from 'fast-check';
 
-import { Client } from '../../src/apps/shell/client.ts';
-import { COMMANDS } from '../../src/apps/shell/commands/all.ts';
-import { runDotCommand } from '../../src/apps/shell/commands/command.ts';
-import { Output } from '../../src/apps/shell/output.ts';
-import { PLAIN } from '../../src/apps/shell/row-format.ts';
-import { Session } from '../../src/apps/shell/session.ts';
+import { Client } from '../../src/cli/shell/client.ts';
+import { COMMANDS } from '../../src/cli/shell/commands/all.ts';
+import { runDotCommand } from '../../src/cli/shell/commands/command.ts';
+import { Output } from '../../src/cli/shell/output.ts';
+import { PLAIN } from '../../src/cli/shell/row-format.ts';
+import { Session } from '../../src/cli/shell/session.ts';
 import { type BackupOptions, open, type Quorlite } from '../../src/index.ts';
 import { portTo } from '../../src/sdk/remote/connect.ts';
 import { LibraryCluster } from './nodes.ts';

@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
 
-import { resolveOptions } from '../../src/apps/cli/options/table.ts';
-import { serveOptions } from '../../src/apps/cli/serve/options.ts';
-import { settingsOf } from '../../src/apps/cli/serve/serve.ts';
 import { silentLogger } from '../../src/base/pure/logger.ts';
+import { resolveOptions } from '../../src/cli/options/table.ts';
+import { serveOptions } from '../../src/cli/serve/options.ts';
+import { settingsOf } from '../../src/cli/serve/serve.ts';
 import type { DeliveryStatus } from '../../src/cluster/sinks/delivery.ts';
 import { assembleNode } from '../../src/node/assemble.ts';
 import { connect } from '../../src/sdk/remote/index.ts';

@@ -12,7 +12,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 
 import { WebSocket } from 'ws';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { ClusterClock } from '../../src/cluster/clock/cluster-clock.ts';
 import { Issuer } from '../../src/cluster/users/signed-tokens.suite.ts';
 import { open } from '../../src/index.ts';

@@ -3,10 +3,10 @@ import path from 'node:path';
 import { inspect } from 'node:util';
 
 import { Randomness, STREAM } from '../../sim/common/random.ts';
-import { describeExit } from '../../src/apps/cli/processes.ts';
-import { judge } from '../../src/apps/cli/verify/verify.ts';
 import { SYSTEM_CLOCK } from '../../src/base/system/system.ts';
 import { sleep } from '../../src/base/system/waiting.ts';
+import { describeExit } from '../../src/cli/processes.ts';
+import { judge } from '../../src/cli/verify/verify.ts';
 import { portTo } from '../../src/sdk/remote/connect.ts';
 import { Clients } from './clients.ts';
 import { FAULTS } from './faults/all.ts';

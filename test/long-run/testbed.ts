@@ -3,8 +3,8 @@ import path from 'node:path';
 
 import { Child } from '../../bench/child.ts';
 import type { NetworkQuestion } from '../../bench/systems/network-process.ts';
-import type { NodeSpec } from '../../src/apps/cli/processes.ts';
 import { must } from '../../src/base/pure/assert.ts';
+import type { NodeSpec } from '../../src/cli/processes.ts';
 import type { Quorlite } from '../../src/sdk/api/quorlite.ts';
 import { connect } from '../../src/sdk/remote/connect.ts';
 import { FaultCluster } from '../fault/cluster.ts';

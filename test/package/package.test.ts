@@ -43,7 +43,7 @@ const REMEDY = /^configuration .*bundle.*--external:quorlite/;
 /** The folders whose types an application must not load. */
 const INTERNAL = new RegExp(
   'quorlite/dist/(?:sqlite/(?:wasm|pages|execute)|database/(?:state|requests)|' +
-    'replication/replica|cluster/catalog|server|base/system/tracer|apps/sidecar)[/.].*',
+    'replication/replica|cluster/catalog|server|base/system/tracer|programs/sidecar)[/.].*',
   'g',
 );
 

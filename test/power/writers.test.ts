@@ -4,20 +4,20 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { test } from 'node:test';
 
-import { MountFolders } from '../../src/apps/attach/folders.ts';
-import { copyFolder } from '../../src/apps/cli/dev/folder-copies.ts';
-import { type ClusterRecord, writeFolder } from '../../src/apps/cli/init/folder.ts';
-import type { NodeSpec } from '../../src/apps/cli/processes.ts';
-import { keepOwner } from '../../src/apps/cli/recover/owner.ts';
-import { takePeers } from '../../src/apps/compat/rqlited/peers.ts';
-import { keepExcluded } from '../../src/apps/run/volume/exclusions.ts';
-import { claimOwnFolder } from '../../src/apps/run/volume/own-folder.ts';
-import { type GivenVolume, prepareVolumes } from '../../src/apps/run/volume/volume-options.ts';
-import { Output } from '../../src/apps/shell/output.ts';
 import { WatchedFolder } from '../../src/base/disk/watched-folder.suite.ts';
 import { silentLogger as logger } from '../../src/base/pure/logger.ts';
+import { takePeers } from '../../src/cli/compat/rqlited/peers.ts';
+import { copyFolder } from '../../src/cli/dev/folder-copies.ts';
+import { type ClusterRecord, writeFolder } from '../../src/cli/init/folder.ts';
+import type { NodeSpec } from '../../src/cli/processes.ts';
+import { keepOwner } from '../../src/cli/recover/owner.ts';
+import { Output } from '../../src/cli/shell/output.ts';
 import { Store } from '../../src/sdk/driver/store/store.ts';
+import { MountFolders } from '../../src/volume/attach/folders.ts';
 import type { MountedVolume } from '../../src/volume/fuse/channel.ts';
+import { keepExcluded } from '../../src/volume/mount/exclusions.ts';
+import { claimOwnFolder } from '../../src/volume/mount/own-folder.ts';
+import { type GivenVolume, prepareVolumes } from '../../src/volume/mount/volume-options.ts';
 
 /** Each writer gets a folder with the durable file `state/cache/a/file`. */
 const WRITERS: Readonly<Record<string, (root: string) => unknown>> = {

@@ -4,9 +4,9 @@
 import { EventEmitter, once } from 'node:events';
 import { dirname, join } from 'node:path';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
-import type { NodeSpec } from '../../src/apps/cli/processes.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { must } from '../../src/base/pure/assert.ts';
+import type { NodeSpec } from '../../src/cli/processes.ts';
 import { TestCluster, until } from '../cluster/nodes.ts';
 import { FaultCluster, stableSpecs } from '../fault/cluster.ts';
 import { LibraryCluster } from '../library/nodes.ts';

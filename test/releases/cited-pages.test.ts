@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 
 import { ROOT } from '../../scripts/root.ts';
-import { readPage } from '../../src/apps/cli/help/manual.ts';
+import { readPage } from '../../src/cli/help/manual.ts';
 
 test('each path that a released message, alert or deployment file cites leads to a page', () => {
   const cited = readFileSync(join(import.meta.dirname, 'cited-pages.txt'), 'utf8');

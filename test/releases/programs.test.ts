@@ -10,7 +10,7 @@ import assert from 'node:assert/strict';
 import { cpSync, readdirSync } from 'node:fs';
 import { test } from 'node:test';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { Project, TESTED_RELEASES } from './project.ts';
 import { keptPath } from './releases.ts';
 

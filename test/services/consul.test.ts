@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { after, before, test } from 'node:test';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
 import { Authority, CertificateFolder } from '../../src/base/net/certificates.suite.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import type { Environment } from '../../src/base/pure/fields.ts';
 import type { Discovery } from '../../src/cluster/discovery/discovery.ts';
 import { parseDiscovery } from '../../src/cluster/discovery/parse.ts';

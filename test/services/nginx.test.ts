@@ -7,7 +7,7 @@ import { test } from 'node:test';
 
 import { chromium } from 'playwright-core';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { connect } from '../../src/sdk/remote/index.ts';
 import { until } from '../cluster/nodes.ts';
 import { CHROMIUM } from '../console/visitor.ts';

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { connect } from '../../src/sdk/remote/index.ts';
 import { until } from '../cluster/nodes.ts';
 import { Program, runProgram } from '../cluster/program.ts';

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 
 import { ROOT } from '../../scripts/root.ts';
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { connect } from '../../src/sdk/remote/index.ts';
 import { until } from '../cluster/nodes.ts';
 import { Program } from '../cluster/program.ts';

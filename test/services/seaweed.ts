@@ -4,7 +4,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { S3Client, type S3Request } from '../../src/cluster/objects/s3.ts';
 import { until } from '../cluster/nodes.ts';
 import { needProgram } from './programs.ts';

@@ -7,10 +7,10 @@ import { backup, DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 
 import { World } from '../../sim/sidecar/world.ts';
-import { Store } from '../../src/apps/sidecar/cluster/store.ts';
-import { KEPT_MS } from '../../src/apps/sidecar/pruning.ts';
-import { counterFor } from '../../src/apps/sidecar/rows/keys.ts';
 import { QuorliteError } from '../../src/base/pure/errors.ts';
+import { Store } from '../../src/programs/sidecar/cluster/store.ts';
+import { KEPT_MS } from '../../src/programs/sidecar/pruning.ts';
+import { counterFor } from '../../src/programs/sidecar/rows/keys.ts';
 import { series, TABLE } from './sql.ts';
 
 const COLUMNS = 'id INTEGER PRIMARY KEY AUTOINCREMENT, v';

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 
-import { openFile } from '../../src/apps/sidecar/file/install.ts';
+import { openFile } from '../../src/programs/sidecar/file/install.ts';
 import { until } from '../cluster/nodes.ts';
 import { runProgram } from '../cluster/program.ts';
 import { STABLE_LEADER } from '../fault/cluster.ts';

@@ -5,13 +5,13 @@ import { test } from 'node:test';
 
 import type { Site } from '../../sim/sidecar/site.ts';
 import { World } from '../../sim/sidecar/world.ts';
-import { cleanUp, openExisting } from '../../src/apps/sidecar/file/install.ts';
+import { cleanUp, openExisting } from '../../src/programs/sidecar/file/install.ts';
 import {
   conflictsOf,
   dismiss,
   restoreConflict,
   type Restoring,
-} from '../../src/apps/sidecar/review.ts';
+} from '../../src/programs/sidecar/review.ts';
 import { TABLE } from './sql.ts';
 
 const ACCOUNTS = `CREATE TABLE t (id TEXT PRIMARY KEY, password, login);

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { runHistory } from '../../sim/sidecar/history.ts';
-import { Table } from '../../src/apps/sidecar/rows/table.ts';
+import { Table } from '../../src/programs/sidecar/rows/table.ts';
 
 test('random histories on whole nodes lose no write, under faults and migrations', async () => {
   const met = new Set<string>();

@@ -2,8 +2,8 @@ import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { isDeepStrictEqual } from 'node:util';
 
-import type { NodeSpec } from '../../src/apps/cli/processes.ts';
-import type { SidecarStatus } from '../../src/apps/sidecar/status.ts';
+import type { NodeSpec } from '../../src/cli/processes.ts';
+import type { SidecarStatus } from '../../src/programs/sidecar/status.ts';
 import { until } from '../cluster/nodes.ts';
 import { FaultCluster, loopbackSpecs, STABLE_LEADER } from '../fault/cluster.ts';
 import { contentOf, rowsOf } from './content.ts';

@@ -8,8 +8,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { World } from '../../sim/sidecar/world.ts';
-import { Store } from '../../src/apps/sidecar/cluster/store.ts';
 import { QuorliteError } from '../../src/base/pure/errors.ts';
+import { Store } from '../../src/programs/sidecar/cluster/store.ts';
 import { series, TABLE, UNIQUE } from './sql.ts';
 
 test('K1: (M1) a row goes to the same shard from every node', async () => {

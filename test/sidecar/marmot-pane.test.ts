@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { until } from '../cluster/nodes.ts';
 import { type Program, runProgram } from '../cluster/program.ts';
 import { rowsOf } from './content.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { openApp, shows } from './machines.ts';
 import { startMarmot } from './marmot.suite.ts';
 import { series, TABLE } from './sql.ts';

@@ -7,8 +7,8 @@ import { test } from 'node:test';
 
 import type { Site } from '../../sim/sidecar/site.ts';
 import { World } from '../../sim/sidecar/world.ts';
-import { cleanUp } from '../../src/apps/sidecar/file/install.ts';
-import { TABLES } from '../../src/apps/sidecar/file/layout.ts';
+import { cleanUp } from '../../src/programs/sidecar/file/install.ts';
+import { TABLES } from '../../src/programs/sidecar/file/layout.ts';
 
 const MINUTE_MS = 60_000;
 

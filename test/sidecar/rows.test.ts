@@ -4,9 +4,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { World } from '../../sim/sidecar/world.ts';
-import { createShards } from '../../src/apps/sidecar/cluster/node-shards.ts';
-import { cleanUp } from '../../src/apps/sidecar/file/install.ts';
-import { BATCH } from '../../src/apps/sidecar/rows/outbox.ts';
+import { createShards } from '../../src/programs/sidecar/cluster/node-shards.ts';
+import { cleanUp } from '../../src/programs/sidecar/file/install.ts';
+import { BATCH } from '../../src/programs/sidecar/rows/outbox.ts';
 import { series, TABLE, UNIQUE } from './sql.ts';
 
 const ODD = [

@@ -6,8 +6,8 @@ import { test } from 'node:test';
 
 import type { Site } from '../../sim/sidecar/site.ts';
 import { World } from '../../sim/sidecar/world.ts';
-import type { Keep } from '../../src/apps/sidecar/file/layout.ts';
-import { requestResume } from '../../src/apps/sidecar/resume.ts';
+import type { Keep } from '../../src/programs/sidecar/file/layout.ts';
+import { requestResume } from '../../src/programs/sidecar/resume.ts';
 import { TABLE } from './sql.ts';
 
 const START = `${TABLE} INSERT INTO t VALUES (1, 'a'), (2, 'b'); CREATE INDEX i ON t (v);`;

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 
-import { isMounted } from '../../src/apps/run/volume/mounts.ts';
+import { isMounted } from '../../src/volume/mount/mounts.ts';
 import { until } from '../cluster/nodes.ts';
 import { MAIN, type Program } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';

@@ -5,11 +5,7 @@ import { readdirSync, writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 
-import type {
-  FileChanges,
-  FileListing,
-  VolumeTimeline,
-} from '../../src/cluster/volume/browse/answers.ts';
+import type { FileChanges, FileListing, VolumeTimeline } from '../../src/volume/browse/answers.ts';
 import { Program } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { IDLE, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';

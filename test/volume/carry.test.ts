@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdtempDisposableSync } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 
-import { layoutOf } from '../../src/apps/run/volume/source-access.ts';
-import { filesUnder } from '../../src/apps/run/volume/source-files.ts';
+import { layoutOf } from '../../src/volume/mount/source-access.ts';
+import { filesUnder } from '../../src/volume/mount/source-files.ts';
 import { until } from '../cluster/nodes.ts';
 import { runProgram } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 
 import { ROOT } from '../../scripts/root.ts';
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { addUser, AS_APP, QUORLITE } from './own-users.ts';
 import { holds, processTests, sh } from './volume-test.ts';

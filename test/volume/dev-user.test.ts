@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 
 import { ROOT } from '../../scripts/root.ts';
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { must } from '../../src/base/pure/assert.ts';
 import { MAIN } from '../cluster/program.ts';
 import { Terminal } from '../cluster/terminal.ts';

@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 
 import { ROOT } from '../../scripts/root.ts';
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
-import { findMountSetup } from '../../src/apps/run/volume/mount-setup.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { messageOf } from '../../src/base/pure/errors.ts';
+import { findMountSetup } from '../../src/volume/mount/mount-setup.ts';
 import { until } from '../cluster/nodes.ts';
 import { Program, runProgram } from '../cluster/program.ts';
 

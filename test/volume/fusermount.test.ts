@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { addUser, AS_APP, MACHINE_VIEW, QUORLITE, SET_GROUP_PROGRAM } from './own-users.ts';
 import { sh, volumeTests } from './volume-test.ts';

@@ -7,7 +7,7 @@ import { connect, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { until } from '../cluster/nodes.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { logs, volumeTests } from './volume-test.ts';

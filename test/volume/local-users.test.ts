@@ -6,7 +6,7 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 
 import { credentials } from '@grpc/grpc-js';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { runProgram } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { METHOD, one } from '../grpc/calls.ts';

@@ -4,9 +4,9 @@ import assert from 'node:assert/strict';
 import { openSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 
-import { openFolder } from '../../src/apps/cli/volume/folder-source.ts';
-import { encodeUpload } from '../../src/cluster/volume/manage/upload.ts';
-import type { VolumesStatus } from '../../src/cluster/volume/reports.ts';
+import { openFolder } from '../../src/cli/volume/folder-source.ts';
+import { encodeUpload } from '../../src/volume/service/manage/upload.ts';
+import type { VolumesStatus } from '../../src/volume/service/reports.ts';
 import { until } from '../cluster/nodes.ts';
 import { Program } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';

@@ -6,8 +6,8 @@ import assert from 'node:assert/strict';
 import { existsSync, readdirSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 
-import { watchBinds } from '../../src/apps/attach/plugin/bind-watch.ts';
-import { callPlugin } from '../../src/apps/attach/plugin/engine.suite.ts';
+import { watchBinds } from '../../src/volume/attach/plugin/bind-watch.ts';
+import { callPlugin } from '../../src/volume/attach/plugin/engine.suite.ts';
 import { until } from '../cluster/nodes.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { createVolumes } from './attached-machines.ts';

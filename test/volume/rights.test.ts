@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 
 import { ROOT } from '../../scripts/root.ts';
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { ACCESS_TOOLS } from './access.ts';
 import { sh, VOLUME, volumeTests } from './volume-test.ts';

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { until } from '../cluster/nodes.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { addUser, AS_APP, MACHINE_VIEW, QUORLITE, SET_GROUP_PROGRAM } from './own-users.ts';

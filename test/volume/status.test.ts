@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 
-import { findFreePorts } from '../../src/apps/cli/ports.ts';
-import type { VolumesStatus } from '../../src/cluster/volume/reports.ts';
+import { findFreePorts } from '../../src/base/net/free-ports.ts';
+import type { VolumesStatus } from '../../src/volume/service/reports.ts';
 import { until } from '../cluster/nodes.ts';
 import { runProgram } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 
-import { removeDeadMounts } from '../../src/apps/run/volume/mounts.ts';
+import { removeDeadMounts } from '../../src/volume/mount/mounts.ts';
 import { MAIN } from '../cluster/program.ts';
 import { processTests, sh } from './volume-test.ts';
 

@@ -11,8 +11,8 @@ import { appendFileSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 
-import type { NodeSpec } from '../../src/apps/cli/processes.ts';
 import type { RedundancyReport } from '../../src/base/pure/redundancy.ts';
+import type { NodeSpec } from '../../src/cli/processes.ts';
 import { until } from '../cluster/nodes.ts';
 import { runProgram } from '../cluster/program.ts';
 import { FaultCluster, STABLE_LEADER } from '../fault/cluster.ts';

@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 
-import { readMountTable } from '../../../src/volume/fuse/mount-table.ts';
+import { readMountTable } from '../../../src/process/mount-table.ts';
 import { until } from '../../../test/cluster/nodes.ts';
 import { run } from '../../../test/fault/isolated.ts';
 import { problemOf, Program } from '../../systems/program.ts';

@@ -1,4 +1,4 @@
-import { columnLines } from '../../../src/apps/cli/output.ts';
+import { columnLines } from '../../../src/cli/output.ts';
 import { median } from '../../statistics.ts';
 import type { RowFigures } from './rows.ts';
 

@@ -2,7 +2,7 @@
 
 import fs from 'node:fs';
 
-import { findFreePorts } from '../../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../../src/base/net/free-ports.ts';
 import { Machines } from '../../../test/cluster/run/machines.ts';
 import { run } from '../../../test/fault/isolated.ts';
 import type { Network } from '../../systems/network.ts';

@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 
-import type { VolumeTimeline } from '../../../src/cluster/volume/browse/answers.ts';
+import type { VolumeTimeline } from '../../../src/volume/browse/answers.ts';
 import { formatCount, formatDate, formatMoment } from '../../ui/format.ts';
 import { momentAfterKey, momentBefore, periodStartMs, shareOf } from './periods.ts';
 

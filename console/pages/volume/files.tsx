@@ -1,7 +1,7 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
 
-import type { FileChange, ListedFile } from '../../../src/cluster/volume/browse/answers.ts';
+import type { FileChange, ListedFile } from '../../../src/volume/browse/answers.ts';
 import { fetchFileChanges, fetchFiles, type VolumePlace } from '../../api/volumes.ts';
 import { volumeLink, type VolumeRoute } from '../../route.ts';
 import { formatBytes, formatDate, formatMoment } from '../../ui/format.ts';

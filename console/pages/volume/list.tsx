@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 
-import type { VolumeStatus } from '../../../src/cluster/volume/reports.ts';
+import type { VolumeStatus } from '../../../src/volume/service/reports.ts';
 import { volumeLink } from '../../route.ts';
 import { formatBytes, formatDate, formatNumber } from '../../ui/format.ts';
 import { Card, Table } from '../../ui/parts.tsx';

@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 
-import type { VolumeStatus } from '../../../src/cluster/volume/reports.ts';
+import type { VolumeStatus } from '../../../src/volume/service/reports.ts';
 import { fetchFiles, fetchVolumes } from '../../api/volumes.ts';
 import { volumeLink, type VolumeRoute, volumeRouteOf } from '../../route.ts';
 import type { PageProps } from '../../state.ts';

@@ -1,6 +1,6 @@
 /** The arithmetic of a volume's chart. A moment of `Infinity` is the present. */
 
-import type { VolumeTimeline } from '../../../src/cluster/volume/browse/answers.ts';
+import type { VolumeTimeline } from '../../../src/volume/browse/answers.ts';
 
 /** Returns when a period begins. */
 export function periodStartMs({ start, stepMs }: VolumeTimeline, period: number): number {

@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useRef } from 'preact/hooks';
 
-import type { VolumeStatus } from '../../../src/cluster/volume/reports.ts';
+import type { VolumeStatus } from '../../../src/volume/service/reports.ts';
 import { ApiError, fetchJson } from '../../api/http.ts';
 import { Dialog, TypeToConfirm } from '../../ui/dialog.tsx';
 import { formatMoment } from '../../ui/format.ts';

@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 
-import type { VolumeTimeline } from '../../../src/cluster/volume/browse/answers.ts';
+import type { VolumeTimeline } from '../../../src/volume/browse/answers.ts';
 import { fetchJson } from '../../api/http.ts';
 import { partOf } from '../../api/volumes.ts';
 import { volumeLink, type VolumeRoute } from '../../route.ts';

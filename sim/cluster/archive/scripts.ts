@@ -2,7 +2,7 @@
 
 import { must } from '../../../src/base/pure/assert.ts';
 import { messageOf } from '../../../src/base/pure/errors.ts';
-import { storedAt } from '../../../src/volume/blobs/format.ts';
+import { storedAt } from '../../../src/database/blobs/format.ts';
 import { restoreAll } from '../archived.ts';
 import { blobFilesOf } from '../blobs/model.ts';
 import { CHECK_MS, OBJECT_DAMAGES } from '../bucket.ts';

@@ -2,12 +2,12 @@
 
 import type { Bug } from '../bug.ts';
 
-const ATTACHMENTS = 'cluster/volume/attach/attachments.ts';
-const CLAIM = 'cluster/volume/attach/volume-claim.ts';
-const REFUSALS = 'cluster/volume/attach/refusals.ts';
+const ATTACHMENTS = 'volume/service/terms/attachments.ts';
+const CLAIM = 'volume/service/terms/volume-claim.ts';
+const REFUSALS = 'volume/service/terms/refusals.ts';
 const STAGING = 'cluster/control/staging.ts';
 const TERMS = 'cluster/catalog/terms.ts';
-const VOLUMES = 'cluster/volume/volumes.ts';
+const VOLUMES = 'volume/service/volumes.ts';
 const WATCH = 'cluster/control/watch.ts';
 
 /** The bugs, by name. */
@@ -121,7 +121,7 @@ export const ATTACH_BUGS: Readonly<Record<string, Bug>> = {
     story: 'attach/neighbors',
     edits: [
       [
-        'cluster/volume/past/kept-databases.ts',
+        'volume/past/kept-databases.ts',
         'skipTerm({ subject, number })',
         "[subject, ''].flatMap((one) => skipTerm({ subject: one, number }))",
       ],

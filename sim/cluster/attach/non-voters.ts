@@ -1,7 +1,7 @@
 /** A replica and a standby do all that a voter does with a volume, and end without a vote. */
 
-import { recordsOf } from '../../../src/cluster/volume/databases.ts';
 import { configIn } from '../../../src/replication/host/groups/hosted-group.ts';
+import { recordsOf } from '../../../src/volume/tables/databases.ts';
 import { checkAtRest } from '../at-rest.ts';
 import type { Machine } from '../machine.ts';
 import type { Holder } from './holder.ts';

@@ -1,8 +1,8 @@
 /** What an operator does to one volume. After each act, a new holder compares all its files. */
 
 import { CONSEQUENCES, knownCode } from '../../../src/base/pure/error-table.ts';
-import type { Volumes } from '../../../src/cluster/volume/volumes.ts';
 import { timeText } from '../../../src/database/history/moment.ts';
+import type { Volumes } from '../../../src/volume/service/volumes.ts';
 import type { Answer } from '../cluster.ts';
 import type { AttachScene } from './scene.ts';
 

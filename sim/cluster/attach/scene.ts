@@ -1,11 +1,11 @@
+import type { Supervision } from '../../../src/application/supervisor/supervisor.ts';
 import { must } from '../../../src/base/pure/assert.ts';
 import { QuorliteError } from '../../../src/base/pure/errors.ts';
 import { whenAborted } from '../../../src/base/system/waiting.ts';
-import type { Supervision } from '../../../src/cluster/application/supervisor.ts';
-import type { AttachOptions } from '../../../src/cluster/volume/attach/attachments.ts';
-import type { VolumeStore } from '../../../src/cluster/volume/store.ts';
-import type { Volumes } from '../../../src/cluster/volume/volumes.ts';
 import type { AssembledNode } from '../../../src/node/assemble.ts';
+import type { AttachOptions } from '../../../src/volume/service/terms/attachments.ts';
+import type { Volumes } from '../../../src/volume/service/volumes.ts';
+import type { VolumeStore } from '../../../src/volume/store/store.ts';
 import type { Answer } from '../cluster.ts';
 import type { Machine } from '../machine.ts';
 import { ScriptSteps } from '../scripted/steps.ts';

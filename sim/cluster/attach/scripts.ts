@@ -1,7 +1,7 @@
 /** Each script aims at one part of the promise. */
 
+import { ApplicationControl } from '../../../src/application/supervisor/control.ts';
 import { must } from '../../../src/base/pure/assert.ts';
-import { ApplicationControl } from '../../../src/cluster/application/control.ts';
 import { folderDatabaseOf } from '../../../src/cluster/catalog/names.ts';
 import { noteFormat } from '../../../src/cluster/catalog/transitions.ts';
 import type { VolumeMode } from '../../../src/cluster/catalog/volume-terms.ts';

@@ -3,13 +3,13 @@
 import type { Bug } from '../bug.ts';
 
 const BLOBS = 'database/blobs/volume-blobs.ts';
-const COLLECTION = 'cluster/volume/blobs/collection.ts';
+const COLLECTION = 'volume/store/blobs/collection.ts';
 const FILES = 'database/blobs/files.ts';
 const KEPT = 'cluster/history/kept-blobs.ts';
 const NODE = 'database/blobs/node-blobs.ts';
 const REACH = 'database/blobs/reach.ts';
-const UPKEEP = 'cluster/volume/blobs/upkeep.ts';
-const WRITER = 'cluster/volume/blobs/writer.ts';
+const UPKEEP = 'volume/store/blobs/upkeep.ts';
+const WRITER = 'volume/tables/blob-writer.ts';
 
 /** The bugs, by name. */
 export const BLOB_BUGS: Readonly<Record<string, Bug>> = {
@@ -61,7 +61,7 @@ export const BLOB_BUGS: Readonly<Record<string, Bug>> = {
   },
   'blobs: a replaced group keeps nothing': {
     story: 'blobs/undo',
-    edits: [['cluster/volume/blobs/collector.ts', ', ...catalog.retired.values()', '']],
+    edits: [['volume/store/blobs/collector.ts', ', ...catalog.retired.values()', '']],
   },
   'blobs: a replaced group keeps only its last state': {
     story: 'blobs/undo',
@@ -104,11 +104,7 @@ export const BLOB_BUGS: Readonly<Record<string, Bug>> = {
   'blobs: a death is noted too early': {
     story: 'blobs/expiry',
     edits: [
-      [
-        'cluster/volume/folder-table.ts',
-        'noteDeaths(writtenIndex)',
-        'noteDeaths(writtenIndex - 1)',
-      ],
+      ['volume/tables/folder-table.ts', 'noteDeaths(writtenIndex)', 'noteDeaths(writtenIndex - 1)'],
     ],
   },
   'blobs: rows are pruned too early': {
@@ -141,7 +137,7 @@ export const BLOB_BUGS: Readonly<Record<string, Bug>> = {
   },
   'blobs: an idle volume is collected': {
     story: 'blobs/idle',
-    edits: [['cluster/volume/blobs/collector.ts', 'names === standing.seen', 'false']],
+    edits: [['volume/store/blobs/collector.ts', 'names === standing.seen', 'false']],
   },
   'blobs: dead ones do not travel with the past': {
     story: 'blobs/renewal',
@@ -161,7 +157,7 @@ export const BLOB_BUGS: Readonly<Record<string, Bug>> = {
   },
   'blobs: a read does not follow a rewrite': {
     story: 'blobs/slow-read',
-    edits: [['cluster/volume/folder-table.ts', 'present?.ref.id === ref.id', 'true']],
+    edits: [['volume/tables/folder-table.ts', 'present?.ref.id === ref.id', 'true']],
   },
   'blobs: pruning wakes an idle volume': {
     story: 'blobs/idle',

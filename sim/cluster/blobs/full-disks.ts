@@ -3,7 +3,7 @@
 import { inspect } from 'node:util';
 
 import { FREE_BYTES } from '../../../src/base/disk/free-space.ts';
-import { BlobWriter } from '../../../src/cluster/volume/blobs/writer.ts';
+import { BlobWriter } from '../../../src/volume/tables/blob-writer.ts';
 import { insertOf } from '../../volume/sqlite-program.ts';
 import { intercept } from '../intercept.ts';
 import { DATA, type Machine, type Running } from '../machine.ts';

@@ -8,12 +8,12 @@
 
 import type { GroupId } from '../../../src/base/pure/ids.ts';
 import type { ClusterParts } from '../../../src/cluster/databases/cluster-parts.ts';
+import { GatheredChunks } from '../../../src/database/blobs/chunks.ts';
+import { type BlobId, type BlobRef, storedAt } from '../../../src/database/blobs/format.ts';
 import { type BlobRow, blobRowsIn } from '../../../src/database/blobs/rows.ts';
 import { blobUsesIn } from '../../../src/database/blobs/use.ts';
 import type { Entry, Index } from '../../../src/replication/raft/entry.ts';
 import type { BaseFile } from '../../../src/sqlite/pages/base-file.ts';
-import { GatheredChunks } from '../../../src/volume/blobs/chunks.ts';
-import { type BlobId, type BlobRef, storedAt } from '../../../src/volume/blobs/format.ts';
 import type { Inode } from '../../common/inode.ts';
 import { DATA, type Machine } from '../machine.ts';
 import { hasHappened, type Seen } from '../states.ts';

@@ -4,19 +4,19 @@ import type { Bug } from '../bug.ts';
 export const ROOM_BUGS: Readonly<Record<string, Bug>> = {
   'room: full followers do not count': {
     story: 'blobs/full-nodes',
-    edits: [['cluster/volume/space/account.ts', 'needed.bytes < own.bytes ? needed : own', 'own']],
+    edits: [['volume/store/space/account.ts', 'needed.bytes < own.bytes ? needed : own', 'own']],
   },
   'room: one full follower refuses writes': {
     story: 'blobs/full-nodes',
-    edits: [['cluster/volume/space/room.ts', '[majority - 1]', '.at(-1)']],
+    edits: [['volume/store/space/room.ts', '[majority - 1]', '.at(-1)']],
   },
   'room: the application stays on a full node': {
     story: 'blobs/full-nodes',
-    edits: [['cluster/application/supervisor.ts', 'if (successors.haveMoreRoom)', 'if (false)']],
+    edits: [['application/supervisor/supervisor.ts', 'if (successors.haveMoreRoom)', 'if (false)']],
   },
   'room: the application moves between full nodes': {
     story: 'blobs/full-nodes',
-    edits: [['cluster/application/successors.ts', ' && one.hasRoom === true', '']],
+    edits: [['application/supervisor/successors.ts', ' && one.hasRoom === true', '']],
   },
   'room: only growth needs room': {
     story: 'blobs/full-in-place',
@@ -50,11 +50,11 @@ export const ROOM_BUGS: Readonly<Record<string, Bug>> = {
   },
   'room: a write does not wait for the collector': {
     story: 'blobs/full-deletions',
-    edits: [['cluster/volume/space/account.ts', "'soon', this.#deletedBytes", "'soon'"]],
+    edits: [['volume/store/space/account.ts', "'soon', this.#deletedBytes", "'soon'"]],
   },
   'room: free pages are no room': {
     story: 'blobs/full-deletions',
-    edits: [['cluster/volume/space/room.ts', ' + Math.max(0, reusable)', '']],
+    edits: [['volume/store/space/room.ts', ' + Math.max(0, reusable)', '']],
   },
   'room: a deleted database keeps its space': {
     story: 'blobs/full-deletions',
@@ -62,14 +62,14 @@ export const ROOM_BUGS: Readonly<Record<string, Bug>> = {
   },
   'room: the log keeps the last upload': {
     story: 'blobs/full-deletions',
-    edits: [['cluster/volume/blobs/collection.ts', 'isShort ? 0 : ', '']],
+    edits: [['volume/store/blobs/collection.ts', 'isShort ? 0 : ', '']],
   },
   'room: compaction fills holes': {
     story: 'blobs/old-files',
     edits: [
-      ['cluster/volume/space/compaction.ts', ' && last.position + last.length === position', ''],
+      ['volume/store/space/compaction.ts', ' && last.position + last.length === position', ''],
       [
-        'cluster/volume/space/compaction.ts',
+        'volume/store/space/compaction.ts',
         'last.length + length }',
         'position + length - last.position }',
       ],

@@ -1,7 +1,7 @@
-import { BlobCollection } from '../../../src/cluster/volume/blobs/collection.ts';
 import { Journal } from '../../../src/replication/journal/journal.ts';
 import { Calls } from '../../../src/replication/peer/calls.ts';
 import { TOPIC } from '../../../src/replication/replica/topics.ts';
+import { BlobCollection } from '../../../src/volume/store/blobs/collection.ts';
 import type { Draw } from '../../common/random.ts';
 import type { Cluster } from '../cluster.ts';
 import { intercept } from '../intercept.ts';

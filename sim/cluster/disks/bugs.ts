@@ -20,11 +20,11 @@ export const DISK_BUGS: Readonly<Record<string, Bug>> = {
   },
   'disks: the application stays': {
     story: 'disks/hang-application',
-    edits: [['cluster/application/successors.ts', 'obstacle === null &&', 'false &&']],
+    edits: [['application/supervisor/successors.ts', 'obstacle === null &&', 'false &&']],
   },
   'disks: an unfit node offers to take over': {
     story: 'disks/hang-application',
-    edits: [['cluster/application/installation.ts', 'this.#parts.node.problem', 'null']],
+    edits: [['application/supervisor/installation.ts', 'this.#parts.node.problem', 'null']],
   },
   'disks: a sick node works for its peers': {
     story: 'script/sick-peer',

@@ -1,4 +1,4 @@
-import type { Supervision } from '../../../src/cluster/application/supervisor.ts';
+import type { Supervision } from '../../../src/application/supervisor/supervisor.ts';
 import type { Cluster } from '../cluster.ts';
 import { isReady } from './clients.ts';
 import { offerOf } from './detours.ts';

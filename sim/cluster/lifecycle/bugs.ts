@@ -2,11 +2,11 @@
 
 import type { Bug } from '../bug.ts';
 
-const CANDIDACY = 'cluster/application/candidacy.ts';
-const HEALTH = 'cluster/application/health.ts';
-const INSTALLATION = 'cluster/application/installation.ts';
-const ORDERS = 'cluster/application/next-orders.ts';
-const SUPERVISOR = 'cluster/application/supervisor.ts';
+const CANDIDACY = 'application/supervisor/candidacy.ts';
+const HEALTH = 'application/supervisor/health.ts';
+const INSTALLATION = 'application/supervisor/installation.ts';
+const ORDERS = 'application/supervisor/next-orders.ts';
+const SUPERVISOR = 'application/supervisor/supervisor.ts';
 const TRANSITIONS = 'cluster/catalog/application-transitions.ts';
 
 /** The bugs, by name. */
@@ -17,7 +17,7 @@ export const LIFECYCLE_BUGS: Readonly<Record<string, Bug>> = {
   },
   'lifecycle: versions are compared as text': {
     story: 'script/late-claim',
-    edits: [['cluster/application/versions.ts', 'areNumbers ?', 'false ?']],
+    edits: [['application/supervisor/versions.ts', 'areNumbers ?', 'false ?']],
   },
   'lifecycle: a claim ignores newer orders': {
     story: 'script/late-claim',
@@ -59,7 +59,7 @@ export const LIFECYCLE_BUGS: Readonly<Record<string, Bug>> = {
   },
   'lifecycle: a move to the active node may end anywhere': {
     story: 'script/lost-target',
-    edits: [['cluster/application/control.ts', 'request.node ?? next.target', 'next.target']],
+    edits: [['application/supervisor/control.ts', 'request.node ?? next.target', 'next.target']],
   },
   'lifecycle: a move goes to a blocked node': {
     story: 'lifecycle/calm',

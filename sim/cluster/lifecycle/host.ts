@@ -6,8 +6,8 @@
  * - A command that is not installed is not started.
  */
 
+import type { Copy, Supervision } from '../../../src/application/supervisor/supervisor.ts';
 import { sleep } from '../../../src/base/system/waiting.ts';
-import type { Copy, Supervision } from '../../../src/cluster/application/supervisor.ts';
 import type { AssembledNode } from '../../../src/node/assemble.ts';
 import type { Draw } from '../../common/random.ts';
 import type { Machine } from '../machine.ts';

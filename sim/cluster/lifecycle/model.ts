@@ -8,7 +8,7 @@
  * An order with an unknown outcome may take effect until a later one is known to be stored.
  */
 
-import type { OrderRequest } from '../../../src/cluster/application/next-orders.ts';
+import type { OrderRequest } from '../../../src/application/supervisor/next-orders.ts';
 
 /** The start of a command. Its node decided on it at `decidedAt`, before it claimed the term. */
 export interface CommandStart {

@@ -1,8 +1,8 @@
+import type { OrderRequest } from '../../../src/application/supervisor/next-orders.ts';
 import {
   APPLICATION_ORDERS,
   type ApplicationReport,
 } from '../../../src/base/pure/application-report.ts';
-import type { OrderRequest } from '../../../src/cluster/application/next-orders.ts';
 import type { Draw } from '../../common/random.ts';
 import type { ApplicationModel } from '../application-model.ts';
 import type { Cluster } from '../cluster.ts';

@@ -2,8 +2,8 @@
 
 import type { Bug } from '../bug.ts';
 
-const CREATION = 'cluster/volume/manage/creation.ts';
-const DROP = 'cluster/volume/manage/drop.ts';
+const CREATION = 'volume/service/manage/creation.ts';
+const DROP = 'volume/service/manage/drop.ts';
 
 /** The bugs, by name. */
 export const MANAGE_BUGS: Readonly<Record<string, Bug>> = {
@@ -25,32 +25,30 @@ export const MANAGE_BUGS: Readonly<Record<string, Bug>> = {
   },
   'manage: one restore runs at a time': {
     story: 'manage/races',
-    edits: [
-      ['cluster/volume/past/restore-rows.ts', "plan ->> 'attached' IS ?2 ->> 'attached'", 'true'],
-    ],
+    edits: [['volume/past/restore-rows.ts', "plan ->> 'attached' IS ?2 ->> 'attached'", 'true']],
   },
   'manage: an undrop takes the last volume with the name': {
     story: 'manage/calm',
-    edits: [['cluster/volume/manage/management.ts', 'one.id === id', 'true']],
+    edits: [['volume/service/manage/management.ts', 'one.id === id', 'true']],
   },
   'manage: no guard against a late undrop': {
     story: 'manage/guards',
-    edits: [['cluster/volume/past/restore-attempt.ts', 'one.id === id', 'true']],
+    edits: [['volume/past/restore-attempt.ts', 'one.id === id', 'true']],
   },
   'manage: no guard against settings that are newer than the files': {
     story: 'manage/guards',
-    edits: [['cluster/volume/attach/attachments.ts', "typeof row?.id !== 'string'", 'false']],
+    edits: [['volume/service/terms/attachments.ts', "typeof row?.id !== 'string'", 'false']],
   },
   'manage: no guard against a half-restored cluster': {
     story: 'manage/guards',
-    edits: [['cluster/volume/attach/attachments.ts', 'checkRestored(this.#parts);', '']],
+    edits: [['volume/service/terms/attachments.ts', 'checkRestored(this.#parts);', '']],
   },
   'manage: the collector forgets a dropped volume': {
     story: 'manage/calm',
-    edits: [['cluster/volume/blobs/collector.ts', ', ...catalog.retired.values()', '']],
+    edits: [['volume/store/blobs/collector.ts', ', ...catalog.retired.values()', '']],
   },
   'manage: a fork splits hard links': {
     story: 'manage/calm',
-    edits: [['cluster/volume/manage/image.ts', 'inode.links > 1', 'false']],
+    edits: [['volume/service/manage/image.ts', 'inode.links > 1', 'false']],
   },
 };

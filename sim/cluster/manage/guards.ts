@@ -2,7 +2,7 @@
 
 import { CatalogTable } from '../../../src/cluster/catalog/table.ts';
 import { plan } from '../../../src/cluster/catalog/transitions.ts';
-import { MoveIn } from '../../../src/cluster/volume/move-in.ts';
+import { MoveIn } from '../../../src/volume/store/move-in.ts';
 import { intercept } from '../intercept.ts';
 import type { ManageScene, VolumeCall } from './scene.ts';
 

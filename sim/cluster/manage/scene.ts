@@ -1,9 +1,9 @@
 import { AssertionError, must } from '../../../src/base/pure/assert.ts';
 import { QuorliteError } from '../../../src/base/pure/errors.ts';
 import { volumeOf } from '../../../src/cluster/catalog/volume-rules.ts';
-import type { VolumeManagement } from '../../../src/cluster/volume/manage/management.ts';
-import type { Volumes } from '../../../src/cluster/volume/volumes.ts';
 import type { AssembledNode } from '../../../src/node/assemble.ts';
+import type { VolumeManagement } from '../../../src/volume/service/manage/management.ts';
+import type { Volumes } from '../../../src/volume/service/volumes.ts';
 import { Programs } from '../../volume/programs.ts';
 import { upload } from '../blobs/programs.ts';
 import type { Answer } from '../cluster.ts';

@@ -4,7 +4,7 @@ import type { Bug } from '../bug.ts';
 export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
   'recovery: a newer archive is given up': {
     story: 'recovery/databases',
-    edits: [['cluster/recovery/decision.ts', "archive: 'required'", "archive: 'given up'"]],
+    edits: [['node/recovery/decision.ts', "archive: 'required'", "archive: 'given up'"]],
   },
   'recovery: an older archive is taken': {
     story: 'recovery/databases',
@@ -16,24 +16,24 @@ export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'recovery: the archive replaces later writes of the recovered node': {
     story: 'script/newer-archive',
-    edits: [['cluster/recovery/decision.ts', "earlier !== 'too late'", 'true']],
+    edits: [['node/recovery/decision.ts', "earlier !== 'too late'", 'true']],
   },
   'recovery: a database shows its old content for a later time': {
     story: 'recovery/databases',
-    edits: [['cluster/recovery/take-archive.ts', 'missedBy(survived, reader.manifest)', '[]']],
+    edits: [['node/recovery/take-archive.ts', 'missedBy(survived, reader.manifest)', '[]']],
   },
   'recovery: a lost period has no end': {
     story: 'recovery/databases',
-    edits: [['cluster/recovery/finish.ts', ', ...endLostPeriods(nowMs)', '']],
+    edits: [['node/recovery/finish.ts', ', ...endLostPeriods(nowMs)', '']],
   },
   'recovery: a volume shows files of a lost period': {
     story: 'recovery/volume',
     edits: [
-      ['cluster/recovery/volumes.ts', 'await noteLostPeriod(parts, volume, moment.clockMs);', ''],
+      ['node/recovery/volumes.ts', 'await noteLostPeriod(parts, volume, moment.clockMs);', ''],
     ],
   },
   'recovery: a volume keeps the end of each log': {
     story: 'recovery/volume',
-    edits: [['cluster/recovery/volumes.ts', '(state) => surviving.isCurrent(state)', '() => true']],
+    edits: [['node/recovery/volumes.ts', '(state) => surviving.isCurrent(state)', '() => true']],
   },
 };

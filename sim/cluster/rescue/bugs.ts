@@ -2,7 +2,7 @@
 
 import type { Bug, Edit } from '../bug.ts';
 
-const CREATION = 'cluster/volume/manage/creation.ts';
+const CREATION = 'volume/service/manage/creation.ts';
 const ROOM = 'cluster/control/copy-room.ts';
 const STORE = 'database/history/store.ts';
 
@@ -31,7 +31,7 @@ export const RESCUE_BUGS: Readonly<Record<string, Bug>> = {
     '? FREE_BYTES.volumeUndos',
   ]),
   'rescue: silence counts as damage': bugOf('silence', [
-    'cluster/volume/manage/image.ts',
+    'volume/service/manage/image.ts',
     'isLost(cause)',
     'true',
   ]),
@@ -41,7 +41,7 @@ export const RESCUE_BUGS: Readonly<Record<string, Bug>> = {
     '? 0',
   ]),
   'rescue: a failed copy keeps its space': bugOf('midway', [
-    'cluster/volume/manage/drop.ts',
+    'volume/service/manage/drop.ts',
     'if (isUnfinished)',
     'if (false)',
   ]),
@@ -51,12 +51,12 @@ export const RESCUE_BUGS: Readonly<Record<string, Bug>> = {
     'false',
   ]),
   'rescue: a download pins all blobs': bugOf('readers', [
-    'cluster/volume/browse/browser.ts',
+    'volume/browse/browser.ts',
     'await pin.keepOnly(refs(), pace);',
     '',
   ]),
   'rescue: a drop is listed without its SQLite file': bugOf('lists', [
-    'cluster/volume/past/volume-undos.ts',
+    'volume/past/volume-undos.ts',
     "if (standing === 'none') return 'none';",
     '',
   ]),
@@ -66,7 +66,7 @@ export const RESCUE_BUGS: Readonly<Record<string, Bug>> = {
     '< 0',
   ]),
   'rescue: the window ignores deleted files': bugOf('window', [
-    'cluster/volume/history-window.ts',
+    'volume/tables/history-window.ts',
     ', ...ended]',
     ']',
   ]),

@@ -2,8 +2,8 @@
 
 import { FREE_BYTES } from '../../../src/base/disk/free-space.ts';
 import { QuorliteError } from '../../../src/base/pure/errors.ts';
-import { MoveIn } from '../../../src/cluster/volume/move-in.ts';
 import { VolumeBlobs } from '../../../src/database/blobs/volume-blobs.ts';
+import { MoveIn } from '../../../src/volume/store/move-in.ts';
 import { intercept } from '../intercept.ts';
 import type { Machine, Running } from '../machine.ts';
 import {

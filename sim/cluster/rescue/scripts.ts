@@ -2,10 +2,10 @@
 
 import { must } from '../../../src/base/pure/assert.ts';
 import { sleep } from '../../../src/base/system/waiting.ts';
-import type { SourceEntry } from '../../../src/cluster/volume/local-folder.ts';
-import { emptyRoot } from '../../../src/cluster/volume/manage/creation.ts';
 import { MODE } from '../../../src/volume/core/inode.ts';
 import { PIECE_BYTES } from '../../../src/volume/core/protocol.ts';
+import { emptyRoot } from '../../../src/volume/service/manage/creation.ts';
+import type { SourceEntry } from '../../../src/volume/tables/local-folder.ts';
 import { insertOf } from '../../volume/sqlite-program.ts';
 import { blobFilesOf } from '../blobs/model.ts';
 import { type Program, unlink, upload, UPLOAD_BYTES } from '../blobs/programs.ts';

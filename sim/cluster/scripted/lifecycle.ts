@@ -1,9 +1,9 @@
 /** Scripts about the orders, the versions and the health of an application that does no work. */
 
+import type { OrderRequest } from '../../../src/application/supervisor/next-orders.ts';
+import type { Supervision } from '../../../src/application/supervisor/supervisor.ts';
 import { must } from '../../../src/base/pure/assert.ts';
 import { sleep } from '../../../src/base/system/waiting.ts';
-import type { OrderRequest } from '../../../src/cluster/application/next-orders.ts';
-import type { Supervision } from '../../../src/cluster/application/supervisor.ts';
 import type { Term } from '../../../src/cluster/control/term.ts';
 import { HEALTH } from '../lifecycle/host.ts';
 import type { Machine, Running } from '../machine.ts';

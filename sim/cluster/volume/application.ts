@@ -1,10 +1,10 @@
+import type { Supervision } from '../../../src/application/supervisor/supervisor.ts';
 import { must } from '../../../src/base/pure/assert.ts';
 import { messageOf } from '../../../src/base/pure/errors.ts';
-import type { Supervision } from '../../../src/cluster/application/supervisor.ts';
 import { folderDatabaseOf } from '../../../src/cluster/catalog/names.ts';
-import type { VolumeStore } from '../../../src/cluster/volume/store.ts';
 import type { AssembledNode } from '../../../src/node/assemble.ts';
 import type { Notice } from '../../../src/volume/core/protocol.ts';
+import type { VolumeStore } from '../../../src/volume/store/store.ts';
 import type { Draw } from '../../common/random.ts';
 import { isUnder } from '../../volume/folder.ts';
 import { VolumeModel } from '../../volume/model.ts';

@@ -3,9 +3,9 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import { assert } from '../../../src/base/pure/assert.ts';
-import type { FileChange, ListedFile } from '../../../src/cluster/volume/browse/answers.ts';
-import type { BrowseRequest, VolumeBrowser } from '../../../src/cluster/volume/browse/browser.ts';
-import { unspell } from '../../../src/cluster/volume/browse/spelling.ts';
+import type { FileChange, ListedFile } from '../../../src/volume/browse/answers.ts';
+import type { BrowseRequest, VolumeBrowser } from '../../../src/volume/browse/browser.ts';
+import { unspell } from '../../../src/volume/browse/spelling.ts';
 import { MODE } from '../../../src/volume/core/inode.ts';
 import { HEADER_BYTES } from '../../../src/volume/core/sqlite-format.ts';
 import { Content, type Folder, inodeAt, type ModelInode } from '../../volume/folder.ts';

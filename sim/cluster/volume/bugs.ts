@@ -3,13 +3,13 @@
 import type { Bug } from '../bug.ts';
 
 const FINDER = 'volume/core/commit-finder.ts';
-const CUT = 'cluster/volume/past/cut.ts';
-const GATE = 'cluster/volume/gate.ts';
-const BATCH = 'cluster/volume/commit-batch.ts';
+const CUT = 'volume/past/cut.ts';
+const GATE = 'volume/store/gate.ts';
+const BATCH = 'volume/store/commit-batch.ts';
 const RETURNED = 'volume/fuse/returned-messages.ts';
-const SPLICE = 'cluster/proxy/splice.ts';
+const SPLICE = 'application/proxy/splice.ts';
 const LISTING = 'volume/core/listing.ts';
-const QUEUE = 'cluster/volume/queue.ts';
+const QUEUE = 'volume/store/queue.ts';
 const WAITS = 'volume/core/waits.ts';
 const WAL = 'volume/core/wal-index.ts';
 
@@ -54,10 +54,10 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
     edits: [['volume/core/sqlite-names.ts', 'mainOfSuperJournal(slot.name) !== null', 'false']],
   },
   'volume: a commit overtakes earlier writes': {
-    story: 'src/cluster/volume/queue.test.ts',
+    story: 'src/volume/store/queue.test.ts',
     edits: [
       [
-        'cluster/volume/shipper.ts',
+        'volume/store/shipper.ts',
         'this.#queue.push({',
         "this.#queue.splice('token' in shipment && this.open?.add ? -1 : Infinity, 0, {",
       ],
@@ -76,7 +76,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
     edits: [[GATE, 'await this.#ship(shipment);', ';']],
   },
   'volume: gate misses messages on their way': {
-    story: 'src/cluster/volume/gate.test.ts',
+    story: 'src/volume/store/gate.test.ts',
     edits: [[GATE, 'if (count > this.#taken)', 'if (false)']],
   },
   'volume: gate takes later messages as durable': {
@@ -95,7 +95,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
     story: 'volume/brief-gate',
     edits: [
       [
-        'cluster/proxy/proxy.ts',
+        'application/proxy/proxy.ts',
         'this.#splice(stream, reached)',
         'this.#splice(stream, { ...reached, copy: null })',
       ],
@@ -120,7 +120,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
     edits: [[BATCH, 'page <= pageCount', 'true']],
   },
   'volume: gate reads pages before their commit': {
-    story: 'src/cluster/volume/queue.test.ts',
+    story: 'src/volume/store/queue.test.ts',
     edits: [[QUEUE, 'one.changesAnyOf(asked.numbers)', 'false']],
   },
   'volume: a read overtakes a write': {
@@ -129,7 +129,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: a truncation leaves a block whole': {
     story: 'script/regrown-block',
-    edits: [['cluster/volume/block-statements.ts', 'if (kept > 0)', 'if (false)']],
+    edits: [['volume/tables/block-statements.ts', 'if (kept > 0)', 'if (false)']],
   },
   'volume: restore leaves out the commits after a position': {
     story: 'volume/restores-alone',
@@ -137,44 +137,40 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: restore takes commits after its time': {
     story: 'volume/restores-alone',
-    edits: [['cluster/volume/past/label-scan.ts', "place === 'after' ||", '']],
+    edits: [['volume/past/label-scan.ts', "place === 'after' ||", '']],
   },
   'volume: restore takes commits that follow a missing change of the folder': {
     story: 'volume/slow-clock',
-    edits: [['cluster/volume/past/label-scan.ts', 'label.folderIndex > folderIndex', 'false']],
+    edits: [['volume/past/label-scan.ts', 'label.folderIndex > folderIndex', 'false']],
   },
   'volume: restore keeps the databases that came later': {
     story: 'volume/late-revival',
     edits: [
-      ['cluster/volume/past/restore-attempt.ts', 'this.#replaced.has(old.id) ||', 'true ||'],
-      ['cluster/volume/past/restore-rows.ts', 'NOT EXISTS (SELECT 1 FROM spared)', 'true'],
+      ['volume/past/restore-attempt.ts', 'this.#replaced.has(old.id) ||', 'true ||'],
+      ['volume/past/restore-rows.ts', 'NOT EXISTS (SELECT 1 FROM spared)', 'true'],
     ],
   },
   'volume: restore lets a copy start before all databases are replaced': {
     story: 'volume/restores-skewed',
-    edits: [['cluster/volume/volumes.ts', 'await whenSwitched(this.#parts, name);', '']],
+    edits: [['volume/service/volumes.ts', 'await whenSwitched(this.#parts, name);', '']],
   },
   'volume: restore is undone with the restored files': {
     story: 'volume/restores-alone',
-    edits: [['cluster/volume/past/moment.ts', 'namedMs >= (folder.endedMs ?? Infinity)', 'false']],
+    edits: [['volume/past/moment.ts', 'namedMs >= (folder.endedMs ?? Infinity)', 'false']],
   },
   'volume: restore lacks the last commits of a term': {
     story: 'volume/restores-alone',
-    edits: [['cluster/volume/positions.ts', "this.#changed.add(String(row['token']));", ';']],
+    edits: [['volume/tables/positions.ts', "this.#changed.add(String(row['token']));", ';']],
   },
   'volume: restore takes what the archive has of each database': {
     story: 'volume/restores-archive',
     edits: [
-      [
-        'cluster/volume/past/moment.ts',
-        'scanned.push({',
-        'if (found.index !== null) scanned.push({',
-      ],
+      ['volume/past/moment.ts', 'scanned.push({', 'if (found.index !== null) scanned.push({'],
     ],
   },
   'volume: a retry has a new key': {
     story: 'script/lost-replies',
-    edits: [['cluster/volume/group.ts', 'key ??= this', 'key = this']],
+    edits: [['volume/tables/group.ts', 'key ??= this', 'key = this']],
   },
   'volume: SQL from outside may write': {
     story: 'volume/wal',
@@ -183,12 +179,12 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   'volume: begins empty although a node has files': {
     story: 'script/late-owner',
     edits: [
-      ['cluster/volume/folder-choice.ts', 'fingerprint === null && owners.length > 0', 'false'],
+      ['volume/tables/folder-choice.ts', 'fingerprint === null && owners.length > 0', 'false'],
     ],
   },
   'volume: extended attributes are not moved in': {
     story: 'volume/wal',
-    edits: [['cluster/volume/move-in.ts', 'if (xattrs.size > 0)', 'if (false)']],
+    edits: [['volume/store/move-in.ts', 'if (xattrs.size > 0)', 'if (false)']],
   },
   'volume: extended attributes of a new file are not stored': {
     story: 'volume/wal',
@@ -196,7 +192,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: deleted files that were open stay': {
     story: 'volume/wal',
-    edits: [['cluster/volume/folder-table.ts', "['DELETE FROM inode WHERE links = 0'],", '']],
+    edits: [['volume/tables/folder-table.ts', "['DELETE FROM inode WHERE links = 0'],", '']],
   },
   'volume: commits overlap under the gate': {
     story: 'volume/writers-gate',
@@ -206,14 +202,14 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
     story: 'volume/writers-alone',
     edits: [
       [
-        'cluster/volume/shipper.ts',
+        'volume/store/shipper.ts',
         'queued.isStored = true;',
         'queued.isStored = true; queued.done.resolve();',
       ],
     ],
   },
   'volume: overlapping commits overtake an upload': {
-    story: 'src/cluster/volume/queue.test.ts',
+    story: 'src/volume/store/queue.test.ts',
     edits: [
       [
         QUEUE,
@@ -223,7 +219,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
     ],
   },
   'volume: a paced writer pauses in a held update': {
-    story: 'src/cluster/volume/queue.test.ts',
+    story: 'src/volume/store/queue.test.ts',
     edits: [[QUEUE, 'this.#hold === null ? this.#pace', 'true ? this.#pace']],
   },
   'volume: the offsets of a listing are positions': {
@@ -238,7 +234,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
     edits: [['volume/fuse/calls.ts', 'mustWait: outcome.mustWait', 'mustWait: false']],
   },
   'volume: a call waits only for the first shipment': {
-    story: 'src/cluster/volume/shipper.test.ts',
-    edits: [['cluster/volume/shipper.ts', 'this.#queue.findLast(', 'this.#queue.find(']],
+    story: 'src/volume/store/shipper.test.ts',
+    edits: [['volume/store/shipper.ts', 'this.#queue.findLast(', 'this.#queue.find(']],
   },
 };

@@ -1,10 +1,10 @@
+import type { Copy } from '../../../src/application/supervisor/supervisor.ts';
 import { AssertionError } from '../../../src/base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../../src/base/pure/errors.ts';
 import { sleep } from '../../../src/base/system/waiting.ts';
-import type { Copy } from '../../../src/cluster/application/supervisor.ts';
-import { DatabaseReplaced } from '../../../src/cluster/volume/group.ts';
-import type { VolumeStore } from '../../../src/cluster/volume/store.ts';
 import type { AssembledNode } from '../../../src/node/assemble.ts';
+import type { VolumeStore } from '../../../src/volume/store/store.ts';
+import { DatabaseReplaced } from '../../../src/volume/tables/group.ts';
 import type { FileCall } from '../../volume/folder.ts';
 import { type ProgramParts, Programs } from '../../volume/programs.ts';
 import type { Machine } from '../machine.ts';

@@ -3,12 +3,12 @@
 import { MemoryDisk } from '../../../src/base/disk/memory-disk.ts';
 import { must } from '../../../src/base/pure/assert.ts';
 import { ByteReader, decodeText } from '../../../src/base/pure/bytes.ts';
-import { BLOCK_BITS, BLOCK_BYTES } from '../../../src/cluster/volume/folder-schema.ts';
-import { withFolderSql } from '../../../src/cluster/volume/past/folder-sql.ts';
-import type { SnapshotManifest } from '../../../src/cluster/volume/snapshot-bytes.ts';
 import { PageFile } from '../../../src/database/history/page-file.ts';
 import { PAGE_BYTES, ROOT } from '../../../src/volume/core/protocol.ts';
 import { decodeXattrs } from '../../../src/volume/core/xattrs.ts';
+import { withFolderSql } from '../../../src/volume/past/folder-sql.ts';
+import type { SnapshotManifest } from '../../../src/volume/past/snapshot-bytes.ts';
+import { BLOCK_BITS, BLOCK_BYTES } from '../../../src/volume/tables/folder-schema.ts';
 import { Content, type Folder, type ModelInode } from '../../volume/folder.ts';
 import { modelXattrsOf } from '../../volume/xattrs.ts';
 

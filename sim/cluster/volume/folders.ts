@@ -1,7 +1,7 @@
 /** The folder that is moved into the simulated volume. */
 
-import type { LocalFolder, SourceEntry } from '../../../src/cluster/volume/local-folder.ts';
 import { DEFAULT_ACL } from '../../../src/volume/core/xattrs.ts';
+import type { LocalFolder, SourceEntry } from '../../../src/volume/tables/local-folder.ts';
 import { EMPTY_FOLDER, type Folder, madeBy, type ModelInode } from '../../volume/folder.ts';
 import { Recording } from '../../volume/recording.ts';
 import { insertOf, TABLE } from '../../volume/sqlite-program.ts';

@@ -1,13 +1,13 @@
 /** A copy's side of the proxy: a mount that counts messages, and a server that reports calls. */
 
+import type { Endpoint, EndpointEvents } from '../../../src/application/proxy/endpoint.ts';
 import { encodeText } from '../../../src/base/pure/bytes.ts';
 import { sleep } from '../../../src/base/system/waiting.ts';
-import type { Endpoint, EndpointEvents } from '../../../src/cluster/proxy/endpoint.ts';
-import type { VolumeStore } from '../../../src/cluster/volume/store.ts';
 import type { AssembledNode } from '../../../src/node/assemble.ts';
 import type { HoldKind } from '../../../src/volume/core/holds.ts';
 import type { StoreRequest } from '../../../src/volume/core/protocol.ts';
 import { ReturnedMessages } from '../../../src/volume/fuse/returned-messages.ts';
+import type { VolumeStore } from '../../../src/volume/store/store.ts';
 import type { StorePort } from '../../volume/kernel.ts';
 import type { GatedAnswer } from '../../volume/model.ts';
 import type { ProgramParts } from '../../volume/programs.ts';

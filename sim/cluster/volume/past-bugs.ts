@@ -6,41 +6,41 @@ import type { Bug } from '../bug.ts';
 export const VOLUME_PAST_BUGS: Readonly<Record<string, Bug>> = {
   'one past: the search stops at any complete moment': {
     story: 'volume/gaps',
-    edits: [['cluster/volume/past/index-search.ts', 'before = index;', 'return index;']],
+    edits: [['volume/past/index-search.ts', 'before = index;', 'return index;']],
   },
   'browsing: a diff overlooks the commits to a SQLite file': {
     story: 'volume/browse',
-    edits: [['cluster/volume/browse/diff.ts', 'now.index <= before.index', 'true']],
+    edits: [['volume/browse/diff.ts', 'now.index <= before.index', 'true']],
   },
   'browsing: a kept moment answers for another time': {
     story: 'volume/browse',
-    edits: [['cluster/volume/browse/past-views.ts', '`${askedText(asked)} ${volume}`', 'volume']],
+    edits: [['volume/browse/past-views.ts', '`${askedText(asked)} ${volume}`', 'volume']],
   },
   'one past: a gap leaves a database as it was': {
     story: 'volume/gaps',
-    edits: [['cluster/volume/past/cut.ts', 'if (one.isWanted) unknown.add(one);', ';']],
+    edits: [['volume/past/cut.ts', 'if (one.isWanted) unknown.add(one);', ';']],
   },
   'one past: an expired commit ends the moment': {
-    story: 'src/cluster/volume/past/cut.test.ts',
-    edits: [['cluster/volume/past/cut.ts', 'inGap.size + late.size === 0', 'inGap.size === 0']],
+    story: 'src/volume/past/cut.test.ts',
+    edits: [['volume/past/cut.ts', 'inGap.size + late.size === 0', 'inGap.size === 0']],
   },
   'one past: a path needs all databases': {
     story: 'volume/gaps',
-    edits: [['cluster/volume/past/folder-files.ts', 'wanted === 1', 'true']],
+    edits: [['volume/past/folder-files.ts', 'wanted === 1', 'true']],
   },
   'one past: going back needs no option': {
     story: 'volume/gaps',
-    edits: [['cluster/volume/past/from-archive.ts', 'isFar || ', '']],
+    edits: [['volume/past/from-archive.ts', 'isFar || ', '']],
   },
   'one past: a restore loads all databases': {
     story: 'volume/kept',
-    edits: [['cluster/volume/past/restore-attempt.ts', 'attempts < KEEPING_MAX', 'false']],
+    edits: [['volume/past/restore-attempt.ts', 'attempts < KEEPING_MAX', 'false']],
   },
   'one past: a kept database is checked only before the seal': {
     story: 'volume/kept',
     edits: [
       [
-        'cluster/volume/past/kept-databases.ts',
+        'volume/past/kept-databases.ts',
         'folderLoads);\n  await checkKept(parts, kept);',
         'folderLoads);',
       ],
@@ -48,11 +48,11 @@ export const VOLUME_PAST_BUGS: Readonly<Record<string, Bug>> = {
   },
   'one past: the application can write to a kept database': {
     story: 'volume/kept',
-    edits: [['cluster/volume/past/kept-databases.ts', 'await shutOut(parts, folderLoads);', '']],
+    edits: [['volume/past/kept-databases.ts', 'await shutOut(parts, folderLoads);', '']],
   },
   'one past: a late drop takes a kept database': {
     story: 'volume/kept',
-    edits: [['cluster/volume/databases.ts', 'folder: this.#folder.id, ', '']],
+    edits: [['volume/tables/databases.ts', 'folder: this.#folder.id, ', '']],
   },
   'one past: a late creation outlives a restore': {
     story: 'volume/late-creation',
@@ -60,15 +60,15 @@ export const VOLUME_PAST_BUGS: Readonly<Record<string, Bug>> = {
   },
   'one past: a restore overlooks a database without a name': {
     story: 'volume/late-revival',
-    edits: [['cluster/volume/past/restore-rows.ts', 'AND name IS NOT', 'AND name <>']],
+    edits: [['volume/past/restore-rows.ts', 'AND name IS NOT', 'AND name <>']],
   },
   'orphans: none is looked for': {
     story: 'volume/orphan',
-    edits: [['cluster/volume/orphans.ts', '!known.has(token)', 'false']],
+    edits: [['volume/store/orphans.ts', '!known.has(token)', 'false']],
   },
   'orphans: one is dropped without a copy': {
     story: 'volume/orphan',
-    edits: [['cluster/volume/orphans.ts', 'await keepCopy(parts, token, record)', 'null']],
+    edits: [['volume/store/orphans.ts', 'await keepCopy(parts, token, record)', 'null']],
   },
   'wrong clock: the pause before a start stays in doubt': {
     story: 'volume/cold-start',
@@ -76,10 +76,10 @@ export const VOLUME_PAST_BUGS: Readonly<Record<string, Bug>> = {
   },
   'wrong clock: an index takes all commits after it': {
     story: 'volume/repeated-time',
-    edits: [['cluster/volume/past/label-scan.ts', 'number >= commits', 'false']],
+    edits: [['volume/past/label-scan.ts', 'number >= commits', 'false']],
   },
   'one past: an undo leaves a kept database alone': {
     story: 'volume/kept',
-    edits: [['cluster/volume/past/from-history.ts', 'keptIndex ?? ', '']],
+    edits: [['volume/past/from-history.ts', 'keptIndex ?? ', '']],
   },
 };

@@ -4,8 +4,8 @@
  * is no older than any answer that a client has got.
  */
 
+import type { Endpoint, EndpointEvents } from '../../../src/application/proxy/endpoint.ts';
 import { decodeText } from '../../../src/base/pure/bytes.ts';
-import type { Endpoint, EndpointEvents } from '../../../src/cluster/proxy/endpoint.ts';
 import type { VolumeModel } from '../../volume/model.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Machine } from '../machine.ts';

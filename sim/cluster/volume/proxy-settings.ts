@@ -1,4 +1,4 @@
-import type { ProxySettings } from '../../../src/cluster/proxy/proxy.ts';
+import type { ProxySettings } from '../../../src/application/proxy/proxy.ts';
 import type { World } from '../world.ts';
 
 /** Where the application listens on each machine. */

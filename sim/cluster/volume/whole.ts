@@ -7,11 +7,11 @@
 import { must } from '../../../src/base/pure/assert.ts';
 import { equalBytes } from '../../../src/base/pure/bytes.ts';
 import { folderDatabaseOf } from '../../../src/cluster/catalog/names.ts';
-import { momentFromArchive } from '../../../src/cluster/volume/past/from-archive.ts';
-import { piecesOf, piecesOfMoment } from '../../../src/cluster/volume/snapshot-bytes.ts';
 import { LATEST } from '../../../src/database/history/moment.ts';
 import { PAGE_BYTES } from '../../../src/sqlite/pages/base-file.ts';
 import { toPlain } from '../../../src/sqlite/pages/first-page.ts';
+import { momentFromArchive } from '../../../src/volume/past/from-archive.ts';
+import { piecesOf, piecesOfMoment } from '../../../src/volume/past/snapshot-bytes.ts';
 import { inodeAt } from '../../volume/folder.ts';
 import { restoreAll } from '../archived.ts';
 import { CHECK_MS } from '../bucket.ts';

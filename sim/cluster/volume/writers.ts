@@ -1,9 +1,9 @@
 /** Threads that commit to a database each at the same time, sometimes beside a bulk writer. */
 
 import { must } from '../../../src/base/pure/assert.ts';
-import type { VolumeGroup } from '../../../src/cluster/volume/group.ts';
-import type { VolumeStore } from '../../../src/cluster/volume/store.ts';
 import { PACE_BYTES } from '../../../src/volume/core/holds.ts';
+import type { VolumeStore } from '../../../src/volume/store/store.ts';
+import type { VolumeGroup } from '../../../src/volume/tables/group.ts';
 import type { Draw } from '../../common/random.ts';
 import type { FileCall } from '../../volume/folder.ts';
 import type { Programs } from '../../volume/programs.ts';

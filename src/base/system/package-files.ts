@@ -13,18 +13,18 @@ const HERE = import.meta.url as string | undefined;
  * `src`. Each is an entry point of the build. Service files may name the path of the command.
  */
 export const PROGRAMS = {
-  'cli/main': 'apps/cli/main',
-  'run/hook': 'apps/run/hook',
+  'cli/main': 'cli/main',
+  'run/hook': 'cli/drivers/hook',
   'run/mount': 'volume/fuse/mount-process',
-  'run/sweeper': 'apps/run/instance/sweeper',
+  'run/sweeper': 'process/sweeper',
   'sdk/better-sqlite3/index': 'sdk/better-sqlite3/index',
   'sdk/node-sqlite/index': 'sdk/node-sqlite/index',
   'workers/directory': 'cluster/objects/directory-worker',
   'workers/functions': 'sqlite/functions/declaring',
-  'workers/node': 'apps/run/node-thread',
-  'workers/processes': 'apps/run/watcher/process-worker',
-  'workers/sidecar': 'apps/sidecar/worker',
-  'workers/sidecar-restore': 'apps/sidecar/restore-worker',
+  'workers/node': 'cli/drivers/node-thread',
+  'workers/processes': 'process/process-worker',
+  'workers/sidecar': 'programs/sidecar/worker',
+  'workers/sidecar-restore': 'programs/sidecar/restore-worker',
   'workers/sql': 'database/workers/worker',
   'workers/volume': 'volume/fuse/kernel-thread',
 } as const;

@@ -7,9 +7,9 @@ import { must } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import type { Readings } from '../../base/pure/readings.ts';
+import type { BlobRef } from '../../database/blobs/format.ts';
 import type { Point } from '../../database/history/block.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
-import type { BlobRef } from '../../volume/blobs/format.ts';
 import type { Holder } from '../history/timeline.ts';
 
 /** The last entry of a run of entries. */

@@ -1,7 +1,7 @@
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { nullIf } from '../../base/system/failures.ts';
+import type { BlobRef } from '../../database/blobs/format.ts';
 import { decodeHead } from '../../database/history/block.ts';
-import type { BlobRef } from '../../volume/blobs/format.ts';
 import { ArchivedBlobs } from './blobs/archived-blobs.ts';
 import { readBlobList } from './blobs/base-blobs.ts';
 import {

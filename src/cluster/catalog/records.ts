@@ -179,7 +179,7 @@ interface DatabaseRow {
   readonly placed?: number;
 }
 
-/** `files` is no setting; see cluster/application/file-records.ts. */
+/** `files` is no setting; see application/supervisor/file-records.ts. */
 type StoredSettings = Partial<DatabaseSettings> & { readonly files?: unknown };
 
 const NO_JUMPS: readonly Jump[] = [];

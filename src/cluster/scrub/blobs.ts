@@ -1,9 +1,9 @@
 import { hasCode } from '../../base/pure/errors.ts';
 import { type GroupId, ROOT_INODE } from '../../base/pure/ids.ts';
+import type { BlobId } from '../../database/blobs/format.ts';
 import type { VolumeBlobs } from '../../database/blobs/volume-blobs.ts';
 import { Pace } from '../../database/history/pace.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
-import type { BlobId } from '../../volume/blobs/format.ts';
 import { askAll } from '../catalog/ask.ts';
 import { STEP_MS } from '../control/parts.ts';
 import { changing, type ScrubParts } from './groups.ts';

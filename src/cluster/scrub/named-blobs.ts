@@ -2,6 +2,7 @@
 
 import type { GroupId } from '../../base/pure/ids.ts';
 import { nullIf } from '../../base/system/failures.ts';
+import type { BlobRef } from '../../database/blobs/format.ts';
 import {
   blobsNamedBy,
   type HandoffPart,
@@ -15,7 +16,6 @@ import { failureOf } from '../../database/state/failure.ts';
 import type { Entry } from '../../replication/raft/entry.ts';
 import { DamagedPage } from '../../sqlite/pages/base-file.ts';
 import { folderVolumeOf } from '../../sqlite/request/database-settings.ts';
-import type { BlobRef } from '../../volume/blobs/format.ts';
 import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
 import { type KeptStatesReader, readEndedStates, readLivingStates } from '../history/kept-blobs.ts';
 import { changing, custodyOf, type ScrubParts } from './groups.ts';

@@ -1,4 +1,4 @@
-import type { BlobId } from '../../volume/blobs/format.ts';
+import type { BlobId } from './format.ts';
 
 /** The blobs of a *shard* differ only in so many last digits of their ids, and share a folder. */
 const SHARD_DIGITS = 3;

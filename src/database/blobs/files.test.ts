@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { dirname } from 'node:path';
 import { test } from 'node:test';
 
-import { blobIdOf, emptyBlob, pieceAfter } from '../../volume/blobs/format.ts';
+import { blobIdOf, emptyBlob, pieceAfter } from './format.ts';
 import { makeBlobNodes } from './nodes.suite.ts';
 
 const ID = blobIdOf('0123456789abcdef', 1);

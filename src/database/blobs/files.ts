@@ -13,6 +13,7 @@ import { finished } from '../../base/disk/task.ts';
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Scope } from '../../base/system/scope.ts';
+import { shardOf } from './blob-set.ts';
 import {
   BLOB_HEADER_BYTES,
   type BlobId,
@@ -23,8 +24,7 @@ import {
   isBlobId,
   storedAt,
   storedBytesOf,
-} from '../../volume/blobs/format.ts';
-import { shardOf } from './blob-set.ts';
+} from './format.ts';
 
 /** Where the blobs of all volumes are. */
 export interface BlobDisk {

@@ -7,10 +7,10 @@ import type { Handoff } from '../../replication/host/handoff/handoff.ts';
 import type { OpenedNode } from '../../replication/host/open-node.ts';
 import type { Snapshot } from '../../replication/journal/snapshot-file.ts';
 import { openCopy } from '../../sqlite/pages/copy.ts';
-import type { BlobRef } from '../../volume/blobs/format.ts';
 import type { Pace } from '../history/pace.ts';
 import { failureOf, moved } from '../state/failure.ts';
 import { BlobSet } from './blob-set.ts';
+import type { BlobRef } from './format.ts';
 import { liveBlobsIn } from './rows.ts';
 import { blobUsesIn } from './use.ts';
 

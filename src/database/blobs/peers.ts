@@ -8,14 +8,8 @@ import { noteBufferGarbage } from '../../base/system/memory-watch.ts';
 import type { Rpc } from '../../replication/peer/rpc.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
-import {
-  type BlobId,
-  type BlobPiece,
-  type BlobSpan,
-  isBlobId,
-  storedBytesOf,
-} from '../../volume/blobs/format.ts';
 import { packBody, unpackBody } from '../state/entry.ts';
+import { type BlobId, type BlobPiece, type BlobSpan, isBlobId, storedBytesOf } from './format.ts';
 import { readBlobRef, writeBlobRef } from './use.ts';
 
 /** Content that is sent ahead of the transaction that names it; see `BlobUse.after`. */

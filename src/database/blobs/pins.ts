@@ -5,9 +5,9 @@
  */
 
 import { assert } from '../../base/pure/assert.ts';
-import type { BlobId, BlobRef } from '../../volume/blobs/format.ts';
 import type { Pace } from '../history/pace.ts';
 import { BlobSet } from './blob-set.ts';
+import type { BlobId, BlobRef } from './format.ts';
 
 /** One reader's pin. */
 export interface BlobPin extends Disposable {

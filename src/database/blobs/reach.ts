@@ -9,7 +9,7 @@
 
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Index } from '../../replication/raft/entry.ts';
-import type { BlobId } from '../../volume/blobs/format.ts';
+import type { BlobId } from './format.ts';
 import type { BlobRow } from './rows.ts';
 import type { BlobUse } from './use.ts';
 

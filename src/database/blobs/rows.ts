@@ -1,8 +1,8 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { BaseFile } from '../../sqlite/pages/base-file.ts';
-import { BLOB_BYTES_MAX, type BlobRef, isBlobId } from '../../volume/blobs/format.ts';
 import { integerIn, recordsIn, rootPageOf, textIn } from '../history/table-records.ts';
+import { BLOB_BYTES_MAX, type BlobRef, isBlobId } from './format.ts';
 
 /** A row of the table `blob` in a folder's database. */
 export interface BlobRow extends BlobRef {

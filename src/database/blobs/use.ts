@@ -9,8 +9,8 @@
 import { ByteReader, ByteWriter } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Entry, Index } from '../../replication/raft/entry.ts';
-import { BLOB_BYTES_MAX, type BlobRef, isBlobId } from '../../volume/blobs/format.ts';
 import { blobFieldOf } from '../state/entry.ts';
+import { BLOB_BYTES_MAX, type BlobRef, isBlobId } from './format.ts';
 
 /** Each transaction that may change a folder's table of blobs has one, even without references. */
 export interface BlobUse {

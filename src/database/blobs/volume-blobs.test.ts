@@ -3,9 +3,9 @@ import { test } from 'node:test';
 
 import { toHex } from '../../base/pure/bytes.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
-import { emptyBlob, pieceAfter, storedAt } from '../../volume/blobs/format.ts';
 import { Pace } from '../history/pace.ts';
 import { decodeEntry, encodeEntry, FIRST_DIGEST, NO_BODY } from '../state/entry.ts';
+import { emptyBlob, pieceAfter, storedAt } from './format.ts';
 import { type BlobNode, makeBlobNodes } from './nodes.suite.ts';
 import { encodePush } from './peers.ts';
 import { blobUsesIn, encodeBlobUse } from './use.ts';

@@ -12,16 +12,16 @@ import { isBytes } from '../../base/pure/realms.ts';
 import { noteBufferGarbage } from '../../base/system/memory-watch.ts';
 import { Serial } from '../../base/system/serial.ts';
 import { within } from '../../base/system/waiting.ts';
-import { GatheredChunks } from '../../volume/blobs/chunks.ts';
+import { Pace } from '../history/pace.ts';
+import { GatheredChunks } from './chunks.ts';
+import { type BlobDisk, BlobFiles } from './files.ts';
 import {
   type BlobId,
   type BlobPiece,
   type BlobRef,
   type BlobSpan,
   chunkStartOf,
-} from '../../volume/blobs/format.ts';
-import { Pace } from '../history/pace.ts';
-import { type BlobDisk, BlobFiles } from './files.ts';
+} from './format.ts';
 import { BLOB_READ_BYTES, type BlobAnswer, type BlobPeers } from './peers.ts';
 import { BlobPins } from './pins.ts';
 import { BlobClaims } from './reach.ts';

@@ -10,10 +10,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
+import type { FileChange } from '../../application/supervisor/file-changes.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
-import type { FileChange } from '../../cluster/application/file-changes.ts';
-import { readPlaceholder } from '../../cluster/application/placeholder.ts';
+import { readPlaceholder } from '../../cluster/databases/placeholder.ts';
 import { CALL, type Link } from '../../server/driver/protocol.ts';
 import { Channel, NodeGone } from './store/channel.ts';
 

@@ -1,6 +1,6 @@
+import type { ApplicationControl } from '../../application/supervisor/control.ts';
 import { APPLICATION_ORDERS, type ApplicationOrder } from '../../base/pure/application-report.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
-import type { ApplicationControl } from '../../cluster/application/control.ts';
 import type { Handler, Route } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
 

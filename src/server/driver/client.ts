@@ -1,12 +1,12 @@
 import type { Socket } from 'node:net';
 
+import type { FileChange } from '../../application/supervisor/file-changes.ts';
+import type { FileAccess } from '../../application/supervisor/files.ts';
 import { must } from '../../base/pure/assert.ts';
 import { ByteReader, ByteWriter, NO_BYTES } from '../../base/pure/bytes.ts';
 import { encodeError } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { VERSION } from '../../base/pure/version.ts';
-import type { FileChange } from '../../cluster/application/file-changes.ts';
-import type { FileAccess } from '../../cluster/application/files.ts';
 import { LOCKED } from '../../database/pages/locked.ts';
 import type { PageConnection, PageView } from '../../database/pages/page-connection.ts';
 import type { Handles } from './handles.ts';

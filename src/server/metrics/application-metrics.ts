@@ -1,5 +1,5 @@
+import type { Application } from '../../application/supervisor/application.ts';
 import { type CopyReport, isReadyStandby } from '../../base/pure/application-report.ts';
-import type { Application } from '../../cluster/application/application.ts';
 import type { Exposition, Sample } from './exposition.ts';
 
 /** Writes this node's share in the application. A node without a command has no such samples. */

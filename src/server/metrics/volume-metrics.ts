@@ -1,7 +1,7 @@
-import type { ActivityReport } from '../../cluster/volume/activity.ts';
-import type { NodeVolumeReport } from '../../cluster/volume/reports.ts';
-import type { Waiting } from '../../cluster/volume/waiting-paths.ts';
 import { RESOURCE_KEYS, type ResourceAmounts, RESOURCES } from '../../volume/core/figures.ts';
+import type { NodeVolumeReport } from '../../volume/service/reports.ts';
+import type { ActivityReport } from '../../volume/store/activity.ts';
+import type { Waiting } from '../../volume/store/waiting-paths.ts';
 import type { Exposition, Sample } from './exposition.ts';
 import type { MetricName } from './table.ts';
 

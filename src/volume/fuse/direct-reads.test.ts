@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 
-import { blobIdOf, emptyBlob, pieceAfter, storedAt } from '../blobs/format.ts';
+import { blobIdOf, emptyBlob, pieceAfter, storedAt } from '../../database/blobs/format.ts';
 import { DirectReads } from './direct-reads.ts';
 
 const CONTENT = Buffer.alloc(1_400_000, 'content of a file');

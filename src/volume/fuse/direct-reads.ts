@@ -7,8 +7,13 @@ import fs from 'node:fs';
 
 import { must } from '../../base/pure/assert.ts';
 import { isSystemError } from '../../base/system/failures.ts';
-import { GatheredChunks } from '../blobs/chunks.ts';
-import { BLOB_BYTES_MAX, BLOB_CHUNK_BYTES, storedAt, storedBytesOf } from '../blobs/format.ts';
+import { GatheredChunks } from '../../database/blobs/chunks.ts';
+import {
+  BLOB_BYTES_MAX,
+  BLOB_CHUNK_BYTES,
+  storedAt,
+  storedBytesOf,
+} from '../../database/blobs/format.ts';
 import {
   type InodeNumber,
   type LocalExtent,

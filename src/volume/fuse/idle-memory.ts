@@ -9,7 +9,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { trimAllocator } from '../../base/system/allocator.ts';
 import { collectGarbage } from '../../base/system/garbage.ts';
 import { SYSTEM_ENVIRONMENT } from '../../base/system/system-programs.ts';
-import { readMountTable } from './mount-table.ts';
+import { readMountTable } from '../../process/mount-table.ts';
 import type { SharedFigures } from './shared-figures.ts';
 
 /**

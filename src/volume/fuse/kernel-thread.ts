@@ -3,6 +3,7 @@
 
 import { collectGarbage } from '../../base/system/garbage.ts';
 import { workerParent } from '../../base/system/threads.ts';
+import { WritingContainers } from '../../process/writing-containers.ts';
 import type { CallKind } from '../core/figures.ts';
 import { holdOf } from '../core/holds.ts';
 import type { Answers, Message, Question, VolumeStart } from '../core/protocol.ts';
@@ -19,7 +20,6 @@ import { OldBuffers } from './old-buffers.ts';
 import { callKindOf } from './opcodes.ts';
 import { ScratchFiles } from './scratch-files.ts';
 import { SharedFigures } from './shared-figures.ts';
-import { WritingContainers } from './writing-containers.ts';
 
 /** What the thread is started with. */
 export interface KernelThreadData {

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { test } from 'node:test';
 
-import { findFreePorts } from '../../../src/apps/cli/ports.ts';
-import { probeHealth } from '../../../src/apps/run/health-probe.ts';
+import { probeHealth } from '../../../src/application/launch/health-probe.ts';
+import { findFreePorts } from '../../../src/base/net/free-ports.ts';
 import { listenForBalancers } from '../../../src/server/admin/active-listener.ts';
 
 test('listenForBalancers() answers only /active, also beside silent connections', async () => {

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 
-import { Command, plainSite } from '../../../src/apps/run/instance/command.ts';
-import { newMark } from '../../../src/apps/run/instance/mark.ts';
+import { Command, plainSite } from '../../../src/process/command.ts';
+import { newMark } from '../../../src/process/mark.ts';
 import { isolatedTest } from '../../fault/isolated.ts';
 import { until } from '../nodes.ts';
 

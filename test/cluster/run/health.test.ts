@@ -5,7 +5,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 
-import { findFreePorts } from '../../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../../src/base/net/free-ports.ts';
 import { until } from '../nodes.ts';
 import { assertEnded, Deployed, POLL_MS } from './deployed.ts';
 import { Machines } from './machines.ts';

@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 
-import { findFreePorts } from '../../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../../src/base/net/free-ports.ts';
+import { readMountTable } from '../../../src/process/mount-table.ts';
 import type { Quorlite } from '../../../src/sdk/api/quorlite.ts';
 import { connect } from '../../../src/sdk/remote/connect.ts';
-import { readMountTable } from '../../../src/volume/fuse/mount-table.ts';
 import { ELECTION_ARGS, until } from '../nodes.ts';
 import { MAIN, Program } from '../program.ts';
 

@@ -6,9 +6,9 @@ import assert from 'node:assert/strict';
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { findFreePorts } from '../../../src/apps/cli/ports.ts';
-import { localCluster } from '../../../src/apps/cli/processes.ts';
+import { findFreePorts } from '../../../src/base/net/free-ports.ts';
 import { must } from '../../../src/base/pure/assert.ts';
+import { localCluster } from '../../../src/cli/processes.ts';
 import { connect } from '../../../src/sdk/remote/index.ts';
 import { FaultCluster, STABLE_LEADER } from '../../fault/cluster.ts';
 import { isolatedTest } from '../../fault/isolated.ts';

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { describe, test } from 'node:test';
 
-import { findFreePorts } from '../../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../../src/base/net/free-ports.ts';
 import { silentLogger } from '../../../src/base/pure/logger.ts';
 import { openSurvivor } from '../../../src/cluster/databases/survivor.ts';
 import { beginUpgrade } from '../../../src/node/upgrade/index.ts';

@@ -7,7 +7,7 @@ import { createServer } from 'node:http';
 import { DatabaseSync } from 'node:sqlite';
 import { text } from 'node:stream/consumers';
 
-import type * as craq from '../../../src/apps/key-value/index.ts';
+import type * as craq from '../../../src/programs/key-value/index.ts';
 import type * as client from '../../../src/sdk/remote/index.ts';
 import type { Program } from '../../cluster/program.ts';
 import { restoreData } from '../data.ts';

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
 
-import { callPlugin } from '../../../src/apps/attach/plugin/engine.suite.ts';
 import { must } from '../../../src/base/pure/assert.ts';
+import { callPlugin } from '../../../src/volume/attach/plugin/engine.suite.ts';
 import { processTests, sh } from '../../volume/volume-test.ts';
 import { VOTERS } from '../0.4/setup.ts';
 import { APPLICATION, killMachines } from '../0.5/machines.ts';

@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 
 import { ROOT } from '../../../scripts/root.ts';
-import type { NodeSpec } from '../../../src/apps/cli/processes.ts';
+import type { NodeSpec } from '../../../src/cli/processes.ts';
 import { System } from '../deploy/system.ts';
 import { installed } from '../volumes/application.ts';
 

@@ -4,7 +4,7 @@ import { mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 
-import type { NodeSpec } from '../../../src/apps/cli/processes.ts';
+import type { NodeSpec } from '../../../src/cli/processes.ts';
 import type { ArchiveStatus } from '../../../src/cluster/archive/archiver.ts';
 import { until } from '../../cluster/nodes.ts';
 import { Program } from '../../cluster/program.ts';

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { readlinkSync, writeFileSync } from 'node:fs';
 
-import { allProcesses } from '../../../src/apps/run/watcher/processes.ts';
+import { allProcesses } from '../../../src/process/processes.ts';
 import { until } from '../../cluster/nodes.ts';
 import { run } from '../../fault/isolated.ts';
 import { type Application, installed, WORK } from './application.ts';

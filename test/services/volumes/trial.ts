@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { existsSync, writeFileSync } from 'node:fs';
 
-import type { NodeLine } from '../../../src/apps/cli/processes.ts';
+import type { NodeLine } from '../../../src/cli/processes.ts';
 import { isolatedTest } from '../../fault/isolated.ts';
 import { NETWORK_NEEDS } from '../../fault/network.ts';
 import { DISK_NEEDS, PowerlessDisk } from '../../fault/powerless-disk.ts';

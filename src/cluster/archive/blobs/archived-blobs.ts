@@ -1,9 +1,7 @@
 import { must } from '../../../base/pure/assert.ts';
 import { hasCode, QuorliteError } from '../../../base/pure/errors.ts';
 import { noteBufferGarbage } from '../../../base/system/memory-watch.ts';
-import type { VolumeBlobs } from '../../../database/blobs/volume-blobs.ts';
-import type { Pace } from '../../../database/history/pace.ts';
-import { GatheredChunks } from '../../../volume/blobs/chunks.ts';
+import { GatheredChunks } from '../../../database/blobs/chunks.ts';
 import {
   blobBefore,
   type BlobId,
@@ -12,7 +10,9 @@ import {
   chunksAround,
   pieceAfter,
   storedBytesOf,
-} from '../../../volume/blobs/format.ts';
+} from '../../../database/blobs/format.ts';
+import type { VolumeBlobs } from '../../../database/blobs/volume-blobs.ts';
+import type { Pace } from '../../../database/history/pace.ts';
 import { ahead } from '../objects.ts';
 import type { SealedStore } from '../sealed-store.ts';
 import { listRanges, nameOfRange, type RangeContent, readRange } from './range-objects.ts';

@@ -4,11 +4,11 @@ import zlib from 'node:zlib';
 
 import { ByteReader, ByteWriter } from '../../../base/pure/bytes.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
+import type { BlobRef } from '../../../database/blobs/format.ts';
 import { liveBlobsIn } from '../../../database/blobs/rows.ts';
 import { readBlobRef, writeBlobRef } from '../../../database/blobs/use.ts';
 import type { Pace } from '../../../database/history/pace.ts';
 import type { BaseFile } from '../../../sqlite/pages/base-file.ts';
-import type { BlobRef } from '../../../volume/blobs/format.ts';
 import type { Base } from '../manifest.ts';
 import { blobListNameOf, type Output } from '../objects.ts';
 import type { SealedStore } from '../sealed-store.ts';

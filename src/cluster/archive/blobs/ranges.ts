@@ -1,6 +1,6 @@
 /** Which ranges of blobs an archive has, and which it should get next. Nothing here does I/O. */
 
-import type { BlobId, BlobRef, BlobSpan } from '../../../volume/blobs/format.ts';
+import type { BlobId, BlobRef, BlobSpan } from '../../../database/blobs/format.ts';
 import { BlobRefSet } from './ref-set.ts';
 
 /** The content of one object. */

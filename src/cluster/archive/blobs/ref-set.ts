@@ -1,4 +1,4 @@
-import type { BlobId, BlobRef } from '../../../volume/blobs/format.ts';
+import type { BlobId, BlobRef } from '../../../database/blobs/format.ts';
 
 /** The blobs of one array differ only in so many last digits of their ids. */
 const DIGITS = 2;

@@ -4,9 +4,7 @@ import { test } from 'node:test';
 
 import { Scope } from '../../../base/system/scope.ts';
 import { SYSTEM_CLOCK, SystemRandom } from '../../../base/system/system.ts';
-import { makeBlobNodes } from '../../../database/blobs/nodes.suite.ts';
-import { Pace } from '../../../database/history/pace.ts';
-import { GatheredChunks } from '../../../volume/blobs/chunks.ts';
+import { GatheredChunks } from '../../../database/blobs/chunks.ts';
 import {
   blobIdOf,
   type BlobPiece,
@@ -14,7 +12,9 @@ import {
   type BlobSpan,
   emptyBlob,
   pieceAfter,
-} from '../../../volume/blobs/format.ts';
+} from '../../../database/blobs/format.ts';
+import { makeBlobNodes } from '../../../database/blobs/nodes.suite.ts';
+import { Pace } from '../../../database/history/pace.ts';
 import { nextKeys, openKeys } from '../keys.ts';
 import { KEYS, memoryStore } from '../log.suite.ts';
 import type { Base } from '../manifest.ts';

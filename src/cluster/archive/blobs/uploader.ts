@@ -1,12 +1,12 @@
 import { nullIf } from '../../../base/system/failures.ts';
 import { SerialByKey } from '../../../base/system/serial.ts';
-import type { VolumeBlobs } from '../../../database/blobs/volume-blobs.ts';
 import {
   type BlobId,
   type BlobRef,
   type BlobSpan,
   chunksAround,
-} from '../../../volume/blobs/format.ts';
+} from '../../../database/blobs/format.ts';
+import type { VolumeBlobs } from '../../../database/blobs/volume-blobs.ts';
 import type { Output } from '../objects.ts';
 import { listRanges, nameOfRange, type RangeContent, writeRange } from './range-objects.ts';
 import type { BlobRange, BlobRanges } from './ranges.ts';

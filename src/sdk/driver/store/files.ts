@@ -1,9 +1,9 @@
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
+import type { FileAccess } from '../../../application/supervisor/files.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
-import type { FileAccess } from '../../../cluster/application/files.ts';
-import { readPlaceholder } from '../../../cluster/application/placeholder.ts';
+import { readPlaceholder } from '../../../cluster/databases/placeholder.ts';
 import { TemporaryFile } from '../../../database/state/temporary-file.ts';
 import { type FileSystem, type Heap, OPEN, type VirtualFile } from '../../../sqlite/wasm/files.ts';
 import { BackupFile } from './backup-file.ts';

@@ -1,11 +1,11 @@
 import fs from 'node:fs';
 
+import type { FileAccess } from '../../../application/supervisor/files.ts';
 import { NO_BYTES } from '../../../base/pure/bytes.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import { VERSION } from '../../../base/pure/version.ts';
 import type { SystemTimer } from '../../../base/system/real-time.ts';
 import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
-import type { FileAccess } from '../../../cluster/application/files.ts';
 import {
   ACCESS,
   CALL,

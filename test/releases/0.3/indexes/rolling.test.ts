@@ -8,7 +8,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 
 import { checkout } from '../../../../scripts/release/checkout.ts';
-import { findFreePorts } from '../../../../src/apps/cli/ports.ts';
+import { findFreePorts } from '../../../../src/base/net/free-ports.ts';
 import * as current from '../../../../src/index.ts';
 import { ELECTION_TIMEOUT_MS, until } from '../../../cluster/nodes.ts';
 import { Project } from '../../project.ts';

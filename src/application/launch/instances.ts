@@ -1,0 +1,73 @@
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
+import { within } from '../../base/system/waiting.ts';
+import { Command, type CommandLine } from '../../process/command.ts';
+import { Keeper } from '../../process/keeper.ts';
+import { newMark } from '../../process/mark.ts';
+import type { InstanceScope } from '../../process/members.ts';
+import { lackOfSweeper } from '../../process/sweeper-call.ts';
+
+/** How long a node waits at its start for the processes of its earlier instances to end. */
+const LEFTOVERS_MS = 30_000;
+
+/** A report names so many processes. */
+const NAMES_MAX = 5;
+
+/** The instances that one node starts, one after another. */
+export class Instances {
+  /** How the marks of all of them begin. */
+  readonly prefix: string;
+  /** The command of the instance that runs. */
+  running: Command | null = null;
+  /** The keepers of earlier instances that still have processes. */
+  readonly #unfinished = new Set<Keeper>();
+
+  /**
+   * Kills what is left of the node's earlier instances, as when their keeper was killed with the
+   * node. The caller must have locked the data directory.
+   */
+  static async open(prefix: string, volumes: InstanceScope['volumes']): Promise<Instances> {
+    const instances = new Instances(prefix);
+    const keeper = Keeper.killLeftovers(prefix, volumes);
+    instances.#follow(keeper);
+    await within(SYSTEM_CLOCK, LEFTOVERS_MS, keeper.ended);
+    return instances;
+  }
+
+  constructor(prefix: string) {
+    this.prefix = prefix;
+  }
+
+  /** Resolves with why no further instance may start, or with null. It awaits a slow search. */
+  async findObstacle(): Promise<string | null> {
+    for (const keeper of this.#unfinished) await keeper.searched;
+    if (this.#unfinished.size === 0) return await lackOfSweeper();
+    const names = [...this.#unfinished].flatMap(({ survivors }) => survivors).slice(0, NAMES_MAX);
+    if (names.length === 0)
+      return (
+        'the search for processes of its earlier instance has failed. ' +
+        'If quorlite or Node was moved, restart the node'
+      );
+    return `its earlier instance still has processes: ${names.join(', ')}. Kill them as root`;
+  }
+
+  /** Returns the mark for the next instance. */
+  nextMark(): string {
+    return newMark(this.prefix);
+  }
+
+  /** @throws {QuorliteError} `configuration` if no process can be started */
+  async start(line: CommandLine): Promise<Command> {
+    const command = await Command.start(line);
+    this.running = command;
+    void command.exited.then(() => {
+      this.running = null;
+      this.#follow(command.keeper);
+    });
+    return command;
+  }
+
+  #follow(keeper: Keeper): void {
+    this.#unfinished.add(keeper);
+    void keeper.ended.then(() => this.#unfinished.delete(keeper));
+  }
+}

@@ -1,0 +1,194 @@
+/**
+ * Notices that a command writes a SQLite file on this machine only. It needs no help from the
+ * command, so it also works when the protection has failed. It has two sources: the files that the
+ * command's processes hold open, and the journals that appear in its folders. The second shows
+ * connections that are too short for the first, but cannot tell which process has written.
+ */
+
+import fs from 'node:fs';
+import path from 'node:path';
+
+import { messageOf } from '../../base/pure/errors.ts';
+import type { Logger } from '../../base/pure/logger.ts';
+import { isSystemError, nullIf } from '../../base/system/failures.ts';
+import { Scope } from '../../base/system/scope.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
+import { FOLDERS_MAX, foldersUnder, type IsIgnored, withoutLinks } from '../../process/folders.ts';
+import { inspectProcesses } from '../../process/process-thread.ts';
+import { FILE_HEADER_BYTES, isDatabase } from '../../sqlite/load/file-header.ts';
+import type { UnprotectedFiles } from '../../volume/service/unprotected.ts';
+
+/** What a `SqliteWatcher` watches, and where it reports. */
+export interface SqliteWatcherOptions {
+  /** The absolute path of the command's working directory. */
+  readonly directory: string;
+  /** Asked before a path, or a folder on the way to it, is touched in any way. */
+  readonly isIgnored: IsIgnored;
+  readonly remedy: string;
+  readonly report: UnprotectedFiles;
+  readonly logger: Logger;
+}
+
+const REASON = 'this SQLite file is written on this machine only, and is not replicated';
+
+const SCAN_MS = 1000;
+
+/** Between two scans, this many changed paths are remembered. */
+const PENDING_MAX = 1000;
+
+/** Each watched folder uses one of the kernel's watches, which all programs of a user share. */
+const WATCHED_MAX = 2 * FOLDERS_MAX;
+
+/** The kernel stamps files with a clock that lags by up to one tick. */
+const TICK_MS = 10;
+
+const JOURNAL = /-(?:journal|wal)$/;
+
+/** One watcher serves all starts of a command, so that a report outlasts a restart. */
+export class SqliteWatcher implements AsyncDisposable {
+  readonly #options: SqliteWatcherOptions;
+  readonly #scope: Scope;
+  readonly #watched = new Map<string, fs.FSWatcher>();
+  /** Files that SQLite has used since the last scan. */
+  readonly #used = new Set<string>();
+  /** Paths that have appeared since the last scan, and may be folders. */
+  readonly #created = new Set<string>();
+  readonly #reported = new Set<string>();
+  /** When each open file had last been written, as of the previous scan. */
+  #open = new Map<string, number>();
+  #command: { readonly pid: number; readonly sinceMs: number } | null = null;
+  #running: Promise<void> = Promise.resolve();
+
+  /** Resolves when the folders are watched. Call it before the command starts. */
+  static async start(options: SqliteWatcherOptions): Promise<SqliteWatcher> {
+    const watcher = new SqliteWatcher(options);
+    await watcher.#watchTree(options.directory);
+    watcher.#running = watcher.#run();
+    return watcher;
+  }
+
+  constructor(options: SqliteWatcherOptions) {
+    this.#options = options;
+    this.#scope = new Scope({ clock: SYSTEM_CLOCK, logger: options.logger });
+  }
+
+  /**
+   * Reports what the process `pid` and its descendants have written since `sinceMs`, in Unix time.
+   * Resolves after `exited` and a last scan. Never rejects unless `exited` does.
+   */
+  async follow(
+    { pid, exited }: { readonly pid: number; readonly exited: Promise<unknown> },
+    sinceMs: number,
+  ): Promise<void> {
+    const command = { pid, sinceMs: sinceMs - TICK_MS };
+    this.#command = command;
+    await this.#scan();
+    await exited;
+    await this.#scan();
+    if (this.#command === command) this.#command = null;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#scope.stop();
+    await this.#running;
+    for (const watcher of this.#watched.values()) watcher.close();
+  }
+
+  async #run(): Promise<void> {
+    for (;;) {
+      await this.#scope.sleep(SCAN_MS);
+      if (this.#scope.isStopped) return;
+      await this.#scan();
+    }
+  }
+
+  async #scan(): Promise<void> {
+    const { report, remedy, logger } = this.#options;
+    const command = this.#command;
+    try {
+      for (const created of take(this.#created)) await this.#watchTree(created);
+      if (command !== null) await this.#scanProcesses(command.pid);
+      for (const file of take(this.#used)) {
+        const writtenMs = await this.#writtenMs(file);
+        if (command === null || writtenMs === null || writtenMs < command.sinceMs) continue;
+        if (this.#reported.size === PENDING_MAX) break;
+        this.#reported.add(file);
+        report.add({ path: file, reason: REASON, remedy });
+      }
+      for (const file of this.#reported) {
+        if ((await this.#writtenMs(file)) !== null) continue;
+        this.#reported.delete(file);
+        report.remove(file);
+      }
+    } catch (error) {
+      logger.warn?.('Cannot look for unprotected files', { reason: messageOf(error) });
+    }
+  }
+
+  async #scanProcesses(root: number): Promise<void> {
+    const open = new Map<string, number>();
+    const files = await inspectProcesses('filesOfCommand', root);
+    for (const file of files.named) this.#watch(path.dirname(file));
+    for (const { path: file, isLocked } of files.open) {
+      const writtenMs = await this.#writtenMs(file);
+      if (writtenMs === null) continue;
+      open.set(file, writtenMs);
+      this.#watch(path.dirname(file));
+      // A file that keeps changing without a lock or a journal is a copy that is being made.
+      if (isLocked || this.#open.get(file) === writtenMs) this.#used.add(file);
+    }
+    this.#open = open;
+  }
+
+  async #watchTree(root: string): Promise<void> {
+    for await (const folder of foldersUnder(root, this.#options.isIgnored))
+      this.#watch(folder.path);
+  }
+
+  #watch(given: string): void {
+    const folder = withoutLinks(given, this.#options.isIgnored);
+    if (folder === null || this.#watched.has(folder) || this.#watched.size === WATCHED_MAX) return;
+    try {
+      const watcher = fs.watch(folder, { persistent: false }, (event, name) => {
+        if (name !== null) this.#onChange(event, path.join(folder, name));
+      });
+      watcher.on('error', () => this.#unwatch(folder));
+      this.#watched.set(folder, watcher);
+    } catch (error) {
+      // The folder is gone, or the kernel has no watch left. Open files are still found.
+      this.#options.logger.debug?.('Cannot watch a folder', { folder, reason: messageOf(error) });
+    }
+  }
+
+  #unwatch(folder: string): void {
+    this.#watched.get(folder)?.close();
+    this.#watched.delete(folder);
+  }
+
+  #onChange(event: fs.WatchEventType, file: string): void {
+    if (JOURNAL.test(file) && this.#used.size < PENDING_MAX)
+      this.#used.add(file.replace(JOURNAL, ''));
+    const isInside = file.startsWith(path.join(this.#options.directory, '/'));
+    if (event !== 'rename' || !isInside || this.#created.size === PENDING_MAX) return;
+    this.#unwatch(file);
+    this.#created.add(file);
+  }
+
+  /** Returns when a SQLite file was last written. Null for any other file, or an ignored one. */
+  async #writtenMs(file: string): Promise<number | null> {
+    if (withoutLinks(file, this.#options.isIgnored) !== file) return null;
+    const found = await fs.promises.lstat(file).catch(nullIf(isSystemError));
+    if (found?.isFile() !== true) return null;
+    await using handle = await fs.promises.open(file).catch(nullIf(isSystemError));
+    const head = await handle?.read(Buffer.alloc(FILE_HEADER_BYTES));
+    if (head === undefined || !isDatabase(head.buffer)) return null;
+    const wal = await fs.promises.lstat(`${file}-wal`).catch(nullIf(isSystemError));
+    return wal === null || wal.size === 0 ? found.mtimeMs : Math.max(found.mtimeMs, wal.mtimeMs);
+  }
+}
+
+function take(paths: Set<string>): readonly string[] {
+  const taken = [...paths];
+  paths.clear();
+  return taken;
+}

@@ -1,0 +1,46 @@
+/** Connects to the port or the Unix socket of an application. */
+
+import { once } from 'node:events';
+import fs from 'node:fs';
+import { connect, type Socket } from 'node:net';
+import { promisify } from 'node:util';
+
+import { isSystemError, nullIf } from '../../base/system/failures.ts';
+import type { TargetAddress } from '../../process/target-address.ts';
+import type { Owner } from '../../volume/fuse/messages.ts';
+import { SOCKET_OPTIONS } from './socket-endpoint.ts';
+
+/** Opens any kind of file on Linux, only to refer to it. */
+const O_PATH = 0o10000000;
+
+/**
+ * Returns a socket that has begun to connect. A Unix socket must belong to `user`, if given:
+ * the application could otherwise link its path to a socket of root, and reach that as a client.
+ */
+export async function dialTarget(address: TargetAddress, user: Owner | null): Promise<Socket> {
+  if (user === null || !('path' in address)) return connect({ ...SOCKET_OPTIONS, ...address });
+  const descriptor = await promisify(fs.open)(address.path, O_PATH);
+  try {
+    const { uid } = await promisify(fs.fstat)(descriptor);
+    if (uid !== user.uid)
+      throw new Error(`${address.path} does not belong to the user of --run-as`);
+    return connect({ ...SOCKET_OPTIONS, path: `/proc/self/fd/${descriptor}` });
+  } finally {
+    fs.closeSync(descriptor);
+  }
+}
+
+/** Removes the socket that a killed instance has left, on which the next could not listen. */
+export async function removeDeadSocket(path: string): Promise<void> {
+  const found = await fs.promises.lstat(path).catch(nullIf(isSystemError));
+  if (found?.isSocket() !== true) return;
+  const socket = connect(path);
+  try {
+    await once(socket, 'connect');
+    socket.destroy();
+  } catch (error) {
+    // If the socket stays, the application reports that it cannot listen.
+    if ((error as NodeJS.ErrnoException).code === 'ECONNREFUSED')
+      await fs.promises.unlink(path).catch(nullIf(isSystemError));
+  }
+}

@@ -1,0 +1,192 @@
+import { isLoopback, parseAddress } from '../../base/pure/address.ts';
+import type { CopyReport, HostReport } from '../../base/pure/application-report.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { NodeId } from '../../base/pure/ids.ts';
+import type { Logger } from '../../base/pure/logger.ts';
+import { whenAborted } from '../../base/system/waiting.ts';
+import { Term } from '../../cluster/control/term.ts';
+import { Watch } from '../../cluster/control/watch.ts';
+import type { ClusterParts } from '../../cluster/databases/cluster-parts.ts';
+import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
+import { UnprotectedFiles } from '../../volume/service/unprotected.ts';
+import { Volumes } from '../../volume/service/volumes.ts';
+import type { LocalFolder } from '../../volume/tables/local-folder.ts';
+import { ApplicationProxy, type ProxyCounts, type ProxySettings } from '../proxy/proxy.ts';
+import { ApplicationControl, type ReportQuestion } from './control.ts';
+import { FileRecords } from './file-records.ts';
+import { ApplicationFiles } from './files.ts';
+import type { LocalFiles } from './local-files.ts';
+import { proxyPartsOf, withProxiedCopies } from './proxying.ts';
+import { Successors } from './successors.ts';
+import { type Supervision, Supervisor } from './supervisor.ts';
+
+/** An application has `applicationFiles` under the drivers, and `volumeFolders` with volumes. */
+export interface ApplicationSettings {
+  readonly applicationFiles?: LocalFiles;
+  readonly volumeFolders?: ReadonlyMap<string, LocalFolder>;
+  readonly proxy?: ProxySettings;
+  readonly logger: Logger;
+}
+
+/** The parts of a cluster's member. */
+interface Entered {
+  readonly parts: ClusterParts;
+  readonly watch: Watch;
+  readonly successors: Successors;
+  readonly files: ApplicationFiles;
+  readonly volumes: Volumes;
+  readonly proxy: ApplicationProxy;
+}
+
+/**
+ * A node's share in running an application on the cluster. Every node has one, because any may lead
+ * the catalog, and is asked for the application's files.
+ */
+export class Application {
+  readonly unprotected: UnprotectedFiles;
+  /** The figures of the proxy, if the node has one and is a member. */
+  proxyCounts: ProxyCounts | null = null;
+  /** Null until the node is a member. */
+  volumeReports: Volumes['reports'] | null = null;
+  readonly #proxy: ProxySettings | null;
+  readonly #local: LocalFiles | null;
+  readonly #folders: ReadonlyMap<string, LocalFolder> | null;
+  readonly #entered = Promise.withResolvers<Entered>();
+  #control: ApplicationControl | null = null;
+  #parts: ClusterParts | null = null;
+  #supervisor: Supervisor | null = null;
+  #hold: Promise<void> | null = null;
+
+  constructor({ applicationFiles, volumeFolders, proxy, logger }: ApplicationSettings) {
+    const local = applicationFiles ?? null;
+    this.#folders = volumeFolders ?? (local && new Map());
+    this.unprotected = new UnprotectedFiles(logger);
+    this.#local = local;
+    this.#proxy = proxy ?? null;
+  }
+
+  /** The node that has the current term, as far as this one knows. */
+  get activeNode(): NodeId | null {
+    const agent = this.#parts?.agent;
+    return agent?.isCurrent === true ? agent.catalog.active.node : null;
+  }
+
+  /** Whether another member with data has a peer address on this machine. */
+  get sharesMachine(): boolean {
+    if (this.#parts === null) return false;
+    const { members, host } = this.#parts.node;
+    const own = parseAddress(host.self.peerAddress)?.host;
+    return members
+      .filter(({ id, role }) => id !== host.self.id && role !== 'witness')
+      .some(
+        ({ peerAddress }) => isLoopback(peerAddress) || parseAddress(peerAddress)?.host === own,
+      );
+  }
+
+  /** Whether this node is a member, and hears from the leader of the catalog. */
+  get contact(): 'no cluster' | 'no majority' | 'majority' {
+    if (this.#parts === null) return 'no cluster';
+    return this.#parts.catalog.leader() === null ? 'no majority' : 'majority';
+  }
+
+  /** Whether a load balancer should send the application's requests to this machine. */
+  get isActive(): boolean {
+    return this.#supervisor?.isActive === true;
+  }
+
+  /** Whether an operator has stopped the application. */
+  get isStopped(): boolean {
+    return this.#parts?.agent.catalog.orders.isStopped === true;
+  }
+
+  /** What this node does for the application, or null if it has no command. */
+  get copy(): CopyReport | null {
+    return this.#supervisor?.report ?? null;
+  }
+
+  /** @throws {QuorliteError} `not-ready` until the node is a member */
+  get control(): ApplicationControl {
+    if (this.#control !== null) return this.#control;
+    throw new QuorliteError('not-ready', 'this node has not joined its cluster yet');
+  }
+
+  /** The section of `/status`, or null if this node knows of no application. */
+  get status(): Readonly<Record<string, unknown>> | null {
+    const active = this.#parts?.agent.catalog.active;
+    if (active === undefined || (active.term === 0 && this.#supervisor === null)) return null;
+    return { ...active, active: this.isActive };
+  }
+
+  /** Lets `supervise` start no copy until the returned function is called. */
+  hold(): () => void {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#hold = promise;
+    return resolve;
+  }
+
+  /** Called once the node is a member. */
+  enter(parts: ClusterParts, databases: DatabaseRegistry): void {
+    const watch = new Watch(parts);
+    this.#parts = parts;
+    const drivenFiles = async () =>
+      (await new FileRecords(parts.table).all()).filter(({ state }) => state === 'ready');
+    const volumes = new Volumes(
+      { ...parts, databases, watch },
+      { folders: this.#folders, drivenFiles },
+    );
+    const files = new ApplicationFiles(
+      { ...parts, databases, unprotected: this.unprotected },
+      this.#local,
+    );
+    this.#control = new ApplicationControl(parts, (question) =>
+      this.#reportAs(parts.node.id, question),
+    );
+    const successors = new Successors(parts, this.#control);
+    const proxy = new ApplicationProxy(proxyPartsOf(parts, this, successors), this.#proxy);
+    this.volumeReports = volumes.reports;
+    this.proxyCounts = this.#proxy && proxy.counts;
+    this.#entered.resolve({ parts, proxy, successors, watch, files, volumes });
+    parts.scope.spawn(watch.run());
+  }
+
+  /**
+   * Resolves once the node is a member and knows the current catalog. `term` is for a copy that
+   * runs beside others.
+   */
+  async share(): Promise<Pick<Entered, 'files' | 'volumes' | 'proxy'> & { readonly term: Term }> {
+    const { parts, files, volumes, proxy } = await this.#entered.promise;
+    const { agent } = parts;
+    await this.#hold;
+    await agent.until(() => agent.isCurrent, parts.scope.signal);
+    return { files, volumes, proxy, term: new Term(parts, 0) };
+  }
+
+  /** See `Supervisor.run`. Call it once the node is a member. */
+  async supervise(supervision: Supervision, signal: AbortSignal): Promise<number> {
+    const { parts, watch, proxy, successors } = await this.#entered.promise;
+    const hold = this.#hold;
+    // After the signal, the supervisor returns at once.
+    if (hold !== null) await Promise.race([hold, whenAborted(signal)]);
+    this.#supervisor = new Supervisor(
+      { ...parts, successors, reportOf: (id) => this.control.reportOf(id) },
+      watch,
+      withProxiedCopies(supervision, proxy),
+    );
+    try {
+      return await this.#supervisor.run(signal);
+    } finally {
+      this.#supervisor = null;
+    }
+  }
+
+  async #reportAs(id: NodeId, question: ReportQuestion): Promise<HostReport | null> {
+    const supervisor = this.#supervisor;
+    if (supervisor === null) return null;
+    if (question === 'rehearse') await supervisor.installation.rehearse();
+    await supervisor.installation.refresh();
+    const entered = await this.#entered.promise;
+    const volumes = entered.volumes.movedIn;
+    const { hasRoom } = entered.successors;
+    return { id, ...supervisor.report, volumes, hasRoom, unprotected: this.unprotected.all };
+  }
+}

@@ -1,0 +1,170 @@
+/**
+ * Gets the next term for this node. A term begins only under the orders and the required version
+ * that its node has seen, so a node with an outdated catalog starts nothing against them.
+ */
+
+import type { NodeId } from '../../base/pure/ids.ts';
+import { extendedMs } from '../../base/pure/silence.ts';
+import { isTransient } from '../../base/system/failures.ts';
+import { sleep, within } from '../../base/system/waiting.ts';
+import { admit, claim } from '../../cluster/catalog/application-transitions.ts';
+import { fencedBy } from '../../cluster/catalog/holdings.ts';
+import type { ApplicationOrders, Catalog } from '../../cluster/catalog/records.ts';
+import { APPLICATION, resign } from '../../cluster/catalog/terms.ts';
+import { awaitFormat } from '../../cluster/control/await-format.ts';
+import { isOnAllNodes } from '../../cluster/control/first-copies.ts';
+import { STEP_MS } from '../../cluster/control/parts.ts';
+import { Term } from '../../cluster/control/term.ts';
+import { RESIGN_MS, type Watch } from '../../cluster/control/watch.ts';
+import type { ClusterParts } from '../../cluster/databases/cluster-parts.ts';
+import { FORMAT_OF } from '../../database/state/entry.ts';
+import { type Installation, obstacleOf } from './installation.ts';
+import { FULL_DISK, type Successors } from './successors.ts';
+
+/** When a node may begin a term. */
+export interface CandidacyOptions {
+  /**
+   * Rejects, with the reason, while this node should leave the next term to others. `hosts` are the
+   * members that could run a copy.
+   */
+  readonly check?: (hosts: readonly NodeId[]) => Promise<void>;
+  /** Whether every node runs a copy, and not only one. */
+  readonly runsEverywhere: boolean;
+}
+
+/** A term that this node has begun, for one version of the application. */
+export interface ClaimedTerm {
+  readonly term: Term;
+  readonly orders: ApplicationOrders;
+  readonly version: string | null;
+}
+
+type CandidacyParts = ClusterParts & {
+  readonly watch: Watch;
+  readonly installation: Installation;
+  readonly successors: Successors;
+};
+
+/** A standby that lacks data lets the others go first for this long. */
+const LAGGING_MS = 2000;
+
+/** The target of a move has this long to begin the next term. Then any node may. */
+const TARGET_MS = 10_000;
+
+/** Claims terms for this node, and gives them up. */
+export class Candidacy {
+  readonly #parts: CandidacyParts;
+  readonly #options: CandidacyOptions;
+  /** The revision of the latest order whose target has let its time pass. */
+  #missedRevision = 0;
+  /** The latest term that this node has begun. Its own catalog may not have it yet. */
+  #begun = 0;
+
+  constructor(parts: CandidacyParts, options: CandidacyOptions) {
+    this.#parts = parts;
+    this.#options = options;
+  }
+
+  /** The members that could run a copy. */
+  get hosts(): NodeId[] {
+    return this.#parts.node.members.filter(({ role }) => role !== 'witness').map(({ id }) => id);
+  }
+
+  /** Returns null to be called again. Rejects with the reason while this node must wait. */
+  async tryToBegin(signal: AbortSignal): Promise<ClaimedTerm | null> {
+    const { agent, clock, node, operations, table, watch } = this.#parts;
+    if (!agent.isCurrent) await agent.catchUp(STEP_MS);
+    await operations.upgrade();
+    const attempt = 'start the application';
+    await awaitFormat(this.#parts, { format: FORMAT_OF.applications, attempt, code: 'not-ready' });
+    if (this.#options.runsEverywhere) return await this.#beginBesideOthers();
+    const isFree = ({ active }: Catalog): boolean => (active.node ?? node.id) === node.id;
+    if (!isFree(agent.catalog)) watch.claimed.delete(APPLICATION);
+    if (!(await agent.until(isFree, STEP_MS, signal))) return null;
+    const { orders } = agent.catalog;
+    if ((orders.target ?? node.id) !== node.id && orders.revision !== this.#missedRevision) {
+      await this.#yieldToTarget(orders);
+      return null;
+    }
+    const version = await this.#qualify(orders).catch(async (error: unknown) => {
+      await this.giveUp();
+      throw error;
+    });
+    if (this.#lacksData()) await sleep(clock, LAGGING_MS, signal);
+    signal.throwIfAborted();
+    watch.claimed.add(APPLICATION);
+    const change = claim(agent.catalog.active.term, node.id, { orders, version });
+    const [row] = (await table.change(change, STEP_MS)).rows;
+    if (row === undefined) {
+      await agent.catchUp(STEP_MS);
+      return null;
+    }
+    this.#begun = Number(row['term']);
+    return { term: new Term(this.#parts, this.#begun), orders, version };
+  }
+
+  /** Lets other nodes take over. */
+  async giveUp(): Promise<void> {
+    const { agent, node, scope, table, watch } = this.#parts;
+    if (!watch.claimed.delete(APPLICATION)) return;
+    const term = { subject: APPLICATION, number: Math.max(this.#begun, agent.catalog.active.term) };
+    // If this fails, the catalog's leader vacates the term when it next asks this node.
+    await table.change(resign(term, node.id), RESIGN_MS).catch(scope.tolerate(isTransient));
+  }
+
+  async #beginBesideOthers(): Promise<ClaimedTerm | null> {
+    const { agent, table } = this.#parts;
+    await agent.catchUp(STEP_MS);
+    const { orders } = agent.catalog;
+    const version = await this.#qualify(orders);
+    const claimed = { term: new Term(this.#parts, 0), orders, version };
+    // Only a new version is written, so that a copy can start on a full disk.
+    if (version === orders.version) return claimed;
+    const { rows } = await table.change(admit(claimed), STEP_MS);
+    return rows.length > 0 ? claimed : null;
+  }
+
+  async #yieldToTarget({ revision }: ApplicationOrders): Promise<void> {
+    await this.giveUp();
+    const isDecided = ({ orders }: Catalog): boolean =>
+      orders.revision !== revision || orders.target === null;
+    const limitMs = extendedMs(TARGET_MS, this.#parts.node);
+    if (!(await this.#parts.agent.until(isDecided, limitMs))) this.#missedRevision = revision;
+  }
+
+  /** Returns the version that this node would start. Rejects if it may not under `orders`. */
+  async #qualify(orders: ApplicationOrders): Promise<string | null> {
+    await this.#checkData();
+    const { clock, installation, node } = this.#parts;
+    // Other nodes get their turn after this limit. The next attempt joins the same inspection.
+    const installed = await within(clock, extendedMs(STEP_MS, node), installation.inspect());
+    if (installed === undefined) throw new Error('its files and ports are still being inspected');
+    const obstacle = obstacleOf(installed, orders.version);
+    if (obstacle !== null) throw new Error(obstacle.message);
+    if (!this.#options.runsEverywhere) await this.#options.check?.(this.hosts);
+    return installed.version;
+  }
+
+  /** Rejects while this node's disk is sick or full, or its copies are on their way. */
+  async #checkData(): Promise<void> {
+    const { agent, clock, node, successors } = this.#parts;
+    const { problem } = node;
+    if (problem !== null && (successors.comeFirst || node.missingCopies() !== null))
+      throw new Error(problem);
+    if (successors.haveMoreRoom) throw new Error(FULL_DISK);
+    if (!this.#options.runsEverywhere) return;
+    // An instance beside others reads linearizably, which fails while its node is far behind.
+    const lacking = await node.lacking(
+      (id) => isOnAllNodes(agent.catalog, id),
+      clock.now() + STEP_MS,
+    );
+    if (lacking > 0) throw new Error(`this node lacks a current copy of ${lacking} database(s)`);
+  }
+
+  #lacksData(): boolean {
+    const { agent, node } = this.#parts;
+    return fencedBy(agent.catalog, APPLICATION).some(
+      ({ id }) => node.awake.get(id)?.inside?.readiness().store === false,
+    );
+  }
+}

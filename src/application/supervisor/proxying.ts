@@ -1,0 +1,46 @@
+/** Connects the proxy to its node, and to the copies that the node runs. */
+
+import type { Parts } from '../../cluster/control/parts.ts';
+import type { ApplicationProxy, ProxyParts } from '../proxy/proxy.ts';
+import { NO_GATE } from '../proxy/splice.ts';
+import type { Successors } from './successors.ts';
+import type { Supervision } from './supervisor.ts';
+
+/** Returns what a proxy needs of a cluster's member. */
+export function proxyPartsOf(
+  { agent, clock, logger, node, random }: Parts,
+  application: { readonly isActive: boolean },
+  successors: Successors,
+): ProxyParts {
+  const { calls, transport } = node.opened;
+  return {
+    calls,
+    transport,
+    clock,
+    logger,
+    random,
+    isServing: () => application.isActive,
+    isMember: (id) => node.members.some((member) => member.id === id),
+    activePeer: () => {
+      const active = successors.serving ?? agent.catalog.active.node;
+      return active === node.id || application.isActive ? null : active;
+    },
+  };
+}
+
+/** Returns a supervision that tells the proxy of each copy. */
+export function withProxiedCopies(given: Supervision, proxy: ApplicationProxy): Supervision {
+  const { begin } = given;
+  const start: Supervision['start'] = async (...launch) => {
+    const copy = await given.start(...launch);
+    proxy.follow(copy.exited, copy.gate ?? NO_GATE);
+    return copy;
+  };
+  const proxied = { ...given, start, settle: () => proxy.settle() };
+  if (begin === undefined) return proxied;
+  const retireAndBegin: typeof begin = (...opening) => {
+    proxy.retire();
+    return begin(...opening);
+  };
+  return { ...proxied, begin: retireAndBegin };
+}

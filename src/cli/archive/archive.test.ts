@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { test } from 'node:test';
+
+import { appendStep, beginLog, folderWith, spanNamed } from '../../cluster/archive/log.suite.ts';
+import { openStore } from '../../cluster/archive/open-store.ts';
+import { list, verify } from './archive.ts';
+
+test('verify() and list() note an unfinished database or volume, and go on', async (t) => {
+  const folder = fs.mkdtempSync(path.join(tmpdir(), 'quorlite-archive-'));
+  t.after(() => fs.rmSync(folder, { recursive: true }));
+  const url = `file://${folder}`;
+  const log = await beginLog(openStore(url, t.signal));
+  const all = Object.entries({
+    unfilled: { volume: 'v/token' },
+    folder: { volume: 'w', attached: { unfinished: true } },
+    file: { volume: 'w/token' },
+    last: {},
+  });
+  const empty = folderWith([spanNamed('1-a', { pageCount: 0 })]);
+  for (const [at, [name, settings]] of all.entries()) {
+    const lineage = `${'c'.repeat(12)}-${at}`;
+    await appendStep(log, { databases: { [lineage]: { ...empty, name, lineage, settings } } });
+  }
+  let output = '';
+  const write = process.stdout.write.bind(process.stdout);
+  t.mock.method(process.stdout, 'write', (text: string | Uint8Array) => {
+    // The test runner sends its own messages as bytes.
+    if (typeof text !== 'string') return write(text);
+    output += text;
+    return true;
+  });
+  assert.equal(await verify({ archiveKey: null }, url), 0, output);
+  assert.match(output, /^unfilled: ok\n.*\n {2}Note: .* filled[^]*^last: ok$/m);
+  assert.equal(await list({ archiveKey: null, json: false }, url), 0);
+  assert.match(output, /^folder\n {2}Note: .*unfinished.*\nfile\n {2}Note: .*\nlast\n.*index 1/m);
+});

@@ -1,0 +1,281 @@
+import { existsSync } from 'node:fs';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { checkNoJournal } from '../../base/system/save-file.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
+import { nameOfRange } from '../../cluster/archive/blobs/range-objects.ts';
+import {
+  type Choice,
+  chooseByName,
+  isOfEarlierDatabase,
+  momentBeforeDamage,
+  periodsOf,
+} from '../../cluster/archive/choose.ts';
+import { groupsIn, type Keyed } from '../../cluster/archive/holders.ts';
+import { Inventory } from '../../cluster/archive/inventory.ts';
+import { ahead } from '../../cluster/archive/objects.ts';
+import type { Reader } from '../../cluster/archive/reader.ts';
+import { explained } from '../../cluster/archive/restore.ts';
+import { earlierStateText, salvage } from '../../cluster/archive/salvage.ts';
+import { examineObject } from '../../cluster/archive/scrub/examine.ts';
+import { readProgress } from '../../cluster/archive/scrub/progress.ts';
+import { checkFilled } from '../../cluster/catalog/volume-rules.ts';
+import { mayHaveExtents } from '../../cluster/local/whole-copies.ts';
+import type { Point } from '../../database/history/block.ts';
+import {
+  LATEST,
+  type Moment,
+  momentText,
+  parseMoment,
+  timeText,
+} from '../../database/history/moment.ts';
+import { Pace } from '../../database/history/pace.ts';
+import { folderVolumeOf } from '../../sqlite/request/database-settings.ts';
+import { inlineExtents } from '../../volume/past/inline.ts';
+import { interruptible } from '../interruptible.ts';
+import { openGivenArchive } from '../machine/archive.ts';
+import { findMachine } from '../machine/installed.ts';
+import type { Format } from '../output.ts';
+import { visible } from '../shell/cell.ts';
+import type { ArchiveOptions, RestoreOptions } from './commands.ts';
+import { pagesBeside, saveAsPlainFile } from './plain-file.ts';
+import { checkByReplay } from './replay-check.ts';
+import {
+  lacksOfBlobs,
+  type ListedArchive,
+  type Remarks,
+  unfinishedIn,
+  whatIsLeft,
+} from './survey.ts';
+
+const REMEDY = [
+  'A running cluster replaces damaged objects by itself. It cannot bring a lost period back.',
+  'A restore gives all that is intact. See "If objects are damaged" in: quorlite help archive.md',
+];
+
+/** The groups of one database with the states that can be restored, and what is wrong. */
+interface Surveyed extends Remarks {
+  readonly left: readonly Keyed[];
+}
+
+/** `quorlite restore` */
+export function restore(
+  { from, db, at, archiveKey, allowEarlier: allowsEarlier }: RestoreOptions,
+  file: string,
+): Promise<number> {
+  const moment = at === null ? LATEST : parseMoment(at);
+  if (from === null && findMachine() === null)
+    throw new QuorliteError('configuration', 'Cannot restore: give the archive with --from');
+  if (existsSync(file))
+    throw new QuorliteError(
+      'disk',
+      `Cannot restore: ${file} already exists. Move it, or use another name`,
+    );
+  checkNoJournal(file);
+  return withReader({ archiveKey }, from, (reader) =>
+    explained(`Cannot restore ${db} to ${momentText(moment)}`, async () => {
+      const consent = { nowMs: Date.now(), allowsEarlier, option: '--allow-earlier' };
+      const placed = momentBeforeDamage(reader, moment, consent);
+      if (placed.warning !== null) process.stderr.write(`${placed.warning}.\n`);
+      const choice = chooseByName(reader, db, placed.moment);
+      if (isOfEarlierDatabase(reader, db, choice))
+        process.stderr.write(`This is an earlier database named ${db}, not the newest.\n`);
+      if (choice.warning !== null) process.stderr.write(`${choice.warning}.\n`);
+      const point = await writeFile(reader, choice, { file, allowsEarlier });
+      process.stdout.write(`Restored ${db} as of ${momentText(point)} to ${file}.\n`);
+      return 0;
+    }),
+  );
+}
+
+/** `quorlite archive list` */
+export function list(options: ArchiveOptions & Format, url: string | null): Promise<number> {
+  return withReader(options, url, async (reader, signal) => {
+    const { store } = reader;
+    const { suspects, passedMs } = await readProgress(store);
+    const problems = [...problemsOfWhole(reader), ...(await examineAll(reader, suspects, signal))];
+    const archive = { reader, inventory: await Inventory.take(store) };
+    for (const range of archive.inventory.blobs)
+      if (store.altered.has(nameOfRange(store, range))) archive.inventory.blobs.delete(range);
+    const surveys = surveyAll(archive, signal, async (lineage, remarks) => {
+      for (const lack of await lacksOfBlobs(archive, lineage)) remarks.problems.add(lack);
+    });
+    const databases: object[] = [];
+    let failures = problems.length;
+    for await (const one of surveys) {
+      failures += one.problems.size;
+      if (options.json)
+        databases.push({
+          ...documentOf(one.left),
+          problems: [...one.problems],
+          notes: [...one.notes],
+        });
+      else print(titleOf(one.left), ...linesOf(one, 'FAILED: '));
+    }
+    const checkedAt = passedMs === null ? null : timeText(passedMs);
+    const pass =
+      checkedAt === null ? 'has not read all objects yet' : `last read all objects by ${checkedAt}`;
+    const { users, timeMs, cluster } = reader.manifest;
+    const writtenAt = cluster === null ? null : timeText(timeMs);
+    if (options.json)
+      print(
+        JSON.stringify({ cluster, writtenAt, checkedAt, users: users.length, databases, problems }),
+      );
+    else print(...writerLines(reader), `The writer ${pass}.`, ...verdictLines(problems, failures));
+    return failures > 0 ? 1 : 0;
+  });
+}
+
+/** `quorlite archive verify` */
+export function verify(options: ArchiveOptions, url: string | null): Promise<number> {
+  return withReader(options, url, async (reader, signal) => {
+    const archive = { reader, inventory: await Inventory.take(reader.store) };
+    const unread = await examineAll(reader, archive.inventory.neededOfLog(reader), signal);
+    const problems = [...problemsOfWhole(reader), ...unread];
+    const unnamed = new Set(Array.from(reader.store.altered, (name) => reader.store.lackOf(name)));
+    const folder = await mkdtemp(path.join(tmpdir(), 'quorlite-verify-'));
+    const file = path.join(folder, 'restored.db');
+    const surveys = surveyAll(archive, signal, (lineage, remarks) =>
+      checkByReplay(archive, lineage, { ...remarks, file }),
+    );
+    let failures = problems.length;
+    try {
+      for await (const one of surveys) {
+        failures += one.problems.size;
+        for (const problem of one.problems) unnamed.delete(problem);
+        print(`${titleOf(one.left)}: ${one.problems.size === 0 ? 'ok' : 'FAILED'}`);
+        print(...linesOf(one, ''));
+      }
+    } finally {
+      await rm(folder, { recursive: true, force: true });
+    }
+    for (const lack of unnamed) if (!problems.includes(lack)) print(`Note: ${lack}`);
+    print(...writerLines(reader), ...verdictLines(problems, failures));
+    return failures > 0 ? 1 : 0;
+  });
+}
+
+function withReader(
+  { archiveKey }: ArchiveOptions,
+  url: string | null,
+  use: (reader: Reader, signal: AbortSignal) => Promise<number>,
+): Promise<number> {
+  return interruptible(async (signal) =>
+    use(await openGivenArchive({ url, key: archiveKey }, signal), signal),
+  );
+}
+
+async function writeFile(
+  reader: Reader,
+  choice: Choice,
+  { file, allowsEarlier }: { readonly file: string; readonly allowsEarlier: boolean },
+): Promise<Point> {
+  const { settings } = choice.archived;
+  const found = await salvage({ reader, makePages: () => pagesBeside(file) }, choice);
+  using pages = found.pages;
+  if (found.damage !== null && !allowsEarlier)
+    throw new QuorliteError(
+      'corrupt',
+      `${earlierStateText(found)}. To take it, add --allow-earlier`,
+    );
+  if (found.damage !== null)
+    process.stderr.write(`This is an earlier state, because ${found.damage}.\n`);
+  checkFilled(settings, pages);
+  if (folderVolumeOf(settings) !== null && mayHaveExtents(pages))
+    await inlineExtents(pages, { blobs: reader.blobs, pace: new Pace(SYSTEM_CLOCK, null) });
+  await saveAsPlainFile(pages, file);
+  return found.point;
+}
+
+/** Runs `check` for each database, and yields what is left of it. No failure ends the others. */
+async function* surveyAll(
+  archive: ListedArchive,
+  signal: AbortSignal,
+  check: (lineage: readonly Keyed[], remarks: Remarks) => Promise<void>,
+): AsyncGenerator<Surveyed> {
+  const groups = groupsIn(archive.reader.manifest);
+  const unfinished = unfinishedIn(groups);
+  for (const lineage of Map.groupBy(groups, (group) => group.lineage).values()) {
+    const remarks = { problems: new Set<string>(), notes: new Set<string>() };
+    const left = lineage.map((group): Keyed => ({ ...group, spans: [] }));
+    if (lineage.every(({ key }) => unfinished.has(key)))
+      remarks.notes.add('the creation of its volume is unfinished, so there is nothing to restore');
+    else
+      try {
+        await check(lineage, remarks);
+        for (const [at, group] of lineage.entries())
+          left[at] = await whatIsLeft(archive, group, remarks);
+      } catch (error) {
+        if (!(error instanceof QuorliteError)) throw error;
+        remarks.problems.add(error.message);
+      }
+    signal.throwIfAborted();
+    yield { ...remarks, left };
+  }
+}
+
+/** Notes in the store which of some objects are altered. Returns the failures of the store. */
+async function examineAll(
+  { store }: Reader,
+  names: Iterable<string>,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const failures: string[] = [];
+  const reads = ahead(names, (name) =>
+    examineObject(store, name).catch((error: unknown) => {
+      if (!(error instanceof QuorliteError) || signal.aborted) throw error;
+      failures.push(`the object ${name} cannot be read: ${error.message}`);
+    }),
+  );
+  for await (const _ of reads);
+  return failures;
+}
+
+function titleOf(lineage: readonly Keyed[]): string {
+  const { name, endedMs } = lineage.at(-1) as Keyed;
+  return endedMs === null ? name : `${name} (until ${timeText(endedMs)})`;
+}
+
+function linesOf({ left, problems, notes }: Surveyed, mark: string): string[] {
+  return [
+    ...periodsOf(left).map(({ from, to }) => `${momentText(from)} to ${momentText(to)}`),
+    ...Array.from(problems, (problem) => mark + problem),
+    ...Array.from(notes, (note) => `Note: ${note}`),
+  ].map((line) => `  ${visible(line)}`);
+}
+
+/** Describes a database for `--json`. */
+function documentOf(lineage: readonly Keyed[]): object {
+  const { name, endedMs } = lineage.at(-1) as Keyed;
+  const pointOf = ({ index, clockMs }: Moment): object => ({
+    index,
+    time: clockMs > 0 ? timeText(clockMs) : null,
+  });
+  return {
+    name,
+    until: endedMs === null ? null : timeText(endedMs),
+    periods: periodsOf(lineage).map(({ from, to }) => ({ from: pointOf(from), to: pointOf(to) })),
+  };
+}
+
+function writerLines({ manifest: { users, timeMs, cluster } }: Reader): string[] {
+  if (cluster === null) return [];
+  return [`${users.length} users. Cluster ${cluster} last wrote at ${timeText(timeMs)}.`];
+}
+
+function verdictLines(problems: readonly string[], failures: number): string[] {
+  return failures === 0 ? [] : [...problems.map((problem) => `FAILED: ${problem}`), ...REMEDY];
+}
+
+/** Returns the problems that concern no single database. */
+function problemsOfWhole({ manifest, damage, warnings }: Reader): string[] {
+  const worst = damage ?? (manifest.cluster === null ? 'it is empty' : []);
+  return [...new Set([...warnings, worst].flat())];
+}
+
+function print(...lines: readonly string[]): void {
+  for (const line of lines) process.stdout.write(`${line}\n`);
+}

@@ -1,0 +1,106 @@
+import { messageOf } from '../../base/pure/errors.ts';
+import { jsonLine } from '../output.ts';
+import { visible } from '../shell/cell.ts';
+
+/** The result of one check. */
+export interface Finding {
+  /** The severity. `unknown` means that the check could not be run. */
+  readonly level: 'ok' | 'unknown' | 'warning' | 'error';
+  readonly check: string;
+  /** Set for a problem that can explain others, or follow from them. */
+  readonly kind?: FindingKind;
+  /** The id of the affected node. Absent for findings about the cluster or the local machine. */
+  readonly node?: string;
+  readonly message: string;
+  /** How the operator can fix the problem. Null if the level is `ok`. */
+  readonly advice: string | null;
+}
+
+/** The problems that can explain others, or follow from them; see `causes.ts`. */
+export type FindingKind =
+  | 'node-down'
+  | 'disconnected'
+  | 'too-few-voters'
+  | 'no-majority'
+  | 'unavailable'
+  | 'damaged'
+  | 'at-risk'
+  | 'degraded'
+  | 'no-leader'
+  | 'lagging'
+  | 'copies-lacking'
+  | 'files-lost'
+  | 'files-damaged'
+  | 'copy-damaged'
+  | 'files-repaired'
+  | 'blobs-repaired'
+  | 'disk-full'
+  | 'space-low'
+  | 'volume-full'
+  | 'disk-sick'
+  | 'disk-slow'
+  | 'starved'
+  | 'clock-wrong'
+  | 'clock-differs'
+  | 'archive-behind'
+  | 'archive-unwritten'
+  | 'archive-overdue'
+  | 'work-overdue'
+  | 'team-unavailable'
+  | 'move-blocked'
+  | 'moves-stuck'
+  | 'application-down'
+  | 'takeover-blocked'
+  | 'disk-blocks-takeover'
+  | 'no-standby';
+
+/** How findings are reported. */
+export interface ReportOptions {
+  readonly json: boolean;
+  readonly strict: boolean;
+}
+
+type Rule = readonly [applies: boolean, level: Exclude<Finding['level'], 'ok'>, advice: string];
+
+/**
+ * Creates a finding. Its level and advice come from the first rule whose condition is true. If no
+ * condition is true, the level is `ok`.
+ */
+export function judge(check: string, message: string, ...rules: readonly Rule[]): Finding {
+  const [, level = 'ok', advice = null] = rules.find(([applies]) => applies) ?? [];
+  return { level, check, message, advice };
+}
+
+/**
+ * Calls `run` and returns its findings. If `run` throws, returns a single finding made from
+ * `failure` and the error message.
+ */
+export async function attempt(
+  failure: Omit<Finding, 'message'>,
+  run: () => readonly Finding[] | Promise<readonly Finding[]>,
+): Promise<readonly Finding[]> {
+  try {
+    return await run();
+  } catch (error) {
+    const message = messageOf(error);
+    const advice = /with --ca(?![\w-])/.test(message)
+      ? "Give --ca the file of the authority that signed the nodes' certificates."
+      : failure.advice;
+    return [{ ...failure, advice, message }];
+  }
+}
+
+/** Prints the findings and returns the exit code. */
+export function report(findings: readonly Finding[], { json, strict }: ReportOptions): number {
+  const errors = findings.filter(({ level }) => level === 'error').length;
+  const warnings = findings.filter(({ level }) => level === 'warning').length;
+  const lines = [...findings.map(textOf), '', `Errors: ${errors}. Warnings: ${warnings}.`];
+  console.log(json ? jsonLine({ errors, warnings, findings }) : lines.join('\n'));
+  return errors > 0 || (strict && warnings > 0) ? 1 : 0;
+}
+
+function textOf({ level, check, node, message, advice }: Finding): string {
+  const head = `${level.padEnd(9)}${check.padEnd(15)}`;
+  const line = visible(`${head}${node === undefined ? '' : `${node}: `}${message}`);
+  return advice === null ? line : `${line}\n${' '.repeat(head.length)}${visible(advice)}`;
+}

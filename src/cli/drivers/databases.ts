@@ -1,0 +1,36 @@
+import fs from 'node:fs';
+import path from 'node:path';
+
+import type { ApplicationFiles } from '../../application/supervisor/files.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { Term } from '../../cluster/control/term.ts';
+import type { DriverDatabases } from '../../server/driver/client.ts';
+import { LocalReader } from './local-reader.ts';
+
+/**
+ * Gives a copy its databases by their paths. `onMisled` is called if the copy has started without a
+ * file that another node had. The file opens when it resolves.
+ */
+export function databasesOf(
+  files: ApplicationFiles,
+  term: Term,
+  onMisled: () => Promise<void>,
+): DriverDatabases {
+  return {
+    find: async (file, access) => {
+      if (!fs.existsSync(path.dirname(file)))
+        throw new QuorliteError('invalid-request', `the directory of ${file} does not exist`);
+      const opened = await files.open(file, access);
+      if (opened.kind === 'local') return null;
+      if (opened.isMisled) await onMisled();
+      return opened.name;
+    },
+    connect: (name, onOutdated) => term.connect(name, onOutdated),
+    read: (file, onOutdated) =>
+      new LocalReader(fs.realpathSync(file), files.parts.node.uploads, async () => {
+        const opened = await files.open(file, 'read');
+        return opened.kind === 'local' ? null : term.connect(opened.name, onOutdated);
+      }),
+    changed: (change) => files.changed(change, term),
+  };
+}

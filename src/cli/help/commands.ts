@@ -1,0 +1,79 @@
+import type { Command } from 'commander';
+
+import { VERSION } from '../../base/pure/version.ts';
+import { addCommand } from '../command.ts';
+import { optional } from '../options/table.ts';
+import { filePath } from '../options/value.ts';
+
+/** Adds `help` and `version`. */
+export function addHelpCommands(program: Command, onExit: (code: number) => void): void {
+  const common = { argument: null, options: {}, envPrefix: 'QUORLITE_', notes: '' };
+  addCommand(
+    program,
+    {
+      ...common,
+      name: 'help',
+      summary: 'Show the help of a command, or a page or file of the manual.',
+      examples: [
+        'help volume restore',
+        'help volumes.md',
+        'help README.md  # lists all pages',
+        'help shop-compose.service > shop-compose.service',
+        'help --copy-to quorlite-doc',
+      ],
+      options: {
+        copyTo: optional(filePath('directory'), {
+          about: 'copy the manual, with its deployment files and examples, to this new folder',
+        }),
+      },
+      envPrefix: 'QUORLITE_HELP_',
+      rest: { name: '[topic...]', about: 'a command, or the name of a page or file' },
+      run: async ({ copyTo }, _first, _second, words) => {
+        if (copyTo === null) return await showHelp(program, words);
+        if (words.length > 0) program.error('--copy-to copies all files, and takes no topic');
+        (await import('./guide-files.ts')).copyGuideFiles(copyTo);
+        return 0;
+      },
+    },
+    onExit,
+  );
+  addCommand(
+    program,
+    {
+      ...common,
+      name: 'version',
+      summary: 'Print the version.',
+      run: async () => {
+        process.stdout.write(`${VERSION}\n`);
+        return 0;
+      },
+    },
+    onExit,
+  );
+}
+
+async function showHelp(program: Command, words: readonly string[]): Promise<number> {
+  const command = words.reduce<Command | undefined>(
+    (parent, word) => parent?.commands.find((one) => one.name() === word),
+    program,
+  );
+  if (command !== undefined) {
+    command.outputHelp();
+    return 0;
+  }
+  const topic = words.join(' ');
+  const page = (await import('./manual.ts')).readPage(topic);
+  process.stdout.write(page ?? (await readFileOf(program, topic)));
+  return 0;
+}
+
+async function readFileOf(program: Command, topic: string): Promise<string> {
+  const { findGuideFiles, readGuideFile } = await import('./guide-files.ts');
+  const files = findGuideFiles(topic);
+  const [file] = files;
+  const name = JSON.stringify(topic);
+  if (file === undefined) program.error(`there is no command or page ${name}, and no such file`);
+  if (files.length > 1)
+    program.error(`${name} fits several files. Name one of ${files.join(', ')}`);
+  return readGuideFile(file);
+}

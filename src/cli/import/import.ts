@@ -1,0 +1,28 @@
+import { createOf } from '../../programs/import/write.ts';
+import { DEFAULTS } from '../../sdk/api/options.ts';
+import { connectTo, type Destination } from '../connect.ts';
+import { interruptible } from '../interruptible.ts';
+import { visible } from '../shell/cell.ts';
+import { Client } from '../shell/client.ts';
+import { importedOf, importFile, type Job } from './file.ts';
+
+/** `quorlite import`: resolves with exit code 0 when all rows are in the table. */
+export async function importCommand(
+  flags: Destination & { readonly db: string; readonly dryRun: boolean },
+  what: Pick<Job, 'file' | 'table' | 'options'>,
+): Promise<number> {
+  await using connection = new Client(await connectTo(flags, flags.db), flags.db);
+  const { plan, count } = await interruptible((signal) =>
+    importFile({
+      ...what,
+      connection,
+      timeoutMs: DEFAULTS.timeoutMs,
+      signal,
+      instead: flags.dryRun ? (checked) => Promise.resolve(checked.rowCount) : null,
+    }),
+  );
+  console.log(`Read as ${plan.kind}`);
+  if (plan.isNew) console.log(visible(createOf(plan.table, plan.fields)));
+  console.log(flags.dryRun ? `Rows in the file: ${count}. Nothing was changed` : importedOf(count));
+  return 0;
+}

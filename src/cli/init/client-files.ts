@@ -1,0 +1,31 @@
+/** `client.env`, which gives the client commands their cluster. It works after its folder moves. */
+
+import path from 'node:path';
+
+import { formatAddress } from '../../base/pure/address.ts';
+import type { ClusterRecord, FolderFiles } from './folder.ts';
+import { shellWord } from './script-steps.ts';
+
+/** Returns the clients' files. Those of an update, with a null `password`, load the first ones. */
+export function clientFiles(
+  { name, machines, layout, ca }: ClusterRecord,
+  directory: string,
+  password: string | null,
+): FolderFiles {
+  const urls = machines
+    .filter(({ isWitness }) => isWitness !== true)
+    .map(({ host }) => `https://${formatAddress({ host, port: layout.httpPort })}`);
+  const mark = `# For ${name}${password === null ? `, ${path.basename(directory)}` : ''}`;
+  const here = password === null ? 'quorlite_update' : 'quorlite_folder';
+  const lines = [
+    mark,
+    '# bash and zsh know where this file is. Other shells try the working directory.',
+    `${here}=$(cd -- "$(dirname -- "\${BASH_SOURCE:-$0}")" > /dev/null && pwd)`,
+    `grep -qsFx '${mark}' "$${here}/client.env" || ${here}=${shellWord(directory)}`,
+    password === null ? `. "$${here}/../client.env"` : `export QUORLITE_USER=admin:${password}`,
+    `export QUORLITE_URL=${shellWord(urls.join())}`,
+    `export QUORLITE_CA="$${here}/ca.crt"`,
+    `unset ${here}`,
+  ];
+  return { 'ca.crt': ca, 'client.env': `${lines.join('\n')}\n` };
+}

@@ -1,0 +1,97 @@
+/**
+ * The folder that `quorlite init` writes. No file in it ever changes: each later run adds a folder
+ * `update-N`. A run writes its `cluster.json` last, and the newest of those describes the cluster.
+ */
+
+import fs from 'node:fs';
+import path from 'node:path';
+
+import { makeDurableDirectory, syncName } from '../../base/disk/durable.ts';
+import { messageOf } from '../../base/pure/errors.ts';
+import { initError, type MachineLayout, type PlannedMachine } from './layout.ts';
+
+/** The content of `cluster.json`. */
+export interface ClusterRecord {
+  readonly format: 2;
+  /** A random name, which is also that of the CA. */
+  readonly name: string;
+  readonly layout: MachineLayout;
+  /** The options of `--options` by their TOML keys, as a command line would give them. */
+  readonly options: Readonly<Record<string, string>>;
+  /** Whether `--archive` was given. A file of `--options` then need not repeat the archive. */
+  readonly keepsArchive: boolean;
+  /** The nodes' variables, from `--pass-env`. */
+  readonly variables: Readonly<Record<string, string>>;
+  /** The text of `--app-env`. Null unless the application has its own user. */
+  readonly appEnv: string | null;
+  readonly machines: readonly PlannedMachine[];
+  /** How many ids were given out. None is used twice. */
+  readonly idsUsed: number;
+  /** The newest first. */
+  readonly secrets: readonly string[];
+  /** The CA's certificate in PEM. */
+  readonly ca: string;
+  /** The entries of `users.json`, with hashed passwords. */
+  readonly users: readonly object[];
+}
+
+/** Contents by their relative paths. */
+export type FolderFiles = Readonly<Record<string, string | Uint8Array>>;
+
+const RECORD = 'cluster.json';
+
+/** Creates `directory`, which only this user can read. It leaves nothing behind if that fails. */
+export function writeFolder(directory: string, files: FolderFiles, record: ClusterRecord): void {
+  makeDurableDirectory(path.dirname(directory));
+  fs.mkdirSync(directory, { mode: 0o700 });
+  try {
+    const all = { ...files, [RECORD]: `${JSON.stringify(record, null, 2)}\n` };
+    for (const [name, text] of Object.entries(all)) {
+      const file = path.join(directory, name);
+      const mode = path.basename(name) === 'install' ? 0o700 : 0o600;
+      makeDurableDirectory(path.dirname(file), 0o700);
+      fs.writeFileSync(file, text, { flag: 'wx', mode, flush: true });
+      syncName(file);
+    }
+    syncName(directory);
+  } catch (error) {
+    fs.rmSync(directory, { recursive: true });
+    throw initError(messageOf(error));
+  }
+}
+
+/** Returns the newest record, and the number and path of the next update. */
+export function readFolder(directory: string): {
+  readonly record: ClusterRecord;
+  readonly number: number;
+  readonly next: string;
+} {
+  if (!fs.existsSync(path.join(directory, RECORD)))
+    throw initError(`${directory} has no ${RECORD}. Give --dir the folder that init first wrote`);
+  const numbers = fs
+    .readdirSync(directory)
+    .flatMap((name) => /^update-(\d+)$/.exec(name)?.[1] ?? [])
+    .map(Number)
+    .sort((a, b) => b - a);
+  const updates = numbers.map((number) => path.join(directory, `update-${number}`, RECORD));
+  const file = updates.find((one) => fs.existsSync(one)) ?? path.join(directory, RECORD);
+  const number = Math.max(0, ...numbers) + 1;
+  return { record: readRecord(file), number, next: path.join(directory, `update-${number}`) };
+}
+
+function readRecord(file: string): ClusterRecord {
+  const text = fs.readFileSync(file, 'utf8');
+  let record: (Omit<ClusterRecord, 'format'> & { readonly format?: unknown }) | null;
+  try {
+    record = JSON.parse(text) as typeof record;
+  } catch {
+    // The parser's message would quote the secrets.
+    throw initError(`${file} is damaged. Restore it from your backup`);
+  }
+  if (record?.format === 2) return { ...record, format: 2 };
+  if (record?.format === 1) {
+    const layout = { ...record.layout, appUser: null, hasContainers: false };
+    return { ...record, format: 2, layout, keepsArchive: false, variables: {}, appEnv: null };
+  }
+  throw initError(`${file} has an unknown format. Use the version of quorlite that wrote it`);
+}

@@ -1,0 +1,30 @@
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { openStore } from '../../cluster/archive/open-store.ts';
+import { openArchive } from '../../cluster/archive/restore.ts';
+import { parseKeys } from '../../cluster/archive/sealed-store.ts';
+import { findMachine } from './installed.ts';
+
+/**
+ * Opens an archive for a command. A null `url` means the installed node's. That archive gets the
+ * node's key and variables, unless the user has given others.
+ *
+ * @throws {QuorliteError} `configuration`
+ */
+export function openGivenArchive(
+  { url, key }: { readonly url: string | null; readonly key: string | null },
+  signal: AbortSignal,
+): ReturnType<typeof openArchive> {
+  const machine = findMachine();
+  const installed = machine?.setting('archive') ?? null;
+  const chosen = url ?? installed;
+  if (chosen === null)
+    throw new QuorliteError(
+      'configuration',
+      'Cannot find an archive on this machine: give its URL',
+    );
+  const own = chosen === installed ? machine : null;
+  // AWS's providers read the variables of the process.
+  for (const [name, value] of Object.entries(own?.variables ?? {})) process.env[name] ??= value;
+  const keys = parseKeys(key ?? own?.setting('archiveKey') ?? null);
+  return openArchive({ store: openStore(chosen, signal), keys });
+}

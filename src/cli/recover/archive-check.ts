@@ -1,0 +1,71 @@
+/** Compares a surviving node with the archive of its cluster. */
+
+import { setTimeout } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
+
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { type NewerInArchive, newerInArchive } from '../../cluster/archive/newer.ts';
+import { openStore } from '../../cluster/archive/open-store.ts';
+import { openArchive } from '../../cluster/archive/restore.ts';
+import { parseKeys } from '../../cluster/archive/sealed-store.ts';
+import type { Survivor } from '../../cluster/databases/survivor.ts';
+import type { RecoverOptions } from './options.ts';
+
+/** The result. `writtenMs` is when the archive was last written. */
+export type ArchiveCheck =
+  | { readonly kind: 'none' }
+  | { readonly kind: 'unchecked'; readonly url: string; readonly reason: string }
+  | {
+      readonly kind: 'compared';
+      readonly url: string;
+      readonly writtenMs: number;
+      /** Whether a node has written to it during the check. */
+      readonly isGrowing: boolean;
+      readonly newer: readonly NewerInArchive[];
+    };
+
+const FILE = 'file://';
+
+/** An archive that was written so recently is watched for two uploads of a busy cluster. */
+const RECENT_MS = 10_000;
+const WATCH_MS = 2000;
+
+/** Reads the archive that is given, or else the directory that the node's catalog names. */
+export async function checkArchive(
+  { archivePlace, survived }: Survivor,
+  { archive, archiveKey }: RecoverOptions,
+): Promise<ArchiveCheck> {
+  const isDirectory = archivePlace?.startsWith(FILE) === true;
+  const given =
+    archive ?? (isDirectory ? pathToFileURL(archivePlace.slice(FILE.length)).href : null);
+  if (given === null) {
+    // The catalog has no endpoint, and the default one may be another provider's.
+    const reason = 'The node knows only the name of its bucket';
+    return archivePlace === null
+      ? { kind: 'none' }
+      : { kind: 'unchecked', url: archivePlace, reason };
+  }
+  const keys = parseKeys(archiveKey);
+  const requests = new AbortController();
+  const store = openStore(given, requests.signal);
+  const { place: url } = store;
+  try {
+    const { manifest, damage } = await openArchive({ store, keys });
+    if (survived === null || manifest.cluster !== survived.cluster) {
+      const reason = `The node does not know its writer, the cluster ${manifest.cluster}`;
+      return { kind: 'unchecked', url, reason };
+    }
+    const newer = newerInArchive(manifest, survived);
+    if (damage !== null && newer.length === 0) return { kind: 'unchecked', url, reason: damage };
+    const isRecent = Date.now() - manifest.timeMs < RECENT_MS;
+    if (isRecent) await setTimeout(WATCH_MS);
+    const later = isRecent ? (await openArchive({ store, keys })).manifest : manifest;
+    const isGrowing = later.number > manifest.number;
+    return { kind: 'compared', url, writtenMs: manifest.timeMs, isGrowing, newer };
+  } catch (error) {
+    if (!(error instanceof QuorliteError)) throw error;
+    return { kind: 'unchecked', url, reason: messageOf(error) };
+  } finally {
+    requests.abort();
+  }
+}

@@ -1,0 +1,117 @@
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { openSurvivor, type Survivor } from '../../cluster/databases/survivor.ts';
+import { decideRecovery, livingCluster } from '../../node/recovery/decision.ts';
+import { confirm } from '../confirm.ts';
+import { withPassword } from '../connect.ts';
+import { createLogger } from '../logger.ts';
+import { isRootFor, runAsOwner } from '../machine/as-owner.ts';
+import { type InstalledMachine, machineAt } from '../machine/installed.ts';
+import { withMachineLogin } from '../machine/login.ts';
+import type { AccessOptions } from '../options/access.ts';
+import { checkArchive } from './archive-check.ts';
+import type { RecoverOptions } from './options.ts';
+import { askLogs, askOthers } from './others.ts';
+import { keepOwner } from './owner.ts';
+import { describe, type Found, nextSteps, toJson } from './report.ts';
+import { isPending, serviceState, withNodeStopped } from './service.ts';
+
+type Options = RecoverOptions & AccessOptions;
+
+/**
+ * `quorlite recover`: compares a node with the other survivors and the archive. If the user
+ * confirms, it then makes that node the only member of a new cluster.
+ */
+export async function recover(given: RecoverOptions): Promise<number> {
+  const machine = machineAt(given.data);
+  if (machine === null) return await recoverStopped({ ...given, url: null }, false);
+  const options = optionsOn(machine, given);
+  const work = (): Promise<number> =>
+    isRootFor(machine) ? runAsOwner(machine, process.argv.slice(2)) : recoverStopped(options, true);
+  // A clone must get its own addresses before it starts.
+  if (process.getuid?.() !== 0 || given.separate || serviceState() === null) return await work();
+  await refuseIfWorking(options);
+  return await withNodeStopped(machine.data, work);
+}
+
+function optionsOn({ variables, setting }: InstalledMachine, given: RecoverOptions): Options {
+  // The archive's store reads its keys from the environment. Root's own must not mix with these.
+  const isOfBucket = (name: string): boolean => name.startsWith('AWS_');
+  if (Object.keys(variables).some(isOfBucket))
+    for (const name of Object.keys(process.env).filter(isOfBucket))
+      Reflect.deleteProperty(process.env, name);
+  Object.assign(process.env, { ...variables, ...process.env });
+  return withMachineLogin({
+    ...given,
+    url: null,
+    archive: given.archive ?? setting('archive'),
+    archiveKey: given.archiveKey ?? setting('archiveKey'),
+  });
+}
+
+/** The command must not stop a node whose cluster works. */
+async function refuseIfWorking(options: Options): Promise<void> {
+  if (serviceState() !== 'running' || isPending(options.data)) return;
+  const access = await withPassword(options);
+  const own = await askLogs(access);
+  if (own === null) return;
+  const stop = 'To recover it anyway, run systemctl stop quorlite first';
+  if (typeof own === 'string') throw refusal(`it runs, and cannot be asked (${own}). ${stop}`);
+  if (own.config.voters.join() === own.id) throw refusal(`it needs no other node. ${stop}`);
+  const living = livingCluster(own, await askOthers(own, access));
+  if (living !== null) throw refusal(living);
+}
+
+async function recoverStopped(options: Options, isInstalled: boolean): Promise<number> {
+  const { data, json, yes, dryRun, separate } = options;
+  const purpose = separate ? 'separate' : 'replace';
+  using _owner = keepOwner(data);
+  const survivor = await openSurvivor(data, createLogger({ level: 'warn', format: 'auto' }));
+  try {
+    const found = await examine(survivor, options, isInstalled);
+    const { decision } = found;
+    if (!json) process.stdout.write(describe(found, purpose));
+    if (survivor.isClone && !separate) process.stderr.write(IS_CLONE);
+    const onlyShows = dryRun || (json && !yes);
+    if (decision.kind === 'refuse' && !onlyShows) throw refusal(decision.text);
+    const isWanted = !onlyShows && (yes || (await confirm('Create the new cluster?')));
+    if (decision.kind === 'recover') survivor.useArchive(decision.archive);
+    const cluster = isWanted ? await survivor.makeCluster(purpose) : null;
+    const outcome = { cluster, purpose, isInstalled } as const;
+    process.stdout.write(json ? toJson(found, cluster) : nextSteps(found, outcome));
+    return 0;
+  } finally {
+    await survivor.close();
+  }
+}
+
+async function examine(survivor: Survivor, options: Options, isInstalled: boolean): Promise<Found> {
+  if (options.separate) {
+    const decision = { kind: 'recover', archive: 'given up' } as const;
+    return { ...survivor, others: [], archive: { kind: 'none' }, decision };
+  }
+  const { own, isBareWitness, survived } = survivor;
+  const [others, archive] = await Promise.all([
+    askOthers(own, await withPassword(options)),
+    checkArchive(survivor, options),
+  ]);
+  const decision = decideRecovery({
+    own,
+    // The configuration of an installed witness lets it be nothing else.
+    isBareWitness: isInstalled ? own.isWitness : isBareWitness,
+    others,
+    newer: archive.kind === 'compared' ? archive.newer : [],
+    isArchiveGrowing: archive.kind === 'compared' && archive.isGrowing,
+    isArchiveUnreadable: isInstalled && options.archive !== null && archive.kind === 'unchecked',
+    earlier: survived?.archive ?? 'optional',
+    acceptsLoss: options.acceptLoss,
+  });
+  return { ...survivor, others, archive, decision };
+}
+
+const IS_CLONE =
+  'Warning: this directory is a clone. If its original still runs, use --separate. Otherwise the ' +
+  'new cluster takes over the archive, the automatic backups and the sinks.\n';
+
+function refusal(text: string): QuorliteError {
+  return new QuorliteError('invalid-request', `Cannot recover this node: ${text}`);
+}

@@ -1,0 +1,215 @@
+import type { ClusterId } from '../../base/pure/ids.ts';
+import { isFolderDatabase } from '../../cluster/catalog/names.ts';
+import type { ArchiveUse } from '../../cluster/catalog/survived.ts';
+import type { KeptDatabase, Survivor } from '../../cluster/databases/survivor.ts';
+import { CATALOG_NAME } from '../../cluster/local/node-logs.ts';
+import { timeText } from '../../database/history/moment.ts';
+import {
+  givenUpBy,
+  groupsAhead,
+  type OtherMember,
+  type RecoveryDecision,
+} from '../../node/recovery/decision.ts';
+import type { RecoveryPurpose } from '../../replication/host/recover.ts';
+import { columnLines } from '../output.ts';
+import { visible } from '../shell/cell.ts';
+import type { ArchiveCheck } from './archive-check.ts';
+
+/** What is left of the cluster, and what a recovery would do. */
+export type Found = Pick<Survivor, 'id' | 'cluster' | 'members' | 'databases' | 'own'> & {
+  readonly others: readonly OtherMember[];
+  readonly decision: RecoveryDecision;
+  readonly archive: ArchiveCheck;
+};
+
+/** What the command has done. `cluster` is the new cluster, or null if nothing has changed. */
+interface Outcome {
+  readonly cluster: ClusterId | null;
+  readonly purpose: RecoveryPurpose;
+  readonly isInstalled: boolean;
+}
+
+const CHANGES = { writes: 'writes', drop: 'its drop', name: 'its name', users: 'changes' };
+
+/** Formats the last entry of each database, the time of each source, and what would be lost. */
+export function describe(found: Found, purpose: RecoveryPurpose = 'replace'): string {
+  const { id, cluster, members, databases, archive, decision } = found;
+  const rows = databases.map((database) => {
+    const { index, term } = database.last;
+    return [
+      nameOf(database),
+      String(term),
+      String(index),
+      lastWriteOf(database) ?? '-',
+      remarkOn(database),
+    ] as const;
+  });
+  const table = [['database', 'term', 'last entry', 'last write', ''] as const, ...rows];
+  const widths = [0, 1, 2, 3].map((at) => Math.max(...table.map((row) => row[at]?.length ?? 0)));
+  const lines = table.map(([name, ...cells]) => {
+    const [term, index, time, remark] = cells;
+    const numbers = [term.padStart(widths[1] ?? 0), index.padStart(widths[2] ?? 0)];
+    return [name.padEnd(widths[0] ?? 0), ...numbers, time.padEnd(widths[3] ?? 0), remark]
+      .join('  ')
+      .trimEnd();
+  });
+  const others = members.filter((member) => member !== id).join(', ');
+  const state = `Node ${id} of cluster ${cluster ?? 'without an id'} (${members.join(', ')}) has:
+
+${lines.join('\n')}`;
+  if (purpose === 'separate') {
+    return `${state}
+
+The new cluster is node ${id} alone, with this data and these users. It has no sinks, and writes
+neither to the archive nor to the automatic backups of the original. Do this only on a clone.
+
+`;
+  }
+  const sources = `${state}\n\n${sourceLines(found).join('\n')}${archiveText(archive)}\n\n`;
+  if (decision.kind === 'refuse') return sources;
+  return `${sources}${lossLines(found, decision.archive).join('\n')}
+
+Do this only when a majority of the nodes is lost for good. The new cluster is node ${id} alone.
+It rejects the other nodes (${others || 'none'}), which can only join with empty data directories.
+
+`;
+}
+
+/** Says what has happened, and what the operator does next. */
+export function nextSteps(found: Found, { cluster, purpose, isInstalled }: Outcome): string {
+  const { id, members, own, decision } = found;
+  if (decision.kind === 'refuse') return `A recovery would be refused: ${decision.text}.\n`;
+  if (cluster === null) return 'Nothing was changed. Use --yes to create the new cluster.\n';
+  const done = `Node ${id} is now the only member of the new cluster ${cluster}.`;
+  const join = 'Other nodes must join with empty data directories.';
+  if (purpose === 'separate') return `${done} Start it with its own addresses. ${join}\n`;
+  if (own.isWitness) return `${done} Start it without the role witness. ${join}\n`;
+  const archive = decision.archive === 'required' ? ', with its --archive' : '';
+  if (!isInstalled) return `${done} Start it as before${archive}. ${join}\n`;
+  const lost = members.filter((member) => member !== id);
+  const flags = [...lost.map((one) => `--forget ${one}`), '--add ADDRESS...'].join(' ');
+  return `${done}\nTo add machines, run where you have quorlite-cluster: quorlite init ${flags}\n`;
+}
+
+/** Formats the report as JSON. `recovered` is the new cluster id, or null if nothing changed. */
+export function toJson(found: Found, recovered: ClusterId | null): string {
+  const { id, cluster, members } = found;
+  const databases = found.databases.map((database) => {
+    const { group, name, last, damage, isUnusable } = database;
+    const time = lastWriteOf(database);
+    return { group, name, term: last.term, index: last.index, time, damage, usable: !isUnusable };
+  });
+  const archive = archiveDocument(found.archive);
+  const others = found.others.map((other) => ({
+    id: other.id,
+    state: other.kind,
+    time: other.kind === 'survivor' ? lastWriteOf(other.logs) : null,
+  }));
+  const refusal = found.decision.kind === 'refuse' ? found.decision.text : null;
+  const lacking = givenUpBy(found.own, found.others);
+  const document = {
+    id,
+    cluster,
+    members,
+    databases,
+    others,
+    archive,
+    lacking,
+    refusal,
+    recovered,
+  };
+  return `${JSON.stringify(document, null, 2)}\n`;
+}
+
+function sourceLines(found: Found): string[] {
+  const { own, others, archive } = found;
+  const rows = [
+    ['source', 'last write', ''],
+    [own.id, lastWriteOf(own) ?? '-', own.isWitness ? 'this node, a witness' : 'this node'],
+    ...others.map((other) => [other.id, ...cellsOf(other, found)]),
+  ];
+  if (archive.kind === 'compared') rows.push(['archive', timeText(archive.writtenMs), archive.url]);
+  if (archive.kind === 'unchecked') rows.push(['archive', '-', archive.url]);
+  return columnLines(rows);
+}
+
+function cellsOf(other: OtherMember, { own, databases }: Found): [time: string, remark: string] {
+  switch (other.kind) {
+    case 'silent':
+      return ['-', 'does not answer'];
+    case 'unknown':
+      return ['-', `answers, but was NOT COMPARED: ${other.reason}`];
+    case 'recovered':
+      return ['-', 'is a new cluster'];
+    case 'survivor': {
+      const ahead = new Set(groupsAhead(other.logs, own));
+      const names = databases.filter(({ group }) => ahead.has(group)).map(nameOf);
+      const more = names.length === 0 ? 'has nothing more' : `has MORE of ${names.join(', ')}`;
+      return [lastWriteOf(other.logs) ?? '-', other.logs.isWitness ? `a witness, ${more}` : more];
+    }
+  }
+}
+
+function archiveText(archive: ArchiveCheck): string {
+  if (archive.kind === 'none') return '';
+  if (archive.kind === 'unchecked')
+    return `\n\nThe archive was NOT COMPARED with this node. ${visible(archive.reason)}.
+To compare them now, give the node's --archive and --archive-key.`;
+  if (archive.newer.length === 0) return '\n\nThe archive has nothing that this node lacks.';
+  const rows = archive.newer.map(({ kind, name, volume, timeMs }) => [
+    volume === null ? name : `volume ${volume}`,
+    CHANGES[kind],
+    timeText(timeMs),
+  ]);
+  return `\n\n${columnLines([['of', 'only the archive has', 'until'], ...rows]).join('\n')}`;
+}
+
+function lossLines({ archive, databases, own, others }: Found, use: ArchiveUse): string[] {
+  const lines: string[] = [];
+  if (use === 'required')
+    lines.push('The node takes these changes before it serves. Its own data stays in the history.');
+  else if (use === 'optional' && archive.kind === 'unchecked')
+    lines.push('If the node can read the archive at its start, it takes what is newer there.');
+  else if (use === 'given up' && archive.kind !== 'none')
+    lines.push('Changes that only the archive has will be lost.');
+  if (databases.some(({ name }) => name !== null && isFolderDatabase(name)))
+    lines.push('Each volume continues from the last moment of which all its files are left.');
+  const givenUp = givenUpBy(own, others).join(', ');
+  if (givenUp !== '') {
+    const unless =
+      use === 'given up' || archive.kind === 'none' ? '' : ', unless the archive has them';
+    lines.push(`This node lacks writes of ${givenUp}. They are GIVEN UP${unless}.`);
+  }
+  const witness = own.config.members.find(({ role }) => role === 'witness')?.id;
+  if (others.some(({ id, kind }) => id === witness && kind === 'silent'))
+    lines.push(`The witness ${witness} may have what this node lacks. If you can, start it first.`);
+  return [
+    ...lines,
+    'Later writes that only other nodes have will be lost, even acknowledged ones.',
+  ];
+}
+
+function archiveDocument(archive: ArchiveCheck): object | null {
+  if (archive.kind === 'none') return null;
+  if (archive.kind === 'unchecked') return { url: archive.url, error: archive.reason };
+  const newer = archive.newer.map(({ kind, name, timeMs }) => ({
+    name,
+    kind,
+    time: timeText(timeMs),
+  }));
+  return { url: archive.url, writtenAt: timeText(archive.writtenMs), newer };
+}
+
+function lastWriteOf({ lastWriteMs }: Pick<KeptDatabase, 'lastWriteMs'>): string | null {
+  return lastWriteMs === 0 ? null : timeText(lastWriteMs);
+}
+
+function nameOf({ group, name }: KeptDatabase): string {
+  return name ?? (group === 0 ? CATALOG_NAME : `(number ${group})`);
+}
+
+function remarkOn({ last, damage, isUnusable }: KeptDatabase): string {
+  if (isUnusable) return `CANNOT BE USED: ${damage}`;
+  if (damage !== null) return `log entries may be missing: ${damage}`;
+  return last.index === 0 ? 'this node has no copy: the database will be empty' : '';
+}

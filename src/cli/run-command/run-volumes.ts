@@ -1,0 +1,132 @@
+import fs from 'node:fs';
+import path from 'node:path';
+
+import { accountToRunAs } from '../../application/launch/profile/profile.ts';
+import { SqliteWatcher } from '../../application/launch/sqlite-watcher.ts';
+import { VolumeLauncher } from '../../application/launch/volume-launcher.ts';
+import { checkSettings } from '../../node/check.ts';
+import type { NodeSettings } from '../../node/node-settings.ts';
+import { markServed } from '../../process/folders.ts';
+import { isLocal } from '../../sdk/driver/store/link.ts';
+import { DiskFolder } from '../../volume/mount/disk-folder.ts';
+import { doubtAbout } from '../../volume/mount/exclusions.ts';
+import { FolderSeal } from '../../volume/mount/folder-seal.ts';
+import { FolderWatch } from '../../volume/mount/folder-watch.ts';
+import { findCommandMountSetup, mayBind, rehearseMount } from '../../volume/mount/mount-setup.ts';
+import {
+  type GivenVolume,
+  patternIn,
+  prepareVolumes,
+  relativeIn,
+} from '../../volume/mount/volume-options.ts';
+import { ownFilesOf } from '../options/own-files.ts';
+import { FLAGS } from '../serve/serve.ts';
+import { type ApplicationNode, runApplication } from './application-node.ts';
+import { type RunOptions, runOptions } from './options.ts';
+
+const REMEDY =
+  'Move it into a volume, or add --volume for its folder. If it may be lost, name it in --exclude';
+
+/**
+ * `quorlite run --volume`: resolves with the exit code once the command and the node have stopped.
+ */
+export async function runOnVolumes(
+  options: RunOptions,
+  settings: NodeSettings,
+  words: readonly string[],
+): Promise<number> {
+  const { logger } = settings;
+  const account = await accountToRunAs(options.runAs);
+  const given = await volumesOf(options, settings);
+  for (const volume of given) markServed(volume.path);
+  const setup = await findCommandMountSetup(options.hostname);
+  const sealing = { mayCover: mayBind(setup), logger };
+  const seals = new Map(given.map((one) => [one.path, new FolderSeal(one.path, sealing)]));
+  await using _covers = {
+    async [Symbol.asyncDispose](): Promise<void> {
+      for (const seal of seals.values()) await seal.close();
+    },
+  };
+  for (const seal of seals.values()) await seal.apply();
+  if (setup.isPrivate)
+    logger.info?.('Only the command will see its volumes. As root, the whole machine would');
+  if (setup.usesFusermount) logger.info?.('The volumes will be mounted with fusermount3');
+  const use = async (node: ApplicationNode): Promise<number> => {
+    const { application, instances, volumes, signal } = node;
+    const report = application.unprotected;
+    for (const { scratch } of given)
+      await fs.promises.rm(scratch, { recursive: true, force: true });
+    const isIgnored = ignoredBy(options, given);
+    await using watcher = await SqliteWatcher.start({
+      directory: process.cwd(),
+      isIgnored,
+      remedy: REMEDY,
+      report,
+      logger,
+    });
+    using folders = FolderWatch.start({
+      volumes,
+      folders: given,
+      seals,
+      report,
+      logger,
+    });
+    const plan = { volumes: given, ...setup, ...callRulesOf(options) };
+    await using launcher = new VolumeLauncher({
+      plan,
+      instances,
+      volumes,
+      folders,
+      watcher,
+      logger,
+      signal,
+    });
+    return await node.supervise({
+      folders,
+      begin: (term, over) => folders.reporting(() => launcher.begin(term, over)),
+      start: (_term, command, profile) => launcher.start(command, profile),
+      jobs: () => launcher.jobs,
+      rehearse: () => rehearseMount(setup),
+    });
+  };
+  const usage = { words, hostname: options.hostname, logger };
+  const volumeFolders = new Map(given.map((one) => [one.name, new DiskFolder(one, usage)]));
+  return await runApplication(
+    { account, options, settings: { ...settings, volumeFolders }, words, volumes: given },
+    use,
+  );
+}
+
+function callRulesOf({ proxy, proxyNoHold, gate, logFileCalls }: RunOptions) {
+  return { holdsAnswers: proxy.length > 0 && !proxyNoHold, isGated: gate, logsCalls: logFileCalls };
+}
+
+async function volumesOf(options: RunOptions, settings: NodeSettings): Promise<GivenVolume[]> {
+  const { directory, logger } = settings;
+  checkSettings(settings, FLAGS);
+  const own = ownFilesOf(runOptions, options);
+  const volumes = await prepareVolumes({ ...options, data: directory, own });
+  for (const pattern of options.exclude)
+    if (volumes.every((volume) => patternIn(volume, pattern) === null))
+      logger.info?.('An excluded path is in no volume. It counts from the working directory', {
+        pattern,
+      });
+  for (const pattern of new Set(volumes.flatMap(({ excluded }) => excluded))) {
+    const reason = doubtAbout(pattern);
+    if (reason !== null) logger.warn?.('Check a pattern of --exclude', { pattern, reason });
+  }
+  return volumes;
+}
+
+/** Returns the test for the paths where no unprotected file is looked for. */
+function ignoredBy(
+  { data, exclude }: RunOptions,
+  volumes: readonly GivenVolume[],
+): (file: string) => boolean {
+  const directory = fs.realpathSync(data);
+  const local = exclude.map((pattern) => path.resolve(pattern));
+  return (file) =>
+    file === directory ||
+    volumes.some((one) => relativeIn(one, file) !== null) ||
+    isLocal({ local }, file);
+}

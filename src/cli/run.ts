@@ -1,0 +1,88 @@
+import { styleText } from 'node:util';
+
+import { Command, CommanderError } from 'commander';
+
+import { QuorliteError } from '../base/pure/errors.ts';
+import { VERSION } from '../base/pure/version.ts';
+import { describe } from './command.ts';
+import { addCommands } from './commands.ts';
+import { describeFailure } from './failure.ts';
+import { markOf } from './shell/script-error.ts';
+
+/** The conventional exit code for an invalid command line. */
+const USAGE = 2;
+const HELP_WIDTH = 100;
+
+const DESCRIPTION = describe({
+  summary: "Keeps SQLite databases and an application's files alive on several machines.",
+  examples: [
+    'dev --volume data -- ./server  # try a failover of your application, on a copy',
+    'run --volume data -- ./server  # protect the application, on each of your machines',
+    'dev                            # try three SQL servers',
+  ],
+});
+
+/**
+ * Runs one command line. Resolves with the command's exit code, with 1 if the command throws, or
+ * with 2 for a usage error.
+ */
+export async function run(args: readonly string[]): Promise<number> {
+  let code = 0;
+  const program = makeProgram((exit) => (code = exit));
+  try {
+    await program.parseAsync(args[0] === 'rqlite' ? args.flatMap(splitFlag) : args, {
+      from: 'user',
+    });
+    return code;
+  } catch (error) {
+    if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : USAGE;
+    reportFailure(error);
+    return 1;
+  }
+}
+
+/** Splits `-p=4001` into `-p 4001`, because rqlite's shell accepts both forms. */
+function splitFlag(argument: string): readonly string[] {
+  return /^-[A-Za-z]=/.test(argument) ? [argument.slice(0, 2), argument.slice(3)] : [argument];
+}
+
+/** Builds the command-line program. `onExit` receives the exit code of the command that ran. */
+export function makeProgram(onExit: (code: number) => void): Command {
+  const width = (stream: NodeJS.WriteStream): number =>
+    stream.isTTY ? Math.min(stream.columns, HELP_WIDTH) : HELP_WIDTH;
+  const program: Command = new Command('quorlite')
+    .description(DESCRIPTION)
+    .version(VERSION, '--version', 'print the version')
+    .helpOption('-h, --help', 'show this help')
+    .helpCommand(false)
+    .enablePositionalOptions()
+    .exitOverride()
+    .configureHelp({ styleTitle: (title) => styleText('bold', title, { validateStream: false }) })
+    .configureOutput({
+      getOutHelpWidth: () => width(process.stdout),
+      getErrHelpWidth: () => width(process.stderr),
+      outputError: (text, write) => write(usageError(text, program)),
+    })
+    .addHelpText('after', '\nFor a tutorial, run: quorlite help getting-started.md');
+  addCommands(program, onExit);
+  return program;
+}
+
+/** Prints an error as one line, then its place in SQL, and with QUORLITE_DEBUG its stack. */
+export function reportFailure(error: unknown): void {
+  const message = describeFailure(error);
+  const known = error instanceof QuorliteError && message.startsWith('Cannot');
+  console.error(`quorlite: ${known ? message : `Cannot continue: ${message}`}${markOf(error)}`);
+  if ((process.env['QUORLITE_DEBUG'] ?? '') !== '') console.error(error);
+}
+
+/** Reformats a Commander error as one line that points to `--help`. */
+function usageError(text: string, program: Command): string {
+  const command = program.commands.find((one) => one.name() === program.args[0]);
+  const help = command === undefined ? '--help' : `${command.name()} --help`;
+  const line = text
+    .trim()
+    .replace(/^error: /, '')
+    .replaceAll(/\s*\n\s*/g, ' ');
+  return `quorlite: Cannot understand the command line: ${line}; see quorlite ${help}\n`;
+}

@@ -1,0 +1,42 @@
+import { realText } from '../../programs/import/numbers.ts';
+import { textLiteral } from '../../sqlite/text/quote.ts';
+import { PLAIN, type RowFormat } from './row-format.ts';
+
+/** A column value returned by the cluster. An INTEGER is a bigint, and a REAL is a number. */
+export type Cell = null | boolean | number | bigint | string | Uint8Array;
+
+/** The rows of one statement. */
+export interface RowSet {
+  readonly columns: readonly string[];
+  readonly rows: readonly (readonly Cell[])[];
+}
+
+/** Formats a value for display. A BLOB becomes a hex literal or an array of bytes. */
+export function plain(
+  cell: Exclude<Cell, null>,
+  { blobArrays, keepsTypes }: Omit<RowFormat, 'mode'> = PLAIN,
+): string {
+  if (typeof cell === 'number' && keepsTypes) return realText(cell);
+  if (typeof cell === 'boolean') return cell ? 'true' : 'false';
+  if (!(cell instanceof Uint8Array)) return String(cell);
+  return blobArrays ? `[${cell.join(' ')}]` : `x'${Buffer.from(cell).toString('hex')}'`;
+}
+
+/** Formats a value as an SQL literal. */
+export function literal(cell: Cell): string {
+  if (cell === null) return 'NULL';
+  if (typeof cell === 'string') return textLiteral(cell);
+  if (typeof cell === 'number' && !Number.isFinite(cell)) return cell > 0 ? '9e999' : '-9e999';
+  return plain(cell);
+}
+
+/** Escapes control characters, so that data cannot send commands to the terminal. */
+export function visible(text: string, keep = ''): string {
+  // Match all control characters: C0, DEL and C1.
+  return text.replaceAll(/[\0-\x1f\x7f-\x9f]/g, (character) => {
+    if (keep.includes(character)) return character;
+    if (character === '\n') return String.raw`\n`;
+    if (character === '\t') return String.raw`\t`;
+    return String.raw`\x${character.charCodeAt(0).toString(16).padStart(2, '0')}`;
+  });
+}

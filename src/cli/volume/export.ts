@@ -1,0 +1,162 @@
+import fs from 'node:fs';
+import path from 'node:path';
+
+import { makeDurableDirectory, syncPath } from '../../base/disk/durable.ts';
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { Input } from '../../base/system/input.ts';
+import { Progress } from '../../base/system/progress.ts';
+import { withMode } from '../../volume/core/acl.ts';
+import { AccessCopier } from '../../volume/fuse/copy-access.ts';
+import { pathUnder } from '../../volume/fuse/disk-files.ts';
+import { removeAcls } from '../../volume/fuse/disk-xattrs.ts';
+import { UNFINISHED_EXPORT } from '../../volume/mount/note.ts';
+import { bytesOfName } from '../../volume/tables/folder-schema.ts';
+import { parseVolumePath } from '../../volume/tables/volume-path.ts';
+import { interruptible } from '../interruptible.ts';
+import { visible } from '../shell/cell.ts';
+import type { ExportOptions } from './commands.ts';
+import { ExportReceiver } from './receive.ts';
+import { archiveSource, clusterSource, type ExportSource, onlyVolume } from './sources.ts';
+import { type Unpacked, Unpacker, type UnpackTarget } from './unpack.ts';
+
+/** A warning names at most so many links. */
+const LINKS_MAX = 10;
+
+/** `quorlite volume export`: resolves with the exit code. A failure leaves the folder empty. */
+export function exportVolume(options: ExportOptions, directory: string): Promise<number> {
+  const only = parseVolumePath(options.path ?? '', 'configuration');
+  return interruptible(async (signal) => {
+    const { from } = options;
+    await using source = await (from === null
+      ? clusterSource(options, signal)
+      : archiveSource({ ...options, from, only }, signal));
+    const volume = options.volume ?? onlyVolume(await source.volumes(), 'export');
+    return await write(source, volume, {
+      directory,
+      only,
+      signal,
+      access: new AccessCopier(reportLost),
+    });
+  });
+}
+
+async function write(source: ExportSource, volume: string, target: UnpackTarget): Promise<number> {
+  const { directory, access } = target;
+  const top = pathUnder(directory, '');
+  const received = path.join(directory, UNFINISHED_EXPORT);
+  const mayHaveAcl = await prepare(directory);
+  const progress = new Progress(process.stderr, null);
+  try {
+    const input = new Input(progress.count(await source.read(volume, received)));
+    const { root, files, lacking, outwardLinks, displaced } = await unpack(
+      new ExportReceiver(input, progress),
+      received,
+      target,
+    );
+    fs.rmSync(received, { recursive: true });
+    const misnamed = restoreNames(directory, displaced);
+    await access.add(top, mayHaveAcl ? { ...root, ...withMode(root, root.mode & ~0o77) } : root);
+    await access.flush();
+    syncPath(directory);
+    progress.finish(
+      `Exported ${files} ${files === 1 ? 'file' : 'files'} of the volume ${volume} to ${directory}`,
+    );
+    for (const { file, reason } of lacking)
+      console.error(visible(`quorlite: ${file} is left out: ${reason}`));
+    for (const text of misnamed) console.error(visible(`quorlite: ${text}`));
+    reportLinks(outwardLinks);
+    reportAccess(target, mayHaveAcl);
+    return lacking.length + misnamed.length + access.incomplete === 0 ? 0 : 1;
+  } catch (cause) {
+    progress.clear();
+    for (const name of ownNames(directory))
+      fs.rmSync(pathUnder(directory, name), { recursive: true });
+    if (cause instanceof QuorliteError) throw cause;
+    throw new QuorliteError('disk', `Cannot export to ${directory}: ${messageOf(cause)}`, {
+      cause,
+    });
+  }
+}
+
+/** Gives displaced entries their own names. Returns a sentence for each that cannot have it. */
+function restoreNames(directory: string, displaced: Unpacked['displaced']): string[] {
+  const misnamed: string[] = [];
+  for (const [name, substitute] of displaced) {
+    const file = pathUnder(directory, substitute);
+    // A file may have been left out.
+    if (fs.lstatSync(file, { throwIfNoEntry: false }) === undefined) continue;
+    try {
+      // Only an empty `lost+found` of the disk gives way, and only to a directory.
+      fs.renameSync(file, pathUnder(directory, name));
+    } catch (error) {
+      misnamed.push(`${name} of the volume is exported as ${substitute}: ${messageOf(error)}`);
+    }
+  }
+  return misnamed;
+}
+
+function reportLost(file: Buffer, names: readonly string[]): void {
+  const list = bytesOfName(names.join(', ')).toString();
+  console.error(visible(`quorlite: ${file.toString()} lacks ${list}`));
+}
+
+function reportLinks(links: readonly string[]): void {
+  if (links.length === 0) return;
+  const more = links.length > LINKS_MAX ? ` and ${links.length - LINKS_MAX} more` : '';
+  console.error(
+    'quorlite: some links lead out of the export, and may reach the live files. Check them ' +
+      `before a program uses the export: ${visible(links.slice(0, LINKS_MAX).join(', '))}${more}`,
+  );
+}
+
+function reportAccess({ directory, access }: UnpackTarget, mayHaveAcl: boolean): void {
+  if (access.incomplete > 0)
+    console.error(
+      'quorlite: extended attributes are missing, and a file without its ACL has a narrower ' +
+        'mode. To keep them, install the package attr, and export as root to a disk that has them',
+    );
+  if (access.otherOwners > 0)
+    console.error(
+      'quorlite: some files have another owner or group. Another group gets no more rights than ' +
+        'other users. To keep owners and modes, export as root',
+    );
+  if (mayHaveAcl)
+    console.error(
+      `quorlite: only its owner can enter ${directory}, because its files may have inherited an ` +
+        'ACL there. To prevent that, install the package attr',
+    );
+}
+
+/**
+ * Makes the target, which no other user can enter for now. Returns whether it may still have an ACL
+ * of its own, which would open the exported files to further users.
+ */
+async function prepare(directory: string): Promise<boolean> {
+  try {
+    makeDurableDirectory(directory);
+    if (ownNames(directory).length > 0) throw new Error('it is not empty. Name a new folder');
+    fs.chmodSync(directory, 0o700);
+    const hasNoAcl = await removeAcls(pathUnder(directory, ''));
+    fs.mkdirSync(path.join(directory, UNFINISHED_EXPORT));
+    syncPath(directory);
+    return !hasNoAcl;
+  } catch (cause) {
+    throw new QuorliteError('configuration', `Cannot export to ${directory}: ${messageOf(cause)}`, {
+      cause,
+    });
+  }
+}
+
+async function unpack(
+  given: ExportReceiver,
+  received: string,
+  target: UnpackTarget,
+): Promise<Unpacked> {
+  await using receiver = given;
+  using unpacker = new Unpacker(await receiver.databases(received), target);
+  return await unpacker.run(receiver.contents());
+}
+
+function ownNames(directory: string): string[] {
+  return fs.readdirSync(directory, 'latin1').filter((name) => name !== 'lost+found');
+}

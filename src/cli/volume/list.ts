@@ -1,0 +1,48 @@
+import type { DroppedVolume } from '../../volume/service/manage/listing.ts';
+import type { VolumesStatus, VolumeStatus } from '../../volume/service/reports.ts';
+import { askAny } from '../cluster/members.ts';
+import { connectTo } from '../connect.ts';
+import { bytesText, columnLines, print } from '../output.ts';
+import type { VolumeListOptions } from './manage-commands.ts';
+import { REPORT_MS } from './status.ts';
+
+/** `quorlite volume list`: resolves with the exit code. */
+export async function showVolumeList(options: VolumeListOptions): Promise<number> {
+  await using port = await connectTo(options);
+  const { volumes, dropped } = (await askAny(port, '/volumes', REPORT_MS)) as VolumesStatus;
+  if (options.dropped) print(options, { dropped }, droppedLines(dropped));
+  else print(options, { volumes: volumes.map(summaryOf) }, volumeLines(volumes));
+  return 0;
+}
+
+function summaryOf(status: VolumeStatus): object {
+  const { volume, kind, state, holder, sizeBytes, maxBytes, owner, exclude } = status;
+  return { volume, kind, state, holder, sizeBytes, maxBytes, owner, exclude };
+}
+
+function volumeLines(volumes: readonly VolumeStatus[]): string[] {
+  if (volumes.length === 0) return ['The cluster has no volume. See: quorlite help volume create'];
+  const rows = volumes.map((one) => [
+    one.volume,
+    one.kind === 'attached' ? 'attach' : 'run',
+    one.state,
+    one.holder ?? '-',
+    one.sizeBytes === null ? '?' : bytesText(one.sizeBytes),
+    one.maxBytes === null ? '-' : bytesText(one.maxBytes),
+    one.owner === null ? '-' : `${one.owner.uid}:${one.owner.gid}`,
+    one.exclude.join(',') || '-',
+  ]);
+  const head = ['VOLUME', 'MODE', 'STATE', 'HOLDER', 'SIZE', 'LIMIT', 'OWNER', 'EXCLUDE'];
+  return columnLines([head, ...rows]);
+}
+
+function droppedLines(dropped: readonly DroppedVolume[]): string[] {
+  if (dropped.length === 0) return ['The cluster keeps no dropped volume.'];
+  const rows = dropped.map((one) => [
+    one.volume,
+    String(one.id),
+    one.droppedAt,
+    one.mayEndEarly === true ? `${one.keptUntil} at most` : one.keptUntil,
+  ]);
+  return columnLines([['VOLUME', 'ID', 'DROPPED', 'KEPT UNTIL'], ...rows]);
+}

@@ -1,0 +1,150 @@
+/** `quorlite volume create`, `set`, `fork`, `drop` and `undrop`. Each gives the exit code. */
+
+import { isOutcomeUnknown } from '../../base/pure/error-table.ts';
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import type { Pieces } from '../../base/system/input.ts';
+import { findAccount } from '../../process/account.ts';
+import type { HttpPort } from '../../sdk/remote/http-port.ts';
+import { doubtAbout } from '../../volume/mount/exclusions.ts';
+import type { VolumeOutcome } from '../../volume/service/manage/creation.ts';
+import type { DropOutcome } from '../../volume/service/manage/management.ts';
+import {
+  checkVolumeName,
+  parseVolumeSettings,
+  type VolumeSettings,
+} from '../../volume/service/manage/settings.ts';
+import { encodeUpload } from '../../volume/service/manage/upload.ts';
+import type { ContentSize } from '../../volume/tables/content-size.ts';
+import { connectToAll } from '../connect.ts';
+import { interruptible } from '../interruptible.ts';
+import { visible } from '../shell/cell.ts';
+import { openFolder } from './folder-source.ts';
+import type {
+  StoredOptions,
+  VolumeCreateOptions,
+  VolumeDropOptions,
+  VolumeForkOptions,
+  VolumeSetOptions,
+  VolumeUndropOptions,
+} from './manage-commands.ts';
+
+/** Creates an empty volume, or one with the files of a folder. */
+export async function runCreate(options: VolumeCreateOptions, volume: string): Promise<number> {
+  checkVolumeName(volume);
+  const request = { volume, ...(await settingsOf(options)) };
+  await using port = await connectToAll(options);
+  if (options.from === null) await send(port, 'create', JSON.stringify(request));
+  else {
+    const { entries, size } = await openFolder(options.from, request.exclude ?? [], warn);
+    const stated = await checkUpload(port, volume, size);
+    await send(port, 'upload', encodeUpload({ ...request, ...stated }, entries));
+  }
+  return say(`Created the volume ${volume}.`);
+}
+
+/** Changes the settings that are given. */
+export async function runSet(options: VolumeSetOptions, volume: string): Promise<number> {
+  const { mode } = options;
+  const settings = await settingsOf(options);
+  if (mode === null && Object.keys(settings).length === 0)
+    throw new QuorliteError(
+      'configuration',
+      'Cannot change the volume: give --owner, --exclude, --max-size or --mode',
+    );
+  await using port = await connectToAll(options);
+  await send(port, 'set', JSON.stringify({ volume, mode, ...settings }));
+  say(`Changed the volume ${volume}.`);
+  if (settings.owner)
+    say('The next mount gives only the top directory this owner. For its files, use chown -R.');
+  if (settings.exclude) say('The exclusions apply from the next mount.');
+  return 0;
+}
+
+/** Copies a volume within the cluster. */
+export async function runFork(
+  options: VolumeForkOptions,
+  { volume, copy }: Readonly<Record<'volume' | 'copy', string>>,
+): Promise<number> {
+  const { at } = options;
+  checkVolumeName(copy);
+  const settings = await settingsOf(options);
+  await using port = await connectToAll(options);
+  const outcome = await send(port, 'fork', JSON.stringify({ volume, copy, at, ...settings }));
+  return sayCopied(
+    outcome,
+    `Created the volume ${copy} from ${volume}${at === null ? '' : ` as of ${at}`}.`,
+  );
+}
+
+/** Drops a volume, and prints its undo. */
+export async function runDrop(options: VolumeDropOptions, volume: string): Promise<number> {
+  await using port = await connectToAll(options);
+  const request = JSON.stringify({ volume, force: options.force });
+  const { id, warnings } = (await send(port, 'drop', request)) as DropOutcome;
+  say(`Dropped the volume ${volume}.`);
+  if (id === null || warnings.length > 0) return 0;
+  return say(`To undo this: quorlite volume undrop ${volume} --id ${id}`);
+}
+
+/** Brings a volume back, under its name or another. */
+export async function runUndrop(options: VolumeUndropOptions, volume: string): Promise<number> {
+  const { id, as } = options;
+  await using port = await connectToAll(options);
+  const outcome = await send(port, 'undrop', JSON.stringify({ volume, id, as }));
+  return sayCopied(outcome, `Brought back the volume ${volume}${as === null ? '' : ` as ${as}`}.`);
+}
+
+/**
+ * An upload goes to one node only. This finds one that takes it, or the reason why none does.
+ * Returns the further fields for that node: release 0.6 takes no size.
+ */
+async function checkUpload(port: HttpPort, volume: string, size: ContentSize): Promise<object> {
+  try {
+    await send(port, 'check', JSON.stringify({ volume, size }));
+    return { size };
+  } catch (error) {
+    if (!messageOf(error).includes('there is no field "size"')) throw error;
+    await send(port, 'check', JSON.stringify({ volume }));
+    return {};
+  }
+}
+
+function sayCopied({ omitted }: VolumeOutcome, line: string): number {
+  if (omitted === undefined) return say(line);
+  say(`${line} It lacks ${omitted} damaged ${omitted === 1 ? 'file' : 'files'}.`);
+  return 1;
+}
+
+async function settingsOf(options: StoredOptions): Promise<Partial<VolumeSettings>> {
+  const { owner, exclude, maxSize } = options;
+  for (const pattern of exclude ?? []) {
+    const doubt = doubtAbout(pattern);
+    if (doubt !== null) warn(`--exclude ${pattern}: ${doubt}`);
+  }
+  return parseVolumeSettings({
+    ...(owner !== null && { owner: owner === 'none' ? null : await findAccount(owner) }),
+    ...(exclude !== null && { exclude: exclude.filter((pattern) => pattern !== 'none') }),
+    ...(maxSize !== null && { maxBytes: maxSize }),
+  });
+}
+
+async function send(port: HttpPort, action: string, body: string | Pieces): Promise<VolumeOutcome> {
+  try {
+    const answer = await interruptible((signal) => port.manageVolume(action, body, signal));
+    const outcome = answer as VolumeOutcome;
+    for (const warning of outcome.warnings) warn(warning);
+    return outcome;
+  } catch (error) {
+    if (isOutcomeUnknown(error)) warn('to see whether it has happened, run: quorlite volume list');
+    throw error;
+  }
+}
+
+function warn(text: string): void {
+  console.error(`quorlite: ${visible(text)}`);
+}
+
+function say(line: string): number {
+  process.stdout.write(`${visible(line)}\n`);
+  return 0;
+}

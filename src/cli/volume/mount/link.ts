@@ -1,0 +1,56 @@
+import type { Socket } from 'node:net';
+import path from 'node:path';
+
+import { QuorliteError } from '../../../base/pure/errors.ts';
+import { connectLocally, lineReaderOf } from '../../../process/local-socket.ts';
+import {
+  decodeMountMessage,
+  encodeMountMessage,
+  type MountNews,
+  type MountOrder,
+  mountRefusal,
+  mountSocketIn,
+} from '../../../volume/attach/protocol.ts';
+
+/** The connection of `quorlite volume mount` or `unmount` to its node. */
+export class MountLink implements Disposable {
+  readonly #socket: Socket;
+  readonly #nextLine: () => Promise<string | null>;
+
+  /** Sends a request. Resolves with null if no node listens in that data directory. */
+  static async open(data: string, order: MountOrder): Promise<MountLink | null> {
+    try {
+      const link = new MountLink(await connectLocally(mountSocketIn(data)));
+      link.#socket.write(encodeMountMessage(order));
+      return link;
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException;
+      if (code === 'ENOENT' || code === 'ECONNREFUSED') return null;
+      if (code !== 'EACCES') throw error;
+      throw mountRefusal(`only root and the node's user may use ${path.resolve(data)}`);
+    }
+  }
+
+  constructor(socket: Socket) {
+    this.#socket = socket;
+    this.#nextLine = lineReaderOf(socket);
+  }
+
+  /** A node that has gone counts as `lost`. @throws {QuorliteError} if the node refuses */
+  async next(): Promise<Exclude<MountNews, { kind: 'refused' }>> {
+    const line = await this.#nextLine();
+    if (line === null) return { kind: 'lost', reason: 'the node has stopped' };
+    const news = decodeMountMessage(line) as MountNews;
+    if (news.kind === 'refused') throw new QuorliteError('configuration', news.reason);
+    return news;
+  }
+
+  /** Tells the node that the command has ended, or that there is none. */
+  finish(): void {
+    if (this.#socket.writable) this.#socket.write('\n');
+  }
+
+  [Symbol.dispose](): void {
+    this.#socket.destroy();
+  }
+}

@@ -1,0 +1,60 @@
+import { randomUUID } from 'node:crypto';
+
+import { isOutcomeUnknown } from '../../base/pure/error-table.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { folderDatabaseOf } from '../../cluster/catalog/names.ts';
+import { connectTo } from '../connect.ts';
+import { interruptible } from '../interruptible.ts';
+import { visible } from '../shell/cell.ts';
+import type { VolumeRestoreOptions } from './commands.ts';
+import { volumesIn } from './sources.ts';
+
+/** The answer to `POST /volumes/restore`. */
+interface RestoreAnswer {
+  readonly volumes: readonly { readonly volume: string; readonly time: string }[];
+  readonly warnings: readonly string[];
+}
+
+const GOES_ON =
+  'If the cluster has got the request, it finishes the restore by itself. ' +
+  'See: quorlite database history';
+
+/** `quorlite volume restore`: resolves with the exit code. */
+export async function restoreVolumes(options: VolumeRestoreOptions): Promise<number> {
+  const { at, undo, force, volume } = options;
+  if (undo !== (at === null))
+    throw new QuorliteError('configuration', 'Cannot restore: give either --at TIME or --undo');
+  await using port = await connectTo(options);
+  const databases = await port.databases.list();
+  const attached = volumesIn(databases.filter(({ settings }) => settings.attached !== undefined));
+  const ofApplication = volumesIn(databases).filter((one) => !attached.includes(one));
+  const volumes = volume === null ? ofApplication : [volume];
+  const [first] = volumes;
+  if (first === undefined && attached.length > 0)
+    throw new QuorliteError(
+      'configuration',
+      `Cannot restore: choose a volume with --volume: ${attached.join(', ')}`,
+    );
+  if (first === undefined)
+    throw new QuorliteError(
+      'configuration',
+      'Cannot restore: the cluster has no volume, or the user lacks the permission "all"',
+    );
+  const request = { token: randomUUID(), volumes, at, undo, force };
+  const answer = await interruptible(async (signal) => {
+    try {
+      return (await port.restoreVolumes(request, signal)) as RestoreAnswer;
+    } catch (error) {
+      if (signal.aborted || isOutcomeUnknown(error))
+        console.error(`${GOES_ON} ${folderDatabaseOf(first)}`);
+      throw error;
+    }
+  });
+  for (const warning of answer.warnings) console.error(`quorlite: ${visible(warning)}`);
+  for (const one of answer.volumes)
+    process.stdout.write(`Restored the volume ${one.volume} to its state of ${one.time}.\n`);
+  const named = volume === null ? '' : ` --volume ${volume}`;
+  if (answer.warnings.length === 0)
+    process.stdout.write(`To undo this: quorlite volume restore --undo${named}\n`);
+  return 0;
+}

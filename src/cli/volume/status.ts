@@ -1,0 +1,103 @@
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { CALL_KINDS, RESOURCE_KEYS, type ResourceAmounts } from '../../volume/core/figures.ts';
+import type { VolumesStatus, VolumeStatus } from '../../volume/service/reports.ts';
+import type { Waiting } from '../../volume/store/waiting-paths.ts';
+import { askAny } from '../cluster/members.ts';
+import { connectTo } from '../connect.ts';
+import { bytesText, columnLines, countText, print } from '../output.ts';
+import type { VolumeStatusOptions } from './commands.ts';
+
+type MountStatus = NonNullable<VolumeStatus['mount']>;
+
+/** The node first waits for those that are silent. */
+export const REPORT_MS = 15_000;
+
+const TITLES: Readonly<Record<keyof ResourceAmounts, readonly [string, typeof bytesText]>> = {
+  bytes: ['Size of files:', bytesText],
+  inodes: ['Files:', countText],
+  databases: ['Databases:', countText],
+  xattrBytes: ['Attributes:', bytesText],
+};
+
+const UNMOUNTED: Readonly<Partial<Record<VolumeStatus['state'], string>>> = {
+  lost: ' Its holder was lost, and no node has taken over.',
+  unfinished: ' Its creation has not finished.',
+};
+
+/** `quorlite volume status`: resolves with the exit code. */
+export async function showVolumes(options: VolumeStatusOptions): Promise<number> {
+  await using port = await connectTo(options);
+  const { volumes: all, unanswered } = (await askAny(port, '/volumes', REPORT_MS)) as VolumesStatus;
+  const volumes = all.filter(({ volume }) => options.volume === null || volume === options.volume);
+  if (options.volume !== null && volumes.length === 0)
+    throw new QuorliteError(
+      'unknown-database',
+      `There is no volume ${JSON.stringify(options.volume)}. Leave out --volume to see all`,
+    );
+  const blocks =
+    volumes.length === 0 ? [['The cluster has no volume.']] : volumes.flatMap(blocksOf);
+  if (unanswered.length > 0)
+    blocks.push([`No report from ${unanswered.join(', ')}: down, cut off, or older than 0.6.`]);
+  print(options, { volumes, unanswered }, blocks.flatMap((lines) => ['', ...lines]).slice(1));
+  return 0;
+}
+
+function blocksOf(status: VolumeStatus): string[][] {
+  const { volume, historyFrom, mount, room } = status;
+  const history = historyFrom === null ? 'none known' : `back to ${historyFrom}`;
+  const rows = [...limitRows(status), ...usageRows(status), ['History:', history]];
+  if (room !== null) rows.push(['Room:', `${bytesText(room.bytes)}, on ${room.node}`]);
+  if (mount === null)
+    return [
+      [`No node reports a mount of the volume ${volume}.${UNMOUNTED[status.state] ?? ''}`],
+      columnLines(rows),
+    ];
+  const { bytes, transactions, ageMs } = mount.backlog;
+  const queued = `${bytesText(bytes)} in ${transactions} transaction(s), for ${secondsText(ageMs)}`;
+  const age = `${countText(Math.round(mount.mountedMs / 1000))} s`;
+  return [
+    [`The volume ${volume} has been mounted on ${mount.node} for ${age}.`],
+    columnLines([...rows, ['Backlog:', bytes + transactions === 0 ? 'none' : queued]]),
+    callLines(mount),
+    pathLines(mount),
+  ];
+}
+
+function limitRows({ sizeBytes, maxBytes }: VolumeStatus): string[][] {
+  if (sizeBytes === null || maxBytes === null) return [];
+  const percent = Math.floor((100 * sizeBytes) / maxBytes);
+  return [['Size limit:', `${bytesText(sizeBytes)} of ${bytesText(maxBytes)} (${percent} %)`]];
+}
+
+function usageRows({ usage, limits }: VolumeStatus): string[][] {
+  if (usage === null) return [['Size:', 'unknown while it moves in, or without a majority']];
+  return RESOURCE_KEYS.map((key) => {
+    const [title, textOf] = TITLES[key];
+    const percent = Math.floor((100 * usage[key]) / limits[key]);
+    return [title, `${textOf(usage[key])} of ${textOf(limits[key])} (${percent} %)`];
+  });
+}
+
+function callLines({ calls, waiting }: MountStatus): string[] {
+  const counts: Readonly<Record<string, number>> = calls;
+  const rows = ([...CALL_KINDS, 'answer', 'backlog'] as const)
+    .filter((kind) => (counts[kind] ?? 0) > 0 || kind in waiting)
+    .map((kind) => [kind, countText(counts[kind] ?? null), ...waitingCells(waiting[kind])]);
+  return columnLines([['KIND', 'CALLS', 'WAITS', 'WAITED'], ...rows]);
+}
+
+function pathLines({ paths }: MountStatus): string[] {
+  if (paths === null) return ['Only a user who may read the volume sees its paths.'];
+  const rows = paths.map((one) => [...waitingCells(one), one.path]);
+  return columnLines([['WAITS', 'WAITED', 'PATH'], ...rows]);
+}
+
+function waitingCells(waiting: Waiting | undefined): string[] {
+  return waiting === undefined
+    ? ['-', '-']
+    : [countText(waiting.waits), secondsText(waiting.waitedMs)];
+}
+
+function secondsText(ms: number): string {
+  return `${(ms / 1000).toFixed(2)} s`;
+}

@@ -1,0 +1,68 @@
+import { createServer } from 'node:net';
+
+import { messageOf } from '../base/pure/errors.ts';
+import { abortable } from '../base/system/abortable.ts';
+import { isExternal } from '../base/system/failures.ts';
+import { Scope } from '../base/system/scope.ts';
+import { listenLocally } from '../process/local-socket.ts';
+import { attachedPrefixOf } from '../process/mark.ts';
+import type { LocalMounts } from '../volume/attach/local-mounts.ts';
+import { answerMountClient } from '../volume/attach/mount-server.ts';
+import type { VolumePlugin } from '../volume/attach/plugin/volume-plugin.ts';
+import { LEASES_MAX, mountSocketIn } from '../volume/attach/protocol.ts';
+import { foldersOf } from '../volume/mount/mounts.ts';
+import type { AssembledNode } from './assemble.ts';
+import type { NodeSettings } from './node-settings.ts';
+
+/** A node's attached volumes. Disposal resolves when their users have ended, and they are free. */
+export interface MountService extends AsyncDisposable {
+  /** Loads their code at the first call. Rejects once the node is stopping. */
+  readonly mounts: () => Promise<LocalMounts>;
+}
+
+/** Listens for `volume mount` and for engines. The users of volumes begin to end with `signal`. */
+export async function startMounts(
+  { application, clock }: AssembledNode,
+  { directory, logger, ownFiles = [], volumePlugin: socket }: NodeSettings,
+  signal: AbortSignal,
+): Promise<MountService> {
+  const scope = new Scope({ clock, logger });
+  const prefix = attachedPrefixOf(directory);
+  let loaded: Promise<LocalMounts> | null = null;
+  const load = async (): Promise<LocalMounts> => {
+    const { LocalMounts } = await import('../volume/attach/local-mounts.ts');
+    return await LocalMounts.open({ application, directory, ownFiles, prefix, scope });
+  };
+  const mounts = (): Promise<LocalMounts> => abortable(() => (loaded ??= load()), scope.signal);
+  const server = createServer((client) =>
+    scope.spawn(answerMountClient(client, mounts, scope.signal)),
+  );
+  server.maxConnections = LEASES_MAX;
+  const warn = (error: unknown): void =>
+    logger.warn?.('quorlite volume mount may not work on this node', { reason: messageOf(error) });
+  if (process.platform === 'linux')
+    await listenLocally(server, mountSocketIn(directory)).catch(warn);
+  server.on('error', warn);
+  scope.onStop(() => server.close());
+  signal.addEventListener('abort', () => scope.stop());
+  // A node that was killed has left dead mounts.
+  if (foldersOf(prefix).length > 0) void mounts().catch(scope.tolerate(isExternal));
+  let plugin: VolumePlugin | null = null;
+  if (socket !== undefined) {
+    const { startVolumePlugin } = await import('../volume/attach/plugin/volume-plugin.ts');
+    plugin = await startVolumePlugin({
+      socket,
+      application,
+      scope,
+      mounts: await (loaded ??= load()),
+    });
+  }
+  return {
+    mounts,
+    async [Symbol.asyncDispose](): Promise<void> {
+      scope.stop();
+      await (await loaded)?.idle();
+      await plugin?.closed;
+    },
+  };
+}

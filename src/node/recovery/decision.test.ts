@@ -1,0 +1,85 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { NodeLogs } from '../../cluster/local/node-logs.ts';
+import { EMPTY_CONFIG } from '../../replication/raft/config-codec.ts';
+import type { Member } from '../../replication/raft/config.ts';
+import { decideRecovery, type OtherMember, otherMemberOf, type Remains } from './decision.ts';
+
+const IDS = ['a', 'b', 'c', 'd', 'e'];
+
+const NEWER = [{ kind: 'writes', name: 'main', volume: null, lineage: 1, timeMs: 0 }] as const;
+
+function member(id: string): Member {
+  return { id, incarnation: id } as Member;
+}
+
+/** A node of five. `ends` has `TERM.INDEX` for each group. */
+function logs(id: string, ends: string, fields: Partial<NodeLogs> = {}): NodeLogs {
+  const positions = ends.split(' ').map((end) => end.split('.').map(Number));
+  return {
+    id,
+    incarnation: id,
+    cluster: 'old',
+    config: { ...EMPTY_CONFIG, voters: IDS, members: IDS.map(member) },
+    isWitness: false,
+    lastWriteMs: 100,
+    ends: positions.map(([term = 0, index = 0]) => ({ term, index })),
+    ...fields,
+  };
+}
+
+const OWN = logs('a', '2.5 2.5');
+
+function beside(ends: string, fields: Partial<NodeLogs> = {}): Partial<Remains> {
+  return { others: [otherMemberOf(OWN, member('b'), logs('b', ends, fields))] };
+}
+
+function answering(...ids: string[]): Partial<Remains> {
+  return { others: ids.map((id): OtherMember => ({ id, kind: 'unknown', reason: '' })) };
+}
+
+const WITNESS = { own: { ...OWN, isWitness: true }, isBareWitness: true };
+
+const CASES: Readonly<Record<string, readonly [Partial<Remains>, RegExp]>> = {
+  'a lone survivor': [{}, /^optional$/],
+  'a minority': [answering('b'), /^optional$/],
+  'a minority and a replica': [answering('b', 'replica'), /^optional$/],
+  'a majority': [answering('b', 'c'), /majority is left \(a, b, c\)/],
+  'a majority despite --accept-loss': [{ ...answering('b', 'c'), acceptsLoss: true }, /majority/],
+  'an equal survivor': [beside('2.5 2.5', { lastWriteMs: 200 }), /^optional$/],
+  'a longer log': [beside('2.5 2.6'), /Run quorlite recover on b/],
+  'a longer log and --accept-loss': [{ ...beside('2.5 2.6'), acceptsLoss: true }, /^given up$/],
+  'a longer log of a deposed leader': [beside('2.5 1.9'), /^optional$/],
+  'mixed logs with a later write': [beside('2.4 2.6', { lastWriteMs: 101 }), /recover on b/],
+  'mixed logs without one': [beside('2.4 2.6'), /^optional$/],
+  'a newer witness': [beside('2.9 2.9', { isWitness: true }), /^optional$/],
+  'a new node at an old address': [beside('3.9', { incarnation: 'new' }), /^optional$/],
+  'a recovered member': [beside('3.9', { cluster: 'new', config: EMPTY_CONFIG }), /b is recovered/],
+  'its own interrupted recovery': [beside('2.5 2.6', { cluster: 'older' }), /^optional$/],
+  'a lone witness': [{ ...WITNESS, newer: NEWER }, /a witness has no data/],
+  'a witness beside older data': [{ ...WITNESS, ...beside('1.1 1.1') }, /recover on b/],
+  'a newer archive': [{ newer: NEWER }, /^required$/],
+  'a newer archive and --accept-loss': [{ newer: NEWER, acceptsLoss: true }, /^given up$/],
+  'an unreadable archive': [{ isArchiveUnreadable: true }, /Make it readable/],
+  'an archive that is still written': [{ isArchiveGrowing: true }, /still writes the archive/],
+  'a newer archive that can no longer be read': [{ earlier: 'required' }, /^required$/],
+  'a newer archive after new writes': [{ newer: NEWER, earlier: 'too late' }, /has served clients/],
+  'an archive that was given up': [{ newer: NEWER, earlier: 'given up' }, /^given up$/],
+};
+
+for (const [name, [remains, expected]] of Object.entries(CASES))
+  test(`decideRecovery() judges ${name}`, () => {
+    const decision = decideRecovery({
+      own: OWN,
+      isBareWitness: false,
+      others: [],
+      newer: [],
+      isArchiveGrowing: false,
+      isArchiveUnreadable: false,
+      earlier: 'optional',
+      acceptsLoss: false,
+      ...remains,
+    });
+    assert.match(decision.kind === 'refuse' ? decision.text : decision.archive, expected);
+  });

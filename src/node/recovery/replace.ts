@@ -1,0 +1,91 @@
+/** Changes the databases of a recovered node. What they had before stays in their history. */
+
+import { must } from '../../base/pure/assert.ts';
+import { settingsForNodes } from '../../cluster/archive/restore-cluster.ts';
+import { MAIN } from '../../cluster/catalog/names.ts';
+import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
+import type { ClusterParts } from '../../cluster/databases/cluster-parts.ts';
+import type { Recovery } from '../../cluster/databases/recovery.ts';
+import { publish } from '../../cluster/history/publish.ts';
+import { warningsOf } from '../../cluster/history/undos.ts';
+import { moved } from '../../database/state/failure.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
+import type { RebuiltPages } from '../../volume/past/moment.ts';
+
+/** The parts of a node that ends its recovery. */
+export type RecoveryParts = ClusterParts & { readonly recovery: Recovery };
+
+/** New content for a name. `settings` are used if it gets a new database. */
+interface Replacement extends RebuiltPages {
+  readonly name: string;
+  readonly settings: Partial<DatabaseSettings>;
+}
+
+/** Whether this recovery has made the group. */
+export function isMadeAnew({ recovery }: RecoveryParts, record?: DatabaseRecord): boolean {
+  return record !== undefined && record.id > recovery.newestId;
+}
+
+/** Loads or creates a database. Returns its new group, and the index at which that begins. */
+export async function replace(
+  parts: RecoveryParts,
+  { name, pages, point, settings }: Replacement,
+): Promise<{ made: DatabaseRecord; index: Index }> {
+  const { agent } = parts;
+  const old = agent.named.get(name)?.record;
+  if (old !== undefined) await (isUsable(parts, old) ? keepAside(parts, old) : drop(parts, old));
+  const { made, index } = await publish(parts, {
+    name,
+    pages,
+    point,
+    settings: agent.named.has(name) ? {} : settingsForNodes(parts, name, settings),
+    check: () => {},
+    lastIndex: Math.max(point.index, old?.jumps.at(-1)?.[1] ?? old?.begins ?? 0),
+    operation: {},
+  });
+  return { made: must(made, () => `No database was made for ${name}`), index };
+}
+
+/** Drops a database, unless it is `main`. */
+export async function drop(parts: RecoveryParts, record: DatabaseRecord): Promise<void> {
+  if (record.name === MAIN) return;
+  if (isUsable(parts, record)) await keepAside(parts, record);
+  await move(parts, record, null);
+}
+
+/** Gives a name to `record`, or to no database. Its holder gets another, until its own turn. */
+export async function giveName(
+  parts: RecoveryParts,
+  name: string,
+  record: DatabaseRecord | undefined,
+): Promise<void> {
+  const holder = parts.agent.named.get(name)?.record;
+  if (holder?.id === record?.id) return;
+  if (holder !== undefined) await move(parts, holder, `quorlite-recovered-${holder.id}`);
+  if (record !== undefined) await move(parts, record, name);
+}
+
+function isUsable(parts: RecoveryParts, record: DatabaseRecord): boolean {
+  return record.id in parts.recovery.jumps || isMadeAnew(parts, record);
+}
+
+async function keepAside({ undos, logger }: RecoveryParts, record: DatabaseRecord): Promise<void> {
+  for (const warning of warningsOf(String(record.name), await undos.reserve(record, 'undo')))
+    logger.warn?.(warning);
+}
+
+async function move(
+  parts: RecoveryParts,
+  record: DatabaseRecord,
+  name: string | null,
+): Promise<void> {
+  const { agent, operations } = parts;
+  const isForced = !isUsable(parts, record);
+  const kind = name === null ? 'drop' : 'rename';
+  await operations.run([String(record.name)], isForced, () => {
+    const old = agent.catalog.databases.get(record.id);
+    if (old === undefined) throw moved();
+    return { kind, old, name, isForced, copy: null };
+  });
+}

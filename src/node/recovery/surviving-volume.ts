@@ -1,0 +1,161 @@
+/**
+ * Finds the last whole moment of a volume on a recovered node. Each of its databases has a log of
+ * its own, so a follower can have a commit and lack an earlier file.
+ *
+ * `recover` has saved each database at the end of its log. Where the history is off or has a gap,
+ * that state counts as whole, unless its last commit shows that the folder is behind.
+ */
+
+import type { GroupId } from '../../base/pure/ids.ts';
+import { nullIf } from '../../base/system/failures.ts';
+import { beginLostPeriods } from '../../cluster/catalog/lost-periods.ts';
+import { folderDatabaseOf } from '../../cluster/catalog/names.ts';
+import { STEP_MS } from '../../cluster/control/parts.ts';
+import { rebuildIn, withSource } from '../../cluster/history/local-history.ts';
+import { LATEST } from '../../database/history/moment.ts';
+import { blocksOf, forward, type Source, startsOf } from '../../database/history/past.ts';
+import { checkpointOf } from '../../database/history/recorder.ts';
+import { stateOf } from '../../database/state/metadata.ts';
+import type { Index } from '../../replication/raft/entry.ts';
+import type { Scanned } from '../../volume/past/cut.ts';
+import { groupsOf, type PastRecord } from '../../volume/past/from-history.ts';
+import { lastIndexWhere } from '../../volume/past/index-search.ts';
+import { LabelScan, type ScanBounds } from '../../volume/past/label-scan.ts';
+import {
+  type FileState,
+  findMoment,
+  type PastFiles,
+  type RebuiltPages,
+  type VolumeMoment,
+} from '../../volume/past/moment.ts';
+import { labelOf } from '../../volume/tables/positions.ts';
+import { isMadeAnew, type RecoveryParts } from './replace.ts';
+
+const MISSING: Scanned = { index: null, startsLate: false, commits: [], lack: 'the node lacks it' };
+
+const GOAL = { moment: LATEST, only: [], takesLoads: true };
+
+const unlessLost = nullIf('not-kept', 'corrupt');
+
+/** A volume as the node had it before its recovery. Call `lastMoment` first. */
+export class SurvivingVolume {
+  readonly #parts: RecoveryParts;
+  readonly #volume: string;
+  /** The index from which each group has had its present content. */
+  readonly #currentFrom = new Map<GroupId, Index>();
+
+  constructor(parts: RecoveryParts, volume: string) {
+    this.#parts = parts;
+    this.#volume = volume;
+  }
+
+  /** Returns null if no moment is whole. */
+  async lastMoment(): Promise<VolumeMoment<PastRecord> | null> {
+    const parts = this.#parts;
+    const groups = (await groupsOf(parts, this.#volume)).filter((one) => !isMadeAnew(parts, one));
+    const id = parts.agent.named.get(folderDatabaseOf(this.#volume))?.record.id;
+    const folder = groups.find((one) => one.id === id);
+    const end = folder && this.#endOf(folder);
+    if (folder === undefined || end === undefined) return null;
+    this.#currentFrom.set(folder.id, end);
+    const past: PastFiles<PastRecord> = {
+      groups,
+      blobs: parts.node.blobs.ofVolume(this.#volume),
+      scan: (group, position, bounds) => this.#scan(group, position, bounds),
+      rebuild: (group, index) => this.#rebuild(group, index),
+    };
+    const momentAt = (index: Index): Promise<VolumeMoment<PastRecord> | null> =>
+      this.#rebuild(folder, index)
+        .then(({ pages, point }) =>
+          findMoment({ pages, point: { ...point, index }, group: folder }, past, GOAL),
+        )
+        .catch(unlessLost);
+    const last = await momentAt(end);
+    if (last !== null) return last;
+    const [oldest] = await withSource(parts, folder, startsOf);
+    const first = oldest?.index ?? end;
+    const index = await lastIndexWhere({ from: first, below: end }, async (one) => {
+      using found = await momentAt(one);
+      return found !== null;
+    });
+    return index === null ? null : await momentAt(index);
+  }
+
+  /** Whether a database has this state now. */
+  isCurrent({ group, index }: FileState<PastRecord>): boolean {
+    return group.endedMs === null && index >= (this.#currentFrom.get(group.id) ?? Infinity);
+  }
+
+  /** Returns where the log ended. Undefined if the group was gone, or cannot be used. */
+  #endOf({ id }: PastRecord): Index | undefined {
+    return this.#parts.recovery.jumps[id]?.[0];
+  }
+
+  #rebuild(group: PastRecord, index: Index): Promise<RebuiltPages> {
+    return withSource(this.#parts, group, (source) => {
+      if (index < (this.#currentFrom.get(group.id) ?? Infinity))
+        return rebuildIn(this.#parts, source, { ...LATEST, index });
+      const end = checkpointOf(source.saved);
+      return rebuildIn(this.#parts, { ...source, end }, { ...LATEST, index: end.index });
+    });
+  }
+
+  async #scan(group: PastRecord, position: Index, bounds: ScanBounds): Promise<Scanned> {
+    const end = this.#endOf(group);
+    if (end === undefined ? group.endedMs === null : position > end) return MISSING;
+    return await withSource(this.#parts, group, async (source) => {
+      if (end === undefined) return await scanRetired(source, position, bounds);
+      // Every commit of a volume has an idempotency key, and so leaves a reply.
+      const { last, lastIndex } = stateOf(source.saved.mark).replies;
+      this.#currentFrom.set(group.id, lastIndex);
+      const saved = { index: checkpointOf(source.saved).index, commits: [], lack: null };
+      if (lastIndex <= position) return { ...saved, startsLate: false };
+      const scanned = await scanHistory(source, position, bounds).catch(unlessLost);
+      const label = last && labelOf(last);
+      const isBeyond = label !== null && label.folderIndex > bounds.folderIndex;
+      return scanned ?? (isBeyond ? MISSING : { ...saved, startsLate: true });
+    });
+  }
+}
+
+/** Returns the time of the node's last whole moment of a volume, or 0 if none is found. */
+export async function lastWholeMs(parts: RecoveryParts, volume: string): Promise<number> {
+  const searching = new SurvivingVolume(parts, volume).lastMoment();
+  using moment = await searching.catch(nullIf('disk-full', 'not-kept', 'corrupt'));
+  return moment?.clockMs ?? 0;
+}
+
+/** Closes a volume's history after `wholeMs`. Call it before the folder is replaced or dropped. */
+export async function noteLostPeriod(
+  { agent, table }: RecoveryParts,
+  volume: string,
+  wholeMs: number,
+): Promise<void> {
+  const folder = agent.named.get(folderDatabaseOf(volume))?.record;
+  if (folder !== undefined) await table.change(beginLostPeriods([[folder.id, wholeMs]]), STEP_MS);
+}
+
+/** The node may have heard of the end of a group without getting its last entries. */
+async function scanRetired(source: Source, position: Index, bounds: ScanBounds): Promise<Scanned> {
+  let end: NonNullable<Source['end']> = checkpointOf(source.saved);
+  for (const { to } of await blocksOf(source)) if (to.index > end.index) end = to;
+  if (position > end.index) return MISSING;
+  return (await scanHistory({ ...source, end }, position, bounds)) ?? MISSING;
+}
+
+/** Returns null if the history may begin after the bounds. */
+async function scanHistory(
+  source: Source,
+  position: Index,
+  bounds: ScanBounds,
+): Promise<Scanned | null> {
+  const [oldest] = await startsOf(source);
+  if (oldest === undefined) return null;
+  const index = Math.max(position, oldest.index);
+  const labels = new LabelScan(index, bounds);
+  await forward(source, labels);
+  const { commits } = labels;
+  const startsLate = index > position;
+  if (startsLate && commits[0]?.isBeyond !== false) return null;
+  return { index, startsLate, commits, lack: null };
+}

@@ -1,0 +1,107 @@
+/**
+ * Finds the processes of an instance. They are:
+ *
+ * - those with its mark;
+ * - those in its UTS namespace, which remains when `su` or `runuser` resets the mark;
+ * - those of a container that was given one of its volumes;
+ * - the children of all these, and the members of their sessions.
+ */
+
+import fs from 'node:fs';
+
+import { isGivenVolume, type VolumeSighting } from './containers.ts';
+import { markIn } from './mark.ts';
+import { readMountTable } from './mount-table.ts';
+import { allProcesses, type ProcessStatus, readProcess, withDescendants } from './processes.ts';
+import { unlessStuck } from './stuck.ts';
+import { writingContainersFile } from './writing-containers.ts';
+
+/** What identifies the processes of an instance. */
+export interface InstanceScope {
+  /** Its mark. The prefix of a node's marks stands for all instances of that node. */
+  readonly mark: string;
+  /** The command's first process, which leads a session. */
+  readonly first: number | null;
+  /** Its UTS namespace, and the mount's process, whose session is in there but is no member. */
+  readonly namespace: { readonly name: string; readonly owner: number } | null;
+  readonly volumes: readonly { readonly path: string; readonly scratch: string }[];
+}
+
+/** The living processes of an instance. A member stays one when its parent ends. */
+export class InstanceMembers {
+  readonly #scope: InstanceScope;
+  #known: ReadonlySet<number>;
+
+  constructor(scope: InstanceScope) {
+    this.#scope = scope;
+    this.#known = new Set(scope.first === null ? [] : [scope.first]);
+  }
+
+  /** Examines every process of the machine. */
+  async search(): Promise<readonly ProcessStatus[]> {
+    const sighting = await this.#sight();
+    const all = this.#candidates();
+    this.#extend(
+      all,
+      all.filter((one) => this.#isMarked(one) || isInContainer(one, sighting)),
+    );
+    // Reading a namespace can wait for the process, so it is the last resort.
+    const others = all.filter(({ pid }) => !this.#known.has(pid));
+    const isInside = await Promise.all(others.map((one) => this.#isInNamespace(one)));
+    return this.#extend(
+      all,
+      others.filter((_, at) => isInside[at]),
+    );
+  }
+
+  /** Like `search`, but cheaper: while known members live, it adds only their descendants. */
+  async remaining(): Promise<readonly ProcessStatus[]> {
+    const known = this.#extend(this.#candidates(), []);
+    return known.length > 0 ? known : await this.search();
+  }
+
+  #extend(all: readonly ProcessStatus[], found: readonly ProcessStatus[]): ProcessStatus[] {
+    const pids = withDescendants(all, [...this.#known, ...found.map(({ pid }) => pid)]);
+    const members = all.filter(({ pid }) => pids.has(pid));
+    this.#known = new Set(members.map(({ pid }) => pid));
+    return members;
+  }
+
+  /** Leaves out this process and its ancestors, as when a job has started the node. */
+  #candidates(): ProcessStatus[] {
+    const all = new Map(allProcesses().map((one) => [one.pid, one]));
+    for (let own = all.get(process.pid); own !== undefined; own = all.get(own.parent))
+      all.delete(own.pid);
+    const owner = this.#scope.namespace?.owner;
+    return [...all.values()].filter(({ isZombie, session }) => !isZombie && session !== owner);
+  }
+
+  #isMarked({ pid }: ProcessStatus): boolean {
+    return markIn(readProcess(pid, 'limits'))?.startsWith(this.#scope.mark) === true;
+  }
+
+  async #isInNamespace({ pid }: ProcessStatus): Promise<boolean> {
+    const { namespace } = this.#scope;
+    if (namespace === null) return false;
+    return (await unlessStuck(fs.promises.readlink(`/proc/${pid}/ns/uts`))) === namespace.name;
+  }
+
+  async #sight(): Promise<VolumeSighting> {
+    const { mark, volumes } = this.#scope;
+    const files = volumes.map(({ scratch }) => writingContainersFile(scratch));
+    const texts = await Promise.all(
+      files.map((file) => unlessStuck(fs.promises.readFile(file, 'utf8'))),
+    );
+    return {
+      mark,
+      paths: volumes.map(({ path }) => path),
+      machine: [...readMountTable('self'), ...readMountTable(1)],
+      writers: new Set(texts.flatMap((text) => text?.match(/.+/g) ?? [])),
+    };
+  }
+}
+
+function isInContainer({ pid, hasOwnPids }: ProcessStatus, sighting: VolumeSighting): boolean {
+  if (sighting.paths.length === 0) return false;
+  return isGivenVolume({ mounts: readMountTable(pid), hasOwnPids }, sighting);
+}

@@ -1,0 +1,229 @@
+import { createHash } from 'node:crypto';
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+
+import { must } from '../../base/pure/assert.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { Logger } from '../../base/pure/logger.ts';
+import { Progress } from '../../base/system/progress.ts';
+import type { HostNames } from '../core/host-names.ts';
+import { companionOf } from '../core/sqlite-format.ts';
+import { pathUnder } from '../fuse/disk-files.ts';
+import { canReadXattrs } from '../fuse/disk-xattrs.ts';
+import { type ApplicationIdentity, digestsOfCommand } from '../tables/application-identity.ts';
+import type { ContentSize } from '../tables/content-size.ts';
+import type {
+  FolderLayout,
+  FolderState,
+  LocalFolder,
+  SourceEntry,
+} from '../tables/local-folder.ts';
+import { exclusionUnder, keepExcluded } from './exclusions.ts';
+import { isMounted } from './mounts.ts';
+import {
+  beginNote,
+  finishNote,
+  isOwnName,
+  readNote,
+  UNFINISHED_EXPORT,
+  type VolumeNote,
+} from './note.ts';
+import { claimOwnFolder } from './own-folder.ts';
+import { layoutOf, readXattrsOf, withXattrs } from './source-access.ts';
+import { entriesOf, filesUnder, type FoundFile, readPieces, sizeOfFiles } from './source-files.ts';
+import { type GivenVolume, relativeIn } from './volume-options.ts';
+import { findWriter } from './writers.ts';
+
+/** The files of a folder at one time. The stamp changes with any of them. */
+interface Measured {
+  readonly stamp: string;
+  /** Changes with any directory. */
+  readonly directoryStamp: string;
+  readonly bytes: number;
+  readonly count: number;
+}
+
+/** The application that uses a folder. */
+export interface DiskFolderOptions {
+  readonly words: readonly string[];
+  /** The value of `--hostname`. */
+  readonly hostname: string | null;
+  readonly logger: Logger;
+}
+
+/** The folder of a volume on this machine's disk. */
+export class DiskFolder implements LocalFolder {
+  readonly path: string;
+  readonly application: ApplicationIdentity;
+  readonly hostNames: HostNames;
+  readonly #volume: GivenVolume;
+  readonly #logger: Logger;
+  readonly #isExcluded: (found: FoundFile) => boolean;
+  #hashed: { readonly stamp: string; readonly fingerprint: string } | null = null;
+  #laidOut: { readonly stamp: string; readonly layout: FolderLayout | null } | null = null;
+
+  constructor(volume: GivenVolume, { words, hostname, logger }: DiskFolderOptions) {
+    this.path = volume.path;
+    this.application = { path: volume.path, isNamed: volume.isNamed, ...digestsOfCommand(words) };
+    this.hostNames = { machine: os.hostname(), given: hostname };
+    this.#volume = volume;
+    this.#logger = logger;
+    const isLocal = exclusionUnder(volume.path, volume.excluded);
+    // Directories below an excluded path move in, because the application may need them anywhere.
+    this.#isExcluded = (found) => found.type !== 'directory' && isLocal(found);
+  }
+
+  relativeOf(driverPath: string): string | null {
+    const relative = relativeIn(this.#volume, path.resolve(driverPath));
+    return relative === null ? null : Buffer.from(relative).toString('latin1');
+  }
+
+  async accessOf(name: string): ReturnType<LocalFolder['accessOf']> {
+    const found = fs.statSync(pathUnder(this.path, name), { throwIfNoEntry: false });
+    if (found?.isFile() !== true) return null;
+    const file = fs.realpathSync(pathUnder(this.path, name), 'buffer');
+    const [access] = await readXattrsOf([
+      { file, path: name, mode: found.mode, uid: found.uid, gid: found.gid },
+    ]);
+    return must(access, () => `${name} was not read`);
+  }
+
+  notedId(): string | null {
+    return this.#readNote()?.id ?? null;
+  }
+
+  async state(ignored: ReadonlySet<string>): Promise<FolderState> {
+    const note = this.#readNote();
+    if (note !== null) return { kind: 'moved in', id: note.id };
+    this.#checkComplete();
+    const { stamp, count } = await this.#measure(ignored);
+    if (count === 0) return { kind: 'own', fingerprint: null };
+    await this.#checkUnused();
+    if (this.#hashed?.stamp !== stamp)
+      this.#hashed = { stamp, fingerprint: await this.#hash(ignored) };
+    return { kind: 'own', fingerprint: this.#hashed.fingerprint };
+  }
+
+  async layout(ignored: ReadonlySet<string>): Promise<FolderLayout | null> {
+    const measured = await this.#measure(ignored);
+    const stamp = measured.stamp + measured.directoryStamp;
+    if (this.#laidOut?.stamp !== stamp)
+      this.#laidOut = { stamp, layout: await layoutOf(this.#files(ignored)) };
+    return this.#laidOut.layout;
+  }
+
+  async *walk(ignored: ReadonlySet<string>): AsyncGenerator<SourceEntry> {
+    const { bytes, count } = await this.#measure(ignored);
+    if (!(await canReadXattrs()) && (await this.layout(ignored)) !== null)
+      this.#logger.warn?.(
+        'A folder has no ACLs. Any other extended attributes stay on its originals, because ' +
+          'getfattr of the package attr is not installed',
+        { path: this.path },
+      );
+    for (const name of await fs.promises.readdir(this.path, 'latin1'))
+      if (!isOwnName(this.path, name) && !isEmptyDirectory(path.join(this.path, name)))
+        this.#logger.warn?.(
+          'A name at the top of a folder is reserved, and stays out of its volume',
+          { path: path.join(this.path, name) },
+        );
+    const progress = new Progress(process.stderr, bytes);
+    try {
+      for await (const entry of entriesOf(withXattrs(this.#files(ignored))))
+        yield { ...entry, read: () => progress.count(entry.read()) };
+      if (count > 0)
+        progress.finish(
+          `Loaded ${this.path} (${count} ${count === 1 ? 'file' : 'files'}, ${progress.counted})`,
+        );
+    } finally {
+      progress.clear();
+    }
+  }
+
+  size(ignored: ReadonlySet<string>): Promise<ContentSize> {
+    return sizeOfFiles(this.#files(ignored));
+  }
+
+  async setAside(id: string): Promise<void> {
+    await claimOwnFolder(this.#volume, id, this.#logger);
+    if (readNote(this.path) === null) {
+      await keepExcluded(this.#volume, this.#logger);
+      await beginNote(this.path, { volume: this.#volume.name, id });
+    }
+    const aside = await finishNote(this.path);
+    const text = 'The files of a folder are in its volume now. The originals are no longer used';
+    if (aside !== null) this.#logger.warn?.(text, { path: this.path, originals: aside });
+  }
+
+  /** On its own mount, the node would wait for itself. */
+  #readNote(): VolumeNote | null {
+    if (isMounted(this.path)) throw new Error(`${this.path} is still mounted`);
+    return readNote(this.path);
+  }
+
+  #checkComplete(): void {
+    const mark = fs.lstatSync(path.join(this.path, UNFINISHED_EXPORT), { throwIfNoEntry: false });
+    if (mark?.isDirectory() !== true) return;
+    const reason =
+      `${UNFINISHED_EXPORT} marks an export that has not finished. Export again. If that ` +
+      'directory is your own, rename it';
+    throw new QuorliteError('configuration', `Cannot move ${this.path} in: ${reason}`);
+  }
+
+  /** Later writes of such a program would go to the files that are set aside. */
+  async #checkUnused(): Promise<void> {
+    const writer = await findWriter(this.path);
+    if (writer === null) return;
+    const reason = `process ${writer.pid} has ${writer.file} open for writing. Stop it first`;
+    throw new QuorliteError('configuration', `Cannot move ${this.path} in: ${reason}`);
+  }
+
+  async #measure(ignored: ReadonlySet<string>): Promise<Measured> {
+    const hash = createHash('sha256');
+    const directories = createHash('sha256');
+    let bytes = 0;
+    let count = 0;
+    for await (const { path: name, attributes, type } of this.#files(ignored)) {
+      if (type === 'directory') {
+        directories.update(`${name}\0${attributes.ctimeNs}\0`);
+        continue;
+      }
+      hash.update(`${name}\0${attributes.size} ${attributes.ctimeNs}\0`);
+      bytes += attributes.size;
+      count++;
+    }
+    return { stamp: hash.digest('hex'), directoryStamp: directories.digest('hex'), bytes, count };
+  }
+
+  /** Times, owners and empty directories do not count, because a copy of the folder may differ. */
+  async #hash(ignored: ReadonlySet<string>): Promise<string> {
+    const hash = createHash('sha256');
+    for await (const found of this.#files(ignored)) {
+      if (found.type === 'directory') continue;
+      hash.update(`${found.path}\0${found.attributes.size} ${found.attributes.target}\0`, 'latin1');
+      if (found.type === 'file') for await (const piece of readPieces(found)) hash.update(piece);
+    }
+    return hash.digest('hex');
+  }
+
+  #files(ignored: ReadonlySet<string>): AsyncIterable<FoundFile> {
+    // The drivers have set aside the original of such a file, on the machines that had one.
+    const isIgnored = (name: string): boolean =>
+      ignored.has(name) ||
+      ignored.has((companionOf(name)?.main ?? name).replace(/\.before-quorlite(?:-\d+)?$/, ''));
+    return filesUnder(
+      this.path,
+      (found) =>
+        !isOwnName(this.path, found.path) || isIgnored(found.path) || this.#isExcluded(found),
+    );
+  }
+}
+
+/** The `lost+found` of a disk is closed to all but root, and then counts as empty. */
+function isEmptyDirectory(file: string): boolean {
+  try {
+    return fs.readdirSync(file).length === 0;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EACCES';
+  }
+}

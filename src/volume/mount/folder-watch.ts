@@ -1,0 +1,175 @@
+import fs from 'node:fs';
+import path from 'node:path';
+
+import { type ErrorCode, messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import type { Logger } from '../../base/pure/logger.ts';
+import { isExternal, isSystemError } from '../../base/system/failures.ts';
+import { Scope } from '../../base/system/scope.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
+import type { MountedVolume } from '../fuse/channel.ts';
+import type { UnprotectedFiles } from '../service/unprotected.ts';
+import type { Volumes } from '../service/volumes.ts';
+import { bytesOfName } from '../tables/folder-schema.ts';
+import { formerlyExcluded } from './exclusions.ts';
+import type { FolderSeal } from './folder-seal.ts';
+import { VolumeNotices } from './notices.ts';
+
+/** What a `FolderWatch` looks at, and where it reports. */
+export interface FolderWatchOptions {
+  readonly volumes: Volumes;
+  readonly folders: readonly MountedVolume[];
+  /** By the paths of the folders. */
+  readonly seals: ReadonlyMap<string, FolderSeal>;
+  readonly report: UnprotectedFiles;
+  readonly logger: Logger;
+}
+
+const LOOK_MS = 1000;
+
+/** A look at a large folder is followed by a pause this many times as long, up to a limit. */
+const REST = { factor: 5, msMax: 30_000 };
+
+/** The errors that a further attempt would only repeat. */
+const LASTING: ReadonlySet<ErrorCode> = new Set([
+  'configuration',
+  'invalid-request',
+  'too-large',
+  'sql',
+]);
+
+const STRAY = {
+  reason:
+    'it was put into the folder of a volume while that was not mounted, so the application ' +
+    'does not see it',
+  remedy:
+    'Stop the node, and move it away. ' +
+    'Programs that use the folder must run where the volume is mounted',
+};
+
+const UNEXCLUDED = {
+  reason: 'its files were written while --exclude named them, so they are not in the volume',
+  remedy: 'Copy those that you need into the mounted volume, and delete this folder',
+};
+
+/** Tells the operator what keeps this node from taking over, and which files are not protected. */
+export class FolderWatch implements Disposable {
+  readonly notices: VolumeNotices;
+  readonly #options: FolderWatchOptions;
+  readonly #scope: Scope;
+  /** The files that each folder has beside its note. */
+  readonly #strays = new Map<string, readonly string[]>();
+  #told = '';
+
+  /** Looks at the folders again and again, until it is disposed of. */
+  static start(options: FolderWatchOptions): FolderWatch {
+    const watch = new FolderWatch(options);
+    watch.#scope.spawn(watch.#run());
+    return watch;
+  }
+
+  constructor(options: FolderWatchOptions) {
+    this.#options = options;
+    this.#scope = new Scope({ clock: SYSTEM_CLOCK, logger: options.logger });
+    this.notices = new VolumeNotices(options.report, this.#scope);
+  }
+
+  /** Why this node cannot run the application until an operator acts, or null. */
+  get trouble(): string | null {
+    return this.#told || null;
+  }
+
+  /** Whether a bare folder has files, which another program may serve. */
+  get hasStrays(): boolean {
+    return this.#strays.values().some((files) => files.length > 0);
+  }
+
+  [Symbol.dispose](): void {
+    this.#scope.stop();
+  }
+
+  /** Runs a step before the application's start. If an operator must act, it says so and pauses. */
+  async reporting(step: () => Promise<void>): Promise<void> {
+    const { report, folders, logger } = this.#options;
+    const startedAt = performance.now();
+    try {
+      await step();
+    } catch (error) {
+      const isLasting = error instanceof QuorliteError && LASTING.has(error.code);
+      if (!isSystemError(error) && !isLasting) throw error;
+      await this.#unsealUnsettled();
+      const remedy = messageOf(error);
+      if (remedy !== this.#told) logger.error?.(remedy);
+      this.#told = remedy;
+      report.add({
+        path: folders[0]?.path ?? process.cwd(),
+        reason: 'this node cannot run the application',
+        remedy,
+      });
+      await this.#rest(startedAt);
+      throw error;
+    }
+  }
+
+  /** Seals the folders whose files are in their volumes. */
+  async seal(): Promise<void> {
+    for (const [folder, seal] of this.#options.seals)
+      if (this.#isMovedIn(folder)) await seal.apply();
+  }
+
+  /** Reports the files that lie where no volume is mounted. */
+  async findStrays(): Promise<void> {
+    const { report, folders } = this.#options;
+    for (const volume of folders) reportUnexcluded(volume, report);
+    for (const [folder, seal] of this.#options.seals) {
+      const names = await seal.strays();
+      if (names === null) continue;
+      const strays = names.map((name) => path.join(folder, bytesOfName(name).toString()));
+      for (const gone of new Set(this.#strays.get(folder)).difference(new Set(strays)))
+        report.remove(gone);
+      for (const stray of strays) report.add({ path: stray, ...STRAY });
+      this.#strays.set(folder, strays);
+    }
+  }
+
+  async #run(): Promise<void> {
+    const look = async (): Promise<void> => {
+      if ((await this.#options.volumes.settle()).length === 0) this.#clear();
+      await this.seal();
+      await this.findStrays();
+    };
+    while (!this.#scope.isStopped) {
+      const startedAt = performance.now();
+      // `reporting` tells of each failure that will not pass.
+      const hasLooked = await this.#scope.succeeds(this.reporting(look), isExternal);
+      await this.#rest(hasLooked ? startedAt : performance.now());
+    }
+  }
+
+  /** The operator may have to change a folder that does not fit its volume. */
+  async #unsealUnsettled(): Promise<void> {
+    for (const [folder, seal] of this.#options.seals)
+      if (!this.#isMovedIn(folder)) await seal.lift();
+  }
+
+  #isMovedIn(folder: string): boolean {
+    return this.#options.volumes.movedIn.some((one) => one.path === folder);
+  }
+
+  #rest(startedAt: number): Promise<void> {
+    const restMs = Math.min(REST.msMax, REST.factor * (performance.now() - startedAt));
+    return this.#scope.sleep(Math.max(LOOK_MS, restMs));
+  }
+
+  #clear(): void {
+    const { report, folders } = this.#options;
+    report.remove(folders[0]?.path ?? process.cwd());
+    this.#told = '';
+  }
+}
+
+/** Reports the files of a volume that were set aside because no pattern excludes them any more. */
+export function reportUnexcluded(volume: MountedVolume, report: UnprotectedFiles): void {
+  const aside = formerlyExcluded(volume);
+  if (fs.existsSync(aside)) report.add({ path: aside, ...UNEXCLUDED });
+  else report.remove(aside);
+}

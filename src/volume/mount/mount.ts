@@ -1,0 +1,219 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import fs from 'node:fs';
+import type { Socket } from 'node:net';
+import { fileURLToPath } from 'node:url';
+
+import { must } from '../../base/pure/assert.ts';
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { countMount, scratchBytesFor } from '../../base/system/mount-memory.ts';
+import { programFile } from '../../base/system/package-files.ts';
+import { runtimeDescriptor, runtimePath } from '../../base/system/runtime.ts';
+import { Scope, type ScopePorts } from '../../base/system/scope.ts';
+import { SYSTEM_ENVIRONMENT } from '../../base/system/system-programs.ts';
+import type { InstanceSite } from '../../process/command.ts';
+import type { JobAccess } from '../../process/entrance.ts';
+import { descriptorsOf, type MountTask } from '../fuse/channel.ts';
+import { fusermounting } from '../fuse/fusermount.ts';
+import { GateCounter } from '../fuse/gate-counter.ts';
+import type { VolumeStore } from '../store/store.ts';
+import { warnIfOutdated } from './exclusions.ts';
+import { enterNamespacesOf, makeNamespaces, type MountSetup } from './mount-setup.ts';
+import { foldersOf, isMounted, unmount } from './mounts.ts';
+import { MountRelay } from './relay.ts';
+
+/** How often the node looks whether its volumes are still mounted. */
+const LOOK_MS = 250;
+
+/** Each thread and each arena of malloc keeps memory, and a mount needs no certificates. */
+const LEAN_RUNTIME = {
+  NODE_OPTIONS: '--v8-pool-size=1 --disable-warning=ExperimentalWarning',
+  MALLOC_ARENA_MAX: '1',
+  NODE_EXTRA_CA_CERTS: undefined,
+};
+
+/** How long the last changes of a command that has ended may take. Nobody was promised them. */
+export const DRAIN_MS = 5000;
+
+/** The process that mounts the volumes of one term, as its node sees it. */
+export class Mount {
+  /** Aborted, with the reason, as soon as a volume cannot go on. */
+  readonly failed: AbortSignal;
+  readonly #scope: Scope;
+  readonly #plan: MountTask & MountSetup;
+  readonly #child: ChildProcess;
+  readonly #mounted: Promise<unknown>;
+  readonly #exited: Promise<unknown>;
+  readonly #stores: VolumeStore[] = [];
+  /** Has each volume if the proxy holds answers, and is empty otherwise. */
+  readonly #counters = new Map<MountRelay, GateCounter>();
+  /** The descriptor of the UTS namespace. While that is open, no other gets its name. */
+  #namespace: number | null = null;
+  #closing: Promise<void> | null = null;
+
+  /** Starts the process. Calls on its volumes wait until `serve`. */
+  constructor(given: Omit<MountTask, 'scratchBytes'> & MountSetup, ports: ScopePorts) {
+    const plan = { ...given, scratchBytes: scratchBytesFor(given.volumes.length) };
+    const sockets = plan.volumes.flatMap(() => ['pipe', 'pipe'] as const);
+    const stdio = ['ignore', 'pipe', 'pipe', ...sockets] as const;
+    const runtime = runtimePath(stdio.length);
+    const own = [runtime, fileURLToPath(programFile('run/mount')), JSON.stringify(plan)];
+    const before = plan.usesFusermount
+      ? fusermounting(plan.volumes, plan.mark)
+      : makeNamespaces(plan);
+    const [program = '', ...rest] = [...before, ...own];
+    this.#scope = new Scope(ports);
+    this.failed = this.#scope.signal;
+    this.#plan = plan;
+    this.#child = spawn(program, rest, {
+      cwd: '/',
+      detached: true,
+      env: { ...process.env, ...SYSTEM_ENVIRONMENT, ...LEAN_RUNTIME },
+      stdio: [...stdio, runtimeDescriptor()],
+    });
+    countMount(this.#child, plan.scratchBytes * plan.volumes.length);
+    // The exit reports a broken socket.
+    for (const socket of this.#child.stdio) socket?.on('error', () => {});
+    this.#mounted = new Promise((resolve) => this.#socket(1).once('data', resolve));
+    this.#exited = this.#awaitExit().then((reason) =>
+      this.#scope.stop(new QuorliteError('configuration', reason)),
+    );
+  }
+
+  /** Connects each volume to its store, and resolves when all can be used. A failure closes all. */
+  async serve(stores: readonly VolumeStore[]): Promise<void> {
+    try {
+      await this.#connect(stores);
+    } catch (error) {
+      // A mount that fails closes its stores, whose errors would hide the cause.
+      const cause: unknown = this.failed.reason ?? error;
+      await this.close();
+      throw cause;
+    }
+  }
+
+  /** Fails after `umount -l`, which shows the command the bare folder while the mount lives on. */
+  watchFolders(): void {
+    this.#scope.every(LOOK_MS, () => {
+      const gone = this.#plan.volumes.find(({ path }) => !isMounted(path));
+      if (gone !== undefined) this.#scope.stop(new Error(`${gone.path} was unmounted`));
+    });
+  }
+
+  /** Where the instance runs, so that it sees the volumes. */
+  get site(): InstanceSite {
+    const { isPrivate, mark, volumes } = this.#plan;
+    const owner = this.#child.pid as number;
+    const isCovered = volumes.some(({ path }) => path === process.cwd());
+    const reserved = this.#namespace === null ? [] : [this.#namespace];
+    const [name] = reserved.map((descriptor) => fs.readlinkSync(`/proc/self/fd/${descriptor}`));
+    return {
+      mark,
+      volumes,
+      scratch: null,
+      namespaces: enterNamespacesOf(owner, this.#plan),
+      namespace: name === undefined ? null : { name, owner },
+      directory: isCovered || isPrivate ? process.cwd() : null,
+      holds: () => (this.#socket(1).destroyed ? [] : [this.#socket(1), ...reserved]),
+    };
+  }
+
+  /** How a process that the node has not started reaches the volumes. */
+  get access(): JobAccess {
+    const { isPrivate, volumes } = this.#plan;
+    if (!isPrivate) return { kind: 'machine', paths: volumes.map(({ path }) => path) };
+    return { kind: 'private', pid: this.#child.pid as number, uid: process.getuid?.() as number };
+  }
+
+  /** Lets calls fail after `abort`, as soon as the instance's keeper does so too. */
+  release(): void {
+    this.#socket(1).destroy();
+  }
+
+  /**
+   * With `holdsAnswers`, resolves when a majority has the changes of all calls that have returned,
+   * and rejects if they may be lost. Returns null if there is nothing to wait for.
+   */
+  durable(): Promise<unknown> | null {
+    const waits = [...this.#counters]
+      .map(([relay, counter]) => relay.reach(counter.read()))
+      .filter((wait) => wait !== null);
+    return waits.length === 0 ? null : Promise.all(waits);
+  }
+
+  /** Resolves when a majority has all changes so far, or a store has ended. */
+  async drain(): Promise<void> {
+    await Promise.allSettled(this.#stores.map((store) => store.settled()));
+  }
+
+  /** Answers no further call. The mounts stay, and their calls wait until `release`. */
+  abort(): void {
+    for (const store of this.#stores) store.close();
+    this.#child.kill('SIGKILL');
+  }
+
+  /** Aborts, and removes the mounts and their scratch files. */
+  close(): Promise<void> {
+    this.abort();
+    this.#closing ??= this.#exited.then(async () => {
+      for (const socket of this.#child.stdio) socket?.destroy();
+      if (this.#namespace !== null) fs.closeSync(this.#namespace);
+      for (const counter of this.#counters.values()) counter.close();
+      for (const { path, scratch } of this.#plan.volumes) {
+        // Another attached volume may have taken the folder over.
+        if (foldersOf(this.#plan.mark).includes(path)) await unmount(path);
+        await fs.promises.rm(scratch, { recursive: true, force: true });
+      }
+    });
+    return this.#closing;
+  }
+
+  async #connect(stores: readonly VolumeStore[]): Promise<void> {
+    this.#stores.push(...stores);
+    for (const [index, volume] of this.#plan.volumes.entries()) {
+      const store = storeNamed(stores, volume.name);
+      const { requests, replies } = descriptorsOf(index);
+      store.ended.addEventListener('abort', () => this.#scope.stop(store.ended.reason));
+      const relay = new MountRelay({
+        store,
+        storeOf: (name) => storeNamed(stores, name),
+        requests: this.#socket(requests),
+        replies: this.#socket(replies),
+        logger: this.#scope.logger,
+      });
+      if (this.#plan.holdsAnswers) this.#counters.set(relay, new GateCounter(volume));
+      await warnIfOutdated(volume, store, this.#scope.logger);
+      await relay.start();
+    }
+    await Promise.race([this.#mounted, this.#exited]);
+    this.failed.throwIfAborted();
+    if (this.#plan.hasOwnUts) this.#namespace = fs.openSync(`/proc/${this.#child.pid}/ns/uts`, 'r');
+  }
+
+  /** Resolves with the reason, for which it takes the first line that the process has printed. */
+  async #awaitExit(): Promise<string> {
+    let complaint = '';
+    const errors = this.#socket(2).setEncoding('utf8');
+    errors.on('data', (text: string) => {
+      complaint ||= `: ${text.split('\n', 1)[0]}`;
+      process.stderr.write(text);
+    });
+    try {
+      await Promise.all([once(this.#child, 'exit'), once(errors, 'close')]);
+      return `the process of its mount has ended${complaint}`;
+    } catch (error) {
+      return `the process of its mount has not started: ${messageOf(error)}`;
+    }
+  }
+
+  #socket(descriptor: number): Socket {
+    return must(this.#child.stdio[descriptor], () => `No socket ${descriptor}`) as Socket;
+  }
+}
+
+function storeNamed(stores: readonly VolumeStore[], volume: string): VolumeStore {
+  return must(
+    stores.find(({ name }) => name === volume),
+    () => `The volume ${volume} has no store`,
+  );
+}

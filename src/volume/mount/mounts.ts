@@ -1,0 +1,98 @@
+/** The mounts at the folder of a volume, and their removal. */
+
+import { execFile } from 'node:child_process';
+import fs from 'node:fs';
+import { promisify } from 'node:util';
+
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { SYSTEM_ENVIRONMENT } from '../../base/system/system-programs.ts';
+import { isSourceOf, isVolumeMount, SEAL_SOURCE } from '../../process/mount-sources.ts';
+import { type MountEntry, readMountTable } from '../../process/mount-table.ts';
+
+/** The longest output is a table of mounts, of which Linux allows 100,000. */
+const OUTPUT_BYTES_MAX = 256 * 2 ** 20;
+
+/**
+ * Removes the mounts at `directory` whose process has died, and the seal beneath them.
+ *
+ * @throws {QuorliteError} `configuration` if another node serves one
+ */
+export async function removeDeadMounts(directory: string): Promise<void> {
+  while (isMounted(directory)) {
+    // The kernel caches other calls, which succeed on a dead mount too.
+    const isAlive = await fs.promises.statfs(directory).then(
+      () => true,
+      () => false,
+    );
+    if (isAlive)
+      throw new QuorliteError(
+        'configuration',
+        `Cannot use ${directory}: another node has mounted a volume there. Give each node a ` +
+          'folder of its own',
+      );
+    await unmount(directory);
+  }
+  await removeSeal(directory);
+}
+
+/** Removes the volume's mount at `directory`, if there is one. Its open files stay unusable. */
+export function unmount(directory: string): Promise<void> {
+  return detach(directory, isMounted);
+}
+
+/** Removes the read-only mount that covers a bare folder, if there is one. */
+export function removeSeal(directory: string): Promise<void> {
+  return detach(directory, isSealed);
+}
+
+async function detach(directory: string, isThere: (directory: string) => boolean): Promise<void> {
+  if (!isThere(directory)) return;
+  const failure = await failureOf(['umount', '-l', directory]);
+  if (failure !== null && isThere(directory)) await failureOf(['fusermount3', '-uz', directory]);
+  if (failure !== null && isThere(directory))
+    throw new QuorliteError(
+      'configuration',
+      `Cannot remove a dead mount: ${failure}. As root, run: umount -l ${directory}`,
+    );
+}
+
+/** Whether a volume is mounted at the absolute path `directory`. It does not touch that. */
+export function isMounted(directory: string): boolean {
+  return mountsAt(directory).some(isVolumeMount);
+}
+
+/** Whether a read-only mount covers the bare folder at the absolute path `directory`. */
+export function isSealed(directory: string): boolean {
+  return mountsAt(directory).some(({ source }) => source === SEAL_SOURCE);
+}
+
+/** Returns the folders of the mounts whose marks begin with `mark`. */
+export function foldersOf(
+  mark: string,
+  table: readonly MountEntry[] = readMountTable('self'),
+): string[] {
+  return table.filter((mount) => isSourceOf(mount, mark)).map(({ point }) => point);
+}
+
+function mountsAt(directory: string): MountEntry[] {
+  return readMountTable('self').filter(({ point }) => point === directory);
+}
+
+/** Runs a program of the system. Returns the first line of its complaint, or null. */
+export function failureOf(words: readonly string[], signal?: AbortSignal): Promise<string | null> {
+  return runSystemProgram(words, signal).then(() => null, messageOf);
+}
+
+/** Returns the output of a program of the system. @throws the first line of its complaint */
+export async function runSystemProgram(
+  [program = '', ...rest]: readonly string[],
+  signal?: AbortSignal,
+): Promise<string> {
+  const options = { env: SYSTEM_ENVIRONMENT, cwd: '/', maxBuffer: OUTPUT_BYTES_MAX, signal };
+  try {
+    return (await promisify(execFile)(program, rest, options)).stdout;
+  } catch (cause) {
+    const text = (cause as { stderr?: string }).stderr || messageOf(cause);
+    throw new Error(text.replace(/\.?\n.*/s, ''), { cause });
+  }
+}

@@ -1,0 +1,105 @@
+import path from 'node:path';
+
+import type { Timer } from '../../base/pure/clock.ts';
+import type { Scope } from '../../base/system/scope.ts';
+import type { Notice } from '../core/protocol.ts';
+import type { UnprotectedFiles } from '../service/unprotected.ts';
+import { bytesOfName } from '../tables/folder-schema.ts';
+
+const MISSING = {
+  reason: 'the cluster lacks its database, so it cannot be opened',
+  remedy:
+    'Bring that back with quorlite database restore --force, restore the archive to an ' +
+    'earlier time, ' +
+    'or delete the file',
+};
+
+const DAMAGED = {
+  reason: 'a part of it is damaged on this node, and no other node has supplied that part',
+  remedy:
+    'Start any node that is down. Otherwise replace the file from the archive; see: ' +
+    'quorlite help volume-files.md',
+};
+
+const MAPPED = {
+  reason: 'it is written through a shared mapping, which the kernel passes on only now and then',
+  remedy:
+    'Let the application call msync or fsync, or run its crash recovery at each start. Do not ' +
+    'exclude the file unless the application rebuilds it at each start; see: ' +
+    'quorlite help volumes.md',
+};
+
+/** The pages of an `msync` or a `close` arrive first, and the call itself within this time. */
+const MAPPED_MS = 10_000;
+
+const WARNINGS = {
+  'host name':
+    "A name or a link's target in a volume contains this machine's host name, so the application " +
+    'may not find or accept it on another machine. Give all nodes the same --hostname. On an ' +
+    'attached volume, run the application in a container with a fixed name. If the file is a ' +
+    'lock, you can instead delete it at the start of the command',
+  'kept as bytes':
+    'A SQLite file is replicated as bytes, which is slower, and SQL from outside cannot read it. ' +
+    'A database needs plain pages of 4096 bytes, UTF-8, and free space of three times its size',
+  unsynced:
+    'A SQLite file has neither a journal nor syncs, so its commits return before a majority has ' +
+    'them. Set PRAGMA synchronous = NORMAL, or use a journal or a WAL',
+  'no checksums':
+    "The application's SQLite has written a commit without checksums. It is replicated, but " +
+    'SQLite itself loses it if the process crashes before a checkpoint. Use SQLite 3.50.2 or later',
+  'refused commit':
+    'A commit has failed with an I/O error, because no recovery would find it in its WAL. ' +
+    'Restart the application, and check that nothing but SQLite writes to the WAL',
+  repaired:
+    'A database differed from its file after a checkpoint, and was corrected. This is a bug ' +
+    'in quorlite: please report it',
+} as const;
+
+/** Tells the operator what a mount has noticed about its files. */
+export class VolumeNotices {
+  readonly #report: UnprotectedFiles;
+  readonly #scope: Scope;
+  readonly #missing = new Set<string>();
+  /** The files with unsynced mappings, each with the timer that reports it. */
+  readonly #mapped = new Map<string, Timer>();
+  /** The first file of this term whose name has the machine's host name. */
+  #tiedToHost: string | null = null;
+
+  constructor(report: UnprotectedFiles, scope: Scope) {
+    this.#report = report;
+    this.#scope = scope;
+  }
+
+  /** What `status` and `doctor` say about the names in the volumes. */
+  get warnings(): readonly string[] {
+    if (this.#tiedToHost === null) return [];
+    return [`${this.#tiedToHost} has the host name, which a failover changes. Use --hostname`];
+  }
+
+  onNotice(folder: string, { path: name, subject }: Notice): void {
+    const { logger } = this.#scope;
+    const file = path.join(folder, bytesOfName(name).toString());
+    if (subject === 'host name') this.#tiedToHost ??= file;
+    if (subject === 'missing database' || subject === 'damaged') {
+      this.#missing.add(file);
+      this.#report.add({ path: file, ...(subject === 'damaged' ? DAMAGED : MISSING) });
+    } else if (subject === 'mapped' || subject === 'mapping saved') {
+      this.#forgetMapping(file);
+      const add = (): void => this.#report.add({ path: file, ...MAPPED });
+      if (subject === 'mapped') this.#mapped.set(file, this.#scope.after(MAPPED_MS, add));
+    } else logger[subject === 'repaired' ? 'error' : 'warn']?.(WARNINGS[subject], { path: file });
+  }
+
+  /** The next term finds again which databases are missing. */
+  onTermEnded(): void {
+    for (const file of this.#missing) this.#report.remove(file);
+    this.#missing.clear();
+    this.#tiedToHost = null;
+    for (const file of this.#mapped.keys()) this.#forgetMapping(file);
+  }
+
+  #forgetMapping(file: string): void {
+    this.#mapped.get(file)?.cancel();
+    if (this.#mapped.delete(file)) this.#report.remove(file);
+  }
+}

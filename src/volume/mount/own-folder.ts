@@ -1,0 +1,40 @@
+/** A node keeps excluded files by the name of their volume. After a drop, another can have that. */
+
+import fs from 'node:fs';
+import path from 'node:path';
+
+import { syncName } from '../../base/disk/durable.ts';
+import type { Logger } from '../../base/pure/logger.ts';
+import type { MountedVolume } from '../fuse/channel.ts';
+import { setAsideUnexcluded } from './exclusions.ts';
+
+/** Leaves in a volume's own folder only the files that the volume with this id excludes. */
+export async function claimOwnFolder(
+  volume: MountedVolume,
+  id: string,
+  logger: Logger,
+): Promise<void> {
+  switchTo(path.dirname(volume.local), encodeURIComponent(id), logger);
+  await setAsideUnexcluded(volume);
+}
+
+/** A folder of release 0.5 has no id, and keeps its files. */
+function switchTo(own: string, id: string, logger: Logger): void {
+  const note = path.join(own, 'id');
+  const former = fs.existsSync(note) ? fs.readFileSync(note, 'utf8') : '';
+  if (former === id) return;
+  if (former !== '') {
+    const aside = `${own}@${former}`;
+    fs.renameSync(own, aside);
+    logger.warn?.('Another volume had this name. Any excluded files of it are set aside', {
+      path: aside,
+    });
+  }
+  if (fs.existsSync(`${own}@${id}`)) fs.renameSync(`${own}@${id}`, own);
+  else {
+    fs.mkdirSync(own, { recursive: true, mode: 0o700 });
+    fs.writeFileSync(note, id, { flush: true });
+  }
+  // Both directories may have been made for scratch files, without a sync.
+  for (const file of [note, own, path.dirname(own)]) syncName(file);
+}

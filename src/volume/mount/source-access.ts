@@ -1,0 +1,80 @@
+/** Reads who may use the files of a folder that is to be moved in. */
+
+import { createHash } from 'node:crypto';
+import fs from 'node:fs';
+
+import { must } from '../../base/pure/assert.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { MODE } from '../core/inode.ts';
+import { encodeXattrs, NO_XATTRS, xattrBytesOf, type Xattrs } from '../core/xattrs.ts';
+import { readXattrs, XATTR_BATCH_FILES } from '../fuse/disk-xattrs.ts';
+import type { Owner } from '../fuse/messages.ts';
+import type { FolderLayout } from '../tables/local-folder.ts';
+import type { ExtendedFile, FoundFile } from './source-files.ts';
+
+/** Adds their extended attributes to files. @throws {QuorliteError} `configuration` */
+export async function* withXattrs(files: AsyncIterable<FoundFile>): AsyncGenerator<ExtendedFile> {
+  const batch: FoundFile[] = [];
+  for await (const found of files) {
+    batch.push(found);
+    if (batch.length === XATTR_BATCH_FILES) yield* await readXattrsOf(batch.splice(0));
+  }
+  yield* await readXattrsOf(batch);
+}
+
+/** Like `withXattrs`, for a few files. */
+export async function readXattrsOf<T extends Pick<FoundFile, 'file' | 'path'>>(
+  files: readonly T[],
+): Promise<(T & { readonly xattrs: Xattrs })[]> {
+  const found = await readXattrs(files.map(({ file }) => file));
+  return files.map((one, at) => {
+    const xattrs = must(found[at], () => `File ${at} was not read`);
+    if (typeof xattrs !== 'string') return { ...one, xattrs };
+    const isBare = files.length === 1 && one.path === '' && looksUnprepared(fs.statSync(one.file));
+    if (xattrs === 'may have an ACL' && isBare) return { ...one, xattrs: NO_XATTRS };
+    throw new QuorliteError(
+      'configuration',
+      `Cannot move ${one.file.toString()} in: it ${xattrs}, and reading that needs ` +
+        'getfattr and xargs. Install the packages attr and findutils',
+    );
+  });
+}
+
+/** Returns the layout of a folder's files, or null if the folder is as the node would make it. */
+export async function layoutOf(files: AsyncIterable<FoundFile>): Promise<FolderLayout | null> {
+  const hash = createHash('sha256');
+  const counts = { xattrs: 0, directories: 0, otherOwners: 0, deniedRights: 0 };
+  let rootDigest = '';
+  let isPrepared = false;
+  for await (const { path, type, attributes, xattrs } of withXattrs(files)) {
+    const { mode, uid, gid } = attributes;
+    hash.update(`${path}\0${mode} ${uid} ${gid} ${xattrBytesOf(xattrs)}\0`);
+    hash.update(encodeXattrs(xattrs));
+    if (path === '') rootDigest = hash.copy().digest('hex');
+    counts.xattrs += xattrs.size;
+    if (type === 'directory') counts.directories++;
+    if (!isOwn(attributes)) counts.otherOwners++;
+    counts.deniedRights += (~mode & 0o77).toString(2).replaceAll('0', '').length;
+    isPrepared ||= path !== '' || xattrs.size > 0 || !looksUnprepared(attributes);
+  }
+  if (!isPrepared) return null;
+  return { ...counts, rootDigest, digest: hash.digest('hex') };
+}
+
+/** Whether a directory has the owner and the mode that the node gives a new one. */
+function looksUnprepared(directory: Owner & { readonly mode: number }): boolean {
+  return isOwn(directory) && (directory.mode & MODE.permissions) === (0o777 & ~readUmask());
+}
+
+function isOwn({ uid, gid }: Owner): boolean {
+  return uid === process.geteuid?.() && gid === process.getegid?.();
+}
+
+/** `process.umask()` would clear the mask for a moment, also for other threads. */
+function readUmask(): number {
+  const digits = /^Umask:\s*(\d+)/m.exec(fs.readFileSync('/proc/self/status', 'latin1'))?.[1];
+  return Number.parseInt(
+    must(digits, () => 'The process has no umask'),
+    8,
+  );
+}

@@ -1,0 +1,239 @@
+/**
+ * Makes an attached volume. Its folder's database is marked as unfinished until a majority has all
+ * files, and no node mounts such a volume. Each attempt has a database of its own: it drops what an
+ * earlier one has left, which then can neither write nor finish.
+ */
+
+import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
+import { loggerOfWarnings } from '../../../base/pure/logger.ts';
+import { abortable } from '../../../base/system/abortable.ts';
+import { isOperational } from '../../../base/system/failures.ts';
+import { holdingOf } from '../../../cluster/catalog/holdings.ts';
+import { folderDatabaseOf } from '../../../cluster/catalog/names.ts';
+import type { DatabaseRecord } from '../../../cluster/catalog/records.ts';
+import type { CopyRoom } from '../../../cluster/control/copy-room.ts';
+import { STEP_MS } from '../../../cluster/control/parts.ts';
+import { createDatabase } from '../../../cluster/databases/create.ts';
+import type { ForkedPast } from '../../../database/history/past-floor.ts';
+import { MODE } from '../../core/inode.ts';
+import { type Notice, ROOT } from '../../core/protocol.ts';
+import { NO_XATTRS } from '../../core/xattrs.ts';
+import { MoveIn, type MoveInSource } from '../../store/move-in.ts';
+import { type ContentSize, copySizeOf, volumeFloorOf } from '../../tables/content-size.ts';
+import { VOLUME_SETTINGS, whenSwitched } from '../../tables/databases.ts';
+import { bytesOfName } from '../../tables/folder-schema.ts';
+import type { VolumeParts } from '../../tables/group.ts';
+import type { SourceEntry } from '../../tables/local-folder.ts';
+import type { Attachments } from '../terms/attachments.ts';
+import { dropVolume } from './drop.ts';
+import { checkVolumeName, type VolumeSettings } from './settings.ts';
+
+/** The parts of a node that make volumes. */
+export type CreationParts = VolumeParts & { readonly attachments: Attachments };
+
+/** What to make. */
+export interface NewVolume {
+  readonly volume: string;
+  readonly settings: VolumeSettings;
+  readonly entries: MoveInSource['entries'];
+  readonly origin: keyof typeof ALTERNATIVES;
+  /** The expected size of the entries. */
+  readonly size: ContentSize;
+  /** The earlier moment that the entries are of. */
+  readonly past?: ForkedPast | undefined;
+  readonly signal: AbortSignal;
+}
+
+/** What an operator should know of a request that has succeeded. */
+export interface VolumeOutcome {
+  readonly warnings: readonly string[];
+  /** How many damaged files a copy lacks, if any. */
+  readonly omitted?: number;
+}
+
+/** What works without room for a copy, by where its files come from. */
+const ALTERNATIVES = {
+  client: 'To let history give way instead, mount an empty volume, and copy the files into it',
+  volume: '"quorlite volume export" writes the files to another disk instead',
+  drop: 'Under its own name, the volume needs no second copy of its large files',
+};
+
+/** A copy that exceeds its expected size claims at most this much ahead. */
+const AHEAD_BYTES = 16_777_216;
+
+/** Every report and every scrape of the metrics visits all volumes. */
+const VOLUMES_MAX = 256;
+
+const FINISH = `UPDATE databases SET settings = json_remove(settings, '$.attached.unfinished')
+  WHERE id = ? AND NOT sealed RETURNING id`;
+
+/** Makes the volume, or leaves nothing of it. @throws {QuorliteError} */
+export async function createVolume(
+  parts: CreationParts,
+  wanted: NewVolume,
+): Promise<VolumeOutcome> {
+  const { agent, scope, table } = parts;
+  const { volume } = wanted;
+  const leftover = await checkCreatable(parts, volume);
+  if (leftover !== null) await dropVolume(parts, { volume, folder: leftover, isForced: true });
+  using room = openRoom(parts, wanted);
+  await room.require(copySizeOf(wanted.size));
+  const folder = await createFolder(parts, wanted);
+  try {
+    const signal = AbortSignal.any([wanted.signal, room.signal]);
+    const outcome = await fill(parts, { folder, room }, { ...wanted, signal });
+    await room.confirm();
+    const { rows } = await table.change([[FINISH, BigInt(folder.id)]], STEP_MS);
+    if (rows.length === 0) throw overtaken();
+    await agent.tryCatchUp(STEP_MS);
+    return outcome;
+  } catch (error) {
+    await agent
+      .catchUp(STEP_MS)
+      .then(() => dropVolume(parts, { volume, folder, isForced: true }))
+      .catch(scope.tolerate(isOperational));
+    throw error;
+  }
+}
+
+/** @throws {QuorliteError} `disk-full` if a client's folder of that size would not fit */
+export async function checkUploadFits(parts: CreationParts, size: ContentSize): Promise<void> {
+  using room = openRoom(parts, { origin: 'client', size });
+  await room.require(copySizeOf(size));
+  await room.confirm();
+}
+
+/** Returns the folder that an interrupted creation has left, or null. @throws {QuorliteError} */
+export async function checkCreatable(
+  parts: CreationParts,
+  volume: string,
+): Promise<DatabaseRecord | null> {
+  const { agent } = parts;
+  checkVolumeName(volume);
+  await agent.catchUp(STEP_MS);
+  await whenSwitched(parts, volume);
+  const folder = agent.named.get(folderDatabaseOf(volume))?.record;
+  if (folder?.settings.volume === undefined) {
+    if (agent.catalog.attached.size < VOLUMES_MAX) return null;
+    throw new QuorliteError('too-large', `a cluster has at most ${VOLUMES_MAX}. Drop one first`);
+  }
+  if (folder.settings.attached?.unfinished !== true)
+    throw new QuorliteError('name-taken', `the volume ${volume} exists already`);
+  const { node } = holdingOf(agent.catalog, volume);
+  if (node === null) return folder;
+  throw new QuorliteError(
+    'unavailable',
+    `node ${node} is still creating ${volume}. Try again later`,
+  );
+}
+
+/** Returns the top directory of an empty volume. It belongs to the node's user. */
+export function emptyRoot(nowMs: number): SourceEntry {
+  const nowNs = BigInt(Math.floor(nowMs)) * 1_000_000n;
+  return {
+    path: '',
+    attributes: {
+      ino: ROOT,
+      mode: MODE.directory | 0o755,
+      uid: process.geteuid?.() ?? 0,
+      gid: process.getegid?.() ?? 0,
+      links: 2,
+      size: 0,
+      device: 0,
+      atimeNs: nowNs,
+      mtimeNs: nowNs,
+      ctimeNs: nowNs,
+      target: null,
+    },
+    xattrs: NO_XATTRS,
+    identity: null,
+    isDatabase: false,
+    isSqlite: false,
+    read: async function* read() {},
+  };
+}
+
+/** Gives all entries another owner, if there is one. As `chown` does, it clears set-id bits. */
+export async function* ownedBy(
+  owner: VolumeSettings['owner'],
+  entries: AsyncIterable<SourceEntry> | Iterable<SourceEntry>,
+): AsyncIterable<SourceEntry> {
+  for await (const entry of entries) {
+    let { mode } = entry.attributes;
+    if (owner !== null && (mode & MODE.type) === MODE.file) mode &= ~(MODE.setUser | MODE.setGroup);
+    yield { ...entry, attributes: { ...entry.attributes, ...owner, mode } };
+  }
+}
+
+function openRoom(
+  { operations }: CreationParts,
+  { origin, size, past }: Pick<NewVolume, 'origin' | 'size' | 'past'>,
+): CopyRoom {
+  const alternative = ALTERNATIVES[origin];
+  return operations.rooms.open({ volumeFloorBytes: volumeFloorOf(size), past, alternative });
+}
+
+async function createFolder(parts: CreationParts, wanted: NewVolume): Promise<DatabaseRecord> {
+  const { volume } = wanted;
+  const { owner, exclude, maxBytes } = wanted.settings;
+  const settings = {
+    ...VOLUME_SETTINGS,
+    volume,
+    localUsers: false,
+    attached: { ...(owner !== null && { owner }), exclude, unfinished: true },
+    ...(maxBytes !== null && { volumeMaxBytes: maxBytes }),
+  } as const;
+  const creation = { like: null, settings, timeoutMs: STEP_MS };
+  return await createDatabase(parts, folderDatabaseOf(volume), creation);
+}
+
+async function fill(
+  { attachments, clock }: CreationParts,
+  { folder, room }: { readonly folder: DatabaseRecord; readonly room: CopyRoom },
+  { volume, entries, origin, size, signal }: NewVolume,
+): Promise<VolumeOutcome> {
+  const warnings: string[] = [];
+  const logger = loggerOfWarnings((text) => warnings.push(text));
+  const onNotice = ({ path, subject }: Notice): void => {
+    warnings.push(`${bytesOfName(path).toString()} is ${subject}. See: quorlite help volumes.md`);
+  };
+  await using attachment = await attachments.attach(volume, { signal, onNotice, isCreating: true });
+  const { store } = attachment;
+  if (store.folder.id !== folder.id) throw overtaken();
+  signal.addEventListener('abort', () => store.close(signal.reason), { signal: store.ended });
+  signal.throwIfAborted();
+  const source = {
+    folder: {
+      path: volume,
+      hostNames: null,
+      accessOf: () => Promise.resolve(null),
+      // An attached volume can be mounted anywhere, so no path of a machine is known to be in it.
+      relativeOf: () => null,
+    },
+    entries,
+    fingerprint: null,
+    driven: new Map(),
+    applications: [],
+    takesXattrs: true,
+    claim: async (bytes: number): Promise<boolean> => {
+      if (bytes > room.bytes)
+        await room.require({ ...copySizeOf(size), bytes: bytes + Math.min(bytes, AHEAD_BYTES) });
+      return room.isClaimed;
+    },
+  };
+  const moving = new MoveIn(store, source, { clock, logger });
+  try {
+    // A client that has stalled must not keep a refused copy on the disks.
+    await abortable(() => moving.run(), origin === 'client' ? room.signal : null);
+  } catch (cause) {
+    if (!attachment.over.aborted || signal.aborted) throw cause;
+    const text = `this node has lost the volume (${messageOf(cause)}). Try again`;
+    throw new QuorliteError('moved', text, { cause });
+  }
+  const { omitted } = moving;
+  return { warnings, ...(omitted > 0 && { omitted }) };
+}
+
+function overtaken(): QuorliteError {
+  return new QuorliteError('name-taken', 'another request has dropped or created it meanwhile');
+}

@@ -1,0 +1,81 @@
+/** What the catalog says of each volume. */
+
+import type { GroupId, NodeId } from '../../../base/pure/ids.ts';
+import { holdingOf } from '../../../cluster/catalog/holdings.ts';
+import type { Catalog } from '../../../cluster/catalog/records.ts';
+import { droppedFoldersIn } from '../../../cluster/catalog/volume-rules.ts';
+import type { Parts } from '../../../cluster/control/parts.ts';
+import { timeText } from '../../../database/history/moment.ts';
+import {
+  type DatabaseSettings,
+  folderVolumeOf,
+} from '../../../sqlite/request/database-settings.ts';
+import type { VolumeUndos } from '../../past/volume-undos.ts';
+import type { VolumeSettings } from './settings.ts';
+
+/** A volume of the cluster. */
+export interface VolumeEntry extends VolumeSettings {
+  readonly volume: string;
+  readonly kind: 'application' | 'attached';
+  /** `lost`: its holder stopped answering, and no node has taken the volume since. */
+  readonly state: 'unfinished' | 'free' | 'held' | 'lost';
+  readonly holder: NodeId | null;
+}
+
+/** A volume whose drop may still be undone. Times are in RFC 3339. */
+export interface DroppedVolume {
+  readonly volume: string;
+  /** Tells it from other volumes that had the name. */
+  readonly id: GroupId;
+  readonly droppedAt: string;
+  readonly keptUntil: string;
+  /** Set unless a node is known to have reserved the undo. */
+  readonly mayEndEarly?: true;
+}
+
+/** Returns all volumes, in the order of their names. */
+export function listVolumes(catalog: Catalog): VolumeEntry[] {
+  const entries = [...catalog.volumes.values()].flatMap(({ name, settings }): VolumeEntry[] => {
+    const volume = folderVolumeOf(settings);
+    if (volume === null || name === null) return [];
+    const { isAttached, isLost, node: holder } = holdingOf(catalog, volume);
+    let state: VolumeEntry['state'] = holder === null ? 'free' : 'held';
+    if (isLost) state = 'lost';
+    if (settings.attached?.unfinished === true) state = 'unfinished';
+    const kind = isAttached ? 'attached' : 'application';
+    return [{ volume, kind, state, holder, ...volumeSettingsOf(settings) }];
+  });
+  return entries.sort((a, b) => (a.volume < b.volume ? -1 : 1));
+}
+
+/** Returns the dropped volumes that are within their windows, the latest drop first. */
+export function listDropped({ agent, node }: Parts): DroppedVolume[] {
+  const dropped = droppedFoldersIn(agent.catalog).flatMap(({ id, endedMs, settings }) => {
+    const { volume, historyMs, attached } = settings;
+    if (volume === undefined || endedMs === null || attached?.unfinished === true) return [];
+    if (historyMs === 0 || node.clock.isOlder(endedMs, historyMs)) return [];
+    return { volume, id, droppedAt: timeText(endedMs), keptUntil: timeText(endedMs + historyMs) };
+  });
+  return dropped.sort((a, b) => b.id - a.id);
+}
+
+/** Returns those of them that some node may still be able to bring back. */
+export async function listUndroppable(parts: Parts, undos: VolumeUndos): Promise<DroppedVolume[]> {
+  const dropped = listDropped(parts);
+  const standings = await undos.standingsOf(dropped.map(({ id }) => id));
+  return dropped
+    .filter(({ id }) => standings.get(id) !== 'none')
+    .map((one) => (standings.get(one.id) === 'reserved' ? one : { ...one, mayEndEarly: true }));
+}
+
+/** Interprets the settings of a folder's database. */
+export function volumeSettingsOf({
+  attached,
+  volumeMaxBytes,
+}: Partial<DatabaseSettings>): VolumeSettings {
+  return {
+    owner: attached?.owner ?? null,
+    exclude: attached?.exclude ?? [],
+    maxBytes: volumeMaxBytes ?? null,
+  };
+}

@@ -1,0 +1,226 @@
+import { QuorliteError } from '../../../base/pure/errors.ts';
+import type { GroupId } from '../../../base/pure/ids.ts';
+import { folderDatabaseOf } from '../../../cluster/catalog/names.ts';
+import type { DatabaseRecord } from '../../../cluster/catalog/records.ts';
+import { configure } from '../../../cluster/catalog/transitions.ts';
+import { STEP_MS } from '../../../cluster/control/parts.ts';
+import { Pace } from '../../../database/history/pace.ts';
+import { noData } from '../../../database/requests/no-data.ts';
+import { parseAskedMoment } from '../../past/asked-moment.ts';
+import type { VolumeRestores } from '../../past/restores.ts';
+import { type ContentSize, NO_CONTENT } from '../../tables/content-size.ts';
+import { checkVolume, whenSwitched } from '../../tables/databases.ts';
+import type { VolumeSnapshots } from '../snapshots.ts';
+import {
+  checkCreatable,
+  checkUploadFits,
+  createVolume,
+  type CreationParts,
+  emptyRoot,
+  type NewVolume,
+  ownedBy,
+  type VolumeOutcome,
+} from './creation.ts';
+import { dropVolume } from './drop.ts';
+import { entriesIn, imageOf, sizeOfImage, type VolumeImage } from './image.ts';
+import { listDropped, listVolumes, type VolumeEntry, volumeSettingsOf } from './listing.ts';
+import { NO_VOLUME_SETTINGS, type VolumeSettings } from './settings.ts';
+
+/** The parts of a node that manage volumes. */
+export interface ManagementParts extends CreationParts {
+  readonly snapshots: VolumeSnapshots;
+  readonly restores: VolumeRestores;
+}
+
+/** Asks for a volume. An owner in `settings` gets all its files. */
+export interface CreateRequest {
+  readonly volume: string;
+  readonly settings: Partial<VolumeSettings>;
+  /** Null for an empty volume. */
+  readonly source: NewVolume['entries'] | null;
+  /** Without it, a source that does not fit is refused only on its way. */
+  readonly size?: ContentSize;
+  readonly signal?: AbortSignal;
+}
+
+/** Asks for a copy, which has the original's settings unless `settings` has others. */
+export interface ForkRequest extends Omit<CreateRequest, 'source' | 'size'> {
+  readonly copy: string;
+  readonly moment:
+    | { readonly kind: 'now' }
+    | { readonly kind: 'time'; readonly at: string }
+    | { readonly kind: 'drop'; readonly id: GroupId | null };
+}
+
+/** Asks for a dropped volume. Without an `id`, that is the last one that had the name. */
+export interface UndropRequest {
+  readonly volume: string;
+  readonly id: GroupId | null;
+}
+
+/** The outcome of a drop. `id` is null if the volume was unfinished, and so has no undo. */
+export interface DropOutcome extends VolumeOutcome {
+  readonly id: GroupId | null;
+}
+
+/** Makes, changes and drops volumes. All methods throw a `QuorliteError`. */
+export class VolumeManagement {
+  readonly #parts: ManagementParts;
+
+  constructor(parts: ManagementParts) {
+    this.#parts = parts;
+  }
+
+  /** Reads this node's catalog, which may lag. */
+  list(): VolumeEntry[] {
+    return listVolumes(this.#parts.agent.catalog);
+  }
+
+  /** Asks a majority. Rejects for a volume that the archive has yet to bring back. */
+  async find(name: string): Promise<VolumeEntry | null> {
+    await this.#parts.agent.catchUp(STEP_MS);
+    this.#parts.operations.checkNotPlanned(folderDatabaseOf(name));
+    return this.list().find(({ volume }) => volume === name) ?? null;
+  }
+
+  /** Refuses what `create` would refuse at its start, and changes nothing. */
+  async check(volume: string, size: ContentSize = NO_CONTENT): Promise<void> {
+    await this.#attempt('create', volume, async () => {
+      // The creation first frees the space of an interrupted one.
+      const leftover = await checkCreatable(this.#parts, volume);
+      if (leftover === null) await checkUploadFits(this.#parts, size);
+    });
+  }
+
+  create(request: CreateRequest): Promise<VolumeOutcome> {
+    return this.#attempt('create', request.volume, () =>
+      this.#create({ ...request, origin: 'client' }, NO_VOLUME_SETTINGS),
+    );
+  }
+
+  fork(request: ForkRequest): Promise<VolumeOutcome> {
+    const { clock, scope, snapshots } = this.#parts;
+    const { volume, moment, signal = scope.signal } = request;
+    const origin = moment.kind === 'drop' ? 'drop' : 'volume';
+    const copy = async (
+      image: VolumeImage,
+      { settings }: DatabaseRecord,
+      past?: NewVolume['past'],
+    ): Promise<VolumeOutcome> => {
+      const pace = new Pace(clock, signal);
+      const size = await sizeOfImage(image, pace);
+      const wanted = { ...request, volume: request.copy, source: entriesIn(image, pace), size };
+      return await this.#create({ ...wanted, origin, past }, volumeSettingsOf(settings));
+    };
+    return this.#attempt('fork', volume, async () => {
+      if (moment.kind === 'now') {
+        const folder = await this.#folderOf(volume);
+        using snapshot = await snapshots.take(volume, []);
+        return await copy(snapshot.image, folder);
+      }
+      const target =
+        moment.kind === 'time'
+          ? { ...parseAskedMoment(moment.at, clock.calendar()), volume }
+          : ({ kind: 'undo', volume, folder: await this.#dropped({ volume, ...moment }) } as const);
+      return await snapshots.withMoment({ target, only: [], signal }, async (found) => {
+        const { group } = found.folder;
+        const past = { group: group.id, clockMs: found.clockMs, isUndo: moment.kind === 'drop' };
+        return await copy(await imageOf(this.#parts, found), group, past);
+      });
+    });
+  }
+
+  /** A limit holds at once, the other settings from the next mount on. */
+  set(volume: string, { maxBytes, ...attached }: Partial<VolumeSettings>): Promise<void> {
+    const { agent, table } = this.#parts;
+    const needsAttached = Object.keys(attached).length > 0;
+    const patch = { volumeMaxBytes: maxBytes, ...(needsAttached && { attached }) };
+    return this.#attempt('change', volume, async () => {
+      for (;;) {
+        const folder = await this.#folderOf(volume);
+        if (needsAttached && folder.settings.attached === undefined)
+          throw new QuorliteError(
+            'invalid-request',
+            'the options of "quorlite run" decide its owner and its exclusions',
+          );
+        const { rows } = await table.change(configure(folder, patch, false), STEP_MS);
+        if (rows.length > 0) return await agent.tryCatchUp(STEP_MS);
+      }
+    });
+  }
+
+  /** `isForced` lets it do without an undo. It never takes the volume from its holder. */
+  drop(volume: string, isForced: boolean): Promise<DropOutcome> {
+    return this.#attempt('drop', volume, async () => {
+      const folder = await this.#folderOf(volume);
+      const warnings = await dropVolume(this.#parts, { volume, folder, isForced });
+      this.#parts.logger.info?.('Dropped a volume', { volume, id: folder.id });
+      return { id: folder.settings.attached?.unfinished === true ? null : folder.id, warnings };
+    });
+  }
+
+  /** Brings a volume back with its settings and its history. */
+  undrop(request: UndropRequest): Promise<VolumeOutcome> {
+    const { agent, restores } = this.#parts;
+    const { volume } = request;
+    return this.#attempt('bring back', volume, async () => {
+      const folder = await this.#dropped(request);
+      if (agent.named.has(folderDatabaseOf(volume)))
+        throw new QuorliteError(
+          'name-taken',
+          'another volume has its name now. Drop that one, or add: --as OTHER-NAME',
+        );
+      const { warnings } = await restores.undrop(volume, folder);
+      return { warnings };
+    });
+  }
+
+  async #create(
+    request: CreateRequest & Pick<NewVolume, 'origin' | 'past'>,
+    defaults: VolumeSettings,
+  ): Promise<VolumeOutcome> {
+    const { clock, scope } = this.#parts;
+    const { volume, source, origin, past, size = NO_CONTENT, signal = scope.signal } = request;
+    const settings = { ...defaults, ...request.settings };
+    const entries = ownedBy(
+      request.settings.owner ?? null,
+      source ?? [emptyRoot(clock.calendar())],
+    );
+    const wanted = { volume, settings, entries, origin, past, size, signal };
+    const outcome = await createVolume(this.#parts, wanted);
+    this.#parts.logger.info?.('Created a volume', { volume });
+    return outcome;
+  }
+
+  async #folderOf(volume: string): Promise<DatabaseRecord> {
+    const { agent, operations } = this.#parts;
+    await agent.catchUp(STEP_MS);
+    await whenSwitched(this.#parts, volume);
+    checkVolume(agent, volume);
+    return operations.get(folderDatabaseOf(volume)).record;
+  }
+
+  async #dropped({ volume, id }: UndropRequest): Promise<GroupId> {
+    await this.#parts.agent.catchUp(STEP_MS);
+    await whenSwitched(this.#parts, volume);
+    const found = listDropped(this.#parts).find(
+      (one) => one.volume === volume && (id === null || one.id === id),
+    );
+    if (found !== undefined) return found.id;
+    const text = 'the cluster keeps no such dropped volume. See: quorlite volume list --dropped';
+    throw new QuorliteError('not-kept', text);
+  }
+
+  /** Makes a failure say what was tried. */
+  async #attempt<T>(verb: string, volume: string, work: () => Promise<T>): Promise<T> {
+    const attempt = `${verb} the volume ${volume.slice(0, 64)}`;
+    try {
+      if (this.#parts.node.isWitness) throw noData(null);
+      await this.#parts.attachments.checkFit(attempt);
+      return await work();
+    } catch (cause) {
+      if (!(cause instanceof QuorliteError) || cause.message.startsWith('Cannot ')) throw cause;
+      throw new QuorliteError(cause.code, `Cannot ${attempt}: ${cause.message}`, { cause });
+    }
+  }
+}

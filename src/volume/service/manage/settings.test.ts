@@ -1,0 +1,31 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { namesInVolume } from '../../../cluster/catalog/file-names.ts';
+import { checkName, folderDatabaseOf } from '../../../cluster/catalog/names.ts';
+import { checkVolumeName, parseVolumeSettings } from './settings.ts';
+
+test('checkVolumeName() takes only names whose databases can be named', () => {
+  for (const name of ['', '-a', '.', 'a/b', 'a b', 'a\n', 'quorlite-a', 'a'.repeat(49)])
+    assert.throws(() => checkVolumeName(name), { code: 'invalid-request' });
+  const longest = 'a'.repeat(48);
+  checkVolumeName(longest);
+  checkName(folderDatabaseOf(longest));
+  for (const name of Iterator.from(namesInVolume(longest, 'some long/path of a.db')).take(2)) {
+    checkName(name);
+    assert.ok(name.startsWith(`${longest}.`));
+  }
+});
+
+test('parseVolumeSettings() returns only what was given, in one form', () => {
+  assert.deepEqual(parseVolumeSettings({ exclude: ['./cache/', '**/tmp/'], maxBytes: 0 }), {
+    exclude: ['cache', '**/tmp/*'],
+    maxBytes: null,
+  });
+});
+
+test('parseVolumeSettings() refuses wrong values, and a path to read', () => {
+  const patterns = ['/data/cache', '../a', '.', '**/*', 1].map((one) => ({ exclude: [one] }));
+  for (const given of [...patterns, { owner: 'root' }, { maxBytes: 10 }, { from: 'data' }])
+    assert.throws(() => parseVolumeSettings(given), { code: 'invalid-request' });
+});

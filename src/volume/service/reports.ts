@@ -1,0 +1,169 @@
+/** Reports on each volume. Only its holder knows its calls, and each node its own history. */
+
+import { decodeText, encodeText } from '../../base/pure/bytes.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { NodeId } from '../../base/pure/ids.ts';
+import { extendedMs } from '../../base/pure/silence.ts';
+import { nullIf } from '../../base/system/failures.ts';
+import { folderDatabaseOf } from '../../cluster/catalog/names.ts';
+import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
+import { Peers } from '../../cluster/control/peers.ts';
+import { timeText } from '../../database/history/moment.ts';
+import { TOPIC } from '../../replication/replica/topics.ts';
+import type { ResourceAmounts } from '../core/figures.ts';
+import type { VolumeUndos } from '../past/volume-undos.ts';
+import type { ActivityReport } from '../store/activity.ts';
+import type { RoomReport } from '../store/space/account.ts';
+import type { VolumeStore } from '../store/store.ts';
+import { databaseBytesIn } from '../tables/databases.ts';
+import type { VolumeParts } from '../tables/group.ts';
+import { oldestMomentMs } from '../tables/history-window.ts';
+import { volumeLimits } from '../tables/limits.ts';
+import {
+  type DroppedVolume,
+  listUndroppable,
+  listVolumes,
+  type VolumeEntry,
+} from './manage/listing.ts';
+
+/** What one node knows of a volume. */
+export interface NodeVolumeReport extends VolumeEntry {
+  /** The size of the SQLite files that are databases. */
+  readonly databaseBytes: number;
+  readonly node: NodeId;
+  readonly limits: ResourceAmounts;
+  /** See `oldestMomentMs`. */
+  readonly oldestMs: number | null;
+  /** Null unless the node has mounted the volume. */
+  readonly activity: ActivityReport | null;
+  readonly room: RoomReport | null;
+  /** Since the node's start: the blobs found damaged on all nodes, and the parts repaired here. */
+  readonly damage: { readonly lost: number; readonly repairs: number };
+}
+
+/** What the cluster knows of a volume. */
+export interface VolumeStatus extends VolumeEntry, Pick<NodeVolumeReport, 'limits' | 'room'> {
+  /** The size of all files, to which `maxBytes` applies. Null like `usage`. */
+  readonly sizeBytes: number | null;
+  /** Null if the volume is not mounted, and cannot be read now. */
+  readonly usage: ResourceAmounts | null;
+  /** The oldest moment in any node's history. */
+  readonly historyFrom: string | null;
+  readonly mount: (Omit<ActivityReport, 'usage'> & { readonly node: NodeId }) | null;
+}
+
+/** The answer to `GET /volumes`. */
+export interface VolumesStatus {
+  readonly volumes: readonly VolumeStatus[];
+  readonly dropped: readonly DroppedVolume[];
+  /** The nodes that are down, or run a release without these reports. */
+  readonly unanswered: readonly NodeId[];
+}
+
+/** Where a node finds the figures of volumes. */
+export interface ReportSources {
+  /** The latest store that this node has opened for each volume. */
+  readonly stores: ReadonlyMap<string, VolumeStore>;
+  readonly undos: VolumeUndos;
+  readonly readUsage: (volume: string, timeoutMs: number) => Promise<ResourceAmounts | null>;
+}
+
+/** How long a report waits for another node, and for each query. */
+const ANSWER_MS = 3000;
+
+/** Gives this node's reports, and gathers those of the others. */
+export class VolumeReports {
+  readonly #parts: VolumeParts;
+  readonly #sources: ReportSources;
+  readonly #peers: Peers<null>;
+  /** What free volumes hold. Each term and each restore gives the folder another record. */
+  readonly #usages = new WeakMap<DatabaseRecord, ResourceAmounts>();
+
+  constructor(parts: VolumeParts, sources: ReportSources) {
+    this.#parts = parts;
+    this.#sources = sources;
+    this.#peers = new Peers(parts.node, TOPIC.volumeReports, () =>
+      Promise.resolve(encodeText(JSON.stringify(this.own))),
+    );
+  }
+
+  /** This node's report on each volume of the cluster. */
+  get own(): NodeVolumeReport[] {
+    const { agent, node } = this.#parts;
+    const {
+      fileBytes: _file,
+      commitPages: _commit,
+      ...limits
+    } = volumeLimits(agent.catalog.format);
+    return listVolumes(agent.catalog).map((entry) => {
+      const { volume } = entry;
+      const store = this.#sources.stores.get(volume);
+      const activity = store?.ended.aborted === false ? store.activity.report : null;
+      const oldestMs = oldestMomentMs(this.#parts, volume);
+      const room = store?.isStarted === true ? store.account.report : null;
+      const { lost, repairs } = node.blobs.ofVolume(volume);
+      const damage = { lost: lost.size, repairs };
+      const databaseBytes = databaseBytesIn(this.#parts, volume);
+      return { ...entry, databaseBytes, node: node.id, limits, oldestMs, activity, room, damage };
+    });
+  }
+
+  /** Asks all nodes with data. It needs no majority. */
+  async gather(): Promise<VolumesStatus> {
+    const { others } = this.#peers;
+    const { agent } = this.#parts;
+    const asking = Promise.all(others.map((id) => this.#ask(id).catch(nullIf(isRefusal))));
+    const [answers] = await Promise.all([asking, agent.tryCatchUp(ANSWER_MS)]);
+    const all = [...this.own, ...answers.flatMap((reports) => reports ?? [])];
+    const statusOf = (entry: VolumeEntry): Promise<VolumeStatus> =>
+      this.#statusOf(
+        entry,
+        all.filter(({ volume }) => volume === entry.volume),
+      );
+    const volumes = await Promise.all(listVolumes(agent.catalog).map(statusOf));
+    const unanswered = others.filter((_, at) => answers[at] === null);
+    const dropped = await listUndroppable(this.#parts, this.#sources.undos);
+    return { volumes, dropped, unanswered };
+  }
+
+  async #ask(id: NodeId): Promise<NodeVolumeReport[]> {
+    const answer = await this.#peers.ask(id, null, {
+      timeoutMs: extendedMs(ANSWER_MS, this.#parts.node),
+    });
+    return JSON.parse(decodeText(answer)) as NodeVolumeReport[];
+  }
+
+  async #statusOf(entry: VolumeEntry, reports: readonly NodeVolumeReport[]): Promise<VolumeStatus> {
+    // A node that is cut off may still have the mount of an earlier term.
+    const { node, limits, activity, room } = reports.reduce((newest, one) =>
+      (one.activity?.term ?? 0) > (newest.activity?.term ?? 0) ? one : newest,
+    );
+    const times = reports.flatMap(({ oldestMs }) => oldestMs ?? []);
+    const historyFrom = times.length === 0 ? null : timeText(Math.min(...times));
+    // A witness has no databases.
+    const databaseBytes = Math.max(...reports.map((one) => one.databaseBytes));
+    const known = { ...entry, limits, room, historyFrom };
+    if (activity !== null) {
+      const { usage, ...mount } = activity;
+      return { ...known, usage, sizeBytes: usage.bytes + databaseBytes, mount: { node, ...mount } };
+    }
+    const usage = await this.#usageOf(entry);
+    return { ...known, usage, sizeBytes: usage && usage.bytes + databaseBytes, mount: null };
+  }
+
+  /** Reading wakes a database and visits all files, so a free volume is read once. */
+  async #usageOf({ volume, state }: VolumeEntry): Promise<ResourceAmounts | null> {
+    const folder = this.#parts.agent.named.get(folderDatabaseOf(volume))?.record;
+    if (folder === undefined) return null;
+    const usage =
+      this.#usages.get(folder) ??
+      (await this.#sources.readUsage(volume, ANSWER_MS).catch(nullIf(isRefusal)));
+    if (usage !== null && state === 'free') this.#usages.set(folder, usage);
+    return usage;
+  }
+}
+
+/** The report shows what it lacks, whatever the reason is. */
+function isRefusal(error: unknown): boolean {
+  return error instanceof QuorliteError;
+}

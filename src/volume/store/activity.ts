@@ -1,0 +1,98 @@
+import type { Clock } from '../../base/pure/clock.ts';
+import type { CallKind, MountFigures } from '../core/figures.ts';
+import type { VolumeQueue } from './queue.ts';
+import type { Backlog } from './shipper.ts';
+import { type PathWaiting, type Waiting, WaitingPaths } from './waiting-paths.ts';
+
+/** What has waited: a call, an `answer` in the proxy, or all calls behind a full `backlog`. */
+export type WaitKind = CallKind | 'answer' | 'backlog';
+
+/** What has happened on a volume since it was mounted. */
+export interface ActivityReport extends MountFigures {
+  readonly term: number;
+  readonly mountedMs: number;
+  readonly backlog: Backlog;
+  readonly waiting: Readonly<Partial<Record<WaitKind, Waiting>>>;
+  /** Null for a client that may not read the volume. */
+  readonly paths: readonly PathWaiting[] | null;
+}
+
+/** What a `VolumeActivity` observes. */
+export interface ActivitySources {
+  readonly clock: Clock;
+  readonly term: number;
+  readonly queue: Pick<VolumeQueue, 'backlog' | 'isFull' | 'gate'>;
+}
+
+/** An answer that waits for an older message than so many changes of the path is given no path. */
+const RECENT_PATHS_MAX = 256;
+
+/** Counts where the calls on one mount wait. Nothing but reports depends on it. */
+export class VolumeActivity {
+  /** The latest figures of the mount, or null before it has started. */
+  figures: MountFigures | null = null;
+  readonly #sources: ActivitySources;
+  readonly #startedAt: number;
+  readonly #waiting: Partial<Record<WaitKind, Waiting>> = {};
+  readonly #paths = new WaitingPaths();
+  /** Each path, with the number of messages before its calls. */
+  readonly #recent: { readonly path: string; readonly after: number }[] = [];
+
+  constructor(sources: ActivitySources) {
+    this.#sources = sources;
+    this.#startedAt = sources.clock.now();
+  }
+
+  /** The path of the mount's current call. */
+  get path(): string {
+    return this.#recent.at(-1)?.path ?? '';
+  }
+
+  get report(): ActivityReport | null {
+    const { clock, term, queue } = this.#sources;
+    if (this.figures === null) return null;
+    return {
+      ...this.figures,
+      term,
+      mountedMs: clock.now() - this.#startedAt,
+      backlog: queue.backlog,
+      waiting: { ...this.#waiting },
+      paths: this.#paths.longest,
+    };
+  }
+
+  /** The mount's next requests come from calls on `path`. */
+  onPath(path: string): void {
+    const after = this.#sources.queue.gate.taken;
+    if (this.#recent.at(-1)?.after === after) this.#recent.pop();
+    if (this.#recent.push({ path, after }) > RECENT_PATHS_MAX) this.#recent.shift();
+  }
+
+  /** Counts the time for which the current call waits for `work`. */
+  async timeCall<T>(kind: WaitKind, work: () => Promise<T>): Promise<T> {
+    const { path } = this;
+    const beganAt = this.#sources.clock.now();
+    const result = await work();
+    this.#count(kind, path, beganAt);
+    return result;
+  }
+
+  /** Counts the time until a message is `handled`, if that has filled the queue. */
+  timeMessage(handled: Promise<unknown>): Promise<unknown> {
+    return this.#sources.queue.isFull ? this.timeCall('backlog', () => handled) : handled;
+  }
+
+  /** Counts the time for which an answer waits for `count` messages, under the last one's path. */
+  async timeAnswer(count: number, reached: Promise<void>): Promise<void> {
+    const beganAt = this.#sources.clock.now();
+    await reached;
+    this.#count('answer', this.#recent.findLast(({ after }) => after < count)?.path ?? '', beganAt);
+  }
+
+  #count(kind: WaitKind, path: string, beganAt: number): void {
+    const ms = this.#sources.clock.now() - beganAt;
+    const { waits, waitedMs } = this.#waiting[kind] ?? { waits: 0, waitedMs: 0 };
+    this.#waiting[kind] = { waits: waits + 1, waitedMs: waitedMs + ms };
+    this.#paths.add(path, ms);
+  }
+}

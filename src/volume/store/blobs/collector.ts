@@ -1,0 +1,136 @@
+import { FREE_BYTES } from '../../../base/disk/free-space.ts';
+import { decodeText, encodeText } from '../../../base/pure/bytes.ts';
+import { isWorthRetry } from '../../../base/pure/error-table.ts';
+import { hasCode, messageOf } from '../../../base/pure/errors.ts';
+import type { GroupId } from '../../../base/pure/ids.ts';
+import { LogLimit } from '../../../base/pure/logger.ts';
+import { isOperational } from '../../../base/system/failures.ts';
+import type { Catalog, DatabaseRecord } from '../../../cluster/catalog/records.ts';
+import { type Parts, STEP_MS } from '../../../cluster/control/parts.ts';
+import { Peers } from '../../../cluster/control/peers.ts';
+import type { VolumeBlobs } from '../../../database/blobs/volume-blobs.ts';
+import type { Index } from '../../../replication/raft/entry.ts';
+import { TOPIC } from '../../../replication/replica/topics.ts';
+import { folderVolumeOf } from '../../../sqlite/request/database-settings.ts';
+import { BlobCollection } from './collection.ts';
+
+/** Where the collection of one volume stands. */
+interface Standing {
+  /** Describes the names that the last finished round has seen. */
+  seen: string;
+  /** The earliest time for the next round, unless the disk is nearly full. */
+  dueAt: number;
+  isRunning: boolean;
+  oldest: ReadonlyMap<GroupId, Index>;
+}
+
+const LOOK_MS = 1000;
+
+/** The pause after a round, for each row and file. So rounds take about 1 % of a core. */
+const PAUSE_MS_PER_ITEM = 0.1;
+
+const LOG_MS = 600_000;
+
+/** Starts a round of garbage collection for a volume whenever the names of its blobs change. */
+export class BlobCollector {
+  readonly #parts: Parts;
+  readonly #peers: Peers<GroupId>;
+  readonly #logLimit: LogLimit;
+  readonly #standings = new Map<VolumeBlobs, Standing>();
+  readonly #folders = new WeakMap<Catalog, ReadonlyMap<VolumeBlobs | null, DatabaseRecord[]>>();
+
+  constructor(parts: Parts) {
+    const { node, scope, clock } = parts;
+    this.#parts = parts;
+    this.#logLimit = new LogLimit(clock, LOG_MS);
+    this.#peers = new Peers(node, TOPIC.oldestKept, (group) =>
+      Promise.resolve(encodeText(String(this.#oldestHere(group)))),
+    );
+    scope.every(LOOK_MS, () => {
+      if (parts.agent.isCurrent) for (const blobs of node.blobs.volumes) this.#look(blobs);
+    });
+  }
+
+  /** Returns the oldest state of a group that any member may keep. A silent one may keep all. */
+  async oldestKept(group: GroupId): Promise<Index> {
+    const asking = this.#peers.others.map((id) =>
+      this.#peers.ask(id, group, { timeoutMs: STEP_MS }),
+    );
+    const indexes = (await Promise.allSettled(asking)).map((answer) =>
+      answer.status === 'fulfilled' ? Number(decodeText(answer.value)) : 0,
+    );
+    return Math.min(this.#oldestHere(group), ...indexes);
+  }
+
+  #oldestHere(group: GroupId): Index {
+    const standing = this.#standings.values().find(({ oldest }) => oldest.has(group));
+    // The node may have fetched older history since its last round.
+    const fetched = this.#parts.node.history.segments(group)[0]?.from ?? Infinity;
+    return Math.min(standing?.oldest.get(group) ?? 0, fetched);
+  }
+
+  #look(blobs: VolumeBlobs): void {
+    const { node, clock } = this.#parts;
+    const standing = this.#standings.get(blobs) ?? {
+      seen: '',
+      dueAt: 0,
+      isRunning: false,
+      oldest: new Map(),
+    };
+    this.#standings.set(blobs, standing);
+    const isDue = clock.now() >= standing.dueAt || node.opened.space.freeBytes < FREE_BYTES.history;
+    // The narrowing of a pin is a change, so a round follows it.
+    if (standing.isRunning || !isDue || blobs.pins.keepsAll || node.opened.disks.hangs) return;
+    standing.isRunning = true;
+    void this.#collect(blobs, standing)
+      .catch((error: unknown) => this.#report(blobs, error))
+      .finally(() => (standing.isRunning = false));
+  }
+
+  async #collect(blobs: VolumeBlobs, standing: Standing): Promise<void> {
+    const names = this.#describeNames(blobs);
+    if (names === standing.seen && !this.#parts.node.history.blobs.isOutdated(blobs.key)) return;
+    const folders = (): readonly DatabaseRecord[] => this.#foldersOf(blobs);
+    const round = new BlobCollection({ ...this.#parts, blobs, folders });
+    try {
+      await round.run();
+    } finally {
+      standing.dueAt = this.#parts.clock.now() + round.work * PAUSE_MS_PER_ITEM;
+    }
+    standing.oldest = round.oldest;
+    standing.seen = round.isUnfinished ? '' : names;
+  }
+
+  /** Returns a text that changes whenever a blob may have lost its last name. It wakes nothing. */
+  #describeNames(blobs: VolumeBlobs): string {
+    const { history, opened } = this.#parts.node;
+    const groups = this.#foldersOf(blobs).map(({ id, endedMs }) => [
+      [id, endedMs],
+      [opened.handoff?.baseOf(id)?.id, opened.handoff?.filesOf(id)[0]?.after],
+      [history.records(id), history.standingOf(id), history.oldest(id)?.index],
+    ]);
+    return JSON.stringify([blobs.changes, groups]);
+  }
+
+  #foldersOf(blobs: VolumeBlobs): readonly DatabaseRecord[] {
+    const { agent, node } = this.#parts;
+    const { catalog } = agent;
+    const all =
+      this.#folders.get(catalog) ??
+      Map.groupBy([...catalog.volumes.values(), ...catalog.retired.values()], ({ settings }) => {
+        const volume = folderVolumeOf(settings);
+        return volume === null ? null : node.blobs.ofVolume(volume);
+      });
+    this.#folders.set(catalog, all);
+    return all.get(blobs) ?? [];
+  }
+
+  #report({ files }: VolumeBlobs, error: unknown): void {
+    const { scope, logger } = this.#parts;
+    if (!scope.expect(error, isOperational)) return;
+    const passes = isWorthRetry(error, 'soon') || hasCode(error, 'timeout');
+    if (passes || !this.#logLimit.allows(files.path)) return;
+    const fields = { path: files.path, reason: messageOf(error) };
+    logger.warn?.('Cannot free the space of deleted files', fields);
+  }
+}

@@ -1,0 +1,157 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+
+import { silentLogger } from '../../base/pure/logger.ts';
+import { ManualClock } from '../../base/pure/manual-clock.ts';
+import { Scope } from '../../base/system/scope.ts';
+import { holdOf, PACE_BYTES } from '../core/holds.ts';
+import { type FolderChange, type Message, PAGE_BYTES } from '../core/protocol.ts';
+import { VolumeQueue } from './queue.ts';
+
+/** A queue with a write and a commit of page 2. A read returns the kinds of what was stored. */
+function writeAndCommit() {
+  const stored: string[] = [];
+  const queue = new VolumeQueue({
+    scope: new Scope({ clock: new ManualClock(), logger: silentLogger }),
+    send: async ({ kind }) => void stored.push(await nextTurn(kind)),
+    read: () => Promise.resolve([...stored]),
+  });
+  const data = new Uint8Array(PAGE_BYTES);
+  const stamp = { header: new Uint8Array(100), timeNs: 0n };
+  queue.take({ kind: 'changes', changes: [{ kind: 'write', ino: 2, position: 0, data }] });
+  queue.take({ kind: 'commit', token: 'a', stamp, numbers: [2], data, isLast: true });
+  return { queue, stored };
+}
+
+test('a commit is stored after the writes before it', async () => {
+  const { queue, stored } = writeAndCommit();
+  await queue.durable();
+  assert.deepEqual(stored, ['folder', 'pages']);
+});
+
+test('a read of pages waits only for a commit that changes them', async () => {
+  const { queue } = writeAndCommit();
+  const read = (page: number) => queue.answer({ kind: 'pages', token: 'a', numbers: [page] });
+  assert.deepEqual(await read(3), []);
+  assert.deepEqual(await read(2), ['folder', 'pages']);
+});
+
+/** A queue whose shipments reach a majority only when the test says so, and calls on it. */
+function manualQueue() {
+  const clock = new ManualClock();
+  const sending = new Map<string, () => void>();
+  const returned: string[] = [];
+  const queue = new VolumeQueue({
+    scope: new Scope({ clock, logger: silentLogger }),
+    send: (one) =>
+      new Promise((resolve) => void sending.set('token' in one ? one.token : one.kind, resolve)),
+    read: () => Promise.resolve(null),
+  });
+  const call = async (
+    name: string,
+    message: Exclude<Message, { kind: 'notice' }>,
+    waits: boolean,
+  ) => {
+    const until = holdOf(waits, message);
+    queue.take(message);
+    void Promise.resolve(until && queue.holdReply(until)).then(() => returned.push(name));
+    await nextTurn();
+  };
+  const commit = (token: string, { waits = true, pages = 1 } = {}) => {
+    const numbers = Array.from({ length: pages }, (_, at) => 2 + at);
+    const stamp = { header: new Uint8Array(100), timeNs: 0n };
+    const data = new Uint8Array(pages * PAGE_BYTES);
+    return call(token, { kind: 'commit', token, stamp, numbers, data, isLast: true }, waits);
+  };
+  const write = (bytes: number) => {
+    const changes = [{ kind: 'write', ino: 2, position: 0, data: new Uint8Array(bytes) }] as const;
+    return call('write', { kind: 'changes', changes }, false);
+  };
+  const store = (name: string) => {
+    sending.get(name)?.();
+    assert.ok(sending.delete(name), `${name} was not sent`);
+    return nextTurn();
+  };
+  return { queue, clock, returned, commit, write, store, sent: () => [...sending.keys()] };
+}
+
+test('waiting commits to different databases overlap, and return in their order', async () => {
+  const { commit, store, sent, returned } = manualQueue();
+  for (const token of ['a', 'b', 'c']) await commit(token);
+  assert.deepEqual(sent(), ['a', 'b', 'c']);
+  await store('b');
+  assert.deepEqual(returned, []);
+  await store('a');
+  assert.deepEqual(returned, ['a', 'b']);
+});
+
+test('no commit overlaps one that has returned, or one of several parts', async () => {
+  for (const first of [{ waits: false }, { pages: 257 }]) {
+    const { queue, commit, store, sent } = manualQueue();
+    await commit('a', first);
+    void queue.holdReply('majority');
+    await commit('b');
+    assert.deepEqual(sent(), ['a']);
+    await store('a');
+    assert.deepEqual(sent(), ['b']);
+  }
+});
+
+test('a bulk writer alone is held at a backlog of 4 MiB, and other calls go on', async () => {
+  const { queue, write, store, returned } = manualQueue();
+  for (let count = 0; count < 9; count++) await write(PACE_BYTES);
+  assert.deepEqual([returned.length, queue.isFull], [8, false]);
+  await write(100);
+  assert.equal(returned.length, 9);
+  await store('folder');
+  assert.equal(returned.length, 10);
+});
+
+test('for a second after a commit, a bulk writer leaves no backlog to wait behind', async () => {
+  const { clock, commit, write, store, sent, returned } = manualQueue();
+  await commit('a');
+  await store('a');
+  await write(PACE_BYTES);
+  await commit('b');
+  assert.deepEqual([sent(), returned], [['folder'], ['a']]);
+  await store('folder');
+  assert.deepEqual(returned, ['a', 'write']);
+  clock.advance(1000);
+  await write(PACE_BYTES);
+  assert.deepEqual(returned, ['a', 'write', 'write']);
+});
+
+test('a writer is not paced while its update is held', async () => {
+  const { queue, commit, write, returned } = manualQueue();
+  await commit('a');
+  queue.take({ kind: 'update', ino: 2, state: 'rewrite', token: null });
+  await write(PACE_BYTES);
+  assert.deepEqual(returned, ['write']);
+  assert.deepEqual(queue.backlog, { bytes: PAGE_BYTES + PACE_BYTES, transactions: 1, ageMs: 0 });
+});
+
+test('a read sees the held changes of its own file, and of no other', async () => {
+  const data = Buffer.from('XYZ');
+  const cases: [FolderChange, string][] = [
+    [{ kind: 'cut', ino: 2, size: 12, oldSize: 20 }, 'ab\0\0'],
+    [{ kind: 'cut', ino: 2, size: 9, oldSize: 20 }, '\0\0\0\0'],
+    [{ kind: 'write', ino: 2, position: 8, data }, 'Zbcd'],
+    [{ kind: 'write', ino: 2, position: 13, data }, 'abcX'],
+    [{ kind: 'write', ino: 2, position: 15, data }, 'abcd'],
+  ];
+  for (const [change, expected] of cases) {
+    const queue = new VolumeQueue({
+      scope: new Scope({ clock: new ManualClock(), logger: silentLogger }),
+      send: () => assert.fail('The update is not held'),
+      read: () => Promise.resolve(Buffer.from('abcd')),
+    });
+    queue.take({ kind: 'update', ino: 2, state: 'rewrite', token: null });
+    queue.take({ kind: 'changes', changes: [change] });
+    const read = (ino: number) => queue.answer({ kind: 'bytes', ino, position: 10, length: 4 });
+    assert.equal(String(await read(2)), expected);
+    assert.equal(String(await read(3)), 'abcd');
+    // With an extent, the mount would read the old bytes from their blob.
+    assert.equal(await queue.answer({ kind: 'extent', ino: 2, position: 10 }), null);
+  }
+});

@@ -1,0 +1,336 @@
+/**
+ * Turns the core's messages into transactions, and decides where each one ends.
+ *
+ * When the majority is lost, the next transaction still enters the leader's log, and may commit
+ * after the application was killed. So that transaction must not end in the middle of an update.
+ * The queue holds an update until it is whole. If it must send a part, it first sends a *probe*,
+ * which changes nothing and needs a majority. An earlier outage then stops at the probe.
+ */
+
+import { markHandled } from '../../base/system/failures.ts';
+import type { Alarm, Scope } from '../../base/system/scope.ts';
+import type { HoldKind } from '../core/holds.ts';
+import { pageAt } from '../core/page-set.ts';
+import {
+  type CommitStamp,
+  type DatabaseToken,
+  type FolderChange,
+  type Message,
+  PAGE_BYTES,
+  PIECE_BYTES,
+  type Question,
+  type UpdateMessage,
+} from '../core/protocol.ts';
+import { FolderBatch } from '../tables/folder-batch.ts';
+import { volumeLimits } from '../tables/limits.ts';
+import type { NumberedPage } from '../tables/page-parts.ts';
+import { CommitBatch } from './commit-batch.ts';
+import { type PendingShipment, VolumeGate } from './gate.ts';
+import { bytesOfChange, HeldUpdates, type VolumeChange, type WholeCommit } from './held-updates.ts';
+import { type Backlog, Shipper } from './shipper.ts';
+import { WriterPace } from './writer-pace.ts';
+
+/** What is sent in one step. */
+export type Shipment =
+  | FolderBatch
+  | CommitBatch
+  | { readonly kind: 'probe'; readonly bytes: 0 }
+  | { readonly kind: 'task'; readonly bytes: 0; readonly run: () => Promise<void> }
+  | (Exclude<VolumeChange, { kind: 'changes' | 'commit' }> & { readonly bytes: number });
+
+/** The dependencies of a `VolumeQueue`. */
+export interface VolumeQueueOptions {
+  /** Resolves when a majority has the shipment. */
+  readonly send: (shipment: Shipment) => Promise<void>;
+  /** Answers a question from what a majority has. */
+  readonly read: (question: Question) => Promise<unknown>;
+  /** Stops with the first failure, from here or elsewhere. Nothing is sent afterwards. */
+  readonly scope: Scope;
+}
+
+/** Held updates. `released` gives the last shipment that has any of them, if one is pending. */
+interface Hold {
+  readonly kind: 'hold';
+  readonly updates: HeldUpdates;
+  readonly released: PromiseWithResolvers<PendingShipment<Shipment> | null>;
+  readonly done: { readonly promise: Promise<void> };
+}
+
+/** The stamp of a commit is stored with the next change of the folder, or else after this long. */
+const STAMPS_MS = 1000;
+
+/** A hold counts such ticks, and so no time in which the machine stalls or the mount waits. */
+const TICK_MS = 5;
+
+/** More changes, or more bytes, could make a batch too large by joining it. */
+const JOINED_CHANGES_MAX = 64;
+const JOINED_BYTES_MAX = PIECE_BYTES;
+
+/** The transactions of one volume that no majority has yet. */
+export class VolumeQueue {
+  readonly gate: VolumeGate<Shipment | Hold>;
+  readonly #options: VolumeQueueOptions;
+  readonly #shipper: Shipper<Shipment>;
+  readonly #pace: WriterPace;
+  /** The pages of the commit whose last part has not arrived. */
+  readonly #pages: NumberedPage[] = [];
+  /** The stamps of commits that are not stored yet. */
+  readonly #stamps = new Map<DatabaseToken, CommitStamp>();
+  readonly #stampsDue: Alarm;
+  #hold: Hold | null = null;
+  readonly #tick: Alarm;
+  /** Whether the mount waits for an answer or for room. */
+  #isBlocking = false;
+  /** The batch of the last message, if that has completed a commit outside any hold. */
+  #lastCommit: CommitBatch | null = null;
+
+  constructor(options: VolumeQueueOptions) {
+    const { scope } = options;
+    const { signal } = scope;
+    this.#options = options;
+    this.#shipper = new Shipper({ ...options, mayOverlap });
+    this.#pace = new WriterPace(this.#shipper, scope.clock);
+    this.gate = new VolumeGate((awaited) => {
+      this.#pace.onWait('majority');
+      return this.#ship(awaited);
+    }, signal);
+    this.#stampsDue = scope.alarm(() => this.#storeStamps());
+    this.#tick = scope.alarm(() => {
+      this.#hold?.updates.advance(TICK_MS);
+      this.#checkHold();
+    });
+    scope.onStop(() => {
+      this.#hold?.released.reject(signal.reason);
+      this.#hold = null;
+    });
+  }
+
+  /** Where the last message is, or null if a majority has all. */
+  get newest(): PendingShipment<Shipment | Hold> | null {
+    const hold = this.#hold;
+    return hold === null ? this.#shipper.newest : { shipment: hold, done: hold.done };
+  }
+
+  /** What no majority has yet. Held updates count only with their bytes. */
+  get backlog(): Backlog {
+    const { backlog } = this.#shipper;
+    return { ...backlog, bytes: backlog.bytes + (this.#hold?.updates.bytes ?? 0) };
+  }
+
+  /** Whether `room` would wait. */
+  get isFull(): boolean {
+    return this.#shipper.isFull;
+  }
+
+  /** Takes the next message, whose bytes it keeps. Call `room` before another one. */
+  take(message: Exclude<Message, { kind: 'notice' }>): void {
+    this.#lastCommit = null;
+    if (message.kind === 'update') this.#onUpdate(message);
+    else if (message.kind === 'commit') this.#onPages(message);
+    else this.#add(message);
+    this.#checkHold();
+  }
+
+  /** Resolves when the queue is within its limits. */
+  room(): Promise<void> {
+    return this.#blocking(this.#shipper.room());
+  }
+
+  /** Returns an answer that includes the effect of all messages so far. */
+  answer(question: Question): Promise<unknown> {
+    return this.#blocking(this.#answer(question));
+  }
+
+  /** Resolves when the call of the last message may return. */
+  holdReply(until: HoldKind): Promise<void> {
+    // A pause of the writer would end its held update halfway. A hold has limits of its own.
+    if (until === 'pace') return this.#hold === null ? this.#pace.hold() : Promise.resolve();
+    if (until === 'commit') this.#lastCommit?.onCallWaiting();
+    this.#pace.onWait(until);
+    return this.durable();
+  }
+
+  /** For a call that waits: resolves when a majority has all messages so far. */
+  durable(): Promise<void> {
+    const { open } = this.#shipper;
+    if (this.#hold === null && open?.kind === 'folder') open.onCallWaiting();
+    if (this.#hold === null) return this.#shipper.durable();
+    this.#hold.updates.onCallWaiting();
+    return this.#ship(this.#hold);
+  }
+
+  /** Resolves when a majority has all messages so far, and the stamps of their commits. */
+  async drain(): Promise<void> {
+    if (this.#hold !== null) await this.#ship(this.#hold);
+    this.#storeStamps();
+    await this.#shipper.durable();
+  }
+
+  /** Runs work of the store between two shipments. It must leave all files as they are. */
+  addTask(run: () => Promise<void>): void {
+    if (!this.#options.scope.isStopped) this.#shipper.add({ kind: 'task', bytes: 0, run });
+  }
+
+  /** See `Shipper.pause`. */
+  pause(ms: number): Promise<void> {
+    return this.#shipper.pause(ms);
+  }
+
+  #onUpdate(message: UpdateMessage): void {
+    const { state } = message;
+    if (state !== 'ended' && state !== 'synced' && state !== 'interrupted')
+      this.#hold ??= newHold();
+    this.#hold?.updates.onUpdate(message);
+  }
+
+  #onPages({ token, stamp, numbers, data, isLast }: Extract<Message, { kind: 'commit' }>): void {
+    for (const [at, page] of numbers.entries()) this.#pages.push([page, pageAt(data, at)]);
+    if (!isLast) return;
+    const commit = { kind: 'commit', token, stamp, pages: this.#pages.splice(0) } as const;
+    if (this.#hold === null) this.#lastCommit = this.#enqueueCommit(commit);
+    else this.#hold.updates.add(commit);
+  }
+
+  #add(change: VolumeChange): void {
+    if (this.#hold === null) this.#enqueue(change);
+    else this.#hold.updates.add(change);
+  }
+
+  async #ship(awaited: Shipment | Hold): Promise<void> {
+    if (awaited.kind !== 'hold') return await this.#shipper.durable((one) => one === awaited);
+    awaited.updates.onAwaited();
+    this.#checkHold();
+    const last = await awaited.released.promise;
+    if (last !== null) await this.#ship(last.shipment);
+  }
+
+  /** Ends the hold if that is due, or else makes sure that it is checked again in time. */
+  #checkHold(): void {
+    if (this.#hold === null || this.#isBlocking) return;
+    if (this.#hold.updates.isDue) return this.#release(this.#hold);
+    this.#tick.set(TICK_MS);
+  }
+
+  #release({ updates, released }: Hold): void {
+    const { joined, isDivided } = updates.transactions();
+    this.#hold = null;
+    if (isDivided && joined.length > 0) this.#shipper.add({ kind: 'probe', bytes: 0 });
+    for (const change of joined) this.#enqueue(change);
+    released.resolve(this.#shipper.newest);
+  }
+
+  async #blocking<T>(work: Promise<T>): Promise<T> {
+    if (this.#hold === null) return await work;
+    this.#isBlocking = true;
+    try {
+      return await work;
+    } finally {
+      this.#isBlocking = false;
+      this.#checkHold();
+    }
+  }
+
+  /** The core lists a directory, and counts pages, before it changes them. Other reads may wait. */
+  async #answer(question: Question): Promise<unknown> {
+    const { read } = this.#options;
+    const hold = this.#hold;
+    if (question.kind === 'pages') {
+      // The core keeps the pages that an update writes, so this is rare.
+      if (hold?.updates.changes.some((one) => changesPages(one, question)) === true)
+        this.#release(hold);
+      await this.#shipper.durable((one) => changesPages(one, question));
+    }
+    if (question.kind !== 'bytes' && question.kind !== 'extent') return await read(question);
+    await this.#shipper.durable((one) => one.kind === 'folder' && one.changesBytesOf(question.ino));
+    if (question.kind === 'extent')
+      return hold?.updates.concerns(question.ino) === true ? null : await read(question);
+    const bytes = (await read(question)) as Uint8Array | null;
+    if (bytes === null) return null;
+    for (const held of hold?.updates.changes ?? [])
+      if (held.kind === 'changes') for (const one of held.changes) apply(one, question, bytes);
+    return bytes;
+  }
+
+  #enqueue(change: VolumeChange): void {
+    if (change.kind === 'changes') this.#enqueueChanges(change.changes);
+    else if (change.kind === 'commit') this.#enqueueCommit(change);
+    else this.#shipper.add({ ...change, bytes: change.kind === 'fill' ? change.data.length : 0 });
+  }
+
+  #enqueueChanges(changes: readonly FolderChange[]): void {
+    const { open } = this.#shipper;
+    const joins = open?.kind === 'folder' && !open.isFull && isSmall(changes);
+    const batch = joins ? open : this.#newBatch();
+    for (const change of changes) batch.add(change);
+    if (!joins) this.#shipper.add(batch);
+    // The signal reports a failure.
+    if (batch.isFull) markHandled(this.#shipper.durable());
+  }
+
+  #enqueueCommit({ token, stamp, pages }: WholeCommit): CommitBatch {
+    const { open } = this.#shipper;
+    const joins = open?.kind === 'pages' && open.accepts(token, pages.length * PAGE_BYTES);
+    const batch = joins ? open : new CommitBatch(token);
+    batch.add(pages);
+    if (!joins) this.#shipper.add(batch);
+    this.#stampsDue.set(STAMPS_MS);
+    this.#stamps.set(token, stamp);
+    return batch;
+  }
+
+  #newBatch(): FolderBatch {
+    const batch = new FolderBatch();
+    for (const [token, stamp] of this.#stamps) batch.stamp(token, stamp);
+    this.#stamps.clear();
+    return batch;
+  }
+
+  #storeStamps(): void {
+    this.#stampsDue.cancel();
+    if (this.#stamps.size > 0 && !this.#options.scope.isStopped)
+      this.#shipper.add(this.#newBatch());
+  }
+}
+
+function mayOverlap(earlier: Shipment, later: Shipment): boolean {
+  return earlier.kind === 'pages' && later.kind === 'pages' && earlier.mayOverlap(later);
+}
+
+function newHold(): Hold {
+  const updates = new HeldUpdates(volumeLimits().commitPages * PAGE_BYTES);
+  const released: Hold['released'] = Promise.withResolvers();
+  const promise = released.promise.then((last) => last?.done.promise);
+  // The signal reports a failure for which no call waits.
+  markHandled(promise);
+  return { kind: 'hold', updates, released, done: { promise } };
+}
+
+function isSmall(changes: readonly FolderChange[]): boolean {
+  const bytes = changes.reduce((sum, one) => sum + bytesOfChange(one), 0);
+  return changes.length <= JOINED_CHANGES_MAX && bytes <= JOINED_BYTES_MAX;
+}
+
+function changesPages(
+  one: Shipment | VolumeChange,
+  asked: Extract<Question, { kind: 'pages' }>,
+): boolean {
+  if (!('token' in one) || one.token !== asked.token) return false;
+  // The core reads the old pages while it sends the new ones.
+  if (one.kind === 'reload' || (one.kind === 'fill' && !one.isLast)) return false;
+  if (one.kind === 'commit') return one.pages.some(([page]) => asked.numbers.includes(page));
+  return one.kind !== 'pages' || one.changesAnyOf(asked.numbers);
+}
+
+/** Makes a change in `bytes`, which are the asked part of a file. */
+function apply(
+  change: FolderChange,
+  { ino, position }: Extract<Question, { kind: 'bytes' }>,
+  bytes: Uint8Array,
+): void {
+  if (change.kind === 'cut' && change.ino === ino)
+    bytes.fill(0, Math.max(0, change.size - position));
+  if (change.kind !== 'write' || change.ino !== ino) return;
+  const start = change.position - position;
+  if (start >= bytes.length) return;
+  bytes.set(change.data.subarray(Math.max(0, -start), bytes.length - start), Math.max(0, start));
+}

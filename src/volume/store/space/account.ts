@@ -1,0 +1,260 @@
+/**
+ * One term's account of disk space. A transaction that has begun is repeated until it succeeds, so
+ * the core asks for room first. That room must be on this node and on a majority.
+ */
+
+import { FREE_BYTES } from '../../../base/disk/free-space.ts';
+import type { GroupId, NodeId } from '../../../base/pure/ids.ts';
+import { LogLimit } from '../../../base/pure/logger.ts';
+import { isOperational } from '../../../base/system/failures.ts';
+import type { Scope } from '../../../base/system/scope.ts';
+import { freeBytesOf } from '../../../cluster/control/free-bytes.ts';
+import type { Parts } from '../../../cluster/control/parts.ts';
+import { failureOf } from '../../../database/state/failure.ts';
+import { freePagesIn } from '../../../sqlite/pages/first-page.ts';
+import type { PinnedPages } from '../../../sqlite/pages/versioned-pages.ts';
+import {
+  type Answers,
+  type FolderChange,
+  PAGE_BYTES,
+  PIECE_BYTES,
+  type Question,
+  type Room,
+  type RoomUse,
+} from '../../core/protocol.ts';
+import type { Placement } from '../../tables/blob-writer.ts';
+import { databaseBytesIn } from '../../tables/databases.ts';
+import { volumeLimits } from '../../tables/limits.ts';
+import { makeRoom, type NodeSpace, spaceOf, type SpaceSurvey } from './node-space.ts';
+import {
+  type FolderPages,
+  fullestNeeded,
+  placementOf,
+  type RoomFacts,
+  roomOf,
+  shouldShrink,
+  witnessBytesOf,
+} from './room.ts';
+
+/** The dependencies of a `SpaceAccount`. */
+export interface SpaceAccountOptions {
+  readonly volume: string;
+  readonly folder: GroupId;
+  readonly scope: Scope;
+  readonly survey: SpaceSurvey;
+  readonly backlogBytes: () => number;
+}
+
+/** How much a volume's files can grow, and the node whose disk decides that. */
+export interface RoomReport {
+  readonly bytes: number;
+  readonly node: NodeId;
+}
+
+/** Whether the space counts that is being freed, or would be. */
+type Horizon = 'now' | 'soon';
+
+/** Another node is asked after this long for each GiB that it has free, within these bounds. */
+const ASK_MS = { min: 250, max: 2000 };
+
+/** How long a call waits for space that is being freed. All other calls wait behind it. */
+const FREEING_MS = 10_000;
+const LOOK_MS = 100;
+
+/** After a wait in vain, calls are refused at once for this long, or until the next deletion. */
+const IMPATIENT_MS = 60_000;
+
+const LOG_MS = 60_000;
+
+/** Its methods throw a `QuorliteError` if this node's disk fails. */
+export class SpaceAccount {
+  readonly #parts: Parts;
+  readonly #options: SpaceAccountOptions;
+  readonly #logLimit: LogLimit;
+  /** The answer of each other voter, with `#sentBytes` at the time of the question. */
+  readonly #others = new Map<NodeId, NodeSpace & { readonly sentBytes: number }>();
+  readonly #watched = new Set<NodeId>();
+  #sentBytes = 0;
+  /** What a waiting call needs. */
+  #wantedBytes = 0;
+  /** The latest deletions, of which the collectors may not know yet. */
+  #deleted = { bytes: 0, until: 0 };
+  #patientAt = 0;
+  #folder: FolderPages = { usedBytes: 0, freeBytes: 0 };
+
+  constructor(parts: Parts, options: SpaceAccountOptions) {
+    this.#parts = parts;
+    this.#options = options;
+    this.#logLimit = new LogLimit(parts.clock, LOG_MS);
+    this.#watchVoters();
+    options.scope.every(ASK_MS.max, () => this.#watchVoters());
+  }
+
+  get room(): Room {
+    return roomOf(this.#facts('now'));
+  }
+
+  /** Where the next transaction puts its bytes. */
+  get placement(): Placement {
+    return placementOf(this.#facts('now'));
+  }
+
+  /** See `shouldShrink`. */
+  get wantsShrinking(): boolean {
+    return shouldShrink(this.#facts('soon'));
+  }
+
+  get report(): RoomReport {
+    const facts = this.#facts('soon');
+    return { bytes: roomOf(facts).files, node: facts.node };
+  }
+
+  /** A database that sleeps, or is being repaired, counts as it was last seen. */
+  get folder(): FolderPages {
+    const machine = this.#parts.node.machines.get(this.#options.folder);
+    if (machine === undefined || machine.bytes === 0) return this.#folder;
+    const first = Buffer.allocUnsafe(PAGE_BYTES);
+    let pages: PinnedPages | undefined;
+    try {
+      pages = machine.pinPages();
+      pages.read(1, first, 0);
+      const freeBytes = freePagesIn(first) * PAGE_BYTES;
+      this.#folder = { usedBytes: pages.pageCount * PAGE_BYTES - freeBytes, freeBytes };
+    } catch (error) {
+      this.#options.scope.expect(failureOf(error), isOperational);
+    } finally {
+      pages?.release();
+    }
+    return this.#folder;
+  }
+
+  get space(): Answers['space'] {
+    const databaseBytes = databaseBytesIn(this.#parts, this.#options.volume);
+    return { databaseBytes, freeBytes: this.report.bytes, quotaBytes: this.#quotaBytes };
+  }
+
+  onSent(bytes: number): void {
+    this.#sentBytes += bytes;
+    this.#deleted.bytes = Math.max(0, this.#deleted.bytes - bytes);
+  }
+
+  onChanges(changes: readonly FolderChange[]): void {
+    for (const change of changes) {
+      if (change.kind === 'cut') this.#onDeleted(change.oldSize - change.size);
+      if (change.kind === 'release') this.#onDeleted(Infinity);
+    }
+  }
+
+  /** Answers the core. It needs no other node, and waits only for space that is being freed. */
+  async grant({ use, bytes }: Extract<Question, { kind: 'room' }>): Promise<Answers['room']> {
+    const { agent, logger } = this.#parts;
+    let facts = this.#facts('now');
+    if (roomOf(facts)[use] < bytes) {
+      await this.#awaitRoom(use, bytes);
+      facts = this.#facts('now');
+    }
+    const room = roomOf(facts);
+    if (room[use] < bytes && this.#logLimit.allows())
+      logger.error?.(
+        'A volume lacks disk space, and refuses writes that need it. Delete files, or enlarge ' +
+          'the disk. See: quorlite help volume-space.md',
+        {
+          volume: this.#options.volume,
+          fullNode: facts.node,
+          neededBytes: bytes,
+          roomBytes: room[use],
+        },
+      );
+    return {
+      ...room,
+      bytesMax: volumeLimits(agent.catalog.format).bytes,
+      quotaBytes: this.#quotaBytes,
+    };
+  }
+
+  /** Whether the disks take `bytes` more in new files. Free pages do not count. */
+  async hasRoom(bytes: number): Promise<boolean> {
+    const needed = bytes + FREE_BYTES.files - FREE_BYTES.sqliteFiles;
+    await this.#awaitRoom('sqliteFiles', needed);
+    return this.room.sqliteFiles >= needed;
+  }
+
+  async #awaitRoom(use: RoomUse, bytes: number): Promise<void> {
+    const { clock } = this.#parts;
+    const { scope } = this.#options;
+    const deadline = clock.now() + FREEING_MS;
+    while (this.room[use] < bytes && clock.now() >= this.#patientAt) {
+      if (roomOf(this.#facts('soon', this.#deletedBytes))[use] < bytes) break;
+      // History must not go for a write that is refused all the same.
+      this.#wantedBytes = roomOf(this.#facts('soon'))[use] < bytes ? 0 : bytes;
+      makeRoom(this.#parts, this.#wantedBytes);
+      await scope.sleep(LOOK_MS);
+      scope.signal.throwIfAborted();
+      if (clock.now() < deadline) continue;
+      this.#patientAt = clock.now() + IMPATIENT_MS;
+      this.#deleted.bytes = 0;
+    }
+    this.#wantedBytes = 0;
+  }
+
+  get #quotaBytes(): number | null {
+    const { folder, volume } = this.#options;
+    const maxBytes = this.#parts.agent.catalog.databases.get(folder)?.settings.volumeMaxBytes;
+    return maxBytes === undefined ? null : maxBytes - databaseBytesIn(this.#parts, volume);
+  }
+
+  get #deletedBytes(): number {
+    return this.#parts.clock.now() < this.#deleted.until ? this.#deleted.bytes : 0;
+  }
+
+  #onDeleted(bytes: number): void {
+    this.#deleted = {
+      bytes: this.#deletedBytes + bytes,
+      until: this.#parts.clock.now() + FREEING_MS,
+    };
+    if (this.#deleted.bytes >= PIECE_BYTES) this.#patientAt = 0;
+  }
+
+  #facts(horizon: Horizon, addedBytes = 0): RoomFacts & { readonly node: NodeId } {
+    const { id, host } = this.#parts.node;
+    const { voters, members } = host.config;
+    const bytesOf = ({ freeBytes, reclaimableBytes }: NodeSpace): number =>
+      horizon === 'now' ? freeBytes : freeBytes + reclaimableBytes + addedBytes;
+    const ownBytes = horizon === 'now' ? freeBytesOf(this.#parts) : bytesOf(spaceOf(this.#parts));
+    const own = { node: id, bytes: ownBytes };
+    const answering = voters.flatMap((node) => {
+      const space = this.#others.get(node);
+      if (space === undefined) return node === id ? own : [];
+      const unseenBytes = horizon === 'now' ? this.#sentBytes - space.sentBytes : 0;
+      const bytes = bytesOf(space) - unseenBytes;
+      const isWitness = members.some((one) => one.id === node && one.role === 'witness');
+      return { node, bytes: isWitness ? witnessBytesOf(bytes) : bytes };
+    });
+    const needed = fullestNeeded(answering, voters.length) ?? own;
+    const { node, bytes } = needed.bytes < own.bytes ? needed : own;
+    const backlogBytes = this.#options.backlogBytes();
+    const { spareBytes } = this.#parts.node.opened.storage.journal.status();
+    return { node, ownBytes, sharedBytes: bytes, backlogBytes, spareBytes, folder: this.folder };
+  }
+
+  #watchVoters(): void {
+    const { id, host } = this.#parts.node;
+    for (const voter of host.config.voters)
+      if (voter !== id && !this.#watched.has(voter)) this.#options.scope.spawn(this.#watch(voter));
+  }
+
+  async #watch(voter: NodeId): Promise<void> {
+    const { scope, survey } = this.#options;
+    this.#watched.add(voter);
+    while (!scope.isStopped && this.#parts.node.host.config.voters.includes(voter)) {
+      const sentBytes = this.#sentBytes;
+      const space = await survey.ask(voter, this.#wantedBytes);
+      if (space === null) this.#others.delete(voter);
+      else this.#others.set(voter, { ...space, sentBytes });
+      const gibibytes = space === null ? 0 : space.freeBytes / 2 ** 30;
+      await scope.sleep(Math.min(ASK_MS.max, ASK_MS.min * Math.max(1, gibibytes)));
+    }
+    this.#others.delete(voter);
+    this.#watched.delete(voter);
+  }
+}

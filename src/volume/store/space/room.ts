@@ -1,0 +1,74 @@
+/** How much a volume may still write. Nothing here does I/O. */
+
+import { FREE_BYTES } from '../../../base/disk/free-space.ts';
+import { PIECE_BYTES, type Room } from '../../core/protocol.ts';
+import type { Placement } from '../../tables/blob-writer.ts';
+import { BLOCKS_BYTES_MAX, FOLDER_BYTES_MAX } from '../../tables/limits.ts';
+
+/** The pages of a folder's database. */
+export interface FolderPages {
+  readonly usedBytes: number;
+  readonly freeBytes: number;
+}
+
+/** What the room follows from. */
+export interface RoomFacts {
+  /** The free space on the active node. */
+  readonly ownBytes: number;
+  /** The free space on the fullest node that a commit needs. */
+  readonly sharedBytes: number;
+  /** What calls have been promised, and no disk has yet. */
+  readonly backlogBytes: number;
+  /** What the journal of the active node can take without any free space. */
+  readonly spareBytes: number;
+  readonly folder: FolderPages;
+}
+
+/** Returns the room for each use. */
+export function roomOf(facts: RoomFacts): Room {
+  const { ownBytes, sharedBytes, backlogBytes, spareBytes, folder } = facts;
+  const above = (reserve: number): number => Math.max(0, sharedBytes - reserve - backlogBytes);
+  const inFolder = folder.usedBytes < FOLDER_BYTES_MAX ? Infinity : 0;
+  // Free pages take bytes without a larger file, but the log and its checkpoint need some space.
+  const reusable = above(FREE_BYTES.conversions) > 0 ? folder.freeBytes - backlogBytes : 0;
+  return {
+    files: Math.min(inFolder, above(FREE_BYTES.files) + Math.max(0, reusable)),
+    local: Math.max(0, ownBytes - FREE_BYTES.files),
+    sqliteFiles: above(FREE_BYTES.sqliteFiles),
+    conversions: above(FREE_BYTES.conversions),
+    rewrites: above(FREE_BYTES.rewrites),
+    changes: Math.max(0, ownBytes - FREE_BYTES.writes),
+    deletions: Math.max(spareBytes, ownBytes - FREE_BYTES.writes),
+  };
+}
+
+/** Returns where the next transaction must put its bytes, so that they fit. */
+export function placementOf({ sharedBytes, folder }: RoomFacts): Placement {
+  if (sharedBytes < FREE_BYTES.files && folder.freeBytes >= PIECE_BYTES) return 'blocks';
+  return folder.usedBytes < BLOCKS_BYTES_MAX ? 'by size' : 'blobs';
+}
+
+/**
+ * Whether the disks should get the folder's free pages. Files can use all of those, but only the
+ * disk space above their reserve. So the pages stay unless little is lost, or SQLite needs them.
+ */
+export function shouldShrink({ sharedBytes, folder }: RoomFacts): boolean {
+  if (sharedBytes >= FREE_BYTES.volumeUndos) return false;
+  const lostBytes = FREE_BYTES.files - sharedBytes;
+  return lostBytes <= folder.freeBytes / 8 || sharedBytes < FREE_BYTES.sqliteFiles + PIECE_BYTES;
+}
+
+/** Returns the fullest of the voters that a majority needs, among those that answer. */
+export function fullestNeeded<T extends { readonly bytes: number }>(
+  answering: readonly T[],
+  voters: number,
+): T | null {
+  const majority = Math.floor(voters / 2) + 1;
+  // Without a majority, calls wait for the missing nodes, which may have room.
+  return answering.toSorted((a, b) => b.bytes - a.bytes)[majority - 1] ?? null;
+}
+
+/** A witness with room for the newest writes limits no file's size. */
+export function witnessBytesOf(freeBytes: number): number {
+  return freeBytes >= 2 * FREE_BYTES.history ? Infinity : freeBytes;
+}

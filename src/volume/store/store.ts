@@ -1,0 +1,318 @@
+import { resolve } from 'node:path';
+
+import { unreachable } from '../../base/pure/assert.ts';
+import { hexadecimal } from '../../base/pure/prng.ts';
+import { Scope } from '../../base/system/scope.ts';
+import { Serial } from '../../base/system/serial.ts';
+import { folderDatabaseOf } from '../../cluster/catalog/names.ts';
+import type { Catalog } from '../../cluster/catalog/records.ts';
+import type { Term } from '../../cluster/control/term.ts';
+import { FORMAT_OF } from '../../database/state/entry.ts';
+import { deposed } from '../../database/state/failure.ts';
+import type { HoldKind } from '../core/holds.ts';
+import type {
+  DatabaseToken,
+  Extent,
+  LocalExtent,
+  Notice,
+  Question,
+  StoreRequest,
+  VolumeStart,
+} from '../core/protocol.ts';
+import type { BlobWriter } from '../tables/blob-writer.ts';
+import { VolumeDatabases } from '../tables/databases.ts';
+import type { FolderBatch } from '../tables/folder-batch.ts';
+import { storeRootOwner } from '../tables/folder-schema.ts';
+import { FolderTable } from '../tables/folder-table.ts';
+import {
+  DatabaseReplaced,
+  type TermParts,
+  VolumeGroup,
+  type VolumeParts,
+} from '../tables/group.ts';
+import { volumeLimits } from '../tables/limits.ts';
+import { Filling } from '../tables/page-parts.ts';
+import { Positions } from '../tables/positions.ts';
+import { Reload } from '../tables/reload.ts';
+import { VolumeActivity } from './activity.ts';
+import type { BlobCollector } from './blobs/collector.ts';
+import { blobsOfTerm } from './blobs/term-blobs.ts';
+import { BlobUpkeep } from './blobs/upkeep.ts';
+import { becomeLastHolder } from './last-holder.ts';
+import { findOrphans, setOrphansAside } from './orphans.ts';
+import { type Shipment, VolumeQueue } from './queue.ts';
+import { SpaceAccount } from './space/account.ts';
+import { FolderCompaction } from './space/compaction.ts';
+import type { SpaceSurvey } from './space/node-space.ts';
+
+/** Which volume to open, and for whom. */
+export interface StoreOptions {
+  readonly name: string;
+  readonly term: Term;
+  readonly collector: BlobCollector;
+  readonly survey: SpaceSurvey;
+  readonly hostNames: VolumeStart['hostNames'];
+  readonly onNotice: (notice: Notice) => void;
+}
+
+/** The cluster's side of one volume in one term: it commits what the core tells it, in order. */
+export class VolumeStore {
+  readonly name: string;
+  readonly folder: VolumeGroup;
+  readonly databases: VolumeDatabases;
+  readonly gate: VolumeQueue['gate'];
+  readonly activity: VolumeActivity;
+  readonly account: SpaceAccount;
+  readonly compaction: FolderCompaction;
+  /**
+   * Aborted, with the reason, when the store fails or is closed. No waiting call may return then.
+   */
+  readonly ended: AbortSignal;
+  readonly #scope: Scope;
+  readonly #parts: TermParts;
+  readonly #table: FolderTable;
+  readonly #writer: BlobWriter;
+  readonly #upkeep: BlobUpkeep;
+  readonly #positions: Positions;
+  readonly #queue: VolumeQueue;
+  readonly #hostNames: StoreOptions['hostNames'];
+  readonly #onNotice: StoreOptions['onNotice'];
+  /** What takes the pages of `fill` messages. */
+  #filling: Filling | Reload = new Filling();
+  /** Deletes and renames what earlier terms have left. */
+  readonly #tidying = new Serial();
+  /** Whether the messages come from a core. The gate must not count those of moving in. */
+  #hasCore = false;
+
+  /** The folder's database must exist. */
+  constructor(
+    parts: VolumeParts,
+    { name, term, hostNames, onNotice, collector, survey }: StoreOptions,
+  ) {
+    this.name = name;
+    this.#scope = new Scope(parts);
+    this.ended = this.#scope.signal;
+    this.#parts = { ...parts, term, signal: this.ended };
+    this.#hostNames = hostNames;
+    this.#onNotice = onNotice;
+    this.folder = new VolumeGroup(
+      this.#parts,
+      parts.operations.get(folderDatabaseOf(name)).record.id,
+    );
+    this.databases = new VolumeDatabases(this.#parts, name, this.folder);
+    const blobs = blobsOfTerm(this.#parts, name);
+    this.#writer = blobs.writer;
+    this.#table = new FolderTable(this.folder, blobs);
+    this.account = new SpaceAccount(parts, {
+      volume: name,
+      folder: this.folder.id,
+      scope: this.#scope,
+      survey,
+      backlogBytes: () => this.#queue.backlog.bytes,
+    });
+    blobs.writer.placement = () => this.account.placement;
+    const care = {
+      scope: this.#scope,
+      folder: this.folder,
+      table: this.#table,
+      enqueue: (task: () => Promise<void>) => this.#queue.addTask(task),
+    };
+    this.compaction = new FolderCompaction({
+      ...care,
+      account: this.account,
+      areBlobsKnown: blobs.areKnown,
+    });
+    this.#upkeep = new BlobUpkeep({
+      ...care,
+      writer: blobs.writer,
+      hasRoom: () => this.account.room.sqliteFiles > 0,
+      oldestKept: (group) => collector.oldestKept(group),
+    });
+    this.#positions = new Positions(this.folder, this.databases);
+    const send = (shipment: Shipment): Promise<void> =>
+      this.#send(shipment).then(() => this.account.onSent(shipment.bytes));
+    const read = (question: Question): Promise<unknown> => this.#read(question);
+    this.#queue = new VolumeQueue({ scope: this.#scope, send, read });
+    this.gate = this.#queue.gate;
+    this.activity = new VolumeActivity({
+      clock: parts.clock,
+      term: term.number,
+      queue: this.#queue,
+    });
+    this.#scope.onStop(() => {
+      if (this.#filling instanceof Reload) this.#filling[Symbol.dispose]();
+    });
+    this.#scope.spawn(this.#watch());
+  }
+
+  /** Whether the volume is moved in and cleaned, and the term goes on. */
+  get isStarted(): boolean {
+    return this.#hasCore && !this.ended.aborted;
+  }
+
+  get limits(): VolumeStart['limits'] {
+    return volumeLimits(this.#parts.agent.catalog.format);
+  }
+
+  /** Deletes what earlier terms have left unfinished. */
+  async clean(): Promise<void> {
+    await this.#table.clean();
+    this.#tidying.run(() => this.databases.tidy()).catch((error: unknown) => this.close(error));
+  }
+
+  /** Returns what a core starts from. It copies no content. */
+  async start(): Promise<VolumeStart> {
+    await this.#positions.start();
+    await this.#applyOwner();
+    await this.databases.discardOldJournals();
+    const orphans = await findOrphans(this.#parts, this);
+    setOrphansAside(this.#parts, this, orphans).catch((error: unknown) => this.close(error));
+    await this.clean();
+    this.#hasCore = true;
+    const summary = await this.#table.summary();
+    this.#writer.firstNewIno = summary.nextIno;
+    this.#upkeep.look();
+    this.compaction.watch().catch((error: unknown) => this.close(error));
+    return {
+      ...summary,
+      hostNames: this.#hostNames,
+      limits: this.limits,
+      tokenPrefix: this.newToken(),
+    };
+  }
+
+  /** Records this node's mount. Returns whether another holder or a restore came since its last. */
+  becomeLastHolder(): Promise<boolean> {
+    return becomeLastHolder(this.folder, this.#parts.node.id);
+  }
+
+  /** Returns a token that no other term can have. */
+  newToken(): DatabaseToken {
+    return hexadecimal(this.#parts.random, 16);
+  }
+
+  /** Takes the core's next request, whose bytes it keeps. One call may run at a time. */
+  async handle(request: StoreRequest): Promise<unknown> {
+    this.ended.throwIfAborted();
+    if (request.kind === 'question') return await this.#queue.answer(request.question);
+    if (request.kind === 'changes') this.account.onChanges(request.changes);
+    if (request.kind === 'notice') this.#onNotice(request);
+    else this.#queue.take(request);
+    if (this.#hasCore) this.gate.onTaken(this.#queue.newest);
+    return await this.#queue.room();
+  }
+
+  /** See `VolumeQueue.holdReply`. */
+  holdReply(until: HoldKind): Promise<void> {
+    return this.#queue.holdReply(until);
+  }
+
+  /** Resolves when a majority has all messages so far. */
+  durable(): Promise<void> {
+    return this.#queue.durable();
+  }
+
+  /** Like `durable`, and also waits until the databases have the names of their files. */
+  async settled(): Promise<void> {
+    await this.#queue.drain();
+    await this.#tidying.idle;
+  }
+
+  /** See `Shipper.pause`. */
+  pause(ms: number): Promise<void> {
+    return this.#queue.pause(ms);
+  }
+
+  /** Sends nothing more. */
+  close(reason: unknown = new Error('the volume is closed')): void {
+    this.#scope.stop(reason);
+  }
+
+  async #applyOwner(): Promise<void> {
+    const owner = this.#parts.agent.catalog.databases.get(this.folder.id)?.settings.attached?.owner;
+    if (owner !== undefined) await this.folder.change([storeRootOwner(owner)]);
+  }
+
+  #read(question: Question): Promise<unknown> {
+    switch (question.kind) {
+      case 'list':
+        return this.#table.list(question);
+      case 'takes xattrs':
+        return Promise.resolve(this.#parts.agent.catalog.format >= FORMAT_OF.xattrs);
+      case 'room':
+        return this.account.grant(question);
+      case 'space':
+        return Promise.resolve(this.account.space);
+      case 'page count':
+        return this.databases.pageCountOf(question.token);
+      case 'extent':
+        return this.#table.extentAt(question).then((extent) => extent && this.#located(extent));
+      case 'bytes':
+        return this.#table.read(question);
+      case 'pages':
+        return this.databases.get(question.token).pages(question.numbers);
+      default:
+        return unreachable(question);
+    }
+  }
+
+  #located(extent: Extent): LocalExtent {
+    const { files } = this.#parts.node.blobs.ofVolume(this.name);
+    return { ...extent, path: resolve(files.pathOf(extent.ref.id)) };
+  }
+
+  async #send(shipment: Shipment): Promise<void> {
+    switch (shipment.kind) {
+      case 'folder':
+        return await this.#changeFolder(shipment);
+      case 'pages':
+        return await this.#positions.commit(shipment.token, shipment.takeParts());
+      case 'task':
+        return await shipment.run();
+      case 'probe':
+        return await this.folder.probe();
+      case 'create':
+        this.#filling = new Filling();
+        return await this.databases.create(shipment.token, shipment.path);
+      case 'reload':
+        this.#filling = new Reload(this.#parts, shipment);
+        return;
+      case 'fill':
+        return await this.#fill(shipment);
+      default:
+        return unreachable(shipment);
+    }
+  }
+
+  async #changeFolder(batch: FolderBatch): Promise<void> {
+    await this.#positions.changeFolder((positions) => this.#table.commit(batch, positions));
+    this.#upkeep.look();
+    if (!batch.movesDatabases) return;
+    // Otherwise a query by name could miss what a call that has returned did to the file.
+    await this.#tidying.idle;
+    await this.databases.tidy();
+  }
+
+  async #fill({ token, data, isLast }: Extract<Shipment, { kind: 'fill' }>): Promise<void> {
+    const filling = this.#filling;
+    if (filling instanceof Filling)
+      return await this.#positions.fill(token, filling.next(data, isLast));
+    await filling.append(data);
+    if (!isLast) return;
+    this.#filling = new Filling();
+    using reload = filling;
+    await this.#tidying.idle;
+    await this.databases.reload(reload);
+    this.#positions.onReloaded(token);
+  }
+
+  /** Ends the store as soon as the kernel's cache may differ from the cluster. */
+  async #watch(): Promise<void> {
+    const { agent, term } = this.#parts;
+    const isOutdated = (catalog: Catalog): boolean =>
+      term.isOver(catalog) || this.databases.isReplaced(catalog);
+    await agent.until(isOutdated, this.ended);
+    if (agent.isStopped) this.close(new Error('its node has stopped'));
+    else this.close(term.isOver(agent.catalog) ? deposed() : new DatabaseReplaced());
+  }
+}

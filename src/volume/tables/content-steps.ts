@@ -1,0 +1,18 @@
+import type { FolderChange, InodeNumber } from '../core/protocol.ts';
+
+/** Writes to one file that follow each other, from `start` up to `stop`. */
+export interface WriteRun {
+  readonly kind: 'write';
+  readonly ino: InodeNumber;
+  readonly start: number;
+  stop: number;
+  readonly pieces: Uint8Array[];
+  /** `synced`: a call has waited right after one of the writes. `moved`: no call has made them. */
+  manner: 'plain' | 'synced' | 'moved';
+}
+
+/** The blocks of a cut that `isDeferred` are deleted in later transactions. */
+export type CutStep = Extract<FolderChange, { kind: 'cut' }> & { readonly isDeferred: boolean };
+
+/** A change of a file's bytes. */
+export type ContentStep = WriteRun | CutStep;

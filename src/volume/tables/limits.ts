@@ -1,0 +1,32 @@
+import { memoryShare } from '../../base/system/memory.ts';
+import { FORMAT_OF } from '../../database/state/entry.ts';
+import { DATABASE_BYTES_MAX } from '../../database/state/settings.ts';
+import { PAGE_BYTES, type VolumeLimits } from '../core/protocol.ts';
+
+/**
+ * With more in the folder's database, small writes go to blobs too. The other half is for names,
+ * extents, and databases that become bytes.
+ */
+export const BLOCKS_BYTES_MAX: number = DATABASE_BYTES_MAX / 2;
+
+/** With more in the folder's database, files are refused, so that no transaction fails. */
+export const FOLDER_BYTES_MAX: number = (DATABASE_BYTES_MAX * 7) / 8;
+
+/** Each round of the collector visits all blobs. */
+const FILES_BYTES_MAX = 2 ** 40;
+
+/** Returns the limits of a volume on this node, in a cluster with this format. */
+export function volumeLimits(format: number = FORMAT_OF.blobs): VolumeLimits {
+  return {
+    bytes: format >= FORMAT_OF.blobs ? FILES_BYTES_MAX : BLOCKS_BYTES_MAX,
+    fileBytes: DATABASE_BYTES_MAX,
+    // The mount keeps each inode in memory whose directory it has used.
+    inodes: 1_000_000,
+    // The mount keeps extended attributes in memory with their inodes.
+    xattrBytes: 268_435_456,
+    // Each start of the application writes a header to all of them.
+    databases: 1000,
+    // The node holds the pages of a commit beside its log entries.
+    commitPages: Math.floor(memoryShare('logOfRequest') / 2 / PAGE_BYTES),
+  };
+}

@@ -1,0 +1,107 @@
+/**
+ * Gives a file's database all of its pages anew: for a commit that is too large for the log, or
+ * when the file was bytes for a while. That is a load, so the database keeps its name and its
+ * history, and no reader sees a part of the pages.
+ */
+
+import { checkFreeSpace } from '../../base/disk/free-space.ts';
+import { finished } from '../../base/disk/task.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import type { GroupId } from '../../base/pure/ids.ts';
+import type { Change } from '../../cluster/catalog/ask.ts';
+import { type FolderHolder, holdsFolder } from '../../cluster/catalog/terms.ts';
+import { decide } from '../../cluster/catalog/transitions.ts';
+import type { StagedOperation } from '../../cluster/control/operations.ts';
+import { STEP_MS } from '../../cluster/control/parts.ts';
+import { makePages } from '../../cluster/history/local-history.ts';
+import { type Publication, publish } from '../../cluster/history/publish.ts';
+import type { PageFile } from '../../database/history/page-file.ts';
+import { moved } from '../../database/state/failure.ts';
+import { KeptReplies } from '../../database/state/kept-replies.ts';
+import { writeCopy } from '../../sqlite/pages/copy.ts';
+import { toPlain } from '../../sqlite/pages/first-page.ts';
+import { type DatabaseToken, PAGE_BYTES } from '../core/protocol.ts';
+import { persist, type TermParts, type VolumeGroup } from './group.ts';
+
+const MARK = "UPDATE databases SET settings = json_set(settings, '$.volumeLoad', ?) WHERE id = ?";
+
+/** The pages of one such load, in a temporary file. Call `append` for each part, then `attempt`. */
+export class Reload implements Disposable {
+  readonly token: DatabaseToken;
+  readonly path: string;
+  /** The groups that attempts have made. An attempt that seems to fail may still take effect. */
+  readonly made: Set<GroupId> = new Set();
+  readonly #parts: TermParts;
+  #pages: PageFile | null = null;
+
+  constructor(parts: TermParts, { token, path }: { token: DatabaseToken; path: string }) {
+    this.token = token;
+    this.path = path;
+    this.#parts = parts;
+  }
+
+  append(data: Uint8Array): Promise<void> {
+    const { disk, directory } = this.#parts.node.uploads;
+    return persist(this.#parts, () => {
+      checkFreeSpace(disk, directory, data.length);
+      const pages = this.#file;
+      if (pages.pageCount === 0) toPlain(data, false);
+      pages.fill(pages.pageCount + 1, data);
+      pages.pageCount += data.length / PAGE_BYTES;
+      return Promise.resolve();
+    });
+  }
+
+  /** Tries the load once. @throws {QuorliteError} */
+  async attempt(folder: VolumeGroup, to: Omit<Publication, 'pages' | 'point'>): Promise<void> {
+    const { disk, directory } = this.#parts.node.uploads;
+    const file = this.#file;
+    checkFreeSpace(disk, directory, file.pageCount * PAGE_BYTES);
+    const decideWithOthers = (staged: StagedOperation): Promise<void> =>
+      this.#decide(folder, staged);
+    await publish(this.#parts, {
+      ...to,
+      // A copy, because another attempt needs the file again.
+      pages: {
+        pageCount: file.pageCount,
+        publish: async (place, mark) => void (await finished(writeCopy(place, file, mark))),
+      },
+      point: { settings: 0, replies: new KeptReplies() },
+      operation: { ...to.operation, decideWithOthers },
+    });
+  }
+
+  [Symbol.dispose](): void {
+    this.#pages?.[Symbol.dispose]();
+    this.#pages = null;
+  }
+
+  get #file(): PageFile {
+    this.#pages ??= makePages(this.#parts, 0);
+    return this.#pages;
+  }
+
+  async #decide(folder: VolumeGroup, { token, made, begins }: StagedOperation): Promise<void> {
+    const { table, term } = this.#parts;
+    this.made.add(made);
+    // Unlike after an operator's load, a stored journal belongs to the new content.
+    await folder.change([
+      ['UPDATE token SET holder = ? WHERE token = ?', BigInt(made), this.token],
+    ]);
+    const changes: Change[] = [
+      checkHolder(token, { term: term.number, folder: folder.id }),
+      [MARK, BigInt(begins), BigInt(made)],
+      ...decide(token, begins),
+    ];
+    const { rows } = await table.change(changes, STEP_MS).catch((error: unknown) => {
+      throw error instanceof QuorliteError && error.code === 'sql' ? moved() : error;
+    });
+    if (rows[0]?.['phase'] !== 'decided') throw moved();
+  }
+}
+
+/** Fails the transaction that decides an operation, unless the term still has its folder. */
+function checkHolder(token: string, holder: FolderHolder): Change {
+  const sql = `UPDATE operations SET phase = NULL WHERE token = ? AND NOT (${holdsFolder(holder)})`;
+  return [sql, token];
+}
