@@ -1,6 +1,6 @@
 /** What the node would allow, so that no page offers anything else. */
 
-import { isFolderDatabase } from '../src/cluster/catalog/names.ts';
+import { isMetadataDatabase } from '../src/cluster/catalog/names.ts';
 import type { Permission } from '../src/cluster/users/permission.ts';
 import type { Database, Session } from './api/cluster.ts';
 
@@ -30,13 +30,13 @@ export function actionsFor(database: Database, session: Session): DatabaseAction
   const { name, volume, protocol, isBarred = false } = database;
   const has = (permission: Permission): boolean => database.permissions.includes(permission);
   const mayManage = session.permissions.includes('databases') && !isBarred;
-  const isFolder = isFolderDatabase(name);
+  const isMetadata = isMetadataDatabase(name);
   const isFixed = name === 'main' || volume !== undefined;
   const all: readonly (readonly [DatabaseAction, boolean])[] = [
     ['Back up', has('backup')],
-    ['Load', has('load') && !isFolder],
+    ['Load', has('load') && !isMetadata],
     ['Fork', mayManage],
-    ['History', mayManage && !isFolder],
+    ['History', mayManage && !isMetadata],
     ['Copies', mayManage && !isFixed && protocol !== 'chain'],
     ['Drop', mayManage && !isFixed],
   ];

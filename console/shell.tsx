@@ -1,7 +1,7 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 
-import { isFolderDatabase } from '../src/cluster/catalog/names.ts';
+import { isMetadataDatabase } from '../src/cluster/catalog/names.ts';
 import type { History } from './history.ts';
 import logo from './logo.svg';
 import { PAGES, useRoute } from './navigation.ts';
@@ -128,12 +128,14 @@ function OfVolume({
 function NoAccess({ needs, db }: { readonly needs: Need; readonly db: string }): JSX.Element {
   const isWhole = needs === 'whole database';
   const permission = isWhole ? 'query' : needs;
-  const isFolder = permission === 'query' && isFolderDatabase(db);
+  const isMetadata = permission === 'query' && isMetadataDatabase(db);
   return (
     <div class="card">
       <Empty title="You do not have access to this page">
-        It needs the permission <code>{isFolder ? 'all' : permission}</code>
-        {permission === 'query' && !isFolder && ` for ${isWhole ? 'the whole database ' : ''}${db}`}
+        It needs the permission <code>{isMetadata ? 'all' : permission}</code>
+        {permission === 'query' &&
+          !isMetadata &&
+          ` for ${isWhole ? 'the whole database ' : ''}${db}`}
         . Ask an administrator, or sign in as another user.
       </Empty>
     </div>

@@ -8,7 +8,7 @@ import { mountProcessOf } from './processes.ts';
 const NODES = [0, 1, 2];
 const COMMAND = ['sh', '-c', 'echo started; exec sleep 86400'];
 const FLAGS = [...VOLUME, '--data', 'node', '--election-timeout', '3s'];
-const FOLDER_DATABASE = 'quorlite-volume-data';
+const METADATA_DATABASE = 'quorlite-volume-data';
 
 /** How long moving in or catching up may take. */
 const COPY_MS = 3_600_000;
@@ -86,7 +86,7 @@ export class VolumeCluster {
   }
 
   async endHistory(): Promise<void> {
-    await this.command('database', 'set', FOLDER_DATABASE, '--history', '0');
+    await this.command('database', 'set', METADATA_DATABASE, '--history', '0');
   }
 
   /** Runs a command of the CLI on the active node. */
@@ -103,7 +103,7 @@ export class VolumeCluster {
 
   async #sizesOn(at: number): Promise<string | null> {
     const q = 'SELECT count(*), sum(size) FROM inode WHERE links > 0';
-    const query = new URLSearchParams({ db: FOLDER_DATABASE, level: 'none', q }).toString();
+    const query = new URLSearchParams({ db: METADATA_DATABASE, level: 'none', q }).toString();
     const response = await fetch(`${this.#machines.url(at)}/db/query?${query}`).catch(() => null);
     return /"values":.*?\]\]/.exec((await response?.text()) ?? '')?.[0] ?? null;
   }

@@ -13,7 +13,7 @@ import { silentLogger } from '../../src/base/pure/logger.ts';
 import { resolveOptions } from '../../src/cli/options/table.ts';
 import { serveOptions } from '../../src/cli/serve/options.ts';
 import { settingsOf } from '../../src/cli/serve/serve.ts';
-import { folderDatabaseOf } from '../../src/cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../../src/cluster/catalog/names.ts';
 import { shardOf } from '../../src/database/blobs/blob-set.ts';
 import { BlobFiles } from '../../src/database/blobs/files.ts';
 import { blobIdOf } from '../../src/database/blobs/format.ts';
@@ -50,7 +50,7 @@ const node = await assembleNode({
 });
 try {
   await node.entered;
-  await inTerm(measureVolume);
+  await inTenure(measureVolume);
 } finally {
   await node.stop();
 }
@@ -67,9 +67,9 @@ async function measureVolume(open: () => Promise<VolumeStore>): Promise<void> {
   });
   const first = await open();
   await fill(first);
-  const bytes = (await first.folder.pageCount()) * PAGE_BYTES;
+  const bytes = (await first.metadata.pageCount()) * PAGE_BYTES;
   console.log(`folder's database: ${(bytes / MIB).toFixed(1)} MiB`);
-  await (await node.databases.find(folderDatabaseOf(VOLUME))).compact();
+  await (await node.databases.find(metadataDatabaseOf(VOLUME))).compact();
   first.close();
   await measure('start of a term', async () => {
     const store = await open();
@@ -84,7 +84,7 @@ async function measureVolume(open: () => Promise<VolumeStore>): Promise<void> {
 }
 
 /** Calls `use` where the node would open its volumes for an application. */
-async function inTerm(use: typeof measureVolume): Promise<void> {
+async function inTenure(use: typeof measureVolume): Promise<void> {
   const { volumes } = await node.application.share();
   const ending = new AbortController();
   const { promise: used, resolve } = Promise.withResolvers<void>();
@@ -95,8 +95,8 @@ async function inTerm(use: typeof measureVolume): Promise<void> {
       stopMs: 0,
       restarts: 0,
       check: () => volumes.check(),
-      begin: (term, signal) => {
-        const opening = { term, signal, onNotice: () => {} };
+      begin: (tenure, signal) => {
+        const opening = { tenure, signal, onNotice: () => {} };
         resolve(use(async () => (await volumes.open(opening))[0] as VolumeStore));
         return used.finally(() => ending.abort());
       },
@@ -107,7 +107,7 @@ async function inTerm(use: typeof measureVolume): Promise<void> {
   await Promise.all([used, supervising]);
 }
 
-async function fill({ folder }: VolumeStore): Promise<void> {
+async function fill({ metadata: folder }: VolumeStore): Promise<void> {
   const timeNs = BigInt(Date.now()) * 1_000_000n;
   await folder.change(ADD_BLOBS);
   for (let from = 0; from < blobs; from += BATCH_BLOBS) {

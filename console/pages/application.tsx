@@ -6,7 +6,7 @@ import {
   type ApplicationReport,
   applicationText,
   copyNotes,
-  copyStateText,
+  instanceStateText,
   isReadyStandby,
 } from '../../src/base/pure/application-report.ts';
 import { fetchJson } from '../api/http.ts';
@@ -100,7 +100,9 @@ function Hosts({
   const { state, nodes, unreachable } = report;
   const rows = nodes.map((host) => [
     host.id,
-    <span class={`badge ${TONES[copyStateText(host)] ?? 'bad'}`}>{copyStateText(host)}</span>,
+    <span class={`badge ${TONES[instanceStateText(host)] ?? 'bad'}`}>
+      {instanceStateText(host)}
+    </span>,
     host.version ?? '–',
     formatNumber(host.failures),
     <div class="wrapped">

@@ -26,7 +26,7 @@ const EXEMPT: Readonly<Record<string, readonly string[]>> = {
     'sdk/driver/file-calls',
     'server/driver/handles',
     'sqlite/pages/spill-file',
-    'volume/fuse/gate-counter',
+    'volume/fuse/awaited-counts',
     'process/writing-containers',
   ],
   'the next start makes their folders again': [

@@ -1,10 +1,10 @@
-/** Deliberate bugs in the choice of an application's active copy, and in its commits. */
+/** Deliberate bugs in the choice of an application's active instance, and in its commits. */
 
 import type { Bug } from './bug.ts';
 
 const CONNECTION = 'database/pages/page-connection.ts';
 const SUPERVISOR = 'application/supervisor/supervisor.ts';
-const TERM = 'cluster/control/term.ts';
+const TERM = 'cluster/control/tenure.ts';
 
 /** The bugs, by name. */
 export const APPLICATION_BUGS: Readonly<Record<string, Bug>> = {
@@ -44,14 +44,14 @@ export const APPLICATION_BUGS: Readonly<Record<string, Bug>> = {
   },
   'application: a deposed copy goes on': {
     story: 'script/lost-host',
-    edits: [[SUPERVISOR, '=> term.isOver(now);', '=> false;']],
+    edits: [[SUPERVISOR, '=> tenure.isOver(now);', '=> false;']],
   },
   'application: nobody vacates a lost term': {
     story: 'script/lost-host',
     edits: [
       [
         'cluster/control/watch.ts',
-        'await table.change(terms.flatMap(vacate), STEP_MS);',
+        'await table.change(tenures.flatMap(vacate), STEP_MS);',
         'throw 0;',
       ],
     ],

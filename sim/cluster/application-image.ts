@@ -79,9 +79,9 @@ export function filesOf(hasFile: boolean): SimulatedFiles {
     inventory: list,
     hashOf: () => Promise.resolve('hash'),
     write: async (asked, pieces) => {
-      const copies: Uint8Array[] = [];
-      for await (const piece of pieces) copies.push(Uint8Array.from(piece));
-      written.set(asked, copies);
+      const instances: Uint8Array[] = [];
+      for await (const piece of pieces) instances.push(Uint8Array.from(piece));
+      written.set(asked, instances);
       entries.set(asked, { kind: 'sqlite', stamp: '1' });
     },
     mark: (asked, { database, cluster }) =>

@@ -3,8 +3,10 @@
  * databases, and so does each write of an outside client.
  *
  * - An acknowledged row is there once, a refused one is not, and nothing reads a row that goes.
- * - A read has every row that its own copy has committed. If all copies run, it has every row.
- * - Once a copy has read, no earlier copy commits: not in that database, and not in another.
+ * - A read has every row that its own instance has committed. If all instances run, it has every
+ *   row.
+ * - Once an instance has read, no earlier instance commits: not in that database, and not in
+ *   another.
  */
 
 /** What the writer of a row has been told. */
@@ -12,9 +14,9 @@ export type Told = 'done' | 'refused' | 'unknown';
 
 interface Write {
   readonly database: string;
-  /** The term of its copy; 0 for an outside client, and if all copies run. */
-  readonly term: number;
-  /** The highest term that had read when the write began. */
+  /** The tenure of its instance; 0 for an outside client, and if all instances run. */
+  readonly tenure: number;
+  /** The highest tenure that had read when the write began. */
   readonly newestReader: number;
   told: Told;
 }
@@ -22,66 +24,71 @@ interface Write {
 /** The history of one run. A row is the number of its write. */
 export class ApplicationModel {
   readonly #writes: Write[] = [];
-  readonly #reads: { database: string; term: number; rows: readonly number[] }[] = [];
+  readonly #reads: { database: string; tenure: number; rows: readonly number[] }[] = [];
   #newestReader = 0;
 
   /** Returns the row of a write that begins now. */
-  begin(database: string, term: number): number {
+  begin(database: string, tenure: number): number {
     const newestReader = this.#newestReader;
-    return this.#writes.push({ database, term, newestReader, told: 'unknown' }) - 1;
+    return this.#writes.push({ database, tenure, newestReader, told: 'unknown' }) - 1;
   }
 
   end(row: number, told: Told): void {
     (this.#writes[row] as Write).told = told;
   }
 
-  /** Notes that an operator was told of a stop in `term`. That counts like a read of that term. */
-  endCopiesBefore(term: number): void {
-    this.#newestReader = Math.max(this.#newestReader, term);
+  /**
+   * Notes that an operator was told of a stop in `tenure`. That counts like a read of that tenure.
+   */
+  endInstancesBefore(tenure: number): void {
+    this.#newestReader = Math.max(this.#newestReader, tenure);
   }
 
-  /** Returns the rows that a read of the copy `term` must have if it begins now. */
-  owed(database: string, term: number): readonly number[] {
+  /** Returns the rows that a read of the instance `tenure` must have if it begins now. */
+  owed(database: string, tenure: number): readonly number[] {
     const isOwed = (write: Write): boolean =>
       write.database === database &&
       write.told === 'done' &&
-      (term === 0 || (write.term > 0 && write.term <= term));
+      (tenure === 0 || (write.tenure > 0 && write.tenure <= tenure));
     return [...this.#writes.keys()].filter((row) => isOwed(this.#writes[row] as Write));
   }
 
   /** Notes a read, and returns what is wrong with it, or null. */
   read(
-    { database, term }: { readonly database: string; readonly term: number },
+    { database, tenure }: { readonly database: string; readonly tenure: number },
     rows: readonly number[],
     owed: readonly number[],
   ): string | null {
-    this.#reads.push({ database, term, rows });
-    this.#newestReader = Math.max(this.#newestReader, term);
+    this.#reads.push({ database, tenure, rows });
+    this.#newestReader = Math.max(this.#newestReader, tenure);
     const missing = owed.find((row) => !rows.includes(row));
-    return missing === undefined ? null : `copy ${term} did not read row ${missing} of ${database}`;
+    return missing === undefined
+      ? null
+      : `copy ${tenure} did not read row ${missing} of ${database}`;
   }
 
   /** Returns what is wrong with the rows that `database` has in the end, or null. */
   judge(database: string, rows: readonly number[]): string | null {
-    for (const [row, { told, term, newestReader, ...write }] of this.#writes.entries()) {
+    for (const [row, { told, tenure, newestReader, ...write }] of this.#writes.entries()) {
       if (write.database !== database) continue;
       const count = rows.filter((one) => one === row).length;
       if (count > 1 || (told === 'done' && count === 0) || (told === 'refused' && count === 1))
         return `${database} has row ${row} (${told}) ${count} times`;
-      if (count === 1 && term > 0 && term < newestReader)
-        return `copy ${term} committed row ${row} after copy ${newestReader} had read`;
+      if (count === 1 && tenure > 0 && tenure < newestReader)
+        return `copy ${tenure} committed row ${row} after copy ${newestReader} had read`;
     }
     for (const read of this.#reads.filter((one) => one.database === database)) {
       if (read.rows.some((row, at) => rows[at] !== row))
-        return `copy ${read.term} read ${read.rows.join()}, but ${database} has ${rows.join()}`;
-      const late = rows.slice(read.rows.length).find((row) => this.#isBefore(row, read.term));
-      if (late !== undefined) return `row ${late} of an earlier copy came after copy ${read.term}`;
+        return `copy ${read.tenure} read ${read.rows.join()}, but ${database} has ${rows.join()}`;
+      const late = rows.slice(read.rows.length).find((row) => this.#isBefore(row, read.tenure));
+      if (late !== undefined)
+        return `row ${late} of an earlier copy came after copy ${read.tenure}`;
     }
     return null;
   }
 
-  #isBefore(row: number, term: number): boolean {
+  #isBefore(row: number, tenure: number): boolean {
     const write = this.#writes[row];
-    return write !== undefined && write.term > 0 && write.term < term;
+    return write !== undefined && write.tenure > 0 && write.tenure < tenure;
   }
 }

@@ -5,7 +5,7 @@
 
 import { must } from '../../src/base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../src/base/pure/errors.ts';
-import type { Term } from '../../src/cluster/control/term.ts';
+import type { Tenure } from '../../src/cluster/control/tenure.ts';
 import type { Machine, Running } from './machine.ts';
 
 /** How far a file has got. A step that ends in -ing has an unknown outcome. */
@@ -27,8 +27,8 @@ const FILES_MAX = 3;
 export class ApplicationPaths {
   readonly #steps: Step[] = [];
 
-  /** Takes a new file through its steps, on a machine whose copy has `term`. */
-  async work(machine: Machine, { node, db }: Running, term: Term): Promise<void> {
+  /** Takes a new file through its steps, on a machine whose instance has `tenure`. */
+  async work(machine: Machine, { node, db }: Running, tenure: Tenure): Promise<void> {
     if (this.#steps.length === FILES_MAX) return;
     const number = this.#steps.push('creating') - 1;
     const [from, to] = pathsOf(number);
@@ -43,16 +43,16 @@ export class ApplicationPaths {
       must(entries.get(from), () => `${from} has no placeholder`),
     );
     entries.delete(from);
-    await files.changed({ from, to, removesSource: true }, term);
+    await files.changed({ from, to, removesSource: true }, tenure);
     this.#steps[number] = 'renamed';
     if (number % 2 === 1) return;
     this.#steps[number] = 'deleting';
     entries.delete(to);
-    await files.changed({ from: to, to: null, removesSource: true }, term);
+    await files.changed({ from: to, to: null, removesSource: true }, tenure);
     this.#steps[number] = 'deleted';
   }
 
-  /** Returns what a new copy would find wrong on a machine, or null. */
+  /** Returns what a new instance would find wrong on a machine, or null. */
   async judge(machines: readonly Machine[], running: Running): Promise<string | null> {
     const { files } = await running.node.application.share();
     // An interrupted rename may have left a file on its machine, which an operator removes.

@@ -2,8 +2,8 @@ import type { Supervision } from '../../src/application/supervisor/supervisor.ts
 import { messageOf, QuorliteError } from '../../src/base/pure/errors.ts';
 import type { AssembledNode } from '../../src/node/assemble.ts';
 import type { Draw } from '../common/random.ts';
-import { APPLICATION_DATABASES, SimulatedCopy } from './application-copy.ts';
 import { MOVED_IN } from './application-image.ts';
+import { APPLICATION_DATABASES, SimulatedInstance } from './application-instance.ts';
 import { ApplicationModel } from './application-model.ts';
 import { ApplicationPaths } from './application-paths.ts';
 import type { Cluster } from './cluster.ts';
@@ -13,7 +13,7 @@ import type { Workload } from './workload.ts';
 
 const CLIENT = 'outsider';
 
-/** How long after the faults one copy must be active. A crashed one may pause for this long. */
+/** How long after the faults one instance must be active. A crashed one may pause for this long. */
 const SOON_MS = 15_000;
 
 /** An application under `quorlite run` on every machine, and a client that writes beside it. */
@@ -22,7 +22,7 @@ export class Application implements Workload {
   readonly #draw: Draw;
   readonly #model = new ApplicationModel();
   readonly #paths = new ApplicationPaths();
-  readonly #copies: SimulatedCopy[] = [];
+  readonly #instances: SimulatedInstance[] = [];
   /** The processes that supervise, each with what asks it to hand over. */
   readonly #supervising = new Map<AssembledNode, AbortController>();
   readonly #runsEverywhere: boolean;
@@ -45,8 +45,8 @@ export class Application implements Workload {
       await world.sleep(this.#draw.exponential(world.plan.thinkMs) % 5000);
       await this.#writeBeside();
       if (!this.#draw.percent(5) || !world.isWorking) continue;
-      const copy = this.#copies.findLast(({ isRunning }) => isRunning);
-      if (copy !== undefined) this.#handOver(copy.parts);
+      const instance = this.#instances.findLast(({ isRunning }) => isRunning);
+      if (instance !== undefined) this.#handOver(instance.parts);
     }
     await operating;
     world.violate('application', await world.eventually(SOON_MS, () => this.#wrongCopies()));
@@ -87,12 +87,15 @@ export class Application implements Workload {
       cutOffMs: 10_000,
       stopMs: 500,
       restarts: Infinity,
-      start: (term) => {
-        world.note(machine.id, `starts copy ${term.number}`);
+      start: (tenure) => {
+        world.note(machine.id, `starts copy ${tenure.number}`);
         world.count('application started');
-        const copy = new SimulatedCopy({ world, machine, node, draw, model: this.#model }, term);
-        this.#copies.push(copy);
-        return Promise.resolve(copy);
+        const instance = new SimulatedInstance(
+          { world, machine, node, draw, model: this.#model },
+          tenure,
+        );
+        this.#instances.push(instance);
+        return Promise.resolve(instance);
       },
     };
     const operated = this.#operator?.hostOf(machine).supervise(node, supervision) ?? supervision;
@@ -104,7 +107,7 @@ export class Application implements Workload {
     if (stopping.signal.aborted || isRepeated) this.#supervising.delete(node);
   }
 
-  #handOver({ machine, node }: SimulatedCopy['parts']): void {
+  #handOver({ machine, node }: SimulatedInstance['parts']): void {
     void machine.ask(() => Promise.resolve(this.#supervising.get(node)?.abort()));
   }
 
@@ -113,10 +116,12 @@ export class Application implements Workload {
     const draw = world.drawFor('paths');
     while (world.isWorking) {
       await world.sleep(draw.exponential(world.plan.workMs / 4) % 10_000);
-      const copy = this.#copies.findLast(({ isRunning }) => isRunning);
-      if (copy === undefined || !world.isWorking) continue;
-      const { machine } = copy.parts;
-      const outcome = await machine.ask((running) => this.#paths.work(machine, running, copy.term));
+      const instance = this.#instances.findLast(({ isRunning }) => isRunning);
+      if (instance === undefined || !world.isWorking) continue;
+      const { machine } = instance.parts;
+      const outcome = await machine.ask((running) =>
+        this.#paths.work(machine, running, instance.tenure),
+      );
       if (outcome.kind === 'error' && !(outcome.error instanceof QuorliteError))
         world.violate('application', messageOf(outcome.error));
     }
@@ -141,27 +146,27 @@ export class Application implements Workload {
     this.#model.end(row, kind);
   }
 
-  /** One copy must run, or one on each machine, and only their nodes may be active. */
+  /** One instance must run, or one on each machine, and only their nodes may be active. */
   #wrongCopies(): string | null {
     const hosts = this.#hosts;
-    const running = this.#copies
+    const running = this.#instances
       .filter(({ isRunning }) => isRunning)
       .map(({ parts }) => parts.machine);
     const active = hosts.filter((one) => one.running?.node.application.isActive === true);
     const wanted = this.#runsEverywhere ? hosts.length : 1;
     const isRight = running.length === wanted && active.length === wanted;
     if (isRight && running.every((machine) => active.includes(machine))) return null;
-    const [copies, nodes] = [running, active].map((some) => some.map(({ id }) => id).join());
-    return `copies run on [${copies}], and [${nodes}] are active`;
+    const [instances, nodes] = [running, active].map((some) => some.map(({ id }) => id).join());
+    return `copies run on [${instances}], and [${nodes}] are active`;
   }
 
-  /** The active copy must be able to commit, and its node must lead. */
+  /** The active instance must be able to commit, and its node must lead. */
   async #use(database: string): Promise<string | null> {
-    const copy = this.#copies.findLast(({ isRunning }) => isRunning);
-    if (copy === undefined) return 'no copy runs';
-    const { machine } = copy.parts;
+    const instance = this.#instances.findLast(({ isRunning }) => isRunning);
+    if (instance === undefined) return 'no copy runs';
+    const { machine } = instance.parts;
     const outcome = await machine.ask(async ({ node }) => {
-      const failure = await copy.append(database);
+      const failure = await instance.append(database);
       if (failure !== null || this.#runsEverywhere || machine.role !== 'voter') return failure;
       const leader = (await node.databases.find(database)).leader()?.id;
       return leader === machine.id ? null : `${leader} leads ${database}, and not ${machine.id}`;

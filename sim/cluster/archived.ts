@@ -4,8 +4,8 @@ import { isDeepStrictEqual } from 'node:util';
 
 import { messageOf } from '../../src/base/pure/errors.ts';
 import { chooseByName } from '../../src/cluster/archive/choose.ts';
+import { numberOf } from '../../src/cluster/archive/encrypted-store.ts';
 import { groupsIn } from '../../src/cluster/archive/holders.ts';
-import { numberOf } from '../../src/cluster/archive/sealed-store.ts';
 import type { DatabaseRecord } from '../../src/cluster/catalog/records.ts';
 import { settingsAnew } from '../../src/cluster/history/publish.ts';
 import type { DatabaseInfo } from '../../src/cluster/local/registry.ts';

@@ -3,8 +3,8 @@ import zlib from 'node:zlib';
 import { must } from '../../src/base/pure/assert.ts';
 import { equalBytes } from '../../src/base/pure/bytes.ts';
 import type { ArchiveStatus } from '../../src/cluster/archive/archiver.ts';
+import { EncryptedStore } from '../../src/cluster/archive/encrypted-store.ts';
 import { Reader } from '../../src/cluster/archive/reader.ts';
-import { SealedStore } from '../../src/cluster/archive/sealed-store.ts';
 import { ArchiveService, type ArchiveSettings } from '../../src/cluster/archive/service.ts';
 import type { ArchiveStore } from '../../src/cluster/archive/store.ts';
 import type { Creation } from '../../src/cluster/objects/object-store.ts';
@@ -203,7 +203,7 @@ export class Bucket {
   /** Opens the archive from outside, without its spares. No time passes while it is read. */
   async read(): Promise<Reader> {
     const keys = this.settings.archiveKey ? KEYS : [];
-    return await Reader.open(await SealedStore.open({ store: this.#storeFor(null), keys }));
+    return await Reader.open(await EncryptedStore.open({ store: this.#storeFor(null), keys }));
   }
 
   /** Without a process, the store answers at once and never fails. */

@@ -30,7 +30,7 @@ import { WHOLE_COPY_BUGS } from './volume/whole-bugs.ts';
 const ACTIONS = 'cluster/catalog/next-actions.ts';
 const AGENT = 'cluster/control/agent.ts';
 const CONFIGURE = 'cluster/databases/configure.ts';
-const GATE = 'database/requests/database-gate.ts';
+const GATE = 'database/requests/database-router.ts';
 const MACHINE = 'database/machine/machine.ts';
 const PAGES = 'database/replicas/page-source.ts';
 const POSITIONS = 'server/replicas/positions.ts';

@@ -17,24 +17,24 @@ export const FACT_BUGS: Readonly<Record<string, Bug>> = {
     edits: [['database/blobs/files.ts', '.filter(isBlobId)', '']],
   },
   'facts: waiting entries keep no archived blob': {
-    story: 'src/cluster/archive/blobs/keeper.test.ts',
-    edits: [['cluster/archive/blobs/keeper.ts', 'names(entries) || ', '']],
+    story: 'src/cluster/archive/blobs/upkeep.test.ts',
+    edits: [['cluster/archive/blobs/upkeep.ts', 'names(entries) || ', '']],
   },
   'facts: a waiting base keeps no archived blob': {
-    story: 'src/cluster/archive/blobs/keeper.test.ts',
-    edits: [['cluster/archive/blobs/keeper.ts', ' || names(base)', '']],
+    story: 'src/cluster/archive/blobs/upkeep.test.ts',
+    edits: [['cluster/archive/blobs/upkeep.ts', ' || names(base)', '']],
   },
   'facts: a base forgets the entries during its upload': {
-    story: 'src/cluster/archive/blobs/keeper.test.ts',
-    edits: [['cluster/archive/blobs/keeper.ts', 'waiting.base?.addAll(refs);', '']],
+    story: 'src/cluster/archive/blobs/upkeep.test.ts',
+    edits: [['cluster/archive/blobs/upkeep.ts', 'waiting.base?.addAll(refs);', '']],
   },
   'facts: an unreadable span keeps no blob': {
-    story: 'src/cluster/archive/blobs/keeper.test.ts',
-    edits: [['cluster/archive/blobs/keeper.ts', ' || this.#unread.size > 0', '']],
+    story: 'src/cluster/archive/blobs/upkeep.test.ts',
+    edits: [['cluster/archive/blobs/upkeep.ts', ' || this.#unread.size > 0', '']],
   },
   'facts: a late listing tells which blobs are named': {
-    story: 'src/cluster/archive/blobs/keeper.test.ts',
-    edits: [['cluster/archive/blobs/keeper.ts', 'reader.manifest.number < number', 'false']],
+    story: 'src/cluster/archive/blobs/upkeep.test.ts',
+    edits: [['cluster/archive/blobs/upkeep.ts', 'reader.manifest.number < number', 'false']],
   },
   'facts: a base is deleted during its upload': {
     story: 'src/cluster/archive/upkeep.test.ts',

@@ -5,7 +5,7 @@ import type { Bug } from './bug.ts';
 const BACKLOG = 'cluster/archive/backlog.ts';
 const CHANGES = 'cluster/archive/catalog-changes.ts';
 const INVENTORY = 'cluster/archive/inventory.ts';
-const SEALED = 'cluster/archive/sealed-store.ts';
+const ENCRYPTED = 'cluster/archive/encrypted-store.ts';
 const TAKE_OVER = 'cluster/archive/take-over.ts';
 const UPKEEP = 'cluster/archive/upkeep.ts';
 const RECORDER = 'database/history/recorder.ts';
@@ -45,7 +45,7 @@ export const HISTORY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'archive: a writer ignores that another was first': {
     story: 'script/late-upload',
-    edits: [[SEALED, "bytes)) === 'created'", "bytes)) !== 'unsupported'"]],
+    edits: [[ENCRYPTED, "bytes)) === 'created'", "bytes)) !== 'unsupported'"]],
   },
   'archive: a takeover calls a group whole that has ended': {
     story: 'script/early-drop',
@@ -115,7 +115,7 @@ export const HISTORY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'archive: trusts the order of a listing': {
     story: 'archive/settings',
-    edits: [[SEALED, 'all.sort((a, b) => a - b)', 'all']],
+    edits: [[ENCRYPTED, 'all.sort((a, b) => a - b)', 'all']],
   },
   'archive: trusts a store that ignores conditions': {
     story: 'script/late-overwrite',

@@ -130,7 +130,7 @@ class ModelMachine implements SimulatedMachine {
     return this.#cells.hasChanges;
   }
 
-  seal(): Uint8Array {
+  finish(): Uint8Array {
     const changes = this.#cells.takeChanges();
     const holds = this.#holdsNext;
     this.#holdsNext = false;

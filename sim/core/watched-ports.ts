@@ -73,7 +73,7 @@ export function watchMachine(
         report();
       };
     },
-    seal: () => machine.seal(),
+    finish: () => machine.finish(),
     added: (index, data) => {
       const together = executions.added(index, participant.replica?.core.currentTerm ?? 0);
       if (together > 1) watch.count('commandsTogether');

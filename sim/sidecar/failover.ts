@@ -5,7 +5,10 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 
-import type { Copy, Supervision } from '../../src/application/supervisor/supervisor.ts';
+import type {
+  ApplicationInstance,
+  Supervision,
+} from '../../src/application/supervisor/supervisor.ts';
 import { must } from '../../src/base/pure/assert.ts';
 import type { AssembledNode } from '../../src/node/assemble.ts';
 import { stepsOf } from '../../src/programs/sidecar/active/supervision.ts';
@@ -246,7 +249,7 @@ export class Failover {
     machine.start();
   }
 
-  #start(host: Host, node: AssembledNode, term: number): Copy {
+  #start(host: Host, node: AssembledNode, term: number): ApplicationInstance {
     const world = this.#world;
     const { machine, site } = host;
     world.note(machine.id, `starts copy ${term}`);

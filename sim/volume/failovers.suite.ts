@@ -13,7 +13,7 @@ import type { SqliteHabits } from './sqlite-program.ts';
 export interface MemoryVolume {
   readonly draw: Draw;
   readonly store: MemoryStore;
-  /** Begins the next term, and compares the volume with its model. */
+  /** Begins the next tenure, and compares the volume with its model. */
   readonly failOver: (limits?: Partial<VolumeLimits>) => Promise<Programs>;
 }
 
@@ -27,12 +27,12 @@ export function volumeOf(seed: number, given: SqliteHabits | null = null): Memor
     habits: given ?? drawHabits(draw),
     nowNs: () => 10n ** 18n,
   };
-  let term = 0;
+  let tenure = 0;
   const failOver = (limits: Partial<VolumeLimits> = {}) => {
     const start = parts.store.start((queued) => draw.between(0, queued));
     return Programs.start({
       ...parts,
-      term: ++term,
+      tenure: ++tenure,
       start: { ...start, limits: { ...start.limits, ...limits } },
     });
   };
@@ -43,7 +43,7 @@ export function volumeOf(seed: number, given: SqliteHabits | null = null): Memor
 export function testFailovers(seed: number): void {
   test(`a volume keeps its promise through 25 failovers, with seed ${seed}`, async () => {
     const { store, draw, failOver } = volumeOf(seed);
-    for (let term = 0; term < 25; term++) {
+    for (let tenure = 0; tenure < 25; tenure++) {
       const programs = await failOver(draw.percent(20) ? { commitPages: 12 } : {});
       store.lifetime = draw.below(draw.pick([10, 60, 200]));
       await assert.rejects(async () => {

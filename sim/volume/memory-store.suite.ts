@@ -5,8 +5,8 @@ import type { HoldKind } from '../../src/volume/core/holds.ts';
 import { MODE } from '../../src/volume/core/inode.ts';
 import { pageAt } from '../../src/volume/core/page-set.ts';
 import {
-  type FolderChange,
   type Message,
+  type MetadataChange,
   PAGE_BYTES,
   type Question,
   ROOT,
@@ -57,7 +57,7 @@ export class MemoryStore {
   #filled = new Content();
   #starts = 0;
 
-  /** Begins a term, after a failure that `survivors` of the queued messages have survived. */
+  /** Begins a tenure, after a failure that `survivors` of the queued messages have survived. */
   start(survivors: (queued: number) => number): VolumeStart {
     this.#queue.length = survivors(this.#queue.length);
     this.#drain();
@@ -158,7 +158,7 @@ export class MemoryStore {
     this.#contents.set(token, this.#of(token).resized(size));
   }
 
-  #change(change: FolderChange): void {
+  #change(change: MetadataChange): void {
     if (change.kind === 'inode') this.#inodes.set(change.inode.ino, change.inode);
     if (change.kind === 'xattrs') this.#xattrs.set(change.ino, change.xattrs);
     if (change.kind === 'remove') this.#inodes.delete(change.ino);

@@ -14,9 +14,9 @@ import {
 } from '../../src/volume/core/protocol.ts';
 import { statedBytes, viewOf } from '../../src/volume/core/sqlite-format.ts';
 import { type Shipment, VolumeQueue } from '../../src/volume/store/queue.ts';
-import { FOLDER_TABLES, storeInode } from '../../src/volume/tables/folder-schema.ts';
-import { FolderTable } from '../../src/volume/tables/folder-table.ts';
 import { volumeLimits } from '../../src/volume/tables/limits.ts';
+import { METADATA_TABLES, storeInode } from '../../src/volume/tables/metadata-schema.ts';
+import { MetadataTable } from '../../src/volume/tables/metadata-table.ts';
 import { Content } from './folder.ts';
 import { AMPLE } from './kernel.ts';
 import { Crash, ROOT_INODE } from './memory-store.suite.ts';
@@ -35,10 +35,10 @@ export class OutageStore {
   waits = 0;
   #queue: VolumeQueue;
   #scope = new Scope({ clock: this.clock, logger: silentLogger });
-  #terms = 0;
+  #tenures = 0;
   readonly #folder = new DatabaseSync(':memory:');
   readonly #databases = new Map<string, Content>();
-  readonly #table = new FolderTable(
+  readonly #table = new MetadataTable(
     {
       change: (changes: readonly Change[]) => Promise.resolve(this.#run(changes)),
       select: (...query: Change) => Promise.resolve(this.#run([query])),
@@ -49,21 +49,21 @@ export class OutageStore {
 
   constructor() {
     this.#run([
-      ...FOLDER_TABLES,
+      ...METADATA_TABLES,
       ['INSERT INTO volume (format) VALUES (1)'],
       storeInode(ROOT_INODE),
     ]);
     this.#queue = this.#newQueue();
   }
 
-  /** Kills the application, and begins a term with a majority. */
+  /** Kills the application, and begins a tenure with a majority. */
   async start(): Promise<VolumeStart> {
     this.#scope.stop(new Crash());
     this.#scope = new Scope({ clock: this.clock, logger: silentLogger });
     this.#queue = this.#newQueue();
     this.hasMajority = true;
     await this.#table.clean();
-    const tokenPrefix = `${this.#terms++}.`;
+    const tokenPrefix = `${this.#tenures++}.`;
     return {
       ...(await this.#table.summary()),
       limits: volumeLimits(),
@@ -78,7 +78,7 @@ export class OutageStore {
     if (request.kind === 'question') return await queue.answer(request.question);
     if (request.kind === 'notice') this.notices.push(request.subject);
     else queue.take(request);
-    queue.gate.onTaken(queue.newest);
+    queue.durableCount.onTaken(queue.newest);
     return await queue.room();
   }
 
@@ -89,7 +89,7 @@ export class OutageStore {
 
   /** Resolves when the proxy lets an answer pass that the application gives now. */
   async answer(): Promise<void> {
-    await this.#queue.gate.reach(this.#queue.gate.taken);
+    await this.#queue.durableCount.reach(this.#queue.durableCount.taken);
   }
 
   /** Lets time pass, and the cluster do all that it can. */

@@ -9,9 +9,9 @@ import type { VolumeModel } from './model.ts';
 import { type RecordedCall, Recording } from './recording.ts';
 import { type SqliteHabits, SqliteProgram } from './sqlite-program.ts';
 
-/** What the programs of one term run on. */
+/** What the programs of one tenure run on. */
 export interface ProgramParts {
-  readonly term: number;
+  readonly tenure: number;
   readonly store: StorePort;
   readonly start: VolumeStart;
   readonly model: VolumeModel;
@@ -40,7 +40,7 @@ export function drawHabits(draw: Draw): SqliteHabits {
   return { journalModes: draw.pick(JOURNAL_MODES), handlesFiles: draw.percent(60) };
 }
 
-/** The programs of one term on a volume. A broken promise fails an assertion. */
+/** The programs of one tenure on a volume. A broken promise fails an assertion. */
 export class Programs {
   readonly #parts: ProgramParts;
   readonly #kernel: SimulatedKernel;
@@ -52,9 +52,9 @@ export class Programs {
    * Compares the volume with the model. Another core reads it, so that the programs' starts cold.
    */
   static async start(parts: ProgramParts): Promise<Programs> {
-    const { store, start, nowNs, model, term } = parts;
+    const { store, start, nowNs, model, tenure } = parts;
     const found = await new SimulatedKernel(store, start, nowNs).readAll();
-    check(model.onFound(term, found));
+    check(model.onFound(tenure, found));
     return new Programs(parts, found);
   }
 
@@ -95,7 +95,7 @@ export class Programs {
    * the others. When the last one returns, a majority has all.
    */
   async commitTogether(commits: readonly FileCall[]): Promise<void> {
-    const { model, term, proxied } = this.#parts;
+    const { model, tenure, proxied } = this.#parts;
     const isGated = proxied?.isGated === true;
     const possible = [this.folder];
     for (const commit of commits) {
@@ -103,9 +103,9 @@ export class Programs {
       possible.push(...before.map((folder) => after(folder, commit)));
       this.#recording.folder = after(this.folder, commit);
     }
-    for (const folder of possible) model.onCall(term, folder);
+    for (const folder of possible) model.onCall(tenure, folder);
     await this.#kernel.callTogether(commits);
-    if (!isGated) check(model.onPromise(term, this.folder));
+    if (!isGated) check(model.onPromise(tenure, this.folder));
     if (proxied !== undefined && !isInsideCommit(this.folder)) proxied.onReturned();
   }
 
@@ -115,13 +115,13 @@ export class Programs {
   }
 
   async #call({ call, folder, isPromise }: RecordedCall): Promise<void> {
-    const { model, term, proxied } = this.#parts;
+    const { model, tenure, proxied } = this.#parts;
     this.#parts.beforeCall?.(call, isPromise);
-    model.onCall(term, folder);
+    model.onCall(tenure, folder);
     const result = await this.#kernel.call(call);
     if (isPromise && proxied?.isGated !== true) {
       await this.#parts.whenReturned?.();
-      check(model.onPromise(term, folder));
+      check(model.onPromise(tenure, folder));
     }
     if (proxied !== undefined && !isInsideCommit(folder)) proxied.onReturned();
     if (call.kind !== 'read') return;

@@ -127,7 +127,7 @@ for (const pageBytes of [4096, 1024])
         waits: sync === 'OFF' ? 0 : 1,
       };
 
-/** Records a story. Each `begin` makes its first files on a new volume, and starts a term. */
+/** Records a story. Each `begin` makes its first files on a new volume, and starts a tenure. */
 function record({ before, update }: Story) {
   const recording = new Recording(EMPTY_FOLDER, new Randomness(1).stream(STREAM.client, 0));
   before(recording);

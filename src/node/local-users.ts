@@ -1,7 +1,7 @@
 /** Keeps the other Unix users of a machine out of the volumes, and says where it does not. */
 
 import { hasHungUp, isRootOrOwnUser, KNOWS_LOCAL_USERS } from '../base/net/local-owner.ts';
-import { folderDatabaseOf } from '../cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../cluster/catalog/names.ts';
 import type { Users } from '../cluster/users/users.ts';
 import type { PeerScreen } from '../replication/peer/context.ts';
 import { authenticatesPeers, knowsClients } from './check.ts';
@@ -74,6 +74,6 @@ function remedyOf(
   if (!KNOWS_LOCAL_USERS) return 'Add users, and give all nodes a cluster secret';
   if (anonymous.length > 0 && users.exist) return "Take the permission all from the user '*'";
   if (!anonymous.every(checksUnixUser)) return 'Add users, or remove --allow-anonymous';
-  const close = `quorlite database set ${folderDatabaseOf(volume)} --local-users off`;
+  const close = `quorlite database set ${metadataDatabaseOf(volume)} --local-users off`;
   return isOpen ? `To leave it to root and the node's user, run: ${close}` : null;
 }

@@ -9,7 +9,7 @@ import { attachedPrefixOf } from '../process/mark.ts';
 import type { LocalMounts } from '../volume/attach/local-mounts.ts';
 import { answerMountClient } from '../volume/attach/mount-server.ts';
 import type { VolumePlugin } from '../volume/attach/plugin/volume-plugin.ts';
-import { LEASES_MAX, mountSocketIn } from '../volume/attach/protocol.ts';
+import { MOUNT_USES_MAX, mountSocketIn } from '../volume/attach/protocol.ts';
 import { foldersOf } from '../volume/mount/mounts.ts';
 import type { AssembledNode } from './assemble.ts';
 import type { NodeSettings } from './node-settings.ts';
@@ -37,7 +37,7 @@ export async function startMounts(
   const server = createServer((client) =>
     scope.spawn(answerMountClient(client, mounts, scope.signal)),
   );
-  server.maxConnections = LEASES_MAX;
+  server.maxConnections = MOUNT_USES_MAX;
   const warn = (error: unknown): void =>
     logger.warn?.('quorlite volume mount may not work on this node', { reason: messageOf(error) });
   if (process.platform === 'linux')

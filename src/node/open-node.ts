@@ -1,6 +1,6 @@
 import { messageOf, QuorliteError } from '../base/pure/errors.ts';
 import { SYSTEM_CLOCK, SystemRandom } from '../base/system/system.ts';
-import type { Access } from '../cluster/archive/sealed-store.ts';
+import type { Access } from '../cluster/archive/encrypted-store.ts';
 import { CatalogTable } from '../cluster/catalog/table.ts';
 import type { ClusterParts } from '../cluster/databases/cluster-parts.ts';
 import { NodeDatabases } from '../cluster/databases/databases.ts';

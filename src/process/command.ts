@@ -8,8 +8,8 @@ import { silentLogger } from '../base/pure/logger.ts';
 import { Scope } from '../base/system/scope.ts';
 import { SYSTEM_CLOCK } from '../base/system/system.ts';
 import { type Entrance, entering } from './entrance.ts';
-import { Keeper, type KeeperCharge } from './keeper.ts';
 import type { InstanceScope } from './members.ts';
+import { Watchdog, type WatchdogCharge } from './watchdog.ts';
 
 /** How long the command's other processes may take to end after the first has. */
 const STRAGGLERS_MS = 2000;
@@ -22,7 +22,7 @@ const SIGNALLED = 128;
 
 /** Where an instance runs: its mark, namespaces and volumes. */
 export interface InstanceSite
-  extends Entrance, Omit<InstanceScope, 'first'>, Omit<KeeperCharge, 'scope'> {
+  extends Entrance, Omit<InstanceScope, 'first'>, Omit<WatchdogCharge, 'scope'> {
   readonly mark: string;
 }
 
@@ -60,10 +60,10 @@ export function plainSite(mark: string, scratch: string | null): InstanceSite {
 export class Command {
   /**
    * Resolves with the exit code of the first process, when all others have ended too, or have
-   * outlasted their kill. `keeper` knows which.
+   * outlasted their kill. `watchdog` knows which.
    */
   readonly exited: Promise<number>;
-  readonly keeper: Keeper;
+  readonly watchdog: Watchdog;
   readonly scope: InstanceScope;
   /** Whether the command has not ended within the time that `stop` gave it. */
   isOverdue = false;
@@ -96,7 +96,7 @@ export class Command {
     this.#child = child;
     this.#line = line;
     this.scope = { mark, namespace, volumes, first: this.pid };
-    this.keeper = new Keeper({ ...line.site, scope: this.scope });
+    this.watchdog = new Watchdog({ ...line.site, scope: this.scope });
     // The exit reports a process that has not read its line.
     (child.stdio[3] as Socket).on('error', () => {}).end('\n');
     this.exited = this.#wait();
@@ -109,7 +109,7 @@ export class Command {
 
   /** Resolves when the node need no longer keep the instance's mounts alive. */
   get killed(): Promise<void> {
-    return Promise.race([this.keeper.killed, this.#abandoned.promise]);
+    return Promise.race([this.watchdog.killed, this.#abandoned.promise]);
   }
 
   /** Sends a signal to the first process. */
@@ -121,7 +121,7 @@ export class Command {
   stop(node: AbortSignal, graceMs: number): void {
     const signal = this.#line.stopSignal ?? (node.reason === 'SIGINT' ? 'SIGINT' : 'SIGTERM');
     this.#isStopping = true;
-    this.keeper.order({ to: 'first', signal });
+    this.watchdog.order({ to: 'first', signal });
     this.#timers.after(graceMs, () => {
       this.isOverdue = true;
       this.kill();
@@ -132,7 +132,7 @@ export class Command {
    * Kills all processes. No call of theirs on a volume fails before that, whatever its mount does.
    */
   kill(): void {
-    this.keeper.kill();
+    this.watchdog.kill();
     this.#timers.after(KILLED_MS, this.#abandoned.resolve);
   }
 
@@ -140,9 +140,9 @@ export class Command {
     await once(this.#child, 'exit');
     await this.#line.endJobs();
     // A shell that the command has started with may have passed no signal on.
-    this.keeper.order({ to: 'all', signal: this.#line.stopSignal ?? 'SIGTERM' });
+    this.watchdog.order({ to: 'all', signal: this.#line.stopSignal ?? 'SIGTERM' });
     if (!this.#isStopping) this.#timers.after(STRAGGLERS_MS, () => this.kill());
-    await Promise.race([this.keeper.ended, this.#abandoned.promise]);
+    await Promise.race([this.watchdog.ended, this.#abandoned.promise]);
     this.#timers.stop();
     return exitCodeOf(this.#child);
   }

@@ -1,6 +1,6 @@
 /** Decides from its mounts whether a process is in a container that was given a volume. Pure. */
 
-import { isSourceOf, SEAL_SOURCE } from './mount-sources.ts';
+import { COVER_SOURCE, isSourceOf } from './mount-sources.ts';
 import { containerKeyOf, type MountEntry } from './mount-table.ts';
 
 /** What is known about the volumes of an instance. */
@@ -40,7 +40,7 @@ export function isGivenVolume(
   if (sharesRoot && !hasOwnPids) return false;
   const isCopied = ({ point, source }: MountEntry): boolean =>
     paths.includes(point) ||
-    machine.some((one) => one.point === point && [source, SEAL_SOURCE].includes(one.source));
+    machine.some((one) => one.point === point && [source, COVER_SOURCE].includes(one.source));
   return mounts.some((mount) => {
     if (!isSourceOf(mount, mark) || !mount.isWritable) return false;
     if (sharesRoot && isCopied(mount)) return false;

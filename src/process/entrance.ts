@@ -12,7 +12,7 @@ export interface Entrance {
   readonly directory: string | null;
 }
 
-/** What a process needs to reach the data of the active copy. */
+/** What a process needs to reach the data of the active instance. */
 export type JobAccess =
   /** The mounts are visible wherever those of the node's namespace are. */
   | { readonly kind: 'machine'; readonly paths: readonly string[] }
@@ -23,7 +23,7 @@ export type JobAccess =
 /** dash calls the limit `-w`, and the other shells `-x`. */
 const SET_MARK = 'ulimit -S -x "$1" 2>/dev/null || ulimit -S -w "$1"';
 
-const AWAIT_KEEPER = 'read -r _ <&3 || exit; exec 3<&-';
+const AWAIT_WATCHDOG = 'read -r _ <&3 || exit; exec 3<&-';
 
 /**
  * Returns the words that run `words` inside an instance. With `awaitsKeeper`, the process first
@@ -37,7 +37,7 @@ export function entering(
 ): string[] {
   const steps = [];
   if (mark !== null && process.platform === 'linux') steps.push(SET_MARK);
-  if (awaitsKeeper) steps.push(AWAIT_KEEPER);
+  if (awaitsKeeper) steps.push(AWAIT_WATCHDOG);
   if (directory !== null) steps.push('cd -P "$2" || exit');
   steps.push('shift 2', 'exec "$@"');
   return [

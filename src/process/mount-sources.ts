@@ -3,7 +3,7 @@
 import type { MountEntry } from './mount-table.ts';
 
 /** The source of the read-only mount that covers the bare folder of a volume. */
-export const SEAL_SOURCE = 'quorlite-seal';
+export const COVER_SOURCE = 'quorlite-seal';
 
 /** Whether a mount is a volume. Dead mounts of release 0.6 can lack the subtype. */
 export function isVolumeMount({ type, source }: MountEntry): boolean {

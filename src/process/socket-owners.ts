@@ -7,7 +7,7 @@ import path from 'node:path';
 
 import { markIn } from './mark.ts';
 import { InstanceMembers, type InstanceScope } from './members.ts';
-import { isVolumeMount, SEAL_SOURCE } from './mount-sources.ts';
+import { COVER_SOURCE, isVolumeMount } from './mount-sources.ts';
 import { type MountEntry, readMountTable } from './mount-table.ts';
 import { allProcesses, readProcess, withDescendants } from './processes.ts';
 import { unlessStuck } from './stuck.ts';
@@ -102,7 +102,7 @@ async function bareFileOf(
 /** Returns how the places of the files in a bare folder begin, and of those that were set aside. */
 function barePlacesOf(folder: string): string[] {
   const disk = readMountTable('self')
-    .filter((mount) => !isVolumeMount(mount) && mount.source !== SEAL_SOURCE)
+    .filter((mount) => !isVolumeMount(mount) && mount.source !== COVER_SOURCE)
     .filter(({ point }) => `${folder}/`.startsWith(path.join(point, '/')))
     .sort((a, b) => a.point.length - b.point.length)
     .at(-1);

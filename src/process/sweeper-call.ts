@@ -18,7 +18,7 @@ export interface SweepOrder {
 export const MOUNT_HOLD = 3;
 
 /**
- * Returns the sweeper's variables. As arguments, its paths would make `pkill -f` match a keeper.
+ * Returns the sweeper's variables. As arguments, its paths would make `pkill -f` match a watchdog.
  */
 export function sweeperEnvironment(
   subject: object,

@@ -1,6 +1,6 @@
 /**
  * A volume that was mounted without a command has users that nobody has named. They are never
- * killed, and a call of theirs that waits when the term ends must not fail either: it hangs until
+ * killed, and a call of theirs that waits when the tenure ends must not fail either: it hangs until
  * its process is killed.
  */
 
@@ -14,7 +14,7 @@ export function unknownCallersFile(scratch: string): string {
   return `${scratch}/unknown-callers`;
 }
 
-/** The threads that may wait for the volumes of a term that has ended. */
+/** The threads that may wait for the volumes of a tenure that has ended. */
 export class UnknownCallers {
   readonly #areExpected: boolean;
   #waiting: ReadonlySet<number> | null = null;

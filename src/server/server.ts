@@ -31,7 +31,7 @@ import { userRoutes } from './admin/user-routes.ts';
 import { volumeRoutes, type VolumeRoutesOptions } from './admin/volume-routes.ts';
 import { changeRoutes } from './changes/routes.ts';
 import { ChangeSockets } from './changes/sockets.ts';
-import { Gate, type GateOptions } from './common/gate.ts';
+import { AccessCheck, type AccessCheckOptions } from './common/access-check.ts';
 import { InFlight } from './common/in-flight.ts';
 import { hranaRoutes } from './hrana/routes.ts';
 import { HranaSockets, isWebSocket } from './hrana/sockets.ts';
@@ -70,7 +70,7 @@ import { WriteQueues } from './rqlite/write-queues.ts';
 export { DEFAULT_HTTP_LIMITS, type HttpLimits } from './http/limits.ts';
 
 /** The settings and dependencies of the HTTP server. */
-export interface HttpServerOptions extends GateOptions {
+export interface HttpServerOptions extends AccessCheckOptions {
   /** The user store that the `/users` routes modify. */
   readonly directory: UserDirectory;
   readonly databases: DatabaseRegistry;
@@ -149,7 +149,7 @@ export class HttpServer {
     this.#bodies = new BodyReader(limits.bodyBytesMax, this.#budget);
     this.#queues = new WriteQueues(options.writeQueue, logger);
     const inFlight = new InFlight(limits.inFlightMax);
-    const gate = new Gate(options);
+    const accessCheck = new AccessCheck(options);
     this.inFlight = inFlight;
     this.routes = tracedRoutes({
       ...new DataRoutes({ answers, databases, inFlight, queues: this.#queues }).routes,
@@ -162,7 +162,7 @@ export class HttpServer {
         application: options.applicationControl,
       }),
       ...backupRoutes({ answers, logger }),
-      ...changeRoutes({ answers, gate, subscribers: this.#subscribers }),
+      ...changeRoutes({ answers, accessCheck, subscribers: this.#subscribers }),
       ...tursoRoutes({ answers, subscribers: this.#subscribers }),
       ...libsqlRoutes(answers, databases),
       ...databaseRoutes(databases, answers),
@@ -180,7 +180,7 @@ export class HttpServer {
       ...consoleRoutes({ answers, databases, asksUsers }),
       ...otherRoutes(answers),
     });
-    const shared = { databases, gate, warnings: new ParameterWarningLog(logger) };
+    const shared = { databases, accessCheck, warnings: new ParameterWarningLog(logger) };
     this.#router = new Router({ ...shared, routes: this.routes, answers, logger, measures });
     this.#changeSockets = new ChangeSockets({ ...shared, subscribers: this.#subscribers });
     const tracker = this.#tracker;

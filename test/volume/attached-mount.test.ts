@@ -208,7 +208,7 @@ test('no waiting call fails: known users are killed, and the calls of others han
   await holds(home, 'test -e up');
   await machines.kill(1);
   await holds(home, "touch go; test $(pgrep -cf '^mkdir .*waits') = 3");
-  // The node's keeper must end the command even if its own parent cannot.
+  // The node's watchdog must end the command even if its own parent cannot.
   command.signal('SIGSTOP');
   await machines.kill(0);
   await holds(home, "! pgrep -f '^mkdir .*shop'");

@@ -8,12 +8,12 @@ export const DAMAGED_ARCHIVE_BUGS: Readonly<Record<string, Bug>> = {
     story: 'objects/repairs',
     edits: [
       [CHECKS, ' && this.#isMended;', ';'],
-      ['cluster/archive/blobs/keeper.ts', '=== this.#log.output.store.alterations', '!== null'],
+      ['cluster/archive/blobs/upkeep.ts', '=== this.#log.output.store.alterations', '!== null'],
     ],
   },
   'damaged archive: an altered range is not uploaded again': {
     story: 'objects/sizes',
-    edits: [['cluster/archive/blobs/keeper.ts', ' || isAltered(range)', '']],
+    edits: [['cluster/archive/blobs/upkeep.ts', ' || isAltered(range)', '']],
   },
   'damaged archive: sizes are not compared': {
     story: 'objects/sizes',

@@ -1,12 +1,12 @@
-/** Deliberate bugs in the terms and holders of attached volumes. */
+/** Deliberate bugs in the tenures and holders of attached volumes. */
 
 import type { Bug } from '../bug.ts';
 
-const ATTACHMENTS = 'volume/service/terms/attachments.ts';
-const CLAIM = 'volume/service/terms/volume-claim.ts';
-const REFUSALS = 'volume/service/terms/refusals.ts';
+const ATTACHMENTS = 'volume/service/tenures/attachments.ts';
+const CLAIM = 'volume/service/tenures/volume-claim.ts';
+const REFUSALS = 'volume/service/tenures/refusals.ts';
 const STAGING = 'cluster/control/staging.ts';
-const TERMS = 'cluster/catalog/terms.ts';
+const TENURES = 'cluster/catalog/tenures.ts';
 const VOLUMES = 'volume/service/volumes.ts';
 const WATCH = 'cluster/control/watch.ts';
 
@@ -22,19 +22,23 @@ export const ATTACH_BUGS: Readonly<Record<string, Bug>> = {
       [
         ATTACHMENTS,
         'await this.#awaitVacancy(request, holder);',
-        'if ((await this.#parts.watch.claimsOf(holder)).length === 0) return term;' +
+        'if ((await this.#parts.watch.claimsOf(holder)).length === 0) return tenure;' +
           'await this.#awaitVacancy(request, holder);',
       ],
     ],
   },
   'attach: a claim ignores the terms since its node looked': {
     story: 'attach/refusals',
-    edits: [['cluster/catalog/volume-terms.ts', '} = ?3`', '} >= ?3`']],
+    edits: [['cluster/catalog/volume-tenures.ts', '} = ?3`', '} >= ?3`']],
   },
   'attach: each volume counts its own terms': {
     story: 'attach/passing',
     edits: [
-      [TERMS, 'volume_terms SELECT ?1, ${NEWEST}', "volume_terms SELECT ?1, ${termOf('?1')} + 1"],
+      [
+        TENURES,
+        'volume_terms SELECT ?1, ${NEWEST}',
+        "volume_terms SELECT ?1, ${tenureOf('?1')} + 1",
+      ],
     ],
   },
   'attach: run uses an attached volume': {
@@ -47,7 +51,7 @@ export const ATTACH_BUGS: Readonly<Record<string, Bug>> = {
   },
   'attach: a term of run takes all volumes': {
     story: 'attach/passing',
-    edits: [[TERMS, " AND NOT ${isAttached('volume')}`,", '`,']],
+    edits: [[TENURES, " AND NOT ${isAttached('volume')}`,", '`,']],
   },
   'attach: begins beside an older release': {
     story: 'attach/upgrade',
@@ -111,7 +115,7 @@ export const ATTACH_BUGS: Readonly<Record<string, Bug>> = {
     story: 'attach/neighbors',
     edits: [
       [
-        'cluster/control/term.ts',
+        'cluster/control/tenure.ts',
         'fencedBy(catalog, this.subject)',
         '[...catalog.fenced.values()]',
       ],
@@ -122,8 +126,8 @@ export const ATTACH_BUGS: Readonly<Record<string, Bug>> = {
     edits: [
       [
         'volume/past/kept-databases.ts',
-        'skipTerm({ subject, number })',
-        "[subject, ''].flatMap((one) => skipTerm({ subject: one, number }))",
+        'skipTenure({ subject, number })',
+        "[subject, ''].flatMap((one) => skipTenure({ subject: one, number }))",
       ],
     ],
   },
@@ -137,10 +141,10 @@ export const ATTACH_BUGS: Readonly<Record<string, Bug>> = {
   },
   'attach: a recovery repeats terms': {
     story: 'attach/recover',
-    edits: [['cluster/databases/recovery.ts', '...terms, ', '']],
+    edits: [['cluster/databases/recovery.ts', '...tenures, ', '']],
   },
   'attach: a cluster from the archive repeats terms': {
     story: 'attach/archive',
-    edits: [['cluster/archive/restore-cluster.ts', 'names.some(isFolderDatabase)', 'false']],
+    edits: [['cluster/archive/restore-cluster.ts', 'names.some(isMetadataDatabase)', 'false']],
   },
 };

@@ -8,7 +8,7 @@ export interface Observed extends Disposable {
   readonly folders: ReadonlySet<Folder>;
 }
 
-type OnFolder = (term: number, folder: Folder, isCertain: boolean) => void;
+type OnFolder = (tenure: number, folder: Folder, isCertain: boolean) => void;
 
 /**
  * The files that one volume may have. A creation, a restore and an undo each give its folder a new
@@ -19,8 +19,8 @@ export class VolumeContents {
   readonly #observed = new Set<Set<Folder>>();
   /** What the next group may begin with. */
   #expected: ReadonlySet<Folder> = new Set();
-  /** The folders since the last promise of the latest term. */
-  #latest = { term: 0, folders: new Set<Folder>() };
+  /** The folders since the last promise of the latest tenure. */
+  #latest = { tenure: 0, folders: new Set<Folder>() };
 
   /** Call it before such a request. A holder must have read the result of the one before. */
   expect(folders: ReadonlySet<Folder>): void {
@@ -39,9 +39,9 @@ export class VolumeContents {
     return model;
   }
 
-  readonly #onFolder: OnFolder = (term, folder, isCertain) => {
-    if (term < this.#latest.term) return;
-    if (isCertain) this.#latest = { term, folders: new Set() };
+  readonly #onFolder: OnFolder = (tenure, folder, isCertain) => {
+    if (tenure < this.#latest.tenure) return;
+    if (isCertain) this.#latest = { tenure, folders: new Set() };
     for (const folders of [this.#latest.folders, ...this.#observed]) folders.add(folder);
   };
 }
@@ -55,18 +55,18 @@ class ObservedModel extends VolumeModel {
     for (const folder of first) super.onCall(0, folder);
   }
 
-  override onFound(term: number, found: Folder): string | null {
-    this.#onFolder(term, found, true);
-    return super.onFound(term, found);
+  override onFound(tenure: number, found: Folder): string | null {
+    this.#onFolder(tenure, found, true);
+    return super.onFound(tenure, found);
   }
 
-  override onCall(term: number, folder: Folder): void {
-    this.#onFolder(term, folder, false);
-    super.onCall(term, folder);
+  override onCall(tenure: number, folder: Folder): void {
+    this.#onFolder(tenure, folder, false);
+    super.onCall(tenure, folder);
   }
 
-  override onPromise(term: number, folder: Folder): string | null {
-    this.#onFolder(term, folder, true);
-    return super.onPromise(term, folder);
+  override onPromise(tenure: number, folder: Folder): string | null {
+    this.#onFolder(tenure, folder, true);
+    return super.onPromise(tenure, folder);
   }
 }

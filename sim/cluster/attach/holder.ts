@@ -5,7 +5,7 @@ import { Serial } from '../../../src/base/system/serial.ts';
 import { sleep, whenAborted } from '../../../src/base/system/waiting.ts';
 import type { AssembledNode } from '../../../src/node/assemble.ts';
 import type { VolumeLimits } from '../../../src/volume/core/protocol.ts';
-import type { Attachment } from '../../../src/volume/service/terms/attachments.ts';
+import type { Attachment } from '../../../src/volume/service/tenures/attachments.ts';
 import { Programs } from '../../volume/programs.ts';
 import type { Recording } from '../../volume/recording.ts';
 import { insertOf } from '../../volume/sqlite-program.ts';
@@ -14,7 +14,7 @@ import type { World } from '../world.ts';
 import type { AttachModel, Held } from './model.ts';
 
 /** What a holder runs on. */
-export interface HolderParts extends Pick<Attachment, 'store' | 'term' | 'release'> {
+export interface HolderParts extends Pick<Attachment, 'store' | 'tenure' | 'release'> {
   readonly world: World;
   readonly model: AttachModel;
   readonly machine: Machine;
@@ -28,10 +28,12 @@ const ENDINGS =
 /** No call waits longer than the faults last, and one request that times out. */
 const CALL_MS = 150_000;
 
-/** The programs of one term on a volume. Their first act is to compare all files with the model. */
+/**
+ * The programs of one tenure on a volume. Their first act is to compare all files with the model.
+ */
 export class Holder implements Held {
   readonly volume: string;
-  readonly term: number;
+  readonly tenure: number;
   readonly machine: Machine;
   /** How many calls have got `ENOSPC`. */
   refusals = 0;
@@ -46,9 +48,9 @@ export class Holder implements Held {
     const { store } = parts;
     this.#parts = parts;
     this.volume = store.name;
-    this.term = parts.term;
+    this.tenure = parts.tenure;
     this.machine = parts.machine;
-    parts.world.note(this.machine.id, `holds ${this.volume} in term ${this.term}`);
+    parts.world.note(this.machine.id, `holds ${this.volume} in term ${this.tenure}`);
     void whenAborted(store.ended).then(() => this.#onEnded(store.ended.reason));
   }
 
@@ -57,7 +59,7 @@ export class Holder implements Held {
     return !store.ended.aborted && this.machine.running?.node === node;
   }
 
-  /** Like the next two, it returns whether it has finished before the end of the term. */
+  /** Like the next two, it returns whether it has finished before the end of the tenure. */
   read(): Promise<boolean> {
     return this.#use(() => Promise.resolve());
   }
@@ -100,7 +102,7 @@ export class Holder implements Held {
     return this.#calls.run(async () => {
       if (!this.isLive) return false;
       const timer = world.clock.after(CALL_MS, () => {
-        world.violate('available', `a call of term ${this.term} does not return`);
+        world.violate('available', `a call of term ${this.tenure} does not return`);
         void this.release();
       });
       const { kind } = await this.machine.ask(() => abortable(judged, store.ended));
@@ -110,16 +112,16 @@ export class Holder implements Held {
   }
 
   async #start(): Promise<Programs> {
-    const { world, model, machine, node, store, term } = this.#parts;
-    const contents = model.contentsOf(this.volume).modelOf(store.folder.id);
+    const { world, model, machine, node, store, tenure } = this.#parts;
+    const contents = model.contentsOf(this.volume).modelOf(store.metadata.id);
     const start = await store.start();
     const programs = await Programs.start({
-      term,
+      tenure,
       store,
       model: contents,
       start: { ...start, limits: { ...start.limits, ...this.limits } },
       habits: must(world.plan.volume, () => 'The plan has no habits'),
-      draw: world.drawFor(`holder ${term}`),
+      draw: world.drawFor(`holder ${tenure}`),
       nowNs: () => BigInt(Math.floor(node.clock.calendar())) * 1_000_000n,
       onNoSpace: () => this.#onNoSpace(),
       whenReturned: () => (machine.lifetime?.time === world.now ? null : sleep(node.clock, 0)),
@@ -140,7 +142,7 @@ export class Holder implements Held {
 
   #onEnded(reason: unknown): void {
     const { world, model } = this.#parts;
-    world.note(this.machine.id, `ends term ${this.term}: ${messageOf(reason)}`);
+    world.note(this.machine.id, `ends term ${this.tenure}: ${messageOf(reason)}`);
     this.#checkEnding(reason);
     if (!this.#isReleased) model.onTaken(this, messageOf(reason));
   }

@@ -2,7 +2,7 @@
  * The promise of docs/protect/attached-volumes.md, for `quorlite run` too:
  *
  * - Each holder finds all that earlier ones were promised, and those are promised nothing more.
- * - No two holders have one term, and a later request gets a later term.
+ * - No two holders have one tenure, and a later request gets a later tenure.
  * - Only a fault, or a force or a restore of its own volume, takes a volume from its holder.
  * - A holder that has a successor stops within its cut-off.
  */
@@ -27,7 +27,7 @@ const NEWS_MS = 500;
 /** What the model knows of a holder. */
 export interface Held {
   readonly volume: string;
-  readonly term: number;
+  readonly tenure: number;
   readonly machine: Machine;
   /** Whether its process runs, and would answer a file call. */
   readonly isLive: boolean;
@@ -48,7 +48,7 @@ export class AttachModel {
     this.#world = world;
   }
 
-  get newestTerm(): number {
+  get newestTenure(): number {
     return Math.max(0, ...this.#holders.keys());
   }
 
@@ -71,18 +71,18 @@ export class AttachModel {
     return { [Symbol.dispose]: () => (taking.endedMs = this.#world.now) };
   }
 
-  /** A node has got a volume, for which it has asked when `newestTerm` was `after`. */
+  /** A node has got a volume, for which it has asked when `newestTenure` was `after`. */
   onHeld(holder: Held, after: number): void {
-    const { volume, term } = holder;
-    if (term <= after || this.#holders.has(term))
-      this.#world.violate('holders', `${volume} got the term ${term}, which is not new`);
+    const { volume, tenure } = holder;
+    if (tenure <= after || this.#holders.has(tenure))
+      this.#world.violate('holders', `${volume} got the term ${tenure}, which is not new`);
     for (const other of this.#holders.values()) {
       if (other.volume !== volume || !other.isLive) continue;
-      const earlier = other.term < term ? other : holder;
+      const earlier = other.tenure < tenure ? other : holder;
       this.onTaken(earlier, 'it has a successor');
       this.#expectStop(earlier);
     }
-    this.#holders.set(term, holder);
+    this.#holders.set(tenure, holder);
   }
 
   /** A holder has lost its volume against its will. */

@@ -71,7 +71,7 @@ export async function fill(
   await order(scene, `unlimit ${volume}`, (all) => all.management.set(volume, { maxBytes: null }));
 }
 
-/** Waits until a term that begins from now on has read a volume. */
+/** Waits until a tenure that begins from now on has read a volume. */
 export async function reread(scene: AttachScene, volume: string): Promise<void> {
   await scene.expectSoon(`no node can read ${volume}`, async () => {
     const answer = await scene.attach(scene.draw.pick(scene.hosts), volume, { wait: true });

@@ -3,7 +3,7 @@ import { must } from '../../../src/base/pure/assert.ts';
 import { QuorliteError } from '../../../src/base/pure/errors.ts';
 import { whenAborted } from '../../../src/base/system/waiting.ts';
 import type { AssembledNode } from '../../../src/node/assemble.ts';
-import type { AttachOptions } from '../../../src/volume/service/terms/attachments.ts';
+import type { AttachOptions } from '../../../src/volume/service/tenures/attachments.ts';
 import type { Volumes } from '../../../src/volume/service/volumes.ts';
 import type { VolumeStore } from '../../../src/volume/store/store.ts';
 import type { Answer } from '../cluster.ts';
@@ -80,7 +80,7 @@ export class AttachScene extends ScriptSteps implements Disposable {
   }
 
   async attach(machine: Machine, volume: string, wish: Wish = {}): Promise<Answer<Holder>> {
-    const after = this.model.newestTerm;
+    const after = this.model.newestTenure;
     using _taking = wish.force === true ? this.model.allowTaking(volume) : null;
     const what = `attach ${volume} ${JSON.stringify(wish)}`;
     const answer = await this.ask(machine, what, async ({ attachments }, node) => {
@@ -171,10 +171,10 @@ export class AttachScene extends ScriptSteps implements Disposable {
   async #supervisionOf(machine: Machine, node: AssembledNode): Promise<Supervision> {
     const { volumes } = await node.application.share();
     let stores: readonly VolumeStore[] = [];
-    const start: Supervision['start'] = ({ number: term }) => {
+    const start: Supervision['start'] = ({ number: tenure }) => {
       const store = must(stores[0], () => 'The volume is not open');
       const release = (): Promise<void> => Promise.resolve(store.close());
-      this.#add({ store, term, release, machine, node }, 0);
+      this.#add({ store, tenure, release, machine, node }, 0);
       const exited = whenAborted(store.ended).then(() => null);
       return Promise.resolve({ exited, stop: () => store.close() });
     };
@@ -184,8 +184,8 @@ export class AttachScene extends ScriptSteps implements Disposable {
       stopMs: 500,
       restarts: Infinity,
       check: () => volumes.check(),
-      begin: async (term, signal) => {
-        stores = await volumes.open({ term, signal, onNotice: () => {} });
+      begin: async (tenure, signal) => {
+        stores = await volumes.open({ tenure, signal, onNotice: () => {} });
       },
       start,
       idle: start,

@@ -2,9 +2,9 @@
 
 import { ApplicationControl } from '../../../src/application/supervisor/control.ts';
 import { must } from '../../../src/base/pure/assert.ts';
-import { folderDatabaseOf } from '../../../src/cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../../../src/cluster/catalog/names.ts';
 import { noteFormat } from '../../../src/cluster/catalog/transitions.ts';
-import type { VolumeMode } from '../../../src/cluster/catalog/volume-terms.ts';
+import type { VolumeMode } from '../../../src/cluster/catalog/volume-tenures.ts';
 import { portOf } from '../../../src/node/node-port.ts';
 import { NodeHost } from '../../../src/replication/host/node-host.ts';
 import { TOPIC } from '../../../src/replication/replica/topics.ts';
@@ -49,7 +49,7 @@ export async function refuse(scene: AttachScene): Promise<void> {
   const answers = await Promise.all(scene.hosts.map((machine) => scene.attach(machine, 'shop')));
   const granted = answers.filter(({ kind }) => kind === 'done').map(valueOf);
   scene.expect(granted.length === 1, `${granted.length} of three callers have the volume`);
-  scene.expect(granted[0]?.term === forced.term + 1, 'a caller has displaced another');
+  scene.expect(granted[0]?.tenure === forced.tenure + 1, 'a caller has displaced another');
 }
 
 /** A caller that goes away at any moment, and a process that dies, leave no holder. */
@@ -186,7 +186,7 @@ export async function spareNeighbors(scene: AttachScene): Promise<void> {
   await dropAndUndo(scene, 'shop');
   await scene.expectCommit(...neighbors);
 
-  using _stuck = scene.delayHeaders(folderDatabaseOf('shop'), 60_000);
+  using _stuck = scene.delayHeaders(metadataDatabaseOf('shop'), 60_000);
   void scene.attach(machine, 'shop');
   await scene.pause(500);
   const startedMs = world.now;
@@ -240,7 +240,7 @@ export async function upgrade(scene: AttachScene): Promise<void> {
   await scene.hold(scene.first, 'shop');
 }
 
-/** The survivor has the headers and the files of terms that its catalog has missed. */
+/** The survivor has the headers and the files of tenures that its catalog has missed. */
 export async function recoverBehind(scene: AttachScene): Promise<void> {
   await scene.create('shop');
   const { leader, one } = scene.cast;

@@ -50,11 +50,11 @@ export async function replaceHolders(scene: AttachScene): Promise<void> {
   for (const kind of ['kill', 'power'] as const) {
     const { leader, one, other } = scene.cast;
     await scene.hold(one, kind);
-    // A question covers only the terms that had begun before it.
+    // A question covers only the tenures that had begun before it.
     await scene.pause(500);
     const outage = scene.inject(kind, one, 2 * silenceMs);
     await world.sleep(REPLACED_MS + (kind === 'power' ? silenceMs : 0));
-    const holding = scene.partsOf(leader).agent.catalog.volumeTerms.get(kind);
+    const holding = scene.partsOf(leader).agent.catalog.volumeTenures.get(kind);
     scene.expect(holding?.node === null, `${one.id} is dead, and keeps the volume ${kind}`);
     await scene.hold(other, kind, { wait: true });
     await outage;

@@ -26,7 +26,7 @@ export const BLOB_BUGS: Readonly<Record<string, Bug>> = {
     edits: [
       [
         'replication/host/snapshots/snapshot-receiver.ts',
-        'this.#port.fetchAttachments(path)',
+        'this.#port.fetchEntryBlobs(path)',
         'null',
       ],
     ],
@@ -104,12 +104,16 @@ export const BLOB_BUGS: Readonly<Record<string, Bug>> = {
   'blobs: a death is noted too early': {
     story: 'blobs/expiry',
     edits: [
-      ['volume/tables/folder-table.ts', 'noteDeaths(writtenIndex)', 'noteDeaths(writtenIndex - 1)'],
+      [
+        'volume/tables/metadata-table.ts',
+        'noteDeaths(writtenIndex)',
+        'noteDeaths(writtenIndex - 1)',
+      ],
     ],
   },
   'blobs: rows are pruned too early': {
     story: 'blobs/expiry',
-    edits: [[UPKEEP, 'await oldestKept(folder.id)', 'folder.writtenIndex']],
+    edits: [[UPKEEP, 'await oldestKept(metadata.id)', 'metadata.writtenIndex']],
   },
   'blobs: a dead blob is appended to': {
     story: 'blobs/regrown',
@@ -157,7 +161,7 @@ export const BLOB_BUGS: Readonly<Record<string, Bug>> = {
   },
   'blobs: a read does not follow a rewrite': {
     story: 'blobs/slow-read',
-    edits: [['volume/tables/folder-table.ts', 'present?.ref.id === ref.id', 'true']],
+    edits: [['volume/tables/metadata-table.ts', 'present?.ref.id === ref.id', 'true']],
   },
   'blobs: pruning wakes an idle volume': {
     story: 'blobs/idle',

@@ -33,11 +33,12 @@ export async function fillInTurn(scene: BlobScene): Promise<void> {
   await expectTaken(scene, unlink('two'));
   await expectRefused(scene, append('one', UPLOAD_BYTES));
 
-  const termOf = (): number => scene.partsOf(active).agent.catalog.active.term;
-  const term = termOf();
+  const tenureOf = (): number => scene.partsOf(active).agent.catalog.active.term;
+  const tenure = tenureOf();
   await leaveFree(scene, scene.cluster.members, FREE_BYTES.files);
   await scene.world.sleep(SETTLE_MS);
-  if (termOf() !== term) scene.world.violate('volume', 'the application moved between full nodes');
+  if (tenureOf() !== tenure)
+    scene.world.violate('volume', 'the application moved between full nodes');
   await leaveFree(scene, others, Infinity);
   await scene.expect(async () => ((await scene.active()) === active ? 'it has not moved' : null));
   await expectTaken(scene, upload('four'));

@@ -2,7 +2,7 @@ import { AssertionError, must } from '../../../src/base/pure/assert.ts';
 import { messageOf } from '../../../src/base/pure/errors.ts';
 import type { GroupId } from '../../../src/base/pure/ids.ts';
 import { sleep } from '../../../src/base/system/waiting.ts';
-import { folderDatabaseOf } from '../../../src/cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../../../src/cluster/catalog/names.ts';
 import { type BlobRef, storedAt } from '../../../src/database/blobs/format.ts';
 import { timeText } from '../../../src/database/history/moment.ts';
 import { directoryOf } from '../../common/mounted-disk.ts';
@@ -13,9 +13,9 @@ import { recover } from '../recover.ts';
 import { ScriptSteps } from '../scripted/steps.ts';
 import type { States } from '../states.ts';
 import type { VolumeApplication } from '../volume/application.ts';
-import type { VolumeCopy } from '../volume/copy.ts';
 import { exportedFolder } from '../volume/exported.ts';
 import { VOLUME } from '../volume/folders.ts';
+import type { VolumeInstance } from '../volume/instance.ts';
 import { collect, type VolumeOperator } from '../volume/restores.ts';
 import { startIdle } from '../volume/scripted-application.ts';
 import { blobFilesOf, type BlobModel, type LiveNode } from './model.ts';
@@ -23,7 +23,7 @@ import type { Program } from './programs.ts';
 import { BlobWatch } from './watch.ts';
 
 /** The name of the folder's database. */
-export const FOLDER: string = folderDatabaseOf(VOLUME);
+export const FOLDER: string = metadataDatabaseOf(VOLUME);
 
 /** How long the nodes may take to fetch or to delete blobs. */
 const SOON_MS = 60_000;
@@ -41,7 +41,7 @@ interface SceneParts {
   readonly application: VolumeApplication;
 }
 
-/** The steps of the stories about blobs. Each new term reads all files, and compares them. */
+/** The steps of the stories about blobs. Each new tenure reads all files, and compares them. */
 export class BlobScene extends ScriptSteps {
   readonly watch: BlobWatch;
   readonly model: BlobModel;
@@ -81,10 +81,10 @@ export class BlobScene extends ScriptSteps {
 
   /** Returns the present group of the folder's database. */
   async group(): Promise<GroupId> {
-    return (await this.#copy()).parts.store.folder.id;
+    return (await this.#copy()).parts.store.metadata.id;
   }
 
-  /** Runs programs in turn. Only the end of its term may interrupt one. */
+  /** Runs programs in turn. Only the end of its tenure may interrupt one. */
   async run(...programs: readonly Program[]): Promise<void> {
     const { world, draw } = this;
     for (const program of programs) {
@@ -109,7 +109,7 @@ export class BlobScene extends ScriptSteps {
     return this.world.clock.calendar() - 50;
   }
 
-  /** Ends the term, so that the next one reads all files. */
+  /** Ends the tenure, so that the next one reads all files. */
   async reread(): Promise<void> {
     const copy = await this.#copy();
     copy.stop(0);
@@ -207,7 +207,7 @@ export class BlobScene extends ScriptSteps {
 
   /** Waits until a machine has applied all changes of the folder. */
   async catchUp(machine: Machine): Promise<void> {
-    const { writtenIndex } = (await this.#copy()).parts.store.folder;
+    const { writtenIndex } = (await this.#copy()).parts.store.metadata;
     await this.expect(async () => {
       const outcome = await machine.ask(
         async ({ node }) => (await node.databases.find(FOLDER)).status().appliedIndex,
@@ -236,7 +236,7 @@ export class BlobScene extends ScriptSteps {
     this.world.violate('blobs', await this.world.eventually(SOON_MS, look));
   }
 
-  async #copy(): Promise<VolumeCopy> {
+  async #copy(): Promise<VolumeInstance> {
     return must(await this.#application.idleCopy(), () => 'No copy runs');
   }
 }

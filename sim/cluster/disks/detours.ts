@@ -33,7 +33,7 @@ export async function expectDetours(clients: DiskClients, sick: Machine): Promis
 
 /** Complains if a node tells the others that it could take the application over. */
 export function offerOf({ id, running }: Machine): string | null {
-  return running?.node.application.copy?.obstacle === null ? `${id} offers to take over` : null;
+  return running?.node.application.instance?.obstacle === null ? `${id} offers to take over` : null;
 }
 
 async function expectChains(clients: DiskClients, sick: Machine): Promise<void> {

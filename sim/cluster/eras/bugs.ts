@@ -136,7 +136,7 @@ export const ERA_BUGS: Readonly<Record<string, Bug>> = {
   },
   'eras: a lost position is accepted': {
     story: 'script/lost-index',
-    edits: [['database/requests/database-gate.ts', 'from < after && after < to', 'false']],
+    edits: [['database/requests/database-router.ts', 'from < after && after < to', 'false']],
   },
   'eras: a restore forgets the replies of its entries': {
     story: 'script/retry-after-a-restore',

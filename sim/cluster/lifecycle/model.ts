@@ -3,16 +3,16 @@
  *
  * - An older version never starts after a newer one, unless the operator has allowed that between
  *   the two.
- * - After a stop has returned, no copy starts in a later term until the operator starts one.
+ * - After a stop has returned, no instance starts in a later tenure until the operator starts one.
  *
  * An order with an unknown outcome may take effect until a later one is known to be stored.
  */
 
 import type { OrderRequest } from '../../../src/application/supervisor/next-orders.ts';
 
-/** The start of a command. Its node decided on it at `decidedAt`, before it claimed the term. */
+/** The start of a command. Its node decided on it at `decidedAt`, before it claimed the tenure. */
 export interface CommandStart {
-  readonly term: number;
+  readonly tenure: number;
   /** 0 for a node that states none. */
   readonly version: number;
   readonly decidedAt: number;
@@ -31,7 +31,7 @@ interface GivenOrder extends OrderRequest {
 export class LifecycleModel {
   readonly #starts: CommandStart[] = [];
   readonly #orders: GivenOrder[] = [];
-  /** No command may start in this term or a later one. */
+  /** No command may start in this tenure or a later one. */
   #stoppedFrom = Infinity;
 
   begin(request: OrderRequest, now: number): void {
@@ -39,8 +39,11 @@ export class LifecycleModel {
     if (request.kind === 'start') this.#stoppedFrom = Infinity;
   }
 
-  /** Ends the latest order. `term` is the newest that its node knows. */
-  end(answer: OrderAnswer, { now, term }: { readonly now: number; readonly term: number }): void {
+  /** Ends the latest order. `tenure` is the newest that its node knows. */
+  end(
+    answer: OrderAnswer,
+    { now, tenure }: { readonly now: number; readonly tenure: number },
+  ): void {
     const order = this.#orders.at(-1) as GivenOrder;
     if (answer === 'refused') this.#orders.pop();
     if (answer === 'refused' || answer === 'unknown') return;
@@ -49,20 +52,21 @@ export class LifecycleModel {
     for (const one of isStored ? this.#orders : [order]) one.until = Math.min(one.until, now);
     const mayStart = this.#orders.some(({ kind, until }) => kind === 'start' && until > now);
     if (order.kind === 'stop' && answer === 'done' && !mayStart)
-      this.#stoppedFrom = Math.min(this.#stoppedFrom, term + 1);
+      this.#stoppedFrom = Math.min(this.#stoppedFrom, tenure + 1);
   }
 
   /** Notes a start, and returns what is wrong with it, or null. */
   start(start: CommandStart): string | null {
-    if (start.term >= this.#stoppedFrom) return `copy ${start.term} has started after a stop`;
+    if (start.tenure >= this.#stoppedFrom) return `copy ${start.tenure} has started after a stop`;
     for (const other of this.#starts) {
-      const [first, second] = other.term < start.term ? [other, start] : [start, other];
+      const [first, second] = other.tenure < start.tenure ? [other, start] : [start, other];
       const isAllowed = this.#orders.some(
         ({ allowsOlder, from, until }) =>
           allowsOlder && from <= second.startedAt && until >= first.decidedAt,
       );
-      if (second.version < first.version && !isAllowed)
-        return `copy ${second.term} has version ${second.version}, after version ${first.version}`;
+      const { tenure, version } = second;
+      if (version < first.version && !isAllowed)
+        return `copy ${tenure} has version ${version}, after version ${first.version}`;
     }
     this.#starts.push(start);
     return null;

@@ -107,7 +107,7 @@ export class Operator {
     const cluster = this.#cluster;
     const { world } = cluster;
     const what = `app ${request.kind} ${request.node ?? ''}${request.allowsOlder ? ' older' : ''}`;
-    const earlier = new Set(this.#known.values().flatMap(({ copies }) => copies));
+    const earlier = new Set(this.#known.values().flatMap(({ instances }) => instances));
     this.#model.begin(request, world.now);
     const answer = await cluster.ask(cluster.any(this.#draw), {
       client: CLIENT,
@@ -121,10 +121,13 @@ export class Operator {
     const isStored = answer.kind === 'refused' && answer.code === 'not-followed';
     const told: OrderAnswer = isStored ? 'stored' : answer.kind;
     world.count(`app ${request.kind} ${told}`);
-    this.#model.end(told, { now: world.now, term: answer.kind === 'done' ? answer.value.term : 0 });
+    this.#model.end(told, {
+      now: world.now,
+      tenure: answer.kind === 'done' ? answer.value.term : 0,
+    });
     if (answer.kind !== 'done') return `${what}: ${'message' in answer ? answer.message : told}`;
-    const { report, term } = answer.value;
-    if (report.state === 'stopped' && report.node !== null) this.#writes.endCopiesBefore(term);
+    const { report, term: tenure } = answer.value;
+    if (report.state === 'stopped' && report.node !== null) this.#writes.endInstancesBefore(tenure);
     world.violate('application', this.#judgeResult(request, report, earlier));
     return null;
   }
@@ -139,32 +142,34 @@ export class Operator {
     if (report.state !== 'serving' || kind === 'stop') return `${kind} left it ${report.state}`;
     const needsNew = kind === 'restart' || (kind === 'move' && node === null);
     const host = this.#known.values().find(({ machine }) => machine.id === report.node);
-    const serves = host?.copies.some((one) => one.hasAnswered && !(needsNew && earlier.has(one)));
+    const serves = host?.instances.some(
+      (one) => one.hasAnswered && !(needsNew && earlier.has(one)),
+    );
     return serves === true ? null : `${kind} has returned before its copy has answered`;
   }
 
-  /** A standby says by itself that it lacks the command, and a move to it ends no copy. */
+  /** A standby says by itself that it lacks the command, and a move to it ends no instance. */
   async #judgeBlocked(active: ApplicationHost, standby: ApplicationHost): Promise<string | null> {
-    const copy = active.copies.at(-1);
+    const instance = active.instances.at(-1);
     standby.isInstalled = false;
     await this.#cluster.world.sleep(5000);
-    const obstacle = standby.machine.running?.node.application.copy?.obstacle;
+    const obstacle = standby.machine.running?.node.application.instance?.obstacle;
     await this.#order({ ...PLAIN, kind: 'move', node: standby.machine.id });
     standby.isInstalled = true;
     if (obstacle?.message !== 'not installed') return 'a standby hides its missing command';
-    return copy?.isEnding === false ? null : 'a move to a blocked node has ended the copy';
+    return instance?.isEnding === false ? null : 'a move to a blocked node has ended the copy';
   }
 
-  /** A copy that stops answering is restarted once, and then handed over. */
+  /** An instance that stops answering is restarted once, and then handed over. */
   async #judgeHandOver(host: ApplicationHost): Promise<string | null> {
-    const before = host.copies.length;
+    const before = host.instances.length;
     host.isFaulty = true;
     host.sicken();
     const late = await this.#cluster.world.eventually(HEALTH.startMs + 30_000, () =>
       this.#hosts.some((one) => one !== host && one.isActive) ? null : 'no other node takes over',
     );
     host.isFaulty = false;
-    const restarts = host.copies.length - before;
+    const restarts = host.instances.length - before;
     return late ?? (restarts === 1 ? null : `it was handed over after ${restarts} restarts`);
   }
 }

@@ -11,7 +11,7 @@ import { Recorder } from '../../../src/database/history/recorder.ts';
 import { portOf } from '../../../src/node/node-port.ts';
 import { backupOf } from '../../../src/sdk/api/backup.ts';
 import type { DatabaseInfo } from '../../../src/sdk/api/databases.ts';
-import { folderVolumeOf } from '../../../src/sqlite/request/database-settings.ts';
+import { metadataVolumeOf } from '../../../src/sqlite/request/database-settings.ts';
 import type { Draw } from '../../common/random.ts';
 import type { Cluster } from '../cluster.ts';
 import { intercept } from '../intercept.ts';
@@ -64,7 +64,7 @@ export class SurvivorCheck {
     const onCatalog = (catalog: Catalog): Catalog => {
       for (const { kind, old } of catalog.operations) if (kind !== 'rename') this.#ending.add(old);
       for (const { id, settings } of catalog.volumes.values())
-        if (folderVolumeOf(settings) !== null) this.#folders.add(id);
+        if (metadataVolumeOf(settings) !== null) this.#folders.add(id);
       return catalog;
     };
     onCatalog(this.#branch.catalog);
@@ -133,7 +133,7 @@ export class SurvivorCheck {
       return `${name} has other pages at entry ${owed?.index}`;
     const found = later.findLast(({ index }) => index <= backup.index);
     if (found === undefined) return `a backup of ${name} ends before entry ${owed?.index}`;
-    const volume = folderVolumeOf(settings);
+    const volume = metadataVolumeOf(settings);
     // A backup adds a header to an empty database, and the large files to a folder.
     const isVerbatim = found.sum !== 0 && volume === null;
     if (isVerbatim && found.plainSum !== sum) return `a backup of ${name} has wrong pages`;

@@ -37,11 +37,11 @@ export const MANAGE_BUGS: Readonly<Record<string, Bug>> = {
   },
   'manage: no guard against settings that are newer than the files': {
     story: 'manage/guards',
-    edits: [['volume/service/terms/attachments.ts', "typeof row?.id !== 'string'", 'false']],
+    edits: [['volume/service/tenures/attachments.ts', "typeof row?.id !== 'string'", 'false']],
   },
   'manage: no guard against a half-restored cluster': {
     story: 'manage/guards',
-    edits: [['volume/service/terms/attachments.ts', 'checkRestored(this.#parts);', '']],
+    edits: [['volume/service/tenures/attachments.ts', 'checkRestored(this.#parts);', '']],
   },
   'manage: the collector forgets a dropped volume': {
     story: 'manage/calm',

@@ -12,7 +12,7 @@ import { must } from '../../../src/base/pure/assert.ts';
 import type { Folder } from '../../volume/folder.ts';
 import { VolumeModel } from '../../volume/model.ts';
 
-/** The contents of one volume, through all its terms, drops and undos. */
+/** The contents of one volume, through all its tenures, drops and undos. */
 export class VolumeLife extends VolumeModel {
   /** What the volume may have now, oldest first. */
   #possible: Folder[];
@@ -36,19 +36,19 @@ export class VolumeLife extends VolumeModel {
     return { [Symbol.dispose]: () => this.#forks.delete(fork) };
   }
 
-  override onFound(term: number, found: Folder): string | null {
+  override onFound(tenure: number, found: Folder): string | null {
     this.#possible = [found];
-    return super.onFound(term, found);
+    return super.onFound(tenure, found);
   }
 
-  override onCall(term: number, folder: Folder): void {
+  override onCall(tenure: number, folder: Folder): void {
     this.#possible.push(folder);
     for (const fork of this.#forks) fork.onCall(0, folder);
-    super.onCall(term, folder);
+    super.onCall(tenure, folder);
   }
 
-  override onPromise(term: number, folder: Folder): string | null {
+  override onPromise(tenure: number, folder: Folder): string | null {
     this.#possible = [folder];
-    return super.onPromise(term, folder);
+    return super.onPromise(tenure, folder);
   }
 }

@@ -136,10 +136,10 @@ export class ManageScene extends ScriptSteps {
     const shared = { model: this.lifeOf(volume), habits, draw: this.draw, nowNs: () => 10n ** 18n };
     return async ({ attachments }) => {
       await using attachment = await attachments.attach(volume, new AbortController());
-      const { store, term, over } = attachment;
+      const { store, tenure, over } = attachment;
       let programs: Programs | undefined;
       try {
-        programs = await Programs.start({ ...shared, store, term, start: await store.start() });
+        programs = await Programs.start({ ...shared, store, tenure, start: await store.start() });
         await work(programs);
       } catch (error) {
         const isLost = over.aborted && !(error instanceof AssertionError);

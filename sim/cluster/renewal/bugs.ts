@@ -28,7 +28,7 @@ export const RENEWAL_BUGS: Readonly<Record<string, Bug>> = {
   },
   'past: a dropped database gets no new keeper': {
     story: 'renewal/losses',
-    edits: [[EXCHANGE, 'await this.handOver.spread(record, keepers);', '{}']],
+    edits: [[EXCHANGE, 'await this.handOver.spread(record, historyNodes);', '{}']],
   },
   'past: a snapshot starts no fetch': {
     story: 'renewal/losses',
@@ -51,7 +51,7 @@ export const RENEWAL_BUGS: Readonly<Record<string, Bug>> = {
   'past: absent keeper: it counts as having declined': {
     story: 'past/absent-keeper',
     edits: [
-      [HAND_OVER, '...silenceOf(keepers, present)', ''],
+      [HAND_OVER, '...silenceOf(historyNodes, present)', ''],
       [HAND_OVER, 'link.ask(id, notice)', 'id'],
     ],
   },

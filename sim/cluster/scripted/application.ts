@@ -2,7 +2,7 @@
 
 import { must } from '../../../src/base/pure/assert.ts';
 import { TOPIC } from '../../../src/replication/replica/topics.ts';
-import { APPLICATION_DATABASES } from '../application-copy.ts';
+import { APPLICATION_DATABASES } from '../application-instance.ts';
 import type { Machine } from '../machine.ts';
 import type { ScriptSteps } from './steps.ts';
 
@@ -67,7 +67,7 @@ export async function moveToReplica(steps: ScriptSteps): Promise<void> {
   await steps.pause(1000);
 }
 
-/** Each start fails after its term has begun, as with a broken mount. Attempts must get rare. */
+/** Each start fails after its tenure has begun, as with a broken mount. Attempts must get rare. */
 export async function failEachStart(steps: ScriptSteps): Promise<void> {
   const { first, world } = steps;
   const stopping = new AbortController();

@@ -4,7 +4,7 @@ import type { OrderRequest } from '../../../src/application/supervisor/next-orde
 import type { Supervision } from '../../../src/application/supervisor/supervisor.ts';
 import { must } from '../../../src/base/pure/assert.ts';
 import { sleep } from '../../../src/base/system/waiting.ts';
-import type { Term } from '../../../src/cluster/control/term.ts';
+import type { Tenure } from '../../../src/cluster/control/tenure.ts';
 import { HEALTH } from '../lifecycle/host.ts';
 import type { Machine, Running } from '../machine.ts';
 import { SHARED } from '../sessions.ts';
@@ -17,13 +17,13 @@ const SLOW_INSPECTION_MS = 15_000;
 export async function moveWhileStopped(steps: ScriptSteps): Promise<void> {
   const { first, world } = steps;
   await supervise(steps, first);
-  const terms = await supervise(steps, steps.otherThan(first));
+  const tenures = await supervise(steps, steps.otherThan(first));
   await steps.demand(first, 'app stop', order('stop'));
   await steps.demand(first, 'app move', order('move'));
-  if (terms.length > 0) world.violate('application', 'a move has started a stopped application');
+  if (tenures.length > 0) world.violate('application', 'a move has started a stopped application');
 }
 
-/** A move names the node that has the term. That node is lost before its copy has answered. */
+/** A move names the node that has the tenure. That node is lost before its copy has answered. */
 export async function moveToLostHost(steps: ScriptSteps): Promise<void> {
   const { first } = steps;
   const standby = steps.otherThan(first);
@@ -36,12 +36,12 @@ export async function moveToLostHost(steps: ScriptSteps): Promise<void> {
   await Promise.all([steps.inject('kill', first, 5000), refused]);
 }
 
-/** A node decides to start its version. Before it claims a term, a newer one comes and goes. */
+/** A node decides to start its version. Before it claims a tenure, a newer one comes and goes. */
 export async function claimLate(steps: ScriptSteps): Promise<void> {
   const { first, world } = steps;
   const slow = steps.otherThan(first);
   const checked = Promise.withResolvers<void>();
-  const terms = await supervise(steps, slow, {
+  const tenures = await supervise(steps, slow, {
     inspect: () => Promise.resolve('1.9'),
     check: () => checked.promise,
   });
@@ -49,7 +49,7 @@ export async function claimLate(steps: ScriptSteps): Promise<void> {
   await steps.inject('kill', first, 5000);
   await slow.ask(async () => checked.resolve());
   await steps.pause(3000);
-  if (terms.length > 0) world.violate('application', 'version 1.9 has started after 1.10');
+  if (tenures.length > 0) world.violate('application', 'version 1.9 has started after 1.10');
 }
 
 /** Each inspection takes longer than a step may. That delays the start, and is no obstacle. */
@@ -57,10 +57,10 @@ export async function inspectSlowly(steps: ScriptSteps): Promise<void> {
   const { first, world } = steps;
   const { application, clock } = must(first.running, () => `${first.id} is down`).node;
   const inspect = (): Promise<string> => sleep(clock, SLOW_INSPECTION_MS).then(() => '1.0');
-  const terms = await supervise(steps, first, { inspect });
+  const tenures = await supervise(steps, first, { inspect });
   await steps.pause(4 * SLOW_INSPECTION_MS);
-  if (terms.length !== 1) world.violate('application', `it has started ${terms.length} times`);
-  world.violate('application', application.copy?.obstacle?.message ?? null);
+  if (tenures.length !== 1) world.violate('application', `it has started ${tenures.length} times`);
+  world.violate('application', application.instance?.obstacle?.message ?? null);
   world.violate('application', first.lines.find((line) => line.includes('not start')) ?? null);
   await steps.demand(steps.cluster.members.at(-1) ?? first, 'app status', async ({ node }) => {
     const { state } = await node.application.control.report();
@@ -68,7 +68,7 @@ export async function inspectSlowly(steps: ScriptSteps): Promise<void> {
   });
 }
 
-/** An inspection hangs after its node has got the term. The node says so, and another starts. */
+/** An inspection hangs after its node has got the tenure. The node says so, and another starts. */
 export async function hangInInspection(steps: ScriptSteps): Promise<void> {
   const { first, world } = steps;
   let result = Promise.resolve(null);
@@ -76,9 +76,9 @@ export async function hangInInspection(steps: ScriptSteps): Promise<void> {
     result = new Promise(() => {});
   };
   await supervise(steps, first, { begin, inspect: () => result });
-  const terms = await supervise(steps, steps.otherThan(first));
+  const tenures = await supervise(steps, steps.otherThan(first));
   await steps.pause(75_000);
-  if (terms.length === 0) world.violate('application', 'no other node has taken over');
+  if (tenures.length === 0) world.violate('application', 'no other node has taken over');
   if (!first.lines.some((line) => line.includes('a disk hangs')))
     world.violate('application', 'an inspection hangs in silence');
 }
@@ -88,20 +88,22 @@ export async function probeWithoutMajority(steps: ScriptSteps): Promise<void> {
   const { cluster, first, world } = steps;
   const { application } = must(first.running, () => `${first.id} is down`).node;
   const probe = (): Promise<void> =>
-    application.copy?.state === 'cut off' ? Promise.reject(new Error('503')) : Promise.resolve();
+    application.instance?.state === 'cut off'
+      ? Promise.reject(new Error('503'))
+      : Promise.resolve();
   await supervise(steps, first, { health: { ...HEALTH, probe } });
   const others = cluster.members.filter((one) => one !== first);
   await Promise.all(others.map((one) => steps.inject('kill', one, 3 * HEALTH.timeoutMs)));
-  const { failure } = must(application.copy, () => 'No report');
+  const { failure } = must(application.instance, () => 'No report');
   if (failure !== null) world.violate('application', `a healthy copy ${failure.reason}`);
 }
 
 /** A process of an earlier copy wants to write after the next copy has done so. */
 export async function lockAfterRestart(steps: ScriptSteps): Promise<void> {
   const { first } = steps;
-  const terms = await supervise(steps, first);
+  const tenures = await supervise(steps, first);
   const lock = async (at: number): Promise<void> => {
-    const connection = must(terms[at], () => 'A copy has not started').connect(SHARED, () => {});
+    const connection = must(tenures[at], () => 'A copy has not started').connect(SHARED, () => {});
     await connection.begin(TIMEOUT_MS);
     await connection.lock(TIMEOUT_MS).finally(() => connection.release());
   };
@@ -112,18 +114,18 @@ export async function lockAfterRestart(steps: ScriptSteps): Promise<void> {
 }
 
 /**
- * Gives a node the command until its process ends, and lets it begin a term that is free. Returns
- * a list that gets the term of each start.
+ * Gives a node the command until its process ends, and lets it begin a tenure that is free. Returns
+ * a list that gets the tenure of each start.
  */
 async function supervise(
   steps: ScriptSteps,
   machine: Machine,
   changes: Partial<Supervision> = {},
-): Promise<readonly Term[]> {
-  const terms: Term[] = [];
-  const start: Supervision['start'] = (term) => {
+): Promise<readonly Tenure[]> {
+  const tenures: Tenure[] = [];
+  const start: Supervision['start'] = (tenure) => {
     const { promise: exited, resolve } = Promise.withResolvers<number>();
-    terms.push(term);
+    tenures.push(tenure);
     return Promise.resolve({ exited, stop: () => resolve(0) });
   };
   const limits = { runsEverywhere: false, cutOffMs: TIMEOUT_MS, stopMs: 500, restarts: Infinity };
@@ -132,7 +134,7 @@ async function supervise(
     void node.application.supervise({ ...limits, start, ...changes }, signal);
   });
   await steps.pause(2000);
-  return terms;
+  return tenures;
 }
 
 function order(

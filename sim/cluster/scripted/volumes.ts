@@ -9,7 +9,7 @@ import { intercept } from '../intercept.ts';
 import type { Machine } from '../machine.ts';
 import type { ScriptSteps } from './steps.ts';
 
-/** Another node begins the first term than the one that has the files. */
+/** Another node begins the first tenure than the one that has the files. */
 export async function delayOwner(steps: ScriptSteps): Promise<void> {
   await steps.inject('deaf-catalog', steps.first, 4000);
   await steps.pause(1000);
@@ -33,7 +33,7 @@ export async function regrowBlock(scene: BlobScene): Promise<void> {
 }
 
 /** Every other change of the folder is committed, but its reply is lost. */
-export async function loseFolderReplies(scene: BlobScene): Promise<void> {
+export async function loseMetadataReplies(scene: BlobScene): Promise<void> {
   const group = await scene.group();
   let replies = 0;
   using _lost = intercept(ReplicatedDatabase.prototype, 'execute', (execute) => {

@@ -67,7 +67,7 @@ import {
   readArrivingCopy,
   readThroughOldLeader,
 } from '../scripted/teams.ts';
-import { cutOffBefore, delayOwner, loseFolderReplies, regrowBlock } from '../scripted/volumes.ts';
+import { cutOffBefore, delayOwner, loseMetadataReplies, regrowBlock } from '../scripted/volumes.ts';
 import { starve, stopQuietly } from '../scripted/warnings.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
 import { type FaultScript, tellWork } from '../work.ts';
@@ -113,7 +113,7 @@ export const SCRIPTED_STORIES: readonly Story[] = [
   scripted('script/recovery-ahead', { ...ARCHIVE, clients: [] }, recoverAhead),
   scripted('script/twin-replica', { roles: ['voter'] }, syncWithTwin),
   storyOf('script/regrown-block', regrowBlock, { roles: ['voter'] }),
-  storyOf('script/lost-replies', loseFolderReplies, { roles: ['voter'] }),
+  storyOf('script/lost-replies', loseMetadataReplies, { roles: ['voter'] }),
   scripted('script/busy-scripts', { clients: ['scripts'], thinkMs: 20, workMs: 2000 }),
   scripted('script/many-databases', { roles: ['voter'], skipsViews: false }, createMany),
   scripted('script/slow-copy', { roles: ['voter', 'voter', 'voter', 'replica'] }, copySlowly),

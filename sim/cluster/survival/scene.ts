@@ -1,4 +1,4 @@
-import { folderDatabaseOf } from '../../../src/cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../../../src/cluster/catalog/names.ts';
 import { type Program, upload } from '../blobs/programs.ts';
 import type { Machine, Running } from '../machine.ts';
 import { ManageScene } from '../manage/scene.ts';
@@ -38,7 +38,7 @@ export class SurvivalScene extends ManageScene {
     this.#ahead = shuffled.slice(this.#minority);
     this.active = this.#ahead[0] as Machine;
     const { id } = this.active;
-    const led = ['main', ROWS, folderDatabaseOf(FILES)];
+    const led = ['main', ROWS, metadataDatabaseOf(FILES)];
     for (const { name } of all.filter((one) => led.includes(one.name) && one.nodes?.includes(id)))
       await this.persist(`lead ${name}`, async ({ node }) =>
         (await node.databases.find(name)).transferLeadership(id, 1000),

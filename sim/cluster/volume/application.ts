@@ -1,7 +1,7 @@
 import type { Supervision } from '../../../src/application/supervisor/supervisor.ts';
 import { must } from '../../../src/base/pure/assert.ts';
 import { messageOf } from '../../../src/base/pure/errors.ts';
-import { folderDatabaseOf } from '../../../src/cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../../../src/cluster/catalog/names.ts';
 import type { AssembledNode } from '../../../src/node/assemble.ts';
 import type { Notice } from '../../../src/volume/core/protocol.ts';
 import type { VolumeStore } from '../../../src/volume/store/store.ts';
@@ -14,8 +14,8 @@ import { DAMAGED, ROWS, rowsIn } from '../../volume/view.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Machine, Running } from '../machine.ts';
 import type { Workload } from '../workload.ts';
-import { VolumeCopy } from './copy.ts';
 import { firstFolder, VOLUME } from './folders.ts';
+import { VolumeInstance } from './instance.ts';
 import { runJob } from './job.ts';
 import { ProxyClients } from './proxy-clients.ts';
 import { VolumeOperator } from './restores.ts';
@@ -23,7 +23,7 @@ import { WRITERS_FILES } from './writers.ts';
 
 const CLIENT = 'outsider';
 
-/** How long after the faults a copy must run again. One of its requests may first time out. */
+/** How long after the faults an instance must run again. One of its requests may first time out. */
 const SOON_MS = 90_000;
 
 const STARVED_MS = 35_000;
@@ -45,7 +45,7 @@ export class VolumeApplication implements Workload {
   readonly #draw: Draw;
   readonly #model = new VolumeModel(firstFolder());
   readonly #habits: SqliteHabits;
-  readonly #copies: VolumeCopy[] = [];
+  readonly #instances: VolumeInstance[] = [];
   readonly #visitors: ProxyClients | null;
   readonly #supervising = new Set<AssembledNode>();
   /** Called before a call whose change would fail if it were committed twice. */
@@ -58,7 +58,7 @@ export class VolumeApplication implements Workload {
     this.#habits = habits;
     this.operator = cluster.world.plan.restores ? new VolumeOperator(cluster) : null;
     this.#visitors = cluster.world.plan.proxy
-      ? new ProxyClients(cluster, this.#model, this.#copies)
+      ? new ProxyClients(cluster, this.#model, this.#instances)
       : null;
   }
 
@@ -70,20 +70,20 @@ export class VolumeApplication implements Workload {
     const starving = world.plan.starvesVolume ? this.#starve() : null;
     while (world.isWorking) {
       await world.sleep(this.#draw.below(3000));
-      if (this.#copies.length > 0) await this.#interfere();
+      if (this.#instances.length > 0) await this.#interfere();
     }
     await starving;
     await operating;
     await this.idleCopy();
   }
 
-  /** A new term finds all, can commit, and SQL from outside reads what its files have. */
+  /** A new tenure finds all, can commit, and SQL from outside reads what its files have. */
   async check(): Promise<void> {
     const { world } = this.#cluster;
     (await this.idleCopy())?.stop(0);
     await world.sleep(100);
-    const copy = await this.idleCopy();
-    if (copy !== null) await this.#useOnceMore(copy);
+    const instance = await this.idleCopy();
+    if (instance !== null) await this.#useOnceMore(instance);
     await this.#visitors?.check();
     await this.operator?.check(() => this.#runLastJob());
     this.end();
@@ -91,7 +91,7 @@ export class VolumeApplication implements Workload {
 
   /** No node that starts from now on runs the application. */
   end(): void {
-    for (const one of this.#copies) one.dispose();
+    for (const one of this.#instances) one.dispose();
     this.#isOver = true;
   }
 
@@ -129,21 +129,21 @@ export class VolumeApplication implements Workload {
       stopMs: 500,
       restarts: Infinity,
       check: () => volumes.check(),
-      begin: async (term, signal) => {
-        stores = await volumes.open({ term, signal, onNotice });
+      begin: async (tenure, signal) => {
+        stores = await volumes.open({ tenure, signal, onNotice });
       },
-      start: ({ number: term }) => {
+      start: ({ number: tenure }) => {
         const store = must(stores[0], () => 'The volume is not open');
         const shared = {
-          model: this.operator?.model.modelOf(store.folder.id) ?? this.#model,
+          model: this.operator?.model.modelOf(store.metadata.id) ?? this.#model,
           onNewName: () => this.#onNewName(),
           habits: this.#habits,
-          draw: world.drawFor(`copy ${term}`),
+          draw: world.drawFor(`copy ${tenure}`),
         };
-        const copy = new VolumeCopy({ ...shared, world, machine, node, store, term });
-        world.note(machine.id, `starts copy ${term}`);
-        this.#copies.push(copy);
-        return Promise.resolve(copy);
+        const instance = new VolumeInstance({ ...shared, world, machine, node, store, tenure });
+        world.note(machine.id, `starts copy ${tenure}`);
+        this.#instances.push(instance);
+        return Promise.resolve(instance);
       },
     };
   }
@@ -151,7 +151,7 @@ export class VolumeApplication implements Workload {
   /** Moves a database's leadership away from the application, or tries to write beside it. */
   async #interfere(): Promise<void> {
     const cluster = this.#cluster;
-    const name = this.#draw.pick(['a', folderDatabaseOf(VOLUME)]);
+    const name = this.#draw.pick(['a', metadataDatabaseOf(VOLUME)]);
     const writes = this.#draw.percent(50);
     const run = async ({ db, node }: Running): Promise<unknown> =>
       writes
@@ -163,7 +163,7 @@ export class VolumeApplication implements Workload {
       cluster.world.violate('volume', `SQL from outside wrote to ${name}`);
   }
 
-  /** Lets no database commit for so long that a request times out, while the term goes on. */
+  /** Lets no database commit for so long that a request times out, while the tenure goes on. */
   async #starve(): Promise<void> {
     const { world, machines } = this.#cluster;
     const start = Promise.withResolvers<void>();
@@ -174,35 +174,39 @@ export class VolumeApplication implements Workload {
     world.starved.clear();
   }
 
-  /** Waits until one copy runs, and its programs have stopped. */
-  async idleCopy(): Promise<VolumeCopy | null> {
+  /** Waits until one instance runs, and its programs have stopped. */
+  async idleCopy(): Promise<VolumeInstance | null> {
     const { world } = this.#cluster;
-    const running = (): VolumeCopy[] => this.#copies.filter(({ isRunning }) => isRunning);
+    const running = (): VolumeInstance[] => this.#instances.filter(({ isRunning }) => isRunning);
     const complaint = await world.eventually(SOON_MS, () => {
       const [first, ...others] = running();
       if (first === undefined || others.length > 0) return `${running().length} copies run`;
-      return first.idle === null ? `a call of copy ${first.parts.term} does not return` : null;
+      return first.idle === null ? `a call of copy ${first.parts.tenure} does not return` : null;
     });
     world.violate('volume', complaint);
-    return complaint === null ? (running()[0] as VolumeCopy) : null;
+    return complaint === null ? (running()[0] as VolumeInstance) : null;
   }
 
   async #runLastJob(): Promise<void> {
     const cluster = this.#cluster;
-    const copy = await this.idleCopy();
-    if (copy === null) return;
-    const programs = must(copy.idle, () => 'The copy is busy');
-    const run = (): Promise<void> => programs.perform(runJob).then(() => copy.drain());
-    const { kind } = await cluster.ask(copy.parts.machine, { client: CLIENT, what: 'job', run });
+    const instance = await this.idleCopy();
+    if (instance === null) return;
+    const programs = must(instance.idle, () => 'The copy is busy');
+    const run = (): Promise<void> => programs.perform(runJob).then(() => instance.drain());
+    const { kind } = await cluster.ask(instance.parts.machine, {
+      client: CLIENT,
+      what: 'job',
+      run,
+    });
     if (kind !== 'done') cluster.world.violate('volume', `the last job is ${kind}`);
   }
 
-  async #useOnceMore(copy: VolumeCopy): Promise<void> {
-    const { machine } = copy.parts;
+  async #useOnceMore(instance: VolumeInstance): Promise<void> {
+    const { machine } = instance.parts;
     const cluster = this.#cluster;
     const { world } = cluster;
-    const programs = must(copy.idle, () => 'The copy is busy');
-    const run = (): Promise<void> => programs.perform(makeLastFile).then(() => copy.drain());
+    const programs = must(instance.idle, () => 'The copy is busy');
+    const run = (): Promise<void> => programs.perform(makeLastFile).then(() => instance.drain());
     const { kind } = await cluster.ask(machine, { client: CLIENT, what: 'make last.db', run });
     if (kind !== 'done') return world.violate('volume', `the last commit is ${kind}`);
     const { folder } = programs;

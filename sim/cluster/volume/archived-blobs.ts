@@ -1,7 +1,7 @@
 import { messageOf } from '../../../src/base/pure/errors.ts';
 import { groupsIn } from '../../../src/cluster/archive/holders.ts';
 import { rebuildFrom } from '../../../src/cluster/archive/restore.ts';
-import { isFolderDatabase } from '../../../src/cluster/catalog/names.ts';
+import { isMetadataDatabase } from '../../../src/cluster/catalog/names.ts';
 import { liveBlobsIn } from '../../../src/database/blobs/rows.ts';
 import { LATEST } from '../../../src/database/history/moment.ts';
 import type { Cluster } from '../cluster.ts';
@@ -11,7 +11,7 @@ import { archiveOf } from './restores.ts';
 export async function unreadableBlobOf(cluster: Cluster): Promise<string | null> {
   const { reader, makePages } = await archiveOf(cluster);
   for (const archived of groupsIn(reader.manifest))
-    for (const span of isFolderDatabase(archived.name) ? archived.spans : []) {
+    for (const span of isMetadataDatabase(archived.name) ? archived.spans : []) {
       using pages = makePages(0);
       await rebuildFrom(reader, { archived, span, moment: LATEST }, pages);
       for (const ref of liveBlobsIn(pages)) {

@@ -4,7 +4,7 @@ import type { Bug } from '../bug.ts';
 
 const FINDER = 'volume/core/commit-finder.ts';
 const CUT = 'volume/past/cut.ts';
-const GATE = 'volume/store/gate.ts';
+const GATE = 'volume/store/durable-count.ts';
 const BATCH = 'volume/store/commit-batch.ts';
 const RETURNED = 'volume/fuse/returned-messages.ts';
 const SPLICE = 'application/proxy/splice.ts';
@@ -76,7 +76,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
     edits: [[GATE, 'await this.#ship(shipment);', ';']],
   },
   'volume: gate misses messages on their way': {
-    story: 'src/volume/store/gate.test.ts',
+    story: 'src/volume/store/durable-count.test.ts',
     edits: [[GATE, 'if (count > this.#taken)', 'if (false)']],
   },
   'volume: gate takes later messages as durable': {
@@ -97,7 +97,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
       [
         'application/proxy/proxy.ts',
         'this.#splice(stream, reached)',
-        'this.#splice(stream, { ...reached, copy: null })',
+        'this.#splice(stream, { ...reached, instance: null })',
       ],
     ],
   },
@@ -141,7 +141,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: restore takes commits that follow a missing change of the folder': {
     story: 'volume/slow-clock',
-    edits: [['volume/past/label-scan.ts', 'label.folderIndex > folderIndex', 'false']],
+    edits: [['volume/past/label-scan.ts', 'label.metadataIndex > metadataIndex', 'false']],
   },
   'volume: restore keeps the databases that came later': {
     story: 'volume/late-revival',
@@ -156,7 +156,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: restore is undone with the restored files': {
     story: 'volume/restores-alone',
-    edits: [['volume/past/moment.ts', 'namedMs >= (folder.endedMs ?? Infinity)', 'false']],
+    edits: [['volume/past/moment.ts', 'namedMs >= (metadata.endedMs ?? Infinity)', 'false']],
   },
   'volume: restore lacks the last commits of a term': {
     story: 'volume/restores-alone',
@@ -192,7 +192,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: deleted files that were open stay': {
     story: 'volume/wal',
-    edits: [['volume/tables/folder-table.ts', "['DELETE FROM inode WHERE links = 0'],", '']],
+    edits: [['volume/tables/metadata-table.ts', "['DELETE FROM inode WHERE links = 0'],", '']],
   },
   'volume: commits overlap under the gate': {
     story: 'volume/writers-gate',

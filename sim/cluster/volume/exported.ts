@@ -6,9 +6,9 @@ import { ByteReader, decodeText } from '../../../src/base/pure/bytes.ts';
 import { PageFile } from '../../../src/database/history/page-file.ts';
 import { PAGE_BYTES, ROOT } from '../../../src/volume/core/protocol.ts';
 import { decodeXattrs } from '../../../src/volume/core/xattrs.ts';
-import { withFolderSql } from '../../../src/volume/past/folder-sql.ts';
+import { withMetadataSql } from '../../../src/volume/past/metadata-sql.ts';
 import type { SnapshotManifest } from '../../../src/volume/past/snapshot-bytes.ts';
-import { BLOCK_BITS, BLOCK_BYTES } from '../../../src/volume/tables/folder-schema.ts';
+import { BLOCK_BITS, BLOCK_BYTES } from '../../../src/volume/tables/metadata-schema.ts';
 import { Content, type Folder, type ModelInode } from '../../volume/folder.ts';
 import { modelXattrsOf } from '../../volume/xattrs.ts';
 
@@ -37,7 +37,7 @@ export function exportedFolder(pieces: readonly Uint8Array[]): Folder {
   using pages = new PageFile(new MemoryDisk(), '/pages');
   pages.fill(1, folder);
   pages.pageCount = folder.length / PAGE_BYTES;
-  return withFolderSql(pages, (run) => {
+  return withMetadataSql(pages, (run) => {
     const rows = JSON.parse(String(run(INODES))) as InodeRow[];
     const hasXattrs = run('SELECT CAST(format AS TEXT) FROM volume') !== '1';
     const inodes = rows.map(([ino, mode, uid, size, hexTarget, token]): ModelInode => {

@@ -24,9 +24,9 @@ import { insertOf, TABLE } from '../../volume/sqlite-program.ts';
 import { rowsIn } from '../../volume/view.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Running } from '../machine.ts';
-import type { VolumeCopy } from './copy.ts';
 import { exportedFolder } from './exported.ts';
 import { VOLUME } from './folders.ts';
+import type { VolumeInstance } from './instance.ts';
 import { archiveOf, collect } from './restores.ts';
 import { runProgram, startIdle } from './scripted-application.ts';
 
@@ -78,7 +78,7 @@ export async function tellGaps(cluster: Cluster): Promise<void> {
   await application.check();
 }
 
-async function write({ world, bucket }: Cluster, copy: VolumeCopy | null): Promise<Step[]> {
+async function write({ world, bucket }: Cluster, copy: VolumeInstance | null): Promise<Step[]> {
   const draw = world.drawFor('script');
   const connections = new Map<string, Connection>();
   const steps: Step[] = [];

@@ -14,7 +14,7 @@ import type { ProgramParts } from '../../volume/programs.ts';
 import type { World } from '../world.ts';
 
 /** What a mount runs on. */
-export interface MountParts extends Pick<ProgramParts, 'term' | 'model' | 'draw'> {
+export interface MountParts extends Pick<ProgramParts, 'tenure' | 'model' | 'draw'> {
   readonly world: World;
   readonly node: AssembledNode;
   readonly store: VolumeStore;
@@ -72,13 +72,14 @@ export class GatedMount implements StorePort {
     await this.#parts.store.holdReply(until);
   }
 
-  readonly gate = (): Promise<void> | null => this.#parts.store.gate.reach(this.#returned.count);
+  readonly gate = (): Promise<void> | null =>
+    this.#parts.store.durableCount.reach(this.#returned.count);
 
   /** The programs have started, or one of their calls has returned. */
   onReturned(): void {
-    const { model, term, draw } = this.#parts;
+    const { model, tenure, draw } = this.#parts;
     this.#returned.onCall(this.#sent, false);
-    this.#state = { term, position: model.positionOf(term) };
+    this.#state = { tenure, position: model.positionOf(tenure) };
     for (const connection of this.#connections)
       if (draw.percent(10)) connection.say(this.#state, false);
       else if (draw.percent(2)) this.#hangUp(connection);

@@ -1,6 +1,6 @@
 /**
  * A restore keeps the databases that have not changed. Here the application changes or deletes such
- * a file at the worst moments. The model of `past-model.ts` judges what each next term finds.
+ * a file at the worst moments. The model of `past-model.ts` judges what each next tenure finds.
  */
 
 import { must } from '../../../src/base/pure/assert.ts';
@@ -8,7 +8,7 @@ import { decide, seal } from '../../../src/cluster/catalog/transitions.ts';
 import type { Cluster } from '../cluster.ts';
 import { beforeChange } from '../intercept.ts';
 import type { VolumeApplication } from './application.ts';
-import type { VolumeCopy } from './copy.ts';
+import type { VolumeInstance } from './instance.ts';
 import { runJob } from './job.ts';
 import { commitRow, runProgram, startIdle } from './scripted-application.ts';
 
@@ -20,7 +20,7 @@ export async function tellKept(cluster: Cluster): Promise<void> {
   const { world } = cluster;
   const application = await startIdle(cluster);
   const operator = must(application.operator, () => 'The plan has no restores');
-  const restore = async (disturb: (copy: VolumeCopy) => Disposable | null): Promise<void> => {
+  const restore = async (disturb: (copy: VolumeInstance) => Disposable | null): Promise<void> => {
     const copy = must(await application.idleCopy(), () => 'No copy runs');
     await world.sleep(100);
     const timeMs = world.clock.calendar() - 50;

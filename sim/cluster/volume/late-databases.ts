@@ -1,5 +1,5 @@
 /**
- * A restore that keeps no database is decided while the application's term goes on. Here the
+ * A restore that keeps no database is decided while the application's tenure goes on. Here the
  * application makes a database at the worst moments. The last check finds one that has no file.
  */
 
@@ -13,7 +13,7 @@ import type { Cluster } from '../cluster.ts';
 import { beforeChange, intercept } from '../intercept.ts';
 import type { Running } from '../machine.ts';
 import type { World } from '../world.ts';
-import type { VolumeCopy } from './copy.ts';
+import type { VolumeInstance } from './instance.ts';
 import { runJob } from './job.ts';
 import { commitRow, runProgram, startIdle } from './scripted-application.ts';
 
@@ -21,25 +21,27 @@ const DECISION = decide('', 0)[0]?.[0];
 const FINISH = finish('', [])[0]?.[0];
 
 /** Prepares a restore's meeting with the application. The stack gets the interceptions. */
-type Meeting = (world: World, copy: VolumeCopy, stack: DisposableStack) => Promise<void>;
+type Meeting = (world: World, copy: VolumeInstance, stack: DisposableStack) => Promise<void>;
 
-/** The creation of a database reaches the catalog after the decision, and before the next term. */
+/**
+ * The creation of a database reaches the catalog after the decision, and before the next tenure.
+ */
 export function tellLateCreation(cluster: Cluster): Promise<void> {
   return restoreAt(cluster, async (world, copy, stack) => {
     const creating = Promise.withResolvers<void>();
-    const nextTerm = Promise.withResolvers<void>();
+    const nextTenure = Promise.withResolvers<void>();
     const holdCreation = (): Promise<void> => {
       creating.resolve();
-      return nextTerm.promise;
+      return nextTenure.promise;
     };
-    const holdTerm = (): Promise<void> => {
-      nextTerm.resolve();
+    const holdTenure = (): Promise<void> => {
+      nextTenure.resolve();
       return world.sleep(1000);
     };
     stack.use(beforeChange(([, name]) => name === 'job', holdCreation));
     void runProgram(copy, runJob);
     await creating.promise;
-    stack.use(beforeChange(([sql]) => sql.startsWith('UPDATE term_counter'), holdTerm));
+    stack.use(beforeChange(([sql]) => sql.startsWith('UPDATE term_counter'), holdTenure));
   });
 }
 

@@ -26,7 +26,7 @@ export const VOLUME_PAST_BUGS: Readonly<Record<string, Bug>> = {
   },
   'one past: a path needs all databases': {
     story: 'volume/gaps',
-    edits: [['volume/past/folder-files.ts', 'wanted === 1', 'true']],
+    edits: [['volume/past/metadata-files.ts', 'wanted === 1', 'true']],
   },
   'one past: going back needs no option': {
     story: 'volume/gaps',
@@ -41,22 +41,22 @@ export const VOLUME_PAST_BUGS: Readonly<Record<string, Bug>> = {
     edits: [
       [
         'volume/past/kept-databases.ts',
-        'folderLoads);\n  await checkKept(parts, kept);',
-        'folderLoads);',
+        'metadataLoads);\n  await checkKept(parts, kept);',
+        'metadataLoads);',
       ],
     ],
   },
   'one past: the application can write to a kept database': {
     story: 'volume/kept',
-    edits: [['volume/past/kept-databases.ts', 'await shutOut(parts, folderLoads);', '']],
+    edits: [['volume/past/kept-databases.ts', 'await shutOut(parts, metadataLoads);', '']],
   },
   'one past: a late drop takes a kept database': {
     story: 'volume/kept',
-    edits: [['volume/tables/databases.ts', 'folder: this.#folder.id, ', '']],
+    edits: [['volume/tables/databases.ts', 'metadata: this.#metadata.id, ', '']],
   },
   'one past: a late creation outlives a restore': {
     story: 'volume/late-creation',
-    edits: [['cluster/catalog/terms.ts', 'id = ${folder} AND NOT sealed', 'true']],
+    edits: [['cluster/catalog/tenures.ts', 'id = ${metadata} AND NOT sealed', 'true']],
   },
   'one past: a restore overlooks a database without a name': {
     story: 'volume/late-revival',

@@ -15,20 +15,20 @@ export interface Window {
   readonly toMs: number;
 }
 
-/** A folder that a term has found, has begun to make, or was promised. */
+/** A folder that a tenure has found, has begun to make, or was promised. */
 interface Seen {
   readonly kind: 'found' | 'call' | 'promise';
-  readonly term: number;
+  readonly tenure: number;
   readonly timeMs: number;
   readonly folder: Folder;
 }
 
-/** Judges what the first term after a restore finds. Returns a violation, or null. */
-type Judge = (term: number, found: Folder) => string | null;
+/** Judges what the first tenure after a restore finds. Returns a violation, or null. */
+type Judge = (tenure: number, found: Folder) => string | null;
 
 /** All folders that a volume has had. Methods return a violation, or null. */
 export class PastModel {
-  /** The restore that may take effect now, until a term has found its result. */
+  /** The restore that may take effect now, until a tenure has found its result. */
   expected: Window | 'undo' | null = null;
   readonly #nowMs: () => number;
   readonly #seen: Seen[] = [];
@@ -46,18 +46,18 @@ export class PastModel {
     return this.#seen.filter(({ kind }) => kind !== 'call').map(({ timeMs }) => timeMs);
   }
 
-  /** Returns the model for the terms whose folder is in this group. */
+  /** Returns the model for the tenures whose folder is in this group. */
   modelOf(group: GroupId): VolumeModel {
     const known = this.#models.get(group);
     if (known !== undefined) return known;
     const earlier = [...this.#models.values()];
     const isFirst = earlier.length === 0 && this.expected === null;
-    const judge: Judge = (term, found) => {
+    const judge: Judge = (tenure, found) => {
       const { expected } = this;
       this.expected = null;
       if (expected === null) return 'the volume was replaced without a restore';
       if (expected !== 'undo') return this.check(expected, found);
-      return must(earlier.at(-2), () => 'There is no restore to undo').onFound(term, found);
+      return must(earlier.at(-2), () => 'There is no restore to undo').onFound(tenure, found);
     };
     const onSeen = (seen: Omit<Seen, 'timeMs'>): void => {
       this.#seen.push({ ...seen, timeMs: this.#nowMs() });
@@ -67,7 +67,7 @@ export class PastModel {
     return model;
   }
 
-  /** The next term must find the folder of `fromMs` or a later one, even in the same group. */
+  /** The next tenure must find the folder of `fromMs` or a later one, even in the same group. */
   onRecovery(fromMs: number): void {
     this.#models.clear();
     this.#lost = { fromMs, toMs: this.#nowMs() };
@@ -80,10 +80,10 @@ export class PastModel {
     found: Folder,
     shown = (folder: Folder): Folder => folder,
   ): string | null {
-    const all = this.#seen.toSorted((a, b) => a.term - b.term);
+    const all = this.#seen.toSorted((a, b) => a.tenure - b.tenure);
     const first = all.findLastIndex(({ kind, timeMs }) => kind !== 'call' && timeMs < fromMs);
     const last = all.findLastIndex(({ timeMs }) => timeMs <= toMs);
-    // A restore takes effect before a term finds it.
+    // A restore takes effect before a tenure finds it.
     const next = all.slice(last + 1).find(({ kind }) => kind === 'found') ?? [];
     const isNextNear = all.slice(last + 1).find(({ kind }) => kind !== 'call') === next;
     const possible = [
@@ -108,7 +108,7 @@ export class PastModel {
   }
 }
 
-/** The model of the terms between two restores. */
+/** The model of the tenures between two restores. */
 class ObservedModel extends VolumeModel {
   readonly #onSeen: (seen: Omit<Seen, 'timeMs'>) => void;
   #judge: Judge | null;
@@ -120,24 +120,24 @@ class ObservedModel extends VolumeModel {
     this.#judge = judge;
   }
 
-  override onFound(term: number, folder: Folder): string | null {
+  override onFound(tenure: number, folder: Folder): string | null {
     const judge = this.#judge;
     this.#judge = null;
-    const afterFailover = super.onFound(term, folder);
-    const violation = judge === null ? afterFailover : judge(term, folder);
-    this.#onSeen({ kind: 'found', term, folder });
+    const afterFailover = super.onFound(tenure, folder);
+    const violation = judge === null ? afterFailover : judge(tenure, folder);
+    this.#onSeen({ kind: 'found', tenure, folder });
     return violation;
   }
 
-  override onCall(term: number, folder: Folder): void {
-    super.onCall(term, folder);
+  override onCall(tenure: number, folder: Folder): void {
+    super.onCall(tenure, folder);
     if (this.#last?.names !== folder.names || this.#last.inodes !== folder.inodes)
-      this.#onSeen({ kind: 'call', term, folder });
+      this.#onSeen({ kind: 'call', tenure, folder });
     this.#last = folder;
   }
 
-  override onPromise(term: number, folder: Folder): string | null {
-    this.#onSeen({ kind: 'promise', term, folder });
-    return super.onPromise(term, folder);
+  override onPromise(tenure: number, folder: Folder): string | null {
+    this.#onSeen({ kind: 'promise', tenure, folder });
+    return super.onPromise(tenure, folder);
   }
 }

@@ -9,8 +9,8 @@ import { decodeText } from '../../../src/base/pure/bytes.ts';
 import type { VolumeModel } from '../../volume/model.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Machine } from '../machine.ts';
-import type { VolumeCopy } from './copy.ts';
 import type { SentAnswers } from './gate.ts';
+import type { VolumeInstance } from './instance.ts';
 import { TARGET } from './proxy-settings.ts';
 
 const CLIENTS = 4;
@@ -23,7 +23,7 @@ export class ProxyClients {
   readonly #sent = new Map<number, SentAnswers[]>();
 
   /** `copies` grows as they start. */
-  constructor(cluster: Cluster, model: VolumeModel, copies: readonly VolumeCopy[]) {
+  constructor(cluster: Cluster, model: VolumeModel, copies: readonly VolumeInstance[]) {
     this.#cluster = cluster;
     this.#model = model;
     cluster.world.connectToTarget = (machine, { client }) => {

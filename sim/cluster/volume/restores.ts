@@ -1,7 +1,7 @@
 import { MemoryDisk } from '../../../src/base/disk/memory-disk.ts';
 import { messageOf, QuorliteError } from '../../../src/base/pure/errors.ts';
 import type { ArchiveSource } from '../../../src/cluster/archive/restore.ts';
-import { folderDatabaseOf } from '../../../src/cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../../../src/cluster/catalog/names.ts';
 import { CatalogTable } from '../../../src/cluster/catalog/table.ts';
 import { finish } from '../../../src/cluster/catalog/transitions.ts';
 import { LATEST, timeText } from '../../../src/database/history/moment.ts';
@@ -127,7 +127,7 @@ export class VolumeOperator {
   async #moveLeaders(): Promise<void> {
     const cluster = this.#cluster;
     const run = async ({ node }: Running): Promise<unknown> =>
-      (await node.databases.find(folderDatabaseOf(VOLUME))).transferLeadership(null, 1000);
+      (await node.databases.find(metadataDatabaseOf(VOLUME))).transferLeadership(null, 1000);
     while (cluster.world.isWorking && this.#skewMs > 0) {
       await cluster.world.sleep(this.#draw.below(200));
       await cluster.ask(cluster.any(this.#draw), { client: CLIENT, what: 'transfer', run });

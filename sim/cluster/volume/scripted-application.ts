@@ -4,7 +4,7 @@ import { insertOf } from '../../volume/sqlite-program.ts';
 import type { Cluster } from '../cluster.ts';
 import { setUp } from '../work.ts';
 import { VolumeApplication } from './application.ts';
-import type { VolumeCopy } from './copy.ts';
+import type { VolumeInstance } from './instance.ts';
 
 /** Starts an application that does only what a script asks for. No fault comes by chance. */
 export async function startIdle(cluster: Cluster): Promise<VolumeApplication> {
@@ -17,7 +17,7 @@ export async function startIdle(cluster: Cluster): Promise<VolumeApplication> {
 
 /** Runs a program in a copy. Returns whether its calls have returned before the copy's end. */
 export async function runProgram(
-  copy: VolumeCopy | null,
+  copy: VolumeInstance | null,
   program: (recording: Recording) => void,
 ): Promise<boolean> {
   const { idle, parts } = must(copy, () => 'No copy runs');

@@ -16,7 +16,7 @@ export const WHOLE_COPY_BUGS: Readonly<Record<string, Bug>> = {
     story: 'volume/whole',
     edits: [
       [
-        'cluster/archive/blobs/keeper.ts',
+        'cluster/archive/blobs/upkeep.ts',
         'await this.#store(key, refs, held);',
         'await Promise.race([this.#store(key, refs, held), this.scope.sleep(9)]);',
       ],
@@ -24,14 +24,14 @@ export const WHOLE_COPY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'whole copies: upkeep deletes a blob that an expired span has shared': {
     story: 'volume/whole',
-    edits: [['cluster/archive/blobs/keeper.ts', 'this.#named.set(id, waiting.base);', ';']],
+    edits: [['cluster/archive/blobs/upkeep.ts', 'this.#named.set(id, waiting.base);', ';']],
   },
   'whole copies: upkeep forgets the spans of an earlier writer': {
     story: 'volume/whole',
-    edits: [['cluster/archive/blobs/keeper.ts', 'this.#namesOf(span).add(ref);', ';']],
+    edits: [['cluster/archive/blobs/upkeep.ts', 'this.#namesOf(span).add(ref);', ';']],
   },
   'whole copies: a lost range is not uploaded again': {
     story: 'volume/whole',
-    edits: [['cluster/archive/blobs/keeper.ts', 'await this.#repair(span, known, failures);', ';']],
+    edits: [['cluster/archive/blobs/upkeep.ts', 'await this.#repair(span, known, failures);', ';']],
   },
 };

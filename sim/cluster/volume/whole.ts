@@ -6,7 +6,7 @@
 
 import { must } from '../../../src/base/pure/assert.ts';
 import { equalBytes } from '../../../src/base/pure/bytes.ts';
-import { folderDatabaseOf } from '../../../src/cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../../../src/cluster/catalog/names.ts';
 import { LATEST } from '../../../src/database/history/moment.ts';
 import { PAGE_BYTES } from '../../../src/sqlite/pages/base-file.ts';
 import { toPlain } from '../../../src/sqlite/pages/first-page.ts';
@@ -26,7 +26,7 @@ import { archiveOf, collect } from './restores.ts';
 import { runProgram, startIdle } from './scripted-application.ts';
 
 const FILE_BYTES = 200_000;
-const FOLDER = folderDatabaseOf(VOLUME);
+const FOLDER = metadataDatabaseOf(VOLUME);
 
 /** A base is renewed, and its predecessor has expired, after this long. */
 const EXPIRY_MS = 45_000;

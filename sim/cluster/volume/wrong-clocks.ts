@@ -3,9 +3,9 @@
 import { must } from '../../../src/base/pure/assert.ts';
 import { messageOf } from '../../../src/base/pure/errors.ts';
 import { momentIn } from '../../../src/cluster/archive/choose.ts';
-import { folderDatabaseOf } from '../../../src/cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../../../src/cluster/catalog/names.ts';
 import { timeText } from '../../../src/database/history/moment.ts';
-import { folderMomentOf, parseAskedMoment } from '../../../src/volume/past/asked-moment.ts';
+import { metadataMomentOf, parseAskedMoment } from '../../../src/volume/past/asked-moment.ts';
 import { momentFromArchive } from '../../../src/volume/past/from-archive.ts';
 import { piecesOfMoment } from '../../../src/volume/past/snapshot-bytes.ts';
 import type { Folder } from '../../volume/folder.ts';
@@ -103,7 +103,7 @@ export async function tellSlowClock(cluster: Cluster): Promise<void> {
   await runAndNote(cluster, application, commitRow);
   const { folder } = await runAndNote(cluster, application, writeFile);
   await machine.ask(async ({ node }) =>
-    (await node.databases.find(folderDatabaseOf(VOLUME))).transferLeadership(null, 1000),
+    (await node.databases.find(metadataDatabaseOf(VOLUME))).transferLeadership(null, 1000),
   );
   const at = timeText(world.clock.calendar() - 10);
   await runAndNote(cluster, application, (recording) => {
@@ -168,7 +168,7 @@ async function fromHistory({ machines }: Cluster, at: string): Promise<Folder> {
 async function fromArchive(cluster: Cluster, at: string): Promise<Folder> {
   const nowMs = cluster.world.clock.calendar();
   const source = await archiveOf(cluster);
-  const moment = momentIn(source.reader, folderMomentOf(parseAskedMoment(at, nowMs)), nowMs);
+  const moment = momentIn(source.reader, metadataMomentOf(parseAskedMoment(at, nowMs)), nowMs);
   using found = await momentFromArchive(source, { volume: VOLUME, moment, only: [] });
   if (found.shortfall !== null) throw new Error(found.shortfall);
   return exportedFolder(await collect(piecesOfMoment(found)));

@@ -151,7 +151,7 @@ function patch(machine: Machine, calls: Partial<Machine>): Machine {
     set onDamaged(report: () => void) {
       machine.onDamaged = report;
     },
-    seal: () => machine.seal(),
+    finish: () => machine.finish(),
     added: (index, data) => {
       machine.added(index, data);
     },

@@ -1,10 +1,10 @@
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { within } from '../../base/system/waiting.ts';
 import { Command, type CommandLine } from '../../process/command.ts';
-import { Keeper } from '../../process/keeper.ts';
 import { newMark } from '../../process/mark.ts';
 import type { InstanceScope } from '../../process/members.ts';
 import { lackOfSweeper } from '../../process/sweeper-call.ts';
+import { Watchdog } from '../../process/watchdog.ts';
 
 /** How long a node waits at its start for the processes of its earlier instances to end. */
 const LEFTOVERS_MS = 30_000;
@@ -18,18 +18,18 @@ export class Instances {
   readonly prefix: string;
   /** The command of the instance that runs. */
   running: Command | null = null;
-  /** The keepers of earlier instances that still have processes. */
-  readonly #unfinished = new Set<Keeper>();
+  /** The watchdogs of earlier instances that still have processes. */
+  readonly #unfinished = new Set<Watchdog>();
 
   /**
-   * Kills what is left of the node's earlier instances, as when their keeper was killed with the
+   * Kills what is left of the node's earlier instances, as when their watchdog was killed with the
    * node. The caller must have locked the data directory.
    */
   static async open(prefix: string, volumes: InstanceScope['volumes']): Promise<Instances> {
     const instances = new Instances(prefix);
-    const keeper = Keeper.killLeftovers(prefix, volumes);
-    instances.#follow(keeper);
-    await within(SYSTEM_CLOCK, LEFTOVERS_MS, keeper.ended);
+    const watchdog = Watchdog.killLeftovers(prefix, volumes);
+    instances.#follow(watchdog);
+    await within(SYSTEM_CLOCK, LEFTOVERS_MS, watchdog.ended);
     return instances;
   }
 
@@ -39,7 +39,7 @@ export class Instances {
 
   /** Resolves with why no further instance may start, or with null. It awaits a slow search. */
   async findObstacle(): Promise<string | null> {
-    for (const keeper of this.#unfinished) await keeper.searched;
+    for (const watchdog of this.#unfinished) await watchdog.searched;
     if (this.#unfinished.size === 0) return await lackOfSweeper();
     const names = [...this.#unfinished].flatMap(({ survivors }) => survivors).slice(0, NAMES_MAX);
     if (names.length === 0)
@@ -61,13 +61,13 @@ export class Instances {
     this.running = command;
     void command.exited.then(() => {
       this.running = null;
-      this.#follow(command.keeper);
+      this.#follow(command.watchdog);
     });
     return command;
   }
 
-  #follow(keeper: Keeper): void {
-    this.#unfinished.add(keeper);
-    void keeper.ended.then(() => this.#unfinished.delete(keeper));
+  #follow(watchdog: Watchdog): void {
+    this.#unfinished.add(watchdog);
+    void watchdog.ended.then(() => this.#unfinished.delete(watchdog));
   }
 }

@@ -6,7 +6,7 @@ import type { Logger } from '../../base/pure/logger.ts';
 import { markHandled } from '../../base/system/failures.ts';
 import { Scope } from '../../base/system/scope.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
-import type { Term } from '../../cluster/control/term.ts';
+import type { Tenure } from '../../cluster/control/tenure.ts';
 import type { Command, Invocation } from '../../process/command.ts';
 import type { MountPlan } from '../../volume/fuse/channel.ts';
 import type { FolderWatch } from '../../volume/mount/folder-watch.ts';
@@ -14,9 +14,9 @@ import type { MountSetup } from '../../volume/mount/mount-setup.ts';
 import { DRAIN_MS, Mount } from '../../volume/mount/mount.ts';
 import type { Volumes } from '../../volume/service/volumes.ts';
 import { DatabaseReplaced } from '../../volume/tables/group.ts';
-import type { Copy } from '../supervisor/supervisor.ts';
+import type { ApplicationInstance } from '../supervisor/supervisor.ts';
 import type { Instances } from './instances.ts';
-import { CopyJobs, JOB_GRACE_MS } from './jobs/copy-jobs.ts';
+import { InstanceJobs, JOB_GRACE_MS } from './jobs/instance-jobs.ts';
 import type { Profile } from './profile/profile.ts';
 import { profiledLine } from './profile/profiled-line.ts';
 import type { SqliteWatcher } from './sqlite-watcher.ts';
@@ -29,7 +29,7 @@ export interface VolumeLaunch {
   readonly folders: FolderWatch;
   readonly watcher: SqliteWatcher;
   readonly logger: Logger;
-  /** Aborted when the node is to stop. If its reason is SIGINT, the copy gets that signal. */
+  /** Aborted when the node is to stop. If its reason is SIGINT, the instance gets that signal. */
   readonly signal: AbortSignal;
 }
 
@@ -39,10 +39,13 @@ const BACKLOG_MS = 30_000;
 const OVERDUE =
   'it has outlasted --stop-timeout, or the second that it gets in a failover. See --stop-signal';
 
-/** Starts copies of any application on its volumes. For each term, `begin` comes before `start`. */
+/**
+ * Starts instances of any application on its volumes. For each tenure, `begin` comes before
+ * `start`.
+ */
 export class VolumeLauncher implements AsyncDisposable {
-  /** The jobs of the latest copy. */
-  jobs: CopyJobs | null = null;
+  /** The jobs of the latest instance. */
+  jobs: InstanceJobs | null = null;
   readonly #launch: VolumeLaunch;
   readonly #scope: Scope;
   #mount: Mount | null = null;
@@ -55,19 +58,19 @@ export class VolumeLauncher implements AsyncDisposable {
   }
 
   /** Opens and mounts the volumes. */
-  async begin(term: Term, signal: AbortSignal): Promise<void> {
+  async begin(tenure: Tenure, signal: AbortSignal): Promise<void> {
     const { plan, volumes, folders, instances } = this.#launch;
     await this.#mount?.close();
     await folders.findStrays();
     const stores = await volumes.open({
-      term,
+      tenure,
       signal,
       onNotice: (folder, notice) => folders.notices.onNotice(folder.path, notice),
     });
     try {
       for (const { scratch } of plan.volumes)
         fs.mkdirSync(scratch, { recursive: true, mode: 0o700 });
-      await folders.seal();
+      await folders.cover();
       signal.throwIfAborted();
     } catch (error) {
       for (const store of stores) store.close();
@@ -78,7 +81,7 @@ export class VolumeLauncher implements AsyncDisposable {
     this.#mount = mount;
     signal.addEventListener('abort', abort);
     mount.failed.addEventListener('abort', () => {
-      // The term has ended before its command began. The next `begin` reports a failure to close.
+      // The tenure has ended before its command began. The next `begin` reports a failure to close.
       if (this.#used !== mount) markHandled(mount.close());
     });
     try {
@@ -89,14 +92,14 @@ export class VolumeLauncher implements AsyncDisposable {
     }
   }
 
-  async start(invocation: Invocation, profile: Profile | null): Promise<Copy> {
+  async start(invocation: Invocation, profile: Profile | null): Promise<ApplicationInstance> {
     const { instances, watcher, signal } = this.#launch;
     const mount = must(this.#mount, () => 'The volumes are not mounted');
     if (mount.failed.aborted) return { exited: Promise.resolve(null), stop: () => {} };
     this.#used = mount;
     const startedMs = Date.now();
     const { site } = mount;
-    const jobs = new CopyJobs(mount.access, { ...site, profile }, async () => mount.durable());
+    const jobs = new InstanceJobs(mount.access, { ...site, profile }, async () => mount.durable());
     const endJobs = (): Promise<void> => jobs.end(JOB_GRACE_MS);
     const command = await instances.start({
       ...invocation,
@@ -121,7 +124,7 @@ export class VolumeLauncher implements AsyncDisposable {
       // The command is killed after `graceMs` in any case. Its backlog needs the mount for longer.
       this.#scope.after(graceMs + (this.#launch.plan.isGated ? BACKLOG_MS : 0), kill);
     };
-    return { exited, stop, gate: () => mount.durable() };
+    return { exited, stop, hold: () => mount.durable() };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -148,7 +151,7 @@ export class VolumeLauncher implements AsyncDisposable {
     await mount.drain();
     timer.cancel();
     await mount.close();
-    folders.notices.onTermEnded();
+    folders.notices.onTenureEnded();
     const isDeposed = failure instanceof QuorliteError && failure.code === 'forbidden';
     return isDeposed || failure instanceof DatabaseReplaced ? null : code;
   }

@@ -28,7 +28,7 @@ export interface Endpoint {
   resetAfterWrites(): void;
 }
 
-/** How much of one direction of a connection may wait at the gate, or be between two nodes. */
+/** How much of one direction of a connection may be held, or be between two nodes. */
 export const WINDOW_BYTES = 262_144;
 
 /** Returns how much a chunk counts in a window. Even a single byte takes some objects. */

@@ -166,8 +166,8 @@ for (const at of NODES) {
     const { pair, state, active, allClosed } = await setUp(t);
     // After a full window, the rest of the answer is still unread when the reset arrives.
     for (const bytes of [1, WINDOW_BYTES]) {
-      const gate = Promise.withResolvers<void>();
-      state.gate = gate.promise;
+      const hold = Promise.withResolvers<void>();
+      state.gate = hold.promise;
       const { client, application } = await pair(at);
       const before = active.counts.bytesFrom.client;
       client.resume().write(Buffer.alloc(32 * MIB));
@@ -178,7 +178,7 @@ for (const at of NODES) {
       application.setNoDelay().write('refused', () => application.resetAndDestroy());
       await once(application, 'close');
       await delay(20);
-      gate.resolve();
+      hold.resolve();
       await until(() => client.destroyed);
       assert.equal(client.bytesRead, bytes + 'refused'.length);
     }
@@ -187,15 +187,15 @@ for (const at of NODES) {
 
   test(`the gate holds answers and their end, but no requests, at the ${at} node`, async (t) => {
     const { pair, state, active, allClosed } = await setUp(t);
-    const gate = Promise.withResolvers<void>();
-    state.gate = gate.promise;
+    const hold = Promise.withResolvers<void>();
+    state.gate = hold.promise;
     const { client, application } = await pair(at);
     client.end('request');
     assert.equal(String(await readAll(application)), 'request');
     application.end(Buffer.alloc(2 * MIB));
     assert.ok((await settled(() => active.counts.bytesFrom.application)) < MIB / 2);
     assert.equal(client.bytesRead, 0);
-    gate.resolve();
+    hold.resolve();
     assert.equal((await readAll(client)).length, 2 * MIB);
 
     for (const answer of ['lost', '']) {

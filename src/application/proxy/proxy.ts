@@ -1,10 +1,11 @@
 /**
- * Passes the connections of clients to the active copy of the application, here or on another node.
+ * Passes the connections of clients to the active instance of the application, here or on another
+ * node.
  *
- * - No byte of a client is read before a copy has accepted its connection. So a connection can wait
- *   and be tried again, and no request arrives twice.
+ * - No byte of a client is read before an instance has accepted its connection. So a connection can
+ *   wait and be tried again, and no request arrives twice.
  * - A node connects only to its own targets, and never passes another node's connection on.
- * - A connection belongs to one copy, has the gate of that copy, and ends soon after it.
+ * - A connection belongs to one instance, has the hold of that instance, and ends soon after it.
  */
 
 import { must } from '../../base/pure/assert.ts';
@@ -16,7 +17,7 @@ import { sleep, within } from '../../base/system/waiting.ts';
 import type { Endpoint } from './endpoint.ts';
 import type { PeerStream } from './peer-stream.ts';
 import { PeerStreams, type PeerStreamsParts } from './peer-streams.ts';
-import { type AnswerGate, NO_GATE, splice, type SpliceSide } from './splice.ts';
+import { type AnswerHold, NO_HOLD, splice, type SpliceSide } from './splice.ts';
 import type { ProxyRequest } from './stream-codec.ts';
 import { TurnBudget } from './turn-budget.ts';
 import { WaitingLine } from './waiting-line.ts';
@@ -36,9 +37,9 @@ export interface ProxySettings {
 /** What the proxy needs of its node. */
 export interface ProxyParts extends Omit<PeerStreamsParts, 'onOpen'> {
   readonly logger: Logger;
-  /** Whether the copy on this node takes new connections. */
+  /** Whether the instance on this node takes new connections. */
   readonly isServing: () => boolean;
-  /** The node of the active copy, if that is another one. */
+  /** The node of the active instance, if that is another one. */
   readonly activePeer: () => NodeId | null;
   readonly isMember: (id: NodeId) => boolean;
 }
@@ -52,20 +53,22 @@ export interface ProxyCounts {
   readonly bytesFrom: Record<'client' | 'application', number>;
 }
 
-interface LocalCopy {
-  readonly gate: AnswerGate;
+interface LocalInstance {
+  readonly hold: AnswerHold;
   readonly clients: Set<Endpoint>;
   /** Those that have got nothing since they connected, or last sent something. */
   readonly unanswered: Set<Endpoint>;
 }
 
-/** A connection to the application. `copy` is null if that runs on another node. */
+/** A connection to the application. `instance` is null if that runs on another node. */
 interface Reached {
   readonly application: Endpoint;
-  readonly copy: LocalCopy | null;
+  readonly instance: LocalInstance | null;
 }
 
-/** How long connections may go on after their copy has ended, or their node was asked to stop. */
+/**
+ * How long connections may go on after their instance has ended, or their node was asked to stop.
+ */
 const LINGER_MS = 2000;
 
 /** How long a stopping node lets its clients wait for the application on another node. */
@@ -93,8 +96,8 @@ export class ApplicationProxy {
   readonly #clients = new Set<Endpoint>();
   readonly #scope: Scope;
   readonly #logLimit: LogLimit;
-  /** The latest copy on this node. */
-  #copy: LocalCopy | null = null;
+  /** The latest instance on this node. */
+  #instance: LocalInstance | null = null;
 
   constructor(parts: ProxyParts, settings: ProxySettings | null) {
     this.#parts = parts;
@@ -111,22 +114,22 @@ export class ApplicationProxy {
   }
 
   /**
-   * Resets the connections of this node's previous copy. Call it before the next can change
-   * anything: a target may outlive its copy, and must not answer through the old gate.
+   * Resets the connections of this node's previous instance. Call it before the next can change
+   * anything: a target may outlive its instance, and must not answer through the old hold.
    */
   retire(): void {
-    resetAll(this.#copy?.clients ?? []);
-    this.#copy = null;
+    resetAll(this.#instance?.clients ?? []);
+    this.#instance = null;
   }
 
-  /** A copy has started on this node. */
-  follow(exited: Promise<unknown>, gate: AnswerGate): void {
-    const copy = { gate, clients: new Set<Endpoint>(), unanswered: new Set<Endpoint>() };
+  /** An instance has started on this node. */
+  follow(exited: Promise<unknown>, hold: AnswerHold): void {
+    const instance = { hold, clients: new Set<Endpoint>(), unanswered: new Set<Endpoint>() };
     const linger = (): void => {
-      if (copy.clients.size === 0) return;
-      this.#scope.after(LINGER_MS, () => resetAll(copy.clients)).unref?.();
+      if (instance.clients.size === 0) return;
+      this.#scope.after(LINGER_MS, () => resetAll(instance.clients)).unref?.();
     };
-    this.#copy = copy;
+    this.#instance = instance;
     exited.then(linger, linger);
   }
 
@@ -140,17 +143,17 @@ export class ApplicationProxy {
     await this.#counting(client, async () => {
       const reached = await this.#reach(request);
       if (reached === null) return client.reset();
-      this.counts.outcomes[reached.copy === null ? 'forwarded' : 'local']++;
+      this.counts.outcomes[reached.instance === null ? 'forwarded' : 'local']++;
       await this.#splice(client, reached);
     });
   }
 
   /**
-   * Gives a copy that gets no more connections a moment to answer. At its stop signal, a server
-   * drops the connections that it has not read yet.
+   * Gives an instance that gets no more connections a moment to answer. At its stop signal, a
+   * server drops the connections that it has not read yet.
    */
   async settle(): Promise<void> {
-    await this.#waitWhile(() => Boolean(this.#copy?.unanswered.size), LINGER_MS);
+    await this.#waitWhile(() => Boolean(this.#instance?.unanswered.size), LINGER_MS);
   }
 
   /** Gives the open connections a moment to end, and resets the rest. */
@@ -201,21 +204,21 @@ export class ApplicationProxy {
     this.counts.open--;
   }
 
-  async #splice(client: Endpoint, { application, copy }: Reached): Promise<void> {
+  async #splice(client: Endpoint, { application, instance }: Reached): Promise<void> {
     const onSent = (side: SpliceSide, bytes: number): void => {
       this.counts.bytesFrom[side] += bytes;
-      if (side === 'client') copy?.unanswered.add(client);
-      else copy?.unanswered.delete(client);
+      if (side === 'client') instance?.unanswered.add(client);
+      else instance?.unanswered.delete(client);
     };
-    const gate = copy?.gate ?? NO_GATE;
-    copy?.clients.add(client);
-    copy?.unanswered.add(client);
-    await splice({ client, application, gate, onSent, budget: this.#budget });
-    copy?.clients.delete(client);
-    copy?.unanswered.delete(client);
+    const hold = instance?.hold ?? NO_HOLD;
+    instance?.clients.add(client);
+    instance?.unanswered.add(client);
+    await splice({ client, application, hold, onSent, budget: this.#budget });
+    instance?.clients.delete(client);
+    instance?.unanswered.delete(client);
   }
 
-  /** Tries until a copy accepts. Returns null if a limit is reached first. */
+  /** Tries until an instance accepts. Returns null if a limit is reached first. */
   async #reach(request: ProxyRequest): Promise<Reached | null> {
     const { clock } = this.#parts;
     const { waitMs, waitingMax } = this.#given;
@@ -251,16 +254,16 @@ export class ApplicationProxy {
       if (!isWanted) stream.reset('it does not answer');
       failure = await within(clock, LOOK_MS, stream.opened);
     }
-    return failure === null ? { application: stream, copy: null } : `node ${peer}: ${failure}`;
+    return failure === null ? { application: stream, instance: null } : `node ${peer}: ${failure}`;
   }
 
   async #tryHere(request: ProxyRequest): Promise<Reached | string> {
     const { isServing } = this.#parts;
-    const copy = this.#copy;
-    if (copy === null || !isServing()) return 'the application is not serving';
+    const instance = this.#instance;
+    if (instance === null || !isServing()) return 'the application is not serving';
     const application = await this.#given.connect(request).catch(messageOf);
     if (typeof application === 'string') return application;
-    if (copy === this.#copy && isServing()) return { application, copy };
+    if (instance === this.#instance && isServing()) return { application, instance };
     application.reset();
     return 'the application has stopped';
   }

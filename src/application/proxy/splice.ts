@@ -4,7 +4,7 @@
  * - Each direction keeps its order, ends by itself, and reads no faster than its receiver does.
  * - A failure arrives as a reset, and never as an orderly end.
  * - The reset of the application follows all that it has sent, such as the refusal of an upload.
- * - Nothing of the application passes before its gate allows it, not even its end.
+ * - Nothing of the application passes before its hold allows it, not even its end.
  */
 
 import { costOf, type Endpoint, WINDOW_BYTES } from './endpoint.ts';
@@ -14,10 +14,10 @@ import type { TurnBudget } from './turn-budget.ts';
  * Resolves when what the application has said so far may leave, and rejects if it never may.
  * Returns null if it may leave now.
  */
-export type AnswerGate = () => Promise<unknown> | null;
+export type AnswerHold = () => Promise<unknown> | null;
 
-/** The gate that holds nothing. */
-export const NO_GATE: AnswerGate = () => null;
+/** Lets each answer pass at once. */
+export const NO_HOLD: AnswerHold = () => null;
 
 /** One end of a connection. */
 export type SpliceSide = 'client' | 'application';
@@ -26,7 +26,7 @@ export type SpliceSide = 'client' | 'application';
 export interface SpliceOptions {
   readonly client: Endpoint;
   readonly application: Endpoint;
-  readonly gate: AnswerGate;
+  readonly hold: AnswerHold;
   readonly budget: TurnBudget;
   /** Is told how many bytes a side has sent. */
   readonly onSent: (side: SpliceSide, bytes: number) => void;
@@ -34,9 +34,9 @@ export interface SpliceOptions {
 
 /** Starts both endpoints, and resolves when both have closed. */
 export async function splice(options: SpliceOptions): Promise<void> {
-  const { client, application, gate, budget, onSent } = options;
-  const requests = new Direction({ source: client, sink: application, gate: NO_GATE, budget });
-  const answers = new Direction({ source: application, sink: client, gate, budget });
+  const { client, application, hold, budget, onSent } = options;
+  const requests = new Direction({ source: client, sink: application, hold: NO_HOLD, budget });
+  const answers = new Direction({ source: application, sink: client, hold, budget });
   const run = (side: SpliceSide, from: Direction, to: Direction): Promise<void> =>
     new Promise((resolve) => {
       options[side].start({
@@ -60,7 +60,7 @@ export async function splice(options: SpliceOptions): Promise<void> {
 
 type Item = Uint8Array | 'end' | 'reset';
 
-interface DirectionParts extends Pick<SpliceOptions, 'gate' | 'budget'> {
+interface DirectionParts extends Pick<SpliceOptions, 'hold' | 'budget'> {
   readonly source: Endpoint;
   readonly sink: Endpoint;
 }
@@ -88,10 +88,10 @@ class Direction {
     this.#regulate();
   }
 
-  /** Passes an item on, after the earlier ones and when the gate allows it. */
+  /** Passes an item on, after the earlier ones and when the hold allows it. */
   take(item: Item): void {
-    const { gate, source, sink } = this.#parts;
-    const wait = item === 'reset' ? null : gate();
+    const { hold, source, sink } = this.#parts;
+    const wait = item === 'reset' ? null : hold();
     if (wait === null && this.#held.length === 0) return this.#pass(item);
     const held = { item, mayPass: wait === null };
     this.#held.push(held);

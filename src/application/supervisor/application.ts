@@ -1,10 +1,10 @@
 import { isLoopback, parseAddress } from '../../base/pure/address.ts';
-import type { CopyReport, HostReport } from '../../base/pure/application-report.ts';
+import type { HostReport, InstanceReport } from '../../base/pure/application-report.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { whenAborted } from '../../base/system/waiting.ts';
-import { Term } from '../../cluster/control/term.ts';
+import { Tenure } from '../../cluster/control/tenure.ts';
 import { Watch } from '../../cluster/control/watch.ts';
 import type { ClusterParts } from '../../cluster/databases/cluster-parts.ts';
 import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
@@ -16,7 +16,7 @@ import { ApplicationControl, type ReportQuestion } from './control.ts';
 import { FileRecords } from './file-records.ts';
 import { ApplicationFiles } from './files.ts';
 import type { LocalFiles } from './local-files.ts';
-import { proxyPartsOf, withProxiedCopies } from './proxying.ts';
+import { proxyPartsOf, withProxiedInstances } from './proxying.ts';
 import { Successors } from './successors.ts';
 import { type Supervision, Supervisor } from './supervisor.ts';
 
@@ -65,7 +65,7 @@ export class Application {
     this.#proxy = proxy ?? null;
   }
 
-  /** The node that has the current term, as far as this one knows. */
+  /** The node that has the current tenure, as far as this one knows. */
   get activeNode(): NodeId | null {
     const agent = this.#parts?.agent;
     return agent?.isCurrent === true ? agent.catalog.active.node : null;
@@ -100,7 +100,7 @@ export class Application {
   }
 
   /** What this node does for the application, or null if it has no command. */
-  get copy(): CopyReport | null {
+  get instance(): InstanceReport | null {
     return this.#supervisor?.report ?? null;
   }
 
@@ -117,7 +117,7 @@ export class Application {
     return { ...active, active: this.isActive };
   }
 
-  /** Lets `supervise` start no copy until the returned function is called. */
+  /** Lets `supervise` start no instance until the returned function is called. */
   hold(): () => void {
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#hold = promise;
@@ -150,15 +150,17 @@ export class Application {
   }
 
   /**
-   * Resolves once the node is a member and knows the current catalog. `term` is for a copy that
-   * runs beside others.
+   * Resolves once the node is a member and knows the current catalog. `tenure` is for an instance
+   * that runs beside others.
    */
-  async share(): Promise<Pick<Entered, 'files' | 'volumes' | 'proxy'> & { readonly term: Term }> {
+  async share(): Promise<
+    Pick<Entered, 'files' | 'volumes' | 'proxy'> & { readonly tenure: Tenure }
+  > {
     const { parts, files, volumes, proxy } = await this.#entered.promise;
     const { agent } = parts;
     await this.#hold;
     await agent.until(() => agent.isCurrent, parts.scope.signal);
-    return { files, volumes, proxy, term: new Term(parts, 0) };
+    return { files, volumes, proxy, tenure: new Tenure(parts, 0) };
   }
 
   /** See `Supervisor.run`. Call it once the node is a member. */
@@ -170,7 +172,7 @@ export class Application {
     this.#supervisor = new Supervisor(
       { ...parts, successors, reportOf: (id) => this.control.reportOf(id) },
       watch,
-      withProxiedCopies(supervision, proxy),
+      withProxiedInstances(supervision, proxy),
     );
     try {
       return await this.#supervisor.run(signal);

@@ -1,6 +1,6 @@
 /**
- * Gets the next term for this node. A term begins only under the orders and the required version
- * that its node has seen, so a node with an outdated catalog starts nothing against them.
+ * Gets the next tenure for this node. A tenure begins only under the orders and the required
+ * version that its node has seen, so a node with an outdated catalog starts nothing against them.
  */
 
 import type { NodeId } from '../../base/pure/ids.ts';
@@ -10,31 +10,31 @@ import { sleep, within } from '../../base/system/waiting.ts';
 import { admit, claim } from '../../cluster/catalog/application-transitions.ts';
 import { fencedBy } from '../../cluster/catalog/holdings.ts';
 import type { ApplicationOrders, Catalog } from '../../cluster/catalog/records.ts';
-import { APPLICATION, resign } from '../../cluster/catalog/terms.ts';
+import { APPLICATION, resign } from '../../cluster/catalog/tenures.ts';
 import { awaitFormat } from '../../cluster/control/await-format.ts';
 import { isOnAllNodes } from '../../cluster/control/first-copies.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
-import { Term } from '../../cluster/control/term.ts';
+import { Tenure } from '../../cluster/control/tenure.ts';
 import { RESIGN_MS, type Watch } from '../../cluster/control/watch.ts';
 import type { ClusterParts } from '../../cluster/databases/cluster-parts.ts';
 import { FORMAT_OF } from '../../database/state/entry.ts';
 import { type Installation, obstacleOf } from './installation.ts';
 import { FULL_DISK, type Successors } from './successors.ts';
 
-/** When a node may begin a term. */
+/** When a node may begin a tenure. */
 export interface CandidacyOptions {
   /**
-   * Rejects, with the reason, while this node should leave the next term to others. `hosts` are the
-   * members that could run a copy.
+   * Rejects, with the reason, while this node should leave the next tenure to others. `hosts` are
+   * the members that could run an instance.
    */
   readonly check?: (hosts: readonly NodeId[]) => Promise<void>;
-  /** Whether every node runs a copy, and not only one. */
+  /** Whether every node runs an instance, and not only one. */
   readonly runsEverywhere: boolean;
 }
 
-/** A term that this node has begun, for one version of the application. */
-export interface ClaimedTerm {
-  readonly term: Term;
+/** A tenure that this node has begun, for one version of the application. */
+export interface ClaimedTenure {
+  readonly tenure: Tenure;
   readonly orders: ApplicationOrders;
   readonly version: string | null;
 }
@@ -48,16 +48,16 @@ type CandidacyParts = ClusterParts & {
 /** A standby that lacks data lets the others go first for this long. */
 const LAGGING_MS = 2000;
 
-/** The target of a move has this long to begin the next term. Then any node may. */
+/** The target of a move has this long to begin the next tenure. Then any node may. */
 const TARGET_MS = 10_000;
 
-/** Claims terms for this node, and gives them up. */
+/** Claims tenures for this node, and gives them up. */
 export class Candidacy {
   readonly #parts: CandidacyParts;
   readonly #options: CandidacyOptions;
   /** The revision of the latest order whose target has let its time pass. */
   #missedRevision = 0;
-  /** The latest term that this node has begun. Its own catalog may not have it yet. */
+  /** The latest tenure that this node has begun. Its own catalog may not have it yet. */
   #begun = 0;
 
   constructor(parts: CandidacyParts, options: CandidacyOptions) {
@@ -65,13 +65,13 @@ export class Candidacy {
     this.#options = options;
   }
 
-  /** The members that could run a copy. */
+  /** The members that could run an instance. */
   get hosts(): NodeId[] {
     return this.#parts.node.members.filter(({ role }) => role !== 'witness').map(({ id }) => id);
   }
 
   /** Returns null to be called again. Rejects with the reason while this node must wait. */
-  async tryToBegin(signal: AbortSignal): Promise<ClaimedTerm | null> {
+  async tryToBegin(signal: AbortSignal): Promise<ClaimedTenure | null> {
     const { agent, clock, node, operations, table, watch } = this.#parts;
     if (!agent.isCurrent) await agent.catchUp(STEP_MS);
     await operations.upgrade();
@@ -100,25 +100,28 @@ export class Candidacy {
       return null;
     }
     this.#begun = Number(row['term']);
-    return { term: new Term(this.#parts, this.#begun), orders, version };
+    return { tenure: new Tenure(this.#parts, this.#begun), orders, version };
   }
 
   /** Lets other nodes take over. */
   async giveUp(): Promise<void> {
     const { agent, node, scope, table, watch } = this.#parts;
     if (!watch.claimed.delete(APPLICATION)) return;
-    const term = { subject: APPLICATION, number: Math.max(this.#begun, agent.catalog.active.term) };
-    // If this fails, the catalog's leader vacates the term when it next asks this node.
-    await table.change(resign(term, node.id), RESIGN_MS).catch(scope.tolerate(isTransient));
+    const tenure = {
+      subject: APPLICATION,
+      number: Math.max(this.#begun, agent.catalog.active.term),
+    };
+    // If this fails, the catalog's leader vacates the tenure when it next asks this node.
+    await table.change(resign(tenure, node.id), RESIGN_MS).catch(scope.tolerate(isTransient));
   }
 
-  async #beginBesideOthers(): Promise<ClaimedTerm | null> {
+  async #beginBesideOthers(): Promise<ClaimedTenure | null> {
     const { agent, table } = this.#parts;
     await agent.catchUp(STEP_MS);
     const { orders } = agent.catalog;
     const version = await this.#qualify(orders);
-    const claimed = { term: new Term(this.#parts, 0), orders, version };
-    // Only a new version is written, so that a copy can start on a full disk.
+    const claimed = { tenure: new Tenure(this.#parts, 0), orders, version };
+    // Only a new version is written, so that an instance can start on a full disk.
     if (version === orders.version) return claimed;
     const { rows } = await table.change(admit(claimed), STEP_MS);
     return rows.length > 0 ? claimed : null;

@@ -7,9 +7,9 @@ import { isTransient } from '../../base/system/failures.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import { replaceOrders } from '../../cluster/catalog/application-transitions.ts';
 import { fencedBy, inVolumesOfApplication } from '../../cluster/catalog/holdings.ts';
-import { folderDatabaseOf } from '../../cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import { type ApplicationOrders, type Catalog, isAligned } from '../../cluster/catalog/records.ts';
-import { APPLICATION } from '../../cluster/catalog/terms.ts';
+import { APPLICATION } from '../../cluster/catalog/tenures.ts';
 import { awaitFormat } from '../../cluster/control/await-format.ts';
 import { type Parts, STEP_MS } from '../../cluster/control/parts.ts';
 import { Peers } from '../../cluster/control/peers.ts';
@@ -103,7 +103,7 @@ export class ApplicationControl {
    */
   async evacuate(id: NodeId, timeoutMs: number): Promise<void> {
     const { agent, logger } = this.#parts;
-    const held = [...agent.catalog.volumeTerms].filter(([, { node }]) => node === id);
+    const held = [...agent.catalog.volumeTenures].filter(([, { node }]) => node === id);
     if (held.length > 0)
       throw new QuorliteError(
         'invalid-request',
@@ -149,7 +149,7 @@ export class ApplicationControl {
     }
   }
 
-  /** Whether `report` is current, and all databases refuse the copies of earlier terms. */
+  /** Whether `report` is current, and all databases refuse the instances of earlier tenures. */
   async #isFenced(report: ApplicationReport): Promise<boolean> {
     const { agent, scope } = this.#parts;
     const isCurrent = await scope.succeeds(agent.catchUp(STEP_MS), isTransient);
@@ -164,12 +164,13 @@ export class ApplicationControl {
   async #databasesOf([host]: readonly HostReport[]): Promise<string[]> {
     const { agent, table } = this.#parts;
     if (host?.sidecar) return [`${host.sidecar} (asynchronously, by the sidecar)`];
-    // Copies that run side by side fence nothing.
+    // Instances that run side by side fence nothing.
     const files = host?.everywhere ? await new FileRecords(table).all() : [];
     const names = new Set(files.map(({ database }) => database));
     const fenced = fencedBy(agent.catalog, APPLICATION);
     for (const { name, settings } of [...fenced, ...inVolumesOfApplication(agent.catalog)]) {
-      const isFolder = settings.volume !== undefined && name === folderDatabaseOf(settings.volume);
+      const isFolder =
+        settings.volume !== undefined && name === metadataDatabaseOf(settings.volume);
       if (name !== null && !isFolder) names.add(name);
     }
     return [...names].filter((name) => agent.named.has(name)).sort();
@@ -195,7 +196,7 @@ function stateOf(
   if (orders.isStopped) return 'stopped';
   if (nodes.some(({ state }) => state === 'serving')) return 'serving';
   if (nodes.some(({ state }) => state === 'starting')) return 'starting';
-  // A node of release 0.4 gives no report. It serves for as long as it has the term.
+  // A node of release 0.4 gives no report. It serves for as long as it has the tenure.
   const isUnreported = active.node !== null && unreachable.includes(active.node);
   if (isUnreported && format < FORMAT_OF.orders) return 'serving';
   return 'down';

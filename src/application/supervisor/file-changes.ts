@@ -7,7 +7,7 @@
 import { must } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
-import type { Term } from '../../cluster/control/term.ts';
+import type { Tenure } from '../../cluster/control/tenure.ts';
 import type { FileDatabases, FileParts } from './file-databases.ts';
 import type { FileMarks } from './file-marks.ts';
 import type { FileRecord } from './file-records.ts';
@@ -29,7 +29,7 @@ export interface ChangeContext {
   readonly databases: FileDatabases;
   readonly marks: FileMarks;
   readonly local: LocalFiles;
-  readonly term: Term;
+  readonly tenure: Tenure;
 }
 
 /** Resolves when the cluster has the change. @throws {QuorliteError} */
@@ -89,9 +89,9 @@ async function* readIfActive(context: ChangeContext, path: string): AsyncGenerat
   await checkActive(context);
 }
 
-async function checkActive({ parts: { agent }, term }: ChangeContext): Promise<void> {
+async function checkActive({ parts: { agent }, tenure }: ChangeContext): Promise<void> {
   await agent.catchUp(STEP_MS);
-  if (term.isOver(agent.catalog))
+  if (tenure.isOver(agent.catalog))
     throw new QuorliteError('forbidden', 'this copy of the application is no longer active');
 }
 

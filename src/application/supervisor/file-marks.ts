@@ -6,7 +6,7 @@ import type { FileEntry, LocalFiles } from './local-files.ts';
 
 /** Keeps the placeholders on this machine in line with the catalog. */
 export class FileMarks {
-  /** The paths that have had their placeholder since the copy started, with its location. */
+  /** The paths that have had their placeholder since the instance started, with its location. */
   readonly marked: Map<string, string> = new Map();
   readonly #parts: FileParts;
   readonly #databases: FileDatabases;

@@ -15,7 +15,7 @@ export interface FileFacts {
   readonly entry: FileEntry;
   /** Whether the entry is the very file that was loaded. */
   readonly isLoaded: boolean;
-  /** Whether the path has had its placeholder since this copy of the application started. */
+  /** Whether the path has had its placeholder since this instance of the application started. */
   readonly wasMarked: boolean;
   /** Whether the user has chosen the database. */
   readonly isMapped: boolean;

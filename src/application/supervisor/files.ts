@@ -16,7 +16,7 @@ import { retry } from '../../base/system/waiting.ts';
 import { namesFor } from '../../cluster/catalog/file-names.ts';
 import { MAIN } from '../../cluster/catalog/names.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
-import type { Term } from '../../cluster/control/term.ts';
+import type { Tenure } from '../../cluster/control/tenure.ts';
 import type { Placeholder } from '../../cluster/databases/placeholder.ts';
 import { applyFileChange, type FileChange } from './file-changes.ts';
 import { FileDatabases, type FileParts } from './file-databases.ts';
@@ -33,7 +33,9 @@ export type FileAccess = 'read' | 'write' | 'create';
 export type OpenedFile =
   /** The application only reads an ordinary file, which stays on this machine. */
   | { readonly kind: 'local' }
-  /** If `isMisled`, the copy has started without the file, and may believe that it has no data. */
+  /**
+   * If `isMisled`, the instance has started without the file, and may believe that it has no data.
+   */
   | { readonly kind: 'database'; readonly name: string; readonly isMisled: boolean };
 
 /** How long an open waits for a majority, and for a node that has its file. */
@@ -71,7 +73,9 @@ export class ApplicationFiles {
     });
   }
 
-  /** Makes this machine's files match the catalog, before a copy starts. Reports what does not. */
+  /**
+   * Makes this machine's files match the catalog, before an instance starts. Reports what does not.
+   */
   async prepare(): Promise<void> {
     const { logger } = this.parts;
     this.#marks.marked.clear();
@@ -107,12 +111,15 @@ export class ApplicationFiles {
     }
   }
 
-  /** Follows a call with which the copy of `term` has copied, renamed, written or deleted files. */
-  changed(change: FileChange, term: Term): Promise<void> {
+  /**
+   * Follows a call with which the instance of `tenure` has copied, renamed, written or deleted
+   * files.
+   */
+  changed(change: FileChange, tenure: Tenure): Promise<void> {
     const { parts } = this;
     const context = {
       parts,
-      term,
+      tenure,
       databases: this.#databases,
       marks: this.#marks,
       local: this.#local,

@@ -2,24 +2,24 @@ import type { Clock } from '../../base/pure/clock.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import { sleep, withTimeout } from '../../base/system/waiting.ts';
 
-/** How a node finds out whether its copy serves. */
+/** How a node finds out whether its instance serves. */
 export interface HealthCheck {
-  /** Asks the copy once. Rejects with the reason if it does not serve. */
+  /** Asks the instance once. Rejects with the reason if it does not serve. */
   readonly probe: (signal: AbortSignal) => Promise<void>;
-  /** How long a copy may take to give its first good answer. */
+  /** How long an instance may take to give its first good answer. */
   readonly startMs: number;
   /** How long it may then go without one. */
   readonly timeoutMs: number;
 }
 
-/** Clients wait for a copy that does not serve, so that is asked more often. */
+/** Clients wait for an instance that does not serve, so that is asked more often. */
 const PAUSE_MS = { starting: 100, serving: 1000, unhealthy: 250 } as const;
 
 /** One failed probe means little: this node itself may have been stalled. */
 const FAILURES_MIN = 2;
 
-/** The health of one running copy. Without a check, a copy serves from its start. */
-export class CopyHealth {
+/** The health of one running instance. Without a check, an instance serves from its start. */
+export class InstanceHealth {
   state: keyof typeof PAUSE_MS;
   /** Why the latest probe has failed, or null. */
   problem: string | null = null;
@@ -39,19 +39,19 @@ export class CopyHealth {
     this.#lastAnswerAt = this.#countedFrom;
   }
 
-  /** For how long the copy is known to have served. */
+  /** For how long the instance is known to have served. */
   get servedMs(): number {
     return (this.#check === null ? this.#clock.now() : this.#lastAnswerAt) - this.#firstAnswerAt;
   }
 
-  /** Begins the time limit again, because a silence is not the copy's fault. */
+  /** Begins the time limit again, because a silence is not the instance's fault. */
   excuse(): void {
     this.#countedFrom = this.#clock.now();
   }
 
   /**
-   * Probes until `signal` is aborted. Resolves with how the copy has failed, or with null if it has
-   * not, or if there is no check.
+   * Probes until `signal` is aborted. Resolves with how the instance has failed, or with null if it
+   * has not, or if there is no check.
    */
   async watch(signal: AbortSignal): Promise<string | null> {
     const clock = this.#clock;

@@ -1,5 +1,5 @@
 import type {
-  CopyReport,
+  InstanceReport,
   SharedOptions,
   StartObstacle,
 } from '../../base/pure/application-report.ts';
@@ -45,7 +45,7 @@ const OVERDUE =
 /** How long a good rehearsal counts, and how long a failed start blocks its node. */
 const REHEARSE_MS = 30_000;
 
-/** Knows what would keep this node from starting a copy, before it has to. */
+/** Knows what would keep this node from starting an instance, before it has to. */
 export class Installation {
   readonly #parts: InstallationParts;
   readonly #inspection: Inspection;
@@ -67,7 +67,7 @@ export class Installation {
   }
 
   /** As of the latest inspection. */
-  get report(): Required<Pick<CopyReport, 'version' | 'obstacle' | 'warnings' | 'options'>> {
+  get report(): Required<Pick<InstanceReport, 'version' | 'obstacle' | 'warnings' | 'options'>> {
     const version = this.#latest?.version ?? null;
     const problem =
       this.#latest?.problem ??

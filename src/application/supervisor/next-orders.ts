@@ -3,8 +3,8 @@
 import {
   type ApplicationOrder,
   type ApplicationReport,
-  type CopyState,
   type HostReport,
+  type InstanceState,
 } from '../../base/pure/application-report.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
@@ -26,12 +26,12 @@ export type OrderProgress =
   | { readonly kind: 'failed'; readonly reason: string };
 
 /** The states in which a node runs no command. */
-const AT_REST: ReadonlySet<CopyState> = new Set(['standby', 'stopped', 'failed']);
+const AT_REST: ReadonlySet<InstanceState> = new Set(['standby', 'stopped', 'failed']);
 
 /**
  * Returns the orders after `request`, or `orders` itself if they already say that.
  *
- * @throws {QuorliteError} `invalid-request` if it would end a copy that no other could follow
+ * @throws {QuorliteError} `invalid-request` if it would end an instance that no other could follow
  */
 export function nextOrders(
   orders: ApplicationOrders,
@@ -71,7 +71,7 @@ export function progressOf(
   const isSettled = (host: HostReport): boolean =>
     hasArrived(host) || (AT_REST.has(host.state) && (!host.everywhere || host.obstacle !== null));
   if (!after.nodes.every(isSettled)) return { kind: 'pending' };
-  // A deposed copy serves until its node hears of that.
+  // A deposed instance serves until its node hears of that.
   const host = after.nodes
     .filter((one) => one.everywhere || one.id === after.node)
     .find(hasArrived);
@@ -83,7 +83,7 @@ export function progressOf(
   return { kind: orders.isStopped && staysVacant ? 'done' : 'pending' };
 }
 
-/** Of the candidates that can start a copy, returns one with the newest version. */
+/** Of the candidates that can start an instance, returns one with the newest version. */
 function chooseHost(report: ApplicationReport, request: OrderRequest): HostReport {
   const candidates = candidatesOf(report, request);
   const able = candidates

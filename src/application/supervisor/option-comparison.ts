@@ -8,13 +8,15 @@ export type ComparingParts = Parts & {
   readonly reportOf: (id: NodeId) => Promise<HostReport | null>;
 };
 
-/** Compares this node's options for the application with those of the active node, once a term. */
+/**
+ * Compares this node's options for the application with those of the active node, once a tenure.
+ */
 export class OptionComparison {
   /** A sentence for each option that differs. */
   differences: readonly string[] = [];
   readonly #parts: ComparingParts;
   readonly #own: SharedOptions;
-  #comparedTerm = 0;
+  #comparedTenure = 0;
 
   constructor(parts: ComparingParts, own: SharedOptions) {
     this.#parts = parts;
@@ -24,8 +26,8 @@ export class OptionComparison {
   /** Never rejects. If the active node does not answer, the next call asks again. */
   async update(): Promise<void> {
     const { agent, logger, reportOf } = this.#parts;
-    const { node, term } = agent.catalog.active;
-    if (node === null || term === this.#comparedTerm) return;
+    const { node, term: tenure } = agent.catalog.active;
+    if (node === null || tenure === this.#comparedTenure) return;
     try {
       const theirs = (await reportOf(node))?.options ?? {};
       this.differences = Object.entries(this.#own)
@@ -35,7 +37,7 @@ export class OptionComparison {
             `The nodes disagree on ${flag}: this node has ${value}, and the active node ${node} ` +
             `has ${theirs[flag]}. Give all nodes the same options`,
         );
-      this.#comparedTerm = term;
+      this.#comparedTenure = tenure;
     } catch (error) {
       logger.debug?.("Cannot compare the application's options", {
         node,

@@ -1,8 +1,8 @@
-/** Connects the proxy to its node, and to the copies that the node runs. */
+/** Connects the proxy to its node, and to the instances that the node runs. */
 
 import type { Parts } from '../../cluster/control/parts.ts';
 import type { ApplicationProxy, ProxyParts } from '../proxy/proxy.ts';
-import { NO_GATE } from '../proxy/splice.ts';
+import { NO_HOLD } from '../proxy/splice.ts';
 import type { Successors } from './successors.ts';
 import type { Supervision } from './supervisor.ts';
 
@@ -28,13 +28,13 @@ export function proxyPartsOf(
   };
 }
 
-/** Returns a supervision that tells the proxy of each copy. */
-export function withProxiedCopies(given: Supervision, proxy: ApplicationProxy): Supervision {
+/** Returns a supervision that tells the proxy of each instance. */
+export function withProxiedInstances(given: Supervision, proxy: ApplicationProxy): Supervision {
   const { begin } = given;
   const start: Supervision['start'] = async (...launch) => {
-    const copy = await given.start(...launch);
-    proxy.follow(copy.exited, copy.gate ?? NO_GATE);
-    return copy;
+    const instance = await given.start(...launch);
+    proxy.follow(instance.exited, instance.hold ?? NO_HOLD);
+    return instance;
   };
   const proxied = { ...given, start, settle: () => proxy.settle() };
   if (begin === undefined) return proxied;

@@ -1,4 +1,4 @@
-import type { CopyReport, CopyState } from '../../base/pure/application-report.ts';
+import type { InstanceReport, InstanceState } from '../../base/pure/application-report.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { RetryPauses } from '../../base/pure/polling.ts';
 import { isError } from '../../base/pure/realms.ts';
@@ -7,99 +7,105 @@ import { isExternal } from '../../base/system/failures.ts';
 import { sleep, whenAborted, within } from '../../base/system/waiting.ts';
 import type { Catalog } from '../../cluster/catalog/records.ts';
 import { CutOffTimer } from '../../cluster/control/cut-off.ts';
-import type { Term } from '../../cluster/control/term.ts';
+import type { Tenure } from '../../cluster/control/tenure.ts';
 import type { Watch } from '../../cluster/control/watch.ts';
 import type { ClusterParts } from '../../cluster/databases/cluster-parts.ts';
-import type { AnswerGate } from '../proxy/splice.ts';
-import { Candidacy, type CandidacyOptions, type ClaimedTerm } from './candidacy.ts';
-import { CopyHealth, type HealthCheck } from './health.ts';
+import type { AnswerHold } from '../proxy/splice.ts';
+import { Candidacy, type CandidacyOptions, type ClaimedTenure } from './candidacy.ts';
+import { type HealthCheck, InstanceHealth } from './health.ts';
 import { type Inspection, Installation } from './installation.ts';
 import type { ComparingParts } from './option-comparison.ts';
 import type { Successors } from './successors.ts';
 
-/** A running copy of the application. */
-export interface Copy {
+/** A running instance of the application. */
+export interface ApplicationInstance {
   /** Resolves with its exit code when all of it has ended, or with null if it must start again. */
   readonly exited: Promise<number | null>;
   /** Holds its answers in the proxy, if its writes can return before they are durable. */
-  readonly gate?: AnswerGate;
+  readonly hold?: AnswerHold;
   /** Asks it to end, and ends it by force after `graceMs`. */
   stop(graceMs: number): void;
 }
 
 /** How a node runs the application. */
 export interface Supervision extends CandidacyOptions, Inspection {
-  /** Prepares the start of a copy. A rejection gives the term up. */
-  readonly begin?: (term: Term, signal: AbortSignal) => Promise<void>;
+  /** Prepares the start of an instance. A rejection gives the tenure up. */
+  readonly begin?: (tenure: Tenure, signal: AbortSignal) => Promise<void>;
   /** Lets the running requests end before a planned stop. It takes at most a few seconds. */
   readonly settle?: () => Promise<void>;
-  /** Finishes the work of a copy that has ended. The node keeps the term meanwhile. */
+  /** Finishes the work of an instance that has ended. The node keeps the tenure meanwhile. */
   readonly end?: () => Promise<void>;
-  /** Starts a copy. A rejection ends the supervision. */
-  readonly start: (term: Term) => Promise<Copy>;
+  /** Starts an instance. A rejection ends the supervision. */
+  readonly start: (tenure: Tenure) => Promise<ApplicationInstance>;
   /** Takes the place of `start` while the application is stopped, and keeps its data open. */
-  readonly idle?: (term: Term) => Promise<Copy>;
+  readonly idle?: (tenure: Tenure) => Promise<ApplicationInstance>;
   readonly health?: HealthCheck;
   /** The patterns of the paths that are not replicated, for reports. */
   readonly excluded?: readonly string[];
   /** The file that a sidecar replicates, for reports. */
   readonly sidecarFile?: string | null;
-  /** How long the active copy goes on while its node has no majority. Null takes the default. */
+  /**
+   * How long the active instance goes on while its node has no majority. Null takes the default.
+   */
   readonly cutOffMs: number | null;
-  /** How long a copy may take to end when its node is asked to stop. */
+  /** How long an instance may take to end when its node is asked to stop. */
   readonly stopMs: number;
   /** How many crashes in a row are followed by a restart. Null leaves it to the cluster's size. */
   readonly restarts: number | null;
 }
 
-/** A copy that has crashed, or has not answered. `reason` continues "the application ". */
-interface CopyFailure {
+/** An instance that has crashed, or has not answered. `reason` continues "the application ". */
+interface InstanceFailure {
   readonly kind: 'failed';
   readonly code: number;
   readonly reason: string;
   readonly servedMs: number;
 }
 
-/** How a copy has ended: it is `finished` for good, or `replaced` through no fault of its own. */
+/**
+ * How an instance has ended: it is `finished` for good, or `replaced` through no fault of its own.
+ */
 type Ending =
-  | CopyFailure
+  | InstanceFailure
   | { readonly kind: 'finished'; readonly code: number }
   | { readonly kind: 'replaced' };
 
-/** Why a running copy ends. It is `signalled` when its node is asked to stop. */
+/** Why a running instance ends. It is `signalled` when its node is asked to stop. */
 type EndCause =
   | { readonly kind: 'exited' | 'signalled' | 'ordered' }
   | { readonly kind: 'deposed' | 'unhealthy' | 'bad disk'; readonly reason: string };
 
 type SupervisorParts = ClusterParts & ComparingParts & { readonly successors: Successors };
 
-interface RunningCopy {
-  readonly term: Term;
-  readonly copy: Copy;
-  readonly health: CopyHealth;
+interface RunningInstance {
+  readonly tenure: Tenure;
+  readonly instance: ApplicationInstance;
+  readonly health: InstanceHealth;
 }
 
 /** What the supervisor is doing. */
 type Activity =
   | { readonly kind: 'standby' | 'starting' | 'stopping' | 'stopped' | 'failed' }
-  | { readonly kind: 'running'; readonly health: CopyHealth };
+  | { readonly kind: 'running'; readonly health: InstanceHealth };
 
 const LOOK_MS = 250;
 
-/** A deposed copy can commit nothing, so it needs little time to end. */
+/** A deposed instance can commit nothing, so it needs little time to end. */
 const DEPOSED_MS = 1000;
 
-/** The pauses after crashes in a row. A copy that has served for `STABLE_MS` ends the row. */
+/** The pauses after crashes in a row. An instance that has served for `STABLE_MS` ends the row. */
 const PAUSES = { pauseMs: 100, pauseMsMax: 30_000 };
 const STABLE_MS = 30_000;
 
-/** The pauses after starts in a row that have failed before the command ran. Each costs a term. */
+/**
+ * The pauses after starts in a row that have failed before the command ran. Each costs a tenure.
+ */
 const START_PAUSES = { pauseMs: 25, pauseMsMax: 2000 };
 
 /** So many failed starts in a row may be the cluster's fault, as in an election. */
 const STARTS_EXCUSED = 2;
 
-/** After crashes in a row, the other nodes have at least this long to begin the next term. */
+/** After crashes in a row, the other nodes have at least this long to begin the next tenure. */
 const TURN_MS = 3000;
 
 /** A single node gives up after this many, so that the command's exit code comes through. */
@@ -111,19 +117,19 @@ const RECENT_MS = 900_000;
 /** A command that succeeds sooner than this may have left a daemon behind. */
 const DAEMON_MS = 5000;
 
-/** Runs the application on this node whenever the node has the active copy. */
+/** Runs the application on this node whenever the node has the active instance. */
 export class Supervisor {
   readonly installation: Installation;
   readonly #parts: SupervisorParts;
   readonly #options: Supervision;
   readonly #candidacy: Candidacy;
   #activity: Activity = { kind: 'standby' };
-  /** The revision of the orders under which the latest term of this node began. */
+  /** The revision of the orders under which the latest tenure of this node began. */
   #revision = 0;
   #failures = 0;
   readonly #crashes = new RetryPauses(PAUSES);
   #failedAt = -Infinity;
-  #failure: CopyReport['failure'] = null;
+  #failure: InstanceReport['failure'] = null;
 
   constructor(parts: SupervisorParts, watch: Watch, options: Supervision) {
     this.#parts = parts;
@@ -132,12 +138,12 @@ export class Supervisor {
     this.#candidacy = new Candidacy({ ...parts, watch, installation: this.installation }, options);
   }
 
-  /** Whether a copy serves here, and has a majority as far as this node knows. */
+  /** Whether an instance serves here, and has a majority as far as this node knows. */
   get isActive(): boolean {
     return this.#state === 'serving';
   }
 
-  get report(): CopyReport {
+  get report(): InstanceReport {
     return {
       state: this.#state,
       ...this.installation.report,
@@ -153,7 +159,7 @@ export class Supervisor {
   }
 
   /**
-   * Resolves with the exit code of the last copy when it has ended by itself for good, or after
+   * Resolves with the exit code of the last instance when it has ended by itself for good, or after
    * `signal` is aborted. A standby then has the code 0.
    *
    * @throws {QuorliteError} `configuration` if a single node cannot start the command
@@ -165,9 +171,9 @@ export class Supervisor {
       const first = await Promise.race([this.installation.inspect(), whenAborted(signal)]);
       if (first?.problem && this.#isAlone) throw new QuorliteError('configuration', first.problem);
       for (;;) {
-        const claimed = await this.#nextTerm(signal);
+        const claimed = await this.#nextTenure(signal);
         if (claimed === null) return 0;
-        const ending = await this.#runCopy(claimed, signal);
+        const ending = await this.#runInstance(claimed, signal);
         if (ending.kind === 'replaced') continue;
         if (ending.kind === 'finished') return ending.code;
         if (ending.servedMs >= STABLE_MS) this.#crashes.reset();
@@ -180,7 +186,7 @@ export class Supervisor {
     }
   }
 
-  get #state(): CopyState {
+  get #state(): InstanceState {
     const activity = this.#activity;
     if (activity.kind !== 'running') return activity.kind;
     return this.#parts.catalog.leader() === null ? 'cut off' : activity.health.state;
@@ -194,10 +200,10 @@ export class Supervisor {
     return this.#options.restarts ?? (this.#isAlone ? RESTARTS_ALONE : Infinity);
   }
 
-  /** Whether an order has come since this node's latest term began. */
+  /** Whether an order has come since this node's latest tenure began. */
   readonly #hasNewOrder = ({ orders }: Catalog): boolean => orders.revision > this.#revision;
 
-  async #pauseAfter({ code, reason }: CopyFailure, signal: AbortSignal): Promise<void> {
+  async #pauseAfter({ code, reason }: InstanceFailure, signal: AbortSignal): Promise<void> {
     const isRepeated = this.#crashes.failures > 0;
     const mayMove = isRepeated && !this.#options.runsEverywhere && this.#candidacy.hosts.length > 1;
     const pauseMs = Math.max(this.#crashes.next(), mayMove ? TURN_MS : 0);
@@ -223,13 +229,13 @@ export class Supervisor {
     await this.installation.onFailedStart(cause);
   }
 
-  /** Waits until this node may start a copy. Returns null if it stops first. */
-  async #nextTerm(signal: AbortSignal): Promise<ClaimedTerm | null> {
+  /** Waits until this node may start an instance. Returns null if it stops first. */
+  async #nextTenure(signal: AbortSignal): Promise<ClaimedTenure | null> {
     const { agent, clock, logger } = this.#parts;
     const starts = new RetryPauses(START_PAUSES);
     for (let told = ''; !signal.aborted && !agent.isStopped;) {
       this.#activity = { kind: 'standby' };
-      let claimed: ClaimedTerm | null = null;
+      let claimed: ClaimedTenure | null = null;
       try {
         claimed = await abortable(() => this.#candidacy.tryToBegin(signal), signal);
         if (claimed !== null && (await this.#prepare(claimed, signal))) return claimed;
@@ -250,21 +256,26 @@ export class Supervisor {
     return null;
   }
 
-  /** Returns false if an order or a deployment has come meanwhile, which needs another term. */
-  async #prepare({ term, orders, version }: ClaimedTerm, signal: AbortSignal): Promise<boolean> {
+  /** Returns false if an order or a deployment has come meanwhile, which needs another tenure. */
+  async #prepare(
+    { tenure, orders, version }: ClaimedTenure,
+    signal: AbortSignal,
+  ): Promise<boolean> {
     const { begin } = this.#options;
     if (orders.revision !== this.#revision) this.#crashes.reset();
     this.#revision = orders.revision;
     this.#activity = { kind: 'starting' };
     const failure =
-      begin === undefined ? null : await this.#during(term, (over) => begin(term, over), signal);
+      begin === undefined
+        ? null
+        : await this.#during(tenure, (over) => begin(tenure, over), signal);
     if (failure !== null) {
       await this.#candidacy.giveUp();
       throw failure;
     }
     this.installation.onStart();
     const inspecting = abortable(() => this.installation.inspect(), signal);
-    // Only a node that has no successor may keep the term while its inspection hangs.
+    // Only a node that has no successor may keep the tenure while its inspection hangs.
     const installed = this.#isAlone
       ? await inspecting
       : await within(this.#parts.clock, this.installation.overdueMs, inspecting);
@@ -272,9 +283,9 @@ export class Supervisor {
     return !this.#hasNewOrder(this.#parts.agent.catalog);
   }
 
-  /** Runs `work` for as long as the term lasts. Returns why it has not succeeded, or null. */
+  /** Runs `work` for as long as the tenure lasts. Returns why it has not succeeded, or null. */
   async #during(
-    term: Term,
+    tenure: Tenure,
     work: (over: AbortSignal) => Promise<void>,
     signal: AbortSignal | null,
   ): Promise<Error | null> {
@@ -285,32 +296,35 @@ export class Supervisor {
       (error: unknown) => (isError(error) ? error : new Error(messageOf(error))),
     );
     void outcome.then(() => ended.abort());
-    const reason = await this.#accompany(term, over);
+    const reason = await this.#accompany(tenure, over);
     ended.abort();
     return reason === null ? await outcome : new Error(reason);
   }
 
-  async #runCopy({ term, orders, version }: ClaimedTerm, signal: AbortSignal): Promise<Ending> {
+  async #runInstance(
+    { tenure, orders, version }: ClaimedTenure,
+    signal: AbortSignal,
+  ): Promise<Ending> {
     const { clock, logger } = this.#parts;
     const { start, idle = startNothing, health: check = null, stopMs } = this.#options;
     const { isStopped } = orders;
-    const copy = await (isStopped ? idle : start)(term);
-    const fields = { term: term.number, ...(version !== null && { version }) };
+    const instance = await (isStopped ? idle : start)(tenure);
+    const fields = { term: tenure.number, ...(version !== null && { version }) };
     logger.info?.(isStopped ? 'The application is stopped' : 'Started the application', fields);
-    const health = new CopyHealth(clock, isStopped ? null : check);
+    const health = new InstanceHealth(clock, isStopped ? null : check);
     this.#activity = isStopped ? { kind: 'stopped' } : { kind: 'running', health };
-    const cause = await this.#awaitEnd({ term, copy, health }, signal);
+    const cause = await this.#awaitEnd({ tenure, instance, health }, signal);
     const { servedMs } = health;
     this.#activity = { kind: 'stopping' };
     if ('reason' in cause) logger.warn?.('Stopping the application', { reason: cause.reason });
     if (cause.kind === 'signalled' || cause.kind === 'ordered') await this.#options.settle?.();
-    if (cause.kind !== 'exited') copy.stop(cause.kind === 'deposed' ? DEPOSED_MS : stopMs);
-    const code = await copy.exited;
+    if (cause.kind !== 'exited') instance.stop(cause.kind === 'deposed' ? DEPOSED_MS : stopMs);
+    const code = await instance.exited;
     if (cause.kind === 'deposed') {
       await this.#candidacy.giveUp();
       return { kind: 'replaced' };
     }
-    await this.#finishWork(term);
+    await this.#finishWork(tenure);
     if (cause.kind === 'signalled') return { kind: 'finished', code: isStopped ? 0 : (code ?? 0) };
     if (cause.kind === 'unhealthy')
       return { kind: 'failed', code: 1, reason: cause.reason, servedMs };
@@ -324,14 +338,17 @@ export class Supervisor {
     return { kind: 'finished', code };
   }
 
-  /** Resolves with the first cause for a running copy to end. */
-  async #awaitEnd({ term, copy, health }: RunningCopy, signal: AbortSignal): Promise<EndCause> {
+  /** Resolves with the first cause for a running instance to end. */
+  async #awaitEnd(
+    { tenure, instance, health }: RunningInstance,
+    signal: AbortSignal,
+  ): Promise<EndCause> {
     const { agent, scope } = this.#parts;
     const ended = new AbortController();
     const over = AbortSignal.any([signal, ended.signal]);
     const end = (cause: EndCause): void => ended.abort(cause);
     const onExit = (): void => end({ kind: 'exited' });
-    copy.exited.then(onExit, onExit);
+    instance.exited.then(onExit, onExit);
     const ordered = agent.until(this.#hasNewOrder, over).then((hasCome) => {
       if (hasCome) end({ kind: 'ordered' });
     });
@@ -341,29 +358,29 @@ export class Supervisor {
     scope.spawn(Promise.all([ordered, checked]));
     const onBadDisk = (state: string): void =>
       end({ kind: 'bad disk', reason: `the disk of its node is ${state}` });
-    const reason = await this.#accompany(term, over, onBadDisk);
+    const reason = await this.#accompany(tenure, over, onBadDisk);
     if (reason !== null) end({ kind: 'deposed', reason });
     return reason === null && signal.aborted
       ? { kind: 'signalled' }
       : (ended.signal.reason as EndCause);
   }
 
-  async #finishWork(term: Term): Promise<void> {
+  async #finishWork(tenure: Tenure): Promise<void> {
     const { end } = this.#options;
-    const failure = end === undefined ? null : await this.#during(term, end, null);
+    const failure = end === undefined ? null : await this.#during(tenure, end, null);
     if (failure !== null)
       this.#parts.logger.warn?.('Cannot send the last writes', { reason: failure.message });
   }
 
-  /** Resolves with the reason why the copy must stop, or with null when `signal` is aborted. */
+  /** Resolves with the reason why the instance must stop, or with null when `signal` is aborted. */
   async #accompany(
-    term: Term,
+    tenure: Tenure,
     signal: AbortSignal,
     onBadDisk?: (state: 'slow' | 'full') => void,
   ): Promise<string | null> {
     const { agent, catalog, node, scope, successors } = this.#parts;
     const { cutOffMs, runsEverywhere } = this.#options;
-    const isOver = (now: Catalog): boolean => term.isOver(now);
+    const isOver = (now: Catalog): boolean => tenure.isOver(now);
     const cutOff = new CutOffTimer(this.#parts, cutOffMs);
     while (!signal.aborted) {
       if (agent.isStopped) return 'its node has stopped';
@@ -371,16 +388,16 @@ export class Supervisor {
       const hasContact = runsEverywhere || catalog.leader() !== null;
       if (cutOff.checkExpired(hasContact)) return 'its node has lost the majority';
       if (successors.canTakeOver && node.opened.disks.hangs) {
-        // The next term must not wait for a process that may be stuck in the disk.
+        // The next tenure must not wait for a process that may be stuck in the disk.
         scope.spawn(this.#candidacy.giveUp());
         return 'the disk of its node hangs';
       }
       if (successors.canTakeOver) onBadDisk?.('slow');
       if (successors.haveMoreRoom) onBadDisk?.('full');
-      // Without a majority, the copy's calls wait, and so may its answers.
+      // Without a majority, the instance's calls wait, and so may its answers.
       if (this.#activity.kind === 'running' && catalog.leader() === null)
         this.#activity.health.excuse();
-      term.lead();
+      tenure.lead();
       // The leader and the disk change without the catalog, so this wait has a timeout.
       await agent.until(isOver, LOOK_MS, signal);
     }
@@ -388,8 +405,8 @@ export class Supervisor {
   }
 }
 
-/** The copy of a stopped application whose data needs no process to stay open. */
-function startNothing(): Promise<Copy> {
+/** The instance of a stopped application whose data needs no process to stay open. */
+function startNothing(): Promise<ApplicationInstance> {
   const { promise, resolve } = Promise.withResolvers<null>();
   return Promise.resolve({ exited: promise, stop: () => resolve(null) });
 }

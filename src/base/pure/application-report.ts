@@ -10,9 +10,9 @@ export type ApplicationOrder = (typeof APPLICATION_ORDERS)[number];
 
 /**
  * What a node does for the application. A `stopped` one keeps the data open for a stopped
- * application, and a `failed` one pauses after a failure of its copy.
+ * application, and a `failed` one pauses after a failure of its instance.
  */
-export type CopyState =
+export type InstanceState =
   | 'standby'
   | 'starting'
   | 'serving'
@@ -31,7 +31,7 @@ export interface UnprotectedFile {
   readonly remedy: string;
 }
 
-/** What keeps a node from starting a copy: its `version`, or something on its `machine`. */
+/** What keeps a node from starting an instance: its `version`, or something on its `machine`. */
 export interface StartObstacle {
   readonly kind: 'version' | 'machine';
   readonly message: string;
@@ -41,20 +41,20 @@ export interface StartObstacle {
 export type SharedOptions = Readonly<Record<string, string>>;
 
 /** A node's share in the application. */
-export interface CopyReport {
-  readonly state: CopyState;
+export interface InstanceReport {
+  readonly state: InstanceState;
   /** The version that the node would start now, or null if it states none. */
   readonly version: string | null;
   readonly obstacle: StartObstacle | null;
-  /** The revision of the orders under which its latest copy began. */
+  /** The revision of the orders under which its latest instance began. */
   readonly revision: number;
-  /** How many copies have failed since the node started. */
+  /** How many instances have failed since the node started. */
   readonly failures: number;
   /** The latest of these failures. `reason` continues "the application ". */
   readonly failure: { readonly reason: string; readonly revision: number } | null;
   /** Whether that was within the last 15 minutes. */
   readonly failing: boolean;
-  /** Why the latest health check of the running copy has failed, if it has. */
+  /** Why the latest health check of the running instance has failed, if it has. */
   readonly health: string | null;
   /** Whether the node has `--active all`. */
   readonly everywhere: boolean;
@@ -68,7 +68,7 @@ export interface CopyReport {
 }
 
 /** The report of a node that has a command. */
-export interface HostReport extends CopyReport {
+export interface HostReport extends InstanceReport {
   readonly id: NodeId;
   /** Its folders whose files have moved in. */
   readonly volumes: readonly { readonly name: string; readonly path: string }[];
@@ -81,7 +81,7 @@ export interface HostReport extends CopyReport {
 export interface ApplicationReport {
   /** It is `none` in a cluster without an application. */
   readonly state: 'serving' | 'starting' | 'down' | 'stopped' | 'none';
-  /** The node that has the application's term. */
+  /** The node that has the application's tenure. */
   readonly node: NodeId | null;
   /** No older version than this may start. */
   readonly version: string | null;
@@ -93,14 +93,14 @@ export interface ApplicationReport {
 }
 
 /** Whether a node could take the application over now. */
-export function isReadyStandby({ state, obstacle }: CopyReport): boolean {
+export function isReadyStandby({ state, obstacle }: InstanceReport): boolean {
   return state === 'standby' && obstacle === null;
 }
 
 /** A node's state in a table. A standby is `ready` or `blocked`. */
-export function copyStateText(copy: CopyReport): string {
-  if (copy.state !== 'standby') return copy.state;
-  return isReadyStandby(copy) ? 'ready' : 'blocked';
+export function instanceStateText(instance: InstanceReport): string {
+  if (instance.state !== 'standby') return instance.state;
+  return isReadyStandby(instance) ? 'ready' : 'blocked';
 }
 
 /** Says whether and where the application runs, in a sentence without its full stop. */
@@ -116,13 +116,13 @@ export function applicationText(report: ApplicationReport): string {
     .join(', ');
   if (state === 'stopped')
     return `The application is stopped${ids === '' ? '' : `, and its data is open on ${ids}`}`;
-  // Copies that run side by side may have different versions.
+  // Instances that run side by side may have different versions.
   const stated = version === null || nodes[0]?.everywhere ? '' : `, in version ${version}`;
   return `The application is ${state} on ${ids || node}${stated}`;
 }
 
 /** Returns what is or was wrong on a node, as sentences without their full stops. */
-export function copyNotes({ obstacle, health, failure, warnings = [] }: CopyReport): string[] {
+export function copyNotes({ obstacle, health, failure, warnings = [] }: InstanceReport): string[] {
   return [
     ...(obstacle === null ? [] : [obstacle.message]),
     ...warnings,

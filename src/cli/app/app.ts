@@ -3,8 +3,8 @@ import {
   type ApplicationReport,
   applicationText,
   copyNotes,
-  copyStateText,
   type HostReport,
+  instanceStateText,
 } from '../../base/pure/application-report.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { connectTo } from '../connect.ts';
@@ -46,7 +46,12 @@ function applicationLines(report: ApplicationReport): readonly string[] {
   if (state === 'none') return [headline];
   const rows = [
     ['NODE', 'STATE', 'INSTALLED', 'FAILURES'],
-    ...nodes.map((one) => [one.id, copyStateText(one), one.version ?? '-', String(one.failures)]),
+    ...nodes.map((one) => [
+      one.id,
+      instanceStateText(one),
+      one.version ?? '-',
+      String(one.failures),
+    ]),
     ...unreachable.map((id) => [id, 'UNREACHABLE', '-', '-']),
   ];
   const host = nodes.find(({ id }) => id === report.node) ?? nodes[0];

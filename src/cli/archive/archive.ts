@@ -33,7 +33,7 @@ import {
   timeText,
 } from '../../database/history/moment.ts';
 import { Pace } from '../../database/history/pace.ts';
-import { folderVolumeOf } from '../../sqlite/request/database-settings.ts';
+import { metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
 import { inlineExtents } from '../../volume/past/inline.ts';
 import { interruptible } from '../interruptible.ts';
 import { openGivenArchive } from '../machine/archive.ts';
@@ -184,7 +184,7 @@ async function writeFile(
   if (found.damage !== null)
     process.stderr.write(`This is an earlier state, because ${found.damage}.\n`);
   checkFilled(settings, pages);
-  if (folderVolumeOf(settings) !== null && mayHaveExtents(pages))
+  if (metadataVolumeOf(settings) !== null && mayHaveExtents(pages))
     await inlineExtents(pages, { blobs: reader.blobs, pace: new Pace(SYSTEM_CLOCK, null) });
   await saveAsPlainFile(pages, file);
   return found.point;

@@ -8,7 +8,7 @@ import { clusterOf, groupOf, type Span } from '../../cluster/archive/manifest.ts
 import { damageOf, type Reader } from '../../cluster/archive/reader.ts';
 import { volumeOf } from '../../cluster/catalog/volume-rules.ts';
 import { momentText } from '../../database/history/moment.ts';
-import { folderVolumeOf } from '../../sqlite/request/database-settings.ts';
+import { metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
 
 /** An archive, and its listing. */
 export interface ListedArchive {
@@ -62,7 +62,7 @@ export async function blobsIn(reader: Reader, lineage: readonly Keyed[]): Promis
   };
   for (const { key, spans, settings } of lineage)
     // `whatIsLeft` reports the damage.
-    for (const span of folderVolumeOf(settings) === null ? [] : spans)
+    for (const span of metadataVolumeOf(settings) === null ? [] : spans)
       await add(key, span).catch(damageOf);
   return refs;
 }
@@ -89,7 +89,7 @@ export function unfinishedIn(groups: readonly Keyed[]): Set<string> {
     const { key, settings } = group;
     if (volumeOf(group) === null) continue;
     const volume = `${clusterOf(key)} ${volumeOf(group)}`;
-    if (folderVolumeOf(settings) !== null)
+    if (metadataVolumeOf(settings) !== null)
       isUnfinished.set(volume, settings.attached?.unfinished === true);
     if (isUnfinished.get(volume) === true) keys.add(key);
   }

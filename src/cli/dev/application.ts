@@ -16,7 +16,7 @@ import { ownFilesOf } from '../options/own-files.ts';
 import { electionArguments, localCluster, type NodeSpec } from '../processes.ts';
 import { runOptions } from '../run-command/options.ts';
 import { balance } from './balancer.ts';
-import { copyFolder, coveringPrefix, removeTree, unsealCopies } from './folder-copies.ts';
+import { copyFolder, coveringPrefix, removeTree, uncoverCopies } from './folder-copies.ts';
 import { listenForKeys } from './keys.ts';
 import { catchSignals, freePortsOf, startError, stopNodes } from './nodes.ts';
 import { type DevOptions, devOptions } from './options.ts';
@@ -64,7 +64,7 @@ export async function devApplication(given: DevOptions, words: readonly string[]
   console.log(`The nodes' data is in ${friendly(directory)}, and ${fate}.`);
   for (const volume of volumes) {
     const copy = (await copyFolder(volume, specs, stop.signal)) ? 'a copy' : "the last run's copy";
-    cleanup.defer(() => unsealCopies(volume, specs));
+    cleanup.defer(() => uncoverCopies(volume, specs));
     console.log(
       `The application gets ${copy} of ${friendly(volume.given)}. The original stays as it is.`,
     );

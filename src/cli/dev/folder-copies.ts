@@ -103,8 +103,8 @@ export async function removeTree(directory: string): Promise<void> {
   await fs.promises.rm(directory, { recursive: true, force: true });
 }
 
-/** Makes the folders writable that the nodes have sealed, so that `rm -r` can delete kept data. */
-export function unsealCopies(volume: GivenVolume, nodes: readonly NodeSpec[]): void {
+/** Makes the folders writable that the nodes have covered, so that `rm -r` can delete kept data. */
+export function uncoverCopies(volume: GivenVolume, nodes: readonly NodeSpec[]): void {
   for (const copy of nodes.map((node) => copyOf(node, volume)))
     fs.chmodSync(copy, fs.statSync(copy).mode | fs.constants.S_IWUSR);
 }

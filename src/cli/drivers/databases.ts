@@ -3,17 +3,17 @@ import path from 'node:path';
 
 import type { ApplicationFiles } from '../../application/supervisor/files.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
-import type { Term } from '../../cluster/control/term.ts';
+import type { Tenure } from '../../cluster/control/tenure.ts';
 import type { DriverDatabases } from '../../server/driver/client.ts';
 import { LocalReader } from './local-reader.ts';
 
 /**
- * Gives a copy its databases by their paths. `onMisled` is called if the copy has started without a
- * file that another node had. The file opens when it resolves.
+ * Gives an instance its databases by their paths. `onMisled` is called if the instance has started
+ * without a file that another node had. The file opens when it resolves.
  */
 export function databasesOf(
   files: ApplicationFiles,
-  term: Term,
+  tenure: Tenure,
   onMisled: () => Promise<void>,
 ): DriverDatabases {
   return {
@@ -25,12 +25,12 @@ export function databasesOf(
       if (opened.isMisled) await onMisled();
       return opened.name;
     },
-    connect: (name, onOutdated) => term.connect(name, onOutdated),
+    connect: (name, onOutdated) => tenure.connect(name, onOutdated),
     read: (file, onOutdated) =>
       new LocalReader(fs.realpathSync(file), files.parts.node.uploads, async () => {
         const opened = await files.open(file, 'read');
-        return opened.kind === 'local' ? null : term.connect(opened.name, onOutdated);
+        return opened.kind === 'local' ? null : tenure.connect(opened.name, onOutdated);
       }),
-    changed: (change) => files.changed(change, term),
+    changed: (change) => files.changed(change, tenure),
   };
 }

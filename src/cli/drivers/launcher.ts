@@ -3,14 +3,14 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 import type { Instances } from '../../application/launch/instances.ts';
-import { CopyJobs, JOB_GRACE_MS } from '../../application/launch/jobs/copy-jobs.ts';
+import { InstanceJobs, JOB_GRACE_MS } from '../../application/launch/jobs/instance-jobs.ts';
 import type { Profile } from '../../application/launch/profile/profile.ts';
 import { profiledLine } from '../../application/launch/profile/profiled-line.ts';
 import type { SqliteWatcher } from '../../application/launch/sqlite-watcher.ts';
 import type { ApplicationFiles } from '../../application/supervisor/files.ts';
-import type { Copy } from '../../application/supervisor/supervisor.ts';
+import type { ApplicationInstance } from '../../application/supervisor/supervisor.ts';
 import { packageFile, programFile } from '../../base/system/package-files.ts';
-import type { Term } from '../../cluster/control/term.ts';
+import type { Tenure } from '../../cluster/control/tenure.ts';
 import type { UnixAccount } from '../../process/account.ts';
 import { type Invocation, plainSite } from '../../process/command.ts';
 import { makeLinkDirectory } from '../../server/driver/link-directory.ts';
@@ -26,22 +26,28 @@ export interface Launch {
   readonly excluded: readonly string[];
   readonly instances: Instances;
   readonly watcher: SqliteWatcher;
-  /** Aborted when the node is to stop. If its reason is SIGINT, the copy gets that signal. */
+  /** Aborted when the node is to stop. If its reason is SIGINT, the instance gets that signal. */
   readonly signal: AbortSignal;
 }
 
-/** Starts copies of a Node application with the drivers in place of its own. */
+/** Starts instances of a Node application with the drivers in place of its own. */
 export class Launcher {
-  /** The jobs of the latest copy. */
-  jobs: CopyJobs | null = null;
+  /** The jobs of the latest instance. */
+  jobs: InstanceJobs | null = null;
   readonly #launch: Launch;
 
   constructor(launch: Launch) {
     this.#launch = launch;
   }
 
-  /** Each copy has a socket of its own, so a process that has escaped reaches no later term. */
-  async start(term: Term, invocation: Invocation, profile: Profile | null): Promise<Copy> {
+  /**
+   * Each instance has a socket of its own, so a process that has escaped reaches no later tenure.
+   */
+  async start(
+    tenure: Tenure,
+    invocation: Invocation,
+    profile: Profile | null,
+  ): Promise<ApplicationInstance> {
     const { files, excluded, instances, watcher, signal } = this.#launch;
     await files.prepare();
     const scratch = makeLinkDirectory();
@@ -49,7 +55,7 @@ export class Launcher {
     const variables = variablesOf(link);
     const site = plainSite(instances.nextMark(), scratch);
     // A driver's commit returns only when a majority has it.
-    const jobs = new CopyJobs(
+    const jobs = new InstanceJobs(
       { kind: 'drivers', socket: link.socket, variables },
       { ...site, profile },
       async () => {},
@@ -62,7 +68,7 @@ export class Launcher {
       await command.exited;
     };
     const account = profile?.account ?? null;
-    const all = databasesOf(files, term, restart);
+    const all = databasesOf(files, tenure, restart);
     const server = await DriverServer.listen(
       link,
       account === null ? all : withRightsOf(account, all),

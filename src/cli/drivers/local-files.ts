@@ -2,7 +2,7 @@ import { createHash, randomUUID } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 
-import { makeFolderAs, pinInFolder } from '../../application/launch/profile/user-folders.ts';
+import { makeFolderAs, pinInMetadata } from '../../application/launch/profile/user-folders.ts';
 import type { FileEntry, LocalFiles, Marking } from '../../application/supervisor/local-files.ts';
 import { syncName, syncPath } from '../../base/disk/durable.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
@@ -135,7 +135,7 @@ export class DiskFiles implements LocalFiles {
   }
 
   async write(file: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {
-    using pinned = pinInFolder(this.locate(file), this.#owner);
+    using pinned = pinInMetadata(this.locate(file), this.#owner);
     const real = pinned.path;
     using temporary = temporaryBeside(real);
     await fs.promises.writeFile(temporary.path, pieces, { flush: true, mode: modeOf(real) });
@@ -148,7 +148,7 @@ export class DiskFiles implements LocalFiles {
   mark(file: string, { database, cluster, replaces, setsAside }: Marking): void {
     const located = this.locate(file);
     makeFolderAs(path.dirname(located), this.#owner);
-    using pinned = pinInFolder(located, this.#owner);
+    using pinned = pinInMetadata(located, this.#owner);
     const real = pinned.path;
     const text = placeholderText(database, cluster);
     const isReplaceable = stampOf(real) === null || readPlaceholder(real) !== null;
@@ -172,7 +172,7 @@ export class DiskFiles implements LocalFiles {
   unmark(file: string): void {
     const real = this.locate(file);
     if (readPlaceholder(real) === null) return;
-    using pinned = pinInFolder(real, this.#owner);
+    using pinned = pinInMetadata(real, this.#owner);
     fs.unlinkSync(pinned.path);
   }
 

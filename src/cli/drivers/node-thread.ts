@@ -43,9 +43,9 @@ async function start(): Promise<void> {
   const shared = await within(SYSTEM_CLOCK, JOIN_MS, node.application.share());
   if (shared === undefined)
     throw new QuorliteError('no-leader', 'the other nodes of the cluster do not answer');
-  const { files, term } = shared;
+  const { files, tenure } = shared;
   await files.prepare();
-  const databases: DriverDatabases = databasesOf(files, term, () => Promise.resolve());
+  const databases: DriverDatabases = databasesOf(files, tenure, () => Promise.resolve());
   const server = await DriverServer.listen(link, databases);
   void node.stopped.then(async (reason) => {
     logger.error?.('The node has stopped', { reason: messageOf(reason) });

@@ -114,7 +114,7 @@ echo 'Updated ${machine.id}; ${restart}. Delete this folder from the machine.'
 `;
 }
 
-/** The node owns the parent, to set the folder aside. Once it has run, the folder is sealed. */
+/** The node owns the parent, to set the folder aside. Once it has run, the folder is covered. */
 function volumeSteps({ application, appUser, user }: MachineLayout): readonly string[] {
   const owner = appUser?.name ?? user;
   return (application?.volume ?? []).map(folderOf).map(

@@ -1,7 +1,7 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { parseKeys } from '../../cluster/archive/encrypted-store.ts';
 import { openStore } from '../../cluster/archive/open-store.ts';
 import { openArchive } from '../../cluster/archive/restore.ts';
-import { parseKeys } from '../../cluster/archive/sealed-store.ts';
 import { findMachine } from './installed.ts';
 
 /**

@@ -6,9 +6,9 @@ import { test, type TestContext } from 'node:test';
 import timers from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 
+import { numbered } from '../../cluster/archive/encrypted-store.ts';
 import { appendStep, beginLog } from '../../cluster/archive/log.suite.ts';
 import { openStore } from '../../cluster/archive/open-store.ts';
-import { numbered } from '../../cluster/archive/sealed-store.ts';
 import { hashOfUsers } from '../../cluster/catalog/survived.ts';
 import type { Survivor } from '../../cluster/databases/survivor.ts';
 import { checkArchive } from './archive-check.ts';

@@ -4,10 +4,10 @@ import { setTimeout } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { parseKeys } from '../../cluster/archive/encrypted-store.ts';
 import { type NewerInArchive, newerInArchive } from '../../cluster/archive/newer.ts';
 import { openStore } from '../../cluster/archive/open-store.ts';
 import { openArchive } from '../../cluster/archive/restore.ts';
-import { parseKeys } from '../../cluster/archive/sealed-store.ts';
 import type { Survivor } from '../../cluster/databases/survivor.ts';
 import type { RecoverOptions } from './options.ts';
 

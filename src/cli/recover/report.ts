@@ -1,5 +1,5 @@
 import type { ClusterId } from '../../base/pure/ids.ts';
-import { isFolderDatabase } from '../../cluster/catalog/names.ts';
+import { isMetadataDatabase } from '../../cluster/catalog/names.ts';
 import type { ArchiveUse } from '../../cluster/catalog/survived.ts';
 import type { KeptDatabase, Survivor } from '../../cluster/databases/survivor.ts';
 import { CATALOG_NAME } from '../../cluster/local/node-logs.ts';
@@ -172,7 +172,7 @@ function lossLines({ archive, databases, own, others }: Found, use: ArchiveUse):
     lines.push('If the node can read the archive at its start, it takes what is newer there.');
   else if (use === 'given up' && archive.kind !== 'none')
     lines.push('Changes that only the archive has will be lost.');
-  if (databases.some(({ name }) => name !== null && isFolderDatabase(name)))
+  if (databases.some(({ name }) => name !== null && isMetadataDatabase(name)))
     lines.push('Each volume continues from the last moment of which all its files are left.');
   const givenUp = givenUpBy(own, others).join(', ');
   if (givenUp !== '') {

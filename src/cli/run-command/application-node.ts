@@ -11,9 +11,9 @@ import { PortWatch } from '../../application/launch/port-watch.ts';
 import { type Profile, readProfile } from '../../application/launch/profile/profile.ts';
 import { removeDeadSocket } from '../../application/proxy/targets.ts';
 import type { Application } from '../../application/supervisor/application.ts';
-import type { Copy, Supervision } from '../../application/supervisor/supervisor.ts';
+import type { ApplicationInstance, Supervision } from '../../application/supervisor/supervisor.ts';
 import { abortable } from '../../base/system/abortable.ts';
-import type { Term } from '../../cluster/control/term.ts';
+import type { Tenure } from '../../cluster/control/tenure.ts';
 import type { AssembledNode } from '../../node/assemble.ts';
 import type { NodeSettings } from '../../node/node-settings.ts';
 import type { UnixAccount } from '../../process/account.ts';
@@ -30,9 +30,13 @@ import { openProxy, type TargetGuard, withProxy } from './proxy.ts';
 import { sharedOptionsOf, socketPathsOf, targetsOf } from './shared-options.ts';
 import { limitsOf, passSignals, refusal } from './supervised.ts';
 
-/** How the copies are started: with the drivers, or on volumes. */
-export interface CopySteps extends Pick<Supervision, 'begin' | 'rehearse'> {
-  readonly start: (term: Term, invocation: Invocation, profile: Profile | null) => Promise<Copy>;
+/** How the instances are started: with the drivers, or on volumes. */
+export interface InstanceSteps extends Pick<Supervision, 'begin' | 'rehearse'> {
+  readonly start: (
+    tenure: Tenure,
+    invocation: Invocation,
+    profile: Profile | null,
+  ) => Promise<ApplicationInstance>;
   readonly folders: FolderWatch;
   readonly jobs: JobHost['jobs'];
 }
@@ -43,8 +47,8 @@ export interface ApplicationNode extends Awaited<ReturnType<Application['share']
   readonly instances: Instances;
   /** Aborted when the node is to stop. */
   readonly signal: AbortSignal;
-  /** Runs a copy whenever it is this node's turn. Resolves with the exit code. */
-  readonly supervise: (steps: CopySteps) => Promise<number>;
+  /** Runs an instance whenever it is this node's turn. Resolves with the exit code. */
+  readonly supervise: (steps: InstanceSteps) => Promise<number>;
 }
 
 /** What `quorlite run` was asked to run. */
@@ -80,7 +84,7 @@ export async function runApplication(
   const isActive = (): boolean => started?.application.isActive === true;
   using _balancers =
     options.activeListen === null ? null : await listenForBalancers(options.activeListen, isActive);
-  let current: CopySteps | null = null;
+  let current: InstanceSteps | null = null;
   let local: LocalProcesses | null = null;
   // Most programs die of SIGHUP. Without a profile, they get it as in earlier releases.
   const reload = options.reloadSignal ?? ((account ?? options.appEnv) === null ? 'SIGHUP' : 'none');
@@ -113,7 +117,7 @@ export async function runApplication(
     const entered = await abortable(() => application.share(), signal).catch(() => null);
     if (entered === null) return 0;
     await using _proxy = await openProxy(entered.proxy, options, { ...settings, signal });
-    const supervise = (steps: CopySteps): Promise<number> => {
+    const supervise = (steps: InstanceSteps): Promise<number> => {
       current = steps;
       const parts = { instances, ports, guard, volumes: entered.volumes };
       return application.supervise(supervisionOf(plan, steps, parts), signal);
@@ -129,12 +133,12 @@ export async function runApplication(
 
 function supervisionOf(
   plan: ApplicationPlan,
-  steps: CopySteps,
+  steps: InstanceSteps,
   parts: LocalProcesses & Pick<ApplicationNode, 'volumes'> & { readonly guard: TargetGuard },
 ): Supervision {
   const { account, options, words } = plan;
   const { instances, ports, guard, volumes } = parts;
-  // The supervisor starts a copy only right after a good inspection.
+  // The supervisor starts an instance only right after a good inspection.
   let profile: Profile | null = null;
   return {
     ...steps,
@@ -149,11 +153,11 @@ function supervisionOf(
       await steps.rehearse?.();
       await checkPermitted({ ...plan, profile });
     },
-    async start(term) {
+    async start(tenure) {
       for (const socket of socketPathsOf(options)) await removeDeadSocket(socket);
-      return await steps.start(term, { words, stopSignal: options.stopSignal }, profile);
+      return await steps.start(tenure, { words, stopSignal: options.stopSignal }, profile);
     },
-    idle: (term) => steps.start(term, { words: IDLE_COMMAND, stopSignal: null }, profile),
+    idle: (tenure) => steps.start(tenure, { words: IDLE_COMMAND, stopSignal: null }, profile),
     trouble: () => steps.folders.trouble,
     excluded: options.exclude,
     // Also with the drivers: the application must not start if its files are in a volume.

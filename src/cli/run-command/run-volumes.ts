@@ -10,7 +10,7 @@ import { markServed } from '../../process/folders.ts';
 import { isLocal } from '../../sdk/driver/store/link.ts';
 import { DiskFolder } from '../../volume/mount/disk-folder.ts';
 import { doubtAbout } from '../../volume/mount/exclusions.ts';
-import { FolderSeal } from '../../volume/mount/folder-seal.ts';
+import { FolderCover } from '../../volume/mount/folder-cover.ts';
 import { FolderWatch } from '../../volume/mount/folder-watch.ts';
 import { findCommandMountSetup, mayBind, rehearseMount } from '../../volume/mount/mount-setup.ts';
 import {
@@ -40,14 +40,14 @@ export async function runOnVolumes(
   const given = await volumesOf(options, settings);
   for (const volume of given) markServed(volume.path);
   const setup = await findCommandMountSetup(options.hostname);
-  const sealing = { mayCover: mayBind(setup), logger };
-  const seals = new Map(given.map((one) => [one.path, new FolderSeal(one.path, sealing)]));
+  const covering = { mayCover: mayBind(setup), logger };
+  const covers = new Map(given.map((one) => [one.path, new FolderCover(one.path, covering)]));
   await using _covers = {
     async [Symbol.asyncDispose](): Promise<void> {
-      for (const seal of seals.values()) await seal.close();
+      for (const cover of covers.values()) await cover.close();
     },
   };
-  for (const seal of seals.values()) await seal.apply();
+  for (const cover of covers.values()) await cover.apply();
   if (setup.isPrivate)
     logger.info?.('Only the command will see its volumes. As root, the whole machine would');
   if (setup.usesFusermount) logger.info?.('The volumes will be mounted with fusermount3');
@@ -67,7 +67,7 @@ export async function runOnVolumes(
     using folders = FolderWatch.start({
       volumes,
       folders: given,
-      seals,
+      covers,
       report,
       logger,
     });
@@ -83,8 +83,8 @@ export async function runOnVolumes(
     });
     return await node.supervise({
       folders,
-      begin: (term, over) => folders.reporting(() => launcher.begin(term, over)),
-      start: (_term, command, profile) => launcher.start(command, profile),
+      begin: (tenure, over) => folders.reporting(() => launcher.begin(tenure, over)),
+      start: (_tenure, command, profile) => launcher.start(command, profile),
       jobs: () => launcher.jobs,
       rehearse: () => rehearseMount(setup),
     });

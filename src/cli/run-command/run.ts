@@ -65,13 +65,13 @@ export async function runCommand(options: RunOptions, words: readonly string[]):
     using folders = FolderWatch.start({
       volumes,
       folders: [],
-      seals: new Map(),
+      covers: new Map(),
       report: application.unprotected,
       logger,
     });
     return await node.supervise({
       folders,
-      start: (term, command, profile) => launcher.start(term, command, profile),
+      start: (tenure, command, profile) => launcher.start(tenure, command, profile),
       jobs: () => launcher.jobs,
     });
   };

@@ -46,7 +46,7 @@ export async function observeService(
     const problem = database.readiness().reason ?? lag;
     if (problem !== null) return { kind: 'behind', text: `Not ready: ${problem}` };
     if (!hasCommand) return { kind: 'ready', text: 'Ready' };
-    if (application.copy === null)
+    if (application.instance === null)
       return { kind: 'behind', text: 'Preparing to run the application' };
     if (isStarting && (await isAboutToServe(application)))
       return { kind: 'application starts', text: 'Waiting for the application to start' };
@@ -56,16 +56,16 @@ export async function observeService(
   }
 }
 
-async function isAboutToServe({ activeNode, control, copy }: Application): Promise<boolean> {
+async function isAboutToServe({ activeNode, control, instance }: Application): Promise<boolean> {
   const active =
-    activeNode === null ? copy : await control.reportOf(activeNode).catch(nullIf(isExternal));
+    activeNode === null ? instance : await control.reportOf(activeNode).catch(nullIf(isExternal));
   if (active === null || active.obstacle !== null || active.failing) return false;
   return active.state === 'starting' || active.state === 'standby';
 }
 
-function describe({ activeNode, copy, isStopped }: Application): string {
-  if (copy?.obstacle) return `The application cannot start here: ${copy.obstacle.message}`;
+function describe({ activeNode, instance, isStopped }: Application): string {
+  if (instance?.obstacle) return `The application cannot start here: ${instance.obstacle.message}`;
   if (isStopped) return 'The application is stopped';
-  if (copy !== null && copy.state !== 'standby') return `Application: ${copy.state}`;
+  if (instance !== null && instance.state !== 'standby') return `Application: ${instance.state}`;
   return activeNode === null ? 'No node runs the application' : `Standby for ${activeNode}`;
 }

@@ -10,7 +10,7 @@ import { AccessCopier } from '../../volume/fuse/copy-access.ts';
 import { pathUnder } from '../../volume/fuse/disk-files.ts';
 import { removeAcls } from '../../volume/fuse/disk-xattrs.ts';
 import { UNFINISHED_EXPORT } from '../../volume/mount/note.ts';
-import { bytesOfName } from '../../volume/tables/folder-schema.ts';
+import { bytesOfName } from '../../volume/tables/metadata-schema.ts';
 import { parseVolumePath } from '../../volume/tables/volume-path.ts';
 import { interruptible } from '../interruptible.ts';
 import { visible } from '../shell/cell.ts';

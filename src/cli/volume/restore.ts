@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 
 import { isOutcomeUnknown } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
-import { folderDatabaseOf } from '../../cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import { connectTo } from '../connect.ts';
 import { interruptible } from '../interruptible.ts';
 import { visible } from '../shell/cell.ts';
@@ -46,7 +46,7 @@ export async function restoreVolumes(options: VolumeRestoreOptions): Promise<num
       return (await port.restoreVolumes(request, signal)) as RestoreAnswer;
     } catch (error) {
       if (signal.aborted || isOutcomeUnknown(error))
-        console.error(`${GOES_ON} ${folderDatabaseOf(first)}`);
+        console.error(`${GOES_ON} ${metadataDatabaseOf(first)}`);
       throw error;
     }
   });

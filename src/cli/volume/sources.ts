@@ -8,11 +8,11 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import { momentBeforeDamage } from '../../cluster/archive/choose.ts';
 import { damageOf } from '../../cluster/archive/reader.ts';
 import { explained } from '../../cluster/archive/restore.ts';
-import { isFolderDatabase } from '../../cluster/catalog/names.ts';
+import { isMetadataDatabase } from '../../cluster/catalog/names.ts';
 import { LATEST, momentText, timeText } from '../../database/history/moment.ts';
 import { PageFile } from '../../database/history/page-file.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
-import { folderMomentOf, parseAskedMoment } from '../../volume/past/asked-moment.ts';
+import { metadataMomentOf, parseAskedMoment } from '../../volume/past/asked-moment.ts';
 import { momentFromArchive } from '../../volume/past/from-archive.ts';
 import { piecesOfMoment } from '../../volume/past/snapshot-bytes.ts';
 import { volumeSettingsOf } from '../../volume/service/manage/listing.ts';
@@ -36,7 +36,7 @@ export function volumesIn(
   databases: readonly { readonly name: string; readonly settings: Partial<DatabaseSettings> }[],
 ): string[] {
   const folders = databases.filter(
-    ({ name, settings }) => isFolderDatabase(name) && settings.attached?.unfinished !== true,
+    ({ name, settings }) => isMetadataDatabase(name) && settings.attached?.unfinished !== true,
   );
   return [...new Set(folders.flatMap(({ settings }) => settings.volume ?? []))];
 }
@@ -69,7 +69,7 @@ export async function archiveSource(
   signal: AbortSignal,
 ): Promise<ExportSource> {
   const { from, at, archiveKey, only, allowEarlier } = options;
-  const asked = at === null ? LATEST : folderMomentOf(parseAskedMoment(at, Date.now()));
+  const asked = at === null ? LATEST : metadataMomentOf(parseAskedMoment(at, Date.now()));
   const reader = await openGivenArchive({ url: from, key: archiveKey }, signal);
   const volumes = volumesIn(Object.values(reader.manifest.databases));
   async function* read(volume: string, scratch: string): AsyncIterable<Uint8Array> {
@@ -101,7 +101,7 @@ export async function archiveSource(
     console.error(
       `${moment.warning ?? `The volume ${volume} is as of ${timeText(moment.clockMs)}`}.`,
     );
-    if (only.length === 0) reportSettings(volume, moment.folder.group.settings);
+    if (only.length === 0) reportSettings(volume, moment.metadata.group.settings);
     // The export names the file that it leaves out, but does not learn the cause.
     const rebuild: typeof moment.rebuild = (file) =>
       moment.rebuild(file).catch((error: unknown) => {

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { MODE } from '../../volume/core/inode.ts';
 import { superJournalIn } from '../../volume/core/sqlite-format.ts';
 import { AccessCopier } from '../../volume/fuse/copy-access.ts';
-import { FOLDER_TABLES } from '../../volume/tables/folder-schema.ts';
+import { METADATA_TABLES } from '../../volume/tables/metadata-schema.ts';
 import { Unpacker } from './unpack.ts';
 
 for (const name of ['../escaped', 'up/escaped', '..'])
@@ -15,7 +15,7 @@ for (const name of ['../escaped', 'up/escaped', '..'])
     using root = fs.mkdtempDisposableSync(`${tmpdir()}/quorlite-unpack-`);
     fs.mkdirSync(`${root.path}/target`);
     using db = new DatabaseSync(`${root.path}/folder`);
-    for (const [sql] of FOLDER_TABLES) db.exec(sql);
+    for (const [sql] of METADATA_TABLES) db.exec(sql);
     db.exec(`INSERT INTO volume VALUES (1, 'id', NULL);
       INSERT INTO inode VALUES (2, ${MODE.symlink}, 0, 0, 1, 2, 0, 0, 0, 0, x'2e2e', NULL, NULL),
         (3, ${MODE.file}, 0, 0, 1, 0, 0, 0, 0, 0, NULL, NULL, NULL);
@@ -33,7 +33,7 @@ for (const name of ['../escaped', 'up/escaped', '..'])
 test('Unpacker lets SQLite roll back a commit over two files, unless it is decided', async () => {
   using root = fs.mkdtempDisposableSync(`${tmpdir()}/quorlite-unpack-`);
   using db = new DatabaseSync(`${root.path}/folder`);
-  for (const [sql] of FOLDER_TABLES) db.exec(sql);
+  for (const [sql] of METADATA_TABLES) db.exec(sql);
   db.exec(`INSERT INTO volume VALUES (1, 'id', NULL);
     INSERT INTO inode VALUES (1, ${MODE.directory}, 0, 0, 2, 0, 0, 0, 0, 0, NULL, NULL, NULL)`);
   const naming = (path: string) =>

@@ -30,13 +30,13 @@ import {
   BLOCK_BYTES,
   blockAt,
   bytesOfName,
-  FOLDER_FORMAT,
   inodeOf,
+  METADATA_FORMAT,
   nameOfBytes,
-  PLAIN_FOLDER_FORMAT,
+  PLAIN_METADATA_FORMAT,
   xattrsColumn,
   xattrsOf,
-} from '../../volume/tables/folder-schema.ts';
+} from '../../volume/tables/metadata-schema.ts';
 import { outwardTargetOf } from '../../volume/tables/volume-path.ts';
 import type { ReceivedContent } from './receive.ts';
 
@@ -82,7 +82,7 @@ export class Unpacker implements Disposable {
   readonly #taken: ReadonlySet<string>;
   readonly #displaced = new Map<string, string>();
   #files = 0;
-  #format = PLAIN_FOLDER_FORMAT;
+  #format = PLAIN_METADATA_FORMAT;
 
   /** `databases` has files on the target's disk, by token. That of the folder is empty. */
   constructor(
@@ -107,7 +107,7 @@ export class Unpacker implements Disposable {
       table === undefined ? [] : this.#select('SELECT format FROM volume WHERE id NOT NULL');
     if (volume === undefined) throw new Error('its folder is still being moved in');
     this.#format = Number(volume['format']);
-    if (this.#format > FOLDER_FORMAT) throw new Error('a newer release has written the volume');
+    if (this.#format > METADATA_FORMAT) throw new Error('a newer release has written the volume');
     this.#checkOnly();
     await this.#receive(contents);
     await this.#writeEntries(ROOT, '');
@@ -176,7 +176,7 @@ export class Unpacker implements Disposable {
   }
 
   #bytesInExtents(ino: InodeNumber): number {
-    if (this.#format < FOLDER_FORMAT) return 0;
+    if (this.#format < METADATA_FORMAT) return 0;
     const sql = 'SELECT total(stop - start) AS bytes FROM extent WHERE ino = ?';
     const [row] = this.#select(sql, BigInt(ino));
     return Number(row?.['bytes']);

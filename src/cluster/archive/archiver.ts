@@ -15,12 +15,12 @@ import type { Scheduler } from '../background/scheduler.ts';
 import { type Notes, readNotes, restoreLossesIn, startIn } from '../catalog/archive-notes.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import type { Shared } from './backlogs.ts';
-import { NeedsBlobFormat } from './blobs/keeper.ts';
+import { NeedsBlobFormat } from './blobs/upkeep.ts';
 import type { CheckRate } from './checks.ts';
+import { type Access, EncryptedStore } from './encrypted-store.ts';
 import { ARCHIVE_FORMAT } from './keys.ts';
 import { Outdated } from './log-writer.ts';
 import type { Compress, Output } from './objects.ts';
-import { type Access, SealedStore } from './sealed-store.ts';
 import { ArchiveSharing } from './sharing.ts';
 import { Sources } from './sources.ts';
 import { withDeadlines } from './store.ts';
@@ -276,7 +276,7 @@ export class Archiver {
     const { random, clock } = parts;
     const access = { store: withDeadlines(this.#options.store, clock), keys };
     const output = async (): Promise<Output> =>
-      this.#writer?.output ?? { store: await SealedStore.open(access), random, compress };
+      this.#writer?.output ?? { store: await EncryptedStore.open(access), random, compress };
     return {
       parts,
       sources: new Sources(parts, output),

@@ -8,7 +8,7 @@ import { hasCode, messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { momentText } from '../../database/history/moment.ts';
 import type { Index } from '../../replication/raft/entry.ts';
-import { folderVolumeOf } from '../../sqlite/request/database-settings.ts';
+import { metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
 import type { WorkState } from '../background/reports.ts';
 import type { TaskQueue } from '../background/task-queue.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
@@ -23,7 +23,7 @@ import {
   type Work,
 } from './backlog.ts';
 import { withNamedBlobs } from './blobs/entry-blobs.ts';
-import { type BlobKeeper, NeedsBlobFormat } from './blobs/keeper.ts';
+import { type ArchiveBlobUpkeep, NeedsBlobFormat } from './blobs/upkeep.ts';
 import { type Archived, type End, groupOf, lastSpanOf, type Manifest } from './manifest.ts';
 import { type BaseAt, type Entries, entriesAfter, type Sources } from './sources.ts';
 
@@ -80,7 +80,7 @@ export class Backlogs {
   refusal: QuorliteError | null = null;
   readonly #shared: Shared;
   readonly #manifest: Manifest;
-  readonly #blobs: BlobKeeper;
+  readonly #blobs: ArchiveBlobUpkeep;
   readonly #all = new Map<string, Followed>();
   /** The groups that the next turn visits. */
   readonly #active = new Set<Followed>();
@@ -91,7 +91,7 @@ export class Backlogs {
   /** `Situation.wornMs` at that turn. */
   #wornMs = 0;
 
-  constructor(shared: Shared, manifest: Manifest, blobs: BlobKeeper) {
+  constructor(shared: Shared, manifest: Manifest, blobs: ArchiveBlobUpkeep) {
     this.#blobs = blobs;
     this.#shared = shared;
     this.#manifest = manifest;
@@ -278,7 +278,7 @@ export class Backlogs {
 
   #isFolder(key: string): boolean {
     const archived = this.#manifest.databases[key];
-    return archived !== undefined && folderVolumeOf(archived.settings) !== null;
+    return archived !== undefined && metadataVolumeOf(archived.settings) !== null;
   }
 
   /** Returns whether entries name blobs. If so, they are `fetched` once the archive has those. */

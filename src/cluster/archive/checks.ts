@@ -32,7 +32,7 @@ interface Listed {
   readonly findings: Findings;
   readonly weightBytes: number;
   readonly begunAt: number;
-  /** `SealedStore.alterations` at that time. */
+  /** `EncryptedStore.alterations` at that time. */
   readonly alterations: number;
 }
 

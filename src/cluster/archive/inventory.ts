@@ -3,10 +3,10 @@
 import type { OnObjectSize } from '../objects/object-store.ts';
 import { listRanges, nameOfRange } from './blobs/range-objects.ts';
 import { BlobRanges } from './blobs/ranges.ts';
+import { type EncryptedStore, numbered, numberOf } from './encrypted-store.ts';
 import { ARCHIVE_FORMAT } from './keys.ts';
 import { type Base, firstNeededOf, type Manifest, unskipped } from './manifest.ts';
 import { namesOf } from './objects.ts';
-import { numbered, numberOf, type SealedStore } from './sealed-store.ts';
 
 /** The name of an object of a base, with the base's id and the time at which it was begun. */
 const BASE = /^base\/((\d+)-\w+)-\d+$/;
@@ -33,18 +33,18 @@ export class Inventory {
   blobs: BlobRanges = new BlobRanges();
   /** Some ranges of an archive that was in this place before, and has lost its keys. */
   readonly strays: string[] = [];
-  readonly #store: SealedStore;
+  readonly #store: EncryptedStore;
   readonly #bases = new Set<string>();
   readonly #numbers = { keys: new Runs(), index: new Runs(), log: new Runs() };
   /** Whether an object exists that the listing lacks. Listings can be late. */
   readonly #exists = new Map<string, boolean>();
 
-  constructor(store: SealedStore) {
+  constructor(store: EncryptedStore) {
     this.#store = store;
   }
 
   /** Lists all objects. @throws {QuorliteError} `disk` */
-  static async take(store: SealedStore, onSize?: OnObjectSize): Promise<Inventory> {
+  static async take(store: EncryptedStore, onSize?: OnObjectSize): Promise<Inventory> {
     const inventory = new Inventory(store);
     const onStray = (name: string): void => {
       if (inventory.strays.length < STRAYS_MAX) inventory.strays.push(name);

@@ -2,6 +2,7 @@ import { assert, must } from '../../base/pure/assert.ts';
 import { ByteReader } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { decodeHead } from '../../database/history/block.ts';
+import { numbered } from './encrypted-store.ts';
 import {
   advance,
   firstNeededOf,
@@ -16,7 +17,6 @@ import {
 } from './manifest.ts';
 import { encodeObject, type Output } from './objects.ts';
 import { placed, type Reader } from './reader.ts';
-import { numbered } from './sealed-store.ts';
 import type { Entries } from './sources.ts';
 
 /** A summary follows at least this many log objects. A reader needs those since the last one. */
@@ -88,10 +88,10 @@ export class LogWriter {
       if (some.blocks.length === 0) continue;
       this.#assertFit(key, some);
       const range = { key, after: some.after.index, end: some.end };
-      const sealed = store.seal(some.blocks, labelOf(range), random);
-      const bytes = sealed.reduce((sum, { length }) => sum + length, 0);
+      const encrypted = store.encrypt(some.blocks, labelOf(range), random);
+      const bytes = encrypted.reduce((sum, { length }) => sum + length, 0);
       parts.push({ ...range, ...(some.blobs && { blobs: some.blobs }), offset, bytes });
-      bodies.push(sealed);
+      bodies.push(encrypted);
       offset += bytes;
     }
     const { number, timeMs: afterMs } = this.manifest;
@@ -119,8 +119,8 @@ export class LogWriter {
     const isCopied = this.#copiedBytes <= COPIED_BYTES_MAX;
     this.#lastStep = [step, 4 + new ByteReader(bytes).u32()];
     for (const part of placed(...this.#lastStep)) {
-      const sealed = isCopied ? bytes.subarray(part.offset, part.offset + part.bytes) : null;
-      this.#recent.push({ part, sealed });
+      const encrypted = isCopied ? bytes.subarray(part.offset, part.offset + part.bytes) : null;
+      this.#recent.push({ part, sealed: encrypted });
     }
   }
 
@@ -146,11 +146,11 @@ export class LogWriter {
     const { manifest } = this;
     if (manifest.number === this.summarized) return;
     let offset = 0;
-    const parts = this.#recent.map(({ part, sealed }) => {
-      offset += sealed?.length ?? 0;
-      return sealed === null ? part : { ...part, copy: offset - sealed.length };
+    const parts = this.#recent.map(({ part, sealed: encrypted }) => {
+      offset += encrypted?.length ?? 0;
+      return encrypted === null ? part : { ...part, copy: offset - encrypted.length };
     });
-    const copies = this.#recent.flatMap(({ sealed }) => sealed ?? []);
+    const copies = this.#recent.flatMap(({ sealed: encrypted }) => encrypted ?? []);
     const name = numbered('index', manifest.number);
     const header = { manifest, since: this.summarized, parts };
     // If another writer was first, its summary says the same.

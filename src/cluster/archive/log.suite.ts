@@ -3,12 +3,12 @@
 import { Readable } from 'node:stream';
 
 import { SystemRandom } from '../../base/system/system.ts';
+import { EncryptedStore, numbered } from './encrypted-store.ts';
 import { openKeys } from './keys.ts';
 import { LogWriter } from './log-writer.ts';
 import type { Archived, Span, Step } from './manifest.ts';
 import { compress } from './objects.ts';
 import { Reader } from './reader.ts';
-import { numbered, SealedStore } from './sealed-store.ts';
 import type { ArchiveStore } from './store.ts';
 
 /** The keys of an archive that can have blobs, and is not encrypted. */
@@ -37,7 +37,7 @@ export function memoryStore(objects: Map<string, Uint8Array>): ArchiveStore {
 /** Begins an archive in an empty store. */
 export async function beginLog(plain: ArchiveStore): Promise<LogWriter> {
   const name = numbered('keys', 1);
-  const store = new SealedStore(plain, openKeys(name, KEYS, []));
+  const store = new EncryptedStore(plain, openKeys(name, KEYS, []));
   await store.put(name, Buffer.from(KEYS));
   return new LogWriter({ store, random: new SystemRandom(), compress }, new Reader(store), null);
 }

@@ -3,7 +3,7 @@
 import { must } from '../../base/pure/assert.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { type Moment, timeText } from '../../database/history/moment.ts';
-import { folderVolumeOf } from '../../sqlite/request/database-settings.ts';
+import { metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
 import type { LostSince } from '../catalog/lost-periods.ts';
 import { hashOfUsers, type Survived, type SurvivedLog } from '../catalog/survived.ts';
 import { volumeOf } from '../catalog/volume-rules.ts';
@@ -45,7 +45,7 @@ export function newerInArchive(manifest: Manifest, survived: Survived): NewerInA
   const byVolume = Map.groupBy(changed, ({ last }) => volumeOf(last));
   const newer: NewerInArchive[] = [];
   for (const { kind, lineage, last, isOwn } of compared) {
-    const volume = folderVolumeOf(last.settings);
+    const volume = metadataVolumeOf(last.settings);
     // The files of a volume count as one database with its folder.
     if (volume !== volumeOf(last)) continue;
     const parts = volume === null ? [] : (byVolume.get(volume) ?? []);

@@ -10,8 +10,8 @@ import { markHandled } from '../../base/system/failures.ts';
 import { memoryBytes } from '../../base/system/memory.ts';
 import { KeptReplies } from '../../database/state/kept-replies.ts';
 import { type BaseFile, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
+import type { EncryptedStore } from './encrypted-store.ts';
 import type { Base } from './manifest.ts';
-import type { SealedStore } from './sealed-store.ts';
 
 /** The first request for a header reads this much. */
 const HEADER_BYTES = 32_768;
@@ -30,7 +30,7 @@ const ZSTD = { params: { [zlib.constants.ZSTD_c_compressionLevel]: 1 } };
 
 /** Where objects are written, and what encodes them. */
 export interface Output {
-  readonly store: SealedStore;
+  readonly store: EncryptedStore;
   readonly random: Random;
   readonly compress: Compress;
 }
@@ -49,13 +49,13 @@ export function encodeObject(
   parts: readonly Uint8Array[],
 ): Uint8Array {
   const packed = zlib.zstdCompressSync(encodeText(JSON.stringify(header)));
-  const sealed = Buffer.concat(store.seal([packed], name, random));
-  return Buffer.concat([new ByteWriter(4).u32(sealed.length).view(), sealed, ...parts]);
+  const encrypted = Buffer.concat(store.encrypt([packed], name, random));
+  return Buffer.concat([new ByteWriter(4).u32(encrypted.length).view(), encrypted, ...parts]);
 }
 
 /** Returns the header of an object, and where it ends. @throws {QuorliteError} `corrupt`, `disk` */
 export async function readHeader<T>(
-  store: SealedStore,
+  store: EncryptedStore,
   name: string,
 ): Promise<[header: T, end: number]> {
   let bytes = await store.get(name, { offset: 0, bytes: HEADER_BYTES });
@@ -66,12 +66,12 @@ export async function readHeader<T>(
 
 /** The same for an object that is in memory. @throws {QuorliteError} `corrupt` */
 export function decodeHeader<T>(
-  store: SealedStore,
+  store: EncryptedStore,
   name: string,
   bytes: Uint8Array,
 ): [header: T, end: number] {
   const end = headerEndIn(bytes);
-  const packed = store.unseal(bytes.subarray(4, end), name, name);
+  const packed = store.decrypt(bytes.subarray(4, end), name, name);
   return [JSON.parse(decodeText(zlib.zstdDecompressSync(packed))) as T, end];
 }
 
@@ -82,9 +82,9 @@ export async function writeBase(output: Output, id: string, pages: BaseFile): Pr
     async ({ name, first, count }) => {
       const bytes = new Uint8Array(count * PAGE_BYTES);
       for (let at = 0; at < count; at++) pages.read(first + at, bytes, at * PAGE_BYTES);
-      const sealed = output.store.seal([await output.compress(bytes)], name, output.random);
+      const encrypted = output.store.encrypt([await output.compress(bytes)], name, output.random);
       // The name is random, so it needs no condition.
-      await output.store.put(name, Buffer.concat(sealed));
+      await output.store.put(name, Buffer.concat(encrypted));
     },
   );
   for await (const _ of uploads);
@@ -97,20 +97,20 @@ export async function writeReplies(
   replies: KeptReplies,
 ): Promise<void> {
   const name = repliesNameOf(base);
-  await store.put(name, Buffer.concat(store.seal([await pack(replies.encode())], name, random)));
+  await store.put(name, Buffer.concat(store.encrypt([await pack(replies.encode())], name, random)));
 }
 
 /** Downloads the replies of a base. Without them, no earlier client counts as known. */
-export async function readReplies(store: SealedStore, base: Base): Promise<KeptReplies> {
+export async function readReplies(store: EncryptedStore, base: Base): Promise<KeptReplies> {
   if (base.hasReplies !== true) return new KeptReplies(base.point.index);
   const name = repliesNameOf(base);
-  const bytes = zlib.zstdDecompressSync(store.unseal(await store.get(name), name, name));
+  const bytes = zlib.zstdDecompressSync(store.decrypt(await store.get(name), name, name));
   return KeptReplies.decode(new ByteReader(bytes));
 }
 
 /** Downloads a base, and passes each piece to `fill` with the number of its first page. */
 export async function readBase(
-  store: SealedStore,
+  store: EncryptedStore,
   base: Base,
   fill: (first: number, bytes: Uint8Array) => void,
 ): Promise<void> {
@@ -118,9 +118,9 @@ export async function readBase(
     ...chunk,
     sealed: await store.get(chunk.name),
   }));
-  for await (const { name, first, count, sealed } of downloads) {
+  for await (const { name, first, count, sealed: encrypted } of downloads) {
     const size = { maxOutputLength: count * PAGE_BYTES, chunkSize: count * PAGE_BYTES + 64 };
-    const bytes = zlib.zstdDecompressSync(store.unseal(sealed, name, name), size);
+    const bytes = zlib.zstdDecompressSync(store.decrypt(encrypted, name, name), size);
     if (bytes.length !== count * PAGE_BYTES)
       throw new QuorliteError('corrupt', `the object ${name} has the wrong size`);
     fill(first, bytes);

@@ -4,6 +4,7 @@ import type { BlobRef } from '../../database/blobs/format.ts';
 import { decodeHead } from '../../database/history/block.ts';
 import { ArchivedBlobs } from './blobs/archived-blobs.ts';
 import { readBlobList } from './blobs/base-blobs.ts';
+import { type EncryptedStore, numbered } from './encrypted-store.ts';
 import {
   advance,
   emptyManifest,
@@ -18,7 +19,6 @@ import {
   unskipped,
 } from './manifest.ts';
 import { ahead, readHeader } from './objects.ts';
-import { numbered, type SealedStore } from './sealed-store.ts';
 
 /** How many headers are read at the same time. */
 const HEADERS_AHEAD = 32;
@@ -28,7 +28,7 @@ const UNREADABLE_MAX = 16;
 
 /** The newest state of an archive, and the way to its entries. */
 export class Reader {
-  readonly store: SealedStore;
+  readonly store: EncryptedStore;
   readonly blobs: ArchivedBlobs;
   manifest: Manifest = emptyManifest();
   /** The log object of the summary from which `manifest` was read, or 0. */
@@ -45,13 +45,13 @@ export class Reader {
   readonly warnings: string[] = [];
   #summaries: number[] = [];
 
-  constructor(store: SealedStore) {
+  constructor(store: EncryptedStore) {
     this.store = store;
     this.blobs = new ArchivedBlobs(store);
   }
 
   /** Reads the newest summary and the log objects after it. @throws {QuorliteError} `disk` */
-  static async open(store: SealedStore): Promise<Reader> {
+  static async open(store: EncryptedStore): Promise<Reader> {
     const reader = new Reader(store);
     const newest = await reader.#readSummary();
     const last = (await store.numbers('log', reader.summarized)).at(-1) ?? 0;
@@ -201,7 +201,7 @@ export class Reader {
     if (copied !== null) return copied;
     const { offset, bytes } = part;
     const name = numbered('log', part.number);
-    return this.store.unseal(await this.store.get(name, { offset, bytes }), labelOf(part), name);
+    return this.store.decrypt(await this.store.get(name, { offset, bytes }), labelOf(part), name);
   }
 
   /** Returns null if no summary has the part. */
@@ -209,7 +209,7 @@ export class Reader {
     const { copy, copies, bytes } = part;
     if (copy === undefined || copies === null) return null;
     const sealed = (await copies.read()).subarray(copy, copy + bytes);
-    return this.store.unseal(sealed, labelOf(part), copies.name);
+    return this.store.decrypt(sealed, labelOf(part), copies.name);
   }
 }
 

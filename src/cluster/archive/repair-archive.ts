@@ -2,10 +2,10 @@ import { LATEST } from '../../database/history/moment.ts';
 import type { RepairArchive } from '../local/node-options.ts';
 import { repairSourceOf } from './blobs/repair-source.ts';
 import { spanAt } from './choose.ts';
+import type { Access } from './encrypted-store.ts';
 import { groupsIn } from './holders.ts';
 import { keyOf } from './manifest.ts';
 import { openArchive, rebuildFrom } from './restore.ts';
-import type { Access } from './sealed-store.ts';
 import { withDeadlines } from './store.ts';
 
 /** Lets a node repair its blobs and pages from an archive. It makes no request before that. */

@@ -15,12 +15,12 @@ import type { PageFile } from '../../database/history/page-file.ts';
 import { NO_BOUNDS } from '../../database/requests/request.ts';
 import { moved } from '../../database/state/failure.ts';
 import { FIRST_GROUP } from '../../replication/host/node-ports.ts';
-import { type DatabaseSettings, folderVolumeOf } from '../../sqlite/request/database-settings.ts';
+import { type DatabaseSettings, metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
 import { readTyped } from '../../sqlite/result/typed-reader.ts';
 import { noted, notedStart, type Notes, readNotes } from '../catalog/archive-notes.ts';
 import { type Change, workOf } from '../catalog/ask.ts';
-import { isFolderDatabase, MAIN } from '../catalog/names.ts';
-import { skipLostTerms } from '../catalog/terms.ts';
+import { isMetadataDatabase, MAIN } from '../catalog/names.ts';
+import { skipLostTenures } from '../catalog/tenures.ts';
 import { plan, unplan } from '../catalog/transitions.ts';
 import { USERS_TABLE } from '../catalog/users-table.ts';
 import { checkMinimum, checkNames } from '../control/chains.ts';
@@ -29,12 +29,12 @@ import type { ClusterParts } from '../databases/cluster-parts.ts';
 import { makePages } from '../history/local-history.ts';
 import { publish } from '../history/publish.ts';
 import { type ClusterChoice, momentBeforeDamage } from './choose.ts';
+import { type Access, NoArchive } from './encrypted-store.ts';
 import { lastWritten } from './manifest.ts';
 import type { Reader } from './reader.ts';
 import { isVolumeFile, rebuildIntact, refusalOfLosses } from './restore-consent.ts';
 import { reportRestoreLoss } from './restore-losses.ts';
 import { type ArchiveSource, explained, openArchive } from './restore.ts';
-import { type Access, NoArchive } from './sealed-store.ts';
 
 const LOOK_MS = 50;
 
@@ -197,7 +197,7 @@ export class ClusterRestore {
       isBegun ? CONTINUE : BEGIN,
       ...(isBegun ? noted({ at }) : [...added, ...noted({ ...origin, at })]),
       ...(reader === null ? [] : [skipGroups(random)]),
-      ...(names.some(isFolderDatabase) ? skipLostTerms(clock.calendar()) : []),
+      ...(names.some(isMetadataDatabase) ? skipLostTenures(clock.calendar()) : []),
       ...plan(names.filter((name) => !isTaken(name))),
     ];
     await table.change(changes, STEP_MS).catch((error: unknown) => {
@@ -291,7 +291,7 @@ export class ClusterRestore {
         return;
       }
       const { pages, point } = state;
-      const volume = folderVolumeOf(choice.archived.settings);
+      const volume = metadataVolumeOf(choice.archived.settings);
       using _pin = volume === null ? null : node.blobs.ofVolume(volume).pins.pin();
       if (volume !== null) await this.#source.volumes.fetchBlobs(parts, reader, { volume, pages });
       const check = (): void => {

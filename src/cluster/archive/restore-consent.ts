@@ -5,7 +5,7 @@
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { momentText } from '../../database/history/moment.ts';
-import { folderVolumeOf } from '../../sqlite/request/database-settings.ts';
+import { metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
 import { MAIN } from '../catalog/names.ts';
 import type { Choice } from './choose.ts';
 import { damageOf } from './reader.ts';
@@ -38,7 +38,7 @@ export async function rebuildIntact(
 
 /** Whether it is a SQLite file of a volume. If that is left out, opening it fails. */
 export function isVolumeFile({ archived: { settings } }: Choice): boolean {
-  return settings.volume !== undefined && folderVolumeOf(settings) === null;
+  return settings.volume !== undefined && metadataVolumeOf(settings) === null;
 }
 
 /** Rebuilds `unread`, so that one error can name their losses as well as the `known` ones. */

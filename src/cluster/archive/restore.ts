@@ -5,10 +5,10 @@ import { nullIf } from '../../base/system/failures.ts';
 import type { PageFile } from '../../database/history/page-file.ts';
 import { type Rebuilt, Replay } from '../../database/history/replay.ts';
 import type { Choice } from './choose.ts';
+import { type Access, EncryptedStore } from './encrypted-store.ts';
 import { readBase, readReplies } from './objects.ts';
 import { failingIfVanished } from './present-store.ts';
 import { Reader } from './reader.ts';
-import { type Access, SealedStore } from './sealed-store.ts';
 import { mayBeDamagedKeys, openWithSpares } from './spares.ts';
 
 /** An archive, and where its states are rebuilt. */
@@ -23,7 +23,7 @@ export interface ArchiveSource {
 export function openArchive(given: Access): Promise<Reader> {
   const access = { ...given, store: failingIfVanished(given.store) };
   return explained(`Cannot read the archive ${access.store.place}`, async () => {
-    const opening = SealedStore.open(access).then((store) => Reader.open(store));
+    const opening = EncryptedStore.open(access).then((store) => Reader.open(store));
     const reader = await opening.catch(nullIf(mayBeDamagedKeys));
     if (reader?.damage === null) return reader;
     const spared = (await openWithSpares(access))?.reader;

@@ -6,11 +6,11 @@ import { LATEST, parseMoment } from '../../database/history/moment.ts';
 import type { ClusterParts } from '../databases/cluster-parts.ts';
 import type { RepairArchive } from '../local/node-options.ts';
 import { Archiver, type ArchiveStatus } from './archiver.ts';
+import { type Access, parseKeys } from './encrypted-store.ts';
 import { type Compress, compress } from './objects.ts';
 import { openStore } from './open-store.ts';
 import { repairArchiveOf } from './repair-archive.ts';
 import { ClusterRestore, type VolumeRestoreSteps } from './restore-cluster.ts';
-import { type Access, parseKeys } from './sealed-store.ts';
 import type { OpenStore } from './store.ts';
 
 /** How long a node that stops may take to upload its last entries. */

@@ -9,7 +9,7 @@ import { isExternal } from '../../base/system/failures.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import { Peers } from '../control/peers.ts';
-import { numbered } from './sealed-store.ts';
+import { numbered } from './encrypted-store.ts';
 import type { ArchiveStore } from './store.ts';
 
 /** The first bytes of an object have a checksum or a nonce, which no other archive has. */

@@ -15,7 +15,7 @@ import type { HistoryStore } from '../../database/history/store.ts';
 import { digestOf } from '../../database/state/entry.ts';
 import { moved } from '../../database/state/failure.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
-import { folderVolumeOf } from '../../sqlite/request/database-settings.ts';
+import { metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
 import { holdersFirst, mayHave } from '../catalog/placement/placement.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
@@ -221,7 +221,7 @@ export class Sources {
     if (point.index === 0) return base;
     await writeReplies(await this.#output(), base, replies);
     const whole: Base = { ...base, hasReplies: true };
-    if (folderVolumeOf(record.settings) === null) return whole;
+    if (metadataVolumeOf(record.settings) === null) return whole;
     const pace = new Pace(clock, this.#parts.scope.signal);
     return await writeBlobList(await this.#output(), whole, { pages, pace });
   }

@@ -8,10 +8,10 @@ import { hash } from 'node:crypto';
 import { ByteReader, ByteWriter, equalBytes } from '../../base/pure/bytes.ts';
 import { hasCode } from '../../base/pure/errors.ts';
 import { nullIf } from '../../base/system/failures.ts';
+import { type Access, EncryptedStore, NoArchive, numbered } from './encrypted-store.ts';
 import { readHeader } from './objects.ts';
 import { Reader } from './reader.ts';
 import { examineObject } from './scrub/examine.ts';
-import { type Access, NoArchive, numbered, SealedStore } from './sealed-store.ts';
 import type { ArchiveStore } from './store.ts';
 
 /** The names of the spares. */
@@ -29,7 +29,7 @@ export interface SparedArchive {
 }
 
 /** Makes the spare equal to an object with keys or a summary, if that is intact. */
-export async function keepSpare(store: SealedStore, name: string): Promise<void> {
+export async function keepSpare(store: EncryptedStore, name: string): Promise<void> {
   const place = name.startsWith('keys/') ? SPARES.keys : SPARES.index;
   const bytes = await examineObject(store, name);
   if (bytes === null) return;
@@ -47,7 +47,7 @@ export function mayBeDamagedKeys(error: unknown): boolean {
 
 /** Returns null if no spare stands in. The log may be damaged. @throws {QuorliteError} `disk` */
 export async function openWithSpares({ store, keys }: Access): Promise<SparedArchive | null> {
-  const plain = new SealedStore(store, null);
+  const plain = new EncryptedStore(store, null);
   const spares = new Map<string, Uint8Array>();
   const damages: string[] = [];
   for (const place of Object.values(SPARES)) {
@@ -61,7 +61,7 @@ export async function openWithSpares({ store, keys }: Access): Promise<SparedArc
   }
   if (spares.size === 0) return null;
   const access = { store: withObjects(store, spares), keys };
-  const sealed = await SealedStore.open(access).catch(nullIf(mayBeDamagedKeys));
+  const sealed = await EncryptedStore.open(access).catch(nullIf(mayBeDamagedKeys));
   const reader = sealed && (await Reader.open(sealed));
   if (reader === null || !(await opensLog(reader.store))) return null;
   reader.warnings.push(...damages);
@@ -69,7 +69,7 @@ export async function openWithSpares({ store, keys }: Access): Promise<SparedArc
 }
 
 /** The spares of an archive that was in this place before do not open the present log. */
-async function opensLog(store: SealedStore): Promise<boolean> {
+async function opensLog(store: EncryptedStore): Promise<boolean> {
   const numbers = await store.numbers('log');
   for (const number of numbers.slice(-LAST_HEADERS).reverse()) {
     const header = await readHeader(store, numbered('log', number)).catch(nullIf('corrupt'));
@@ -79,7 +79,7 @@ async function opensLog(store: SealedStore): Promise<boolean> {
 }
 
 async function readSpare(
-  store: SealedStore,
+  store: EncryptedStore,
   place: string,
 ): Promise<{ name: string; bytes: Uint8Array } | null> {
   const spare = await store.get(place).catch(nullIf('corrupt'));

@@ -13,12 +13,12 @@ import { below } from '../../base/pure/prng.ts';
 import { isExternal, nullIf } from '../../base/system/failures.ts';
 import { claimed, type KeysCopy, keysIn, type Notes, readNotes } from '../catalog/archive-notes.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
+import { type Access, EncryptedStore, NUMBER_MAX, numbered, numberOf } from './encrypted-store.ts';
 import { idOf, isAlteredKeys, type Keys, nextKeys, openKeys } from './keys.ts';
 import { LogWriter, Outdated } from './log-writer.ts';
 import type { Compress } from './objects.ts';
 import { checkOwner } from './owner.ts';
 import { Reader } from './reader.ts';
-import { type Access, numbered, NUMBER_MAX, numberOf, SealedStore } from './sealed-store.ts';
 import { keepSpare, mayBeDamagedKeys, openWithSpares } from './spares.ts';
 
 /** How many numbers one restart reserves. A writer that has used them restarts again. */
@@ -42,7 +42,7 @@ export interface TakeOver extends Access {
 export async function takeOver(parts: Parts, options: TakeOver): Promise<LogWriter> {
   const { random, clock } = parts;
   const { cluster, compress, onLoss } = options;
-  const plain = new SealedStore(options.store, null);
+  const plain = new EncryptedStore(options.store, null);
   const copy = copyIn(await currentNotes(parts), options);
   if (copy !== null) await putKeysBack(plain, copy, onLoss);
   const { old, reader } = await readRepaired(plain, options);
@@ -70,7 +70,7 @@ export async function takeOver(parts: Parts, options: TakeOver): Promise<LogWrit
   }
   const own: KeysCopy = { place: options.store.place, name: keys.name, text: keys.text };
   await claim.note({ keys: JSON.stringify(own) });
-  const output = { store: new SealedStore(options.store, keys), random, compress };
+  const output = { store: new EncryptedStore(options.store, keys), random, compress };
   const log = new LogWriter(output, reader, isConditional ? null : end);
   if (restarts) await log.restart(start, reader.damage === null ? null : clock.calendar());
   // From here on, conditions keep the writers apart.
@@ -122,7 +122,7 @@ function copyIn(notes: Notes, { store }: Access): KeysCopy | null {
 
 /** Uploads the keys again if they are altered, or lost while objects remain that they open. */
 async function putKeysBack(
-  plain: SealedStore,
+  plain: EncryptedStore,
   { name, text }: KeysCopy,
   onLoss: TakeOver['onLoss'],
 ): Promise<void> {
@@ -144,7 +144,7 @@ interface Found {
 }
 
 /** Reads the archive. If that needs the spares, it puts their objects back. */
-async function readRepaired(plain: SealedStore, options: TakeOver): Promise<Found> {
+async function readRepaired(plain: EncryptedStore, options: TakeOver): Promise<Found> {
   const found = await read(plain, options).catch(nullIf(mayBeDamagedKeys));
   if (found?.reader.damage === null) return found;
   const opened = await openWithSpares(options);
@@ -160,13 +160,13 @@ async function readRepaired(plain: SealedStore, options: TakeOver): Promise<Foun
   return read(plain, options);
 }
 
-async function read(plain: SealedStore, access: Access): Promise<Found> {
+async function read(plain: EncryptedStore, access: Access): Promise<Found> {
   const old = await plain.readKeys(access.keys);
-  const store = new SealedStore(access.store, old);
+  const store = new EncryptedStore(access.store, old);
   return { old, reader: old === null ? new Reader(store) : await Reader.open(store) };
 }
 
-async function obeysConditions(store: SealedStore): Promise<boolean> {
+async function obeysConditions(store: EncryptedStore): Promise<boolean> {
   const bytes = encodeText('quorlite tests with this object whether an upload can replace it\n');
   const first = await store.create(PROBE, bytes);
   return (first === 'created' ? await store.create(PROBE, bytes) : first) === 'exists';

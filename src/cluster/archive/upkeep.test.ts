@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { NO_BYTES } from '../../base/pure/bytes.ts';
+import { numbered } from './encrypted-store.ts';
 import { appendStep, beginLog, folderWith, memoryStore, spanNamed } from './log.suite.ts';
 import { type Archived, emptyManifest, expired } from './manifest.ts';
-import { numbered } from './sealed-store.ts';
 import { clean, inspect, isOvertaken } from './upkeep.ts';
 
 const isOld = (stampMs: number): boolean => stampMs < 100;

@@ -2,12 +2,12 @@
 
 import { nullIf } from '../../base/system/failures.ts';
 import type { OnObjectSize } from '../objects/object-store.ts';
+import { numbered, numberOf } from './encrypted-store.ts';
 import { Inventory, type IsOld } from './inventory.ts';
 import type { LogWriter } from './log-writer.ts';
 import type { Archived, Manifest } from './manifest.ts';
 import { ahead } from './objects.ts';
 import { examineObject } from './scrub/examine.ts';
-import { numbered, numberOf } from './sealed-store.ts';
 
 /** The result of one check. */
 export interface Findings {

@@ -8,7 +8,7 @@ import type { Catalog } from '../catalog/records.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import { isWorn, WORN_MS_MAX } from './backlog.ts';
 import { type Addition, Backlogs, type Ready, type Shared } from './backlogs.ts';
-import { BlobKeeper } from './blobs/keeper.ts';
+import { ArchiveBlobUpkeep } from './blobs/upkeep.ts';
 import {
   type CatalogChange,
   changeTo,
@@ -58,7 +58,7 @@ export class ArchiveWriter {
   readonly #shared: Shared;
   readonly #log: LogWriter;
   readonly #backlogs: Backlogs;
-  readonly #blobs: BlobKeeper;
+  readonly #blobs: ArchiveBlobUpkeep;
   readonly #checks: Checks;
   readonly #cluster: ClusterId;
   readonly #retentionMs: number;
@@ -77,7 +77,7 @@ export class ArchiveWriter {
     this.#parts = shared.parts;
     this.#shared = shared;
     this.#log = log;
-    this.#blobs = new BlobKeeper(shared, log);
+    this.#blobs = new ArchiveBlobUpkeep(shared, log);
     this.#backlogs = new Backlogs(shared, log.manifest, this.#blobs);
     this.#checks = new Checks(shared, log, options);
     this.#cluster = cluster;

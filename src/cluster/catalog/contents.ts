@@ -6,7 +6,7 @@ import { MAIN } from './names.ts';
 import { cohortsAfter } from './placement/cohorts.ts';
 import type { Team } from './placement/placement.ts';
 import {
-  type ActiveCopy,
+  type ActiveInstance,
   type ApplicationOrders,
   type Catalog,
   type DatabaseRecord,
@@ -119,7 +119,7 @@ export function changed(
 
 function smallTablesOf(tables: Tables): Omit<Catalog, Large> {
   const isUpgraded = tables.operations !== undefined;
-  const active = (tables.active_copy?.[0] ?? { term: 0, node: null }) as unknown as ActiveCopy;
+  const active = (tables.active_copy?.[0] ?? { term: 0, node: null }) as unknown as ActiveInstance;
   return {
     newestId: Number(tables.sqlite_sequence?.[0]?.['seq'] ?? 1),
     isUpgraded,
@@ -135,10 +135,10 @@ function smallTablesOf(tables: Tables): Omit<Catalog, Large> {
       tables.chains?.map((row) => [Number(row['id']), JSON.parse(String(row['layout'])) as Layout]),
     ),
     active,
-    volumeTerms: new Map(
+    volumeTenures: new Map(
       tables.volume_terms?.map((row) => [String(row['volume']), holdingIn(row)]),
     ),
-    newestTerm: Math.max(active.term, Number(tables.term_counter?.[0]?.['newest'] ?? 0)),
+    newestTenure: Math.max(active.term, Number(tables.term_counter?.[0]?.['newest'] ?? 0)),
     orders: ordersOf(tables.application_orders?.[0] ?? {}),
     teams: new Map(tables.teams?.map(teamOf).map((team) => [team.id, team])),
     drains: new Set(tables.drains?.map((row) => String(row['incarnation']))),
@@ -146,8 +146,8 @@ function smallTablesOf(tables: Tables): Omit<Catalog, Large> {
   };
 }
 
-function holdingIn({ term, node, lost }: Row): Holding {
-  return { term, node, isLost: lost === 1 } as Holding;
+function holdingIn({ term: tenure, node, lost }: Row): Holding {
+  return { term: tenure, node, isLost: lost === 1 } as Holding;
 }
 
 function ordersOf(row: Row): ApplicationOrders {
@@ -159,18 +159,18 @@ function teamOf({ id, copies, nodes }: Row): Team {
   return { id: Number(id), copies: Number(copies), nodes: JSON.parse(String(nodes)) as string[] };
 }
 
-/** A new term changes the row of each of its fenced databases, so no record keeps an old one. */
+/** A new tenure changes the row of each of its fenced databases, so no record keeps an old one. */
 function recordsOf(
   tables: Tables,
-  { isUpgraded, active, volumeTerms }: Omit<Catalog, Large>,
+  { isUpgraded, active, volumeTenures }: Omit<Catalog, Large>,
 ): DatabaseRecord[] {
   const fenced = new Set(tables.fenced?.map((row) => Number(row['lineage'])));
   return (tables.databases ?? []).map((row) => {
     const record = recordOf(row, isUpgraded);
     if (!fenced.has(record.lineage)) return record;
     const volume = volumeOf(record);
-    const { term } = volume === null ? active : (volumeTerms.get(volume) ?? active);
-    return { ...record, header: { ...record.header, writer: term } };
+    const { term: tenure } = volume === null ? active : (volumeTenures.get(volume) ?? active);
+    return { ...record, header: { ...record.header, writer: tenure } };
   });
 }
 

@@ -13,13 +13,13 @@ const LENGTH_MAX = 64;
 const TOLD_MAX = 20;
 
 /** Returns the database that has the names, attributes and bytes of a volume. */
-export function folderDatabaseOf(volume: string): string {
+export function metadataDatabaseOf(volume: string): string {
   return `quorlite-volume-${volume}`;
 }
 
-/** Whether `name` is a result of `folderDatabaseOf`. */
-export function isFolderDatabase(name: string): boolean {
-  return name.startsWith(folderDatabaseOf(''));
+/** Whether `name` is a result of `metadataDatabaseOf`. */
+export function isMetadataDatabase(name: string): boolean {
+  return name.startsWith(metadataDatabaseOf(''));
 }
 
 /** Whether a database can have this name. */

@@ -2,7 +2,7 @@
 
 import type { GroupId, Incarnation } from '../../base/pure/ids.ts';
 import { RELEASE_FORMAT } from '../../database/state/entry.ts';
-import { folderDatabaseOf } from './names.ts';
+import { metadataDatabaseOf } from './names.ts';
 import { placementActions } from './placement/next-moves.ts';
 import type { Presence } from './placement/placement.ts';
 import { type Catalog, type DatabaseRecord, isAligned, type Operation } from './records.ts';
@@ -54,11 +54,11 @@ export function nextActions(catalog: Catalog, situation: Situation): Action[] {
   for (const operation of decided) {
     const { token, old, made, name, isForced } = operation;
     const volume = volumeOfOperation(catalog, operation);
-    const folder = volume === null ? name : folderDatabaseOf(volume);
-    // A volume's folder is replaced first, so nobody finds the old one beside restored files.
-    const followsFolder = name !== folder && names.has(folder);
+    const metadata = volume === null ? name : metadataDatabaseOf(volume);
+    // A volume's metadata is replaced first, so nobody finds the old one beside restored files.
+    const followsMetadata = name !== metadata && names.has(metadata);
     if (!isForced && awaitsFiles(catalog, operation)) continue;
-    if (isForced || (isReady(old) && isReady(made) && !followsFolder))
+    if (isForced || (isReady(old) && isReady(made) && !followsMetadata))
       actions.push({ kind: 'finish', token });
   }
   for (const token of catalog.volumeRestores) actions.push({ kind: 'restore volumes', token });
@@ -82,7 +82,7 @@ function isLost(maker: Incarnation, situation: Situation): boolean {
   return !isMember || situation.absentMs(maker) >= LOST_MS;
 }
 
-/** A volume's folder is dropped last, so no moment has its other databases without it. */
+/** A volume's metadata is dropped last, so no moment has its other databases without it. */
 function awaitsFiles(catalog: Catalog, operation: Operation): boolean {
   const { kind, old } = operation;
   if (kind !== 'drop' || old === null || !catalog.attached.has(old)) return false;

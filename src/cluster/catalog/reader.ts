@@ -112,14 +112,14 @@ export class CatalogReader {
       for (let after = KEYS[table] === 'id' ? 0n : '', isFull = true; isFull;) {
         const page = `${KEYS[table]} > ?1 ORDER BY ${KEYS[table]} LIMIT ${PAGE_ROWS}`;
         // A missing table ends the transaction, so the newest comes last.
-        const terms: Change[] = [
+        const tenures: Change[] = [
           [SMALL.active_copy],
           [fencedOf(page), after],
           [SMALL.volume_terms],
         ];
         const [rows = [], active_copy = [], fenced = [], volume_terms = []] = await this.select([
           [rowsIn(table, page), after],
-          ...(table === 'databases' ? terms : []),
+          ...(table === 'databases' ? tenures : []),
         ]);
         const tables = { operations: [], [table]: rows, active_copy, fenced, volume_terms };
         catalog = changed(catalog, tables, []);

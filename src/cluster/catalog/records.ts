@@ -84,15 +84,15 @@ export interface Operation {
 }
 
 /** The active copy of the application that runs on the cluster. */
-export interface ActiveCopy {
+export interface ActiveInstance {
   /** Grows with each start of a copy. It is 0 if there has been none. */
   readonly term: number;
   /** The node that runs the copy, or null if it has ended or is lost. */
   readonly node: NodeId | null;
 }
 
-/** The latest term of the application or of a volume, and the node that has it. */
-export interface Holding extends ActiveCopy {
+/** The latest tenure of the application or of a volume, and the node that has it. */
+export interface Holding extends ActiveInstance {
   /** Whether the last holder of an attached volume has gone without releasing it. */
   readonly isLost: boolean;
 }
@@ -101,17 +101,17 @@ export interface Holding extends ActiveCopy {
 export interface ApplicationOrders {
   /** Grows with each order. A copy that began under an earlier revision must end. */
   readonly revision: number;
-  /** Whether terms begin without the command. */
+  /** Whether tenures begin without the command. */
   readonly isStopped: boolean;
-  /** The node that should begin the next term, or null for any. */
+  /** The node that should begin the next tenure, or null for any. */
   readonly target: NodeId | null;
-  /** The version of the latest term. No older one may begin the next. */
+  /** The version of the latest tenure. No older one may begin the next. */
   readonly version: string | null;
 }
 
 /**
  * The parts of `databases` that need regular attention. A database is `unsettled` while it is being
- * made, or its log lacks its header. `attached` has the folders of attached volumes.
+ * made, or its log lacks its header. `attached` has the metadata databases of attached volumes.
  */
 export type Subset = 'unsettled' | 'chains' | 'fenced' | 'volumes' | 'attached';
 
@@ -136,11 +136,11 @@ export interface Catalog extends Readonly<Record<Subset, SortedMap<GroupId, Data
   /** Each user's JSON document, by name. */
   readonly users: SortedMap<string, string>;
   readonly layouts: ReadonlyMap<GroupId, Layout>;
-  readonly active: ActiveCopy;
+  readonly active: ActiveInstance;
   /** The volumes that do not follow `active`. `holdingOf` answers for any volume. */
-  readonly volumeTerms: ReadonlyMap<string, Holding>;
-  /** The highest number of any term so far. */
-  readonly newestTerm: number;
+  readonly volumeTenures: ReadonlyMap<string, Holding>;
+  /** The highest number of any tenure so far. */
+  readonly newestTenure: number;
   readonly orders: ApplicationOrders;
   readonly teams: ReadonlyMap<number, Team>;
   /** The nodes that an operator wants empty. */

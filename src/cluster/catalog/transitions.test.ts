@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 
-import { TERM_TABLES } from './terms.ts';
+import { TENURE_TABLES } from './tenures.ts';
 import { create, schemaOf, UPGRADE } from './transitions.ts';
 
 test('create() makes a database for a term only while the term has its folder', () => {
@@ -10,14 +10,14 @@ test('create() makes a database for a term only while the term has its folder', 
   const run = (changes) => changes.flatMap(([sql, ...values]) => db.prepare(sql).all(...values));
   const createFor = (name, holder?) =>
     run(create(name, [], { like: null, settings: {}, site: null, holder }));
-  run([...schemaOf('{}'), ...UPGRADE, ...TERM_TABLES]);
+  run([...schemaOf('{}'), ...UPGRADE, ...TENURE_TABLES]);
   db.exec('UPDATE active_copy SET term = 5');
-  const [{ id: folder }] = createFor('folder');
+  const [{ id: metadata }] = createFor('folder');
 
-  assert.equal(createFor('in-term', { term: 5, folder }).length, 1);
-  assert.deepEqual(createFor('earlier-term', { term: 4, folder }), []);
-  db.exec(`UPDATE databases SET sealed = 1 WHERE id = ${folder}`);
-  assert.deepEqual(createFor('sealed-folder', { term: 5, folder }), []);
-  db.exec(`DELETE FROM databases WHERE id = ${folder}`);
-  assert.deepEqual(createFor('replaced-folder', { term: 5, folder }), []);
+  assert.equal(createFor('in-term', { tenure: 5, metadata }).length, 1);
+  assert.deepEqual(createFor('earlier-term', { tenure: 4, metadata }), []);
+  db.exec(`UPDATE databases SET sealed = 1 WHERE id = ${metadata}`);
+  assert.deepEqual(createFor('sealed-folder', { tenure: 5, metadata }), []);
+  db.exec(`DELETE FROM databases WHERE id = ${metadata}`);
+  assert.deepEqual(createFor('replaced-folder', { tenure: 5, metadata }), []);
 });

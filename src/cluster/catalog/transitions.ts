@@ -14,7 +14,7 @@ import { MAIN } from './names.ts';
 import type { Site } from './placement/placement.ts';
 import { placeNew } from './placement/transitions.ts';
 import type { DatabaseRecord, Operation, OperationKind } from './records.ts';
-import { type FolderHolder, holdsFolder } from './terms.ts';
+import { holdsMetadata, type MetadataHolder } from './tenures.ts';
 
 /** Returns the statements that the first change needs. `main` gets `stored` as its settings. */
 export function schemaOf(stored: string): Change[] {
@@ -113,8 +113,8 @@ interface EmptyDatabase {
   readonly like: GroupId | null;
   readonly settings: object;
   readonly site: Site | null;
-  /** If given, the database is created only while that term has its folder. */
-  readonly holder?: FolderHolder | undefined;
+  /** If given, the database is created only while that tenure has its metadata. */
+  readonly holder?: MetadataHolder | undefined;
 }
 
 /** Creates an empty database, and returns its row. Founders that are leaving are left out. */
@@ -123,7 +123,7 @@ export function create(
   founders: readonly Member[],
   { like, settings, site, holder }: EmptyDatabase,
 ): Change[] {
-  const isHeld = holder === undefined ? 'true' : holdsFolder(holder);
+  const isHeld = holder === undefined ? 'true' : holdsMetadata(holder);
   const isAllowed = `${isFree('?1')} AND ${isHeld}`;
   const staying = `(SELECT iif(count(*) = 0, ?2, json_group_array(json(value))) FROM json_each(?2)
     WHERE value ->> 'incarnation' NOT IN (SELECT incarnation FROM departures))`;
@@ -152,7 +152,8 @@ export function configure(record: DatabaseRecord, patch: object, isInHeader: boo
   const earlier = `UPDATE retired
     SET settings = json_patch(settings, json_object('historyMs', ?4 ->> 'historyMs'))
     WHERE ifnull(generation, id) = ?5 AND EXISTS (SELECT 1 FROM databases WHERE ${isSame})`;
-  // A moment of a volume needs all its databases, so none gets a shorter window than the folder's.
+  // A moment of a volume needs all its databases, so none gets a shorter window than the
+  // metadata's.
   const ofFiles = (table: string): Change => [
     `UPDATE ${table} SET settings = json_set(settings, '$.historyMs', ?4 ->> 'historyMs')
      WHERE instr(settings ->> 'volume', (?3 ->> 'volume') || '/') = 1
@@ -186,8 +187,8 @@ export interface Beginning {
   readonly isForced: boolean;
   /** The dropped group whose database the operation brings back. */
   readonly revived?: DatabaseRecord | undefined;
-  /** A group that must exist and have no seal: the folder for which a term drops a database. */
-  readonly folder?: GroupId;
+  /** A group that must exist and have no seal: the metadata for which a tenure drops a database. */
+  readonly metadata?: GroupId;
   /** The node that makes the new database, the source of its settings, and a patch of them. */
   readonly copy: {
     maker: Incarnation;
@@ -202,7 +203,7 @@ export interface Beginning {
  * database, or any row if there is none. A rename and a drop are decided at once.
  */
 export function begin(beginning: Beginning): Change[] {
-  const { token, kind, old, name, isForced, revived, folder = null, copy } = beginning;
+  const { token, kind, old, name, isForced, revived, metadata = null, copy } = beginning;
   // A lineage has only one last group.
   const isLast = `(?8 IS NULL OR EXISTS (SELECT 1 FROM retired WHERE id = ?8) AND
     NOT EXISTS (SELECT 1 FROM databases WHERE generation = ?9) AND
@@ -221,7 +222,16 @@ export function begin(beginning: Beginning): Change[] {
       `DELETE FROM operations WHERE phase IN ('done', 'failed')
        AND id <= ${newest('operations')} - ${KEPT_MAX}`,
     ],
-    [insert, token, kind, phase, ...values, integer(revived?.id ?? null), lineage, integer(folder)],
+    [
+      insert,
+      token,
+      kind,
+      phase,
+      ...values,
+      integer(revived?.id ?? null),
+      lineage,
+      integer(metadata),
+    ],
   ];
   const own = 'FROM operations WHERE token = ?1';
   // A conversion copies the database, so it must stop changing first.

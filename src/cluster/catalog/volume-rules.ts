@@ -4,7 +4,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { PageFile } from '../../database/history/page-file.ts';
 import { isFilled } from '../../sqlite/pages/first-page.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
-import { isFolderDatabase } from './names.ts';
+import { isMetadataDatabase } from './names.ts';
 import type { Catalog, DatabaseRecord, Operation } from './records.ts';
 
 /** With other values, the cluster would write to it, refuse its commits, or lack it on a node. */
@@ -18,7 +18,7 @@ const FIXED = [
 ] as const;
 
 /** A cluster can have many retired groups, and most changes of its catalog leave them alone. */
-const RETIRED_FOLDERS = new WeakMap<Catalog['retired'], readonly DatabaseRecord[]>();
+const RETIRED_METADATA = new WeakMap<Catalog['retired'], readonly DatabaseRecord[]>();
 
 /** Returns the volume that a database belongs to, or null. */
 export function volumeOf({
@@ -29,16 +29,16 @@ export function volumeOf({
   return settings.volume?.split('/')[0] ?? null;
 }
 
-/** Returns the last group of each attached volume's folder that was dropped, and is not back. */
-export function droppedFoldersIn({ retired, volumes }: Catalog): DatabaseRecord[] {
-  const folders =
-    RETIRED_FOLDERS.get(retired) ??
+/** Returns the last group of each attached volume's metadata that was dropped, and is not back. */
+export function droppedMetadataIn({ retired, volumes }: Catalog): DatabaseRecord[] {
+  const metadataRecords =
+    RETIRED_METADATA.get(retired) ??
     retired
       .values()
       .filter(({ settings }) => settings.attached !== undefined)
       .toArray();
-  RETIRED_FOLDERS.set(retired, folders);
-  const last = new Map(folders.map((record) => [record.lineage, record]));
+  RETIRED_METADATA.set(retired, metadataRecords);
+  const last = new Map(metadataRecords.map((record) => [record.lineage, record]));
   for (const { name, lineage } of volumes.values()) if (name !== null) last.delete(lineage);
   return [...last.values()];
 }
@@ -85,12 +85,12 @@ export function checkVolumeSettings(record: DatabaseRecord, after: DatabaseSetti
 }
 
 /** @throws {QuorliteError} `invalid-request` if the database has the names and bytes of a volume */
-export function keepFolder(record: DatabaseRecord, verb: 'load' | 'restore'): void {
+export function keepMetadata(record: DatabaseRecord, verb: 'load' | 'restore'): void {
   const remedy =
     'It has all names and plain files. SQLite files would keep their rows, and those that ' +
     'were made or replaced since could not be opened. Take all of them back with ' +
     '"quorlite volume restore", or use the option "force"';
-  if (isFolderDatabase(record.name ?? '')) keepVolume(record, { verb, remedy });
+  if (isMetadataDatabase(record.name ?? '')) keepVolume(record, { verb, remedy });
 }
 
 /** @throws {QuorliteError} `invalid-request` if a state has only a part of a volume's file */
@@ -108,5 +108,5 @@ export function keepDropped(record: DatabaseRecord): void {
   const remedy =
     'Its file no longer uses it, and would not change. Get the file with "quorlite volume ' +
     'export --at". If it was dropped by force, use the option "force"';
-  if (!isFolderDatabase(record.name ?? '')) keepVolume(record, { verb: 'bring back', remedy });
+  if (!isMetadataDatabase(record.name ?? '')) keepVolume(record, { verb: 'bring back', remedy });
 }

@@ -6,7 +6,7 @@ import { RetryPauses } from '../../base/pure/polling.ts';
 import { isOperational, isTransient, markHandled } from '../../base/system/failures.ts';
 import type { Alarm, Scope } from '../../base/system/scope.ts';
 import { Serial } from '../../base/system/serial.ts';
-import type { Target } from '../../database/requests/database-gate.ts';
+import type { Target } from '../../database/requests/database-router.ts';
 import type { GroupAccess } from '../../database/requests/group-database.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import { RELEASE_FORMAT } from '../../database/state/entry.ts';

@@ -11,7 +11,7 @@ import type { CopySize } from '../../database/history/copy-claims.ts';
 import type { HeldDatabase } from '../../database/requests/held-database.ts';
 import type { WriteCopy } from '../../replication/host/groups/found-on-copy.ts';
 import type { Index } from '../../replication/raft/entry.ts';
-import { folderVolumeOf } from '../../sqlite/request/database-settings.ts';
+import { metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
 import { foundersOn } from '../catalog/placement/placement.ts';
 import type { OperationKind } from '../catalog/records.ts';
 import type { PinnedBlobs } from '../local/whole-copies.ts';
@@ -119,7 +119,7 @@ export function aborted(): QuorliteError {
 /** For a copy of a volume's folder that is no folder itself: pins that volume's blobs. */
 function pinOriginal({ agent, node }: Parts, id: GroupId): PinnedBlobs | null {
   const copyOf = agent.catalog.databases.get(id)?.settings.copyOf;
-  const volume = copyOf === undefined ? null : folderVolumeOf({ volume: copyOf });
+  const volume = copyOf === undefined ? null : metadataVolumeOf({ volume: copyOf });
   if (volume === null || node.blobs.mayHave(id)) return null;
   const blobs = node.blobs.ofVolume(volume);
   return { blobs, pin: blobs.pins.pin() };

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { APPLICATION } from '../catalog/terms.ts';
+import { APPLICATION } from '../catalog/tenures.ts';
 import { decodeClaims, encodeClaims } from './watch.ts';
 
 test('encodeClaims() begins with the byte of release 0.5, which decodeClaims() reads', () => {

@@ -5,11 +5,11 @@ import { SILENT_TIMEOUTS } from '../../base/pure/silence.ts';
 import { isExpected, isOperational, isTransient } from '../../base/system/failures.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import type { Catalog } from '../catalog/records.ts';
-import { APPLICATION, type TermId, type TermSubject, vacate } from '../catalog/terms.ts';
+import { APPLICATION, type TenureId, type TenureSubject, vacate } from '../catalog/tenures.ts';
 import { type Parts, STEP_MS } from './parts.ts';
 import { Peers } from './peers.ts';
 
-/** How long a node that gives a term up tries to tell the others. They notice it anyway. */
+/** How long a node that gives a tenure up tries to tell the others. They notice it anyway. */
 export const RESIGN_MS = 1000;
 
 /** A node holds its answer for this long, so that a broken connection is noticed at once. */
@@ -22,15 +22,15 @@ const LATE_SHARE = 1 / 9;
 const AGAIN_MS = 20;
 
 /**
- * While this node leads the catalog, asks each node that has terms again and again which it still
- * wants. The others are vacated, and any node can begin the next. One question covers all terms of
- * a node, and only those that had begun before it was asked.
+ * While this node leads the catalog, asks each node that has tenures again and again which it still
+ * wants. The others are vacated, and any node can begin the next. One question covers all tenures
+ * of a node, and only those that had begun before it was asked.
  */
 export class Watch {
   /** What this process has claimed or is claiming, and has not given up. */
-  readonly claimed: Set<TermSubject> = new Set();
+  readonly claimed: Set<TenureSubject> = new Set();
   readonly #parts: Parts;
-  /** The question is the application's term, which only release 0.5 reads. */
+  /** The question is the application's tenure, which only release 0.5 reads. */
   readonly #peers: Peers<number>;
   readonly #watched = new Set<NodeId>();
   /** Until then, this node may not have connected to all others. */
@@ -52,7 +52,7 @@ export class Watch {
   async run(): Promise<void> {
     const { agent, scope } = this.#parts;
     const unwatched = (): NodeId[] =>
-      [...this.#termsToWatch().keys()].filter((holder) => !this.#watched.has(holder));
+      [...this.#tenuresToWatch().keys()].filter((holder) => !this.#watched.has(holder));
     while (!scope.isStopped) {
       for (const holder of unwatched()) scope.spawn(this.#watch(holder));
       await agent.until(() => unwatched().length > 0, scope.signal);
@@ -60,7 +60,7 @@ export class Watch {
   }
 
   /** Returns what a node has claimed, or nothing if it is down or has been silent for too long. */
-  async claimsOf(holder: NodeId): Promise<readonly TermSubject[]> {
+  async claimsOf(holder: NodeId): Promise<readonly TenureSubject[]> {
     const { node, clock, scope } = this.#parts;
     if (holder === node.id) return await this.#answer();
     const dueAt = clock.now() + this.silenceMs;
@@ -77,7 +77,7 @@ export class Watch {
   }
 
   /** Returns null if the node has not answered, but may live. */
-  async #ask(holder: NodeId): Promise<readonly TermSubject[] | null> {
+  async #ask(holder: NodeId): Promise<readonly TenureSubject[] | null> {
     const { agent, node, clock, scope } = this.#parts;
     const patience = { timeoutMs: this.silenceMs };
     try {
@@ -92,27 +92,27 @@ export class Watch {
     }
   }
 
-  #termsToWatch(): ReadonlyMap<NodeId, readonly TermId[]> {
+  #tenuresToWatch(): ReadonlyMap<NodeId, readonly TenureId[]> {
     const { agent, node, scope } = this.#parts;
-    return node.isLeader && !scope.isStopped ? termsByHolder(agent.catalog) : new Map();
+    return node.isLeader && !scope.isStopped ? tenuresByHolder(agent.catalog) : new Map();
   }
 
   async #watch(holder: NodeId): Promise<void> {
     this.#watched.add(holder);
     for (;;) {
-      const terms = this.#termsToWatch().get(holder);
-      if (terms === undefined) break;
+      const tenures = this.#tenuresToWatch().get(holder);
+      if (tenures === undefined) break;
       const claims = await this.claimsOf(holder);
-      const lost = terms.filter(({ subject }) => !claims.includes(subject));
-      if (lost.length > 0 && this.#termsToWatch().has(holder)) await this.#vacate(lost);
+      const lost = tenures.filter(({ subject }) => !claims.includes(subject));
+      if (lost.length > 0 && this.#tenuresToWatch().has(holder)) await this.#vacate(lost);
     }
     this.#watched.delete(holder);
   }
 
-  async #vacate(terms: readonly TermId[]): Promise<void> {
+  async #vacate(tenures: readonly TenureId[]): Promise<void> {
     const { agent, table, scope, logger } = this.#parts;
     try {
-      await table.change(terms.flatMap(vacate), STEP_MS);
+      await table.change(tenures.flatMap(vacate), STEP_MS);
       await agent.catchUp(STEP_MS);
     } catch (error) {
       scope.expect(error, isTransient);
@@ -122,31 +122,34 @@ export class Watch {
     }
   }
 
-  async #answer(): Promise<readonly TermSubject[]> {
+  async #answer(): Promise<readonly TenureSubject[]> {
     if (this.claimed.size > 0) await this.#parts.scope.sleep(HOLD_MS);
     return [...this.claimed];
   }
 }
 
 /** Encodes the answer to `TOPIC.activeCopy`. Release 0.5 reads and writes only its first byte. */
-export function encodeClaims(claims: readonly TermSubject[]): Uint8Array {
+export function encodeClaims(claims: readonly TenureSubject[]): Uint8Array {
   const volumes = claims.filter((subject) => subject !== APPLICATION);
   return encodeText([claims.includes(APPLICATION) ? '\u0001' : '\0', ...volumes].join('/'));
 }
 
 /** The inverse of `encodeClaims`. */
-export function decodeClaims(answer: Uint8Array): TermSubject[] {
+export function decodeClaims(answer: Uint8Array): TenureSubject[] {
   const volumes = decodeText(answer).split('/').slice(1);
   return answer[0] === 1 ? [APPLICATION, ...volumes] : volumes;
 }
 
-function termsByHolder({ active, volumeTerms }: Catalog): Map<NodeId, TermId[]> {
-  const terms = new Map<NodeId, TermId[]>();
-  for (const [subject, { term, node }] of [[APPLICATION, active] as const, ...volumeTerms]) {
+function tenuresByHolder({ active, volumeTenures }: Catalog): Map<NodeId, TenureId[]> {
+  const tenures = new Map<NodeId, TenureId[]>();
+  for (const [subject, { term: tenure, node }] of [
+    [APPLICATION, active] as const,
+    ...volumeTenures,
+  ]) {
     if (node === null) continue;
-    const own = terms.get(node) ?? [];
-    own.push({ subject, number: term });
-    terms.set(node, own);
+    const own = tenures.get(node) ?? [];
+    own.push({ subject, number: tenure });
+    tenures.set(node, own);
   }
-  return terms;
+  return tenures;
 }

@@ -11,7 +11,7 @@ import { checkName } from '../catalog/names.ts';
 import { unlessOutdated } from '../catalog/placement/check.ts';
 import { foundersOn } from '../catalog/placement/placement.ts';
 import { type DatabaseRecord, recordOf, settingsOf } from '../catalog/records.ts';
-import type { FolderHolder } from '../catalog/terms.ts';
+import type { MetadataHolder } from '../catalog/tenures.ts';
 import { create } from '../catalog/transitions.ts';
 import { checkLocalUsers } from '../catalog/volume-rules.ts';
 import { checkMinimum, checkNames } from '../control/chains.ts';
@@ -26,15 +26,17 @@ export interface Creation {
   readonly like: GroupId | null;
   readonly settings: Partial<DatabaseSettings>;
   readonly timeoutMs: number;
-  /** The term that needs the database for a file. Only its folder leads others to the database. */
-  readonly holder?: FolderHolder;
+  /**
+   * The tenure that needs the database for a file. Only its metadata leads others to the database.
+   */
+  readonly holder?: MetadataHolder;
 }
 
 /**
  * Creates an empty database.
  *
  * @throws {QuorliteError} `name-taken`, `too-large`, or `moved` if the `holder` has to check that
- *   it still has its folder
+ *   it still has its metadata
  */
 export async function createDatabase(
   parts: Omit<ClusterParts, 'catalog'>,

@@ -8,7 +8,7 @@
  */
 
 import { QuorliteError } from '../../base/pure/errors.ts';
-import { DatabaseGate, type Names } from '../../database/requests/database-gate.ts';
+import { DatabaseRouter, type Names } from '../../database/requests/database-router.ts';
 import type { Database } from '../../database/requests/database.ts';
 import type { Named } from '../control/agent.ts';
 import type { Parts } from '../control/parts.ts';
@@ -56,7 +56,7 @@ export class DatabaseTokens implements TokenRegistry {
     if (names.target(name) === undefined) await names.lookUp(name);
     const ofName = this.#management.gateOf(name);
     const gates = this.#gates.get(ofName) ?? new Map<string, Database>();
-    const gate = gates.get(identity) ?? new DatabaseGate(name, names);
+    const gate = gates.get(identity) ?? new DatabaseRouter(name, names);
     gates.set(identity, gate);
     this.#gates.set(ofName, gates);
     return gate;

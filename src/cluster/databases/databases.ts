@@ -5,7 +5,7 @@ import type { Commit, DroppedDatabase, Restored } from '../../base/pure/history.
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
 import type { PageOptions } from '../../base/pure/name-page.ts';
 import type { RedundancyOptions, RedundancyReport } from '../../base/pure/redundancy.ts';
-import { DatabaseGate, lostName } from '../../database/requests/database-gate.ts';
+import { DatabaseRouter, lostName } from '../../database/requests/database-router.ts';
 import type { Database } from '../../database/requests/database.ts';
 import { noData } from '../../database/requests/no-data.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
@@ -15,7 +15,7 @@ import { checkName, keepMain, MAIN } from '../catalog/names.ts';
 import { readOrigin } from '../catalog/origin.ts';
 import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
 import { saveSinkPosition } from '../catalog/transitions.ts';
-import { droppedFoldersIn } from '../catalog/volume-rules.ts';
+import { droppedMetadataIn } from '../catalog/volume-rules.ts';
 import type { Named } from '../control/agent.ts';
 import { publishReadings } from '../control/clock-publisher.ts';
 import { checkpointEarly } from '../control/early-checkpoints.ts';
@@ -321,7 +321,7 @@ export class NodeDatabases implements DatabaseRegistry {
   }
 
   #gateOf(name: string): Database {
-    const gate = this.#gates.get(name) ?? new DatabaseGate(name, this.#names);
+    const gate = this.#gates.get(name) ?? new DatabaseRouter(name, this.#names);
     if (name === MAIN || this.#member?.agent.named.has(name) === true) this.#gates.set(name, gate);
     return gate;
   }
@@ -348,7 +348,7 @@ export class NodeDatabases implements DatabaseRegistry {
     const hasNewUsers = this.users.follow(users);
     const hasNewVolumes = this.#logins.volumes.follow({
       ofVolumes: volumes.values(),
-      dropped: droppedFoldersIn(catalog),
+      dropped: droppedMetadataIn(catalog),
       settingsOf: (name) => this.#member?.agent.named.get(name)?.record.settings,
     });
     return hasNewUsers || hasNewVolumes;

@@ -18,7 +18,7 @@ import { NEW_SETTINGS } from '../../sqlite/request/database-settings.ts';
 import type { ScriptOutcome } from '../../sqlite/request/script-part.ts';
 import { checkName } from '../catalog/names.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
-import { keepFolder } from '../catalog/volume-rules.ts';
+import { keepMetadata } from '../catalog/volume-rules.ts';
 import { STEP_MS } from '../control/parts.ts';
 import { after, type LoadParts } from '../history/publish.ts';
 import { warningsOf } from '../history/undos.ts';
@@ -97,7 +97,7 @@ class Load implements Disposable {
     const made = await operations.run([name], force, async () => {
       const named = agent.named.get(name);
       const old = named?.record ?? null;
-      if (old !== null && !force) keepFolder(old, 'load');
+      if (old !== null && !force) keepMetadata(old, 'load');
       const isForced = named !== undefined && (await operations.mustForce(named, force));
       const state = await after(this.#parts, named, isForced);
       ofUndo = old === null ? [] : warningsOf(name, await undos.reserve(old, 'load'));

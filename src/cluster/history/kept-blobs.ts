@@ -13,7 +13,7 @@ import { checkpointOf } from '../../database/history/recorder.ts';
 import { Replay } from '../../database/history/replay.ts';
 import { failureOf, moved } from '../../database/state/failure.ts';
 import { type BaseFile, DamagedPage } from '../../sqlite/pages/base-file.ts';
-import { folderVolumeOf } from '../../sqlite/request/database-settings.ts';
+import { metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import type { Parts } from '../control/parts.ts';
 import { makeSparsePages, whenRemoved, withSource } from './local-history.ts';
@@ -74,7 +74,7 @@ export async function readEndedStates(
  */
 export async function fetchKeptBlobs(parts: Parts, record: DatabaseRecord): Promise<void> {
   const { node } = parts;
-  const volume = folderVolumeOf(record.settings);
+  const volume = metadataVolumeOf(record.settings);
   if (volume === null) return;
   const blobs = node.blobs.ofVolume(volume);
   using pin = blobs.pins.pin();

@@ -19,7 +19,7 @@ import { checkNotLost } from '../catalog/lost-periods.ts';
 import { checkName, unknownDatabase } from '../catalog/names.ts';
 import { holdersFirst } from '../catalog/placement/placement.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
-import { checkFilled, keepDropped, keepFolder, protectionOf } from '../catalog/volume-rules.ts';
+import { checkFilled, keepDropped, keepMetadata, protectionOf } from '../catalog/volume-rules.ts';
 import { STEP_MS } from '../control/parts.ts';
 import { Peers, refuseIfSick } from '../control/peers.ts';
 import { cancelled } from '../control/staging.ts';
@@ -275,7 +275,7 @@ export class TimeTravel {
 
   /** @throws {QuorliteError} unless the undo is reserved, or the restore is forced */
   async #reserveUndo(record: DatabaseRecord, isForced: boolean): Promise<Reservation> {
-    if (!isForced) keepFolder(record, 'restore');
+    if (!isForced) keepMetadata(record, 'restore');
     const found = await this.#parts.undos.reserve(record, 'undo');
     if (found.kind === 'reserved') return found;
     const reason = 'reason' in found ? found.reason : 'it keeps no history';

@@ -188,7 +188,7 @@ export class DatabaseNode {
         machines.set(group, machine);
         return machine;
       },
-      attachments: () => opened().blobs,
+      entryBlobs: () => opened().blobs,
       beforeRemoval: (group, directory, hasMoved) =>
         hasMoved ? opened().discardPast(group) : opened().history.retire(group, directory),
       events: {

@@ -3,7 +3,7 @@ import type { Incarnation, NodeId } from '../../base/pure/ids.ts';
 import { isOperational } from '../../base/system/failures.ts';
 import { Absence } from '../../replication/host/membership/absence.ts';
 import type { Parts } from '../control/parts.ts';
-import { exchangesPast } from './keepers.ts';
+import { exchangesPast } from './history-nodes.ts';
 import type { PastLink } from './messages.ts';
 
 /** A leaving node that disconnects has this long to restart. Each new leader counts anew. */

@@ -9,8 +9,8 @@ import { SYNC_EVERY_BYTES } from '../../sqlite/pages/piece-writer.ts';
 import { ReadAhead } from '../../sqlite/pages/read-ahead.ts';
 import { readState } from '../../sqlite/pages/state-record.ts';
 import { StoredPages } from '../../sqlite/pages/stored-pages.ts';
+import { recordIn } from './history-nodes.ts';
 import type { PastParts } from './inventory.ts';
-import { recordIn } from './keepers.ts';
 import type { PastItem, PastLink } from './messages.ts';
 
 /** A synced temporary file. Disposing removes it, unless it was renamed. */

@@ -21,8 +21,14 @@ import { Peers } from '../control/peers.ts';
 import { whenRemoved } from '../history/local-history.ts';
 import { PastDepartures } from './departures.ts';
 import { PastHandOver } from './hand-over.ts';
+import {
+  exchangesPast,
+  groupsOfLineage,
+  type HistoryNodes,
+  historyNodesOf,
+  recordIn,
+} from './history-nodes.ts';
 import { hasWindow, type PastParts } from './inventory.ts';
-import { exchangesPast, groupsOfLineage, type Keepers, keepersOf, recordIn } from './keepers.ts';
 import type { PastLink, PastQuestion } from './messages.ts';
 import { PastReceiver } from './receiver.ts';
 import { PastReport, type PendingPast } from './report.ts';
@@ -224,31 +230,32 @@ export class PastExchange {
     if (record === null || this.#seen === null) return DONE;
     if (record.endedMs !== null && !hasWindow(this.#parts, group)) return DONE;
     if (record.endedMs !== null) await whenRemoved(this.#parts, group);
-    const keepers = keepersOf(agent.catalog, record, node.members);
-    if (keepers.members.some(({ id }) => id === node.id)) return this.#keep(record, keepers);
+    const historyNodes = historyNodesOf(agent.catalog, record, node.members);
+    if (historyNodes.members.some(({ id }) => id === node.id))
+      return this.#keep(record, historyNodes);
     const { isLeaving } = this.#seen;
     const hasCopy = (): boolean => node.held.has(group) || node.isVacating(group);
     const hasFiles = node.history.standingOf(group) !== 'none' || node.formerChanges.has(group);
     const records = node.history.records(group) || record.settings.changes || node.keepsChanges;
     // The `Mover` hands over the past of a copy that it deletes.
     if (hasCopy() ? !isLeaving || !records : !hasFiles) return DONE;
-    if (keepers.kind === 'all' && keepers.moving.includes(node.incarnation))
+    if (historyNodes.kind === 'all' && historyNodes.moving.includes(node.incarnation))
       return { kind: 'waiting', reason: 'the database is moving' };
     if ((await this.handOver.give(group)) && !hasCopy()) await finished(node.discardPast(group));
     return DONE;
   }
 
-  async #keep(record: DatabaseRecord, keepers: Keepers): Promise<PastProgress> {
+  async #keep(record: DatabaseRecord, historyNodes: HistoryNodes): Promise<PastProgress> {
     const { history } = this.#parts.node;
-    if (keepers.kind === 'some' && history.standingOf(record.id) === 'none') return DONE;
+    if (historyNodes.kind === 'some' && history.standingOf(record.id) === 'none') return DONE;
     const outcome = await this.#receiver.fetch(record.id, null);
     if (outcome.kind === 'failed') throw new QuorliteError('unavailable', outcome.reason);
     // A node that is only restarting may have the group, and needs no substitute.
     if (
-      keepers.kind === 'some' &&
-      keepers.members.every((one) => this.#presenceOf(one) !== 'absent')
+      historyNodes.kind === 'some' &&
+      historyNodes.members.every((one) => this.#presenceOf(one) !== 'absent')
     )
-      await this.handOver.spread(record, keepers);
+      await this.handOver.spread(record, historyNodes);
     if (outcome.kind !== 'partial') return DONE;
     // No look may notice a node that was away for only a moment.
     const { absent, reason } = outcome;

@@ -21,8 +21,8 @@ import { DamagedPage } from '../../sqlite/pages/base-file.ts';
 import { STEP_MS } from '../control/parts.ts';
 import { checkpoint } from '../history/local-history.ts';
 import { type DownloadedFile, downloadItem, verifyPages } from './download.ts';
+import { sourcesOf } from './history-nodes.ts';
 import { hasWindow, PastInventory, type PastParts } from './inventory.ts';
-import { sourcesOf } from './keepers.ts';
 import type { FetchOutcome, LastState, PastItem, PastLink, PastOffer } from './messages.ts';
 
 const NO_ROOM = '--history-size or the free disk space leaves no room for it';

@@ -10,8 +10,14 @@ import { moved } from '../../database/state/failure.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import { cohortsIn } from '../catalog/placement/cohorts.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
+import {
+  exchangesPast,
+  groupsOfLineage,
+  type HistoryNodes,
+  historyNodesOf,
+  recordIn,
+} from './history-nodes.ts';
 import type { PastParts } from './inventory.ts';
-import { exchangesPast, groupsOfLineage, type Keepers, keepersOf, recordIn } from './keepers.ts';
 import type { FetchOutcome, FetchQuestion, PastLink } from './messages.ts';
 import { failureOf } from './receiver.ts';
 import type { PendingPast } from './report.ts';
@@ -54,7 +60,7 @@ export class PastHandOver {
     if (!exchangesPast(agent.catalog)) return;
     const isWanted = (): boolean =>
       agent.catalog.databases.get(record.id)?.placed === record.placed && !this.#isRepairDue();
-    const { members } = keepersOf(agent.catalog, record, node.members);
+    const { members } = historyNodesOf(agent.catalog, record, node.members);
     for (const group of groupsOfLineage(agent.catalog, record)) {
       const present = members.filter((member) => this.#isPresent(member));
       await Promise.all(present.map(({ id }) => this.#ask(id, { group, giver: null }, isWanted)));
@@ -84,19 +90,22 @@ export class PastHandOver {
   }
 
   /** Makes up the number of nodes that keep an ended group. @throws {QuorliteError} to retry */
-  async spread(record: DatabaseRecord, keepers: Keepers & { kind: 'some' }): Promise<void> {
+  async spread(
+    record: DatabaseRecord,
+    historyNodes: HistoryNodes & { kind: 'some' },
+  ): Promise<void> {
     const { node, link } = this.#parts;
     const group = record.id;
-    const ranked = await this.#ranked(record, keepers);
+    const ranked = await this.#ranked(record, historyNodes);
     let count = ranked.filter(({ standing }) => standing !== 'none').length;
     for (const { id } of ranked.slice(count)) {
-      if (count >= keepers.count) return;
+      if (count >= historyNodes.count) return;
       const outcome = await this.#ask(id, { group, giver: node.id }, () => true);
       if (outcome.kind === 'failed') throw new QuorliteError('unavailable', outcome.reason);
       if ((await link.ask<Standing>(id, { kind: 'standing', group })) !== 'none') count++;
     }
-    const silent = silenceOf(keepers, ranked);
-    if (count < keepers.count && silent.length > 0)
+    const silent = silenceOf(historyNodes, ranked);
+    if (count < historyNodes.count && silent.length > 0)
       throw new QuorliteError('unavailable', reasonsOf(silent));
   }
 
@@ -104,54 +113,57 @@ export class PastHandOver {
     const { agent, node, logger, link } = this.#parts;
     const record = recordIn(agent.catalog, group);
     if (record === null || !exchangesPast(agent.catalog)) throw moved();
-    const keepers = keepersOf(agent.catalog, record, node.members);
+    const historyNodes = historyNodesOf(agent.catalog, record, node.members);
     const running = { group, hasAccepted: false };
     this.#running.add(running);
-    const outcomes = await this.#askKeepers(record, keepers).finally(() =>
+    const outcomes = await this.#askHistoryNodes(record, historyNodes).finally(() =>
       this.#running.delete(running),
     );
     if (running.hasAccepted) throw moved();
     if (outcomes.some(({ kind }) => kind === 'complete')) return true;
     const reason = reasonsOf(outcomes) || 'no other node could keep it';
     const isFinal = outcomes.length > 0 && outcomes.every(({ kind }) => kind === 'declined');
-    if (!isFinal || (await this.#hasOnlyUndo(record, keepers)))
+    if (!isFinal || (await this.#hasOnlyUndo(record, historyNodes)))
       throw new QuorliteError('unavailable', reason);
     // The keepers report it, because this node may be gone soon.
     const notice = { kind: 'unkept', group, giver: node.id, reason } as const;
-    await Promise.all(keepers.members.map(({ id }) => link.ask(id, notice)));
+    await Promise.all(historyNodes.members.map(({ id }) => link.ask(id, notice)));
     const text = 'No other node can keep a part of the past of a database';
     logger.warn?.(text, { database: record.name, reason });
     return false;
   }
 
   /** Whether this node has reserved the undo of an ended group, and no keeper has. */
-  async #hasOnlyUndo(record: DatabaseRecord, keepers: Keepers): Promise<boolean> {
+  async #hasOnlyUndo(record: DatabaseRecord, historyNodes: HistoryNodes): Promise<boolean> {
     if (record.endedMs === null || this.#parts.node.history.undoOf(record.id) === null)
       return false;
-    const [best] = await this.#ranked(record, keepers);
+    const [best] = await this.#ranked(record, historyNodes);
     return best?.standing !== 'reserved';
   }
 
-  async #askKeepers(record: DatabaseRecord, keepers: Keepers): Promise<FetchOutcome[]> {
+  async #askHistoryNodes(
+    record: DatabaseRecord,
+    historyNodes: HistoryNodes,
+  ): Promise<FetchOutcome[]> {
     const question = { group: record.id, giver: this.#parts.node.id };
     const ask = ({ id }: { id: NodeId }): Promise<FetchOutcome> =>
       this.#ask(id, question, () => true);
-    if (keepers.kind === 'all') {
-      const present = keepers.members.filter((member) => this.#isPresent(member));
-      return [...(await Promise.all(present.map(ask))), ...silenceOf(keepers, present)];
+    if (historyNodes.kind === 'all') {
+      const present = historyNodes.members.filter((member) => this.#isPresent(member));
+      return [...(await Promise.all(present.map(ask))), ...silenceOf(historyNodes, present)];
     }
-    const ranked = await this.#ranked(record, keepers);
-    const outcomes = await Promise.all(ranked.slice(0, keepers.count).map(ask));
-    for (const spare of ranked.slice(keepers.count))
-      if (outcomes.filter(({ kind }) => kind === 'complete').length < keepers.count)
+    const ranked = await this.#ranked(record, historyNodes);
+    const outcomes = await Promise.all(ranked.slice(0, historyNodes.count).map(ask));
+    for (const spare of ranked.slice(historyNodes.count))
+      if (outcomes.filter(({ kind }) => kind === 'complete').length < historyNodes.count)
         outcomes.push(await ask(spare));
-    return [...outcomes, ...silenceOf(keepers, ranked)];
+    return [...outcomes, ...silenceOf(historyNodes, ranked)];
   }
 
   /** Returns the keepers that answer: first those that have the group, then the others in turn. */
   async #ranked(
     { id: group, lineage }: DatabaseRecord,
-    { members }: Keepers,
+    { members }: HistoryNodes,
   ): Promise<{ readonly id: NodeId; readonly standing: Standing }[]> {
     const first = lineage % members.length;
     const asking = [...members.slice(first), ...members.slice(0, first)].map(({ id }) =>
@@ -205,7 +217,7 @@ export class PastHandOver {
 
 /** Returns a failure for each keeper that was not `reached`. It may have room when it returns. */
 function silenceOf(
-  { members }: Keepers,
+  { members }: HistoryNodes,
   reached: readonly { readonly id: NodeId }[],
 ): FetchOutcome[] {
   const silent = members.filter(({ id }) => reached.every((one) => one.id !== id));

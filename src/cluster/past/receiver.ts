@@ -8,8 +8,8 @@ import { STEP_MS } from '../control/parts.ts';
 import { refuseIfSick } from '../control/peers.ts';
 import { fetchKeptBlobs } from '../history/kept-blobs.ts';
 import { PastFetch } from './fetch.ts';
+import { historyNodesOf, recordIn } from './history-nodes.ts';
 import { PastInventory, type PastParts } from './inventory.ts';
-import { keepersOf, recordIn } from './keepers.ts';
 import type { FetchOutcome, FetchQuestion, PastLink } from './messages.ts';
 
 /** A question that takes longer gets the answer that the node is still working. */
@@ -109,7 +109,7 @@ export class PastReceiver {
     const { agent, node, signal } = this.#parts;
     const record = recordIn(agent.catalog, group);
     if (record === null || node.isVacating(group) || signal.aborted) return null;
-    const { members } = keepersOf(agent.catalog, record, node.members);
+    const { members } = historyNodesOf(agent.catalog, record, node.members);
     return members.some(({ incarnation }) => incarnation === node.incarnation) ? record : null;
   }
 }

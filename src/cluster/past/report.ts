@@ -1,7 +1,7 @@
 import type { GroupId } from '../../base/pure/ids.ts';
 import { OVERDUE_MS, type WorkSource, type WorkState } from '../background/reports.ts';
 import type { Parts } from '../control/parts.ts';
-import { recordIn } from './keepers.ts';
+import { recordIn } from './history-nodes.ts';
 import type { UnkeptNotice } from './messages.ts';
 
 /** Nothing brings back a part that no node could keep, so its report ends after this time. */

@@ -15,8 +15,8 @@ import { hasIntactTwin } from '../../database/history/torn-blocks.ts';
 import { moved } from '../../database/state/failure.ts';
 import { STEP_MS } from '../control/parts.ts';
 import { checkpoint } from '../history/local-history.ts';
+import { recordIn } from './history-nodes.ts';
 import { isBeforeWindow, PastInventory, type PastParts, unbrokenFrom } from './inventory.ts';
-import { recordIn } from './keepers.ts';
 import type { OfferQuestion, PastOffer, ReadQuestion } from './messages.ts';
 
 /** A piece ends with the block that fills it. Reading it takes a few milliseconds. */

@@ -10,7 +10,7 @@ import { changesFor } from '../catalog/placement/transitions.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import type { PastHandOver } from '../past/hand-over.ts';
-import { exchangesPast } from '../past/keepers.ts';
+import { exchangesPast } from '../past/history-nodes.ts';
 
 /** The pause between two looks while a database moves to this node, and at other work. */
 const MOVING_MS = 25;

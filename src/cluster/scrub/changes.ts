@@ -13,8 +13,8 @@ import { type IndexRange, joinRanges, OPEN_END } from '../../database/history/ra
 import type { Index } from '../../replication/raft/entry.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import { downloadItem } from '../past/download.ts';
+import { sourcesOf } from '../past/history-nodes.ts';
 import { savedStateOf, unbrokenFrom } from '../past/inventory.ts';
-import { sourcesOf } from '../past/keepers.ts';
 import { changing, custodyOf, groupText, type ScrubParts } from './groups.ts';
 import {
   INTACT,

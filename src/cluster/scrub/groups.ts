@@ -6,7 +6,7 @@ import type { DatabaseMachine } from '../../database/machine/machine.ts';
 import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import type { Parts } from '../control/parts.ts';
 import type { PastExchange } from '../past/exchange.ts';
-import { recordIn } from '../past/keepers.ts';
+import { recordIn } from '../past/history-nodes.ts';
 
 /** What the kinds work with. */
 export interface ScrubParts extends Parts {

@@ -7,8 +7,8 @@ import { finished } from '../../base/disk/task.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { coversRange, type IndexRange } from '../../database/history/ranges.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
+import { recordIn } from '../past/history-nodes.ts';
 import { hasWindow, isBeforeWindow, PastInventory } from '../past/inventory.ts';
-import { recordIn } from '../past/keepers.ts';
 import type { ScrubParts } from './groups.ts';
 import type { RemainingDamage } from './kind.ts';
 

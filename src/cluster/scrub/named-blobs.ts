@@ -15,7 +15,7 @@ import { Pace } from '../../database/history/pace.ts';
 import { failureOf } from '../../database/state/failure.ts';
 import type { Entry } from '../../replication/raft/entry.ts';
 import { DamagedPage } from '../../sqlite/pages/base-file.ts';
-import { folderVolumeOf } from '../../sqlite/request/database-settings.ts';
+import { metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
 import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
 import { type KeptStatesReader, readEndedStates, readLivingStates } from '../history/kept-blobs.ts';
 import { changing, custodyOf, type ScrubParts } from './groups.ts';
@@ -29,9 +29,9 @@ export interface NamedBlob extends BlobRef {
 /** Returns the groups of each volume's folder, living or ended. */
 export function foldersIn({ volumes, retired }: Catalog): Map<string, DatabaseRecord[]> {
   const folders = [...volumes.values(), ...retired.values()].filter(
-    ({ name, settings }) => name !== null && folderVolumeOf(settings) !== null,
+    ({ name, settings }) => name !== null && metadataVolumeOf(settings) !== null,
   );
-  return Map.groupBy(folders, ({ settings }) => String(folderVolumeOf(settings)));
+  return Map.groupBy(folders, ({ settings }) => String(metadataVolumeOf(settings)));
 }
 
 /** Calls `take` for each name of a blob. It wakes no database. @throws {QuorliteError} */

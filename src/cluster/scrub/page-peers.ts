@@ -10,7 +10,7 @@ import { TOPIC } from '../../replication/replica/topics.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import { Peers, refuseIfSick } from '../control/peers.ts';
-import { recordIn, sourcesOf } from '../past/keepers.ts';
+import { recordIn, sourcesOf } from '../past/history-nodes.ts';
 import { PageFiles, RUN_PAGES } from './page-files.ts';
 
 /** Asks for some pages of one run, or for none. */

@@ -9,7 +9,7 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
-import { folderDatabaseOf, isFolderDatabase } from '../catalog/names.ts';
+import { isMetadataDatabase, metadataDatabaseOf } from '../catalog/names.ts';
 import type { Access, VolumeRule } from './access.ts';
 import { DATABASE_PERMISSIONS, type Permission } from './permission.ts';
 
@@ -61,7 +61,7 @@ export class VolumeAccess {
   /** The rule for a client that has logged in, and lacks the permission `all`. */
   readonly forUsers: VolumeRule = (permission, database) => {
     const isCopy = this.#settingsOf(database)?.copyOf?.includes('/') === false;
-    const hasFiles = isCopy || isFolderDatabase(database);
+    const hasFiles = isCopy || isMetadataDatabase(database);
     return hasFiles && DATABASE_PERMISSIONS.includes(permission) ? NEEDS_ALL : null;
   };
 
@@ -79,7 +79,7 @@ export class VolumeAccess {
     const volumes = new Map<string, boolean>();
     for (const { name, settings } of ofVolumes) {
       const { volume, localUsers } = settings;
-      if (volume !== undefined && name === folderDatabaseOf(volume))
+      if (volume !== undefined && name === metadataDatabaseOf(volume))
         volumes.set(volume, localUsers !== false);
     }
     this.volumes = volumes;
@@ -94,6 +94,6 @@ export class VolumeAccess {
     if (permission === 'all' || !DATABASE_PERMISSIONS.includes(permission)) return false;
     const settings = this.#settingsOf(database);
     const volume = (settings?.volume ?? settings?.copyOf)?.split('/')[0];
-    return volume === undefined ? !isFolderDatabase(database) : this.volumes.get(volume) === true;
+    return volume === undefined ? !isMetadataDatabase(database) : this.volumes.get(volume) === true;
   }
 }

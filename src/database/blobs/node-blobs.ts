@@ -14,14 +14,14 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { isOperational } from '../../base/system/failures.ts';
 import { Scope } from '../../base/system/scope.ts';
-import type { Attachments } from '../../replication/host/attachments.ts';
+import type { EntryBlobs } from '../../replication/host/entry-blobs.ts';
 import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import type { OpenedNode } from '../../replication/host/open-node.ts';
 import { rpcOver } from '../../replication/peer/rpc.ts';
 import type { Entry } from '../../replication/raft/entry.ts';
 import { openCopy } from '../../sqlite/pages/copy.ts';
 import type { PinnedPages } from '../../sqlite/pages/versioned-pages.ts';
-import { type DatabaseSettings, folderVolumeOf } from '../../sqlite/request/database-settings.ts';
+import { type DatabaseSettings, metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
 import { Pace } from '../history/pace.ts';
 import { failureOf } from '../state/failure.ts';
 import { blobsPathOf } from './files.ts';
@@ -47,7 +47,7 @@ export interface NodeBlobsOptions {
 const NAMED_MAX = 5;
 
 /** The blobs of all volumes. A *folder* here is a group with the folder's database of a volume. */
-export class NodeBlobs implements Attachments {
+export class NodeBlobs implements EntryBlobs {
   /** A replaceable callback; see `BlobParts.onLost`. */
   onLost: (key: string, id: BlobId) => void = () => {};
   /** How much content a log keeps for a follower that lags. */
@@ -105,7 +105,7 @@ export class NodeBlobs implements Attachments {
 
   /** Call it before a group gets any message. */
   configure(group: GroupId, settings: DatabaseSettings): void {
-    const volume = folderVolumeOf(settings);
+    const volume = metadataVolumeOf(settings);
     if (volume !== null) this.#folders.set(group, this.ofVolume(volume));
   }
 

@@ -17,7 +17,7 @@ import { noteBufferGarbage } from '../../base/system/memory-watch.ts';
 import { contentOf } from '../../sqlite/load/content.ts';
 import type { FileHeader } from '../../sqlite/load/file-header.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
-import { type OpenCopy, openCopy } from '../../sqlite/pages/copy.ts';
+import { openCopy, type SnapshotFile } from '../../sqlite/pages/copy.ts';
 import type { StateMark } from '../../sqlite/pages/state-record.ts';
 import type { ScriptOutcome } from '../../sqlite/request/script-part.ts';
 import { importFile } from '../state/import.ts';
@@ -120,7 +120,7 @@ export class Upload implements Disposable {
     const path = this.#staged;
     this.#remove(path);
     await copy(path);
-    const { mark, pages, file } = await new Promise<OpenCopy>((resolve, reject) => {
+    const { mark, pages, file } = await new Promise<SnapshotFile>((resolve, reject) => {
       runTask(openCopy({ ...this.#parts, path }), { cancelled: false }, ({ error, result }) =>
         error === null ? resolve(result) : reject(error),
       );

@@ -280,7 +280,7 @@ export class TestGroup {
   execute(said: readonly TestStatement[], options?: Options): unknown[] | null {
     const executed = this.start(workOf(said, options));
     assert(executed.kind !== 'refused');
-    this.append([this.leader.machine.seal()]);
+    this.append([this.leader.machine.finish()]);
     return executed.kind === 'done' ? parse(executed.result) : null;
   }
 

@@ -38,7 +38,7 @@ test('an empty entry discards the incomplete transaction of an earlier leader', 
   group.append(group.finish().entries);
   group.elect(group.node(1), before + 2);
   // Make the new leader append a log entry that contains no changes.
-  group.append([group.leader.machine.seal()]);
+  group.append([group.leader.machine.finish()]);
   group.commit();
   assert.equal(group.leader.value(COUNT), 0);
   group.write(['INSERT INTO t (b) VALUES (1)']);
@@ -216,7 +216,7 @@ test('changes before BEGIN enter the log before the rest of the request runs', (
   const { machine } = group.leader;
   const work = workOf([first ?? '', ...others]);
   group.start(work, STAYS_OPEN);
-  group.append([machine.seal()]);
+  group.append([machine.finish()]);
   const before = group.finishPart();
   group.append(before.entries);
   assert(before.kind === 'part' && before.rest.isSplit);
@@ -321,8 +321,8 @@ test('the change history survives a checkpoint right after an abandoned transact
   const before = group.log.length;
   group.append(group.finish().entries);
   group.elect(group.node(1), before + 2);
-  // The new leader has only part of the transaction in its log. `seal()` discards that part.
-  group.leader.machine.seal();
+  // The new leader has only part of the transaction in its log. `finish()` discards that part.
+  group.leader.machine.finish();
   assert.equal(group.leader.persist(), before + 2);
   assert.equal(group.restart(1).machine.changes.read(0)?.records.length, 1);
 });

@@ -294,13 +294,13 @@ export class DatabaseMachine implements Machine {
     return isSet || this.#versions.changedPages > 0 || this.#replies.hasNew;
   }
 
-  seal(): Uint8Array {
+  finish(): Uint8Array {
     this.#abandon();
     const holds = this.#holdsNext;
     this.#holdsNext = false;
     let body: Uint8Array = NO_BYTES;
     try {
-      body = this.#versions.seal();
+      body = this.#versions.finish();
     } catch (error) {
       this.#fail(error);
     }
@@ -312,7 +312,7 @@ export class DatabaseMachine implements Machine {
     this.#sequence.added(index);
     const packed = this.#bodies.shift();
     try {
-      if (packed === undefined) this.#versions.sealed(index);
+      if (packed === undefined) this.#versions.finished(index);
       else this.#change(index, unpackBody(packed) as Uint8Array);
     } catch (error) {
       this.#fail(error);
@@ -550,7 +550,7 @@ export class DatabaseMachine implements Machine {
   /** Yields the log entries of an exclusive command. */
   *#makeAll(written: Written): Iterable<Uint8Array> {
     if (written.bodies === null) {
-      if (written.transaction !== 'open' && this.hasChanges) yield this.seal();
+      if (written.transaction !== 'open' && this.hasChanges) yield this.finish();
       return;
     }
     for (const { body, ...fields } of partsOf(written.bodies, written.rows, this.hasChanges)) {

@@ -13,7 +13,7 @@ function ask(group: TestGroup, ...said: readonly TestStatement[]) {
   const { machine, work } = group.leader;
   const options = { mayStayOpen: true, key: null };
   group.start(workOf(said, { rows: true }), options);
-  if (machine.hasChanges && !isOpen.has(group)) group.append([machine.seal()]);
+  if (machine.hasChanges && !isOpen.has(group)) group.append([machine.finish()]);
   for (let thread = 'main'; ;) {
     const outcomes = group.runRest();
     if (outcomes.length === 0) thread = 'worker';

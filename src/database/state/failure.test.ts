@@ -97,7 +97,7 @@ test('a disk failure during a write stops the node and discards the write', () =
   };
   execute('CREATE TABLE t (a)');
   execute(LONG.replace('10000', '5000').replace('x < 20', 'x < 200').replace('(b)', ''));
-  node.machine.seal();
+  node.machine.finish();
   assert.match(
     node.fatal.join('; '),
     /^QuorliteError: Cannot create the temporary file.*; .*after a failed page write$/,

@@ -71,7 +71,7 @@ function send(group: TestGroup, sql: string, key: RequestKey): string {
   const terms = { mayStayOpen: false, key };
   const executed = group.start(workOf([sql]), terms);
   if (executed.kind === 'refused') return executed.error.code;
-  group.append([machine.seal()]);
+  group.append([machine.finish()]);
   if (executed.kind === 'done') return Buffer.from(executed.result).toString();
   const { entries, result } = group.finish();
   group.append(entries);
@@ -118,7 +118,7 @@ test('a request with an idempotency key is never left half done by a leader chan
   const terms = { mayStayOpen: false, key: keyOf(1) };
   const work = workOf(['INSERT INTO t (b) VALUES (1)', LONG]);
   assert.equal(group.start(work, terms).kind, 'exclusive');
-  group.append([machine.seal()]);
+  group.append([machine.finish()]);
   // The leader is replaced before its worker thread has finished the request.
   group.elect(group.node(1));
   assert.equal(group.leader.value('SELECT count(*) FROM t'), 0);

@@ -5,12 +5,12 @@
  */
 
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import type { Access } from '../../cluster/archive/encrypted-store.ts';
 import { lastWritten } from '../../cluster/archive/manifest.ts';
 import { newerInArchive } from '../../cluster/archive/newer.ts';
 import { isPassing } from '../../cluster/archive/restore-cluster.ts';
 import { reportRestoreLoss } from '../../cluster/archive/restore-losses.ts';
 import { openArchive } from '../../cluster/archive/restore.ts';
-import type { Access } from '../../cluster/archive/sealed-store.ts';
 import { noted, notedStart } from '../../cluster/catalog/archive-notes.ts';
 import { endLostPeriods } from '../../cluster/catalog/lost-periods.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';

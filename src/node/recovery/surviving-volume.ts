@@ -3,13 +3,13 @@
  * its own, so a follower can have a commit and lack an earlier file.
  *
  * `recover` has saved each database at the end of its log. Where the history is off or has a gap,
- * that state counts as whole, unless its last commit shows that the folder is behind.
+ * that state counts as whole, unless its last commit shows that the metadata is behind.
  */
 
 import type { GroupId } from '../../base/pure/ids.ts';
 import { nullIf } from '../../base/system/failures.ts';
 import { beginLostPeriods } from '../../cluster/catalog/lost-periods.ts';
-import { folderDatabaseOf } from '../../cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
 import { rebuildIn, withSource } from '../../cluster/history/local-history.ts';
 import { LATEST } from '../../database/history/moment.ts';
@@ -53,11 +53,11 @@ export class SurvivingVolume {
   async lastMoment(): Promise<VolumeMoment<PastRecord> | null> {
     const parts = this.#parts;
     const groups = (await groupsOf(parts, this.#volume)).filter((one) => !isMadeAnew(parts, one));
-    const id = parts.agent.named.get(folderDatabaseOf(this.#volume))?.record.id;
-    const folder = groups.find((one) => one.id === id);
-    const end = folder && this.#endOf(folder);
-    if (folder === undefined || end === undefined) return null;
-    this.#currentFrom.set(folder.id, end);
+    const id = parts.agent.named.get(metadataDatabaseOf(this.#volume))?.record.id;
+    const metadata = groups.find((one) => one.id === id);
+    const end = metadata && this.#endOf(metadata);
+    if (metadata === undefined || end === undefined) return null;
+    this.#currentFrom.set(metadata.id, end);
     const past: PastFiles<PastRecord> = {
       groups,
       blobs: parts.node.blobs.ofVolume(this.#volume),
@@ -65,14 +65,14 @@ export class SurvivingVolume {
       rebuild: (group, index) => this.#rebuild(group, index),
     };
     const momentAt = (index: Index): Promise<VolumeMoment<PastRecord> | null> =>
-      this.#rebuild(folder, index)
+      this.#rebuild(metadata, index)
         .then(({ pages, point }) =>
-          findMoment({ pages, point: { ...point, index }, group: folder }, past, GOAL),
+          findMoment({ pages, point: { ...point, index }, group: metadata }, past, GOAL),
         )
         .catch(unlessLost);
     const last = await momentAt(end);
     if (last !== null) return last;
-    const [oldest] = await withSource(parts, folder, startsOf);
+    const [oldest] = await withSource(parts, metadata, startsOf);
     const first = oldest?.index ?? end;
     const index = await lastIndexWhere({ from: first, below: end }, async (one) => {
       using found = await momentAt(one);
@@ -112,7 +112,7 @@ export class SurvivingVolume {
       if (lastIndex <= position) return { ...saved, startsLate: false };
       const scanned = await scanHistory(source, position, bounds).catch(unlessLost);
       const label = last && labelOf(last);
-      const isBeyond = label !== null && label.folderIndex > bounds.folderIndex;
+      const isBeyond = label !== null && label.metadataIndex > bounds.metadataIndex;
       return scanned ?? (isBeyond ? MISSING : { ...saved, startsLate: true });
     });
   }
@@ -125,14 +125,17 @@ export async function lastWholeMs(parts: RecoveryParts, volume: string): Promise
   return moment?.clockMs ?? 0;
 }
 
-/** Closes a volume's history after `wholeMs`. Call it before the folder is replaced or dropped. */
+/**
+ * Closes a volume's history after `wholeMs`. Call it before the metadata is replaced or dropped.
+ */
 export async function noteLostPeriod(
   { agent, table }: RecoveryParts,
   volume: string,
   wholeMs: number,
 ): Promise<void> {
-  const folder = agent.named.get(folderDatabaseOf(volume))?.record;
-  if (folder !== undefined) await table.change(beginLostPeriods([[folder.id, wholeMs]]), STEP_MS);
+  const metadata = agent.named.get(metadataDatabaseOf(volume))?.record;
+  if (metadata !== undefined)
+    await table.change(beginLostPeriods([[metadata.id, wholeMs]]), STEP_MS);
 }
 
 /** The node may have heard of the end of a group without getting its last entries. */

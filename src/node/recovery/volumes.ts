@@ -1,6 +1,6 @@
 /**
  * Brings each volume of a recovered node to its newest whole moment, from the node or the archive.
- * The folder is replaced last, so an interrupted attempt finds the same moment again.
+ * The metadata is replaced last, so an interrupted attempt finds the same moment again.
  */
 
 import { must } from '../../base/pure/assert.ts';
@@ -12,13 +12,13 @@ import { lacksState } from '../../cluster/archive/newer.ts';
 import { damageOf } from '../../cluster/archive/reader.ts';
 import { reportRestoreLoss } from '../../cluster/archive/restore-losses.ts';
 import type { Change } from '../../cluster/catalog/ask.ts';
-import { folderDatabaseOf } from '../../cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import { settingsAnew } from '../../cluster/history/publish.ts';
 import { LATEST, timeText } from '../../database/history/moment.ts';
-import { type DatabaseSettings, folderVolumeOf } from '../../sqlite/request/database-settings.ts';
+import { type DatabaseSettings, metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
 import { fetchBlobs } from '../../volume/past/archived-files.ts';
-import { withFolderSql } from '../../volume/past/folder-sql.ts';
 import { choiceOf, momentFromArchive } from '../../volume/past/from-archive.ts';
+import { withMetadataSql } from '../../volume/past/metadata-sql.ts';
 import type { FileState, RebuiltPages, VolumeMoment } from '../../volume/past/moment.ts';
 import { KEEP_JOURNALS } from '../../volume/past/restore-attempt.ts';
 import { interimName, recordsOf } from '../../volume/tables/databases.ts';
@@ -36,7 +36,7 @@ interface StateOrigin {
 }
 
 /** A moment of a volume. `rebuild` returns null if a file must stay as the node has it. */
-interface InstalledMoment<G> extends Pick<VolumeMoment<G>, 'folder' | 'files'> {
+interface InstalledMoment<G> extends Pick<VolumeMoment<G>, 'metadata' | 'files'> {
   readonly volume: string;
   rebuild(file: FileState<G>): Promise<RebuiltPages | null>;
 }
@@ -47,11 +47,11 @@ export async function settleVolumes(
   archive: ComparedArchive | null,
 ): Promise<void> {
   const { agent, node, logger } = parts;
-  const own = agent.named.values().map(({ record }) => folderVolumeOf(record.settings));
+  const own = agent.named.values().map(({ record }) => metadataVolumeOf(record.settings));
   const newer = new Set(archive?.newer.map((one) => (one.kind === 'writes' ? one.volume : null)));
   for (const volume of new Set([...own, ...newer])) {
     if (volume === null) continue;
-    if (isMadeAnew(parts, agent.named.get(folderDatabaseOf(volume))?.record)) continue;
+    if (isMadeAnew(parts, agent.named.get(metadataDatabaseOf(volume))?.record)) continue;
     using _pin = node.blobs.ofVolume(volume).pins.pin();
     const takes = async (when: 'if newer' | 'always'): Promise<boolean> =>
       archive !== null && (await takeArchived(parts, archive, { volume, when }));
@@ -83,13 +83,13 @@ async function takeArchived(
   if (moment === null || (when === 'if newer' && !isNewer(archive, moment))) return false;
   // The search may have gone back to a dropped volume of the same name.
   const { lineage: wanted } =
-    parts.agent.named.get(folderDatabaseOf(volume))?.record ??
+    parts.agent.named.get(metadataDatabaseOf(volume))?.record ??
     must(
       archive.newer.findLast((one) => one.volume === volume),
       () => `Nobody has ${volume}`,
     );
-  if (groupOf(moment.folder.group.lineage) !== wanted) return false;
-  await fetchBlobs(parts, archive.reader, { volume, pages: moment.folder.pages });
+  if (groupOf(moment.metadata.group.lineage) !== wanted) return false;
+  await fetchBlobs(parts, archive.reader, { volume, pages: moment.metadata.pages });
   await noteLostPeriod(parts, volume, await lastWholeMs(parts, volume));
   await dropUnused(parts, volume, moment);
   const rebuild = (file: FileState<Keyed>): Promise<RebuiltPages | null> =>
@@ -106,15 +106,15 @@ async function takeArchived(
 }
 
 /** A node that lacks any part of a moment has no later whole one. */
-function isNewer({ survived }: ComparedArchive, { folder, files }: VolumeMoment<Keyed>): boolean {
-  const { key } = folder.group;
+function isNewer({ survived }: ComparedArchive, { metadata, files }: VolumeMoment<Keyed>): boolean {
+  const { key } = metadata.group;
   if (key !== keyOf(survived.cluster, groupOf(key))) return false;
   const isLacking = ({ group, index }: FileState<Keyed>): boolean => {
     const end = group.spans.at(-1)?.end;
     const clockMs = end?.index === index ? end.clockMs : 0;
     return lacksState(survived, groupOf(group.key), { index, clockMs });
   };
-  return lacksState(survived, groupOf(key), folder.point) || files.values().some(isLacking);
+  return lacksState(survived, groupOf(key), metadata.point) || files.values().some(isLacking);
 }
 
 /** Returns false if the node has no whole moment. */
@@ -134,12 +134,13 @@ async function takeOwn(
   if (moment === null) return false;
   // The node has the volume. If the store fails now, the check in the background repairs it later.
   if (archive !== null)
-    await fetchBlobs(parts, archive.reader, { volume, pages: moment.folder.pages }).catch(
+    await fetchBlobs(parts, archive.reader, { volume, pages: moment.metadata.pages }).catch(
       nullIf('disk', 'disk-full'),
     );
   await dropUnused(parts, volume, moment);
-  const folder = { group: moment.folder.group, index: moment.folder.point.index };
-  if ([folder, ...moment.files.values()].every((state) => surviving.isCurrent(state))) return true;
+  const metadata = { group: moment.metadata.group, index: moment.metadata.point.index };
+  if ([metadata, ...moment.files.values()].every((state) => surviving.isCurrent(state)))
+    return true;
   await noteLostPeriod(parts, volume, moment.clockMs);
   await install(parts, { ...moment, volume }, (state) => ({
     id: state.group.id,
@@ -167,7 +168,7 @@ async function install<G extends { readonly name: string }>(
   originOf: (state: FileState<G>) => StateOrigin,
 ): Promise<void> {
   const { agent } = parts;
-  const { volume, folder, files } = moment;
+  const { volume, metadata, files } = moment;
   const live = recordsOf(agent.catalog, volume);
   const statements: Change[] = [];
   for (const [token, file] of files) {
@@ -184,16 +185,16 @@ async function install<G extends { readonly name: string }>(
       continue;
     }
     using _pages = rebuilt.pages;
-    // The first term gives each database the name of its path.
+    // The first tenure gives each database the name of its path.
     const free = agent.named.has(file.group.name) ? interimName(token) : file.group.name;
     const name = live.get(token)?.name ?? free;
     const { made, index } = await replace(parts, { ...rebuilt, name, settings });
     statements.push(storePositions([[token, index]]));
     statements.push([KEEP_JOURNALS, token, BigInt(id), BigInt(made.id), BigInt(isFirst)]);
   }
-  withFolderSql(folder.pages, (run) => {
+  withMetadataSql(metadata.pages, (run) => {
     for (const statement of statements) run(...statement);
   });
-  const { settings } = originOf({ group: folder.group, index: folder.point.index });
-  await replace(parts, { ...folder, name: folderDatabaseOf(volume), settings });
+  const { settings } = originOf({ group: metadata.group, index: metadata.point.index });
+  await replace(parts, { ...metadata, name: metadataDatabaseOf(volume), settings });
 }

@@ -2,7 +2,7 @@ import { assert } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Random } from '../../base/pure/prng.ts';
 import { Follower } from './active/follow.ts';
-import type { Tenure } from './cluster/tenures.ts';
+import type { SidecarTenure } from './cluster/tenures.ts';
 import type { AppFile } from './file/app-file.ts';
 import { hideTriggers } from './file/hide-triggers.ts';
 import { install, isInstalled } from './file/install.ts';
@@ -195,14 +195,14 @@ export class FileReplica {
   }
 
   /** Changes the role. `sent` says how far the cluster has the file's own tenure. */
-  become(role: Role, sent: Tenure | null): void {
+  become(role: Role, sent: SidecarTenure | null): void {
     [this.role, this.#follower.sent] = [role, sent];
     // A writer that loses power must not forget batches of which it has sent a part.
     this.file.setDurable(role !== 'peer' && role !== 'standby');
   }
 
   /** Continues the file's tenure. Entries of the log that were sent are sent again, as newer. */
-  async resume(tenure: Tenure): Promise<void> {
+  async resume(tenure: SidecarTenure): Promise<void> {
     const { file } = this;
     const { clock } = this.collector;
     await file.write(() => {

@@ -5,11 +5,11 @@ import type { Hello, Packet, Transport } from '../peer/transport.ts';
 import type { CoreMessage } from '../replica/core.ts';
 import type { Replica } from '../replica/replica.ts';
 import { TOPIC } from '../replica/topics.ts';
-import { type Attachments, HeldAppends } from './attachments.ts';
 import type { BeatPort } from './beats/port.ts';
 import { BeatReceiver } from './beats/receiver.ts';
 import { BeatSender } from './beats/sender.ts';
 import { decodeBeat, decodeBeatReply } from './beats/wire.ts';
+import { type EntryBlobs, HeldAppends } from './entry-blobs.ts';
 import { CLUSTER_GROUP, type NodeHostOptions } from './node-ports.ts';
 
 /**
@@ -79,7 +79,7 @@ export class Host {
       readonly transport: Transport;
       readonly journal: Flushable;
       readonly logger: Logger;
-      readonly attachments?: (() => Attachments) | undefined;
+      readonly entryBlobs?: (() => EntryBlobs) | undefined;
     },
     options: BeatOptions,
     deliver: (from: NodeId, packet: Packet) => void,
@@ -107,11 +107,11 @@ export class Host {
     };
     this.#sender = new BeatSender(port);
     this.#receiver = new BeatReceiver(port);
-    const { clock, logger, attachments } = ports;
+    const { clock, logger, entryBlobs } = ports;
     const onComplete = (replica: Replica, append: CoreMessage): void =>
       this.#deliver(replica, append);
-    this.#held = attachments
-      ? new HeldAppends({ clock, logger, attachments, deliver: onComplete })
+    this.#held = entryBlobs
+      ? new HeldAppends({ clock, logger, entryBlobs, deliver: onComplete })
       : null;
   }
 

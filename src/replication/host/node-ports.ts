@@ -11,7 +11,7 @@ import type { SnapshotMark, Write } from '../raft/effects.ts';
 import type { Entry, HardState, Index } from '../raft/entry.ts';
 import type { PersistOptions } from '../replica/compaction.ts';
 import type { Machine } from '../replica/machine.ts';
-import type { Attachments } from './attachments.ts';
+import type { EntryBlobs } from './entry-blobs.ts';
 import type { InitialData } from './groups/found-on-copy.ts';
 import type { Handoff } from './handoff/handoff.ts';
 import type { JoinPlan } from './membership/join-plan.ts';
@@ -76,8 +76,8 @@ export interface NodePorts {
   /** The same for a group that lives on elsewhere. The journal keeps its `tombstone`. */
   vacateGroup(group: GroupId, tombstone: RestoredGroup, done: () => void): void;
   readonly snapshots: SnapshotStore;
-  /** Absent if no state machine has attachments. It is first called after the node's start. */
-  readonly attachments?: (() => Attachments) | undefined;
+  /** Absent if no state machine has blobs. It is first called after the node's start. */
+  readonly entryBlobs?: (() => EntryBlobs) | undefined;
   /** Only a witness has it. */
   readonly handoff?: Handoff | undefined;
   /** Absent in the tests of the core, which clone no directory. */

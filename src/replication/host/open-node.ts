@@ -97,7 +97,7 @@ export interface OpenNodeOptions extends Participation {
   readonly openMachine: (group: GroupId, place: MachinePlace) => Promise<Machine>;
   /** Called before the files of a group are deleted, and may move them elsewhere. */
   readonly beforeRemoval?: (group: GroupId, directory: string, hasMoved: boolean) => Task<void>;
-  readonly attachments?: NodePorts['attachments'];
+  readonly entryBlobs?: NodePorts['entryBlobs'];
   readonly events: NodeHostEvents;
   readonly journal?: StorageOptions['journal'] | undefined;
   readonly ports?: Partial<SystemPorts>;
@@ -242,7 +242,7 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
     restored: (group) => storage.restored(group),
     ...removalOf(storage, { snapshots, handoff, undo, late }, options),
     handoff,
-    attachments: options.attachments,
+    entryBlobs: options.entryBlobs,
     directory: storage.port,
     rememberCluster: (joined) => rememberCluster(storage, joined),
   };

@@ -111,7 +111,7 @@ for (const [name, write] of Object.entries(FRAMES)) {
   test(`an encoded frame matches testdata/frame-${name}.hex`, () => {
     const out = new FrameWriter();
     write(out, []);
-    const { bytes } = out.seal(PLACE);
+    const { bytes } = out.finish(PLACE);
     assert.equal(bytes.length % SECTOR_BYTES, 0);
     assertGolden(`frame-${name}`, bytes);
     const segment = new Uint8Array(8192);
@@ -209,7 +209,7 @@ test('a sealed flush group has no blank sector, ends with filler, and can be dec
         return { index: at + 1, term: 1, kind: 'normal' as const, data };
       });
       writeEntries(out, { group: 1, entries, commit: 0, flags: 0 }, []);
-      const { bytes } = out.seal(PLACE);
+      const { bytes } = out.finish(PLACE);
       for (let at = 0; at < bytes.length; at += SECTOR_BYTES) {
         assert.equal(isBlankSector(bytes, at), false);
       }
@@ -240,7 +240,7 @@ test('decodeCheckpoint() and decodeCommitHints() return what was written', () =>
   writeCheckpoint(out, CHECKPOINT);
   writeDurableMark(out, [{ group: 4, commit: 1000 }]);
   const segment = new Uint8Array(8192);
-  segment.set(out.seal(PLACE).bytes, 4096);
+  segment.set(out.finish(PLACE).bytes, 4096);
   const [checkpoint, mark] = scanSegment(segment, PLACE.salt).pieces;
   assert(checkpoint?.kind === 'frame' && mark?.kind === 'frame');
   assert.deepEqual(

@@ -57,7 +57,7 @@ export interface Placement {
 }
 
 /** A batch of fully encoded frames, ready to be written to a journal file. */
-export interface SealedFrames {
+export interface FinishedFrames {
   /** The encoded frames. This view of the writer's buffer is valid until the writer is reset. */
   readonly bytes: Uint8Array;
   readonly lastSeq: number;
@@ -67,7 +67,7 @@ export interface SealedFrames {
 /**
  * Collects journal frames in a buffer, so that they can be written to disk together. Some header
  * fields, such as sequence numbers and checksums, depend on where in the journal the frames are
- * written. The method `seal` fills in those fields at the end.
+ * written. The method `finish` fills in those fields at the end.
  */
 export class FrameWriter {
   #bytes = new ByteWriter(CAPACITY_BYTES);
@@ -79,8 +79,8 @@ export class FrameWriter {
     return this.#starts.length;
   }
 
-  /** The number of bytes that `seal` will return, including padding up to a whole disk sector. */
-  get sealedBytes(): number {
+  /** The number of bytes that `finish` will return, including padding up to a whole disk sector. */
+  get finishedBytes(): number {
     return roundUp(this.#bytes.length + FRAME_HEADER_BYTES + PAD_BYTES_MIN, SECTOR_BYTES);
   }
 
@@ -91,7 +91,7 @@ export class FrameWriter {
     const out = this.#bytes;
     this.#starts.push(out.length);
     // Write the header fields in their on-disk order. The zeros are placeholders that `end` and
-    // `seal` fill in.
+    // `finish` fill in.
     out.u32(0).u32(0).u53(0).u53(0).u8(kindCode(name.kind)).u8(name.flags).u16(0);
     out.u32(name.group).u53(name.first).u32(name.term).u32(name.count);
     return out.u32(0).u32(0).u32(0).u32(0);
@@ -116,7 +116,7 @@ export class FrameWriter {
    * Pads the collected frames to a whole disk sector. Then fills in the header fields that depend
    * on `place`, the position in the journal where the frames will be written.
    */
-  seal(place: Placement): SealedFrames {
+  finish(place: Placement): FinishedFrames {
     this.#pad(place.last ? FRAME_LAST : 0);
     const bytes = this.#bytes.view();
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -127,7 +127,7 @@ export class FrameWriter {
       writeU53(view, start + AT.durableSeq, place.durableSeq);
       view.setUint32(start + AT.flushSector, place.flushOffset / SECTOR_BYTES, true);
       view.setUint32(start + AT.chain, chain, true);
-      sealPayload(bytes, view, start);
+      finishPayload(bytes, view, start);
       const header = bytes.subarray(start, start + AT.crc);
       chain = checksum(header, headerSeed(place.salt, place.offset + start));
       view.setUint32(start + AT.crc, chain, true);
@@ -143,7 +143,7 @@ export class FrameWriter {
   }
 
   #pad(flags: number): void {
-    const pad = this.sealedBytes - this.#bytes.length - FRAME_HEADER_BYTES;
+    const pad = this.finishedBytes - this.#bytes.length - FRAME_HEADER_BYTES;
     const name = { kind: 'pad', flags, group: NODE_FRAME, first: 0, term: 0, count: 0 } as const;
     this.begin(name).raw(PAD.subarray(0, pad));
     this.end();
@@ -156,7 +156,7 @@ export class FrameWriter {
   }
 }
 
-function sealPayload(bytes: Uint8Array, view: DataView, start: number): void {
+function finishPayload(bytes: Uint8Array, view: DataView, start: number): void {
   const length = view.getUint32(start + AT.length, true);
   const from = start + FRAME_HEADER_BYTES;
   if (length >= SECTOR_BYTES) {

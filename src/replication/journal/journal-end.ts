@@ -70,13 +70,13 @@ export class JournalEnd {
   /** Whether `write` would first sync a marker, because the frames need a new segment. */
   syncsBefore(writer: FrameWriter): boolean {
     if (this.#unsyncedFrom === null || writer.frames === 0) return false;
-    return this.#tail + writer.sealedBytes > this.#active.bytes;
+    return this.#tail + writer.finishedBytes > this.#active.bytes;
   }
 
   /** Writes the frames of `writer`. Returns whether they needed a new segment. */
   write(writer: FrameWriter): boolean {
-    const rolls = this.#tail + writer.sealedBytes > this.#active.bytes;
-    if (rolls) this.#roll(writer.sealedBytes);
+    const rolls = this.#tail + writer.finishedBytes > this.#active.bytes;
+    if (rolls) this.#roll(writer.finishedBytes);
     this.#place(writer, true);
     return rolls;
   }
@@ -104,7 +104,7 @@ export class JournalEnd {
     const hints: CommitHint[] = [];
     for (const [group, commit] of this.hints) hints.push({ group, commit });
     writeDurableMark(writer, hints);
-    if (this.#tail + writer.sealedBytes > this.#active.bytes) {
+    if (this.#tail + writer.finishedBytes > this.#active.bytes) {
       writer.reset();
       return;
     }
@@ -122,7 +122,7 @@ export class JournalEnd {
 
   #place(writer: FrameWriter, last: boolean): void {
     this.#unsyncedFrom ??= this.#tail;
-    const sealed = writer.seal({
+    const finished = writer.finish({
       salt: this.#active.salt,
       offset: this.#tail,
       flushOffset: this.#unsyncedFrom,
@@ -131,10 +131,10 @@ export class JournalEnd {
       chain: this.#chain,
       last,
     });
-    this.#active.file.write(sealed.bytes, this.#tail);
-    this.#tail += sealed.bytes.length;
-    this.#lastSeq = sealed.lastSeq;
-    this.#chain = sealed.chain;
+    this.#active.file.write(finished.bytes, this.#tail);
+    this.#tail += finished.bytes.length;
+    this.#lastSeq = finished.lastSeq;
+    this.#chain = finished.chain;
     writer.reset();
   }
 
@@ -149,7 +149,7 @@ export class JournalEnd {
     const writer = this.#ownWriter;
     writeCheckpoint(writer, checkpoint);
     this.#ledger.setEnd(this.#active.seq, this.#lastSeq);
-    const needed = SEGMENT_HEADER_BYTES + writer.sealedBytes + bytes;
+    const needed = SEGMENT_HEADER_BYTES + writer.finishedBytes + bytes;
     const next = this.#spares.take(needed);
     this.#active.file.close();
     this.#active = next;

@@ -113,7 +113,7 @@ test('a refusal names the new leader, even if it became known after the command 
 test('a command is refused if the replica closes while its log entry is being created', () => {
   const { group, leader } = led();
   const { machine, replica } = leader;
-  machine.seal = () => {
+  machine.finish = () => {
     replica.close();
     return new Uint8Array();
   };

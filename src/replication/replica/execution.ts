@@ -252,7 +252,7 @@ export class Execution {
     }
     // Append this batch's changes to the log before an exclusive command runs.
     if (waiters.length > 0 || this.#machine.hasChanges || this.#mayBeReplaced(now)) {
-      const entry = this.#machine.seal();
+      const entry = this.#machine.finish();
       if (!this.#ready) {
         // The state machine failed to build the entry, so no command of this batch reaches the log.
         this.#refuse(waiters, 'stopping');
@@ -282,7 +282,7 @@ export class Execution {
       // replaced without knowing it could report success based on stale data.
       const isComplete = isWhole && finished.transaction === 'none';
       const needsEntry = isComplete && this.#core.last === this.#lastBeforeBatch;
-      const next = nextOf(entries) ?? (needsEntry ? this.#machine.seal() : null);
+      const next = nextOf(entries) ?? (needsEntry ? this.#machine.finish() : null);
       // The state machine failed to build the entry, and the command has been answered.
       if (!this.#ready) return;
       this.#holder = { kind: 'appending', command, since, isSplit, finished, entries, next };

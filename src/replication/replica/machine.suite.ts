@@ -18,7 +18,7 @@ export class IdleMachine implements Machine {
     this.applied = applied;
   }
 
-  seal(): Uint8Array {
+  finish(): Uint8Array {
     return NO_BYTES;
   }
   added(): void {}
@@ -125,8 +125,8 @@ export class CountingMachine implements Machine {
     return Object.keys(this.#changes).length > 0;
   }
 
-  seal(): Uint8Array {
-    assert.equal(this.isBusy, false, 'seal() was called during a long command');
+  finish(): Uint8Array {
+    assert.equal(this.isBusy, false, 'finish() was called during a long command');
     return this.#entry(1, 1);
   }
 

@@ -8,8 +8,8 @@ import type { Entry, Index } from '../raft/entry.ts';
  * becomes visible to readers on each node once it is committed. Commands run only once, so they
  * need not be deterministic.
  *
- * For each batch, the leader runs the commands (`Pending.run`), calls `seal` to get one entry with
- * their changes, and calls `added` with the entry's log index.
+ * For each batch, the leader runs the commands (`Pending.run`), calls `finish` to get one entry
+ * with their changes, and calls `added` with the entry's log index.
  *
  * A disk or memory failure is reported to `onFatal` and stops the node.
  */
@@ -20,14 +20,14 @@ export interface Machine {
   /** A hash of all applied entries. Nodes that have applied the same index have the same digest. */
   readonly digest: string;
 
-  /** Whether any command has changed the state since the last call of `seal`. */
+  /** Whether any command has changed the state since the last call of `finish`. */
   readonly hasChanges: boolean;
 
   /**
    * Returns a log entry with all changes made since the previous call. An entry is returned even if
    * nothing has changed.
    */
-  seal(): Uint8Array;
+  finish(): Uint8Array;
 
   /**
    * Reports that the entry `data`, which this node created, is now in the log at `index`. It is not

@@ -66,7 +66,7 @@ export class CommandMachine implements Machine {
     return results;
   }
 
-  seal(): Uint8Array {
+  finish(): Uint8Array {
     return encodeEntry(this.#staged.splice(0));
   }
 

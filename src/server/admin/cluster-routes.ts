@@ -1,7 +1,7 @@
 import { clientUrl } from '../../base/pure/address.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
-import { folderDatabaseOf } from '../../cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
 import { type ScrubReport, withoutNames } from '../../cluster/scrub/report.ts';
 import type { Database } from '../../database/requests/database.ts';
@@ -161,7 +161,7 @@ function statusHandler(options: ClusterRoutesOptions): Handler {
       node === ''
         ? await ownStatus(options, database, timeoutMs)
         : (JSON.parse(await documents.fetch(node, request)) as StatusDocument);
-    const mayRead = (volume: string): boolean => access.permits('all', folderDatabaseOf(volume));
+    const mayRead = (volume: string): boolean => access.permits('all', metadataDatabaseOf(volume));
     const shown = shownStatus(document, mayRead);
     answers.json(response, subDocument(shown, parameters.key), parameters.pretty);
   };

@@ -10,7 +10,7 @@ import {
   type Permission,
   PERMISSIONS,
 } from '../../cluster/users/permission.ts';
-import { isBarredFrom } from '../common/gate.ts';
+import { isBarredFrom } from '../common/access-check.ts';
 import type { Handler, Route } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
 import { nodeDocument } from '../rqlite/nodes.ts';

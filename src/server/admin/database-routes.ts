@@ -5,7 +5,7 @@ import type { Permission } from '../../cluster/users/permission.ts';
 import { READING, WRITING } from '../../cluster/users/token-claims.ts';
 import { checkTokenOptions } from '../../cluster/users/token-options.ts';
 import { checkSettings } from '../../sqlite/request/database-settings.ts';
-import { checkPermissions, isBarredFrom } from '../common/gate.ts';
+import { checkPermissions, isBarredFrom } from '../common/access-check.ts';
 import { parseObject } from '../http/body-json.ts';
 import { type Admitted, bodyOf, type Handler, type Route, uploadOf } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';

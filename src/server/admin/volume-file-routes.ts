@@ -4,11 +4,11 @@ import { Readable } from 'node:stream';
 
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
-import { folderDatabaseOf } from '../../cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import { cancelled } from '../../cluster/control/staging.ts';
 import type { FileDownload } from '../../volume/browse/browser.ts';
 import type { Volumes } from '../../volume/service/volumes.ts';
-import { checkPermissions } from '../common/gate.ts';
+import { checkPermissions } from '../common/access-check.ts';
 import type { Handler } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
 import { decodeName } from './database-routes.ts';
@@ -34,7 +34,7 @@ export function withFileRoutes(
     const [, volumePath, part] = PART.exec(target.path) ?? [];
     if (volumePath === undefined) return await otherwise(exchange);
     const volume = decodeName(volumePath, '/volumes/');
-    checkPermissions(access, ['all'], folderDatabaseOf(volume));
+    checkPermissions(access, ['all'], metadataDatabaseOf(volume));
     const asking = new AbortController();
     response.onDisconnect(() => asking.abort(cancelled()));
     const { browser } = await volumes();

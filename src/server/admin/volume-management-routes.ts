@@ -4,14 +4,14 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Pieces } from '../../base/system/input.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { withTimeout } from '../../base/system/waiting.ts';
-import { folderDatabaseOf } from '../../cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import { cancelled } from '../../cluster/control/staging.ts';
 import type { VolumeOutcome } from '../../volume/service/manage/creation.ts';
 import { isCount, parseVolumeSettings } from '../../volume/service/manage/settings.ts';
 import { UploadReader } from '../../volume/service/manage/upload.ts';
 import type { Volumes } from '../../volume/service/volumes.ts';
 import { type ContentSize, NO_CONTENT } from '../../volume/tables/content-size.ts';
-import { checkPermissions } from '../common/gate.ts';
+import { checkPermissions } from '../common/access-check.ts';
 import { parseObject } from '../http/body-json.ts';
 import { type Admitted, bodyOf, type Handler, uploadOf } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
@@ -62,7 +62,7 @@ async function callOf(
   if (given === null) throw malformed('the body must be a JSON object');
   const permitted = (name: unknown, field: string): string => {
     if (typeof name !== 'string') throw malformed(`"${field}" must be the name of a volume`);
-    checkPermissions(exchange.access, ['all'], folderDatabaseOf(name));
+    checkPermissions(exchange.access, ['all'], metadataDatabaseOf(name));
     return name;
   };
   const { volume: name, ...fields } = given;

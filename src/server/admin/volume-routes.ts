@@ -3,12 +3,12 @@ import { Readable } from 'node:stream';
 
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
-import { folderDatabaseOf } from '../../cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import { cancelled } from '../../cluster/control/staging.ts';
 import type { VolumeRestoreRequest } from '../../volume/past/restores.ts';
 import type { Volumes } from '../../volume/service/volumes.ts';
 import { parseVolumePath } from '../../volume/tables/volume-path.ts';
-import { checkPermissions } from '../common/gate.ts';
+import { checkPermissions } from '../common/access-check.ts';
 import { parseObject } from '../http/body-json.ts';
 import { bodyOf, type Handler, type Route } from '../http/exchange.ts';
 import type { Answers } from '../http/response.ts';
@@ -40,7 +40,7 @@ export function volumeRoutes(
   if (volumes === undefined) return {};
   const read: Handler = async ({ method, response, target, access, parameters }) => {
     const volume = decodeName(target.path, '/volumes/');
-    checkPermissions(access, ['all'], folderDatabaseOf(volume));
+    checkPermissions(access, ['all'], metadataDatabaseOf(volume));
     const send = async (pieces: AsyncIterable<Uint8Array>): Promise<void> => {
       const body = Readable.from(method === 'HEAD' ? [] : pieces, { objectMode: false });
       try {
@@ -65,7 +65,7 @@ export function volumeRoutes(
     if (target.path !== '/volumes/restore') throw malformed('use POST /volumes/restore');
     const request = restoreRequestOf(await bodyOf(exchange));
     for (const volume of request.volumes)
-      checkPermissions(exchange.access, ['all'], folderDatabaseOf(volume));
+      checkPermissions(exchange.access, ['all'], metadataDatabaseOf(volume));
     const restored = await (await volumes()).restores.restore(request);
     const times = restored.volumes.map(({ volume, time }) => ({ volume, time }));
     answers.json(response, { volumes: times, warnings: restored.warnings }, parameters.pretty);
@@ -94,7 +94,7 @@ function compactionHandler(
     const volume = parseObject(await bodyOf(exchange))?.['volume'];
     if (typeof volume !== 'string')
       throw new QuorliteError('invalid-request', 'Cannot compact: send {"volume": "NAME"}');
-    checkPermissions(exchange.access, ['all'], folderDatabaseOf(volume));
+    checkPermissions(exchange.access, ['all'], metadataDatabaseOf(volume));
     const progress = await (await volumes()).compactions.advance(volume);
     answers.json(exchange.response, progress, exchange.parameters.pretty);
   };
@@ -108,7 +108,7 @@ function statusRoute(answers: Answers, reportsOf: () => Volumes['reports'] | nul
       throw new QuorliteError('not-ready', 'this node has not joined its cluster yet');
     const { volumes, ...others } = await reports.gather();
     const shown = volumes.map((one) =>
-      access.permits('all', folderDatabaseOf(one.volume))
+      access.permits('all', metadataDatabaseOf(one.volume))
         ? one
         : { ...one, mount: one.mount && { ...one.mount, paths: null } },
     );

@@ -7,8 +7,8 @@ import { ChangeCursor } from '../../database/changes/cursor.ts';
 import { transactionJson } from '../../database/changes/json.ts';
 import type { LiveChange } from '../../database/changes/live.ts';
 import { encodeRecords } from '../../database/changes/record.ts';
+import type { AccessCheck } from '../common/access-check.ts';
 import { untilExpiry } from '../common/expiry.ts';
-import type { Gate } from '../common/gate.ts';
 import type { Handler, Route } from '../http/exchange.ts';
 import { type Answers, EVENT_STREAM, RETRY_EVENT } from '../http/response.ts';
 import { FIRST_MS, liveJson, LiveResult } from './live.ts';
@@ -17,7 +17,7 @@ import { checkReadsAll, Subscriber, KEEP_ALIVE_MS, type ChangeBatch } from './su
 /** Dependencies of the change routes. */
 export interface ChangeRoutesOptions {
   readonly answers: Answers;
-  readonly gate: Gate;
+  readonly accessCheck: AccessCheck;
   /** The active subscriptions, which the server ends when it stops. */
   readonly subscribers: Set<{ leave(): void }>;
 }
@@ -39,11 +39,11 @@ export function changeRoutes(options: ChangeRoutesOptions): Readonly<Record<stri
  * Streams row changes as server-sent events. See
  * https://html.spec.whatwg.org/multipage/server-sent-events.html.
  */
-function eventsHandler({ answers, gate, subscribers }: ChangeRoutesOptions): Handler {
+function eventsHandler({ answers, accessCheck, subscribers }: ChangeRoutesOptions): Handler {
   return async (exchange) => {
     const { database, name, parameters, response, sender, lastEventId } = exchange;
     const { since, tables } = parameters;
-    const access = (): ReturnType<Gate['admit']> => gate.admit(sender, false);
+    const access = (): ReturnType<AccessCheck['admit']> => accessCheck.admit(sender, false);
     checkReadsAll(exchange.access, name);
     const subscriber = new Subscriber({
       database,
@@ -75,7 +75,7 @@ function eventsHandler({ answers, gate, subscribers }: ChangeRoutesOptions): Han
 }
 
 /** Streams the result of the query in parameter `q`, followed by its updates. */
-function liveHandler({ answers, gate, subscribers }: ChangeRoutesOptions): Handler {
+function liveHandler({ answers, accessCheck, subscribers }: ChangeRoutesOptions): Handler {
   return async ({ access, database, method, name, parameters, response, sender }) => {
     checkReadsAll(access, name);
     const result = new LiveResult(database, parameters.query ?? '', parameters.key);
@@ -88,7 +88,7 @@ function liveHandler({ answers, gate, subscribers }: ChangeRoutesOptions): Handl
       if (method === 'HEAD') answers.empty(response, 200);
       else {
         const events = liveEventsOf({ result, access }, first, async () => {
-          checkReadsAll(await gate.admit(sender, false), name);
+          checkReadsAll(await accessCheck.admit(sender, false), name);
         });
         await answers.stream(response, EVENT_STREAM, Readable.from(events)).catch(() => {
           // The client disconnected.
@@ -143,7 +143,7 @@ async function* eventsOf(
 }
 
 /** Long polling for the quorlite client: responds with the next change records in binary form. */
-function recordsHandler({ answers, gate }: ChangeRoutesOptions): Handler {
+function recordsHandler({ answers, accessCheck }: ChangeRoutesOptions): Handler {
   return async (exchange) => {
     const { access, database, name, parameters, response } = exchange;
     const { since, timeoutMs } = parameters;
@@ -153,7 +153,7 @@ function recordsHandler({ answers, gate }: ChangeRoutesOptions): Handler {
     const { after } = cursor;
     const records = await cursor.records(untilExpiry(access, timeoutMs));
     // Check the client's permissions again. They may have been revoked while it waited for changes.
-    checkReadsAll(await gate.admit(exchange.sender, false), name);
+    checkReadsAll(await accessCheck.admit(exchange.sender, false), name);
     // A node that is cut off receives no changes. The error makes the client try another node.
     if (cursor.after === after && database.leader() === null)
       throw new QuorliteError('no-leader', 'Cannot wait for changes: this node has no leader');

@@ -8,8 +8,8 @@ import { isError } from '../../base/pure/realms.ts';
 import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
 import type { Access } from '../../cluster/users/access.ts';
 import { transactionJson } from '../../database/changes/json.ts';
+import { type AccessCheck, findDatabase } from '../common/access-check.ts';
 import { untilExpiry } from '../common/expiry.ts';
-import { findDatabase, type Gate } from '../common/gate.ts';
 import { answerPings, socketServer } from '../common/socket-server.ts';
 import { endWith } from '../http/client-error.ts';
 import { refuse } from '../http/error.ts';
@@ -30,7 +30,7 @@ const INTERNAL_ERROR = 1011;
 /** The server components needed to serve subscriptions to row changes. */
 export interface ChangeSocketsOptions {
   readonly databases: DatabaseRegistry;
-  readonly gate: Gate;
+  readonly accessCheck: AccessCheck;
   readonly warnings: ParameterWarningLog;
   /** The active subscriptions, which the server ends when it stops. */
   readonly subscribers: Set<{ leave(): void }>;
@@ -79,7 +79,7 @@ export class ChangeSockets {
   }
 
   async #follow(request: IncomingMessage): Promise<Feed> {
-    const { databases, gate, warnings } = this.#options;
+    const { databases, accessCheck, warnings } = this.#options;
     const asked = { target: parseTarget(request.url ?? '/'), namespace: namespaceIn(request) };
     const { target, namespace } = namespaceOf(asked);
     const { parameters, error } = parseParameters(target.query);
@@ -87,7 +87,7 @@ export class ChangeSockets {
     const { since, tables, query, key, database: named } = parameters;
     const name = named ?? (namespace || MAIN);
     const sender = senderOf(request);
-    const access = (): ReturnType<Gate['admit']> => gate.admit(sender, false);
+    const access = (): ReturnType<AccessCheck['admit']> => accessCheck.admit(sender, false);
     const now = await access();
     checkReadsAll(now, name);
     warnings.add(parameters.warnings, '');

@@ -8,8 +8,8 @@ import {
   wantsTables,
 } from '../../database/changes/transactions.ts';
 import type { Database } from '../../database/requests/database.ts';
+import { checkPermissions } from '../common/access-check.ts';
 import { untilExpiry } from '../common/expiry.ts';
-import { checkPermissions } from '../common/gate.ts';
 
 /** Interval at which an idle subscriber receives a keep-alive with its current position. */
 export const KEEP_ALIVE_MS = 15_000;

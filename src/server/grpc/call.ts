@@ -10,7 +10,12 @@ import { NO_BOUNDS, type ReadRequest } from '../../database/requests/request.ts'
 import type { Statement } from '../../sqlite/request/command.ts';
 import { formatToNumber, PLAIN_FORMAT } from '../../sqlite/result/format.ts';
 import { readTyped, type TypedResult } from '../../sqlite/result/typed-reader.ts';
-import { checkPermissions, findDatabase, type Gate, type Sender } from '../common/gate.ts';
+import {
+  type AccessCheck,
+  checkPermissions,
+  findDatabase,
+  type Sender,
+} from '../common/access-check.ts';
 import type { InFlight } from '../common/in-flight.ts';
 import type { Stream, StreamOptions } from '../hrana/stream.ts';
 import { MAIN } from '../http/exchange.ts';
@@ -19,7 +24,7 @@ import { TIMEOUT_MS, TIMEOUT_MS_MAX } from '../http/parameters.ts';
 /** The dependencies shared by a node's gRPC services. */
 export interface ServiceParts {
   readonly databases: DatabaseRegistry;
-  readonly gate: Gate;
+  readonly accessCheck: AccessCheck;
   readonly socketOf: (peer: string) => Sender['socket'];
   readonly inFlight: InFlight;
   readonly logger: Logger;
@@ -43,14 +48,14 @@ const FORMAT = formatToNumber({ ...PLAIN_FORMAT, protocol: 'typed' });
  * @throws {QuorliteError} `unauthorized`, `unknown-database`
  */
 export async function openCall(
-  { databases, gate, inFlight, socketOf }: ServiceParts,
+  { databases, accessCheck, inFlight, socketOf }: ServiceParts,
   call: Call,
   named = '',
 ): Promise<StreamOptions> {
   const { metadata } = call;
   const name = named === '' ? databaseIn(metadata) : named;
   const access = (): Access | Promise<Access> =>
-    gate.admit(senderOf(call, metadata, socketOf), false);
+    accessCheck.admit(senderOf(call, metadata, socketOf), false);
   const admitted = await access();
   checkMayUse(admitted, name);
   const database = await findDatabase(databases, name, admitted);

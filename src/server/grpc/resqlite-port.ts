@@ -1,7 +1,7 @@
 import { hasCode } from '../../base/pure/errors.ts';
 import type { Address, NodeId } from '../../base/pure/ids.ts';
 import { readTyped, type TypedResult } from '../../sqlite/result/typed-reader.ts';
-import { checkPermissions } from '../common/gate.ts';
+import { checkPermissions } from '../common/access-check.ts';
 import { Stream, type StreamOptions } from '../hrana/stream.ts';
 import { openCall, readOf, runOn, type ServiceParts } from './call.ts';
 import { rowsOf, succeeded } from './messages.ts';

@@ -15,7 +15,7 @@ import type { Address, NodeId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
 import { WORK_BYTES_MAX } from '../../sqlite/request/limits.ts';
-import { Gate, type GateOptions } from '../common/gate.ts';
+import { AccessCheck, type AccessCheckOptions } from '../common/access-check.ts';
 import { InFlight } from '../common/in-flight.ts';
 import { BodyBudget } from '../http/body-budget.ts';
 import type { HttpLimits } from '../http/limits.ts';
@@ -31,7 +31,7 @@ import { statusOf } from './status.ts';
 const CALLS_MAX = 10_000;
 
 /** The settings and dependencies of the gRPC server. */
-export interface GrpcServerOptions extends Omit<GateOptions, 'allowOrigin'> {
+export interface GrpcServerOptions extends Omit<AccessCheckOptions, 'allowOrigin'> {
   readonly databases: DatabaseRegistry;
   readonly logger: Logger;
   readonly limits: HttpLimits;
@@ -58,7 +58,7 @@ export async function startGrpcServer(
   const parts: ServiceParts = {
     databases,
     logger,
-    gate: new Gate({ ...options, allowOrigin: null }),
+    accessCheck: new AccessCheck({ ...options, allowOrigin: null }),
     socketOf: (peer) => listener.socketOf(peer),
     inFlight: options.inFlight ?? new InFlight(limits.inFlightMax),
     stopping: ending.signal,
@@ -85,10 +85,10 @@ export async function startGrpcServer(
 }
 
 /** Returns an interceptor that checks access for each call before its messages are read. */
-function admitCalls({ gate, logger, socketOf }: ServiceParts): ServerInterceptor {
+function admitCalls({ accessCheck, logger, socketOf }: ServiceParts): ServerInterceptor {
   return ({ path }, call) => {
     const admit = async (metadata: Metadata): Promise<Metadata> => {
-      const access = await gate.admit(senderOf(call, metadata, socketOf), false);
+      const access = await accessCheck.admit(senderOf(call, metadata, socketOf), false);
       if (path.startsWith(`/${SQL_SERVICE.name}/`)) checkMayUse(access, databaseIn(metadata));
       return metadata;
     };

@@ -5,7 +5,7 @@ import { type ErrorCode, QuorliteError } from '../../base/pure/errors.ts';
 import type { Address } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { AccessError } from '../../cluster/users/access.ts';
-import { reportInternal } from '../common/gate.ts';
+import { reportInternal } from '../common/access-check.ts';
 
 /**
  * The gRPC status for each error code. Clients retry after UNAVAILABLE, so that status is used only

@@ -11,8 +11,13 @@ import { type Access, accessOf } from '../../cluster/users/access.ts';
 import { ANY_IDENTITY, refusal, tokenExpired } from '../../cluster/users/token-claims.ts';
 import type { Database } from '../../database/requests/database.ts';
 import { LIBSQL_SESSION } from '../../sqlite/request/session-state.ts';
+import {
+  type AccessCheck,
+  checkPermissions,
+  findDatabase,
+  reportInternal,
+} from '../common/access-check.ts';
 import { whenExpired } from '../common/expiry.ts';
-import { checkPermissions, findDatabase, type Gate, reportInternal } from '../common/gate.ts';
 import type { InFlight } from '../common/in-flight.ts';
 import { answerPings, type SocketServer, socketServer } from '../common/socket-server.ts';
 import { ArrivingBody, type BodyBudget, UNCOUNTED_BYTES } from '../http/body-budget.ts';
@@ -32,7 +37,7 @@ import { readsOf, Stream } from './stream.ts';
 /** The server components that Hrana WebSocket connections use. */
 export interface HranaSocketsOptions {
   readonly databases: DatabaseRegistry;
-  readonly gate: Gate;
+  readonly accessCheck: AccessCheck;
   readonly answers: Answers;
   readonly inFlight: InFlight;
   readonly tracker: ConnectionTracker;
@@ -77,7 +82,7 @@ export class HranaSockets {
 
   /** Upgrades the connection to a WebSocket, or closes it with an HTTP error. */
   async accept(request: IncomingMessage, socket: Socket, head: Buffer): Promise<void> {
-    const { databases, gate, warnings } = this.#options;
+    const { databases, accessCheck, warnings } = this.#options;
     const asked = { target: parseTarget(request.url ?? '/'), namespace: namespaceIn(request) };
     const { target, namespace } = namespaceOf(asked);
     const { parameters, error } = parseParameters(target.query);
@@ -89,7 +94,7 @@ export class HranaSockets {
     try {
       // Many clients log in only after the WebSocket is open, so their permissions are checked
       // later, on each request.
-      const access = await gate.admit(senderOf(request), false);
+      const access = await accessCheck.admit(senderOf(request), false);
       // If this node has not loaded its users yet, it cannot check a login, so fail now.
       if (access.isPending === true) checkPermissions(access, ['query'], name);
       const database = await findDatabase(databases, name, access).catch((cause: unknown) => {
@@ -130,7 +135,7 @@ export class HranaSockets {
     let known = first;
     let database = found;
     const isAuthorized = (): boolean => mayAsk(known, name);
-    const { databases, gate, answers, inFlight, limits, logger, tracker } = this.#options;
+    const { databases, accessCheck, answers, inFlight, limits, logger, tracker } = this.#options;
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
     this.#server.handleUpgrade(request, socket, head, (client) => {
       answerPings(client);
@@ -150,7 +155,7 @@ export class HranaSockets {
         logIn: async (token) => {
           known = accessOf([], () => null);
           authorization = bearerOf(token, limits);
-          const access = await gate.admit({ ...sender, authorization }, false);
+          const access = await accessCheck.admit({ ...sender, authorization }, false);
           if (access.identityOf?.(name) !== undefined)
             database = await findDatabase(databases, name, access);
           known = access;
@@ -165,7 +170,7 @@ export class HranaSockets {
           const read = { ...readsOf(database, parameters, level), caller };
           const identity = known.identityOf?.(name);
           const access = async (): Promise<Access> => {
-            const now = await gate.admit({ ...sender, authorization }, false);
+            const now = await accessCheck.admit({ ...sender, authorization }, false);
             // The stream keeps its database when the client logs in with another token.
             const needed = now.identityOf?.(name) ?? ANY_IDENTITY;
             if (needed === ANY_IDENTITY || needed === identity) return now;

@@ -18,7 +18,7 @@ import { createRowsWriter } from '../../sqlite/result/create-writer.ts';
 import { formatToNumber, PLAIN_FORMAT, type ResultFormat } from '../../sqlite/result/format.ts';
 import { type HranaResult, readHranaResults } from '../../sqlite/result/hrana-results.ts';
 import { insideOf, mayBegin, mayEnd } from '../../sqlite/text/control.ts';
-import { checkPermissions } from '../common/gate.ts';
+import { checkPermissions } from '../common/access-check.ts';
 import { requestKey } from '../common/idempotency.ts';
 import type { InFlight } from '../common/in-flight.ts';
 import { levelOf, type Parameters, parseLevel } from '../http/parameters.ts';

@@ -11,7 +11,7 @@ import { nextTurn } from '../../base/system/waiting.ts';
 import type { Access } from '../../cluster/users/access.ts';
 import type { Permission } from '../../cluster/users/permission.ts';
 import type { Database } from '../../database/requests/database.ts';
-import type { Sender } from '../common/gate.ts';
+import type { Sender } from '../common/access-check.ts';
 import type { StreamPort } from './answer-port.ts';
 import type { BodyOutcome } from './body.ts';
 import type { Parameters } from './parameters.ts';

@@ -11,7 +11,7 @@
 
 import { Recent } from '../../base/pure/recent.ts';
 import type { TraceFields } from '../../base/system/tracer.ts';
-import type { Sender } from '../common/gate.ts';
+import type { Sender } from '../common/access-check.ts';
 import { parseTarget, type Target } from './exchange.ts';
 
 /** The parsed request line and headers of an HTTP request, and the position of its body. */

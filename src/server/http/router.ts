@@ -4,7 +4,12 @@ import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
 import type { Access } from '../../cluster/users/access.ts';
 import type { Database } from '../../database/requests/database.ts';
-import { checkPermissions, findDatabase, type Gate, reportInternal } from '../common/gate.ts';
+import {
+  type AccessCheck,
+  checkPermissions,
+  findDatabase,
+  reportInternal,
+} from '../common/access-check.ts';
 import { type Durations, outcomeOf, type RequestMeasures } from '../metrics/requests.ts';
 import type { AnswerPort } from './answer-port.ts';
 import { refuse } from './error.ts';
@@ -25,7 +30,7 @@ export interface RouterOptions {
   /** Routes by path. A trailing `*` matches any suffix, as in rqlite. The longest match wins. */
   readonly routes: Readonly<Record<string, Route>>;
   readonly databases: DatabaseRegistry;
-  readonly gate: Gate;
+  readonly accessCheck: AccessCheck;
   readonly answers: Answers;
   readonly logger: Logger;
   readonly warnings: ParameterWarningLog;
@@ -58,7 +63,7 @@ export class Router {
 
   /** Handles one request. */
   handle(exchange: Exchange): void {
-    const { gate } = this.#options;
+    const { accessCheck } = this.#options;
     const since = SYSTEM_CLOCK.now();
     const { target, namespace } = namespaceOf(exchange);
     const route = this.find(decodePath(target.path));
@@ -74,7 +79,7 @@ export class Router {
     try {
       const { sender } = exchange;
       const asking = route?.ignoresCredentials ? { ...sender, authorization: null } : sender;
-      const access = gate.admit(asking, route?.permissions.length === 0);
+      const access = accessCheck.admit(asking, route?.permissions.length === 0);
       if (!(access instanceof Promise)) go(access);
       else access.then(go).catch((cause: unknown) => this.#fail(response, cause));
     } catch (cause) {
@@ -98,7 +103,7 @@ export class Router {
       readonly since: number;
     },
   ): void {
-    const { answers, databases, gate, warnings } = this.#options;
+    const { answers, databases, accessCheck, warnings } = this.#options;
     const { method, response } = exchange;
     if (method === 'OPTIONS') {
       answers.empty(response, 200);
@@ -120,7 +125,7 @@ export class Router {
     }
     if (route.permissions.length > 0) warnings.add(parameters.warnings, exchange.level);
     const admitAgain = async (): Promise<Access> => {
-      const current = await gate.admit(exchange.sender, route.permissions.length === 0);
+      const current = await accessCheck.admit(exchange.sender, route.permissions.length === 0);
       checkPermissions(current, route.permissions, name ?? MAIN);
       return current;
     };

@@ -1,12 +1,12 @@
 import type { Application } from '../../application/supervisor/application.ts';
-import { type CopyReport, isReadyStandby } from '../../base/pure/application-report.ts';
+import { type InstanceReport, isReadyStandby } from '../../base/pure/application-report.ts';
 import type { Exposition, Sample } from './exposition.ts';
 
 /** Writes this node's share in the application. A node without a command has no such samples. */
 export function writeApplicationMetrics(out: Exposition, application: Application): void {
-  const { copy, isStopped, unprotected } = application;
-  const sample = (valueOf: (own: CopyReport) => number | boolean): number | Sample[] =>
-    copy === null ? [] : Number(valueOf(copy));
+  const { instance, isStopped, unprotected } = application;
+  const sample = (valueOf: (own: InstanceReport) => number | boolean): number | Sample[] =>
+    instance === null ? [] : Number(valueOf(instance));
   out.write('quorlite_unprotected_files', unprotected.all.length);
   out.write(
     'quorlite_application_serving',

@@ -33,7 +33,7 @@ export class WriteQueues {
   of(name: string, database: Database, access: Access): WriteQueue {
     const place = name === 'main' ? MAIN : name;
     const rights = access.rightsOn(name, 'execute');
-    // Each kind of signed token reaches the database through a gate of its own.
+    // Each kind of signed token reaches the database through an access check of its own.
     const identity = access.identityOf?.(name);
     const kind = [identity !== undefined, identity === ANY_IDENTITY];
     const key = `${place} ${JSON.stringify([rights, kind])}`;

@@ -23,14 +23,18 @@ import { StoredPages } from './stored-pages.ts';
 const PAGES_PER_TURN = 256;
 
 /** Describes a snapshot file that was written. */
-export interface WrittenCopy {
+export interface WrittenSnapshotFile {
   /** The Raft index of the last log entry that the snapshot includes. */
   readonly index: number;
   readonly bytes: number;
 }
 
 /** Durably writes a snapshot to a new file at `place.path`. Removes the file on failure. */
-export function* writeCopy(place: StatePlace, pages: BaseFile, mark: StateMark): Task<WrittenCopy> {
+export function* writeCopy(
+  place: StatePlace,
+  pages: BaseFile,
+  mark: StateMark,
+): Task<WrittenSnapshotFile> {
   return yield* writeNew(place, mark.index, function* (writer) {
     const sums = new PageSums();
     yield* writePages(writer, sums, { pages, stamp: stampOf(mark) }, 1);
@@ -102,7 +106,7 @@ function* writeNew(
   { disk, clock, path }: StatePlace,
   index: number,
   write: (writer: PieceWriter) => Task<void>,
-): Task<WrittenCopy> {
+): Task<WrittenSnapshotFile> {
   const file = disk.open(path, 'create');
   let isComplete = false;
   try {
@@ -119,7 +123,7 @@ function* writeNew(
 }
 
 /** A snapshot file that is open for reading. */
-export interface OpenCopy {
+export interface SnapshotFile {
   readonly path: string;
   readonly mark: StateMark;
   readonly sums: PageSums;
@@ -133,7 +137,7 @@ export interface OpenCopy {
  *
  * @throws {QuorliteError} `corrupt`, `wrong-version`
  */
-export function* openCopy({ disk, clock, path }: StatePlace): Task<OpenCopy> {
+export function* openCopy({ disk, clock, path }: StatePlace): Task<SnapshotFile> {
   const file = disk.open(path, 'existing');
   try {
     const { mark, sums } = yield* readState(file, clock, { hasPages: true });

@@ -93,7 +93,7 @@ export class DetachedWriter {
    */
   *bodies(bytesMax: number): Generator<Uint8Array<ArrayBuffer>> {
     for (;;) {
-      const body = this.#draft.seal(bytesMax);
+      const body = this.#draft.finish(bytesMax);
       if (body.length === 0) return;
       this.#draft.release((_page, slot) => this.#slots.free(slot));
       yield body;

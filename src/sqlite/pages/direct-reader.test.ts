@@ -50,7 +50,7 @@ function setUp() {
       writer.write(0, PAGE_BYTES, (page - 1) * PAGE_BYTES);
     }
     writer.truncate(pageCount * PAGE_BYTES);
-    if (versions.seal().length > 0) versions.sealed(version);
+    if (versions.finish().length > 0) versions.finished(version);
     versions.commit(version);
   };
   commit(PAGES, []);

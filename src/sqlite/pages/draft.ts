@@ -36,9 +36,9 @@ export class Draft {
    */
   #keptPages = 0;
   /** The changed pages that remain to be encoded into a log entry, highest page number first. */
-  readonly #unsealed: number[] = [];
+  readonly #unfinished: number[] = [];
   /** The pages that were encoded into the most recent log entry. */
-  readonly #sealed: number[] = [];
+  readonly #finished: number[] = [];
   /**
    * Number of page writes that failed. After a failure the pending changes may be inconsistent,
    * because the writes of SQLite's rollback can fail too.
@@ -60,8 +60,8 @@ export class Draft {
   restart(pageCount: number): void {
     for (const slot of this.#changed.values()) this.#slots.free(slot);
     this.#changed.clear();
-    this.#unsealed.length = 0;
-    this.#sealed.length = 0;
+    this.#unfinished.length = 0;
+    this.#finished.length = 0;
     this.#failures = 0;
     this.#keptPages = pageCount;
     this.pageCount = pageCount;
@@ -124,24 +124,24 @@ export class Draft {
    * fixed cost per page, reaches `bytesMax`. The next call continues with the remaining pages.
    * Returns an empty array if no changes are left.
    */
-  seal(bytesMax: number): Uint8Array<ArrayBuffer> {
+  finish(bytesMax: number): Uint8Array<ArrayBuffer> {
     assert(this.#failures === 0, () => 'Cannot build a log entry after a failed page write');
     assert(
-      this.#sealed.length === 0,
+      this.#finished.length === 0,
       () => 'The previous result of seal() was not added to the log',
     );
-    if (this.#unsealed.length === 0) {
+    if (this.#unfinished.length === 0) {
       this.#fillHoles();
-      for (const page of this.#changed.keys()) this.#unsealed.push(page);
-      this.#unsealed.sort((a, b) => b - a);
+      for (const page of this.#changed.keys()) this.#unfinished.push(page);
+      this.#unfinished.sort((a, b) => b - a);
     }
     const slots = this.#slots;
-    while (this.#body.length + this.#sealed.length * PAGE_COST_BYTES < bytesMax) {
-      const page = this.#unsealed.pop();
+    while (this.#body.length + this.#finished.length * PAGE_COST_BYTES < bytesMax) {
+      const page = this.#unfinished.pop();
       if (page === undefined) break;
       const slot = this.slotOf(page);
       if (this.#body.add(page, this.#loadBase(page), slots.load(slot, SLOT.new))) {
-        this.#sealed.push(page);
+        this.#finished.push(page);
       } else {
         this.#changed.delete(page);
         slots.free(slot);
@@ -151,16 +151,16 @@ export class Draft {
   }
 
   /**
-   * Calls `take` for each page that the last `seal` call encoded, with the storage slot that holds
-   * the page's content. The caller becomes responsible for freeing these slots.
+   * Calls `take` for each page that the last `finish` call encoded, with the storage slot that
+   * holds the page's content. The caller becomes responsible for freeing these slots.
    */
   release(take: (page: number, slot: number) => void): void {
-    for (const page of this.#sealed) {
+    for (const page of this.#finished) {
       take(page, this.slotOf(page));
       this.#changed.delete(page);
     }
-    this.#sealed.length = 0;
-    if (this.#unsealed.length === 0) this.#keptPages = this.pageCount;
+    this.#finished.length = 0;
+    if (this.#unfinished.length === 0) this.#keptPages = this.pageCount;
   }
 
   /**
@@ -168,14 +168,14 @@ export class Draft {
    * caller becomes responsible for freeing these slots.
    */
   releaseAll(take: (page: number, slot: number) => void): void {
-    for (const page of this.#changed.keys()) this.#sealed.push(page);
+    for (const page of this.#changed.keys()) this.#finished.push(page);
     this.release(take);
   }
 
   /** Returns a memory slot for the new content of `page`. The slot is not initialized. */
   #slotFor(page: number): number {
     assert(
-      this.#unsealed.length + this.#sealed.length === 0,
+      this.#unfinished.length + this.#finished.length === 0,
       () => `Page ${page} was written while a log entry was being built`,
     );
     const slots = this.#slots;

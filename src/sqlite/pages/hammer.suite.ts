@@ -145,7 +145,7 @@ export class Hammer {
     const { versions } = this.#leader;
     this.#sqlite = makeSqlite({ open: (heap) => versions.openWriter(heap) }, this.#module);
     this.#open().exec(SCHEMA);
-    this.#seal();
+    this.#finish();
     this.#commit(this.#log.length);
     options.checks.forEach((checks, i) =>
       this.#startReader(this.#nodes[i % 3] ?? this.#leader, checks),
@@ -156,7 +156,7 @@ export class Hammer {
   turn(): void {
     const random = (bound: number): number => below(this.#random, bound);
     for (let count = 1 + random(8); count > 0; count--) this.#transact(random);
-    this.#seal();
+    this.#finish();
     if (random(3) === 0) this.#commit(random(8));
     if (this.#log.length > 60) this.#commit(random(20));
     if (random(40) === 0) this.#loseLeadership(random);
@@ -328,14 +328,14 @@ export class Hammer {
     }
   }
 
-  #seal(): void {
+  #finish(): void {
     const { versions } = this.#leader;
     const parts: Uint8Array[] = [];
     for (;;) {
-      const body = versions.seal(this.#options.bodyBytesMax);
+      const body = versions.finish(this.#options.bodyBytesMax);
       if (body.length === 0) break;
       parts.push(body);
-      versions.sealed(this.#version + parts.length);
+      versions.finished(this.#version + parts.length);
     }
     this.#propose(parts);
   }
@@ -412,7 +412,7 @@ export class Hammer {
   }
 
   #compare(): void {
-    this.#seal();
+    this.#finish();
     this.#commit(this.#log.length);
     this.#counts.comparisons++;
     const { pageCount } = this.#leader.versions;

@@ -3,7 +3,7 @@ import type { Task } from '../../base/disk/task.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { type BaseFile, DamagedPage, PAGE_BYTES } from './base-file.ts';
 import { moveLog, writeChanges, writePages } from './checkpoint.ts';
-import { type OpenCopy, readPages } from './copy.ts';
+import { readPages, type SnapshotFile } from './copy.ts';
 import { PageSums } from './page-sums.ts';
 import { PieceWriter } from './piece-writer.ts';
 import { ReadAhead } from './read-ahead.ts';
@@ -117,7 +117,7 @@ export class LiveState implements BaseFile {
   }
 
   /** Like `commit`, for all pages of a snapshot file. If possible, that file becomes `main.db`. */
-  *install(copy: OpenCopy, onReplaced: () => void): Task<void> {
+  *install(copy: SnapshotFile, onReplaced: () => void): Task<void> {
     const { mark, pages, sums } = copy;
     // After a crash, only the stamp tells the new `main.db` from the old one.
     const isDistinct = this.#main === null || sums.firstPage.stamp !== this.sums.firstPage.stamp;
@@ -127,7 +127,7 @@ export class LiveState implements BaseFile {
   }
 
   /** Reads all pages of a snapshot, which checks them. */
-  *#verify({ pages, sums }: OpenCopy): Task<PageSums> {
+  *#verify({ pages, sums }: SnapshotFile): Task<PageSums> {
     yield* readPages(pages, this.#directory.clock, () => {});
     return sums;
   }

@@ -85,8 +85,8 @@ class Leader {
 
   write(sql: string): void {
     this.#connection.exec(sql);
-    if (this.versions.seal().length === 0) return;
-    this.versions.sealed(++this.#version);
+    if (this.versions.finish().length === 0) return;
+    this.versions.finished(++this.#version);
     this.versions.commit(this.#version);
   }
 

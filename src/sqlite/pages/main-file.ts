@@ -3,7 +3,7 @@ import type { Cancellation } from '../../base/disk/hash-file.ts';
 import { type Done, pause, runTask, type Task, TaskMutex } from '../../base/disk/task.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { type BaseFile, DamagedPage, PAGE_BYTES } from './base-file.ts';
-import { openCopy, writeCopy, type WrittenCopy } from './copy.ts';
+import { openCopy, writeCopy, type WrittenSnapshotFile } from './copy.ts';
 import { hashPages } from './hash-pages.ts';
 import { type Change, LiveState } from './live-state.ts';
 import { CachedPages, type PageCache, type SharedPageCache } from './page-cache.ts';
@@ -175,7 +175,7 @@ export class MainFile implements BaseFile {
       readonly facts: CheckpointInfo;
       readonly gap?: number;
     },
-    done: Done<WrittenCopy>,
+    done: Done<WrittenSnapshotFile>,
   ): void {
     const { versions, facts, gap = 0 } = source;
     const pages = new PinnedPages(versions, this.#replacement);

@@ -54,13 +54,13 @@ const PAGE_COUNT_AT = 28;
  * the Raft index of the log entry that made the change. Only one thread, the *owner*, may use this
  * object. Other threads read through a `PageReader`.
  *
- * On the leader, SQLite writes to the file that `openWriter` returns. Then `seal` encodes the
- * changes as the body of a log entry, and `sealed` records that entry's index. On followers,
+ * On the leader, SQLite writes to the file that `openWriter` returns. Then `finish` encodes the
+ * changes as the body of a log entry, and `finished` records that entry's index. On followers,
  * `apply` replays the entry. Readers see the changes only after `commit`. Until then, `dropAfter`
  * can undo them.
  *
- *     const body = versions.seal();
- *     if (body.length > 0) versions.sealed(propose(body));
+ *     const body = versions.finish();
+ *     if (body.length > 0) versions.finished(propose(body));
  */
 export class PageVersions {
   /** No later entry has changed a page. This one may be uncommitted, or have changed none. */
@@ -167,15 +167,15 @@ export class PageVersions {
    * If the changes do not fit in `bytesMax`, further calls return the rest. All the resulting
    * entries must then be committed together.
    */
-  seal(bytesMax: number = Number.POSITIVE_INFINITY): Uint8Array<ArrayBuffer> {
-    return this.#draft.seal(bytesMax);
+  finish(bytesMax: number = Number.POSITIVE_INFINITY): Uint8Array<ArrayBuffer> {
+    return this.#draft.finish(bytesMax);
   }
 
   /**
-   * Call after `seal` has encoded the pending page changes as a log entry. Stores those changes as
-   * a new, uncommitted database version. `version` is the index of that log entry.
+   * Call after `finish` has encoded the pending page changes as a log entry. Stores those changes
+   * as a new, uncommitted database version. `version` is the index of that log entry.
    */
-  sealed(version: number): void {
+  finished(version: number): void {
     this.#append(version, (take) => this.#draft.release(take));
   }
 

@@ -58,9 +58,9 @@ class Pair {
    * changes in bytes.
    */
   commit(): number {
-    const body = this.leader.seal();
+    const body = this.leader.finish();
     if (body.length === 0) return 0;
-    this.leader.sealed(++this.version);
+    this.leader.finished(++this.version);
     this.follower.apply(this.version, body);
     this.leader.commit(this.version);
     this.follower.commit(this.version);
@@ -93,7 +93,7 @@ class Pair {
 
 const MANY = 'WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c WHERE x < 2000)';
 
-test('seal() returns one small log entry body for the changes of many transactions', () => {
+test('finish() returns one small log entry body for the changes of many transactions', () => {
   const pair = new Pair();
   pair.writer.exec('CREATE TABLE t (a INTEGER PRIMARY KEY, b)');
   pair.commit();
@@ -125,7 +125,7 @@ test('WriterFile works with VACUUM and auto_vacuum', () => {
   assert.equal(ask(reader, 'PRAGMA integrity_check'), 'ok');
 });
 
-test('seal() zero-fills pages that SQLite allocated but never wrote', () => {
+test('finish() zero-fills pages that SQLite allocated but never wrote', () => {
   const pair = new Pair();
   pair.writer.exec(`CREATE TABLE t (a INTEGER PRIMARY KEY, b); BEGIN;
     INSERT INTO t VALUES (1, randomblob(200000)); INSERT INTO t VALUES (2, randomblob(200000));
@@ -217,8 +217,8 @@ test('DetachedWriter splits a transaction larger than its memory into several lo
   }
   // Write a change without committing its log entry. The large transaction below builds on it.
   pair.writer.exec(`UPDATE t SET b = b || 'x' WHERE a = 7`);
-  const body = pair.leader.seal();
-  pair.leader.sealed(++pair.version);
+  const body = pair.leader.finish();
+  pair.leader.finished(++pair.version);
   pair.follower.apply(pair.version, body);
   pair.writer.close();
 

@@ -242,6 +242,6 @@ function refusal(reason: string): QuorliteError {
 }
 
 /** Returns the volume whose folder a database has, or null. */
-export function folderVolumeOf({ volume }: Pick<DatabaseSettings, 'volume'>): string | null {
+export function metadataVolumeOf({ volume }: Pick<DatabaseSettings, 'volume'>): string | null {
   return volume === undefined || volume.includes('/') ? null : volume;
 }

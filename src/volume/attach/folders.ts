@@ -1,7 +1,7 @@
 /**
- * The folders at which attached volumes are mounted. Each is sealed before its volume is asked for,
- * and stays so until `quorlite volume unmount`. So no program writes to a bare folder while the
- * volume is elsewhere, or the node is down. An engine would start a container even on a sealed
+ * The folders at which attached volumes are mounted. Each is covered before its volume is asked
+ * for, and stays so until `quorlite volume unmount`. So no program writes to a bare folder while
+ * the volume is elsewhere, or the node is down. An engine would start a container even on a covered
  * folder, so its folders are deleted instead.
  */
 
@@ -16,7 +16,7 @@ import type { OwnFile } from '../../base/pure/own-file.ts';
 import { isSystemError } from '../../base/system/failures.ts';
 import { SerialByKey } from '../../base/system/serial.ts';
 import { isLink, isServed, markServed, withoutLinks } from '../../process/folders.ts';
-import { FolderSeal } from '../mount/folder-seal.ts';
+import { FolderCover } from '../mount/folder-cover.ts';
 import { isMounted, removeDeadMounts } from '../mount/mounts.ts';
 import { isOwnName, NOTE, ownNames, readNote } from '../mount/note.ts';
 import { type GivenVolume, relativeIn } from '../mount/volume-options.ts';
@@ -68,7 +68,7 @@ export class MountFolders {
     return folder;
   }
 
-  /** Makes and seals a folder. Each claim needs its `drop`. */
+  /** Makes and covers a folder. Each claim needs its `drop`. */
   claim(folder: string, use: FolderUse): Promise<void> {
     return this.#turns.run(folder, async () => {
       const claimed = this.#claimed.get(folder) ?? (await this.#prepare(folder, use));
@@ -109,9 +109,9 @@ export class MountFolders {
         `${folder} must be a folder that the node can write (${messageOf(error)})`,
       );
     });
-    const seal = new FolderSeal(folder, { mayCover: use.mayCover, logger: this.#logger });
-    await seal.apply();
-    await seal.leave();
+    const cover = new FolderCover(folder, { mayCover: use.mayCover, logger: this.#logger });
+    await cover.apply();
+    await cover.leave();
     return { ...use, served: markServed(folder), claims: 0 };
   }
 }
@@ -131,8 +131,8 @@ export function checkNoOwnFile(
       throw mountRefusal(`${folder.path} contains ${what}. Choose another folder`);
 }
 
-/** Removes the dead mounts, the seal and the note of a folder. A note of `run` stays. */
-export async function unsealFolder(folder: string): Promise<void> {
+/** Removes the dead mounts, the cover and the note of a folder. A note of `run` stays. */
+export async function uncoverFolder(folder: string): Promise<void> {
   await removeDeadMounts(folder);
   if (!fs.existsSync(`${folder}/${NOTE}`) || readNote(folder) !== null) return;
   if (isOwnName(folder, NOTE)) return;
@@ -140,9 +140,9 @@ export async function unsealFolder(folder: string): Promise<void> {
   fs.rmSync(`${folder}/${NOTE}`);
 }
 
-/** Unseals and deletes a folder. Rejects if it has files. */
+/** Uncovers and deletes a folder. Rejects if it has files. */
 export async function deleteFolder(folder: string): Promise<void> {
-  await unsealFolder(folder);
+  await uncoverFolder(folder);
   if (fs.existsSync(folder)) fs.rmdirSync(folder);
 }
 

@@ -9,31 +9,31 @@ import { abortable } from '../../base/system/abortable.ts';
 import type { Scope } from '../../base/system/scope.ts';
 import { SerialByKey } from '../../base/system/serial.ts';
 import { within } from '../../base/system/waiting.ts';
-import { Keeper } from '../../process/keeper.ts';
 import { extendMark } from '../../process/mark.ts';
 import {
+  COVER_SOURCE,
   isSourceOf,
   isVolumeMount,
   markOf,
-  SEAL_SOURCE,
   volumeNameOf,
 } from '../../process/mount-sources.ts';
 import { type MountEntry, readMountTable } from '../../process/mount-table.ts';
+import { Watchdog } from '../../process/watchdog.ts';
 import { reportUnexcluded } from '../mount/folder-watch.ts';
 import { findCommandMountSetup, mayBind, type MountSetup } from '../mount/mount-setup.ts';
-import { isSealed, unmount } from '../mount/mounts.ts';
+import { isCovered, unmount } from '../mount/mounts.ts';
 import { VolumeNotices } from '../mount/notices.ts';
 import { claimOwnFolder } from '../mount/own-folder.ts';
 import { ownFoldersOf } from '../mount/volume-options.ts';
 import type { UnprotectedFiles } from '../service/unprotected.ts';
 import type { Volumes } from '../service/volumes.ts';
-import { readVolumeRow } from '../tables/folder-schema.ts';
-import { checkNoOwnFile, deleteFolder, MountFolders, unsealFolder } from './folders.ts';
+import { readVolumeRow } from '../tables/metadata-schema.ts';
+import { checkNoOwnFile, deleteFolder, MountFolders, uncoverFolder } from './folders.ts';
 import { mountRefusal } from './protocol.ts';
 import {
-  type Lease,
-  type LeaseTerms,
-  type LeaseUser,
+  type MountUse,
+  type MountUseOptions,
+  type MountUser,
   SharedMount,
   SWEEP_MS,
 } from './shared-mount.ts';
@@ -57,15 +57,15 @@ export interface MountHost {
 }
 
 /** A request for a volume. */
-export interface LeaseRequest {
+export interface MountUseRequest {
   /** An absolute path. For an engine, the folder exists only while it is in use. */
   readonly directory: string;
-  readonly user: LeaseUser;
+  readonly user: MountUser;
   /** A process that must see the mount. */
   readonly caller: number;
   readonly wait: boolean;
   readonly force: boolean;
-  /** Withdraws the request. It means nothing to a lease that has been returned. */
+  /** Withdraws the request. It means nothing to a use that has been returned. */
   readonly signal: AbortSignal;
   /** Counts only for the request that makes the mount. */
   readonly cutOffMs?: number;
@@ -74,10 +74,10 @@ export interface LeaseRequest {
 }
 
 /** A request whose folder is ready. */
-interface PreparedRequest extends LeaseRequest {
+interface PreparedRequest extends MountUseRequest {
   readonly volume: string;
   readonly setup: MountSetup;
-  readonly terms: LeaseTerms;
+  readonly useOptions: MountUseOptions;
 }
 
 /** How long containers may take to end after SIGTERM, as with `docker stop`. */
@@ -86,7 +86,7 @@ const STOP_MS = 10_000;
 /** How long a request without `wait` waits for a node that has just started. */
 const JOIN_MS = 15_000;
 
-/** How often the node looks whether its folders are still mounted. A seal lies beneath each. */
+/** How often the node looks whether its folders are still mounted. A cover lies beneath each. */
 const LOOK_MS = 2000;
 
 /** The attached volumes that this node has mounted, or waits for. */
@@ -100,7 +100,7 @@ export class LocalMounts {
   readonly #turns = new SerialByKey<string>();
   /** The requests that may keep their turn for long, with their volumes. An abort ends the turn. */
   readonly #waiting = new Map<AbortController, string>();
-  /** Each request, until it has failed or its lease has closed. */
+  /** Each request, until it has failed or its use has closed. */
   readonly #unfinished = new Set<Promise<unknown>>();
   #setup: Promise<MountSetup> | null = null;
 
@@ -108,11 +108,11 @@ export class LocalMounts {
   static async open(host: MountHost): Promise<LocalMounts> {
     const dead = readMountTable('self').filter((mount) => isSourceOf(mount, host.prefix));
     const mounts = new LocalMounts(host);
-    const terms = Map.groupBy(dead, markOf);
-    await Promise.all(terms.entries().map(([mark, entries]) => mounts.#killUsers(mark, entries)));
+    const tenures = Map.groupBy(dead, markOf);
+    await Promise.all(tenures.entries().map(([mark, entries]) => mounts.#killUsers(mark, entries)));
     // The operator's own binds have no cover, and would become bare folders.
     for (const { point: path } of dead)
-      if (isSealed(path) || process.geteuid?.() !== 0) await unmount(path).catch(mounts.#warn);
+      if (isCovered(path) || process.geteuid?.() !== 0) await unmount(path).catch(mounts.#warn);
     return mounts;
   }
 
@@ -132,7 +132,7 @@ export class LocalMounts {
    * @throws {QuorliteError} `configuration` if the folder or the machine is unfit, or any error of
    *   attaching
    */
-  acquire(volume: string, request: LeaseRequest): Promise<Lease> {
+  acquire(volume: string, request: MountUseRequest): Promise<MountUse> {
     const signal = AbortSignal.any([request.signal, this.#host.scope.signal]);
     const acquired = this.#acquire(volume, { ...request, signal });
     const finished = Promise.allSettled([acquired.then(({ closed }) => closed)]);
@@ -141,14 +141,14 @@ export class LocalMounts {
     return acquired;
   }
 
-  /** Ends the mount that a folder has without a command, if any, and unseals the folder. */
+  /** Ends the mount that a folder has without a command, if any, and uncovers the folder. */
   async unmount(directory: string): Promise<void> {
     const folder = this.#folders.resolve(directory);
     for (const { path, user, release } of [...this.#mounts.values()].flatMap(
-      ({ leases }) => leases,
+      ({ mountUses }) => mountUses,
     ))
       if (path === folder && user === 'anyone') await release();
-    if (await this.#folders.ifUnclaimed(folder, unsealFolder)) return;
+    if (await this.#folders.ifUnclaimed(folder, uncoverFolder)) return;
     throw new QuorliteError(
       'locked',
       `Cannot unmount ${folder}: a command or container uses it, or waits for it. Stop that first`,
@@ -162,10 +162,10 @@ export class LocalMounts {
 
   /** Whether a command of `quorlite volume mount` has the volume. */
   hasCommand(volume: string): boolean {
-    return this.#mounts.get(volume)?.leases.some(({ user }) => user === 'command') === true;
+    return this.#mounts.get(volume)?.mountUses.some(({ user }) => user === 'command') === true;
   }
 
-  /** Resolves when all requests and leases so far have ended. */
+  /** Resolves when all requests and uses so far have ended. */
   async idle(): Promise<void> {
     await Promise.all(this.#unfinished);
   }
@@ -178,11 +178,11 @@ export class LocalMounts {
       ...ownFoldersOf(directory, volumeNameOf(mount)),
     }));
     for (const mount of dead) this.#marks.set(volumeNameOf(mount), mark);
-    const keeper = Keeper.killLeftovers(mark, volumes);
-    await within(scope.clock, SWEEP_MS, keeper.killed);
+    const watchdog = Watchdog.killLeftovers(mark, volumes);
+    await within(scope.clock, SWEEP_MS, watchdog.killed);
   }
 
-  async #acquire(volume: string, request: LeaseRequest): Promise<Lease> {
+  async #acquire(volume: string, request: MountUseRequest): Promise<MountUse> {
     const { user, caller, signal, stopMs = STOP_MS } = request;
     const setup = await this.#findSetup();
     checkUser(setup, request);
@@ -191,22 +191,22 @@ export class LocalMounts {
     const use = { volume, isTemporary: user === 'engine', mayCover: mayBind(setup) };
     await this.#folders.claim(path, use);
     const onClosed = (): Promise<void> => this.#folders.drop(path).catch(this.#warn);
-    let lease: Lease | null = null;
+    let mountUse: MountUse | null = null;
     try {
       // A standby learns of this now, and not when it must take over.
-      checkVisible(path, caller, ({ source }) => source === SEAL_SOURCE);
-      lease = await this.#lendInTurn({
+      checkVisible(path, caller, ({ source }) => source === COVER_SOURCE);
+      mountUse = await this.#lendInTurn({
         ...request,
         volume,
         setup,
-        terms: { path, user, stopMs, onClosed },
+        useOptions: { path, user, stopMs, onClosed },
       });
       checkVisible(path, caller, isVolumeMount);
       signal.throwIfAborted();
-      lease.ended.throwIfAborted();
-      return lease;
+      mountUse.ended.throwIfAborted();
+      return mountUse;
     } catch (error) {
-      await (lease === null ? onClosed() : lease.release());
+      await (mountUse === null ? onClosed() : mountUse.release());
       throw error;
     }
   }
@@ -220,7 +220,7 @@ export class LocalMounts {
   }
 
   /** Waiting requests go to the end of the line whenever another request comes or is withdrawn. */
-  async #lendInTurn(request: PreparedRequest): Promise<Lease> {
+  async #lendInTurn(request: PreparedRequest): Promise<MountUse> {
     const { volume, wait } = request;
     const interrupt = (): void => {
       for (const [turn, awaited] of this.#waiting) if (awaited === volume) turn.abort();
@@ -242,12 +242,12 @@ export class LocalMounts {
     }
   }
 
-  async #lend(request: PreparedRequest): Promise<Lease> {
+  async #lend(request: PreparedRequest): Promise<MountUse> {
     for (;;) {
       request.signal.throwIfAborted();
       const mount = this.#mounts.get(request.volume) ?? (await this.#mount(request));
-      const lease = await mount.lend(request.terms);
-      if (lease !== null) return lease;
+      const mountUse = await mount.lend(request.useOptions);
+      if (mountUse !== null) return mountUse;
       await mount.closed;
     }
   }
@@ -257,7 +257,7 @@ export class LocalMounts {
     const {
       volume: name,
       setup,
-      terms: { path },
+      useOptions: { path },
     } = request;
     const volumes = await this.#volumes(request);
     const notices = new VolumeNotices(application.unprotected, scope);
@@ -269,28 +269,28 @@ export class LocalMounts {
     try {
       const { excluded } = attachment;
       const volume = { name, path, excluded, ...ownFoldersOf(directory, name) };
-      const row = await readVolumeRow((sql) => attachment.store.folder.select(sql));
+      const row = await readVolumeRow((sql) => attachment.store.metadata.select(sql));
       const id = must(row?.id, () => `The attached volume ${name} has no id`);
       await claimOwnFolder(volume, id, scope.logger);
       reportUnexcluded(volume, application.unprotected);
       const mark = extendMark(prefix, 'mount', [...this.#marks.values()]);
       this.#marks.set(name, mark);
       const mount = await SharedMount.open({ attachment, volume, setup, mark, scope });
-      scope.logger.info?.('Mounted a volume', { volume: name, path, term: attachment.term });
+      scope.logger.info?.('Mounted a volume', { volume: name, path, term: attachment.tenure });
       this.#mounts.set(name, mount);
       void mount.closed.then(() => {
         this.#mounts.delete(name);
-        notices.onTermEnded();
+        notices.onTenureEnded();
       });
       return mount;
     } catch (error) {
       await attachment.release();
-      notices.onTermEnded();
+      notices.onTenureEnded();
       throw error;
     }
   }
 
-  async #volumes({ wait, signal, onWait }: LeaseRequest): Promise<Volumes> {
+  async #volumes({ wait, signal, onWait }: MountUseRequest): Promise<Volumes> {
     const { application, scope } = this.#host;
     const shared = abortable(() => application.share(), signal);
     if ((await within(scope.clock, JOIN_MS, shared)) === undefined) {
@@ -315,7 +315,7 @@ export class LocalMounts {
 }
 
 /** Only a command of the node's own user can enter the namespace of a private mount. */
-function checkUser({ isPrivate }: MountSetup, { user, caller }: LeaseRequest): void {
+function checkUser({ isPrivate }: MountSetup, { user, caller }: MountUseRequest): void {
   if (
     !isPrivate ||
     (user === 'command' && fs.statSync(`/proc/${caller}`).uid === process.getuid?.())

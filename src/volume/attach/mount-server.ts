@@ -63,13 +63,13 @@ async function lend(
         'volume. Run both on the machine itself, or in one container',
     );
   const onWait = (reason: string): void => send({ kind: 'waiting', reason });
-  const lease = await mounts.acquire(order.volume, { ...order, signal: gone, onWait });
+  const mountUse = await mounts.acquire(order.volume, { ...order, signal: gone, onWait });
   const onStopping = (): void => send({ kind: 'stopping' });
-  send({ kind: 'mounted', ...lease.entrance });
+  send({ kind: 'mounted', ...mountUse.entrance });
   stopping.addEventListener('abort', onStopping, { signal: gone });
-  lease.ended.addEventListener('abort', () =>
-    send({ kind: 'lost', reason: messageOf(lease.ended.reason) }),
+  mountUse.ended.addEventListener('abort', () =>
+    send({ kind: 'lost', reason: messageOf(mountUse.ended.reason) }),
   );
   const isConfirmed = (await next()) !== null;
-  if (!isConfirmed || order.user === 'command') await lease.release();
+  if (!isConfirmed || order.user === 'command') await mountUse.release();
 }

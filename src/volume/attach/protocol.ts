@@ -3,7 +3,7 @@
  * directory. Both send lines of JSON. The node runs no command for the client.
  *
  * The client sends one request. After `mounted`, it sends an empty line when its command has ended,
- * or at once if it has none, and gets `done` or `lost`. If it disconnects before that, its lease
+ * or at once if it has none, and gets `done` or `lost`. If it disconnects before that, its use
  * ends.
  */
 
@@ -15,11 +15,11 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 /** Changes when a message gets another meaning. */
 export const MOUNT_PROTOCOL = 1;
 
-/** The clients that a node serves at a time, and the leases of one volume. */
-export const LEASES_MAX = 1000;
+/** The clients that a node serves at a time, and the uses of one volume. */
+export const MOUNT_USES_MAX = 1000;
 
-/** A machine may have many keepers of attached volumes. This is half of the default cut-off. */
-export const KEEPER_LOOK_SECONDS = 5;
+/** A machine may have many watchdogs of attached volumes. This is half of the default cut-off. */
+export const WATCHDOG_LOOK_SECONDS = 5;
 
 /** The client's first message. Paths are absolute, and times are in milliseconds. */
 export type MountOrder =
@@ -39,8 +39,8 @@ export type MountOrder =
       readonly pidNamespace: string;
     };
 
-/** How a command becomes part of a term. */
-export interface LeaseEntrance {
+/** How a command becomes part of a tenure. */
+export interface MountUseEntrance {
   readonly mark: string;
   readonly namespaces: readonly string[];
   /** Whether the mount is visible only in those namespaces. */
@@ -51,7 +51,7 @@ export interface LeaseEntrance {
 export type MountNews =
   | { readonly kind: 'waiting'; readonly reason: string }
   | { readonly kind: 'refused'; readonly reason: string }
-  | ({ readonly kind: 'mounted' } & LeaseEntrance)
+  | ({ readonly kind: 'mounted' } & MountUseEntrance)
   /** The command must end, and has its time for that. */
   | { readonly kind: 'stopping' }
   | { readonly kind: 'lost'; readonly reason: string }

@@ -1,8 +1,8 @@
 /**
- * One term of an attached volume on this machine. Its leases share one mount, and so one cache and
+ * One tenure of an attached volume on this machine. Its uses share one mount, and so one cache and
  * one table of locks. Further folders are binds, and any folder may be the last.
  *
- * However the term ends, its commands and containers are killed before a waiting call fails.
+ * However the tenure ends, its commands and containers are killed before a waiting call fails.
  */
 
 import fs from 'node:fs';
@@ -14,38 +14,43 @@ import type { Scope } from '../../base/system/scope.ts';
 import { Serial } from '../../base/system/serial.ts';
 import { whenAborted, within } from '../../base/system/waiting.ts';
 import { KILLED_MS } from '../../process/command.ts';
-import { Keeper } from '../../process/keeper.ts';
 import { extendMark } from '../../process/mark.ts';
 import { type MountEntry, readMountTable } from '../../process/mount-table.ts';
 import { unknownCallersFile } from '../../process/unknown-callers.ts';
+import { Watchdog } from '../../process/watchdog.ts';
 import type { MountedVolume } from '../fuse/channel.ts';
 import { mayBind, type MountSetup } from '../mount/mount-setup.ts';
 import { DRAIN_MS, Mount } from '../mount/mount.ts';
 import { failureOf, foldersOf, unmount } from '../mount/mounts.ts';
-import type { Attachment } from '../service/terms/attachments.ts';
-import { KEEPER_LOOK_SECONDS, type LeaseEntrance, LEASES_MAX, mountRefusal } from './protocol.ts';
+import type { Attachment } from '../service/tenures/attachments.ts';
+import {
+  MOUNT_USES_MAX,
+  mountRefusal,
+  type MountUseEntrance,
+  WATCHDOG_LOOK_SECONDS,
+} from './protocol.ts';
 
 /** Who uses a folder: a command of `volume mount`, containers of an engine, or any process. */
-export type LeaseUser = 'command' | 'engine' | 'anyone';
+export type MountUser = 'command' | 'engine' | 'anyone';
 
-/** What a lease is for. */
-export interface LeaseTerms {
+/** What a use is for. */
+export interface MountUseOptions {
   readonly path: string;
-  readonly user: LeaseUser;
+  readonly user: MountUser;
   /** How long its users may take to end after their stop signal. */
   readonly stopMs: number;
-  /** Runs when the lease no longer keeps its folder mounted. It must not reject. */
+  /** Runs when the use no longer keeps its folder mounted. It must not reject. */
   readonly onClosed: () => Promise<void>;
 }
 
 /** The use of a volume at one folder. */
-export interface Lease extends LeaseTerms {
-  readonly entrance: LeaseEntrance;
+export interface MountUse extends MountUseOptions {
+  readonly entrance: MountUseEntrance;
   /** Aborted, with the reason, if the mount ends before `release` has saved its changes. */
   readonly ended: AbortSignal;
-  /** Resolves after `onClosed`, whatever has ended the lease. */
+  /** Resolves after `onClosed`, whatever has ended the use. */
   readonly closed: Promise<void>;
-  /** The last lease also ends the volume's containers, and frees the volume. It never rejects. */
+  /** The last use also ends the volume's containers, and frees the volume. It never rejects. */
   readonly release: () => Promise<void>;
 }
 
@@ -59,27 +64,27 @@ export interface SharedMountPlan {
   readonly scope: Scope;
 }
 
-/** How the mount ends a lease. */
-interface LeaseEnds {
+/** How the mount ends a use. */
+interface MountUseEnds {
   readonly ended: AbortController;
   readonly close: () => void;
 }
 
-/** How long the search for a term's processes may take, as when many volumes end together. */
+/** How long the search for a tenure's processes may take, as when many volumes end together. */
 export const SWEEP_MS = 30_000;
 
 /** No proxy stands before an attached volume. */
 const CALL_RULES = { holdsAnswers: false, isGated: false, logsCalls: false };
 
-/** A mounted volume. It ends with its last lease, with its term, or with the node. */
+/** A mounted volume. It ends with its last use, with its tenure, or with the node. */
 export class SharedMount {
   /** Resolves when its folders are unmounted, and the volume is free. */
   readonly closed: Promise<void>;
   readonly #plan: SharedMountPlan;
   readonly #mount: Mount;
-  readonly #keeper: Keeper;
+  readonly #watchdog: Watchdog;
   readonly #folders: Set<string>;
-  readonly #leases = new Map<Lease, LeaseEnds>();
+  readonly #mountUses = new Map<MountUse, MountUseEnds>();
   readonly #turns = new Serial();
   /** Whether the mount has ended on purpose. */
   #isFinished = false;
@@ -101,26 +106,32 @@ export class SharedMount {
     this.#plan = plan;
     this.#mount = mount;
     this.#folders = new Set([plan.volume.path]);
-    this.#keeper = new Keeper({ scope, scratch: null, holds, lookSeconds: KEEPER_LOOK_SECONDS });
+    this.#watchdog = new Watchdog({
+      scope,
+      scratch: null,
+      holds,
+      lookSeconds: WATCHDOG_LOOK_SECONDS,
+    });
     this.closed = whenAborted(mount.failed).then(() => this.#close());
   }
 
-  get leases(): readonly Lease[] {
-    return [...this.#leases.keys()];
+  get mountUses(): readonly MountUse[] {
+    return [...this.#mountUses.keys()];
   }
 
-  /** Adds a lease, or resolves with null if the mount has ended. */
-  lend(terms: LeaseTerms): Promise<Lease | null> {
+  /** Adds a use, or resolves with null if the mount has ended. */
+  lend(useOptions: MountUseOptions): Promise<MountUse | null> {
     return this.#turns.run(async () => {
-      if (this.#leases.size === LEASES_MAX)
-        throw mountRefusal(`it has ${LEASES_MAX} users already`);
+      if (this.#mountUses.size === MOUNT_USES_MAX)
+        throw mountRefusal(`it has ${MOUNT_USES_MAX} users already`);
       this.checkFolders(readMountTable('self'));
-      if (!this.#hasEnded() && !this.#folders.has(terms.path)) await this.#bind(terms.path);
-      return this.#hasEnded() ? null : this.#newLease(terms);
+      if (!this.#hasEnded() && !this.#folders.has(useOptions.path))
+        await this.#bind(useOptions.path);
+      return this.#hasEnded() ? null : this.#newUse(useOptions);
     });
   }
 
-  /** Ends the term if someone has unmounted one of its folders. */
+  /** Ends the tenure if someone has unmounted one of its folders. */
   checkFolders(table: readonly MountEntry[]): void {
     const removal = this.#removalIn(table);
     if (removal !== null) this.#plan.attachment.store.close(removal);
@@ -128,7 +139,7 @@ export class SharedMount {
 
   /** Gives the commands their time to end, then the containers, and frees the volume. */
   async stop(): Promise<void> {
-    const commands = this.leases.filter(({ user }) => user === 'command');
+    const commands = this.mountUses.filter(({ user }) => user === 'command');
     await Promise.all(
       commands.map(({ stopMs, closed }) => this.#await(stopMs + KILLED_MS, closed)),
     );
@@ -161,25 +172,25 @@ export class SharedMount {
     this.#folders.add(folder);
   }
 
-  #newLease(terms: LeaseTerms): Lease {
+  #newUse(useOptions: MountUseOptions): MountUse {
     const { mark, setup, volume } = this.#plan;
-    if (terms.user === 'anyone') this.#expectUnknownCallers(volume.scratch);
-    const taken = this.leases.map(({ entrance }) => entrance.mark);
+    if (useOptions.user === 'anyone') this.#expectUnknownCallers(volume.scratch);
+    const taken = this.mountUses.map(({ entrance }) => entrance.mark);
     const ended = new AbortController();
     const closed = Promise.withResolvers<void>();
-    const lease: Lease = {
-      ...terms,
+    const mountUse: MountUse = {
+      ...useOptions,
       entrance: {
         mark: extendMark(mark, 'command', taken),
         namespaces: this.#mount.site.namespaces,
         isPrivate: setup.isPrivate,
       },
       ended: ended.signal,
-      closed: closed.promise.then(terms.onClosed),
-      release: () => this.#turns.run(() => this.#release(lease)).then(() => lease.closed),
+      closed: closed.promise.then(useOptions.onClosed),
+      release: () => this.#turns.run(() => this.#release(mountUse)).then(() => mountUse.closed),
     };
-    this.#leases.set(lease, { ended, close: closed.resolve });
-    return lease;
+    this.#mountUses.set(mountUse, { ended, close: closed.resolve });
+    return mountUse;
   }
 
   #expectUnknownCallers(scratch: string): void {
@@ -191,27 +202,31 @@ export class SharedMount {
     }
   }
 
-  async #release(lease: Lease): Promise<void> {
-    const ends = this.#leases.get(lease);
+  async #release(mountUse: MountUse): Promise<void> {
+    const ends = this.#mountUses.get(mountUse);
     if (ends === undefined) return;
-    const isLast = this.#leases.size === 1;
+    const isLast = this.#mountUses.size === 1;
     if (isLast) await this.#endContainers();
     if (!(await this.#drain()))
       ends.ended.abort(new Error('its last changes have not reached a majority'));
     if (this.#hasEnded()) return;
-    this.#leases.delete(lease);
+    this.#mountUses.delete(mountUse);
     if (isLast) {
       this.#finish();
       void this.closed.then(ends.close);
       return;
     }
-    if (!this.leases.some(({ path }) => path === lease.path)) await this.#unmount(lease.path);
+    if (!this.mountUses.some(({ path }) => path === mountUse.path))
+      await this.#unmount(mountUse.path);
     ends.close();
   }
 
   async #endContainers(): Promise<void> {
-    this.#keeper.order({ to: 'all', signal: 'SIGTERM' });
-    await this.#await(Math.max(0, ...this.leases.map(({ stopMs }) => stopMs)), this.#keeper.ended);
+    this.#watchdog.order({ to: 'all', signal: 'SIGTERM' });
+    await this.#await(
+      Math.max(0, ...this.mountUses.map(({ stopMs }) => stopMs)),
+      this.#watchdog.ended,
+    );
   }
 
   /** Resolves with whether a majority has all changes so far. */
@@ -241,19 +256,19 @@ export class SharedMount {
         'A volume has lost its mount. Killing its commands and containers',
         fields,
       );
-    this.#keeper.kill();
+    this.#watchdog.kill();
     // A process in a call that waits survives SIGKILL for as long as its mount does.
     this.#mount.abort();
-    for (const { ended } of this.#leases.values()) ended.abort(reason);
+    for (const { ended } of this.#mountUses.values()) ended.abort(reason);
     // Until then, the sweeper reads the scratch files and the machine's mounts.
-    await within(scope.clock, SWEEP_MS, this.#keeper.killed);
+    await within(scope.clock, SWEEP_MS, this.#watchdog.killed);
     this.#mount.release();
     await this.#turns.idle;
     for (const folder of this.#folders) await this.#unmount(folder);
     await this.#mount.close().catch(scope.tolerate(isExternal));
     await within(scope.clock, DRAIN_MS, attachment.release());
     scope.logger.info?.('Unmounted a volume', { volume: volume.name });
-    for (const { close } of this.#leases.values()) close();
+    for (const { close } of this.#mountUses.values()) close();
   }
 
   async #unmount(folder: string): Promise<void> {
@@ -264,7 +279,7 @@ export class SharedMount {
   }
 }
 
-/** The refusal of an ended term speaks of the application of `quorlite run`. */
+/** The refusal of an ended tenure speaks of the application of `quorlite run`. */
 function inWordsOfVolumes(cause: unknown): unknown {
   if (!hasCode(cause, 'forbidden')) return cause;
   return new Error('it was taken by force, for a restore, or while this node was silent', {

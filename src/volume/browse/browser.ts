@@ -9,8 +9,8 @@ import { restoreHeader } from '../core/sqlite-format.ts';
 import { askedText, parseAskedMoment, parsePastTime } from '../past/asked-moment.ts';
 import { pagesOf, type SnapshotDatabase } from '../past/snapshot-bytes.ts';
 import type { VolumeUndos } from '../past/volume-undos.ts';
-import { bytesOfName } from '../tables/folder-schema.ts';
 import type { VolumeParts } from '../tables/group.ts';
+import { bytesOfName } from '../tables/metadata-schema.ts';
 import {
   type FileChanges,
   type FileListing,

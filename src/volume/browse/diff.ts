@@ -4,7 +4,7 @@ import { equalBytes } from '../../base/pure/bytes.ts';
 import type { DatabaseToken } from '../core/protocol.ts';
 import { pagesOf } from '../past/snapshot-bytes.ts';
 import type { FileChange, FileChanges } from './answers.ts';
-import { type FolderTree, isDirectory, type TreeEntry } from './folder-tree.ts';
+import { isDirectory, type MetadataTree, type TreeEntry } from './metadata-tree.ts';
 import { type BytePath, spell } from './spelling.ts';
 import { describeFile, type FilePage, isLack, noSuchPath, type VolumeView } from './view.ts';
 
@@ -66,7 +66,7 @@ function* pairsIn(
   first: string,
 ): Generator<PathPair, undefined> {
   const childrenOf = (
-    tree: FolderTree,
+    tree: MetadataTree,
     entry: TreeEntry | null,
   ): IteratorObject<TreeEntry, undefined> =>
     entry === null ? [].values() : tree.children(entry, first);

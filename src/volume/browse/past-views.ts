@@ -1,5 +1,5 @@
 /**
- * Keeps the last moments that were browsed, so that a folder's database is rebuilt once for a
+ * Keeps the last moments that were browsed, so that a metadata database is rebuilt once for a
  * moment and not for each request. A kept moment is a temporary file, and pins no blob.
  */
 
@@ -12,21 +12,21 @@ import { Serial } from '../../base/system/serial.ts';
 import { AHEAD_MS } from '../../cluster/history/time-travel.ts';
 import type { DatabaseToken } from '../core/protocol.ts';
 import { type AskedMoment, askedText } from '../past/asked-moment.ts';
-import { filesIn, type FolderFile } from '../past/folder-files.ts';
 import {
   currentRecordOf,
-  folderFromHistory,
+  metadataFromHistory,
   pageCountOf,
-  type PastFolder,
+  type PastMetadata,
   type PastRecord,
 } from '../past/from-history.ts';
+import { filesIn, type MetadataFile } from '../past/metadata-files.ts';
 import { type FileState, findFiles, notMovedIn } from '../past/moment.ts';
 import { isWhole, databaseOf } from '../past/snapshot-bytes.ts';
 import type { VolumeParts } from '../tables/group.ts';
-import { FolderTree } from './folder-tree.ts';
+import { MetadataTree } from './metadata-tree.ts';
 import { isLack, lacksDatabase, type SqliteState, type VolumeView } from './view.ts';
 
-/** Each has a copy of the folder's database on disk, and up to 32 MiB of it in memory. */
+/** Each has a copy of the metadata database on disk, and up to 32 MiB of it in memory. */
 const MOMENTS_MAX = 2;
 
 /** A moment is deleted this long after it was rebuilt, however often it is used. */
@@ -46,7 +46,7 @@ export class PastViews {
     parts.scope.onStop(() => this.#keepAtMost(0));
   }
 
-  /** @throws {QuorliteError} `not-kept` unless this node has the folder of that time */
+  /** @throws {QuorliteError} `not-kept` unless this node has the metadata of that time */
   async open(volume: string, asked: AskedMoment, signal: AbortSignal): Promise<VolumeView> {
     const { clock, scope } = this.#parts;
     const key = `${askedText(asked)} ${volume}`;
@@ -57,7 +57,7 @@ export class PastViews {
         await scope.sleep(Math.max(0, Math.min(AHEAD_MS, asked.clockMs + 1 - clock.calendar())));
       this.#keepAtMost(MOMENTS_MAX - 1);
       const target = { ...asked, volume };
-      const past = await folderFromHistory({ ...this.#parts, signal }, target);
+      const past = await metadataFromHistory({ ...this.#parts, signal }, target);
       const moment = new KeptMoment(this.#parts, past);
       const view = moment.view(signal);
       const expiry = scope.after(MOMENT_KEPT_MS, () => this.#forget(key));
@@ -92,31 +92,34 @@ export class PastViews {
   }
 }
 
-/** A rebuilt folder. It is deleted when its maker has released it, and all views are disposed. */
+/**
+ * A rebuilt metadata database. It is deleted when its maker has released it, and all views are
+ * disposed.
+ */
 class KeptMoment {
   readonly #parts: VolumeParts;
-  readonly #past: PastFolder;
-  readonly #files: readonly FolderFile[];
-  readonly #tree: FolderTree;
+  readonly #past: PastMetadata;
+  readonly #files: readonly MetadataFile[];
+  readonly #tree: MetadataTree;
   readonly #pageCounts = new Map<DatabaseToken, number>();
   /** Null until a request needs a SQLite file. */
   #states: Map<DatabaseToken, FileState<PastRecord>> | null = null;
   #users = 1;
 
-  constructor(parts: VolumeParts, past: PastFolder) {
+  constructor(parts: VolumeParts, past: PastMetadata) {
     using stack = new CleanupStack();
-    const pages = stack.use(past.folder.pages);
+    const pages = stack.use(past.metadata.pages);
     const files = filesIn(pages, []);
     if (files === null) throw notMovedIn();
     this.#parts = parts;
     this.#past = past;
     this.#files = files;
-    this.#tree = new FolderTree(pages);
+    this.#tree = new MetadataTree(pages);
     stack.move();
   }
 
   get hasGivenWay(): boolean {
-    return this.#past.folder.pages.hasGivenWay;
+    return this.#past.metadata.pages.hasGivenWay;
   }
 
   view(signal: AbortSignal): VolumeView {
@@ -133,7 +136,7 @@ class KeptMoment {
     if (--this.#users > 0) return;
     this.#tree[Symbol.dispose]();
     try {
-      this.#past.folder.pages[Symbol.dispose]();
+      this.#past.metadata.pages[Symbol.dispose]();
     } catch (error) {
       // This may run in a timer. The next start deletes the file.
       this.#parts.logger.warn?.('Cannot delete a temporary file', { reason: messageOf(error) });
@@ -173,9 +176,9 @@ class KeptMoment {
     return { ...state, group: currentRecordOf(this.#parts, state.group) };
   }
 
-  async #find(files: readonly FolderFile[], signal: AbortSignal): Promise<FileStates> {
-    const { folder, filesFor, moment } = this.#past;
+  async #find(files: readonly MetadataFile[], signal: AbortSignal): Promise<FileStates> {
+    const { metadata, filesFor, moment } = this.#past;
     const past = filesFor({ ...this.#parts, signal });
-    return (await findFiles(folder, past, { moment, files, takesLoads: true })).files;
+    return (await findFiles(metadata, past, { moment, files, takesLoads: true })).files;
   }
 }

@@ -1,20 +1,20 @@
 import { CleanupStack } from '../../base/pure/cleanup-stack.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
-import { folderDatabaseOf } from '../../cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
-import { Term } from '../../cluster/control/term.ts';
+import { Tenure } from '../../cluster/control/tenure.ts';
 import { moved } from '../../database/state/failure.ts';
 import type { DatabaseToken } from '../core/protocol.ts';
-import { filesIn } from '../past/folder-files.ts';
-import { folderPagesOf, isWhole, type SnapshotDatabase } from '../past/snapshot-bytes.ts';
+import { filesIn } from '../past/metadata-files.ts';
+import { isWhole, metadataPagesOf, type SnapshotDatabase } from '../past/snapshot-bytes.ts';
 import { checkVolume, recordsOf, whenSwitched } from '../tables/databases.ts';
 import type { VolumeParts } from '../tables/group.ts';
-import { FolderTree } from './folder-tree.ts';
+import { MetadataTree } from './metadata-tree.ts';
 import { lacksDatabase, type SqliteState, type VolumeView } from './view.ts';
 
 /**
- * Returns a snapshot of the folder. Each SQLite file is read as it is when it is asked for, so the
- * application need not pause. Nothing is copied, and no history is needed.
+ * Returns a snapshot of the metadata. Each SQLite file is read as it is when it is asked for, so
+ * the application need not pause. Nothing is copied, and no history is needed.
  */
 export async function presentView(parts: VolumeParts, volume: string): Promise<VolumeView> {
   const { agent, node } = parts;
@@ -22,10 +22,10 @@ export async function presentView(parts: VolumeParts, volume: string): Promise<V
   await whenSwitched(parts, volume);
   checkVolume(agent, volume);
   using stack = new CleanupStack();
-  const pages = folderPagesOf(stack.use(await pin(parts, folderDatabaseOf(volume), '')));
+  const pages = metadataPagesOf(stack.use(await pin(parts, metadataDatabaseOf(volume), '')));
   if (filesIn(pages, []) === null)
     throw new QuorliteError('invalid-request', 'its folder is still being moved in');
-  const tree = stack.use(new FolderTree(pages));
+  const tree = stack.use(new MetadataTree(pages));
   // The snapshot may name a database that is newer than this node's catalog.
   await agent.catchUp(STEP_MS);
   const open = async (
@@ -56,7 +56,7 @@ async function pin(
   name: string,
   token: DatabaseToken,
 ): Promise<SnapshotDatabase & Disposable> {
-  const connection = new Term(parts, 0).connect(name, () => {});
+  const connection = new Tenure(parts, 0).connect(name, () => {});
   const { pageCount } = await connection.begin(STEP_MS);
   return {
     token,

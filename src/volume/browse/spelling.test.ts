@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import fc from 'fast-check';
 
-import { nameOfBytes } from '../tables/folder-schema.ts';
+import { nameOfBytes } from '../tables/metadata-schema.ts';
 import { parseSpelledPath, spell, unspell } from './spelling.ts';
 
 test('spell() keeps text, and escapes what is invalid or could mislead', () => {

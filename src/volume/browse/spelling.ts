@@ -6,7 +6,7 @@
 import { isUtf8 } from 'node:buffer';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
-import { bytesOfName, nameOfBytes } from '../tables/folder-schema.ts';
+import { bytesOfName, nameOfBytes } from '../tables/metadata-schema.ts';
 
 /** Names with a character for each byte, as the core has them. */
 export type BytePath = readonly string[];

@@ -2,7 +2,7 @@
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
-import { folderDatabaseOf } from '../../cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import { volumeOf } from '../../cluster/catalog/volume-rules.ts';
 import type { Parts } from '../../cluster/control/parts.ts';
 import { holdersIn } from '../../cluster/history/holders.ts';
@@ -133,7 +133,7 @@ async function restoresOf(
   { agent, node, table, volumeUndos }: TimelineParts,
   volume: string,
 ): Promise<VolumeTimeline['restores']> {
-  const lineage = agent.named.get(folderDatabaseOf(volume))?.record.lineage;
+  const lineage = agent.named.get(metadataDatabaseOf(volume))?.record.lineage;
   const restores = new Map<GroupId, VolumeTimeline['restores'][number]>();
   const restoredLater = new Set<string>();
   for (const { volumes } of await readUndoable(table)) {

@@ -9,7 +9,7 @@ import { MODE } from '../core/inode.ts';
 import { type DatabaseToken, PAGE_BYTES } from '../core/protocol.ts';
 import type { SnapshotDatabase } from '../past/snapshot-bytes.ts';
 import type { FileListing, ListedFile } from './answers.ts';
-import { type FolderTree, isDirectory, type TreeEntry } from './folder-tree.ts';
+import { isDirectory, type MetadataTree, type TreeEntry } from './metadata-tree.ts';
 import { type BytePath, spell } from './spelling.ts';
 
 /** A state of a SQLite file. No commit of that state is after `index`. */
@@ -21,7 +21,7 @@ export interface SqliteState {
 
 /** A volume for one request. A SQLite file that it lacks is `not-kept` or `corrupt`. */
 export interface VolumeView extends Disposable {
-  readonly tree: FolderTree;
+  readonly tree: MetadataTree;
   /** Costs far less than `open`, which may rebuild the file. */
   stat(token: DatabaseToken): Promise<SqliteState>;
   open(token: DatabaseToken): Promise<SnapshotDatabase & Disposable>;

@@ -82,7 +82,7 @@ export class Conversions {
     if ([inode, ...companions.values()].some((one) => this.#contents.damaged.has(one))) return;
     if (!(yield* this.#context.allowance.takeIfSpare('sqliteFiles', PAGE_COPIES * inode.size)))
       return yield* outbox.notice(inode, 'kept as bytes');
-    // The next term drops a database that was filled only in part.
+    // The next tenure drops a database that was filled only in part.
     const finder = yield* this.#contents.unlessDamaged(inode, this.#fill(inode, pageCount));
     if (finder === null) return;
     for (const [role, companion] of companions) {
@@ -129,7 +129,7 @@ export class Conversions {
 
   /**
    * Like `toBytes`, for a call that has changed the files and can no longer be refused. Without
-   * room the term ends, and the next one finds the last commit.
+   * room the tenure ends, and the next one finds the last commit.
    */
   *forceToBytes(finder: CommitFinder): Steps {
     try {

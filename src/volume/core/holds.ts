@@ -1,6 +1,6 @@
 /** Decides for what the node holds a call's reply. The mount answers other calls meanwhile. */
 
-import type { FolderChange, Message } from './protocol.ts';
+import type { Message, MetadataChange } from './protocol.ts';
 
 /**
  * - `majority`: until a majority has all messages so far.
@@ -18,7 +18,7 @@ export function holdOf(waits: boolean, last: Message | null): HoldKind | null {
   return last?.kind === 'changes' && last.changes.some(isPaced) ? 'pace' : null;
 }
 
-function isPaced(change: FolderChange): boolean {
+function isPaced(change: MetadataChange): boolean {
   return (
     change.kind === 'write' && (change.position % PACE_BYTES) + change.data.length >= PACE_BYTES
   );

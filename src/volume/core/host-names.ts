@@ -9,7 +9,7 @@ export interface HostNames {
 /** A mail folder has the host name in every file's name. A few examples are enough. */
 const REPORTS_MAX = 10;
 
-/** Tells which names to report, during one term or one move. */
+/** Tells which names to report, during one tenure or one move. */
 export class HostNameCheck {
   readonly #machine: string | null;
   readonly #given: string | null;

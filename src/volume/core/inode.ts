@@ -14,7 +14,7 @@ export const MODE = {
 } as const;
 
 /**
- * Where an inode is: in the cluster; on this machine until the term ends, as the journal of a
+ * Where an inode is: in the cluster; on this machine until the tenure ends, as the journal of a
  * database is; or on this machine for good.
  */
 export type Home = 'store' | 'scratch' | 'excluded';

@@ -1,7 +1,7 @@
 import type { Inode } from './inode.ts';
-import type { FolderChange, Notice, Steps } from './protocol.ts';
+import type { MetadataChange, Notice, Steps } from './protocol.ts';
 
-/** More notices in one term would only fill the log. */
+/** More notices in one tenure would only fill the log. */
 const NOTICES_MAX = 1000;
 
 /** These are told beyond that limit. */
@@ -16,7 +16,7 @@ export class Outbox {
   /** What the current call has done; see `CallEffects`. */
   hasChanges = false;
   hasCommit = false;
-  #changes: FolderChange[] = [];
+  #changes: MetadataChange[] = [];
   readonly #inodes = new Set<Inode>();
   readonly #noticed = new Set<string>();
 
@@ -29,7 +29,7 @@ export class Outbox {
     this.hasCommit = true;
   }
 
-  add(change: FolderChange): void {
+  add(change: MetadataChange): void {
     this.hasChanges = true;
     this.#changes.push(change);
   }

@@ -3,7 +3,7 @@
 import type { FileAccess } from './acl.ts';
 import type { Attributes, InodeNumber } from './protocol.ts';
 
-/** One local file for each inode that needs it. Only excluded files outlast the term. */
+/** One local file for each inode that needs it. Only excluded files outlast the tenure. */
 export interface Scratch {
   /** Returns exactly `length` bytes. What was never written reads as zeros. */
   read(ino: InodeNumber, range: ByteRange): Uint8Array;
@@ -19,7 +19,8 @@ export interface ByteRange {
 }
 
 /**
- * Keeps the excluded files on this machine, from term to term. Paths are relative to the volume.
+ * Keeps the excluded files on this machine, from tenure to tenure. Paths are relative to the
+ * volume.
  */
 export interface ExcludedFiles {
   /** Whether a pattern matches the path, or one of its directories. */

@@ -58,7 +58,7 @@ export interface StoredEntry {
 }
 
 /** A change of names, attributes or bytes. */
-export type FolderChange =
+export type MetadataChange =
   | { readonly kind: 'inode'; readonly inode: StoredInode }
   /** Replaces all extended attributes of an inode. */
   | { readonly kind: 'xattrs'; readonly ino: InodeNumber; readonly xattrs: Xattrs }
@@ -113,7 +113,7 @@ export interface UpdateMessage {
 /** Something that the core tells its store. */
 export type Message =
   /** All of these take effect together. */
-  | { readonly kind: 'changes'; readonly changes: readonly FolderChange[] }
+  | { readonly kind: 'changes'; readonly changes: readonly MetadataChange[] }
   /** Makes an empty database for the file at `path`. It counts once an inode names it. */
   | { readonly kind: 'create'; readonly token: DatabaseToken; readonly path: string }
   /** The last `fill` replaces the content of a database, or brings back one that was released. */
@@ -216,7 +216,7 @@ export interface Answers {
   /** Null if the byte is not in a blob, or is about to change. */
   readonly extent: LocalExtent | null;
   readonly 'takes xattrs': boolean;
-  /** `bytesMax` raises the limit on the sizes of files, when an upgrade ends during the term. */
+  /** `bytesMax` raises the limit on the sizes of files, when an upgrade ends during the tenure. */
   readonly room: Room & Quota & { readonly bytesMax: number };
   /** `freeBytes` includes the history, which would give way. */
   readonly space: Quota & { readonly databaseBytes: number; readonly freeBytes: number };
@@ -251,7 +251,7 @@ export interface VolumeLimits extends Usage {
   readonly commitPages: number;
 }
 
-/** What the core must know at the start of a term. */
+/** What the core must know at the start of a tenure. */
 export interface VolumeStart {
   readonly root: StoredInode;
   readonly rootXattrs: Xattrs;
@@ -260,7 +260,7 @@ export interface VolumeStart {
   readonly nextIno: InodeNumber;
   readonly usage: Usage;
   readonly limits: VolumeLimits;
-  /** A random text, with which the tokens of this term begin. */
+  /** A random text, with which the tokens of this tenure begin. */
   readonly tokenPrefix: string;
 }
 

@@ -139,7 +139,7 @@ export class Tree {
       throw new FileError('EXDEV');
     if (inode.isDirectory) yield* this.entries(inode);
     if (inode.isFile) {
-      // The next term deletes an inode without links, so a failure leaves nothing behind.
+      // The next tenure deletes an inode without links, so a failure leaves nothing behind.
       const orphan = { ...inode.snapshot(), links: 0 };
       yield { kind: 'changes', changes: [{ kind: 'inode', inode: orphan }] };
       yield* this.#contents.copyToBlocks(inode);
@@ -215,7 +215,7 @@ export class Tree {
     }
   }
 
-  /** Adds what earlier terms have left on this machine. A stored inode prevails. */
+  /** Adds what earlier tenures have left on this machine. A stored inode prevails. */
   #loadExcluded(parent: Inode, excluded: ExcludedFiles): void {
     // Another machine may remove a stored directory that has local files here, and so stays here.
     if (parent.home === 'store' && isExcluded(excluded, parent.path, true))

@@ -76,7 +76,7 @@ export interface VolumeSpace {
 const OTHER_CALL: WaitingCall = { kind: 'other' };
 const NAME_CALL: WaitingCall = { kind: 'name' };
 
-/** One volume, for one term. The caller must `forget` each inode that it is given by a name. */
+/** One volume, for one tenure. The caller must `forget` each inode that it is given by a name. */
 export class Volume {
   readonly #context: VolumeContext;
   readonly #contents: Contents;
@@ -123,7 +123,7 @@ export class Volume {
     return this.#context.usage;
   }
 
-  /** Runs one call, and sends its changes. After any other error, the term must end. */
+  /** Runs one call, and sends its changes. After any other error, the tenure must end. */
   *run<T>(call: Steps<T>, thread: ThreadId): Steps<CallOutcome<T>> {
     const { outbox, files } = this.#context;
     outbox.beginCall();

@@ -34,8 +34,8 @@ export function matcherOf(patterns: readonly string[]): ExcludedFiles['matches']
 
 /**
  * Keeps the excluded files of a volume under their own names, in a directory of the node. Sockets
- * and pipes are left out, because they mean nothing in a later term. So are paths that are too long
- * for the disk.
+ * and pipes are left out, because they mean nothing in a later tenure. So are paths that are too
+ * long for the disk.
  */
 export class ExcludedDirectory implements ExcludedFiles {
   readonly matches: ExcludedFiles['matches'];

@@ -9,7 +9,7 @@ import v8 from 'node:v8';
 import { assert } from '../../base/pure/assert.ts';
 import { CALL_KINDS, type CallKind } from '../core/figures.ts';
 import type { HoldKind } from '../core/holds.ts';
-import type { FolderChange, Message, StoredInode, StoreRequest } from '../core/protocol.ts';
+import type { Message, MetadataChange, StoredInode, StoreRequest } from '../core/protocol.ts';
 import { viewOf } from '../core/sqlite-format.ts';
 
 /** A reply to the kernel, which the node sends back when its hold ends. */
@@ -205,7 +205,7 @@ function decodeWrite(frame: Buffer): Message {
     database: null,
   };
   const data = frame.subarray(WRITE_DATA_AT);
-  const write: FolderChange = { kind: 'write', ino: inode.ino, position, data };
+  const write: MetadataChange = { kind: 'write', ino: inode.ino, position, data };
   return { kind: 'changes', changes: [write, { kind: 'inode', inode }] };
 }
 

@@ -14,7 +14,7 @@ const RECVMSG: Readonly<Record<string, number>> = { x64: 47, arm64: 212, riscv64
 
 /**
  * Takes that number, the options and the folder of each mount, `--`, and a command. fusermount3
- * demands a writable folder, so a sealed one is writable for a moment. The packed values are the
+ * demands a writable folder, so a covered one is writable for a moment. The packed values are the
  * structures iovec, msghdr and cmsghdr of a 64-bit system.
  */
 const SCRIPT = String.raw`

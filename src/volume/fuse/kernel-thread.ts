@@ -8,12 +8,12 @@ import type { CallKind } from '../core/figures.ts';
 import { holdOf } from '../core/holds.ts';
 import type { Answers, Message, Question, VolumeStart } from '../core/protocol.ts';
 import { Volume } from '../core/volume.ts';
+import { AwaitedCounts } from './awaited-counts.ts';
 import { type Answered, FuseCalls, isWriteCall } from './calls.ts';
 import { BlockingChannel, type MountedVolume, type MountTask } from './channel.ts';
 import { readRequest, writeReply } from './device.ts';
 import { DirectReads } from './direct-reads.ts';
 import { ExcludedDirectory } from './excluded-directory.ts';
-import { MountGate } from './gate-counter.ts';
 import { JoinedWrites } from './joined-writes.ts';
 import { BUFFER_BYTES, errorInReply, FuseRequest, type Owner } from './messages.ts';
 import { OldBuffers } from './old-buffers.ts';
@@ -49,7 +49,9 @@ const parent = workerParent<KernelThreadData>();
 const { plan, volume, device, requests, soleOwner, held, joined, counted } = parent.data;
 const beginTimer = (): void => parent.port.postMessage(null, []);
 const channel = new BlockingChannel(requests, new JoinedWrites(joined), beginTimer);
-const gate = plan.holdsAnswers ? new MountGate(volume, plan.isGated ? plan.volumes : []) : null;
+const awaitedCounts = plan.holdsAnswers
+  ? new AwaitedCounts(volume, plan.isGated ? plan.volumes : [])
+  : null;
 const scratch = new ScratchFiles(volume.scratch, plan.scratchBytes);
 const excluded = volume.excluded.length === 0 ? null : new ExcludedDirectory(volume, scratch);
 const core = new Volume(channel.receive() as VolumeStart, { scratch, excluded, nowNs });
@@ -108,7 +110,7 @@ function drive(request: FuseRequest): Answered | null {
       step = steps.next(answer(value.question));
       continue;
     }
-    gate?.beforeMessage(channel);
+    awaitedCounts?.beforeMessage(channel);
     direct.onMessage(value);
     lastMessage = value;
     hasNewChanges = true;
@@ -134,7 +136,7 @@ function askNode(question: Question): unknown {
 /** Returns whether the node holds the reply. */
 function deliver(request: FuseRequest, { reply, mustWait }: Answered, call: CallKind): boolean {
   const waits = mustWait && !plan.isGated;
-  gate?.publish(channel.messages, waits);
+  awaitedCounts?.publish(channel.messages, waits);
   const until = holdOf(waits, lastMessage);
   const isDurable = !hasNewChanges && Atomics.load(held, 0) === 0;
   if (until === null || isDurable) {

@@ -1,4 +1,4 @@
-// Mounts the volumes of one term, and serves them until it is killed. It prints a line when they
+// Mounts the volumes of one tenure, and serves them until it is killed. It prints a line when they
 // are mounted. It must never touch them itself, or block on a program that does.
 
 import { execFileSync, spawn } from 'node:child_process';
@@ -21,7 +21,7 @@ import { SharedFigures } from './shared-figures.ts';
 /**
  * Keeps the mounts alive until the instance is killed. Otherwise the death of this process or of
  * the node would fail the waiting calls, and a command that ignores the result of `close` would go
- * on to acknowledge. It reads the socket of this process's output, which the node and the keeper
+ * on to acknowledge. It reads the socket of this process's output, which the node and the watchdog
  * hold.
  */
 const HOLDER = `trap '' TERM HUP INT; read -r _`;

@@ -9,9 +9,9 @@ import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import type { MountedVolume } from '../fuse/channel.ts';
 import type { UnprotectedFiles } from '../service/unprotected.ts';
 import type { Volumes } from '../service/volumes.ts';
-import { bytesOfName } from '../tables/folder-schema.ts';
+import { bytesOfName } from '../tables/metadata-schema.ts';
 import { formerlyExcluded } from './exclusions.ts';
-import type { FolderSeal } from './folder-seal.ts';
+import type { FolderCover } from './folder-cover.ts';
 import { VolumeNotices } from './notices.ts';
 
 /** What a `FolderWatch` looks at, and where it reports. */
@@ -19,7 +19,7 @@ export interface FolderWatchOptions {
   readonly volumes: Volumes;
   readonly folders: readonly MountedVolume[];
   /** By the paths of the folders. */
-  readonly seals: ReadonlyMap<string, FolderSeal>;
+  readonly covers: ReadonlyMap<string, FolderCover>;
   readonly report: UnprotectedFiles;
   readonly logger: Logger;
 }
@@ -96,7 +96,7 @@ export class FolderWatch implements Disposable {
     } catch (error) {
       const isLasting = error instanceof QuorliteError && LASTING.has(error.code);
       if (!isSystemError(error) && !isLasting) throw error;
-      await this.#unsealUnsettled();
+      await this.#uncoverUnsettled();
       const remedy = messageOf(error);
       if (remedy !== this.#told) logger.error?.(remedy);
       this.#told = remedy;
@@ -110,18 +110,18 @@ export class FolderWatch implements Disposable {
     }
   }
 
-  /** Seals the folders whose files are in their volumes. */
-  async seal(): Promise<void> {
-    for (const [folder, seal] of this.#options.seals)
-      if (this.#isMovedIn(folder)) await seal.apply();
+  /** Covers the folders whose files are in their volumes. */
+  async cover(): Promise<void> {
+    for (const [folder, cover] of this.#options.covers)
+      if (this.#isMovedIn(folder)) await cover.apply();
   }
 
   /** Reports the files that lie where no volume is mounted. */
   async findStrays(): Promise<void> {
     const { report, folders } = this.#options;
     for (const volume of folders) reportUnexcluded(volume, report);
-    for (const [folder, seal] of this.#options.seals) {
-      const names = await seal.strays();
+    for (const [folder, cover] of this.#options.covers) {
+      const names = await cover.strays();
       if (names === null) continue;
       const strays = names.map((name) => path.join(folder, bytesOfName(name).toString()));
       for (const gone of new Set(this.#strays.get(folder)).difference(new Set(strays)))
@@ -134,7 +134,7 @@ export class FolderWatch implements Disposable {
   async #run(): Promise<void> {
     const look = async (): Promise<void> => {
       if ((await this.#options.volumes.settle()).length === 0) this.#clear();
-      await this.seal();
+      await this.cover();
       await this.findStrays();
     };
     while (!this.#scope.isStopped) {
@@ -146,9 +146,9 @@ export class FolderWatch implements Disposable {
   }
 
   /** The operator may have to change a folder that does not fit its volume. */
-  async #unsealUnsettled(): Promise<void> {
-    for (const [folder, seal] of this.#options.seals)
-      if (!this.#isMovedIn(folder)) await seal.lift();
+  async #uncoverUnsettled(): Promise<void> {
+    for (const [folder, cover] of this.#options.covers)
+      if (!this.#isMovedIn(folder)) await cover.lift();
   }
 
   #isMovedIn(folder: string): boolean {

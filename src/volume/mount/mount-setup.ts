@@ -89,7 +89,7 @@ export async function findCommandMountSetup(hostname: string | null): Promise<Mo
   }
 }
 
-/** Whether the node may make other mounts than a volume's own: binds, and the covers of seals. */
+/** Whether the node may make other mounts than a volume's own: binds, and the covers of folders. */
 export function mayBind({ isPrivate, usesFusermount }: MountSetup): boolean {
   return !isPrivate && !usesFusermount;
 }

@@ -13,9 +13,9 @@ import { Scope, type ScopePorts } from '../../base/system/scope.ts';
 import { SYSTEM_ENVIRONMENT } from '../../base/system/system-programs.ts';
 import type { InstanceSite } from '../../process/command.ts';
 import type { JobAccess } from '../../process/entrance.ts';
+import { AwaitedCountFile } from '../fuse/awaited-counts.ts';
 import { descriptorsOf, type MountTask } from '../fuse/channel.ts';
 import { fusermounting } from '../fuse/fusermount.ts';
-import { GateCounter } from '../fuse/gate-counter.ts';
 import type { VolumeStore } from '../store/store.ts';
 import { warnIfOutdated } from './exclusions.ts';
 import { enterNamespacesOf, makeNamespaces, type MountSetup } from './mount-setup.ts';
@@ -35,7 +35,7 @@ const LEAN_RUNTIME = {
 /** How long the last changes of a command that has ended may take. Nobody was promised them. */
 export const DRAIN_MS = 5000;
 
-/** The process that mounts the volumes of one term, as its node sees it. */
+/** The process that mounts the volumes of one tenure, as its node sees it. */
 export class Mount {
   /** Aborted, with the reason, as soon as a volume cannot go on. */
   readonly failed: AbortSignal;
@@ -46,7 +46,7 @@ export class Mount {
   readonly #exited: Promise<unknown>;
   readonly #stores: VolumeStore[] = [];
   /** Has each volume if the proxy holds answers, and is empty otherwise. */
-  readonly #counters = new Map<MountRelay, GateCounter>();
+  readonly #counters = new Map<MountRelay, AwaitedCountFile>();
   /** The descriptor of the UTS namespace. While that is open, no other gets its name. */
   #namespace: number | null = null;
   #closing: Promise<void> | null = null;
@@ -125,7 +125,7 @@ export class Mount {
     return { kind: 'private', pid: this.#child.pid as number, uid: process.getuid?.() as number };
   }
 
-  /** Lets calls fail after `abort`, as soon as the instance's keeper does so too. */
+  /** Lets calls fail after `abort`, as soon as the instance's watchdog does so too. */
   release(): void {
     this.#socket(1).destroy();
   }
@@ -181,7 +181,7 @@ export class Mount {
         replies: this.#socket(replies),
         logger: this.#scope.logger,
       });
-      if (this.#plan.holdsAnswers) this.#counters.set(relay, new GateCounter(volume));
+      if (this.#plan.holdsAnswers) this.#counters.set(relay, new AwaitedCountFile(volume));
       await warnIfOutdated(volume, store, this.#scope.logger);
       await relay.start();
     }

@@ -6,14 +6,14 @@ import { promisify } from 'node:util';
 
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { SYSTEM_ENVIRONMENT } from '../../base/system/system-programs.ts';
-import { isSourceOf, isVolumeMount, SEAL_SOURCE } from '../../process/mount-sources.ts';
+import { COVER_SOURCE, isSourceOf, isVolumeMount } from '../../process/mount-sources.ts';
 import { type MountEntry, readMountTable } from '../../process/mount-table.ts';
 
 /** The longest output is a table of mounts, of which Linux allows 100,000. */
 const OUTPUT_BYTES_MAX = 256 * 2 ** 20;
 
 /**
- * Removes the mounts at `directory` whose process has died, and the seal beneath them.
+ * Removes the mounts at `directory` whose process has died, and the cover beneath them.
  *
  * @throws {QuorliteError} `configuration` if another node serves one
  */
@@ -32,7 +32,7 @@ export async function removeDeadMounts(directory: string): Promise<void> {
       );
     await unmount(directory);
   }
-  await removeSeal(directory);
+  await removeCover(directory);
 }
 
 /** Removes the volume's mount at `directory`, if there is one. Its open files stay unusable. */
@@ -41,8 +41,8 @@ export function unmount(directory: string): Promise<void> {
 }
 
 /** Removes the read-only mount that covers a bare folder, if there is one. */
-export function removeSeal(directory: string): Promise<void> {
-  return detach(directory, isSealed);
+export function removeCover(directory: string): Promise<void> {
+  return detach(directory, isCovered);
 }
 
 async function detach(directory: string, isThere: (directory: string) => boolean): Promise<void> {
@@ -62,8 +62,8 @@ export function isMounted(directory: string): boolean {
 }
 
 /** Whether a read-only mount covers the bare folder at the absolute path `directory`. */
-export function isSealed(directory: string): boolean {
-  return mountsAt(directory).some(({ source }) => source === SEAL_SOURCE);
+export function isCovered(directory: string): boolean {
+  return mountsAt(directory).some(({ source }) => source === COVER_SOURCE);
 }
 
 /** Returns the folders of the mounts whose marks begin with `mark`. */

@@ -4,7 +4,7 @@ import type { Timer } from '../../base/pure/clock.ts';
 import type { Scope } from '../../base/system/scope.ts';
 import type { Notice } from '../core/protocol.ts';
 import type { UnprotectedFiles } from '../service/unprotected.ts';
-import { bytesOfName } from '../tables/folder-schema.ts';
+import { bytesOfName } from '../tables/metadata-schema.ts';
 
 const MISSING = {
   reason: 'the cluster lacks its database, so it cannot be opened',
@@ -62,7 +62,7 @@ export class VolumeNotices {
   readonly #missing = new Set<string>();
   /** The files with unsynced mappings, each with the timer that reports it. */
   readonly #mapped = new Map<string, Timer>();
-  /** The first file of this term whose name has the machine's host name. */
+  /** The first file of this tenure whose name has the machine's host name. */
   #tiedToHost: string | null = null;
 
   constructor(report: UnprotectedFiles, scope: Scope) {
@@ -90,8 +90,8 @@ export class VolumeNotices {
     } else logger[subject === 'repaired' ? 'error' : 'warn']?.(WARNINGS[subject], { path: file });
   }
 
-  /** The next term finds again which databases are missing. */
-  onTermEnded(): void {
+  /** The next tenure finds again which databases are missing. */
+  onTenureEnded(): void {
     for (const file of this.#missing) this.#report.remove(file);
     this.#missing.clear();
     this.#tiedToHost = null;

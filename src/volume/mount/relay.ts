@@ -20,7 +20,7 @@ import type { VolumeStore } from '../store/store.ts';
 /** What a `MountRelay` connects. */
 export interface MountRelayParts {
   readonly store: VolumeStore;
-  /** Returns the store of another volume of the term. */
+  /** Returns the store of another volume of the tenure. */
   readonly storeOf: (volume: string) => VolumeStore;
   readonly requests: Socket;
   readonly replies: Socket;
@@ -57,14 +57,14 @@ export class MountRelay {
     requests.on('data', (chunk: Buffer) => this.#onData(chunk));
   }
 
-  /** Like `VolumeGate.reach`, but also asks the mount for writes that it is still joining. */
+  /** Like `DurableCount.reach`, but also asks the mount for writes that it is still joining. */
   reach(count: number): Promise<void> | null {
     const { store, replies } = this.#parts;
-    if (count > store.gate.taken && count > this.#asked) {
+    if (count > store.durableCount.taken && count > this.#asked) {
       this.#asked = count;
       replies.write(SEND_JOINED);
     }
-    const reached = store.gate.reach(count);
+    const reached = store.durableCount.reach(count);
     return reached && store.activity.timeAnswer(count, reached);
   }
 
@@ -85,7 +85,8 @@ export class MountRelay {
       if (request.kind === 'hold') this.#hold(request);
       else if (request.kind === 'path') store.activity.onPath(request.path);
       else if (request.kind === 'trace') void this.#log(request);
-      else if (request.kind === 'after') await storeOf(request.volume).gate.reach(request.count);
+      else if (request.kind === 'after')
+        await storeOf(request.volume).durableCount.reach(request.count);
       else if (request.kind === 'question') await this.#ask(request.question);
       else await store.activity.timeMessage(store.handle(request));
     }

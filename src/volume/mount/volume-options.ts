@@ -51,7 +51,7 @@ export async function prepareVolumes(options: VolumeOptions): Promise<GivenVolum
   for (const { path: folder, given } of volumes) {
     try {
       makeDurableDirectory(folder);
-      // A folder whose files have moved in is sealed.
+      // A folder whose files have moved in is covered.
       if (readNote(folder) === null) fs.accessSync(folder, fs.constants.R_OK | fs.constants.W_OK);
     } catch (error) {
       throw refusal(given, `it must be a folder that this user can write (${messageOf(error)})`);

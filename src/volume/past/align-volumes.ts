@@ -4,7 +4,7 @@ import { hasCode, messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { type Choice, chooseAll, type ClusterChoice } from '../../cluster/archive/choose.ts';
 import { groupsIn, type Keyed } from '../../cluster/archive/holders.ts';
 import type { ArchiveSource } from '../../cluster/archive/restore.ts';
-import { isFolderDatabase } from '../../cluster/catalog/names.ts';
+import { isMetadataDatabase } from '../../cluster/catalog/names.ts';
 import { volumeOf } from '../../cluster/catalog/volume-rules.ts';
 import { Timeline } from '../../cluster/history/timeline.ts';
 import type { Moment } from '../../database/history/moment.ts';
@@ -26,8 +26,8 @@ export async function alignVolumes(
   const choices: { token: string; choice: Choice }[] = [];
   const warnings: string[] = [];
   const losses: string[] = [];
-  const withoutFolder = new Set<string | null>();
-  for (const name of timeline.names.filter(isFolderDatabase)) {
+  const withoutMetadata = new Set<string | null>();
+  for (const name of timeline.names.filter(isMetadataDatabase)) {
     const volume = timeline.holderAt(name, moment)?.holder.settings.volume;
     if (volume === undefined) continue;
     const request = { volume, moment, only: [] };
@@ -36,7 +36,7 @@ export async function alignVolumes(
       if (isNotKept(error))
         warnings.push(`The files of the volume ${volume} are not of one moment: ${error.message}`);
       else if (hasCode(error, 'corrupt')) {
-        withoutFolder.add(volume);
+        withoutMetadata.add(volume);
         losses.push(`Only the SQLite files of the volume ${volume} are left: ${messageOf(error)}`);
       } else throw error;
       return null;
@@ -45,7 +45,7 @@ export async function alignVolumes(
     if (found.shortfall !== null && !found.isDamaged && !allowsEarlier)
       throw new QuorliteError('not-kept', `${found.shortfall}. To take it, add --restore-earlier`);
     if (found.warning !== null) (found.isDamaged ? losses : warnings).push(found.warning);
-    const { group, point } = found.folder;
+    const { group, point } = found.metadata;
     aligned.add(volume);
     choices.push({ token: '', choice: choiceOf({ group, index: point.index }) });
     for (const [token, file] of found.files) choices.push({ token, choice: choiceOf(file) });
@@ -57,9 +57,9 @@ export async function alignVolumes(
   });
   const databases = new Map(others.databases);
   for (const [name, choice] of others.databases)
-    if (withoutFolder.has(volumeOf(choice.archived)) && !isFolderDatabase(name))
+    if (withoutMetadata.has(volumeOf(choice.archived)) && !isMetadataDatabase(name))
       databases.set(name, outsideVolume(choice));
-  // The first term gives each database the name of its path.
+  // The first tenure gives each database the name of its path.
   for (const { token, choice } of choices) {
     const { name } = choice.archived;
     databases.set(databases.has(name) ? interimName(token) : name, choice);
@@ -71,7 +71,7 @@ export async function alignVolumes(
   };
 }
 
-/** Makes an ordinary database of a SQLite file whose folder is lost. */
+/** Makes an ordinary database of a SQLite file whose metadata is lost. */
 function outsideVolume(choice: Choice): Choice {
   const { volume: _volume, volumeLoad: _load, ...settings } = choice.archived.settings;
   return { ...choice, archived: { ...choice.archived, settings } };

@@ -89,7 +89,7 @@ async function enter(
   // The base stands for the last commit of the gap.
   if (
     label !== null &&
-    label.folderIndex <= bounds.folderIndex &&
+    label.metadataIndex <= bounds.metadataIndex &&
     !isPastCount(label, bounds.moment) &&
     placeTime(span.point.clockMs, bounds.moment) === 'before'
   )

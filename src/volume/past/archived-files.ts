@@ -9,7 +9,7 @@ import { liveBlobsIn } from '../../database/blobs/rows.ts';
 import { Pace } from '../../database/history/pace.ts';
 import type { PageFile } from '../../database/history/page-file.ts';
 import { ROOT } from '../core/protocol.ts';
-import { type FolderPages, FolderSql } from './folder-sql.ts';
+import { type MetadataPages, MetadataSql } from './metadata-sql.ts';
 
 /** Selects each path of the file that has extents in the blob ?1. */
 const PATHS = `WITH RECURSIVE up(parent, path) AS (
@@ -18,8 +18,8 @@ const PATHS = `WITH RECURSIVE up(parent, path) AS (
   SELECT CAST(path AS TEXT) FROM up WHERE parent = ${ROOT}`;
 
 /**
- * Downloads what this node lacks of a folder's blobs, or has damaged, and names the files that stay
- * unreadable. The other nodes fetch the blobs from this one, with the folder.
+ * Downloads what this node lacks of a metadata database's blobs, or has damaged, and names the
+ * files that stay unreadable. The other nodes fetch the blobs from this one, with the metadata.
  */
 export async function fetchBlobs(
   parts: Parts,
@@ -44,13 +44,16 @@ export async function fetchBlobs(
   }
 }
 
-/** Yields each file of a folder's state that has a damaged blob, with the reason of that blob. */
+/**
+ * Yields each file of a metadata database's state that has a damaged blob, with the reason of that
+ * blob.
+ */
 export function* filesWithBlobs(
-  pages: FolderPages,
+  pages: MetadataPages,
   damaged: ReadonlyMap<BlobId, string>,
 ): Generator<{ readonly file: string; readonly reason: string }> {
   if (damaged.size === 0) return;
-  using sql = new FolderSql(pages);
+  using sql = new MetadataSql(pages);
   if (sql.run("SELECT name FROM sqlite_schema WHERE name = 'blob'") === null) return;
   for (const [id, reason] of damaged)
     for (const file of sql.rows(PATHS, id)) yield { file, reason };

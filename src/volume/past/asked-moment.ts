@@ -1,6 +1,6 @@
 /**
  * How a request names a moment of a volume. A time can have happened twice, but a log index of the
- * folder's database cannot. SQLite files commit in their own logs, so `14.3` stands for index 14
+ * metadata database cannot. SQLite files commit in their own logs, so `14.3` stands for index 14
  * and the first three commits after it.
  */
 
@@ -14,8 +14,8 @@ export type AskedMoment =
   | { readonly kind: 'time'; readonly clockMs: number }
   | { readonly kind: 'index'; readonly index: Index; readonly commits: number };
 
-/** A moment of a volume's folder. A log index comes with the number of commits that follow it. */
-export interface FolderMoment extends Moment {
+/** A moment of a volume's metadata. A log index comes with the number of commits that follow it. */
+export interface MetadataMoment extends Moment {
   readonly commits?: number;
 }
 
@@ -50,7 +50,7 @@ export function parsePastTime(text: string, nowMs: number): number {
 }
 
 /** Returns the bounds of a search for that moment. */
-export function folderMomentOf(asked: AskedMoment): FolderMoment {
+export function metadataMomentOf(asked: AskedMoment): MetadataMoment {
   if (asked.kind === 'time') return { ...LATEST, clockMs: asked.clockMs };
   return { ...LATEST, index: asked.index, commits: asked.commits };
 }

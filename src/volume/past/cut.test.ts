@@ -6,7 +6,7 @@ import { latestCut, type ScannedFile } from './cut.ts';
 /** `labels` has the numbers of commits. `~3` follows a gap, and `3!` is beyond the time. */
 function file(labels: string, changes: Partial<ScannedFile> = {}): ScannedFile {
   const commits = [...labels.matchAll(/(~?)(\d)(!?)/g)].map(([, gap, number, beyond], index) => ({
-    folderIndex: 7,
+    metadataIndex: 7,
     number: Number(number),
     index,
     clockMs: 0,

@@ -1,6 +1,6 @@
 /**
  * Finds the latest point in the order of a volume's commits at which the state of every wanted
- * SQLite file is known. The commits follow one state of the folder. Nothing here does I/O.
+ * SQLite file is known. The commits follow one state of the metadata. Nothing here does I/O.
  */
 
 import type { Index } from '../../replication/raft/entry.ts';
@@ -35,15 +35,15 @@ export interface Cut<F> {
 export function latestCut<F extends ScannedFile>(files: readonly F[]): Cut<F> | null {
   const commits = files
     .flatMap((file) => file.commits.map((commit, at) => ({ ...commit, file, at })))
-    .sort((a, b) => a.folderIndex - b.folderIndex || a.number - b.number);
+    .sort((a, b) => a.metadataIndex - b.metadataIndex || a.number - b.number);
   const unknown = new Set(files.filter(({ isWanted, index }) => isWanted && index === null));
   // A commit that no scan has found can only belong to a file in one of these two sets.
   const inGap = new Set(files.filter((file) => hasGapBefore(file, 0)));
   const late = new Set(files.filter(({ startsLate }) => startsLate));
   let count = unknown.size === 0 ? 0 : null;
   let expected = 0;
-  for (const [place, { file, at, folderIndex, number, isBeyond }] of commits.entries()) {
-    if (isBeyond || folderIndex !== commits[0]?.folderIndex) break;
+  for (const [place, { file, at, metadataIndex, number, isBeyond }] of commits.entries()) {
+    if (isBeyond || metadataIndex !== commits[0]?.metadataIndex) break;
     if (number !== expected) {
       if (inGap.size + late.size === 0) break;
       for (const one of inGap) if (one.isWanted) unknown.add(one);

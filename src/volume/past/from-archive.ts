@@ -1,6 +1,6 @@
 /**
  * A volume's moments, from an archive. A database may lag there, or have a gap. The search goes
- * back through the states of the folder, and skips only those that need the same missing state.
+ * back through the states of the metadata, and skips only those that need the same missing state.
  * So it finds the latest complete moment, and a later time never gives an older one.
  */
 
@@ -13,14 +13,14 @@ import { clusterOf } from '../../cluster/archive/manifest.ts';
 import { damageOf } from '../../cluster/archive/reader.ts';
 import type { ArchiveSource } from '../../cluster/archive/restore.ts';
 import { rebuildExactly, salvage, type Salvaged } from '../../cluster/archive/salvage.ts';
-import { folderDatabaseOf } from '../../cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import { isWithin, LATEST, placeTime, timeText } from '../../database/history/moment.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { VolumePath } from '../tables/volume-path.ts';
 import { scanArchive, spanWith } from './archive-scan.ts';
-import type { FolderMoment } from './asked-moment.ts';
-import { filesIn } from './folder-files.ts';
+import type { MetadataMoment } from './asked-moment.ts';
 import { lastIndexWhere } from './index-search.ts';
+import { filesIn } from './metadata-files.ts';
 import {
   type FileState,
   findMoment,
@@ -32,7 +32,7 @@ import {
 /** Asks an archive for a volume, or for one path of it. */
 export interface ArchiveRequest {
   readonly volume: string;
-  readonly moment: FolderMoment;
+  readonly moment: MetadataMoment;
   readonly only: VolumePath;
 }
 
@@ -88,12 +88,12 @@ async function search(
     isDamaged = true;
   };
   try {
-    asked = chooseByName(source.reader, folderDatabaseOf(volume), moment);
+    asked = chooseByName(source.reader, metadataDatabaseOf(volume), moment);
   } catch (error) {
     if (!isNotKept(error)) throw error;
     lack = error;
   }
-  for (const newest of folderChoices(source, request, asked))
+  for (const newest of metadataChoices(source, request, asked))
     for (let choice: Choice | null = newest; choice !== null;) {
       // A dropped volume of the same name is no substitute for a damaged one.
       if (lack?.code === 'corrupt' && choice.archived.lineage !== asked?.archived.lineage) break;
@@ -102,24 +102,24 @@ async function search(
       if (damage !== null) lack ??= new QuorliteError('corrupt', damage);
       if (damage !== null) onDamage();
       if (typeof rebuilt === 'string') break;
-      const folder: VolumeMoment<Keyed>['folder'] = { ...rebuilt, group: choice.archived };
-      const past = filesBeside(source, folder.group, onDamage);
+      const metadata: VolumeMoment<Keyed>['metadata'] = { ...rebuilt, group: choice.archived };
+      const past = filesBeside(source, metadata.group, onDamage);
       try {
-        const found = await findMoment(folder, past, { moment, only, takesLoads: lack === null });
+        const found = await findMoment(metadata, past, { moment, only, takesLoads: lack === null });
         const reason = lack?.message ?? found.lack ?? choice.warning;
         return { ...found, isDamaged: isDamaged && reason !== null, lack: reason };
       } catch (error) {
         if (!isNotKept(error)) throw error;
         lack ??= error;
-        const failed: Choice = { ...choice, moment: { ...LATEST, index: folder.point.index } };
+        const failed: Choice = { ...choice, moment: { ...LATEST, index: metadata.point.index } };
         choice = error instanceof MissingState ? await stepBack(source, failed, error) : null;
       }
     }
   throw must(lack, () => `The search for ${volume} has neither a result nor a reason`);
 }
 
-/** Returns the last state within the moment of each span of the folder, newest first. */
-function folderChoices(
+/** Returns the last state within the moment of each span of the metadata, newest first. */
+function metadataChoices(
   { reader }: ArchiveSource,
   { volume, moment }: ArchiveRequest,
   asked: Choice | null,
@@ -160,15 +160,17 @@ async function stepBack(
   return before === null ? null : choiceAt(before);
 }
 
-/** The groups of the folder's own cluster. */
+/** The groups of the metadata's own cluster. */
 function filesBeside(
   source: ArchiveSource,
-  folder: Keyed,
+  metadata: Keyed,
   onDamage?: () => void,
 ): PastFiles<Keyed> {
   const { reader } = source;
   return {
-    groups: groupsIn(reader.manifest).filter(({ key }) => clusterOf(key) === clusterOf(folder.key)),
+    groups: groupsIn(reader.manifest).filter(
+      ({ key }) => clusterOf(key) === clusterOf(metadata.key),
+    ),
     blobs: reader.blobs,
     scan: (group, position, bounds) => scanArchive({ reader, group, onDamage }, position, bounds),
     rebuild: (group, index) => rebuildExactly(source, choiceOf({ group, index })),

@@ -6,7 +6,7 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import { ABSORBED_MS } from '../../base/pure/readings.ts';
 import { nullIf } from '../../base/system/failures.ts';
 import { checkNotLost } from '../../cluster/catalog/lost-periods.ts';
-import { folderDatabaseOf } from '../../cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
 import { volumeOf } from '../../cluster/catalog/volume-rules.ts';
 import { type Parts, STEP_MS } from '../../cluster/control/parts.ts';
@@ -26,12 +26,12 @@ import { noData } from '../../database/requests/no-data.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { whenSwitched } from '../tables/databases.ts';
 import type { VolumePath } from '../tables/volume-path.ts';
-import { type AskedMoment, type FolderMoment, folderMomentOf } from './asked-moment.ts';
+import { type AskedMoment, type MetadataMoment, metadataMomentOf } from './asked-moment.ts';
 import type { Scanned } from './cut.ts';
-import { blobsIn } from './folder-files.ts';
 import type { KeptDatabase } from './kept-databases.ts';
 import { LabelScan, type ScanBounds } from './label-scan.ts';
 import { isLost } from './lost-files.ts';
+import { blobsIn } from './metadata-files.ts';
 import {
   type FileState,
   findMoment,
@@ -40,7 +40,7 @@ import {
   type VolumeMoment,
 } from './moment.ts';
 
-/** A moment of a volume, or the end of a folder's group that a restore has replaced. */
+/** A moment of a volume, or the end of a metadata database's group that a restore has replaced. */
 export type VolumeTarget = { readonly volume: string } & (
   | AskedMoment
   | { readonly kind: 'undo'; readonly folder: GroupId; readonly kept?: readonly KeptDatabase[] }
@@ -52,11 +52,11 @@ export type PastRecord = DatabaseRecord & PastGroup;
 /** The parts of a node for a request that can be cancelled. */
 type AskingParts = Parts & { readonly signal?: AbortSignal };
 
-/** A rebuilt state of a folder, of whose pages the receiver must dispose. */
-export interface PastFolder {
-  readonly folder: VolumeMoment<PastRecord>['folder'];
-  readonly moment: FolderMoment;
-  /** Returns the history of the folder's SQLite files. */
+/** A rebuilt state of a metadata database, of whose pages the receiver must dispose. */
+export interface PastMetadata {
+  readonly metadata: VolumeMoment<PastRecord>['metadata'];
+  readonly moment: MetadataMoment;
+  /** Returns the history of the metadata's SQLite files. */
   readonly filesFor: (parts: AskingParts) => PastFiles<PastRecord>;
 }
 
@@ -71,33 +71,34 @@ export async function momentFromHistory(
   const blobs = node.blobs.ofVolume(target.volume);
   using stack = new CleanupStack();
   const pin = stack.use(blobs.pins.pin());
-  const { folder, moment, filesFor } = await folderFromHistory(parts, target);
+  const { metadata, moment, filesFor } = await metadataFromHistory(parts, target);
   const goal = { moment, only, omitsDamaged, takesLoads: true };
-  const found = stack.use(await findMoment(folder, filesFor(parts), goal));
-  await pin.keepOnly(blobsIn(folder.pages, only), new Pace(parts.clock, parts.signal ?? null));
+  const found = stack.use(await findMoment(metadata, filesFor(parts), goal));
+  await pin.keepOnly(blobsIn(metadata.pages, only), new Pace(parts.clock, parts.signal ?? null));
   // The reader of a file reports what is missing. A silent node would delay each further blob.
-  await blobs.fetchAll(blobsIn(folder.pages, only), nullIf(isLost)).catch(nullIf('unavailable'));
+  await blobs.fetchAll(blobsIn(metadata.pages, only), nullIf(isLost)).catch(nullIf('unavailable'));
   const held = stack.move();
   return { ...found, [Symbol.dispose]: () => held.dispose() };
 }
 
-/** Rebuilds only the folder's database, and pins no blob. @throws {QuorliteError} `not-kept` */
-export async function folderFromHistory(
+/** Rebuilds only the metadata database, and pins no blob. @throws {QuorliteError} `not-kept` */
+export async function metadataFromHistory(
   parts: AskingParts,
   target: VolumeTarget,
-): Promise<PastFolder> {
+): Promise<PastMetadata> {
   const { node, agent } = parts;
   await agent.catchUp(STEP_MS);
   await whenSwitched(parts, target.volume);
   const { clocks } = node.clock;
-  const moment: FolderMoment =
-    target.kind === 'undo' ? LATEST : { ...folderMomentOf(target), clocks };
-  const id = target.kind === 'undo' ? target.folder : await folderAt(parts, target.volume, moment);
+  const moment: MetadataMoment =
+    target.kind === 'undo' ? LATEST : { ...metadataMomentOf(target), clocks };
+  const id =
+    target.kind === 'undo' ? target.folder : await metadataAt(parts, target.volume, moment);
   const groups = await groupsOf(parts, target.volume);
-  const folder = groups.find((one) => one.id === id);
-  if (folder === undefined) throw new QuorliteError('not-kept', 'its history has expired');
-  await checkNotLost(parts.table, folder.id, moment);
-  const timeMs = Math.min(moment.clockMs, folder.endedMs ?? Infinity);
+  const metadata = groups.find((one) => one.id === id);
+  if (metadata === undefined) throw new QuorliteError('not-kept', 'its history has expired');
+  await checkNotLost(parts.table, metadata.id, moment);
+  const timeMs = Math.min(moment.clockMs, metadata.endedMs ?? Infinity);
   const read = async <T>(
     asking: AskingParts,
     group: PastRecord,
@@ -106,13 +107,13 @@ export async function folderFromHistory(
     checkWindow(parts, group, timeMs);
     return await withSource(asking, currentRecordOf(parts, group), use);
   };
-  const rebuilt = await read(parts, folder, (source) => {
+  const rebuilt = await read(parts, metadata, (source) => {
     if (target.kind === 'index') checkIndex(source, target.index);
-    return rebuildIn(parts, source, { ...moment, floor: folder.begins });
+    return rebuildIn(parts, source, { ...moment, floor: metadata.begins });
   });
   const time = target.kind === 'index' ? { ...moment, clockMs: rebuilt.point.clockMs } : moment;
   const kept = new Map(target.kind === 'undo' ? target.kept : []);
-  const filesFor: PastFolder['filesFor'] = (asking) => ({
+  const filesFor: PastMetadata['filesFor'] = (asking) => ({
     groups,
     blobs: node.blobs.ofVolume(target.volume),
     scan: (group, position, bounds) =>
@@ -124,7 +125,7 @@ export async function folderFromHistory(
     rebuild: (group, index) =>
       read(asking, group, (source) => rebuildIn(parts, source, { ...LATEST, index })),
   });
-  return { folder: { ...rebuilt, group: folder }, moment, filesFor };
+  return { metadata: { ...rebuilt, group: metadata }, moment, filesFor };
 }
 
 /** Returns the size of a SQLite file's state, without rebuilding it. @throws {QuorliteError} */
@@ -143,9 +144,9 @@ export function currentRecordOf({ agent }: Parts, group: PastRecord): PastRecord
   return { ...group, ...agent.catalog.retired.get(group.id), name: group.name };
 }
 
-/** Returns the group that had a volume's folder, or null if the catalog has forgotten it. */
-async function folderAt(parts: Parts, volume: string, moment: Moment): Promise<GroupId | null> {
-  const name = folderDatabaseOf(volume);
+/** Returns the group that had a volume's metadata, or null if the catalog has forgotten it. */
+async function metadataAt(parts: Parts, volume: string, moment: Moment): Promise<GroupId | null> {
+  const name = metadataDatabaseOf(volume);
   const timeline = await timelineOf(parts, name);
   const found =
     moment.index < Infinity ? timeline.resolve(name, moment) : timeline.holderAt(name, moment);

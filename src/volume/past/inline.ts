@@ -1,4 +1,4 @@
-/** Makes a copy of a folder's database whole: it gets the bytes of its extents as blocks. */
+/** Makes a copy of a metadata database whole: it gets the bytes of its extents as blocks. */
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import {
@@ -15,11 +15,11 @@ import { DROP_BLOBS } from '../tables/extents.ts';
 import {
   ADD_XATTRS,
   blockAt,
-  FOLDER_FORMAT,
-  PLAIN_FOLDER_FORMAT,
-} from '../tables/folder-schema.ts';
-import { ALL_EXTENTS, type FileExtent } from './folder-files.ts';
-import { FolderSql } from './folder-sql.ts';
+  METADATA_FORMAT,
+  PLAIN_METADATA_FORMAT,
+} from '../tables/metadata-schema.ts';
+import { ALL_EXTENTS, type FileExtent } from './metadata-files.ts';
+import { MetadataSql } from './metadata-sql.ts';
 
 const NEXT_EXTENTS = `${ALL_EXTENTS} WHERE (extent.ino, start) > (?, ?)
   ORDER BY extent.ino, start LIMIT 1000`;
@@ -32,9 +32,9 @@ const CHANGES = 'SELECT CAST(changes() AS TEXT)';
 
 /** @throws {QuorliteError} `too-large`, and what `blobs` throws. Both name the remedy */
 export async function inlineExtents(pages: PageFile, parts: InlineParts): Promise<void> {
-  using sql = new FolderSql(pages);
+  using sql = new MetadataSql(pages);
   const { run } = sql;
-  if (Number(run('SELECT CAST(format AS TEXT) FROM volume')) > FOLDER_FORMAT)
+  if (Number(run('SELECT CAST(format AS TEXT) FROM volume')) > METADATA_FORMAT)
     throw new QuorliteError('wrong-version', 'a newer release has written the volume');
   await inlinedBytesOf(pages, parts.pace);
   do {
@@ -46,13 +46,13 @@ export async function inlineExtents(pages: PageFile, parts: InlineParts): Promis
     throw cause instanceof QuorliteError ? notInlined(cause.code, cause.message) : cause;
   });
   for (const change of DROP_BLOBS) run(...change);
-  run(`UPDATE volume SET format = ${PLAIN_FOLDER_FORMAT}`);
+  run(`UPDATE volume SET format = ${PLAIN_METADATA_FORMAT}`);
   if (run("SELECT 'some' FROM xattr") === null) run('DROP TABLE xattr');
   else for (const change of ADD_XATTRS) run(...change);
   checkInlinedBytes(pages.pageCount * PAGE_BYTES);
 }
 
-async function writeBlocks(sql: FolderSql, { blobs, pace }: InlineParts): Promise<void> {
+async function writeBlocks(sql: MetadataSql, { blobs, pace }: InlineParts): Promise<void> {
   const statements = new BlockStatements();
   let after = [0n, 0n];
   for (;;) {

@@ -1,8 +1,8 @@
 /**
  * A restore keeps the databases that have had no commit since its moment. The application runs
- * while the others are copied, so it is shut out before the last check: a seal on each folder ends
- * its term and holds the next one up, and the next term's headers refuse late commits. An abort of
- * the folders' loads removes the seals.
+ * while the others are copied, so it is shut out before the last check: a seal on each metadata
+ * database ends its tenure and holds the next one up, and the next tenure's headers refuse late
+ * commits. An abort of the metadata databases' loads removes the seals.
  */
 
 import { QuorliteError } from '../../base/pure/errors.ts';
@@ -10,7 +10,7 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import { holdingOf } from '../../cluster/catalog/holdings.ts';
 import { MAIN } from '../../cluster/catalog/names.ts';
 import { type Catalog, isAligned } from '../../cluster/catalog/records.ts';
-import { READ_NEWEST_TERM, skipTerm } from '../../cluster/catalog/terms.ts';
+import { READ_NEWEST_TENURE, skipTenure } from '../../cluster/catalog/tenures.ts';
 import { seal } from '../../cluster/catalog/transitions.ts';
 import { volumeOf, volumeOfOperation } from '../../cluster/catalog/volume-rules.ts';
 import { HEADER_MS, type Parts, STEP_MS } from '../../cluster/control/parts.ts';
@@ -24,7 +24,7 @@ export type KeptDatabase = readonly [group: GroupId, index: Index];
 /** The application has changed a database that the attempt was going to keep. */
 export class KeptChanged extends Error {}
 
-/** The active node has this long to begin the next term itself, and so to stay the active one. */
+/** The active node has this long to begin the next tenure itself, and so to stay the active one. */
 const RESTART_MS = 5000;
 
 /** Returns the last entry of a database that has had no commit after the index, or else null. */
@@ -48,19 +48,19 @@ export async function keptIndexOf(
 }
 
 /**
- * Resolves when the `kept` databases cannot change until the staged `folderLoads` have ended.
+ * Resolves when the `kept` databases cannot change until the staged `metadataLoads` have ended.
  *
  * @throws {KeptChanged} if one of them has changed before
  */
 export async function freeze(
   parts: Parts,
   kept: readonly KeptDatabase[],
-  folderLoads: readonly string[],
+  metadataLoads: readonly string[],
 ): Promise<void> {
   if (kept.length === 0) return;
   // The first check spares the application a needless restart.
   await checkKept(parts, kept);
-  await shutOut(parts, folderLoads);
+  await shutOut(parts, metadataLoads);
   await checkKept(parts, kept);
 }
 
@@ -68,24 +68,31 @@ async function checkKept(parts: Parts, kept: readonly KeptDatabase[]): Promise<v
   for (const one of kept) if ((await keptIndexOf(parts, one)) === null) throw new KeptChanged();
 }
 
-async function shutOut(parts: Parts, folderLoads: readonly string[]): Promise<void> {
+async function shutOut(parts: Parts, metadataLoads: readonly string[]): Promise<void> {
   const { agent, table } = parts;
-  const { rows } = await table.change([...folderLoads.flatMap(seal), ...READ_NEWEST_TERM], STEP_MS);
+  const { rows } = await table.change(
+    [...metadataLoads.flatMap(seal), ...READ_NEWEST_TENURE],
+    STEP_MS,
+  );
   await agent.catchUp(STEP_MS);
-  for (const token of folderLoads) {
+  for (const token of metadataLoads) {
     const load = agent.catalog.operations.find((one) => one.token === token);
     const volume = load === undefined ? null : volumeOfOperation(agent.catalog, load);
     if (volume === null) throw moved();
-    await refuseTerms(parts, volume, Number(rows[0]?.['term']));
+    await refuseTenures(parts, volume, Number(rows[0]?.['term']));
   }
 }
 
-/** Resolves when the databases of a volume refuse all terms up to `number`. */
-async function refuseTerms({ agent, table }: Parts, volume: string, number: number): Promise<void> {
+/** Resolves when the databases of a volume refuse all tenures up to `number`. */
+async function refuseTenures(
+  { agent, table }: Parts,
+  volume: string,
+  number: number,
+): Promise<void> {
   const isLater = (catalog: Catalog): boolean => holdingOf(catalog, volume).term > number;
   await agent.until((now) => isLater(now) || holdingOf(now, volume).node === null, RESTART_MS);
   const { subject } = holdingOf(agent.catalog, volume);
-  if (!isLater(agent.catalog)) await table.change(skipTerm({ subject, number }), STEP_MS);
+  if (!isLater(agent.catalog)) await table.change(skipTenure({ subject, number }), STEP_MS);
   const isFenced = (catalog: Catalog): boolean =>
     isLater(catalog) &&
     catalog.unsettled

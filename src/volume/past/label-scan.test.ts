@@ -14,7 +14,7 @@ import { checkCertain } from './moment.ts';
 
 type Commit = readonly [label: string, clockMs: number, failure?: QuorliteError];
 
-/** Scans the commits of one database, for the folder's index 7 and the time 100. */
+/** Scans the commits of one database, for the metadata's index 7 and the time 100. */
 function scan(...commits: Commit[]): LabelledCommit[] {
   return scanFor({ ...LATEST, clockMs: 100 }, commits);
 }
@@ -35,7 +35,7 @@ function scanFor(moment: Moment, commits: readonly Commit[]): LabelledCommit[] {
     return { index: at + 1, data: encodeEntry({ ...fields, clockMs, replies }, NO_BODY) };
   });
   const block = encodeEntries(FIRST_STATE, { ...FIRST_STATE, index: entries.length }, entries);
-  const labels = new LabelScan(0, { folderIndex: 7, moment });
+  const labels = new LabelScan(0, { metadataIndex: 7, moment });
   for (const _ of labels.take(Buffer.concat([block].flat())));
   return labels.commits;
 }

@@ -5,7 +5,7 @@ import { type Moment, placeTime, provesWithin } from '../../database/history/mom
 import { decodeEntry } from '../../database/state/entry.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { type CommitLabel, labelOf } from '../tables/positions.ts';
-import type { FolderMoment } from './asked-moment.ts';
+import type { MetadataMoment } from './asked-moment.ts';
 
 /** A commit to a SQLite file's database. */
 export interface LabelledCommit extends CommitLabel {
@@ -21,9 +21,9 @@ export interface LabelledCommit extends CommitLabel {
 
 /** Which commits a scan looks for. */
 export interface ScanBounds {
-  /** The state of the folder's database. Commits after its next transaction are left out. */
-  readonly folderIndex: Index;
-  readonly moment: FolderMoment;
+  /** The state of the metadata database. Commits after its next transaction are left out. */
+  readonly metadataIndex: Index;
+  readonly moment: MetadataMoment;
 }
 
 /** Finds the commits that follow a database's position. It takes blocks as a `Replay` does. */
@@ -46,7 +46,7 @@ export class LabelScan {
 
   /** @throws {QuorliteError} `corrupt` */
   *take(block: Uint8Array): Generator<void> {
-    const { folderIndex, moment } = this.#bounds;
+    const { metadataIndex, moment } = this.#bounds;
     for (const { index, data } of entriesOf(block)) {
       if (index <= this.point.index || this.isDone) continue;
       const entry = decodeEntry(data);
@@ -61,7 +61,8 @@ export class LabelScan {
         if (place === 'before' || provesWithin({ previousMs, clockMs }, moment)) this.#endDoubt();
       this.#previousMs = clockMs;
       this.point = { index, clockMs };
-      this.isDone = place === 'after' || (label !== undefined && label.folderIndex > folderIndex);
+      this.isDone =
+        place === 'after' || (label !== undefined && label.metadataIndex > metadataIndex);
       yield;
       if (label === undefined) continue;
       const commit = { ...label, index, clockMs, isBeyond: this.isDone, followsGap: false };
@@ -77,6 +78,6 @@ export class LabelScan {
 }
 
 /** Whether a commit follows those that were asked for with a log index. */
-export function isPastCount({ number }: CommitLabel, { commits }: FolderMoment): boolean {
+export function isPastCount({ number }: CommitLabel, { commits }: MetadataMoment): boolean {
   return commits !== undefined && number >= commits;
 }

@@ -4,8 +4,8 @@ import { hasCode } from '../../base/pure/errors.ts';
 import type { VolumeBlobs } from '../../database/blobs/volume-blobs.ts';
 import type { Pace } from '../../database/history/pace.ts';
 import { type InodeNumber, ROOT } from '../core/protocol.ts';
-import { extentsIn } from './folder-files.ts';
-import { type FolderPages, withFolderSql } from './folder-sql.ts';
+import { extentsIn } from './metadata-files.ts';
+import { type MetadataPages, withMetadataSql } from './metadata-sql.ts';
 
 /** How many lost files the answer to a request names. */
 export const NAMED_FILES_MAX = 100;
@@ -28,25 +28,25 @@ export function isUnreadable(error: unknown): boolean {
 }
 
 /**
- * Declares the missing blobs of a folder lost, so that the nodes can take the folder without them.
- * Returns a warning for each file that is known to be lost.
+ * Declares the missing blobs of a metadata database lost, so that the nodes can take the metadata
+ * without them. Returns a warning for each file that is known to be lost.
  *
  * @throws {QuorliteError} `unavailable` if a node that does not answer may have such a blob
  */
 export async function settleLostFiles(
-  folder: FolderPages,
+  metadata: MetadataPages,
   blobs: VolumeBlobs,
   pace: Pace,
 ): Promise<string[]> {
   const lost = new Set<InodeNumber>();
-  for (const { ino, ref } of extentsIn(folder, [])) {
+  for (const { ino, ref } of extentsIn(metadata, [])) {
     const isDoubtful = !blobs.has(ref) || (blobs.lost.has(ref.id) && !lost.has(ino));
     if (isDoubtful && !(await blobs.verify(ref, pace))) lost.add(ino);
     if (pace.isDue) await pace.pause();
   }
   if (lost.size === 0) return [];
   // A file that was deleted while it was open has no path.
-  const paths = withFolderSql(folder, (run) =>
+  const paths = withMetadataSql(metadata, (run) =>
     [...lost].slice(0, NAMED_FILES_MAX).flatMap((ino) => run(PATH, BigInt(ino)) ?? []),
   );
   const warnings = paths.map((hex) => {

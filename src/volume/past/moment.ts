@@ -1,6 +1,6 @@
 /**
  * Finds the states that all databases of a volume had at one moment, in a node's history or in an
- * archive. A state of the folder's database names the others and their positions. The labelled
+ * archive. A state of the metadata database names the others and their positions. The labelled
  * commits after those are added up to the time, as far as they are complete (`cut.ts`). So stamps
  * decide only which moment it is, and never whether it is one.
  */
@@ -17,10 +17,10 @@ import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts
 import type { DatabaseToken } from '../core/protocol.ts';
 import type { BlobReader } from '../tables/extent-contents.ts';
 import type { VolumePath } from '../tables/volume-path.ts';
-import type { FolderMoment } from './asked-moment.ts';
+import type { MetadataMoment } from './asked-moment.ts';
 import { type Cut, latestCut, type Scanned, type ScannedFile } from './cut.ts';
-import { filesIn, type FolderFile } from './folder-files.ts';
 import type { LabelledCommit, ScanBounds } from './label-scan.ts';
+import { filesIn, type MetadataFile } from './metadata-files.ts';
 
 /** A group that is or was a database of a volume. */
 export interface PastGroup extends Pick<Holder, 'name' | 'namedMs' | 'endedMs' | 'begins'> {
@@ -47,11 +47,11 @@ export interface FileState<G> {
   readonly index: Index;
 }
 
-/** A volume at one moment. Disposing it deletes the folder's pages. */
+/** A volume at one moment. Disposing it deletes the metadata's pages. */
 export interface VolumeMoment<G> extends Disposable {
   /** The latest stamp of what it includes. */
   readonly clockMs: number;
-  readonly folder: RebuiltPages & { readonly group: G };
+  readonly metadata: RebuiltPages & { readonly group: G };
   /** The part of the volume that was asked for. `files` has only the SQLite files in it. */
   readonly only: VolumePath;
   /** Why the moment may be earlier than the one that was asked for, or null. */
@@ -63,17 +63,17 @@ export interface VolumeMoment<G> extends Disposable {
 
 /** What is looked for. */
 export interface MomentGoal {
-  readonly moment: FolderMoment;
+  readonly moment: MetadataMoment;
   readonly only: VolumePath;
-  /** Whether an operator's loads count although the folder has no position in them yet. */
+  /** Whether an operator's loads count although the metadata has no position in them yet. */
   readonly takesLoads: boolean;
   /** Whether the moment leaves out a SQLite file whose history is damaged, instead of failing. */
   readonly omitsDamaged?: boolean;
 }
 
-type FilesGoal = Omit<MomentGoal, 'only'> & { readonly files: readonly FolderFile[] };
+type FilesGoal = Omit<MomentGoal, 'only'> & { readonly files: readonly MetadataFile[] };
 
-/** A state of the folder names a state of a SQLite file that is not kept. */
+/** A state of the metadata names a state of a SQLite file that is not kept. */
 export class MissingState extends QuorliteError {
   readonly token: DatabaseToken;
   readonly position: Index;
@@ -89,28 +89,28 @@ export class MissingState extends QuorliteError {
 }
 
 /** A SQLite file, and what is kept of it. */
-interface PastFile<G> extends FolderFile, Scanned {
+interface PastFile<G> extends MetadataFile, Scanned {
   readonly position: Index;
   readonly group: G | undefined;
 }
 
 /**
- * Completes a state of the folder, and takes over its pages.
+ * Completes a state of the metadata, and takes over its pages.
  *
  * @throws {QuorliteError} `not-kept`, `corrupt`, `invalid-request`, `wrong-version`
  */
 export async function findMoment<G extends PastGroup>(
-  folder: VolumeMoment<G>['folder'],
+  metadata: VolumeMoment<G>['metadata'],
   past: PastFiles<G>,
   goal: MomentGoal,
 ): Promise<VolumeMoment<G>> {
-  const dispose = (): void => folder.pages[Symbol.dispose]();
+  const dispose = (): void => metadata.pages[Symbol.dispose]();
   try {
-    const files = filesIn(folder.pages, goal.only);
+    const files = filesIn(metadata.pages, goal.only);
     if (files === null) throw notMovedIn();
     return {
-      ...(await findFiles(folder, past, { ...goal, files })),
-      folder,
+      ...(await findFiles(metadata, past, { ...goal, files })),
+      metadata,
       only: goal.only,
       blobs: past.blobs,
       rebuild: ({ group, index }) => past.rebuild(group, index),
@@ -122,58 +122,58 @@ export async function findMoment<G extends PastGroup>(
   }
 }
 
-/** Finds the states of the wanted files of a folder. @throws as `findMoment` */
+/** Finds the states of the wanted files of a metadata database. @throws as `findMoment` */
 export async function findFiles<G extends PastGroup>(
-  folder: VolumeMoment<G>['folder'],
+  metadata: VolumeMoment<G>['metadata'],
   past: PastFiles<G>,
   goal: FilesGoal,
 ): Promise<Pick<VolumeMoment<G>, 'clockMs' | 'lack' | 'files'>> {
-  const scanned = await scanFiles(folder, past, goal);
+  const scanned = await scanFiles(metadata, past, goal);
   const wanted = scanned.filter(({ isWanted }) => isWanted);
   const cut = latestCut(scanned);
   if (cut === null) {
     const missing = wanted.find(({ index }) => index === null);
     throw new MissingState(must(missing, () => 'All positions are kept, and no cut is'));
   }
-  checkCertain(cut, folder.point.index);
+  checkCertain(cut, metadata.point.index);
   const indexes = new Map(cut.included.map(({ file, index }) => [file, index]));
   const stateOf = (file: PastFile<G>): FileState<G> => ({
     group: must(file.group, () => `${file.name} has no group`),
     index: must(indexes.get(file) ?? file.index, () => `${file.name} has no state`),
   });
   return {
-    clockMs: cut.included.reduce((ms, one) => Math.max(ms, one.clockMs), folder.point.clockMs),
+    clockMs: cut.included.reduce((ms, one) => Math.max(ms, one.clockMs), metadata.point.clockMs),
     lack: lackOf(wanted, cut, goal.moment),
     files: new Map(wanted.map((file) => [file.token, stateOf(file)])),
   };
 }
 
 /** @throws {QuorliteError} `invalid-request` if the time may also stand for an earlier cut */
-export function checkCertain({ included }: Cut<ScannedFile>, folderIndex: Index): void {
+export function checkCertain({ included }: Cut<ScannedFile>, metadataIndex: Index): void {
   const certain = included.findLastIndex(({ isDoubtful }) => isDoubtful !== true) + 1;
   const doubtful = included.slice(certain).filter(({ file }) => file.isWanted);
   const [first] = doubtful;
   const last = doubtful.at(-1);
   if (first === undefined || last === undefined) return;
-  throw doubtfulTime(`${folderIndex}.${first.number}`, `${folderIndex}.${last.number + 1}`);
+  throw doubtfulTime(`${metadataIndex}.${first.number}`, `${metadataIndex}.${last.number + 1}`);
 }
 
 async function scanFiles<G extends PastGroup>(
-  folder: VolumeMoment<G>['folder'],
+  metadata: VolumeMoment<G>['metadata'],
   past: PastFiles<G>,
   { moment, files, takesLoads, omitsDamaged }: FilesGoal,
 ): Promise<PastFile<G>[]> {
   const groups = Map.groupBy(past.groups, ({ settings }) => settings.volume);
-  const bounds = { folderIndex: folder.point.index, moment };
+  const bounds = { metadataIndex: metadata.point.index, moment };
   // The other files' commits only help to put those of several wanted files in order.
   const scansAll = files.filter(({ isWanted }) => isWanted).length > 1;
-  const isLoaded = (group: G): boolean => takesLoads && wasLoaded(group, folder.group, moment);
+  const isLoaded = (group: G): boolean => takesLoads && wasLoaded(group, metadata.group, moment);
   const scanned: PastFile<G>[] = [];
   for (const file of files) {
     const { token, position } = file;
     let { isWanted } = file;
     if (position === null) throw notMovedIn();
-    const group = (groups.get(`${folder.group.settings.volume}/${token}`) ?? [])
+    const group = (groups.get(`${metadata.group.settings.volume}/${token}`) ?? [])
       .toSorted((a, b) => a.begins - b.begins)
       .findLast((one) => one.begins <= position || isLoaded(one));
     let found = nothingKept('no database is kept');
@@ -189,7 +189,7 @@ async function scanFiles<G extends PastGroup>(
   return scanned;
 }
 
-function afterFailedScan({ name, isWanted }: FolderFile, cause: unknown): Scanned {
+function afterFailedScan({ name, isWanted }: MetadataFile, cause: unknown): Scanned {
   if (!(cause instanceof QuorliteError)) throw cause;
   if (!isWanted && ['not-kept', 'corrupt'].includes(cause.code)) return nothingKept(cause.message);
   throw new QuorliteError(cause.code, about(name, cause.message), { cause });
@@ -219,19 +219,19 @@ function about(name: string, text: string): string {
 }
 
 /**
- * Whether a group has replaced a file's content by the moment, although no term has stored its
- * position yet. Those that a restore of the volume makes are named after the folder has ended.
+ * Whether a group has replaced a file's content by the moment, although no tenure has stored its
+ * position yet. Those that a restore of the volume makes are named after the metadata has ended.
  */
 function wasLoaded(
   { namedMs, begins, settings }: PastGroup,
-  folder: PastGroup,
+  metadata: PastGroup,
   moment: Moment,
 ): boolean {
-  // A log index has no time, and means the positions that the folder has stored.
+  // A log index has no time, and means the positions that the metadata has stored.
   if (moment.index < Infinity) return false;
   // The application's own load is one of its transactions, and counts only by its position.
   if (settings.volumeLoad === begins) return false;
-  if (namedMs === null || namedMs >= (folder.endedMs ?? Infinity)) return false;
+  if (namedMs === null || namedMs >= (metadata.endedMs ?? Infinity)) return false;
   return placeTime(namedMs, moment) === 'before';
 }
 

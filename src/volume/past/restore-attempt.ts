@@ -10,10 +10,10 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
 import { markHandled } from '../../base/system/failures.ts';
 import type { Change } from '../../cluster/catalog/ask.ts';
-import { folderDatabaseOf, MAIN } from '../../cluster/catalog/names.ts';
+import { MAIN, metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import type { Catalog, DatabaseRecord } from '../../cluster/catalog/records.ts';
 import { begin, decide } from '../../cluster/catalog/transitions.ts';
-import { droppedFoldersIn, volumeOfOperation } from '../../cluster/catalog/volume-rules.ts';
+import { droppedMetadataIn, volumeOfOperation } from '../../cluster/catalog/volume-rules.ts';
 import type { CopyRoom } from '../../cluster/control/copy-room.ts';
 import type { StagedOperation } from '../../cluster/control/operations.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
@@ -31,7 +31,6 @@ import type { Index } from '../../replication/raft/entry.ts';
 import { type DatabaseToken, PAGE_BYTES } from '../core/protocol.ts';
 import { interimName, recordsOf } from '../tables/databases.ts';
 import { storePositions } from '../tables/positions.ts';
-import { withFolderSql } from './folder-sql.ts';
 import {
   momentFromHistory,
   pageCountOf,
@@ -40,6 +39,7 @@ import {
 } from './from-history.ts';
 import { freeze, KeptChanged, type KeptDatabase, keptIndexOf } from './kept-databases.ts';
 import { settleLostFiles } from './lost-files.ts';
+import { withMetadataSql } from './metadata-sql.ts';
 import type { RebuiltPages, VolumeMoment } from './moment.ts';
 import { confirmRestore, type RestoredVolumes, type RestorePlan } from './restore-rows.ts';
 import { reserveUndos } from './undo-reserve.ts';
@@ -86,8 +86,8 @@ class RestoreAttempt {
   readonly #replaced = new Set<GroupId>();
   /** The groups that stay as they are. */
   readonly #kept = new Map<GroupId, Index>();
-  /** The operations that replace the folders. */
-  readonly #folderLoads: string[] = [];
+  /** The operations that replace the metadata databases. */
+  readonly #metadataLoads: string[] = [];
   /** Each settles when its operation has ended, or is aborted. */
   readonly #publishing: Promise<unknown>[] = [];
   readonly #decision = Promise.withResolvers<void>();
@@ -112,7 +112,7 @@ class RestoreAttempt {
       const volumes: RestoredVolumes['volumes'][number][] = [];
       for (const target of this.#plan.targets) volumes.push(await this.#stageVolume(target));
       await room.confirm();
-      await freeze(this.#parts, [...this.#kept], this.#folderLoads);
+      await freeze(this.#parts, [...this.#kept], this.#metadataLoads);
       for (let left = DECISIONS_MAX; !(await this.#decide(volumes));)
         if (--left === 0) throw moved();
       this.#decision.resolve();
@@ -128,10 +128,10 @@ class RestoreAttempt {
     const { volume } = target;
     using moment = await momentFromHistory(this.#parts, target, { only: [], omitsDamaged: false });
     const { isUndrop = false } = this.#plan;
-    const name = folderDatabaseOf(volume);
-    if (isUndrop) this.#checkStillDropped(moment.folder.group);
-    const record = isUndrop ? moment.folder.group : this.#parts.operations.get(name).record;
-    if (record.lineage !== moment.folder.group.lineage)
+    const name = metadataDatabaseOf(volume);
+    if (isUndrop) this.#checkStillDropped(moment.metadata.group);
+    const record = isUndrop ? moment.metadata.group : this.#parts.operations.get(name).record;
+    if (record.lineage !== moment.metadata.group.lineage)
       throw new QuorliteError('not-kept', 'another volume had the name then. Export that instead');
     const kept: KeptDatabase[] = [];
     const statements: Change[] = [];
@@ -160,27 +160,29 @@ class RestoreAttempt {
       statements.push(storePositions([[token, begins]]));
       statements.push([KEEP_JOURNALS, token, BigInt(group.id), BigInt(made), isFirst]);
     }
-    withFolderSql(moment.folder.pages, (run) => {
+    withMetadataSql(moment.metadata.pages, (run) => {
       for (const statement of statements) run(...statement);
     });
-    const place = isUndrop ? this.#revivalOf(name, record, moment.folder) : this.#inPlaceOf(record);
-    const load = await this.#stage(moment.folder, place);
-    this.#folderLoads.push(load.token);
+    const place = isUndrop
+      ? this.#revivalOf(name, record, moment.metadata)
+      : this.#inPlaceOf(record);
+    const load = await this.#stage(moment.metadata, place);
+    this.#metadataLoads.push(load.token);
     return { volume, time: timeText(moment.clockMs), replaced: record.id, kept };
   }
 
-  async #requireRoom({ folder, files }: VolumeMoment<PastRecord>): Promise<void> {
-    let { pageCount } = folder.pages;
+  async #requireRoom({ metadata, files }: VolumeMoment<PastRecord>): Promise<void> {
+    let { pageCount } = metadata.pages;
     for (const file of files.values())
       if (!this.#kept.has(file.group.id)) pageCount += await pageCountOf(this.#parts, file);
     this.#bytes += pageCount * PAGE_BYTES;
     await this.#room.require({ bytes: this.#bytes, extraBytes: 0 });
   }
 
-  async #noteLosses(volume: string, { folder }: VolumeMoment<PastRecord>): Promise<void> {
+  async #noteLosses(volume: string, { metadata }: VolumeMoment<PastRecord>): Promise<void> {
     const { node, clock, scope } = this.#parts;
     const pace = new Pace(clock, scope.signal);
-    const losses = await settleLostFiles(folder.pages, node.blobs.ofVolume(volume), pace);
+    const losses = await settleLostFiles(metadata.pages, node.blobs.ofVolume(volume), pace);
     this.#losses.push(...losses.map((text) => `In the volume ${volume}, ${text}`));
   }
 
@@ -188,7 +190,7 @@ class RestoreAttempt {
   #checkStillDropped({ id, name }: PastRecord): void {
     const { agent, operations } = this.#parts;
     operations.keepFree(name);
-    if (droppedFoldersIn(agent.catalog).some((one) => one.id === id)) return;
+    if (droppedMetadataIn(agent.catalog).some((one) => one.id === id)) return;
     throw new QuorliteError('invalid-request', 'that drop was undone already');
   }
 
@@ -201,7 +203,7 @@ class RestoreAttempt {
   }
 
   /**
-   * A running application may take a file's own name by the time of the decision. The next term
+   * A running application may take a file's own name by the time of the decision. The next tenure
    * gives each database the name of its path.
    */
   #freeNameOf(token: DatabaseToken, { name }: PastRecord): string {
@@ -279,8 +281,8 @@ class RestoreAttempt {
   async #reserveUndos(volume: string): Promise<string[]> {
     const { agent, operations } = this.#parts;
     if (this.#plan.isUndrop === true) return [];
-    const folder = operations.get(folderDatabaseOf(volume)).record;
-    const all = [folder, ...recordsOf(agent.catalog, volume).values()];
+    const metadata = operations.get(metadataDatabaseOf(volume)).record;
+    const all = [metadata, ...recordsOf(agent.catalog, volume).values()];
     const replaced = all.filter(({ id }) => !this.#kept.has(id));
     return await reserveUndos(this.#parts, replaced, this.#plan.isForced);
   }

@@ -26,7 +26,7 @@ export interface RestoredVolumes {
     readonly volume: string;
     /** The time of the state that it has now, in RFC 3339. */
     readonly time: string;
-    /** The group that had its folder before. */
+    /** The group that had its metadata before. */
     readonly replaced: GroupId;
     /** Release 0.5 has replaced all databases, and has not written this. */
     readonly kept?: readonly KeptDatabase[];

@@ -79,9 +79,9 @@ export class VolumeRestores {
     throw new QuorliteError('invalid-request', `${text}. Name one volume with --volume`);
   }
 
-  /** Brings back the dropped volume whose last `folder` that was. @throws as `restore` */
-  async undrop(volume: string, folder: GroupId): Promise<RestoredVolumes> {
-    const targets = [{ kind: 'undo', volume, folder } as const];
+  /** Brings back the dropped volume whose last `metadata` that was. @throws as `restore` */
+  async undrop(volume: string, metadata: GroupId): Promise<RestoredVolumes> {
+    const targets = [{ kind: 'undo', volume, folder: metadata } as const];
     const plan = { targets, isForced: false, attached: volume, isUndrop: true } as const;
     return await this.#run(hexadecimal(this.#parts.random, 32), plan);
   }

@@ -8,17 +8,17 @@ import type { PageFile } from '../../database/history/page-file.ts';
 import { isFilled } from '../../sqlite/pages/first-page.ts';
 import { type DatabaseToken, type InodeNumber, PAGE_BYTES, PIECE_BYTES } from '../core/protocol.ts';
 import { type BlobReader, contentsOf } from '../tables/extent-contents.ts';
-import { extentsIn, type FileExtent } from './folder-files.ts';
-import type { FolderPages } from './folder-sql.ts';
 import { isUnreadable } from './lost-files.ts';
+import { extentsIn, type FileExtent } from './metadata-files.ts';
+import type { MetadataPages } from './metadata-sql.ts';
 import type { VolumeMoment } from './moment.ts';
 
 /** Begins a part of a snapshot, as JSON after its length. The pages of each database follow. */
 export interface SnapshotManifest {
   readonly version: number;
-  /** The folder's database has the empty token. */
+  /** The metadata database has the empty token. */
   readonly databases: readonly { readonly token: DatabaseToken; readonly bytes: number }[];
-  /** Only in parts that follow the folder's database, file by file. */
+  /** Only in parts that follow the metadata database, file by file. */
   readonly content?: SnapshotContent;
   readonly isLast: boolean;
 }
@@ -55,8 +55,8 @@ export function isWhole({ token, pageCount, read }: SnapshotDatabase): boolean {
   return token === '' || (pageCount > 0 && isFilled(read(1, 1)));
 }
 
-/** Lets SQL read a folder's database. */
-export function folderPagesOf({ pageCount, read }: SnapshotDatabase): FolderPages {
+/** Lets SQL read a metadata database. */
+export function metadataPagesOf({ pageCount, read }: SnapshotDatabase): MetadataPages {
   return {
     pageCount,
     view: (page) => Buffer.from(read(page, 1)),
@@ -80,8 +80,8 @@ export async function* piecesOfMoment<G>(moment: VolumeMoment<G>): AsyncIterable
     using pages = rebuilt.pages;
     yield* piecesOf([databaseOf(token, pages)], false);
   }
-  yield* piecesOf([databaseOf('', moment.folder.pages)], false);
-  yield* piecesOfExtents(extentsIn(moment.folder.pages, moment.only), moment.blobs);
+  yield* piecesOf([databaseOf('', moment.metadata.pages)], false);
+  yield* piecesOfExtents(extentsIn(moment.metadata.pages, moment.only), moment.blobs);
 }
 
 /** Yields the last parts of a snapshot. A file that cannot be read holds up no other. */

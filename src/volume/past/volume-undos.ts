@@ -12,37 +12,43 @@ import type { LoadParts } from '../../cluster/history/publish.ts';
 import { bestStandings, TELL_MS } from '../../cluster/history/undos.ts';
 import type { Standing } from '../../database/history/store.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
-import { filesIn } from './folder-files.ts';
+import { filesIn } from './metadata-files.ts';
 
-/** Asks and answers for the groups of folders that have ended. */
+/** Asks and answers for the groups of metadata databases that have ended. */
 export class VolumeUndos {
   readonly #parts: LoadParts;
   readonly #peers: Peers<readonly GroupId[]>;
-  /** The groups of the SQLite files in a folder's last state. Null stands for a forgotten one. */
+  /**
+   * The groups of the SQLite files in a metadata database's last state. Null stands for a forgotten
+   * one.
+   */
   readonly #files = new WeakMap<DatabaseRecord, readonly (GroupId | null)[]>();
 
   constructor(parts: LoadParts) {
     this.#parts = parts;
-    this.#peers = new Peers(parts.node, TOPIC.volumeUndos, async (folders) =>
-      encodeText(JSON.stringify(await this.#standingsHere(folders))),
+    this.#peers = new Peers(parts.node, TOPIC.volumeUndos, async (metadataRecords) =>
+      encodeText(JSON.stringify(await this.#standingsHere(metadataRecords))),
     );
   }
 
   /** Returns the best that any node has of each volume. A node that does not answer may have it. */
-  async standingsOf(folders: readonly GroupId[]): Promise<Map<GroupId, Standing>> {
-    return await bestStandings(folders, await this.#standingsHere(folders), (open) =>
-      this.#peers.others.map((id) =>
-        this.#peers
-          .ask(id, open, { timeoutMs: TELL_MS })
-          .then((answer) => JSON.parse(decodeText(answer)) as Standing[])
-          .catch(nullIf((error) => error instanceof QuorliteError)),
-      ),
+  async standingsOf(metadataRecords: readonly GroupId[]): Promise<Map<GroupId, Standing>> {
+    return await bestStandings(
+      metadataRecords,
+      await this.#standingsHere(metadataRecords),
+      (open) =>
+        this.#peers.others.map((id) =>
+          this.#peers
+            .ask(id, open, { timeoutMs: TELL_MS })
+            .then((answer) => JSON.parse(decodeText(answer)) as Standing[])
+            .catch(nullIf((error) => error instanceof QuorliteError)),
+        ),
     );
   }
 
-  async #standingsHere(folders: readonly GroupId[]): Promise<Standing[]> {
+  async #standingsHere(metadataRecords: readonly GroupId[]): Promise<Standing[]> {
     const standings: Standing[] = [];
-    for (const id of folders) {
+    for (const id of metadataRecords) {
       const standing = await this.#standingOf(id).catch(this.#parts.scope.tolerate(isOperational));
       standings.push(standing ?? 'kept');
     }
@@ -51,11 +57,11 @@ export class VolumeUndos {
 
   async #standingOf(id: GroupId): Promise<Standing> {
     const { agent, node, undos } = this.#parts;
-    const folder = agent.catalog.retired.get(id);
+    const metadata = agent.catalog.retired.get(id);
     if (node.isWitness) return 'none';
-    if (folder === undefined || node.opened.disks.problem !== null) return 'kept';
+    if (metadata === undefined || node.opened.disks.problem !== null) return 'kept';
     let worst = await undos.standingHere(id);
-    for (const group of worst === 'none' ? [] : await this.#filesOf(folder)) {
+    for (const group of worst === 'none' ? [] : await this.#filesOf(metadata)) {
       if (group === null) return 'none';
       // A restore leaves an unchanged database alone.
       const standing = agent.catalog.databases.has(group)
@@ -67,22 +73,22 @@ export class VolumeUndos {
     return worst;
   }
 
-  async #filesOf(folder: DatabaseRecord): Promise<readonly (GroupId | null)[]> {
-    const known = this.#files.get(folder);
+  async #filesOf(metadata: DatabaseRecord): Promise<readonly (GroupId | null)[]> {
+    const known = this.#files.get(metadata);
     if (known !== undefined) return known;
     const groups: (GroupId | null)[] = [];
-    await readEndedStates(this.#parts, folder, (pages) => {
+    await readEndedStates(this.#parts, metadata, (pages) => {
       const all = holdersIn(this.#parts.agent.catalog).toSorted((a, b) => a.begins - b.begins);
       const byFile = Map.groupBy(all, ({ settings }) => settings.volume);
       for (const { token, position } of filesIn(pages, []) ?? []) {
-        const candidates = byFile.get(`${folder.settings.volume}/${token}`);
+        const candidates = byFile.get(`${metadata.settings.volume}/${token}`);
         groups.push(
           candidates?.findLast(({ begins }) => begins <= (position ?? Infinity))?.id ?? null,
         );
       }
       return Promise.resolve();
     });
-    this.#files.set(folder, groups);
+    this.#files.set(metadata, groups);
     return groups;
   }
 }

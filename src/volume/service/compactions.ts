@@ -8,7 +8,7 @@ import { TOPIC } from '../../replication/replica/topics.ts';
 import type { CompactionProgress } from '../store/space/compaction.ts';
 import type { VolumeStore } from '../store/store.ts';
 import { checkVolume } from '../tables/databases.ts';
-import type { Attachments } from './terms/attachments.ts';
+import type { Attachments } from './tenures/attachments.ts';
 
 /** A step may end with `VACUUM`, and wait for an election before that. */
 const STEP_MS = 90_000;
@@ -29,7 +29,7 @@ export class VolumeCompactions {
     );
   }
 
-  /** See `FolderCompaction.advance`. @throws {QuorliteError} */
+  /** See `MetadataCompaction.advance`. @throws {QuorliteError} */
   async advance(volume: string): Promise<CompactionProgress> {
     const { agent, node } = this.#parts;
     checkVolume(agent, volume);

@@ -5,7 +5,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
 import { extendedMs } from '../../base/pure/silence.ts';
 import { nullIf } from '../../base/system/failures.ts';
-import { folderDatabaseOf } from '../../cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
 import { Peers } from '../../cluster/control/peers.ts';
 import { timeText } from '../../database/history/moment.ts';
@@ -76,7 +76,7 @@ export class VolumeReports {
   readonly #parts: VolumeParts;
   readonly #sources: ReportSources;
   readonly #peers: Peers<null>;
-  /** What free volumes hold. Each term and each restore gives the folder another record. */
+  /** What free volumes hold. Each tenure and each restore gives the metadata another record. */
   readonly #usages = new WeakMap<DatabaseRecord, ResourceAmounts>();
 
   constructor(parts: VolumeParts, sources: ReportSources) {
@@ -134,7 +134,7 @@ export class VolumeReports {
   }
 
   async #statusOf(entry: VolumeEntry, reports: readonly NodeVolumeReport[]): Promise<VolumeStatus> {
-    // A node that is cut off may still have the mount of an earlier term.
+    // A node that is cut off may still have the mount of an earlier tenure.
     const { node, limits, activity, room } = reports.reduce((newest, one) =>
       (one.activity?.term ?? 0) > (newest.activity?.term ?? 0) ? one : newest,
     );
@@ -153,12 +153,12 @@ export class VolumeReports {
 
   /** Reading wakes a database and visits all files, so a free volume is read once. */
   async #usageOf({ volume, state }: VolumeEntry): Promise<ResourceAmounts | null> {
-    const folder = this.#parts.agent.named.get(folderDatabaseOf(volume))?.record;
-    if (folder === undefined) return null;
+    const metadata = this.#parts.agent.named.get(metadataDatabaseOf(volume))?.record;
+    if (metadata === undefined) return null;
     const usage =
-      this.#usages.get(folder) ??
+      this.#usages.get(metadata) ??
       (await this.#sources.readUsage(volume, ANSWER_MS).catch(nullIf(isRefusal)));
-    if (usage !== null && state === 'free') this.#usages.set(folder, usage);
+    if (usage !== null && state === 'free') this.#usages.set(metadata, usage);
     return usage;
   }
 }

@@ -11,10 +11,10 @@ import { hasCode, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { isOperational } from '../../base/system/failures.ts';
 import { holdingOf } from '../../cluster/catalog/holdings.ts';
-import { folderDatabaseOf } from '../../cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
 import { Peers } from '../../cluster/control/peers.ts';
-import { Term } from '../../cluster/control/term.ts';
+import { Tenure } from '../../cluster/control/tenure.ts';
 import { Admission } from '../../cluster/history/admission.ts';
 import type { BlobPin } from '../../database/blobs/pins.ts';
 import { Pace } from '../../database/history/pace.ts';
@@ -24,12 +24,12 @@ import { TOPIC } from '../../replication/replica/topics.ts';
 import { DamagedPage } from '../../sqlite/pages/base-file.ts';
 import type { DatabaseToken } from '../core/protocol.ts';
 import { askedText, parseAskedMoment } from '../past/asked-moment.ts';
-import { blobsIn, extentsIn, filesIn } from '../past/folder-files.ts';
-import type { FolderPages } from '../past/folder-sql.ts';
 import { momentFromHistory, type PastRecord, type VolumeTarget } from '../past/from-history.ts';
+import { blobsIn, extentsIn, filesIn } from '../past/metadata-files.ts';
+import type { MetadataPages } from '../past/metadata-sql.ts';
 import type { VolumeMoment } from '../past/moment.ts';
 import {
-  folderPagesOf,
+  metadataPagesOf,
   pagesOf,
   piecesOf,
   piecesOfExtents,
@@ -177,7 +177,7 @@ export class VolumeSnapshots {
    */
   async #prepare({ pin, pinned, image }: WideSnapshot, only: VolumePath): Promise<GroupId | null> {
     const pace = new Pace(this.#parts.clock, this.#parts.scope.signal);
-    await pin.keepOnly(blobsIn(image.folder, only), pace);
+    await pin.keepOnly(blobsIn(image.metadata, only), pace);
     for (const one of wantedOf(pinned, only).slice(1))
       try {
         for (const _ of pagesOf(databaseOf(one))) if (pace.isDue) await pace.pause();
@@ -194,12 +194,12 @@ export class VolumeSnapshots {
 
   async #attempt(volume: string, { only, lost }: SnapshotPart): Promise<WideSnapshot | null> {
     const names = await this.#namesOf(volume);
-    const term = new Term(this.#parts, 0);
+    const tenure = new Tenure(this.#parts, 0);
     const readable = names.filter(([, , group]) => !lost.has(group));
     const pinned = readable.map(([token, name, group]) => ({
       token,
       group,
-      connection: term.connect(name, () => {}),
+      connection: tenure.connect(name, () => {}),
       pageCount: 0,
     }));
     const blobs = this.#parts.node.blobs.ofVolume(volume);
@@ -230,8 +230,8 @@ export class VolumeSnapshots {
     await agent.catchUp(STEP_MS);
     await whenSwitched(this.#parts, volume);
     checkVolume(agent, volume);
-    const folder = operations.get(folderDatabaseOf(volume)).record;
-    const records = [['', folder] as const, ...recordsOf(agent.catalog, volume)];
+    const metadata = operations.get(metadataDatabaseOf(volume)).record;
+    const records = [['', metadata] as const, ...recordsOf(agent.catalog, volume)];
     return records.map(([token, { name, id }]) => [token, String(name), id]);
   }
 
@@ -239,7 +239,7 @@ export class VolumeSnapshots {
     const { agent, node, scope } = this.#parts;
     const holder = holdingOf(agent.catalog, pause.volume).node;
     if (holder === node.id) await this.#onPause(pause);
-    // A node that does not answer is about to lose its term.
+    // A node that does not answer is about to lose its tenure.
     else if (holder !== null)
       await this.#peers
         .ask(holder, pause, { timeoutMs: PAUSE_MS })
@@ -263,24 +263,24 @@ async function renew(pinned: readonly Pinned[]): Promise<boolean> {
   return isSame;
 }
 
-/** Yields the folder's database, which is the first, and the files under a path. */
+/** Yields the metadata database, which is the first, and the files under a path. */
 async function* piecesUnder(
   only: VolumePath,
   pinned: readonly Pinned[],
   blobs: BlobReader,
 ): AsyncIterable<Uint8Array> {
-  const folder = folderOf(pinned);
+  const metadata = metadataOf(pinned);
   const wanted = wantedOf(pinned, only);
   for (const one of pinned) if (!wanted.includes(one)) one.connection.release();
   yield* piecesOf(wanted.map(databaseOf), false);
   // The contents may take hours, and a snapshot keeps old pages.
   for (const { connection } of pinned.slice(1)) connection.release();
-  yield* piecesOfExtents(extentsIn(folder, only), blobs);
+  yield* piecesOfExtents(extentsIn(metadata, only), blobs);
 }
 
-/** Returns the folder's database, and those of the files under a path. */
+/** Returns the metadata database, and those of the files under a path. */
 function wantedOf(pinned: readonly Pinned[], only: VolumePath): Pinned[] {
-  const files = only.length === 0 ? null : filesIn(folderOf(pinned), only);
+  const files = only.length === 0 ? null : filesIn(metadataOf(pinned), only);
   const unwanted = new Set(files?.filter(({ isWanted }) => !isWanted).map(({ token }) => token));
   return pinned.filter(({ token }) => !unwanted.has(token));
 }
@@ -293,11 +293,11 @@ function imageOfPinned(pinned: readonly Pinned[], blobs: BlobReader): VolumeImag
     );
   };
   const filePages = pinned.slice(1).reduce((sum, { pageCount }) => sum + pageCount, 0);
-  return { folder: folderOf(pinned), filePages, blobs, open };
+  return { metadata: metadataOf(pinned), filePages, blobs, open };
 }
 
-function folderOf([first]: readonly Pinned[]): FolderPages {
-  return folderPagesOf(databaseOf(must(first, () => 'The snapshot lacks the folder')));
+function metadataOf([first]: readonly Pinned[]): MetadataPages {
+  return metadataPagesOf(databaseOf(must(first, () => 'The snapshot lacks the folder')));
 }
 
 function databaseOf({ token, connection, pageCount }: Pinned): SnapshotDatabase {

@@ -13,12 +13,12 @@ import type { NodeId } from '../../base/pure/ids.ts';
 import { Serial } from '../../base/system/serial.ts';
 import { workOf } from '../../cluster/catalog/ask.ts';
 import { holdingOf, inVolumesOfApplication } from '../../cluster/catalog/holdings.ts';
-import { folderDatabaseOf } from '../../cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import type { Row } from '../../cluster/catalog/records.ts';
 import { awaitFormat } from '../../cluster/control/await-format.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
 import { Peers } from '../../cluster/control/peers.ts';
-import type { Term } from '../../cluster/control/term.ts';
+import type { Tenure } from '../../cluster/control/tenure.ts';
 import type { Watch } from '../../cluster/control/watch.ts';
 import { createDatabase } from '../../cluster/databases/create.ts';
 import { NO_BOUNDS } from '../../database/requests/request.ts';
@@ -40,15 +40,15 @@ import {
 } from '../tables/application-identity.ts';
 import { checkRestored, VOLUME_SETTINGS, whenSwitched } from '../tables/databases.ts';
 import { chooseFolder, type ChosenFolder, type SurveyedFolder } from '../tables/folder-choice.ts';
-import { readVolumeRow, type VolumeRow } from '../tables/folder-schema.ts';
-import { FolderTable } from '../tables/folder-table.ts';
 import { lastRowsOf, type VolumeParts } from '../tables/group.ts';
 import { type FolderState, type LocalFolder, unchangedEntries } from '../tables/local-folder.ts';
+import { readVolumeRow, type VolumeRow } from '../tables/metadata-schema.ts';
+import { MetadataTable } from '../tables/metadata-table.ts';
 import { VolumeCompactions } from './compactions.ts';
 import { VolumeManagement } from './manage/management.ts';
 import { VolumeReports } from './reports.ts';
 import { VolumeSnapshots } from './snapshots.ts';
-import { Attachments } from './terms/attachments.ts';
+import { Attachments } from './tenures/attachments.ts';
 
 /** What a node knows of its application. */
 export interface VolumeSources {
@@ -62,7 +62,7 @@ export interface VolumeSources {
 
 /** For whom volumes are opened. */
 export interface VolumeOpening {
-  readonly term: Term;
+  readonly tenure: Tenure;
   /** Ends the opening. It means nothing to the stores that have been returned. */
   readonly signal: AbortSignal;
   readonly onNotice: (folder: LocalFolder, notice: Notice) => void;
@@ -78,7 +78,7 @@ type FolderAnswer =
 /** Reading a large folder takes long. A node that dies ends the wait at once. */
 const SURVEY_MS = 21_600_000;
 
-/** Another node must make a volume, in a term of its own. */
+/** Another node must make a volume, in a tenure of its own. */
 class MovedInElsewhere extends Error {}
 
 /** The volumes of the cluster, as one node knows them. */
@@ -146,7 +146,7 @@ export class Volumes {
     return unmade;
   }
 
-  /** Rejects, with the reason, while this node must leave the next term to others. */
+  /** Rejects, with the reason, while this node must leave the next tenure to others. */
   async check(): Promise<void> {
     const unmade = await this.settle();
     const awaited: MovedInElsewhere[] = [];
@@ -159,7 +159,7 @@ export class Volumes {
    * Opens all volumes, and first moves in those that do not exist. The caller closes them. If
    * another node has the folder for one, it moves in the others, and then rejects.
    */
-  async open({ term, signal, onNotice }: VolumeOpening): Promise<VolumeStore[]> {
+  async open({ tenure, signal, onNotice }: VolumeOpening): Promise<VolumeStore[]> {
     const stores: VolumeStore[] = [];
     const awaited: MovedInElsewhere[] = [];
     const close = (): void => stores.forEach((store) => store.close());
@@ -172,7 +172,7 @@ export class Volumes {
         this.#checkNotAttached(name);
         const store = this.#openStore({
           name,
-          term,
+          tenure,
           hostNames: folder.hostNames,
           onNotice: (notice) => onNotice(folder, notice),
         });
@@ -216,7 +216,7 @@ export class Volumes {
   #checkAllGiven(): void {
     for (const { name, settings } of inVolumesOfApplication(this.#parts.agent.catalog)) {
       const { volume } = settings;
-      if (volume === undefined || name !== folderDatabaseOf(volume) || this.#folders.has(volume))
+      if (volume === undefined || name !== metadataDatabaseOf(volume) || this.#folders.has(volume))
         continue;
       throw refusal(
         `its files are in the volume ${volume}, which this node was not given. ` +
@@ -231,7 +231,8 @@ export class Volumes {
   /** Returns whether the volume exists. */
   async #settle(name: string, folder: LocalFolder): Promise<boolean> {
     this.#checkNotAttached(name);
-    if (this.#settled.has(name) && this.#parts.agent.named.has(folderDatabaseOf(name))) return true;
+    if (this.#settled.has(name) && this.#parts.agent.named.has(metadataDatabaseOf(name)))
+      return true;
     this.#settled.delete(name);
     const { id = null, fingerprint } = (await this.#volumeRow(name)) ?? {};
     // The catalog may have been behind.
@@ -254,7 +255,7 @@ export class Volumes {
 
   async #prepare(store: VolumeStore, folder: LocalFolder): Promise<void> {
     const { name } = store;
-    const select = (sql: string): Promise<readonly Row[]> => store.folder.select(sql);
+    const select = (sql: string): Promise<readonly Row[]> => store.metadata.select(sql);
     const id = (await readVolumeRow(select))?.id ?? (await this.#moveIn(store, folder));
     if (this.#settled.get(name) !== id) {
       this.#settled.delete(name);
@@ -264,7 +265,7 @@ export class Volumes {
     const own = { ...folder.application, node: this.#parts.node.id };
     const stored = (await readApplications(select)).find(({ node }) => node === own.node);
     if (stored?.path !== own.path || stored.command !== own.command)
-      await store.folder.change(storeApplication(own));
+      await store.metadata.change(storeApplication(own));
   }
 
   /** Returns the id of the new volume. */
@@ -306,7 +307,8 @@ export class Volumes {
     )
       throw refusal(
         `no node has the files any more that were being moved into the volume ${name}. Put ` +
-          `them back, or begin with none: quorlite database drop ${folderDatabaseOf(name)} --force`,
+          'them back, or begin with none: ' +
+          `quorlite database drop ${metadataDatabaseOf(name)} --force`,
       );
     const driven = await this.#driven(folder);
     for (const database of driven.values()) this.#checkAdoptable(database);
@@ -386,7 +388,7 @@ export class Volumes {
 
   async #createDatabase(volume: string): Promise<void> {
     const { agent } = this.#parts;
-    const name = folderDatabaseOf(volume);
+    const name = metadataDatabaseOf(volume);
     if (agent.named.has(name)) return;
     const settings = { ...VOLUME_SETTINGS, volume, localUsers: false };
     await createDatabase(this.#parts, name, { like: null, settings, timeoutMs: STEP_MS });
@@ -395,7 +397,7 @@ export class Volumes {
 
   async #volumeRow(volume: string): Promise<VolumeRow | null> {
     const { agent } = this.#parts;
-    const name = folderDatabaseOf(volume);
+    const name = metadataDatabaseOf(volume);
     await agent.catchUp(STEP_MS);
     checkRestored(this.#parts);
     const record = agent.named.get(name)?.record;
@@ -409,11 +411,11 @@ export class Volumes {
   async #readUsage(volume: string, timeoutMs: number): Promise<Usage | null> {
     const select = (sql: string): Promise<readonly Row[]> => this.#select(volume, sql, timeoutMs);
     const { id = null } = (await readVolumeRow(select)) ?? {};
-    return id === null ? null : await FolderTable.readUsage(select);
+    return id === null ? null : await MetadataTable.readUsage(select);
   }
 
   async #select(volume: string, sql: string, timeoutMs: number): Promise<readonly Row[]> {
-    const database = await this.#parts.databases.find(folderDatabaseOf(volume));
+    const database = await this.#parts.databases.find(metadataDatabaseOf(volume));
     const request = {
       ...NO_BOUNDS,
       level: 'linearizable',

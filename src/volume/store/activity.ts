@@ -21,7 +21,7 @@ export interface ActivityReport extends MountFigures {
 export interface ActivitySources {
   readonly clock: Clock;
   readonly term: number;
-  readonly queue: Pick<VolumeQueue, 'backlog' | 'isFull' | 'gate'>;
+  readonly queue: Pick<VolumeQueue, 'backlog' | 'isFull' | 'durableCount'>;
 }
 
 /** An answer that waits for an older message than so many changes of the path is given no path. */
@@ -49,11 +49,11 @@ export class VolumeActivity {
   }
 
   get report(): ActivityReport | null {
-    const { clock, term, queue } = this.#sources;
+    const { clock, term: tenure, queue } = this.#sources;
     if (this.figures === null) return null;
     return {
       ...this.figures,
-      term,
+      term: tenure,
       mountedMs: clock.now() - this.#startedAt,
       backlog: queue.backlog,
       waiting: { ...this.#waiting },
@@ -63,7 +63,7 @@ export class VolumeActivity {
 
   /** The mount's next requests come from calls on `path`. */
   onPath(path: string): void {
-    const after = this.#sources.queue.gate.taken;
+    const after = this.#sources.queue.durableCount.taken;
     if (this.#recent.at(-1)?.after === after) this.#recent.pop();
     if (this.#recent.push({ path, after }) > RECENT_PATHS_MAX) this.#recent.shift();
   }

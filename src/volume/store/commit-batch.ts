@@ -25,7 +25,7 @@ export class CommitBatch {
 
   /**
    * Whether `later` may survive without this batch. SQLite shows a commit to nobody before its call
-   * returns, so nothing can depend on it. A batch of several parts also changes the folder.
+   * returns, so nothing can depend on it. A batch of several parts also changes the metadata.
    */
   mayOverlap(later: CommitBatch): boolean {
     const isSmall = Math.max(this.bytes, later.bytes) <= PIECE_BYTES;

@@ -10,17 +10,17 @@
 import {
   type CommitStamp,
   type DatabaseToken,
-  type FolderChange,
   type InodeNumber,
   isRewrite,
   type Message,
+  type MetadataChange,
   PAGE_BYTES,
   PIECE_BYTES,
   type UpdateKind,
   type UpdateMessage,
 } from '../core/protocol.ts';
 import { xattrBytesOf } from '../core/xattrs.ts';
-import { BLOCK_BYTES } from '../tables/folder-schema.ts';
+import { BLOCK_BYTES } from '../tables/metadata-schema.ts';
 import type { NumberedPage } from '../tables/page-parts.ts';
 
 /** A commit with the pages of all its parts. */
@@ -51,7 +51,7 @@ interface Patience {
 const EARLY_BYTES = 262_144;
 
 /** With one more write, a request stays below what a node with the least memory accepts. */
-const FOLDER_BYTES_MAX = 8 * PIECE_BYTES;
+const METADATA_BYTES_MAX = 8 * PIECE_BYTES;
 
 /** The cluster stores the reply to a transaction, for a retry, only if it is short. */
 const STATEMENTS_MAX = 800;
@@ -67,9 +67,9 @@ const NONE = { pauseMs: 0, totalMs: 0 };
 /** Uploads and storage engines are always in an update, so only a rewrite may delay other calls. */
 const PATIENCE: Readonly<Record<UpdateKind, Patience>> = {
   creation: { unawaited: MEDIUM, awaited: NONE, folderBytes: EARLY_BYTES },
-  patch: { unawaited: MEDIUM, awaited: NONE, folderBytes: FOLDER_BYTES_MAX },
-  rewrite: { unawaited: LONG, awaited: MEDIUM, folderBytes: FOLDER_BYTES_MAX },
-  'open-ended': { unawaited: MEDIUM, awaited: BRIEF, folderBytes: FOLDER_BYTES_MAX },
+  patch: { unawaited: MEDIUM, awaited: NONE, folderBytes: METADATA_BYTES_MAX },
+  rewrite: { unawaited: LONG, awaited: MEDIUM, folderBytes: METADATA_BYTES_MAX },
+  'open-ended': { unawaited: MEDIUM, awaited: BRIEF, folderBytes: METADATA_BYTES_MAX },
 };
 
 /** An update that has not ended. */
@@ -214,8 +214,8 @@ export class HeldUpdates {
     this.#changes = [...all.slice(0, start), ...others, ...part, ...all.slice(end)];
   }
 
-  /** Adds at least the statements that `FolderBatch` needs for a change. */
-  #count(change: FolderChange): void {
+  /** Adds at least the statements that `MetadataBatch` needs for a change. */
+  #count(change: MetadataChange): void {
     const size = this.#size;
     size.folderBytes += bytesOfChange(change);
     if (change.kind === 'inode') {
@@ -233,14 +233,14 @@ export class HeldUpdates {
 }
 
 /** Returns the length of the content or the extended attributes in a change. */
-export function bytesOfChange(change: FolderChange): number {
+export function bytesOfChange(change: MetadataChange): number {
   if (change.kind === 'xattrs') return xattrBytesOf(change.xattrs);
   return change.kind === 'write' ? change.data.length : 0;
 }
 
-/** Whether a change is of the folder, and means nothing for any database. */
+/** Whether a change is of the metadata, and means nothing for any database. */
 function keepsDatabases(change: VolumeChange): boolean {
-  const isPlain = (one: FolderChange): boolean =>
+  const isPlain = (one: MetadataChange): boolean =>
     one.kind === 'inode' ? one.inode.database === null : one.kind !== 'release';
   return change.kind === 'changes' && change.changes.every(isPlain);
 }
@@ -258,7 +258,7 @@ function concerns(
   return change.token === token;
 }
 
-function inoOf(change: FolderChange): InodeNumber | null {
+function inoOf(change: MetadataChange): InodeNumber | null {
   if (change.kind === 'inode') return change.inode.ino;
   return 'ino' in change ? change.ino : null;
 }

@@ -20,7 +20,7 @@ test('MoveIn lets heartbeats pass while neither the source nor the store waits',
   } as Clock;
   const store = {
     limits: volumeLimits(),
-    folder: { change: () => null },
+    metadata: { change: () => null },
     clean: () => null,
     settled: () => null,
     durable: () => null,

@@ -9,16 +9,16 @@ import { emptyFirstPage } from '../../sqlite/pages/first-page.ts';
 import type { FileAccess } from '../core/acl.ts';
 import { HostNameCheck } from '../core/host-names.ts';
 import { Inode, MODE } from '../core/inode.ts';
-import { type Attributes, type FolderChange, type RoomUse, ROOT } from '../core/protocol.ts';
+import { type Attributes, type MetadataChange, type RoomUse, ROOT } from '../core/protocol.ts';
 import { isZero, statedBytes, unstoredHeaderOf } from '../core/sqlite-format.ts';
 import { NO_XATTRS, xattrBytesOf } from '../core/xattrs.ts';
 import { NAMED_FILES_MAX } from '../past/lost-files.ts';
 import { type KnownApplication, storeApplication } from '../tables/application-identity.ts';
 import { DROP_BLOBS } from '../tables/extents.ts';
-import { bytesOfName, FOLDER_TABLES, PLAIN_FOLDER_FORMAT } from '../tables/folder-schema.ts';
 import type { VolumeParts } from '../tables/group.ts';
 import { type LocalFolder, type SourceEntry, UnreadableFile } from '../tables/local-folder.ts';
 import { LostXattrs } from '../tables/lost-xattrs.ts';
+import { bytesOfName, METADATA_TABLES, PLAIN_METADATA_FORMAT } from '../tables/metadata-schema.ts';
 import { outwardTargetOf } from '../tables/volume-path.ts';
 import type { VolumeStore } from './store.ts';
 
@@ -48,7 +48,7 @@ const UNITS = { bytes: 'bytes', inodes: 'inodes', xattrBytes: 'bytes of extended
 
 /**
  * Loads a folder into a volume that has no id yet. It only reads the folder. The volume gets its
- * id last, so after an interruption the next term begins again.
+ * id last, so after an interruption the next tenure begins again.
  */
 export class MoveIn {
   /** How many names were left out, because their files are unreadable. */
@@ -95,7 +95,7 @@ export class MoveIn {
     this.#lost.finish();
     await this.#store.durable();
     const id = this.#store.newToken();
-    await this.#store.folder.change([
+    await this.#store.metadata.change([
       // Only from now on may an adopted database be dropped with its file.
       ['INSERT OR IGNORE INTO token SELECT token, 0, NULL FROM inode WHERE token NOT NULL'],
       ...applications.flatMap(storeApplication),
@@ -106,12 +106,12 @@ export class MoveIn {
 
   async #reset(): Promise<void> {
     const { fingerprint, driven } = this.#source;
-    await this.#store.folder.change([
-      ...FOLDER_TABLES,
+    await this.#store.metadata.change([
+      ...METADATA_TABLES,
       ['DROP TABLE IF EXISTS xattr'],
       ...DROP_BLOBS,
       ['DELETE FROM volume'],
-      ['INSERT INTO volume VALUES (?, NULL, ?)', BigInt(PLAIN_FOLDER_FORMAT), fingerprint],
+      ['INSERT INTO volume VALUES (?, NULL, ?)', BigInt(PLAIN_METADATA_FORMAT), fingerprint],
       ['DELETE FROM entry'],
       ['UPDATE inode SET links = 0'],
     ]);
@@ -119,7 +119,7 @@ export class MoveIn {
     await this.#store.settled();
     for (const [path, name] of driven) {
       const naming: Change = ['REPLACE INTO naming VALUES (?, ?)', bytesOfName(path), name];
-      await this.#store.folder.change([naming]);
+      await this.#store.metadata.change([naming]);
     }
   }
 
@@ -140,7 +140,7 @@ export class MoveIn {
     await this.#link(path, inode);
   }
 
-  /** The file's inode has no name, so the next term deletes what was written of it. */
+  /** The file's inode has no name, so the next tenure deletes what was written of it. */
   #omit({ path, identity }: SourceEntry, error: unknown): void {
     if (!(error instanceof UnreadableFile)) throw error;
     this.#linked.delete(identity);
@@ -260,7 +260,7 @@ export class MoveIn {
       throw this.#refusal(`the disk of node ${account.report.node} is full. Free some space`);
   }
 
-  async #send(change: FolderChange): Promise<void> {
+  async #send(change: MetadataChange): Promise<void> {
     if (change.kind === 'write') await this.#checkRoom('files', change.data.length);
     await this.#store.handle({ kind: 'changes', changes: [change] });
   }

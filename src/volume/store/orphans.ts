@@ -1,5 +1,5 @@
 /**
- * An orphan is a database of a volume whose folder has no row for its token. A restore of release
+ * An orphan is a database of a volume whose metadata has no row for its token. A restore of release
  * 0.6 left one if the application made or refilled a SQLite file at that moment. It would count for
  * the volume's size and answer under a file's name, and no file could delete it.
  */
@@ -15,36 +15,38 @@ import { moved } from '../../database/state/failure.ts';
 import type { DatabaseToken } from '../core/protocol.ts';
 import { readUndoable } from '../past/restore-rows.ts';
 import { recordsOf, type VolumeDatabases } from '../tables/databases.ts';
-import { persist, type TermParts, type VolumeGroup } from '../tables/group.ts';
+import { persist, type TenureParts, type VolumeGroup } from '../tables/group.ts';
 
-/** A volume in one term. */
+/** A volume in one tenure. */
 interface HeldVolume {
   readonly name: string;
-  readonly folder: VolumeGroup;
+  readonly metadata: VolumeGroup;
   readonly databases: VolumeDatabases;
 }
 
 const TOKENS = 'SELECT token FROM token UNION SELECT token FROM inode WHERE token NOT NULL';
 
-/** Returns the orphans by token. Call it before the term makes or drops a database. */
+/** Returns the orphans by token. Call it before the tenure makes or drops a database. */
 export async function findOrphans(
-  parts: TermParts,
-  { name, folder }: HeldVolume,
+  parts: TenureParts,
+  { name, metadata }: HeldVolume,
 ): Promise<[DatabaseToken, DatabaseRecord][]> {
   const { agent } = parts;
-  const known = new Set((await folder.select(TOKENS)).map((row) => String(row['token'])));
+  const known = new Set((await metadata.select(TOKENS)).map((row) => String(row['token'])));
   const find = (): [DatabaseToken, DatabaseRecord][] =>
     [...recordsOf(agent.catalog, name)].filter(
       ([token, record]) => !known.has(token) && record.name !== MAIN,
     );
-  // This node may not have seen the last drop of the previous term.
+  // This node may not have seen the last drop of the previous tenure.
   if (find().length > 0) await persist(parts, () => agent.catchUp(STEP_MS));
   return find();
 }
 
-/** Drops each orphan once an ordinary database has its content. The next term repeats a failure. */
+/**
+ * Drops each orphan once an ordinary database has its content. The next tenure repeats a failure.
+ */
 export async function setOrphansAside(
-  parts: TermParts,
+  parts: TenureParts,
   volume: HeldVolume,
   orphans: readonly (readonly [DatabaseToken, DatabaseRecord])[],
 ): Promise<void> {
@@ -58,7 +60,7 @@ export async function setOrphansAside(
         { ...fields, reason },
       );
     try {
-      if (await mayGetFolderBack(parts, volume.name)) {
+      if (await mayGetMetadataBack(parts, volume.name)) {
         warnOfStaying('an earlier folder of the volume may still be brought back');
         continue;
       }
@@ -75,8 +77,8 @@ export async function setOrphansAside(
   }
 }
 
-/** Whether an operator has replaced or dropped only the folder's database, and can undo that. */
-async function mayGetFolderBack(parts: TermParts, volume: string): Promise<boolean> {
+/** Whether an operator has replaced or dropped only the metadata database, and can undo that. */
+async function mayGetMetadataBack(parts: TenureParts, volume: string): Promise<boolean> {
   const { agent, node, table } = parts;
   const last = [...agent.catalog.retired.values()].findLast(
     (one) => one.settings.volume === volume,
@@ -88,11 +90,11 @@ async function mayGetFolderBack(parts: TermParts, volume: string): Promise<boole
 }
 
 /**
- * Forks an orphan, unless an earlier term has, and returns the name of the fork. The orphan itself
- * cannot leave the volume, because a restore may have to continue its lineage.
+ * Forks an orphan, unless an earlier tenure has, and returns the name of the fork. The orphan
+ * itself cannot leave the volume, because a restore may have to continue its lineage.
  */
 async function keepCopy(
-  parts: TermParts,
+  parts: TenureParts,
   token: DatabaseToken,
   record: DatabaseRecord,
 ): Promise<string> {

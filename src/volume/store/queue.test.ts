@@ -6,7 +6,7 @@ import { silentLogger } from '../../base/pure/logger.ts';
 import { ManualClock } from '../../base/pure/manual-clock.ts';
 import { Scope } from '../../base/system/scope.ts';
 import { holdOf, PACE_BYTES } from '../core/holds.ts';
-import { type FolderChange, type Message, PAGE_BYTES } from '../core/protocol.ts';
+import { type Message, type MetadataChange, PAGE_BYTES } from '../core/protocol.ts';
 import { VolumeQueue } from './queue.ts';
 
 /** A queue with a write and a commit of page 2. A read returns the kinds of what was stored. */
@@ -133,7 +133,7 @@ test('a writer is not paced while its update is held', async () => {
 
 test('a read sees the held changes of its own file, and of no other', async () => {
   const data = Buffer.from('XYZ');
-  const cases: [FolderChange, string][] = [
+  const cases: [MetadataChange, string][] = [
     [{ kind: 'cut', ino: 2, size: 12, oldSize: 20 }, 'ab\0\0'],
     [{ kind: 'cut', ino: 2, size: 9, oldSize: 20 }, '\0\0\0\0'],
     [{ kind: 'write', ino: 2, position: 8, data }, 'Zbcd'],

@@ -14,25 +14,25 @@ import { pageAt } from '../core/page-set.ts';
 import {
   type CommitStamp,
   type DatabaseToken,
-  type FolderChange,
   type Message,
+  type MetadataChange,
   PAGE_BYTES,
   PIECE_BYTES,
   type Question,
   type UpdateMessage,
 } from '../core/protocol.ts';
-import { FolderBatch } from '../tables/folder-batch.ts';
 import { volumeLimits } from '../tables/limits.ts';
+import { MetadataBatch } from '../tables/metadata-batch.ts';
 import type { NumberedPage } from '../tables/page-parts.ts';
 import { CommitBatch } from './commit-batch.ts';
-import { type PendingShipment, VolumeGate } from './gate.ts';
+import { DurableCount, type PendingShipment } from './durable-count.ts';
 import { bytesOfChange, HeldUpdates, type VolumeChange, type WholeCommit } from './held-updates.ts';
 import { type Backlog, Shipper } from './shipper.ts';
 import { WriterPace } from './writer-pace.ts';
 
 /** What is sent in one step. */
 export type Shipment =
-  | FolderBatch
+  | MetadataBatch
   | CommitBatch
   | { readonly kind: 'probe'; readonly bytes: 0 }
   | { readonly kind: 'task'; readonly bytes: 0; readonly run: () => Promise<void> }
@@ -56,7 +56,9 @@ interface Hold {
   readonly done: { readonly promise: Promise<void> };
 }
 
-/** The stamp of a commit is stored with the next change of the folder, or else after this long. */
+/**
+ * The stamp of a commit is stored with the next change of the metadata, or else after this long.
+ */
 const STAMPS_MS = 1000;
 
 /** A hold counts such ticks, and so no time in which the machine stalls or the mount waits. */
@@ -68,7 +70,7 @@ const JOINED_BYTES_MAX = PIECE_BYTES;
 
 /** The transactions of one volume that no majority has yet. */
 export class VolumeQueue {
-  readonly gate: VolumeGate<Shipment | Hold>;
+  readonly durableCount: DurableCount<Shipment | Hold>;
   readonly #options: VolumeQueueOptions;
   readonly #shipper: Shipper<Shipment>;
   readonly #pace: WriterPace;
@@ -90,7 +92,7 @@ export class VolumeQueue {
     this.#options = options;
     this.#shipper = new Shipper({ ...options, mayOverlap });
     this.#pace = new WriterPace(this.#shipper, scope.clock);
-    this.gate = new VolumeGate((awaited) => {
+    this.durableCount = new DurableCount((awaited) => {
       this.#pace.onWait('majority');
       return this.#ship(awaited);
     }, signal);
@@ -257,7 +259,7 @@ export class VolumeQueue {
     else this.#shipper.add({ ...change, bytes: change.kind === 'fill' ? change.data.length : 0 });
   }
 
-  #enqueueChanges(changes: readonly FolderChange[]): void {
+  #enqueueChanges(changes: readonly MetadataChange[]): void {
     const { open } = this.#shipper;
     const joins = open?.kind === 'folder' && !open.isFull && isSmall(changes);
     const batch = joins ? open : this.#newBatch();
@@ -278,8 +280,8 @@ export class VolumeQueue {
     return batch;
   }
 
-  #newBatch(): FolderBatch {
-    const batch = new FolderBatch();
+  #newBatch(): MetadataBatch {
+    const batch = new MetadataBatch();
     for (const [token, stamp] of this.#stamps) batch.stamp(token, stamp);
     this.#stamps.clear();
     return batch;
@@ -305,7 +307,7 @@ function newHold(): Hold {
   return { kind: 'hold', updates, released, done: { promise } };
 }
 
-function isSmall(changes: readonly FolderChange[]): boolean {
+function isSmall(changes: readonly MetadataChange[]): boolean {
   const bytes = changes.reduce((sum, one) => sum + bytesOfChange(one), 0);
   return changes.length <= JOINED_CHANGES_MAX && bytes <= JOINED_BYTES_MAX;
 }
@@ -323,7 +325,7 @@ function changesPages(
 
 /** Makes a change in `bytes`, which are the asked part of a file. */
 function apply(
-  change: FolderChange,
+  change: MetadataChange,
   { ino, position }: Extract<Question, { kind: 'bytes' }>,
   bytes: Uint8Array,
 ): void {

@@ -2,7 +2,7 @@ import { must } from '../../base/pure/assert.ts';
 import { markHandled } from '../../base/system/failures.ts';
 import type { Alarm, Scope } from '../../base/system/scope.ts';
 import { PIECE_BYTES } from '../core/protocol.ts';
-import type { PendingShipment } from './gate.ts';
+import type { PendingShipment } from './durable-count.ts';
 
 /** A change that no call waits for is sent after this long, with those that follow it. */
 const LINGER_MS = 50;

@@ -4,9 +4,9 @@ import { unreachable } from '../../base/pure/assert.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
 import { Scope } from '../../base/system/scope.ts';
 import { Serial } from '../../base/system/serial.ts';
-import { folderDatabaseOf } from '../../cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import type { Catalog } from '../../cluster/catalog/records.ts';
-import type { Term } from '../../cluster/control/term.ts';
+import type { Tenure } from '../../cluster/control/tenure.ts';
 import { FORMAT_OF } from '../../database/state/entry.ts';
 import { deposed } from '../../database/state/failure.ts';
 import type { HoldKind } from '../core/holds.ts';
@@ -21,56 +21,56 @@ import type {
 } from '../core/protocol.ts';
 import type { BlobWriter } from '../tables/blob-writer.ts';
 import { VolumeDatabases } from '../tables/databases.ts';
-import type { FolderBatch } from '../tables/folder-batch.ts';
-import { storeRootOwner } from '../tables/folder-schema.ts';
-import { FolderTable } from '../tables/folder-table.ts';
 import {
   DatabaseReplaced,
-  type TermParts,
+  type TenureParts,
   VolumeGroup,
   type VolumeParts,
 } from '../tables/group.ts';
 import { volumeLimits } from '../tables/limits.ts';
+import type { MetadataBatch } from '../tables/metadata-batch.ts';
+import { storeRootOwner } from '../tables/metadata-schema.ts';
+import { MetadataTable } from '../tables/metadata-table.ts';
 import { Filling } from '../tables/page-parts.ts';
 import { Positions } from '../tables/positions.ts';
 import { Reload } from '../tables/reload.ts';
 import { VolumeActivity } from './activity.ts';
 import type { BlobCollector } from './blobs/collector.ts';
-import { blobsOfTerm } from './blobs/term-blobs.ts';
+import { blobsOfTenure } from './blobs/tenure-blobs.ts';
 import { BlobUpkeep } from './blobs/upkeep.ts';
 import { becomeLastHolder } from './last-holder.ts';
 import { findOrphans, setOrphansAside } from './orphans.ts';
 import { type Shipment, VolumeQueue } from './queue.ts';
 import { SpaceAccount } from './space/account.ts';
-import { FolderCompaction } from './space/compaction.ts';
+import { MetadataCompaction } from './space/compaction.ts';
 import type { SpaceSurvey } from './space/node-space.ts';
 
 /** Which volume to open, and for whom. */
 export interface StoreOptions {
   readonly name: string;
-  readonly term: Term;
+  readonly tenure: Tenure;
   readonly collector: BlobCollector;
   readonly survey: SpaceSurvey;
   readonly hostNames: VolumeStart['hostNames'];
   readonly onNotice: (notice: Notice) => void;
 }
 
-/** The cluster's side of one volume in one term: it commits what the core tells it, in order. */
+/** The cluster's side of one volume in one tenure: it commits what the core tells it, in order. */
 export class VolumeStore {
   readonly name: string;
-  readonly folder: VolumeGroup;
+  readonly metadata: VolumeGroup;
   readonly databases: VolumeDatabases;
-  readonly gate: VolumeQueue['gate'];
+  readonly durableCount: VolumeQueue['durableCount'];
   readonly activity: VolumeActivity;
   readonly account: SpaceAccount;
-  readonly compaction: FolderCompaction;
+  readonly compaction: MetadataCompaction;
   /**
    * Aborted, with the reason, when the store fails or is closed. No waiting call may return then.
    */
   readonly ended: AbortSignal;
   readonly #scope: Scope;
-  readonly #parts: TermParts;
-  readonly #table: FolderTable;
+  readonly #parts: TenureParts;
+  readonly #table: MetadataTable;
   readonly #writer: BlobWriter;
   readonly #upkeep: BlobUpkeep;
   readonly #positions: Positions;
@@ -79,33 +79,33 @@ export class VolumeStore {
   readonly #onNotice: StoreOptions['onNotice'];
   /** What takes the pages of `fill` messages. */
   #filling: Filling | Reload = new Filling();
-  /** Deletes and renames what earlier terms have left. */
+  /** Deletes and renames what earlier tenures have left. */
   readonly #tidying = new Serial();
-  /** Whether the messages come from a core. The gate must not count those of moving in. */
+  /** Whether the messages come from a core. `durableCount` must not count those of moving in. */
   #hasCore = false;
 
-  /** The folder's database must exist. */
+  /** The metadata database must exist. */
   constructor(
     parts: VolumeParts,
-    { name, term, hostNames, onNotice, collector, survey }: StoreOptions,
+    { name, tenure, hostNames, onNotice, collector, survey }: StoreOptions,
   ) {
     this.name = name;
     this.#scope = new Scope(parts);
     this.ended = this.#scope.signal;
-    this.#parts = { ...parts, term, signal: this.ended };
+    this.#parts = { ...parts, tenure, signal: this.ended };
     this.#hostNames = hostNames;
     this.#onNotice = onNotice;
-    this.folder = new VolumeGroup(
+    this.metadata = new VolumeGroup(
       this.#parts,
-      parts.operations.get(folderDatabaseOf(name)).record.id,
+      parts.operations.get(metadataDatabaseOf(name)).record.id,
     );
-    this.databases = new VolumeDatabases(this.#parts, name, this.folder);
-    const blobs = blobsOfTerm(this.#parts, name);
+    this.databases = new VolumeDatabases(this.#parts, name, this.metadata);
+    const blobs = blobsOfTenure(this.#parts, name);
     this.#writer = blobs.writer;
-    this.#table = new FolderTable(this.folder, blobs);
+    this.#table = new MetadataTable(this.metadata, blobs);
     this.account = new SpaceAccount(parts, {
       volume: name,
-      folder: this.folder.id,
+      metadata: this.metadata.id,
       scope: this.#scope,
       survey,
       backlogBytes: () => this.#queue.backlog.bytes,
@@ -113,11 +113,11 @@ export class VolumeStore {
     blobs.writer.placement = () => this.account.placement;
     const care = {
       scope: this.#scope,
-      folder: this.folder,
+      metadata: this.metadata,
       table: this.#table,
       enqueue: (task: () => Promise<void>) => this.#queue.addTask(task),
     };
-    this.compaction = new FolderCompaction({
+    this.compaction = new MetadataCompaction({
       ...care,
       account: this.account,
       areBlobsKnown: blobs.areKnown,
@@ -128,15 +128,15 @@ export class VolumeStore {
       hasRoom: () => this.account.room.sqliteFiles > 0,
       oldestKept: (group) => collector.oldestKept(group),
     });
-    this.#positions = new Positions(this.folder, this.databases);
+    this.#positions = new Positions(this.metadata, this.databases);
     const send = (shipment: Shipment): Promise<void> =>
       this.#send(shipment).then(() => this.account.onSent(shipment.bytes));
     const read = (question: Question): Promise<unknown> => this.#read(question);
     this.#queue = new VolumeQueue({ scope: this.#scope, send, read });
-    this.gate = this.#queue.gate;
+    this.durableCount = this.#queue.durableCount;
     this.activity = new VolumeActivity({
       clock: parts.clock,
-      term: term.number,
+      term: tenure.number,
       queue: this.#queue,
     });
     this.#scope.onStop(() => {
@@ -145,7 +145,7 @@ export class VolumeStore {
     this.#scope.spawn(this.#watch());
   }
 
-  /** Whether the volume is moved in and cleaned, and the term goes on. */
+  /** Whether the volume is moved in and cleaned, and the tenure goes on. */
   get isStarted(): boolean {
     return this.#hasCore && !this.ended.aborted;
   }
@@ -154,7 +154,7 @@ export class VolumeStore {
     return volumeLimits(this.#parts.agent.catalog.format);
   }
 
-  /** Deletes what earlier terms have left unfinished. */
+  /** Deletes what earlier tenures have left unfinished. */
   async clean(): Promise<void> {
     await this.#table.clean();
     this.#tidying.run(() => this.databases.tidy()).catch((error: unknown) => this.close(error));
@@ -183,10 +183,10 @@ export class VolumeStore {
 
   /** Records this node's mount. Returns whether another holder or a restore came since its last. */
   becomeLastHolder(): Promise<boolean> {
-    return becomeLastHolder(this.folder, this.#parts.node.id);
+    return becomeLastHolder(this.metadata, this.#parts.node.id);
   }
 
-  /** Returns a token that no other term can have. */
+  /** Returns a token that no other tenure can have. */
   newToken(): DatabaseToken {
     return hexadecimal(this.#parts.random, 16);
   }
@@ -198,7 +198,7 @@ export class VolumeStore {
     if (request.kind === 'changes') this.account.onChanges(request.changes);
     if (request.kind === 'notice') this.#onNotice(request);
     else this.#queue.take(request);
-    if (this.#hasCore) this.gate.onTaken(this.#queue.newest);
+    if (this.#hasCore) this.durableCount.onTaken(this.#queue.newest);
     return await this.#queue.room();
   }
 
@@ -229,8 +229,9 @@ export class VolumeStore {
   }
 
   async #applyOwner(): Promise<void> {
-    const owner = this.#parts.agent.catalog.databases.get(this.folder.id)?.settings.attached?.owner;
-    if (owner !== undefined) await this.folder.change([storeRootOwner(owner)]);
+    const owner = this.#parts.agent.catalog.databases.get(this.metadata.id)?.settings.attached
+      ?.owner;
+    if (owner !== undefined) await this.metadata.change([storeRootOwner(owner)]);
   }
 
   #read(question: Question): Promise<unknown> {
@@ -264,13 +265,13 @@ export class VolumeStore {
   async #send(shipment: Shipment): Promise<void> {
     switch (shipment.kind) {
       case 'folder':
-        return await this.#changeFolder(shipment);
+        return await this.#changeMetadata(shipment);
       case 'pages':
         return await this.#positions.commit(shipment.token, shipment.takeParts());
       case 'task':
         return await shipment.run();
       case 'probe':
-        return await this.folder.probe();
+        return await this.metadata.probe();
       case 'create':
         this.#filling = new Filling();
         return await this.databases.create(shipment.token, shipment.path);
@@ -284,7 +285,7 @@ export class VolumeStore {
     }
   }
 
-  async #changeFolder(batch: FolderBatch): Promise<void> {
+  async #changeMetadata(batch: MetadataBatch): Promise<void> {
     await this.#positions.changeFolder((positions) => this.#table.commit(batch, positions));
     this.#upkeep.look();
     if (!batch.movesDatabases) return;
@@ -308,11 +309,11 @@ export class VolumeStore {
 
   /** Ends the store as soon as the kernel's cache may differ from the cluster. */
   async #watch(): Promise<void> {
-    const { agent, term } = this.#parts;
+    const { agent, tenure } = this.#parts;
     const isOutdated = (catalog: Catalog): boolean =>
-      term.isOver(catalog) || this.databases.isReplaced(catalog);
+      tenure.isOver(catalog) || this.databases.isReplaced(catalog);
     await agent.until(isOutdated, this.ended);
     if (agent.isStopped) this.close(new Error('its node has stopped'));
-    else this.close(term.isOver(agent.catalog) ? deposed() : new DatabaseReplaced());
+    else this.close(tenure.isOver(agent.catalog) ? deposed() : new DatabaseReplaced());
   }
 }

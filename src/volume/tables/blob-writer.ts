@@ -1,5 +1,5 @@
 /**
- * Decides which writes of a term go to blobs, and to which.
+ * Decides which writes of a tenure go to blobs, and to which.
  *
  * A blob costs each node a sync of its own, so only a *stream* gets one: writes that follow each
  * other in a file, unless each is synced. The length of the stream decides, and not that of a
@@ -29,7 +29,7 @@ export interface BlobPlan {
   readonly extents: readonly ExtentChange[];
 }
 
-/** What is known of a file that this term has written lately. */
+/** What is known of a file that this tenure has written lately. */
 interface WrittenFile {
   /** Where its stream has begun, and where it goes on. */
   streamStart: number;
@@ -51,7 +51,7 @@ interface OpenBlob {
   lastPosition: number;
 }
 
-/** A shorter stream stays in the folder's database. */
+/** A shorter stream stays in the metadata database. */
 export const STREAM_BYTES_MIN = 131_072;
 
 /** So many syncs in a row end a stream. A single one may be that of another file. */
@@ -62,7 +62,7 @@ const FILES_MAX = 4096;
 
 /** The plans must be committed in their order, and none may be left out. */
 export class BlobWriter {
-  /** Inodes from this number on were made in this term. */
+  /** Inodes from this number on were made in this tenure. */
   firstNewIno: InodeNumber = Infinity;
   /** A replaceable source of the placement. */
   placement: () => Placement = () => 'by size';
@@ -73,7 +73,7 @@ export class BlobWriter {
   readonly #withExtents = new Set<InodeNumber>();
   #blobs = 0;
 
-  /** Numbers of terms and of inodes can repeat after a restore, so a random token names blobs. */
+  /** Numbers of tenures and of inodes can repeat after a restore, so a random token names blobs. */
   constructor(token: string, isStored: (ref: BlobRef) => boolean) {
     this.#isStored = isStored;
     this.#token = token;

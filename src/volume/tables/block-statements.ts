@@ -1,6 +1,6 @@
 import type { Change } from '../../cluster/catalog/ask.ts';
 import type { CutStep, WriteRun } from './content-steps.ts';
-import { BLOCK_BITS, BLOCK_BYTES, blockAt } from './folder-schema.ts';
+import { BLOCK_BITS, BLOCK_BYTES, blockAt } from './metadata-schema.ts';
 
 const WRITE_PART = `INSERT INTO block VALUES (?1, CAST(zeroblob(?2) || ?3 AS BLOB))
   ON CONFLICT DO UPDATE SET data = CAST(substr(data, 1, ?2) || zeroblob(?2 - length(data)) || ?3 ||

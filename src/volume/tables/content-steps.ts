@@ -1,4 +1,4 @@
-import type { FolderChange, InodeNumber } from '../core/protocol.ts';
+import type { InodeNumber, MetadataChange } from '../core/protocol.ts';
 
 /** Writes to one file that follow each other, from `start` up to `stop`. */
 export interface WriteRun {
@@ -12,7 +12,7 @@ export interface WriteRun {
 }
 
 /** The blocks of a cut that `isDeferred` are deleted in later transactions. */
-export type CutStep = Extract<FolderChange, { kind: 'cut' }> & { readonly isDeferred: boolean };
+export type CutStep = Extract<MetadataChange, { kind: 'cut' }> & { readonly isDeferred: boolean };
 
 /** A change of a file's bytes. */
 export type ContentStep = WriteRun | CutStep;

@@ -9,9 +9,9 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { namesFor, namesInVolume } from '../../cluster/catalog/file-names.ts';
 import {
-  folderDatabaseOf,
-  isFolderDatabase,
+  isMetadataDatabase,
   MAIN,
+  metadataDatabaseOf,
   notRestored,
 } from '../../cluster/catalog/names.ts';
 import type { Catalog, DatabaseRecord } from '../../cluster/catalog/records.ts';
@@ -29,8 +29,8 @@ import type { Index } from '../../replication/raft/entry.ts';
 import { emptyFirstPage, isFilled } from '../../sqlite/pages/first-page.ts';
 import { type DatabaseSettings, NEW_SETTINGS } from '../../sqlite/request/database-settings.ts';
 import { type DatabaseToken, ROOT } from '../core/protocol.ts';
-import { bytesOfName, nameOfBytes } from './folder-schema.ts';
-import { DatabaseReplaced, persist, type TermParts, VolumeGroup } from './group.ts';
+import { DatabaseReplaced, persist, type TenureParts, VolumeGroup } from './group.ts';
+import { bytesOfName, nameOfBytes } from './metadata-schema.ts';
 import { partOf } from './page-parts.ts';
 import type { Reload } from './reload.ts';
 
@@ -87,7 +87,7 @@ export function databaseBytesIn({ agent, node }: Parts, volume: string): number 
 
 /** @throws {QuorliteError} `unknown-database` unless the cluster has the volume */
 export function checkVolume({ named }: Agent, volume: string): void {
-  if (named.get(folderDatabaseOf(volume))?.record.settings.volume === volume) return;
+  if (named.get(metadataDatabaseOf(volume))?.record.settings.volume === volume) return;
   throw new QuorliteError(
     'unknown-database',
     `there is no volume ${JSON.stringify(volume.slice(0, 128))}`,
@@ -126,24 +126,24 @@ export async function whenSwitched({ agent }: Parts, volume: string): Promise<vo
   throw new QuorliteError('not-ready', `the databases of the volume ${volume} are being replaced`);
 }
 
-/** Makes, finds, renames and drops the databases of one volume, in one term. */
+/** Makes, finds, renames and drops the databases of one volume, in one tenure. */
 export class VolumeDatabases {
-  readonly #parts: TermParts;
+  readonly #parts: TenureParts;
   readonly #volume: string;
-  readonly #folder: VolumeGroup;
+  readonly #metadata: VolumeGroup;
   readonly #groups = new Map<DatabaseToken, VolumeGroup>();
-  /** The last log index that this term has seen of each database that it no longer uses. */
+  /** The last log index that this tenure has seen of each database that it no longer uses. */
   readonly #ends = new Map<DatabaseToken, Index>();
 
-  constructor(parts: TermParts, volume: string, folder: VolumeGroup) {
+  constructor(parts: TenureParts, volume: string, metadata: VolumeGroup) {
     this.#parts = parts;
     this.#volume = volume;
-    this.#folder = folder;
+    this.#metadata = metadata;
   }
 
-  /** Whether a group that this term has used is gone, or the folder is about to be. */
+  /** Whether a group that this tenure has used is gone, or the metadata is about to be. */
   isReplaced(catalog: Catalog): boolean {
-    if (isClosed(catalog, this.#folder.id)) return true;
+    if (isClosed(catalog, this.#metadata.id)) return true;
     return this.#groups.values().some(({ id }) => !catalog.databases.has(id));
   }
 
@@ -179,15 +179,15 @@ export class VolumeDatabases {
     return this.#move(token, null);
   }
 
-  /** Returns a database that this term has opened or created. */
+  /** Returns a database that this tenure has opened or created. */
   get(token: DatabaseToken): VolumeGroup {
     return must(this.#groups.get(token), () => `The database with the token ${token} is not open`);
   }
 
-  /** Makes an empty database. The next term drops it, unless an inode names it by then. */
+  /** Makes an empty database. The next tenure drops it, unless an inode names it by then. */
   async create(token: DatabaseToken, path: string): Promise<void> {
     const { agent } = this.#parts;
-    await this.#folder.change([[NEW_TOKEN, token]]);
+    await this.#metadata.change([[NEW_TOKEN, token]]);
     const wanted = await this.#nameOf(path);
     const former = agent.named.get(wanted)?.record.settings;
     const kept = former && {
@@ -195,7 +195,7 @@ export class VolumeDatabases {
       statementTimeoutMs: former.statementTimeoutMs,
     };
     const settings = { ...this.#newSettings(), ...kept, volume: `${this.#volume}/${token}` };
-    const holder = { term: this.#parts.term.number, folder: this.#folder.id };
+    const holder = { tenure: this.#parts.tenure.number, metadata: this.#metadata.id };
     const creation = { like: null, settings, timeoutMs: STEP_MS, holder };
     let name = wanted;
     await persist(this.#parts, async () => {
@@ -207,15 +207,15 @@ export class VolumeDatabases {
     await this.open(token);
   }
 
-  /** Replaces the content of a database, or brings back one that this term has dropped. */
+  /** Replaces the content of a database, or brings back one that this tenure has dropped. */
   async reload(reload: Reload): Promise<void> {
     const { token, made } = reload;
     const oldId = this.#groups.get(token)?.id;
-    // The end of the old group is no operator's work, and must not end the term.
+    // The end of the old group is no operator's work, and must not end the tenure.
     this.#close(token);
     const end = this.#ends.get(token);
     const begins = end === undefined ? undefined : end + RELOAD_GAP;
-    if (oldId === undefined) await this.#folder.change([[NEW_TOKEN, token]]);
+    if (oldId === undefined) await this.#metadata.change([[NEW_TOKEN, token]]);
     const { id } = await persist(this.#parts, async () => {
       for (;;) {
         await this.#parts.agent.catchUp(STEP_MS);
@@ -224,7 +224,7 @@ export class VolumeDatabases {
         if (record !== undefined && made.has(record.id)) return record;
         if (record?.id !== oldId) throw new DatabaseReplaced();
         const to = record ? await this.#inPlaceOf(record) : await this.#revivalOf(reload);
-        await reload.attempt(this.#folder, { ...to, begins });
+        await reload.attempt(this.#metadata, { ...to, begins });
       }
     });
     this.#groups.set(token, new VolumeGroup(this.#parts, id));
@@ -255,23 +255,23 @@ export class VolumeDatabases {
         `DELETE FROM entry WHERE ino IN (${OLD_JOURNALS})`,
         'UPDATE token SET holder = ?2 WHERE token = ?1',
       ];
-      await this.#folder.change(statements.map((sql) => [sql, token, BigInt(id)]));
+      await this.#metadata.change(statements.map((sql) => [sql, token, BigInt(id)]));
     }
   }
 
   /** Drops the databases that no file uses, and gives each other one the name of its path. */
   async tidy(): Promise<void> {
-    for (const row of await this.#folder.select('SELECT token FROM token WHERE released')) {
+    for (const row of await this.#metadata.select('SELECT token FROM token WHERE released')) {
       const token = String(row['token']);
       this.#close(token);
       await this.#move(token, null);
-      await this.#folder.change([
+      await this.#metadata.change([
         ['DELETE FROM token WHERE token = ?', token],
         ['DELETE FROM position WHERE token = ?', token],
       ]);
     }
     const records = this.#records();
-    const files = Map.groupBy(await this.#folder.select(PATHS), (row) => String(row['token']));
+    const files = Map.groupBy(await this.#metadata.select(PATHS), (row) => String(row['token']));
     for (const [token, paths] of files) {
       const name = records.get(token)?.name;
       if (name === undefined || name === MAIN || paths.some((row) => row['name'] === name))
@@ -280,11 +280,11 @@ export class VolumeDatabases {
     }
   }
 
-  /** A new file does not shorten the window that the folder gives the volume. */
+  /** A new file does not shorten the window that the metadata gives the volume. */
   #newSettings(): Partial<DatabaseSettings> {
-    const folder = this.#parts.agent.catalog.databases.get(this.#folder.id);
-    if (folder === undefined) throw new DatabaseReplaced();
-    const historyMs = Math.max(folder.settings.historyMs, Number(VOLUME_SETTINGS.historyMs));
+    const metadata = this.#parts.agent.catalog.databases.get(this.#metadata.id);
+    if (metadata === undefined) throw new DatabaseReplaced();
+    const historyMs = Math.max(metadata.settings.historyMs, Number(VOLUME_SETTINGS.historyMs));
     return { ...VOLUME_SETTINGS, historyMs };
   }
 
@@ -352,7 +352,7 @@ export class VolumeDatabases {
         if (old === undefined) throw new QuorliteError('moved', 'the database is gone');
         if (name !== null) operations.keepFree(name);
         const kind = name === null ? 'drop' : 'rename';
-        return { kind, old, name, isForced: false, folder: this.#folder.id, copy: null };
+        return { kind, old, name, isForced: false, metadata: this.#metadata.id, copy: null };
       });
     });
   }
@@ -364,17 +364,17 @@ export class VolumeDatabases {
     const isUsable = (name: string): boolean => {
       const holder = agent.named.get(name)?.record.settings;
       const isOwn = holder === undefined || holder.volume?.startsWith(`${this.#volume}/`) === true;
-      return isOwn && name !== MAIN && !isFolderDatabase(name);
+      return isOwn && name !== MAIN && !isMetadataDatabase(name);
     };
-    const [known] = await this.#folder.select('SELECT name FROM naming WHERE path = ?', key);
+    const [known] = await this.#metadata.select('SELECT name FROM naming WHERE path = ?', key);
     if (known !== undefined && isUsable(String(known['name']))) return String(known['name']);
     const claim = `REPLACE INTO naming SELECT ?1, ?2
       WHERE NOT EXISTS (SELECT 1 FROM naming WHERE name = ?2 AND path <> ?1) RETURNING name`;
-    const names = agent.catalog.attached.has(this.#folder.id)
+    const names = agent.catalog.attached.has(this.#metadata.id)
       ? namesInVolume(this.#volume, key.toString())
       : namesFor(`${this.#volume}/${key.toString()}`);
     for (const name of names)
-      if (isUsable(name) && (await this.#folder.change([[claim, key, name]])).length > 0)
+      if (isUsable(name) && (await this.#metadata.change([[claim, key, name]])).length > 0)
         return name;
     throw new Error(`No name is left for ${path}`);
   }
@@ -386,8 +386,8 @@ export class VolumeDatabases {
 
   #records(): Map<DatabaseToken, DatabaseRecord> {
     const { catalog } = this.#parts.agent;
-    // After a restore, the tokens lead to databases that this term must neither write nor drop.
-    if (isClosed(catalog, this.#folder.id)) throw new DatabaseReplaced();
+    // After a restore, the tokens lead to databases that this tenure must neither write nor drop.
+    if (isClosed(catalog, this.#metadata.id)) throw new DatabaseReplaced();
     return recordsOf(catalog, this.#volume);
   }
 }

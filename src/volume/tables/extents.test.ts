@@ -4,11 +4,11 @@ import { test } from 'node:test';
 
 import { below, Sfc32 } from '../../base/pure/prng.ts';
 import { makeBlobNodes } from '../../database/blobs/nodes.suite.ts';
-import type { FolderChange } from '../core/protocol.ts';
+import type { MetadataChange } from '../core/protocol.ts';
 import { BlobWriter } from './blob-writer.ts';
-import { FolderBatch } from './folder-batch.ts';
-import { FOLDER_TABLES } from './folder-schema.ts';
-import { FolderTable } from './folder-table.ts';
+import { MetadataBatch } from './metadata-batch.ts';
+import { METADATA_TABLES } from './metadata-schema.ts';
+import { MetadataTable } from './metadata-table.ts';
 
 const KIB = 1024;
 
@@ -21,9 +21,9 @@ function makeFolder(areKnown = true) {
       .prepare(sql)
       .all()
       .map((row) => Object.values(row).join());
-  for (const [sql] of FOLDER_TABLES) db.exec(sql);
+  for (const [sql] of METADATA_TABLES) db.exec(sql);
   db.exec("INSERT INTO volume VALUES (1, 'id', NULL)");
-  const table = new FolderTable(
+  const table = new MetadataTable(
     {
       writtenIndex: 7,
       select: (sql, ...values) => Promise.resolve(db.prepare(sql).all(...values)),
@@ -41,8 +41,8 @@ function makeFolder(areKnown = true) {
       read: (ref, from, into) => blobs.read(ref, from, into).then(() => true),
     },
   );
-  const commit = (changes: readonly FolderChange[], isSynced = false) => {
-    const batch = new FolderBatch();
+  const commit = (changes: readonly MetadataChange[], isSynced = false) => {
+    const batch = new MetadataBatch();
     for (const change of changes) batch.add(change);
     if (isSynced) batch.onCallWaiting();
     return table.commit(batch, []);
@@ -50,7 +50,7 @@ function makeFolder(areKnown = true) {
   return { table, rows, commit };
 }
 
-function write(position: number, length: number): FolderChange {
+function write(position: number, length: number): MetadataChange {
   return { kind: 'write', ino: 2, position, data: Buffer.alloc(length, 'content') };
 }
 
@@ -61,7 +61,7 @@ test('FolderTable reads what was written, through blobs, blocks and cuts', async
     const { table, rows, commit } = makeFolder();
     const model = Buffer.alloc(1024 * KIB);
     let end = 0;
-    const nextChange = (): FolderChange => {
+    const nextChange = (): MetadataChange => {
       const position = pick(0, end, end, below(random, 600 * KIB), 16_320 * below(random, 30));
       if (below(random, 6) === 0 || position > 700 * KIB) {
         end = pick(0, position >> 1);

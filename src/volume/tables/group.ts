@@ -1,7 +1,7 @@
 /**
- * A term's access to one database of a volume. A file call cannot fail and go on, so each request
- * is repeated until it succeeds or the term ends. A write takes effect once, and a read includes
- * all earlier writes and nothing of a later term.
+ * A tenure's access to one database of a volume. A file call cannot fail and go on, so each request
+ * is repeated until it succeeds or the tenure ends. A write takes effect once, and a read includes
+ * all earlier writes and nothing of a later tenure.
  */
 
 import { NO_BYTES } from '../../base/pure/bytes.ts';
@@ -15,7 +15,7 @@ import { type Change, workOf } from '../../cluster/catalog/ask.ts';
 import { rowsOf } from '../../cluster/catalog/reader.ts';
 import type { Row } from '../../cluster/catalog/records.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
-import type { Term } from '../../cluster/control/term.ts';
+import type { Tenure } from '../../cluster/control/tenure.ts';
 import type { ClusterParts } from '../../cluster/databases/cluster-parts.ts';
 import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
 import type { BlobPiece } from '../../database/blobs/format.ts';
@@ -34,8 +34,8 @@ import { isFailureOfNode, readTyped } from '../../sqlite/result/typed-reader.ts'
 /** The parts of a node that volumes use. */
 export type VolumeParts = ClusterParts & { readonly databases: DatabaseRegistry };
 
-/** Those parts in one term. The signal is aborted when the volume is closed. */
-export type TermParts = VolumeParts & { readonly term: Term; readonly signal: AbortSignal };
+/** Those parts in one tenure. The signal is aborted when the volume is closed. */
+export type TenureParts = VolumeParts & { readonly tenure: Tenure; readonly signal: AbortSignal };
 
 /** An operator has restored, loaded or dropped a database under the running application. */
 export class DatabaseReplaced extends Error {
@@ -50,13 +50,13 @@ const PART_MS = 500;
 
 const PAUSES = { pauseMs: 2, pauseMsMax: 200, deadline: Infinity };
 
-/** Repeats `attempt` while its failure may pass, and the term lasts. */
-export function persist<T>(parts: TermParts, attempt: () => Promise<T>): Promise<T> {
-  const { agent, clock, signal, term } = parts;
+/** Repeats `attempt` while its failure may pass, and the tenure lasts. */
+export function persist<T>(parts: TenureParts, attempt: () => Promise<T>): Promise<T> {
+  const { agent, clock, signal, tenure } = parts;
   const when = (error: unknown): boolean => !agent.isStopped && mayPass(error);
   return retry({ ...PAUSES, clock, signal, when }, () => {
     signal.throwIfAborted();
-    if (term.isOver(agent.catalog)) throw deposed();
+    if (tenure.isOver(agent.catalog)) throw deposed();
     return attempt();
   }).catch((error: unknown) => {
     // A failure that may pass is not the reason why the volume was closed.
@@ -68,13 +68,13 @@ export function persist<T>(parts: TermParts, attempt: () => Promise<T>): Promise
 /** One replication group, under whatever name it has. */
 export class VolumeGroup {
   readonly id: GroupId;
-  readonly #parts: TermParts;
+  readonly #parts: TenureParts;
   /** A log index that includes all writes so far. */
   #floor: Index = 0;
   #lastKey: RequestKey | null = null;
   readonly #writes = new Serial();
 
-  constructor(parts: TermParts, id: GroupId) {
+  constructor(parts: TenureParts, id: GroupId) {
     this.#parts = parts;
     this.id = id;
   }
@@ -108,7 +108,7 @@ export class VolumeGroup {
 
   /** Tries `VACUUM` once, and returns its failure or null. It may take effect after a failure. */
   vacuum(): Promise<QuorliteError | null> {
-    const work = { ...workOf([['VACUUM']], false), writer: this.#parts.term.number };
+    const work = { ...workOf([['VACUUM']], false), writer: this.#parts.tenure.number };
     const request = { work, timeoutMs: REQUEST_MS, forward: true };
     const attempt = async ({ database, epoch }: Bound): Promise<QuorliteError | null> => {
       try {
@@ -172,7 +172,7 @@ export class VolumeGroup {
     interpret: (body: Uint8Array) => T,
     { label, pieces }: { label: string; pieces: readonly BlobPiece[] | null },
   ): Promise<T> {
-    let work: Work = { ...given, writer: this.#parts.term.number };
+    let work: Work = { ...given, writer: this.#parts.tenure.number };
     let key: RequestKey | null = null;
     const attempt = async ({ database, epoch }: Bound): Promise<T> => {
       const isRepeat = key !== null;
@@ -202,10 +202,10 @@ export class VolumeGroup {
 
   /** A second attempt writes the same pages again, and its lock ends the first. */
   async #commitParts(bound: Bound, parts: readonly Uint8Array[]): Promise<void> {
-    const { term, clock } = this.#parts;
+    const { tenure, clock } = this.#parts;
     const timeoutMs = REQUEST_MS + parts.length * PART_MS;
     const lock = await WriteLock.take(bound, {
-      writer: term.number,
+      writer: tenure.number,
       isVolume: true,
       clock,
       timeoutMs,
@@ -251,17 +251,18 @@ export class VolumeGroup {
     return this.#use(async (bound) => {
       await bound.database.pages.reach(this.#floor, STEP_MS);
       const result = await read(bound);
-      if ((bound.database.headers.current?.writer ?? 0) > this.#parts.term.number) throw deposed();
+      if ((bound.database.headers.current?.writer ?? 0) > this.#parts.tenure.number)
+        throw deposed();
       return result;
     });
   }
 
   #use<T>(run: (bound: Bound) => Promise<T>): Promise<T> {
-    const { agent, node, term } = this.#parts;
+    const { agent, node, tenure } = this.#parts;
     return persist(this.#parts, async () => {
       const name = agent.catalog.databases.get(this.id)?.name ?? null;
       if (name === null) throw new DatabaseReplaced();
-      const { held, epoch } = await term.locate(name, STEP_MS);
+      const { held, epoch } = await tenure.locate(name, STEP_MS);
       if (held !== node.held.get(this.id)) throw moved();
       return await held.use((database) => {
         this.#floor ||= database.status().appliedIndex;

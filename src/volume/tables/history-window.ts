@@ -1,4 +1,4 @@
-import { folderDatabaseOf } from '../../cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
 import { volumeOf } from '../../cluster/catalog/volume-rules.ts';
 import type { Parts } from '../../cluster/control/parts.ts';
@@ -13,11 +13,11 @@ import { checkpointOf } from '../../database/history/recorder.ts';
 export function oldestMomentMs(parts: Parts, volume: string): number | null {
   const { agent, node } = parts;
   const { catalog } = agent;
-  const folder = agent.named.get(folderDatabaseOf(volume))?.record;
-  if (folder === undefined || node.isWitness || node.opened.disks.problem !== null) return null;
+  const metadata = agent.named.get(metadataDatabaseOf(volume))?.record;
+  if (metadata === undefined || node.isWitness || node.opened.disks.problem !== null) return null;
   const records = [...catalog.volumes.values()].filter((one) => volumeOf(one) === volume);
   const windowMs = Math.min(...records.map(({ settings }) => settings.historyMs));
-  const sinceMs = sinceMsOf(parts, [...(retiredIn(catalog).get(folder.lineage) ?? []), folder]);
+  const sinceMs = sinceMsOf(parts, [...(retiredIn(catalog).get(metadata.lineage) ?? []), metadata]);
   if (windowMs === 0 || sinceMs === null) return null;
   // The moments before the deletion of a SQLite file need its history too.
   const ended = catalog.retired.values().filter((one) => volumeOf(one) === volume);

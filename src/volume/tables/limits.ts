@@ -4,13 +4,13 @@ import { DATABASE_BYTES_MAX } from '../../database/state/settings.ts';
 import { PAGE_BYTES, type VolumeLimits } from '../core/protocol.ts';
 
 /**
- * With more in the folder's database, small writes go to blobs too. The other half is for names,
+ * With more in the metadata database, small writes go to blobs too. The other half is for names,
  * extents, and databases that become bytes.
  */
 export const BLOCKS_BYTES_MAX: number = DATABASE_BYTES_MAX / 2;
 
-/** With more in the folder's database, files are refused, so that no transaction fails. */
-export const FOLDER_BYTES_MAX: number = (DATABASE_BYTES_MAX * 7) / 8;
+/** With more in the metadata database, files are refused, so that no transaction fails. */
+export const METADATA_BYTES_MAX: number = (DATABASE_BYTES_MAX * 7) / 8;
 
 /** Each round of the collector visits all blobs. */
 const FILES_BYTES_MAX = 2 ** 40;

@@ -3,7 +3,7 @@ import { posix } from 'node:path';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { FileAccess } from '../core/acl.ts';
 import { carriedAccess } from '../core/carried-access.ts';
-import { bytesOfName } from './folder-schema.ts';
+import { bytesOfName } from './metadata-schema.ts';
 
 /** Further files are only counted. */
 const NAMED_FILES_MAX = 100;

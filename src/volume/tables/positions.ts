@@ -2,7 +2,7 @@
  * Writes the order of a volume's transactions into its databases, so that a restore can find one
  * moment in them, whatever the clocks of their leaders say and however much of each it has.
  *
- * - Each transaction of the folder stores the *position* of every SQLite file's database: a log
+ * - Each transaction of the metadata stores the *position* of every SQLite file's database: a log
  *   index that includes all earlier commits, and no later one.
  * - Each commit between two such transactions has a *label*, in the idempotency key of its entry.
  */
@@ -19,8 +19,8 @@ import type { VolumeGroup } from './group.ts';
 
 /** The place of a commit in the order of its volume. */
 export interface CommitLabel {
-  /** The folder's log index after its previous transaction. */
-  readonly folderIndex: Index;
+  /** The metadata's log index after its previous transaction. */
+  readonly metadataIndex: Index;
   /** Counts the commits to all databases since that transaction, from 0. */
   readonly number: number;
 }
@@ -28,28 +28,28 @@ export interface CommitLabel {
 /** A position is null if the cluster lacks the database. */
 export type Position = readonly [token: DatabaseToken, index: Index | null];
 
-/** Commits the transactions of one term. Only commits of one part each may run together. */
+/** Commits the transactions of one tenure. Only commits of one part each may run together. */
 export class Positions {
-  readonly #folder: VolumeGroup;
+  readonly #metadata: VolumeGroup;
   readonly #databases: VolumeDatabases;
   /** The databases that are beyond their stored positions. */
   readonly #changed = new Set<DatabaseToken>();
-  #folderIndex: Promise<Index> | null = null;
+  #metadataIndex: Promise<Index> | null = null;
   #commits = 0;
 
-  constructor(folder: VolumeGroup, databases: VolumeDatabases) {
-    this.#folder = folder;
+  constructor(metadata: VolumeGroup, databases: VolumeDatabases) {
+    this.#metadata = metadata;
     this.#databases = databases;
   }
 
-  /** Stores all positions: the previous term may have ended before it stored its last ones. */
+  /** Stores all positions: the previous tenure may have ended before it stored its last ones. */
   async start(): Promise<void> {
-    for (const row of await this.#folder.select('SELECT token FROM inode WHERE token NOT NULL'))
+    for (const row of await this.#metadata.select('SELECT token FROM inode WHERE token NOT NULL'))
       this.#changed.add(String(row['token']));
     await this.#store();
   }
 
-  /** Calls `commit`, which must add the given statements to its transaction of the folder. */
+  /** Calls `commit`, which must add the given statements to its transaction of the metadata. */
   async changeFolder(commit: (statements: readonly Change[]) => Promise<unknown>): Promise<void> {
     const positions = await Promise.all(
       this.#changed.values().map((token) => this.#positionOf(token)),
@@ -57,9 +57,9 @@ export class Positions {
     this.#changed.clear();
     await commit(positions.length === 0 ? [] : [storePositions(positions)]);
     this.#commits = 0;
-    this.#folderIndex = this.#folder.position();
-    // Only a commit waits for it. It fails only with the term.
-    markHandled(this.#folderIndex);
+    this.#metadataIndex = this.#metadata.position();
+    // Only a commit waits for it. It fails only with the tenure.
+    markHandled(this.#metadataIndex);
   }
 
   /** Commits pages to a database that no inode names yet, so their order does not matter. */
@@ -68,7 +68,7 @@ export class Positions {
     return this.#databases.get(token).commit([part]);
   }
 
-  /** Another group has the database now. A change of the folder must follow. */
+  /** Another group has the database now. A change of the metadata must follow. */
   onReloaded(token: DatabaseToken): void {
     this.#changed.add(token);
   }
@@ -76,16 +76,16 @@ export class Positions {
   /** Commits pages to the database of a file. */
   async commit(token: DatabaseToken, parts: readonly Uint8Array[]): Promise<void> {
     const number = this.#commits++;
-    const folderIndex = await must(this.#folderIndex, () => 'The term has not started');
+    const metadataIndex = await must(this.#metadataIndex, () => 'The term has not started');
     this.#changed.add(token);
-    await this.#databases.get(token).commit(parts, `${folderIndex}.${number}`);
+    await this.#databases.get(token).commit(parts, `${metadataIndex}.${number}`);
     // A commit in several requests has no room for a label.
     if (parts.length > 1) await this.#store();
   }
 
   #store(): Promise<void> {
     return this.changeFolder(async (statements) => {
-      if (statements.length > 0) await this.#folder.change(statements);
+      if (statements.length > 0) await this.#metadata.change(statements);
     });
   }
 
@@ -107,5 +107,5 @@ export function storePositions(positions: readonly Position[]): Change {
 export function labelOf({ key, results }: KeptReply): CommitLabel | null {
   const found = /^(\d+)\.(\d+)$/.exec(key.digest);
   if (found === null || results === null || !isPageSuccess(results)) return null;
-  return { folderIndex: Number(found[1]), number: Number(found[2]) };
+  return { metadataIndex: Number(found[1]), number: Number(found[2]) };
 }

@@ -9,7 +9,7 @@ import { finished } from '../../base/disk/task.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Change } from '../../cluster/catalog/ask.ts';
-import { type FolderHolder, holdsFolder } from '../../cluster/catalog/terms.ts';
+import { holdsMetadata, type MetadataHolder } from '../../cluster/catalog/tenures.ts';
 import { decide } from '../../cluster/catalog/transitions.ts';
 import type { StagedOperation } from '../../cluster/control/operations.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
@@ -21,7 +21,7 @@ import { KeptReplies } from '../../database/state/kept-replies.ts';
 import { writeCopy } from '../../sqlite/pages/copy.ts';
 import { toPlain } from '../../sqlite/pages/first-page.ts';
 import { type DatabaseToken, PAGE_BYTES } from '../core/protocol.ts';
-import { persist, type TermParts, type VolumeGroup } from './group.ts';
+import { persist, type TenureParts, type VolumeGroup } from './group.ts';
 
 const MARK = "UPDATE databases SET settings = json_set(settings, '$.volumeLoad', ?) WHERE id = ?";
 
@@ -31,10 +31,10 @@ export class Reload implements Disposable {
   readonly path: string;
   /** The groups that attempts have made. An attempt that seems to fail may still take effect. */
   readonly made: Set<GroupId> = new Set();
-  readonly #parts: TermParts;
+  readonly #parts: TenureParts;
   #pages: PageFile | null = null;
 
-  constructor(parts: TermParts, { token, path }: { token: DatabaseToken; path: string }) {
+  constructor(parts: TenureParts, { token, path }: { token: DatabaseToken; path: string }) {
     this.token = token;
     this.path = path;
     this.#parts = parts;
@@ -53,12 +53,12 @@ export class Reload implements Disposable {
   }
 
   /** Tries the load once. @throws {QuorliteError} */
-  async attempt(folder: VolumeGroup, to: Omit<Publication, 'pages' | 'point'>): Promise<void> {
+  async attempt(metadata: VolumeGroup, to: Omit<Publication, 'pages' | 'point'>): Promise<void> {
     const { disk, directory } = this.#parts.node.uploads;
     const file = this.#file;
     checkFreeSpace(disk, directory, file.pageCount * PAGE_BYTES);
     const decideWithOthers = (staged: StagedOperation): Promise<void> =>
-      this.#decide(folder, staged);
+      this.#decide(metadata, staged);
     await publish(this.#parts, {
       ...to,
       // A copy, because another attempt needs the file again.
@@ -81,15 +81,15 @@ export class Reload implements Disposable {
     return this.#pages;
   }
 
-  async #decide(folder: VolumeGroup, { token, made, begins }: StagedOperation): Promise<void> {
-    const { table, term } = this.#parts;
+  async #decide(metadata: VolumeGroup, { token, made, begins }: StagedOperation): Promise<void> {
+    const { table, tenure } = this.#parts;
     this.made.add(made);
     // Unlike after an operator's load, a stored journal belongs to the new content.
-    await folder.change([
+    await metadata.change([
       ['UPDATE token SET holder = ? WHERE token = ?', BigInt(made), this.token],
     ]);
     const changes: Change[] = [
-      checkHolder(token, { term: term.number, folder: folder.id }),
+      checkHolder(token, { tenure: tenure.number, metadata: metadata.id }),
       [MARK, BigInt(begins), BigInt(made)],
       ...decide(token, begins),
     ];
@@ -100,8 +100,9 @@ export class Reload implements Disposable {
   }
 }
 
-/** Fails the transaction that decides an operation, unless the term still has its folder. */
-function checkHolder(token: string, holder: FolderHolder): Change {
-  const sql = `UPDATE operations SET phase = NULL WHERE token = ? AND NOT (${holdsFolder(holder)})`;
+/** Fails the transaction that decides an operation, unless the tenure still has its metadata. */
+function checkHolder(token: string, holder: MetadataHolder): Change {
+  const isHeld = holdsMetadata(holder);
+  const sql = `UPDATE operations SET phase = NULL WHERE token = ? AND NOT (${isHeld})`;
   return [sql, token];
 }

@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 
 import {
   type ApplicationReport,
-  copyStateText,
+  instanceStateText,
 } from '../../../src/base/pure/application-report.ts';
 import { until } from '../nodes.ts';
 import { type Ended, runProgram } from '../program.ts';
@@ -80,7 +80,7 @@ export class Deployed {
       text = (await response?.text()) ?? '';
       if (response?.ok !== true) return null;
       const report = JSON.parse(text) as ApplicationReport;
-      return states.test(report.nodes.map(copyStateText).join(' ')) ? report : null;
+      return states.test(report.nodes.map(instanceStateText).join(' ')) ? report : null;
     };
     return await until(String(states), look).catch((cause: unknown) => {
       const logs = this.#machines.programs.map((one) => one?.stderr);

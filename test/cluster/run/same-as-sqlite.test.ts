@@ -14,7 +14,7 @@ import { test } from 'node:test';
 import { Worker } from 'node:worker_threads';
 
 import { below, Sfc32 } from '../../../src/base/pure/prng.ts';
-import { Term } from '../../../src/cluster/control/term.ts';
+import { Tenure } from '../../../src/cluster/control/tenure.ts';
 import { TransactionReader } from '../../../src/database/changes/transactions.ts';
 import { LINK_VARIABLE } from '../../../src/server/driver/protocol.ts';
 import { DriverServer } from '../../../src/server/driver/server.ts';
@@ -40,7 +40,7 @@ const EMPTY = [
 
 test('random statements give the results of SQLite through both drivers', async (t) => {
   const terms = new Map();
-  const onEntered = async (parts) => void terms.set(parts.node.id, new Term(parts, 0));
+  const onEntered = async (parts) => void terms.set(parts.node.id, new Tenure(parts, 0));
   await using cluster = await TestCluster.start(3, { onEntered });
   const path = join(cluster.root, 'reference.db');
   using committed = new DatabaseSync(path);

@@ -7,7 +7,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 
 import {
   type ApplicationReport,
-  copyStateText,
+  instanceStateText,
 } from '../../../src/base/pure/application-report.ts';
 import { until } from '../../cluster/nodes.ts';
 import { type Application, type Check, HttpApi, PORT } from './application.ts';
@@ -62,7 +62,7 @@ async function deployWithFailover(hosts: VolumeHosts): Promise<void> {
   await until('the old versions to stand back', async () => {
     await delay(1000);
     const report = await api.json<ApplicationReport>('GET', `${cluster.url(old)}/application`);
-    assert.deepEqual(report.nodes.map(copyStateText), ['blocked', 'blocked']);
+    assert.deepEqual(report.nodes.map(instanceStateText), ['blocked', 'blocked']);
     return report.node === null || null;
   });
 

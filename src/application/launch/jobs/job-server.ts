@@ -7,7 +7,7 @@ import type { NodeId } from '../../../base/pure/ids.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
 import type { UnixAccount } from '../../../process/account.ts';
 import { listenLocally } from '../../../process/local-socket.ts';
-import type { CopyJobs } from './copy-jobs.ts';
+import type { InstanceJobs } from './instance-jobs.ts';
 import { encodeJobMessage, jobSocketIn, userJobSocketOf } from './protocol.ts';
 
 /** The node that answers `quorlite exec`. */
@@ -20,8 +20,8 @@ export interface JobHost {
   readonly isStopped: () => boolean;
   readonly logger: Logger;
   readonly activeNode: () => NodeId | null;
-  /** The jobs of this node's latest copy. */
-  readonly jobs: () => CopyJobs | null;
+  /** The jobs of this node's latest instance. */
+  readonly jobs: () => InstanceJobs | null;
 }
 
 /** The jobs that can run at a time. Each takes a descriptor of the node. */

@@ -31,7 +31,7 @@ export type JobGreeting =
       readonly hostname?: string | null;
     }
   | { readonly kind: 'standby'; readonly active: NodeId }
-  /** No node is active, or this one is between two copies. */
+  /** No node is active, or this one is between two instances. */
   | { readonly kind: 'later' };
 
 /** The last message: a majority has all that the command wrote, or the command must end. */

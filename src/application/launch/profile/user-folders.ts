@@ -17,7 +17,7 @@ const PROGRAM_MS = 10_000;
  *
  * @throws {QuorliteError} `invalid-request` if the user cannot write that folder
  */
-export function pinInFolder(
+export function pinInMetadata(
   file: string,
   account: UnixAccount | null,
 ): Disposable & { readonly path: string } {

@@ -4,11 +4,11 @@ import { isatty } from 'node:tty';
 
 import { Command, plainSite } from '../../../process/command.ts';
 import {
-  KEEPER_LOOK_SECONDS,
-  type LeaseEntrance,
   type MountOrder,
   mountRefusal,
+  type MountUseEntrance,
   ownPidNamespace,
+  WATCHDOG_LOOK_SECONDS,
 } from '../../../volume/attach/protocol.ts';
 import { resolved } from '../../../volume/mount/volume-options.ts';
 import type { MountOptions } from './commands.ts';
@@ -82,7 +82,7 @@ function orderOf({
 async function awaitMount(
   node: MountLink,
   onWait: (reason: string) => void,
-): Promise<LeaseEntrance | null> {
+): Promise<MountUseEntrance | null> {
   for (;;) {
     const news = await node.next();
     if (news.kind !== 'waiting') return news.kind === 'mounted' ? news : null;
@@ -98,11 +98,11 @@ async function keepMount(node: MountLink, { volume, directory }: MountLine): Pro
   return 0;
 }
 
-/** The command has a keeper of its own, which ends it if this process is killed. */
+/** The command has a watchdog of its own, which ends it if this process is killed. */
 async function runOnMount(
   node: MountLink,
   line: MountLine,
-  entrance: LeaseEntrance,
+  entrance: MountUseEntrance,
 ): Promise<number> {
   const mayEnter = entrance.isPrivate || process.geteuid?.() === 0;
   const command = await Command.start({
@@ -111,7 +111,7 @@ async function runOnMount(
     environment: process.env,
     site: {
       ...plainSite(entrance.mark, null),
-      lookSeconds: KEEPER_LOOK_SECONDS,
+      lookSeconds: WATCHDOG_LOOK_SECONDS,
       namespaces: mayEnter ? entrance.namespaces : [],
       // The mount may cover the working directory.
       directory: entrance.isPrivate || process.cwd() === line.directory ? process.cwd() : null,

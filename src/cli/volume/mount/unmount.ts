@@ -2,7 +2,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 
 import { QuorliteError } from '../../../base/pure/errors.ts';
-import { unsealFolder } from '../../../volume/attach/folders.ts';
+import { uncoverFolder } from '../../../volume/attach/folders.ts';
 import { isMounted } from '../../../volume/mount/mounts.ts';
 import { NOTE } from '../../../volume/mount/note.ts';
 import { resolved } from '../../../volume/mount/volume-options.ts';
@@ -26,7 +26,7 @@ export async function unmountVolume(
       `process ${writer.pid} has ${JSON.stringify(writer.file)} open. Stop it, or add --force`,
     );
   using node = await MountLink.open(data, { kind: 'unmount', directory });
-  if (node === null) await unsealFolder(directory);
+  if (node === null) await uncoverFolder(directory);
   else if ((await node.next()).kind !== 'done') throw refusal('the node has stopped. Try again');
   console.log(`Unmounted ${directory}`);
   return 0;

@@ -13,8 +13,8 @@ import {
 } from '../../../database/blobs/format.ts';
 import type { VolumeBlobs } from '../../../database/blobs/volume-blobs.ts';
 import type { Pace } from '../../../database/history/pace.ts';
+import type { EncryptedStore } from '../encrypted-store.ts';
 import { ahead } from '../objects.ts';
-import type { SealedStore } from '../sealed-store.ts';
 import { listRanges, nameOfRange, type RangeContent, readRange } from './range-objects.ts';
 import { type BlobRange, BlobRanges } from './ranges.ts';
 
@@ -40,7 +40,7 @@ type FoundRange =
 
 /** Reads blobs from an archive. Its methods throw a `QuorliteError`: `corrupt` or `disk`. */
 export class ArchivedBlobs {
-  readonly #store: SealedStore;
+  readonly #store: EncryptedStore;
   readonly #cache = new Map<string, RangeContent>();
   /** The listing follows the reading of the manifest, so it has all that the manifest names. */
   #listing: Promise<BlobRanges> | null = null;
@@ -48,7 +48,7 @@ export class ArchivedBlobs {
   readonly #altered = new BlobRanges();
   readonly #vanished = new BlobRanges();
 
-  constructor(store: SealedStore) {
+  constructor(store: EncryptedStore) {
     this.#store = store;
   }
 

@@ -9,9 +9,9 @@ import { liveBlobsIn } from '../../../database/blobs/rows.ts';
 import { readBlobRef, writeBlobRef } from '../../../database/blobs/use.ts';
 import type { Pace } from '../../../database/history/pace.ts';
 import type { BaseFile } from '../../../sqlite/pages/base-file.ts';
+import type { EncryptedStore } from '../encrypted-store.ts';
 import type { Base } from '../manifest.ts';
 import { blobListNameOf, type Output } from '../objects.ts';
-import type { SealedStore } from '../sealed-store.ts';
 
 /** Uploads the list of a base's live blobs, if it has any. Returns the base with it. */
 export async function writeBlobList(
@@ -26,15 +26,15 @@ export async function writeBlobList(
   }
   if (list.view().length === 0) return base;
   const name = blobListNameOf(base);
-  await store.put(name, Buffer.concat(store.seal([await compress(list.view())], name, random)));
+  await store.put(name, Buffer.concat(store.encrypt([await compress(list.view())], name, random)));
   return { ...base, hasBlobs: true };
 }
 
 /** Yields the live blobs of a base. @throws {QuorliteError} `corrupt`, `disk` */
-export async function* readBlobList(store: SealedStore, base: Base): AsyncGenerator<BlobRef> {
+export async function* readBlobList(store: EncryptedStore, base: Base): AsyncGenerator<BlobRef> {
   if (base.hasBlobs !== true) return;
   const name = blobListNameOf(base);
-  const packed = store.unseal(await store.get(name), name, name);
+  const packed = store.decrypt(await store.get(name), name, name);
   const reader = new ByteReader(zlib.zstdDecompressSync(packed));
   while (reader.left > 0) {
     const ref = readBlobRef(reader);

@@ -14,8 +14,8 @@ import { noteBufferGarbage } from '../../../base/system/memory-watch.ts';
 import { BLOB_BYTES_MAX, type BlobSpan, isBlobId } from '../../../database/blobs/format.ts';
 import { looksRandom } from '../../../database/state/zstd.ts';
 import type { OnObjectSize } from '../../objects/object-store.ts';
+import type { EncryptedStore } from '../encrypted-store.ts';
 import type { Output } from '../objects.ts';
-import type { SealedStore } from '../sealed-store.ts';
 import { type BlobRange, BlobRanges, RANGE_BYTES_MAX } from './ranges.ts';
 
 /** The bytes of a range. A *hole* lies in one chunk that no node had intact, and has zeros. */
@@ -30,13 +30,13 @@ const NAME = /^blob\/\w+-(\w+-\w+)-(\d+)-(\d+)$/;
 const ARCHIVE_DIGITS = 8;
 
 /** Returns the name of the object with a range. */
-export function nameOfRange({ keys }: SealedStore, { id, from, to }: BlobRange): string {
+export function nameOfRange({ keys }: EncryptedStore, { id, from, to }: BlobRange): string {
   return `blob/${keys.id.slice(0, ARCHIVE_DIGITS)}-${id}-${from}-${to}`;
 }
 
 /** Lists the ranges. `onStray` gets the objects of earlier archives. @throws {QuorliteError} */
 export async function listRanges(
-  store: SealedStore,
+  store: EncryptedStore,
   onStray?: (name: string) => void,
   onSize?: OnObjectSize,
 ): Promise<BlobRanges> {
@@ -63,14 +63,14 @@ export async function writeRange(
   const head = new ByteWriter(8).u8(Number(isPacked)).varint(holes.length);
   for (const { from, to } of holes) head.varint(from).varint(to);
   const content = isPacked ? await compress(bytes) : bytes;
-  await store.put(name, Buffer.concat(store.seal([head.view(), content], name, random)));
+  await store.put(name, Buffer.concat(store.encrypt([head.view(), content], name, random)));
   noteBufferGarbage(bytes.length + content.length);
 }
 
 /** Downloads a range. @throws {QuorliteError} `corrupt`, `disk` */
-export async function readRange(store: SealedStore, range: BlobRange): Promise<RangeContent> {
+export async function readRange(store: EncryptedStore, range: BlobRange): Promise<RangeContent> {
   const name = nameOfRange(store, range);
-  const reader = new ByteReader(store.unseal(await store.get(name), name, name));
+  const reader = new ByteReader(store.decrypt(await store.get(name), name, name));
   const isPacked = reader.u8() === 1;
   const holes: BlobSpan[] = [];
   for (let left = reader.varint(); left > 0 && !reader.failed; left--)

@@ -4,7 +4,7 @@ import { NO_BYTES } from '../../../base/pure/bytes.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { Scope } from '../../../base/system/scope.ts';
 import type { ArchivedChunks } from '../../../database/blobs/volume-blobs.ts';
-import { type Access, NoArchive, SealedStore } from '../sealed-store.ts';
+import { type Access, EncryptedStore, NoArchive } from '../encrypted-store.ts';
 import { withDeadlines } from '../store.ts';
 import { ArchivedBlobs } from './archived-blobs.ts';
 
@@ -18,7 +18,7 @@ export function repairSourceOf({ store, keys }: Access, scope: Scope): ArchivedC
   const closing = scope.alarm(() => (opened = null));
   return async (ref, chunks) => {
     try {
-      opened ??= SealedStore.open(access).then((sealed) => new ArchivedBlobs(sealed));
+      opened ??= EncryptedStore.open(access).then((sealed) => new ArchivedBlobs(sealed));
       const blobs = await opened;
       return (await blobs.readStored(ref, chunks)).stored;
     } catch (error) {

@@ -15,11 +15,11 @@ import {
 } from '../../../database/blobs/format.ts';
 import { makeBlobNodes } from '../../../database/blobs/nodes.suite.ts';
 import { Pace } from '../../../database/history/pace.ts';
+import { EncryptedStore } from '../encrypted-store.ts';
 import { nextKeys, openKeys } from '../keys.ts';
 import { KEYS, memoryStore } from '../log.suite.ts';
 import type { Base } from '../manifest.ts';
 import { compress } from '../objects.ts';
-import { SealedStore } from '../sealed-store.ts';
 import { ArchivedBlobs } from './archived-blobs.ts';
 import { readBlobList } from './base-blobs.ts';
 import { readRange, writeRange } from './range-objects.ts';
@@ -33,7 +33,7 @@ const ID = blobIdOf(TOKEN, 42);
 /** An archive in memory, whose writer's node `b` gets each blob from the node `a`. */
 function makeArchive() {
   const objects = new Map<string, Uint8Array>();
-  const store = new SealedStore(memoryStore(objects), openKeys('keys/1', KEYS, []));
+  const store = new EncryptedStore(memoryStore(objects), openKeys('keys/1', KEYS, []));
   const output = { store, random: new SystemRandom(), compress };
   const uploader = new BlobUploader(output, new AbortController().signal);
   const { a, b } = makeBlobNodes();

@@ -4,9 +4,9 @@ import { decodeText } from '../../../base/pure/bytes.ts';
 import { hasCode } from '../../../base/pure/errors.ts';
 import { nullIf } from '../../../base/system/failures.ts';
 import { noteBufferGarbage } from '../../../base/system/memory-watch.ts';
+import type { EncryptedStore } from '../encrypted-store.ts';
 import { labelOf, type Step, type Summary } from '../manifest.ts';
 import { decodeHeader } from '../objects.ts';
-import type { SealedStore } from '../sealed-store.ts';
 
 /** One bad download does not show that the stored object is altered. */
 const READS_MAX = 2;
@@ -16,7 +16,10 @@ const READS_MAX = 2;
  *
  * @throws {QuorliteError} `disk`
  */
-export async function examineObject(store: SealedStore, name: string): Promise<Uint8Array | null> {
+export async function examineObject(
+  store: EncryptedStore,
+  name: string,
+): Promise<Uint8Array | null> {
   for (let reads = 0; reads < READS_MAX; reads++) {
     // The object may have expired. The next listing shows whether a needed one is missing.
     const bytes = await store.get(name).catch(nullIf('corrupt'));
@@ -30,12 +33,12 @@ export async function examineObject(store: SealedStore, name: string): Promise<U
 }
 
 /** Whether all that a reader needs of an object is as it was uploaded. */
-function isIntact(store: SealedStore, name: string, bytes: Uint8Array): boolean {
+function isIntact(store: EncryptedStore, name: string, bytes: Uint8Array): boolean {
   if (name.startsWith('keys/'))
     return name !== store.keys.name || decodeText(bytes) === store.keys.text;
   try {
-    if (name.startsWith('log/') || name.startsWith('index/')) unsealParts(store, name, bytes);
-    else store.unseal(bytes, name, name);
+    if (name.startsWith('log/') || name.startsWith('index/')) decryptParts(store, name, bytes);
+    else store.decrypt(bytes, name, name);
     return true;
   } catch (error) {
     if (!hasCode(error, 'corrupt')) throw error;
@@ -43,7 +46,7 @@ function isIntact(store: SealedStore, name: string, bytes: Uint8Array): boolean 
   }
 }
 
-function unsealParts(store: SealedStore, name: string, bytes: Uint8Array): void {
+function decryptParts(store: EncryptedStore, name: string, bytes: Uint8Array): void {
   const [header, end] = decodeHeader<Step | Summary>(store, name, bytes);
   const parts =
     'manifest' in header
@@ -52,6 +55,6 @@ function unsealParts(store: SealedStore, name: string, bytes: Uint8Array): void 
   for (const part of parts) {
     if (part.offset === undefined) continue;
     const start = end + part.offset;
-    store.unseal(bytes.subarray(start, start + part.bytes), labelOf(part), name);
+    store.decrypt(bytes.subarray(start, start + part.bytes), labelOf(part), name);
   }
 }

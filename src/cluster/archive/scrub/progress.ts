@@ -2,8 +2,8 @@
 
 import { decodeText, encodeText } from '../../../base/pure/bytes.ts';
 import { hasCode } from '../../../base/pure/errors.ts';
+import type { EncryptedStore } from '../encrypted-store.ts';
 import type { Output } from '../objects.ts';
-import type { SealedStore } from '../sealed-store.ts';
 
 const NAME = 'probe/progress';
 const VERSION = 1;
@@ -21,9 +21,9 @@ export interface PassProgress {
 const NO_PROGRESS: PassProgress = { position: 0, passedMs: null, suspects: [] };
 
 /** Without an intact object of this version, the pass begins anew. @throws {QuorliteError} */
-export async function readProgress(store: SealedStore): Promise<PassProgress> {
+export async function readProgress(store: EncryptedStore): Promise<PassProgress> {
   try {
-    const text = decodeText(store.unseal(await store.get(NAME), NAME, NAME));
+    const text = decodeText(store.decrypt(await store.get(NAME), NAME, NAME));
     const { version, ...progress } = JSON.parse(text) as PassProgress & { version: number };
     return version === VERSION ? progress : NO_PROGRESS;
   } catch (error) {
@@ -35,5 +35,5 @@ export async function readProgress(store: SealedStore): Promise<PassProgress> {
 /** A late upload only makes the next writer read some objects twice. @throws {QuorliteError} */
 export function writeProgress({ store, random }: Output, progress: PassProgress): Promise<void> {
   const bytes = encodeText(JSON.stringify({ version: VERSION, ...progress }));
-  return store.put(NAME, Buffer.concat(store.seal([bytes], NAME, random)));
+  return store.put(NAME, Buffer.concat(store.encrypt([bytes], NAME, random)));
 }

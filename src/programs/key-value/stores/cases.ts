@@ -164,7 +164,7 @@ class Member {
     const write = [{ kind: 'append', key, value: encodeText(text) }];
     const command = encodeJson({ compare: [], write, read: [] });
     this.#machine.stage({ key: newKey(), command, timeMs: 0, seed: NO_BYTES });
-    return this.#machine.seal();
+    return this.#machine.finish();
   }
 
   commit(...entries: readonly Uint8Array[]): void {

@@ -62,15 +62,15 @@ export function* readCopy(disk: Disk, path: string): Generator<Map<string, Uint8
 /** Groups records into blocks. An empty block marks the end of the file. */
 function* blocksOf(records: Records): Generator<Uint8Array> {
   const body = new ByteWriter();
-  const seal = (): Uint8Array => {
+  const finish = (): Uint8Array => {
     const bytes = body.view();
     const block = new ByteWriter().u32(TAG).u32(bytes.length).u32(checksum(bytes)).raw(bytes);
     body.reset();
     return block.view();
   };
   for (const [key, value] of records) {
-    if (body.text(key).blob(value).length >= BLOCK_BYTES) yield seal();
+    if (body.text(key).blob(value).length >= BLOCK_BYTES) yield finish();
   }
-  if (body.length > 0) yield seal();
-  yield seal();
+  if (body.length > 0) yield finish();
+  yield finish();
 }

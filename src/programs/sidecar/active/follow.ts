@@ -1,5 +1,5 @@
 import { foldName } from '../../../base/pure/text.ts';
-import type { Tenure } from '../cluster/tenures.ts';
+import type { SidecarTenure } from '../cluster/tenures.ts';
 import type { AppFile } from '../file/app-file.ts';
 import type { Outbox } from '../rows/outbox.ts';
 import { type Policy, Reconciliation } from '../schema/reconcile.ts';
@@ -18,7 +18,7 @@ export interface Comparison {
 /** Keeps the schema of a standby equal to the cluster's. */
 export class Follower {
   /** How far the cluster has the changes of this file's own tenure. */
-  sent: Tenure | null = null;
+  sent: SidecarTenure | null = null;
   readonly #file: AppFile;
   readonly #outbox: Outbox;
   /** The number of revisions with which objects were last made anew. A second try cannot help. */

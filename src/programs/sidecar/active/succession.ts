@@ -16,7 +16,7 @@ import {
   laterOf,
   markOf,
   SELECT_TENURES,
-  type Tenure,
+  type SidecarTenure,
   tenuresOf,
 } from '../cluster/tenures.ts';
 import { LOG, WAITING } from '../file/layout.ts';
@@ -54,7 +54,7 @@ interface Asked extends PromiseWithResolvers<void> {
 /** The share of one sidecar in running the application on one node at a time. */
 export class Succession {
   /** The newest state of the newest tenure; null while all nodes write. */
-  head: Tenure | null = null;
+  head: SidecarTenure | null = null;
   /** The term in which this file may send; null if there is none. */
   term: number | null = null;
   /** Whether a standby has caught up since it last copied rows or changed its schema. */
@@ -102,7 +102,7 @@ export class Succession {
   }
 
   /** Notes a state that the first shard's changes show. Returns false if the role is outdated. */
-  observe(tenure: Tenure): boolean {
+  observe(tenure: SidecarTenure): boolean {
     const isNewer = tenure.term > (this.head?.term ?? -1);
     this.head = laterOf(this.head, tenure);
     this.hasCaughtUp &&= tenure.isWhole;
@@ -289,7 +289,7 @@ export class Succession {
     return this.term === null;
   }
 
-  #now(state: Pick<Tenure, 'position' | 'isWhole'>): Tenure {
+  #now(state: Pick<SidecarTenure, 'position' | 'isWhole'>): SidecarTenure {
     const { file, collector } = this.#replicator.replica;
     const tenure = must(file.get('tenure'), () => 'The file has no tenure');
     return { ...tenure, ...state, clock: collector.clock, sentMs: collector.loggedMs };

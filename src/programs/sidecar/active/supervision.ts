@@ -1,6 +1,9 @@
-import type { Copy, Supervision } from '../../../application/supervisor/supervisor.ts';
+import type {
+  ApplicationInstance,
+  Supervision,
+} from '../../../application/supervisor/supervisor.ts';
 import { abortable } from '../../../base/system/abortable.ts';
-import type { Term } from '../../../cluster/control/term.ts';
+import type { Tenure } from '../../../cluster/control/tenure.ts';
 import { shardName, STEP_MS } from '../cluster/node-shards.ts';
 import type { Request } from './succession.ts';
 
@@ -11,7 +14,7 @@ const LEFT_MS = 1000;
 export interface Halves {
   /** See `Succession.ask`. */
   readonly ask: (request: Request) => Promise<void>;
-  readonly start: () => Promise<Copy>;
+  readonly start: () => Promise<ApplicationInstance>;
   /** Resolves when the sidecar stops sending, for example because the file was restored. */
   readonly left: () => Promise<void>;
 }
@@ -24,7 +27,7 @@ export function stepsOf({
 }: Halves): Pick<Required<Supervision>, 'check' | 'begin' | 'start' | 'end'> {
   return {
     check: (hosts) => ask({ kind: 'check', hosts }),
-    async begin(term: Term, signal: AbortSignal) {
+    async begin(term: Tenure, signal: AbortSignal) {
       await term.enter(shardName(0), STEP_MS);
       await abortable(() => ask({ kind: 'begin', term: term.number }), signal);
     },

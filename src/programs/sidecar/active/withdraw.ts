@@ -2,7 +2,7 @@
 // removed is copied from the cluster again, so the file ends up equal to the others.
 
 import { quoted } from '../../../sqlite/text/quote.ts';
-import type { Tenure } from '../cluster/tenures.ts';
+import type { SidecarTenure } from '../cluster/tenures.ts';
 import type { AppFile } from '../file/app-file.ts';
 import { hideTriggers } from '../file/hide-triggers.ts';
 import { LOG, OUTBOX, VERSIONS } from '../file/layout.ts';
@@ -36,7 +36,7 @@ export interface Known {
   readonly revisions: readonly Revision[];
   readonly patterns: TablePatterns;
   /** How far the cluster has this file's changes; null if it has none of them. */
-  readonly sent: Pick<Tenure, 'position' | 'sentMs'> | null;
+  readonly sent: Pick<SidecarTenure, 'position' | 'sentMs'> | null;
 }
 
 /** One withdrawal, within one write transaction. */

@@ -24,7 +24,7 @@ import {
 } from './layout.ts';
 import type { Part } from './order.ts';
 import type { Shards } from './shards.ts';
-import { type Tenure, tenuresOf } from './tenures.ts';
+import { type SidecarTenure, tenuresOf } from './tenures.ts';
 
 /**
  * The number of rows in a multi-row INSERT. Leftover rows are inserted one by one, so that only two
@@ -55,7 +55,7 @@ export interface Received {
   /** The names of the shard's tables that have changed. */
   readonly news: ReadonlySet<string>;
   /** The state of the tenure after the last of the transactions that has one. */
-  readonly tenure: Tenure | null;
+  readonly tenure: SidecarTenure | null;
   /** Whether reading stopped at the size of a batch. */
   readonly isFull: boolean;
   /** Whether the stream had nothing new, not even the start of a transaction. */
@@ -185,7 +185,7 @@ export class Store {
       tenure: null,
       isOwn: sender === null,
     });
-    let tenure: Tenure | null = null;
+    let tenure: SidecarTenure | null = null;
     let [draft, isOpen, count, start] = [begin(), false, 0, after];
     for (let from = after; ;) {
       const ahead = this.#ahead.get(shard);
@@ -282,7 +282,7 @@ interface Draft {
   readonly rows: Row[];
   node: string | null;
   seal: readonly number[] | null;
-  tenure: Tenure | null;
+  tenure: SidecarTenure | null;
   isOwn: boolean;
 }
 

@@ -9,7 +9,7 @@ import type { Change } from '../../../cluster/catalog/ask.ts';
 import { COUNTERS, SCHEMA, SENDER, TENURES } from './layout.ts';
 
 /** The last tenure of a node. */
-export interface Tenure {
+export interface SidecarTenure {
   readonly node: string;
   /** The term of the active copy in which the tenure began. */
   readonly term: number;
@@ -24,7 +24,7 @@ export interface Tenure {
 }
 
 /** The first tenure belongs to no node. It ends the time in which all nodes write. */
-export const FIRST_TENURE: Tenure = {
+export const FIRST_TENURE: SidecarTenure = {
   node: '',
   term: 0,
   position: 0,
@@ -53,7 +53,7 @@ export const SELECT_TENURES: Change = [`SELECT * FROM ${TENURES} ORDER BY term D
 const WIDTH = 6;
 
 /** Decodes rows of the table `TENURES`. */
-export function tenuresOf(values: readonly Value[]): readonly Tenure[] {
+export function tenuresOf(values: readonly Value[]): readonly SidecarTenure[] {
   return Array.from({ length: values.length / WIDTH }, (_, at) => {
     const [node, term, position, sentMs, clock, isWhole] = values.slice(at * WIDTH);
     return {
@@ -68,7 +68,7 @@ export function tenuresOf(values: readonly Value[]): readonly Tenure[] {
 }
 
 /** Stores a tenure, unless the request is late and a newer state is there. */
-export function markOf({ node, term, position, sentMs, clock, isWhole }: Tenure): Change {
+export function markOf({ node, term, position, sentMs, clock, isWhole }: SidecarTenure): Change {
   const sql = `INSERT INTO ${TENURES} VALUES (?1, ?2, ?3, ?4, ?5, ?6) ON CONFLICT DO UPDATE
     SET term = ?2, position = ?3, sent_at = ?4, clock = ?5, is_whole = ?6
     WHERE (?2, ?3) > (term, position)`;
@@ -76,7 +76,7 @@ export function markOf({ node, term, position, sentMs, clock, isWhole }: Tenure)
 }
 
 /** Returns the later of two states. */
-export function laterOf(one: Tenure | null, other: Tenure): Tenure {
+export function laterOf(one: SidecarTenure | null, other: SidecarTenure): SidecarTenure {
   if (one === null) return other;
   return (other.term - one.term || other.position - one.position) >= 0 ? other : one;
 }

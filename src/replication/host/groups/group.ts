@@ -82,8 +82,8 @@ export class Group {
       machine,
       store: ports.snapshots,
       calls: ports.calls,
-      attachments: () => {
-        const all = ports.attachments?.();
+      entryBlobs: () => {
+        const all = ports.entryBlobs?.();
         return all?.mayHave(group) === true ? all : null;
       },
       clock,

@@ -87,8 +87,8 @@ export class LateMachine implements Machine {
 
   // The next four methods are called only while the state machine is open.
 
-  seal(): Uint8Array {
-    return this.#opened.seal();
+  finish(): Uint8Array {
+    return this.#opened.finish();
   }
 
   added(index: Index, data: Uint8Array): void {

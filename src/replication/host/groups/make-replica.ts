@@ -127,9 +127,9 @@ export function makeReplica(parts: ReplicaParts): MadeReplica {
 }
 
 function reportCompaction({ group, ports }: ReplicaParts, core: Core, index: Index): void {
-  const attachments = ports.attachments?.();
-  if (attachments?.mayHave(group))
-    attachments.onCompacted(group, core.entries(core.first - 1, index));
+  const entryBlobs = ports.entryBlobs?.();
+  if (entryBlobs?.mayHave(group))
+    entryBlobs.onCompacted(group, core.entries(core.first - 1, index));
 }
 
 function makeCore({ group, options, ports, chains }: ReplicaParts, restored: Restored): Core {

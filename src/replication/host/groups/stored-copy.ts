@@ -6,7 +6,7 @@ import type { Handoff } from '../handoff/handoff.ts';
 import type { HostedGroup } from './hosted-group.ts';
 import { endOf } from './sleep.ts';
 
-/** One node's part of a group. The attachments of its state and its entries are stored with it. */
+/** One node's part of a group. The blobs of its state and its entries are stored with it. */
 export interface StoredCopy {
   /** Whether the node has an intact state that its entries continue. If so, it needs no other. */
   readonly hasState: boolean;

@@ -25,7 +25,7 @@ export class WitnessMachine implements Machine {
     return this.#applied;
   }
 
-  seal(): Uint8Array {
+  finish(): Uint8Array {
     return NO_BYTES;
   }
 

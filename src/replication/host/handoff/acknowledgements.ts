@@ -11,7 +11,7 @@ import type { Replica } from '../../replica/replica.ts';
 export interface AcknowledgementsPort {
   /** Returns the rate for all slowed groups together. Infinity if this group is not one of them. */
   bytesPerMs(replica: Replica): number;
-  /** Returns the size of the entries (after, through] with their attachments. */
+  /** Returns the size of the entries (after, through] with their blobs. */
   bytesOf(replica: Replica, range: { readonly after: Index; readonly through: Index }): number;
 }
 

@@ -12,7 +12,7 @@ export interface HandoffFile {
   readonly group: GroupId;
   readonly after: Index;
   readonly through: Index;
-  /** The size of the entries and of their attachments. */
+  /** The size of the entries and of their blobs. */
   readonly bytes: number;
 }
 

@@ -1,7 +1,7 @@
 /**
  * A witness counts for a commit, so it keeps the commit until enough voters with data have it. What
  * it keeps beyond its log is its *handoff*: files of entries, and the *base* of a group that began
- * with a snapshot. The attachments of both stay too.
+ * with a snapshot. The blobs of both stay too.
  *
  * - An entry leaves the log only after those voters have it, or a file, or a gap is noted.
  * - For lack of room, the witness drops only what a node with data has just said that it has.
@@ -21,7 +21,7 @@ import type { SnapshotStore } from '../../journal/snapshots.ts';
 import type { Entry, Index } from '../../raft/entry.ts';
 import { entryBytes } from '../../raft/log.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { Attachments } from '../attachments.ts';
+import type { EntryBlobs } from '../entry-blobs.ts';
 import { Acknowledgements } from './acknowledgements.ts';
 import type { EntryRun, HandoffFile } from './file.ts';
 import { ASKED_GROUPS_MAX } from './positions.ts';
@@ -33,7 +33,7 @@ import { type GroupStanding, VoterWatch, type VoterWatchParts } from './voter-wa
 export interface HandoffParts extends VoterWatchParts {
   readonly logger: Logger;
   readonly snapshots: SnapshotStore;
-  readonly attachments?: (() => Attachments) | undefined;
+  readonly entryBlobs?: (() => EntryBlobs) | undefined;
   readonly disk: Disk;
   /** The data directory. */
   readonly path: string;
@@ -63,7 +63,7 @@ const COMPACTION_ANSWER_MS = 250;
 const REVIEW_MS = 500;
 const REVIEW_ANSWER_MS = 5000;
 
-/** The attachments of deleted entries are collected within this time. */
+/** The blobs of deleted entries are collected within this time. */
 const COLLECTED_MS = 10_000;
 
 const GAP_TEXTS: Readonly<Record<GapCause, string>> = {
@@ -347,8 +347,8 @@ export class Handoff {
   }
 
   #attachedBytesOf(group: GroupId, entry: Entry): number {
-    const attachments = this.#parts.attachments?.();
-    return attachments?.mayHave(group) ? attachments.bytesOf(entry) : 0;
+    const entryBlobs = this.#parts.entryBlobs?.();
+    return entryBlobs?.mayHave(group) ? entryBlobs.bytesOf(entry) : 0;
   }
 
   /** Runs a task, and repeats it while the disk has no room even for the note of a gap. */

@@ -7,7 +7,7 @@ import type { Groups } from '../groups/groups.ts';
 import { CLUSTER_GROUP, type NodePorts } from '../node-ports.ts';
 import { ASKED_GROUPS_MAX, type CopyPosition } from './positions.ts';
 
-type AnswerPorts = Pick<NodePorts, 'calls' | 'snapshots' | 'attachments'>;
+type AnswerPorts = Pick<NodePorts, 'calls' | 'snapshots' | 'entryBlobs'>;
 
 const NO_COPY: CopyPosition = { commit: 0, progress: 0 };
 
@@ -28,8 +28,8 @@ function positionOf(ports: AnswerPorts, groups: Groups, group: GroupId): CopyPos
   const hosted = groups.all.get(group);
   if (hosted === undefined) return NO_COPY;
   const { hasState, commit, end } = groups.copyOf(hosted);
-  const attachments = ports.attachments?.();
-  const attachedBytes = attachments?.mayHave(group) ? attachments.writtenBytes(group) : 0;
+  const entryBlobs = ports.entryBlobs?.();
+  const attachedBytes = entryBlobs?.mayHave(group) ? entryBlobs.writtenBytes(group) : 0;
   return {
     commit: hasState ? commit : 0,
     progress: end.index + ports.snapshots.receivedBytes(group) + attachedBytes,

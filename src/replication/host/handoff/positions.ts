@@ -13,7 +13,7 @@ import { decodePong } from '../pong.ts';
 export interface CopyPosition {
   /** The node can rebuild the committed state at this index from its disk. 0 if it has none. */
   readonly commit: Index;
-  /** A number that changes whenever the node stores entries, a snapshot's chunk or attachments. */
+  /** A number that changes whenever the node stores entries, a snapshot's chunk or blobs. */
   readonly progress: number;
 }
 

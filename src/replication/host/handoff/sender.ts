@@ -1,6 +1,6 @@
 /**
  * A witness that leads gives its handoff to a follower that is behind its log. The entries travel
- * as ordinary appends, so the follower checks them and fetches their attachments as always, and its
+ * as ordinary appends, so the follower checks them and fetches their blobs as always, and its
  * replies reach Raft. The next file follows when the follower has applied the last.
  */
 

@@ -8,7 +8,7 @@ import type { NodeId } from '../../../base/pure/ids.ts';
 import type { SnapshotStore } from '../../journal/snapshots.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { Attachments } from '../attachments.ts';
+import type { EntryBlobs } from '../entry-blobs.ts';
 import type { OutgoingSnapshot, Provided } from '../snapshots/snapshot-source.ts';
 import type { SnapshotPiece } from '../snapshots/snapshot-wire.ts';
 import type { Handoff } from './handoff.ts';
@@ -60,13 +60,13 @@ export class WitnessSnapshots {
     else this.#handoff.release(end, done);
   }
 
-  /** Stores the attachments of the base at `path`, or gives the base up if they cannot fit. */
-  async fetchAttachments(attachments: Attachments, path: string): Promise<Disposable> {
+  /** Stores the blobs of the base at `path`, or gives the base up if they cannot fit. */
+  async fetchEntryBlobs(entryBlobs: EntryBlobs, path: string): Promise<Disposable> {
     const { group } = this.#replica;
-    const missingBytes = await attachments.missingBytesOf(group, path);
+    const missingBytes = await entryBlobs.missingBytesOf(group, path);
     const base = this.#handoff.baseOf(group);
     if (base !== null) {
-      if (this.#handoff.hasRoomFor(missingBytes)) return attachments.fetchForSnapshot(group, path);
+      if (this.#handoff.hasRoomFor(missingBytes)) return entryBlobs.fetchForSnapshot(group, path);
       const end = { group, through: base.position.index };
       await new Promise<void>((resolve) => this.#handoff.noteGap(end, 'no room', resolve));
     }

@@ -23,7 +23,7 @@ import {
 
 /** A file is read, sent and deleted whole. So it ends at this size of its entries, */
 const FILE_BYTES = 1_048_576;
-/** or at this size of their attachments. */
+/** or at this size of their blobs. */
 const ATTACHED_BYTES = 8_388_608;
 
 const NO_FILES: readonly HandoffFile[] = [];

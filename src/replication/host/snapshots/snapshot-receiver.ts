@@ -9,7 +9,7 @@ import type { SnapshotStore } from '../../journal/snapshots.ts';
 import type { SnapshotMark } from '../../raft/effects.ts';
 import type { Index } from '../../raft/entry.ts';
 import type { WitnessSnapshots } from '../handoff/snapshots.ts';
-import { type AnswerPiece, AttachmentFetch } from './attachment-fetch.ts';
+import { type AnswerPiece, EntryBlobFetch } from './entry-blob-fetch.ts';
 import { applyPatch, pageHashesOf } from './snapshot-patch.ts';
 import type { SnapshotAnswer, SnapshotPiece } from './snapshot-wire.ts';
 
@@ -23,8 +23,8 @@ export interface IntakePort {
   applied(): Index;
   /** Requests a newer snapshot, because the offered one is older than the local state. */
   tooOld(): void;
-  /** See `Attachments.fetchForSnapshot`. Returns null if the group has no attachments. */
-  fetchAttachments(path: string): Promise<Disposable> | null;
+  /** See `EntryBlobs.fetchForSnapshot`. Returns null if the group has no blobs. */
+  fetchEntryBlobs(path: string): Promise<Disposable> | null;
   /** Deletes the snapshots that were received. */
   discard(): void;
   /** Installs the snapshot; calls `done` once the state machine has loaded it. */
@@ -37,7 +37,7 @@ export class SnapshotReceiver {
   readonly #store: SnapshotStore;
   readonly #port: IntakePort;
   readonly #scope: Scope;
-  readonly #fetch: AttachmentFetch;
+  readonly #fetch: EntryBlobFetch;
   readonly #witness: WitnessSnapshots | null;
   #finishing = false;
 
@@ -53,7 +53,7 @@ export class SnapshotReceiver {
     this.#store = options.store;
     this.#port = options.port;
     this.#scope = options.scope;
-    this.#fetch = new AttachmentFetch(options.scope);
+    this.#fetch = new EntryBlobFetch(options.scope);
     this.#witness = options.witness;
   }
 
@@ -153,9 +153,9 @@ export class SnapshotReceiver {
     });
   }
 
-  /** Installs a snapshot once its attachments are here. */
+  /** Installs a snapshot once its blobs are here. */
   #complete(path: string, mark: SnapshotMark, answer: AnswerPiece): void {
-    const fetching = this.#port.fetchAttachments(path);
+    const fetching = this.#port.fetchEntryBlobs(path);
     if (fetching === null) return this.#install(path, mark, answer);
     const refuse = (reason: string, end: AnswerPiece): void => {
       this.#port.discard();

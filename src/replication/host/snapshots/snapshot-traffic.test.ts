@@ -83,7 +83,7 @@ class Fixture {
   };
   readonly traffic = new SnapshotTraffic({
     replica: this.replica as unknown as Replica,
-    attachments: () => null,
+    entryBlobs: () => null,
     machine: {
       applied: MARK.index,
       viewSnapshot: (done: (view: SnapshotView | null) => void) => {

@@ -15,7 +15,7 @@ import type { Machine } from '../../replica/machine.ts';
 import type { Measures } from '../../replica/measures.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { TOPIC } from '../../replica/topics.ts';
-import type { Attachments } from '../attachments.ts';
+import type { EntryBlobs } from '../entry-blobs.ts';
 import type { Handoff } from '../handoff/handoff.ts';
 import { HandoffSender } from '../handoff/sender.ts';
 import { snapshotForWitness, WitnessSnapshots } from '../handoff/snapshots.ts';
@@ -41,7 +41,7 @@ export class SnapshotTraffic {
   readonly #store: SnapshotStore;
   readonly #calls: Calls;
   readonly #scope: Scope;
-  readonly #attachments: () => Attachments | null;
+  readonly #entryBlobs: () => EntryBlobs | null;
   readonly #logger: Logger;
   readonly #measures: Measures;
   readonly #group: GroupId;
@@ -58,8 +58,8 @@ export class SnapshotTraffic {
     readonly machine: Machine;
     readonly store: SnapshotStore;
     readonly calls: Calls;
-    /** Returns null if the group has no attachments. */
-    readonly attachments: () => Attachments | null;
+    /** Returns null if the group has no blobs. */
+    readonly entryBlobs: () => EntryBlobs | null;
     readonly clock: Clock;
     readonly logger: Logger;
     readonly measures: Measures;
@@ -79,7 +79,7 @@ export class SnapshotTraffic {
     this.#source = new SnapshotSource({ ...options, scope: this.#scope });
     this.#store = options.store;
     this.#calls = options.calls;
-    this.#attachments = options.attachments;
+    this.#entryBlobs = options.entryBlobs;
     this.#logger = options.logger;
     this.#measures = options.measures;
     this.#onUnusable = options.onUnusable;
@@ -233,7 +233,7 @@ export class SnapshotTraffic {
           this.#replica.unpin(to);
         },
         isLogOverlong: () =>
-          this.#replica.repair.isLogOverlong || this.#attachments()?.isShortOfSpace === true,
+          this.#replica.repair.isLogOverlong || this.#entryBlobs()?.isShortOfSpace === true,
         finished: (to, ok) => {
           if (ok) this.#measures.snapshotsSent++;
           this.#replica.snapshotStatus(to, ok);
@@ -270,11 +270,11 @@ export class SnapshotTraffic {
           // or the leader would keep offering the same one.
           this.#askForCopy();
         },
-        fetchAttachments: (path) => {
-          const attachments = this.#attachments();
-          if (attachments === null) return null;
-          if (this.#witness !== null) return this.#witness.fetchAttachments(attachments, path);
-          return attachments.fetchForSnapshot(this.#group, path);
+        fetchEntryBlobs: (path) => {
+          const entryBlobs = this.#entryBlobs();
+          if (entryBlobs === null) return null;
+          if (this.#witness !== null) return this.#witness.fetchEntryBlobs(entryBlobs, path);
+          return entryBlobs.fetchForSnapshot(this.#group, path);
         },
         discard: () => this.#prune(Infinity),
         install: (mark, path, done) => {
@@ -306,7 +306,7 @@ export class SnapshotTraffic {
     this.#replica.repair.replaceState(path, (applied) => {
       this.#prune(Infinity);
       this.#source.resume();
-      this.#attachments()?.onReplaced(this.#group);
+      this.#entryBlobs()?.onReplaced(this.#group);
       done(applied);
     });
   }

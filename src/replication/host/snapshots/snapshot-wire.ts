@@ -30,7 +30,7 @@ export type SnapshotAnswer =
   | { readonly kind: 'continue'; readonly offset: number; readonly hashes?: Uint8Array }
   /** The follower has durably stored everything that the snapshot covers. */
   | { readonly kind: 'installed' }
-  /** The follower has a snapshot, and fetches its attachments. The sender should ask again. */
+  /** The follower has a snapshot, and fetches its blobs. The sender should ask again. */
   | { readonly kind: 'fetching' }
   /** The follower rejected the snapshot. */
   | { readonly kind: 'refused'; readonly reason: string };

@@ -12,7 +12,7 @@ import { readMountTable } from '../../../process/mount-table.ts';
  */
 export function watchBinds(folder: string): () => Promise<boolean> {
   const ending = `/${basename(folder)}`;
-  // The folder's seal is an earlier mount.
+  // The folder's cover is an earlier mount.
   const mount = readMountTable('self').findLast(({ point }) => point.endsWith(ending));
   const { device } = must(mount, () => `${folder} is not mounted`);
   const hasBind = (pid: number): boolean =>

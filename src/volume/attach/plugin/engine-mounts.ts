@@ -1,5 +1,5 @@
 /**
- * Counts the `Mount` and `Unmount` calls of container engines, and holds one lease for each volume.
+ * Counts the `Mount` and `Unmount` calls of container engines, and holds one use for each volume.
  *
  * An id can be mounted several times: `docker cp` repeats that of the running container. And an
  * engine that crashes never sends `Unmount`, so a volume without a container is released too.
@@ -8,14 +8,14 @@
 import type { Scope } from '../../../base/system/scope.ts';
 import { SerialByKey } from '../../../base/system/serial.ts';
 import { whenAborted } from '../../../base/system/waiting.ts';
-import type { Lease } from '../shared-mount.ts';
+import type { MountUse } from '../shared-mount.ts';
 
-type EngineLease = Pick<Lease, 'path' | 'ended' | 'release'>;
+type EngineMountUse = Pick<MountUse, 'path' | 'ended' | 'release'>;
 
 /** What `EngineMounts` works with. */
 export interface EngineMountPorts {
   readonly scope: Scope;
-  readonly acquire: (volume: string, signal: AbortSignal) => Promise<EngineLease>;
+  readonly acquire: (volume: string, signal: AbortSignal) => Promise<EngineMountUse>;
   readonly watchBinds: (folder: string) => () => Promise<boolean>;
 }
 
@@ -29,10 +29,10 @@ const SEARCH_MS = 5000;
 const UNUSED_MS_MAX = { beforeContainer: 15 * 60_000, afterContainer: 15_000 };
 
 interface EngineMount {
-  readonly lease: EngineLease;
+  readonly mountUse: EngineMountUse;
   /** The id of each `Mount` that has had no `Unmount`. */
   readonly ids: string[];
-  /** Stops when the engine has no more use for the lease. */
+  /** Stops when the engine no longer needs the mount. */
   readonly scope: Scope;
   /** The time left until the volume counts as forgotten. */
   unusedMsLeft: number;
@@ -50,7 +50,7 @@ export class EngineMounts {
 
   /** Returns the folder of a volume, or null if it is not mounted for an engine. */
   pathOf(volume: string): string | null {
-    return this.#live(volume)?.lease.path ?? null;
+    return this.#live(volume)?.mountUse.path ?? null;
   }
 
   /** Resolves with the folder. A call that `signal` ends leaves nothing mounted for itself. */
@@ -62,11 +62,11 @@ export class EngineMounts {
       mount.unusedMsLeft = UNUSED_MS_MAX.beforeContainer;
       if (signal.aborted) await this.unmount(volume, id);
       signal.throwIfAborted();
-      return mount.lease.path;
+      return mount.mountUse.path;
     });
   }
 
-  /** Ignores an unknown id, which comes from before a restart of the node or a lost term. */
+  /** Ignores an unknown id, which comes from before a restart of the node or a lost tenure. */
   async unmount(volume: string, id: string): Promise<void> {
     const mount = this.#mounts.get(volume);
     if (mount?.ids.includes(id) !== true) return;
@@ -81,14 +81,14 @@ export class EngineMounts {
 
   #live(volume: string): EngineMount | null {
     const mount = this.#mounts.get(volume);
-    return mount === undefined || mount.lease.ended.aborted ? null : mount;
+    return mount === undefined || mount.mountUse.ended.aborted ? null : mount;
   }
 
   async #acquire(volume: string, signal: AbortSignal): Promise<EngineMount> {
     await this.#release(volume);
-    const lease = await this.#ports.acquire(volume, signal);
+    const mountUse = await this.#ports.acquire(volume, signal);
     const scope = this.#ports.scope.child();
-    const mount = { lease, ids: [], scope, unusedMsLeft: UNUSED_MS_MAX.beforeContainer };
+    const mount = { mountUse, ids: [], scope, unusedMsLeft: UNUSED_MS_MAX.beforeContainer };
     this.#mounts.set(volume, mount);
     this.#releaseWhenForgotten(volume, mount).catch(scope.tolerate());
     return mount;
@@ -98,12 +98,12 @@ export class EngineMounts {
     const mount = this.#mounts.get(volume);
     this.#mounts.delete(volume);
     mount?.scope.stop();
-    await mount?.lease.release();
+    await mount?.mountUse.release();
   }
 
   async #releaseWhenForgotten(volume: string, mount: EngineMount): Promise<void> {
-    const { scope, lease } = mount;
-    const isBound = this.#ports.watchBinds(lease.path);
+    const { scope, mountUse } = mount;
+    const isBound = this.#ports.watchBinds(mountUse.path);
     while (mount.unusedMsLeft > 0) {
       await scope.sleep(SEARCH_MS);
       scope.signal.throwIfAborted();

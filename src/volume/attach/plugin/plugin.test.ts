@@ -18,12 +18,12 @@ import { mountParentOf } from './volume-plugin.ts';
 
 const NEVER = new AbortController().signal;
 
-/** `EngineMounts` over leases that mount nothing. */
+/** `EngineMounts` over uses that mount nothing. */
 class Machine {
   readonly clock = new ManualClock();
   readonly scope = new Scope({ clock: this.clock, logger: silentLogger });
-  /** The leases that are not released, by their folders. */
-  readonly leases = new Map<string, AbortController>();
+  /** The uses that are not released, by their folders. */
+  readonly mountUses = new Map<string, AbortController>();
   hasContainer = false;
   onAcquire = (): void => {};
   #count = 0;
@@ -34,9 +34,9 @@ class Machine {
     acquire: async (volume) => {
       const path = `/${volume}.${++this.#count}`;
       const ended = new AbortController();
-      this.leases.set(path, ended);
+      this.mountUses.set(path, ended);
       this.onAcquire();
-      return { path, ended: ended.signal, release: async () => void this.leases.delete(path) };
+      return { path, ended: ended.signal, release: async () => void this.mountUses.delete(path) };
     },
   });
 
@@ -57,25 +57,25 @@ class Machine {
 }
 
 test('EngineMounts keeps one lease until each Mount has had its Unmount', async () => {
-  const { mounts, leases } = new Machine();
+  const { mounts, mountUses } = new Machine();
   const paths = await Promise.all(['a', 'a', 'b'].map((id) => mounts.mount('shop', id, NEVER)));
   assert.deepEqual(paths, ['/shop.1', '/shop.1', '/shop.1']);
   for (const id of ['a', 'b', 'b', 'unknown']) await mounts.unmount('shop', id);
-  assert.equal(leases.size, 1);
+  assert.equal(mountUses.size, 1);
   await mounts.unmount('shop', 'a');
-  assert.equal(leases.size, 0);
+  assert.equal(mountUses.size, 0);
   assert.equal(mounts.pathOf('shop'), null);
 });
 
 test('EngineMounts forgets the ids of a lease that has ended', async () => {
-  const { mounts, leases } = new Machine();
-  leases.get(await mounts.mount('shop', 'old', NEVER))?.abort();
+  const { mounts, mountUses } = new Machine();
+  mountUses.get(await mounts.mount('shop', 'old', NEVER))?.abort();
   assert.equal(mounts.pathOf('shop'), null);
   assert.equal(await mounts.mount('shop', 'new', NEVER), '/shop.2');
   await mounts.unmount('shop', 'old');
-  assert.deepEqual([...leases.keys()], ['/shop.2']);
+  assert.deepEqual([...mountUses.keys()], ['/shop.2']);
   await mounts.unmount('shop', 'new');
-  assert.equal(leases.size, 0);
+  assert.equal(mountUses.size, 0);
 });
 
 test('EngineMounts releases a lease whose caller has given up', async () => {
@@ -83,7 +83,7 @@ test('EngineMounts releases a lease whose caller has given up', async () => {
   const caller = new AbortController();
   machine.onAcquire = () => caller.abort(new Error('gone'));
   await assert.rejects(machine.mounts.mount('shop', 'a', caller.signal), /gone/);
-  assert.equal(machine.leases.size, 0);
+  assert.equal(machine.mountUses.size, 0);
 });
 
 test('EngineMounts releases a volume soon after its container, without Unmount', async () => {
@@ -93,18 +93,18 @@ test('EngineMounts releases a volume soon after its container, without Unmount',
   await machine.pass(1000);
   machine.hasContainer = false;
   await machine.pass(10);
-  assert.equal(machine.leases.size, 1);
+  assert.equal(machine.mountUses.size, 1);
   await machine.pass(5);
-  assert.equal(machine.leases.size, 0);
+  assert.equal(machine.mountUses.size, 0);
 });
 
 test('EngineMounts gives an engine 15 minutes without a container', async () => {
   const machine = new Machine();
   await machine.mounts.mount('shop', 'a', NEVER);
   await machine.pass(895);
-  assert.equal(machine.leases.size, 1);
+  assert.equal(machine.mountUses.size, 1);
   await machine.pass(5);
-  assert.equal(machine.leases.size, 0);
+  assert.equal(machine.mountUses.size, 0);
 });
 
 test('VolumeDriver denies a possible name only if a majority does', async () => {

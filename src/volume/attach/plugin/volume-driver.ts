@@ -10,7 +10,7 @@ import type { Clock } from '../../../base/pure/clock.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import { isOperational, nullIf } from '../../../base/system/failures.ts';
 import { withTimeout } from '../../../base/system/waiting.ts';
-import { folderDatabaseOf, isDatabaseName } from '../../../cluster/catalog/names.ts';
+import { isDatabaseName, metadataDatabaseOf } from '../../../cluster/catalog/names.ts';
 import type { VolumeEntry } from '../../service/manage/listing.ts';
 import type { VolumeManagement } from '../../service/manage/management.ts';
 import type { EngineMounts } from './engine-mounts.ts';
@@ -82,7 +82,7 @@ export class VolumeDriver {
 
   async #get(name: string): Promise<EngineVolume> {
     // That includes the names of Docker's anonymous volumes.
-    if (name === '' || !isDatabaseName(folderDatabaseOf(name)))
+    if (name === '' || !isDatabaseName(metadataDatabaseOf(name)))
       throw new QuorliteError(
         'invalid-request',
         `${JSON.stringify(name)} cannot be a volume of quorlite. See: quorlite volume list`,

@@ -8,9 +8,9 @@ import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { isTransient } from '../../../base/system/failures.ts';
 import { Scope } from '../../../base/system/scope.ts';
 import { retry, whenAborted, within } from '../../../base/system/waiting.ts';
-import { VolumeInUse } from '../../service/terms/refusals.ts';
+import { VolumeInUse } from '../../service/tenures/refusals.ts';
 import type { LocalMounts, VolumeSource } from '../local-mounts.ts';
-import type { Lease } from '../shared-mount.ts';
+import type { MountUse } from '../shared-mount.ts';
 import { watchBinds } from './bind-watch.ts';
 import { EngineMounts } from './engine-mounts.ts';
 import { listenAsPlugin } from './plugin-server.ts';
@@ -133,12 +133,12 @@ function insistOnMount(
   );
 }
 
-/** Each lease has a new folder, so an engine that remembers an earlier one finds nothing there. */
+/** Each use has a new folder, so an engine that remembers an earlier one finds nothing there. */
 function acquire(
   { socket, mounts }: PluginHost,
   volume: string,
   signal: AbortSignal,
-): Promise<Lease> {
+): Promise<MountUse> {
   return mounts.acquire(volume, {
     directory: path.join(mountParentOf(socket), `${volume}.${randomBytes(4).toString('hex')}`),
     user: 'engine',

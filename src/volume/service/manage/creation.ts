@@ -1,5 +1,5 @@
 /**
- * Makes an attached volume. Its folder's database is marked as unfinished until a majority has all
+ * Makes an attached volume. Its metadata database is marked as unfinished until a majority has all
  * files, and no node mounts such a volume. Each attempt has a database of its own: it drops what an
  * earlier one has left, which then can neither write nor finish.
  */
@@ -9,7 +9,7 @@ import { loggerOfWarnings } from '../../../base/pure/logger.ts';
 import { abortable } from '../../../base/system/abortable.ts';
 import { isOperational } from '../../../base/system/failures.ts';
 import { holdingOf } from '../../../cluster/catalog/holdings.ts';
-import { folderDatabaseOf } from '../../../cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../../../cluster/catalog/names.ts';
 import type { DatabaseRecord } from '../../../cluster/catalog/records.ts';
 import type { CopyRoom } from '../../../cluster/control/copy-room.ts';
 import { STEP_MS } from '../../../cluster/control/parts.ts';
@@ -21,10 +21,10 @@ import { NO_XATTRS } from '../../core/xattrs.ts';
 import { MoveIn, type MoveInSource } from '../../store/move-in.ts';
 import { type ContentSize, copySizeOf, volumeFloorOf } from '../../tables/content-size.ts';
 import { VOLUME_SETTINGS, whenSwitched } from '../../tables/databases.ts';
-import { bytesOfName } from '../../tables/folder-schema.ts';
 import type { VolumeParts } from '../../tables/group.ts';
 import type { SourceEntry } from '../../tables/local-folder.ts';
-import type { Attachments } from '../terms/attachments.ts';
+import { bytesOfName } from '../../tables/metadata-schema.ts';
+import type { Attachments } from '../tenures/attachments.ts';
 import { dropVolume } from './drop.ts';
 import { checkVolumeName, type VolumeSettings } from './settings.ts';
 
@@ -75,22 +75,22 @@ export async function createVolume(
   const { agent, scope, table } = parts;
   const { volume } = wanted;
   const leftover = await checkCreatable(parts, volume);
-  if (leftover !== null) await dropVolume(parts, { volume, folder: leftover, isForced: true });
+  if (leftover !== null) await dropVolume(parts, { volume, metadata: leftover, isForced: true });
   using room = openRoom(parts, wanted);
   await room.require(copySizeOf(wanted.size));
-  const folder = await createFolder(parts, wanted);
+  const metadata = await createMetadata(parts, wanted);
   try {
     const signal = AbortSignal.any([wanted.signal, room.signal]);
-    const outcome = await fill(parts, { folder, room }, { ...wanted, signal });
+    const outcome = await fill(parts, { metadata, room }, { ...wanted, signal });
     await room.confirm();
-    const { rows } = await table.change([[FINISH, BigInt(folder.id)]], STEP_MS);
+    const { rows } = await table.change([[FINISH, BigInt(metadata.id)]], STEP_MS);
     if (rows.length === 0) throw overtaken();
     await agent.tryCatchUp(STEP_MS);
     return outcome;
   } catch (error) {
     await agent
       .catchUp(STEP_MS)
-      .then(() => dropVolume(parts, { volume, folder, isForced: true }))
+      .then(() => dropVolume(parts, { volume, metadata, isForced: true }))
       .catch(scope.tolerate(isOperational));
     throw error;
   }
@@ -103,7 +103,7 @@ export async function checkUploadFits(parts: CreationParts, size: ContentSize): 
   await room.confirm();
 }
 
-/** Returns the folder that an interrupted creation has left, or null. @throws {QuorliteError} */
+/** Returns the metadata that an interrupted creation has left, or null. @throws {QuorliteError} */
 export async function checkCreatable(
   parts: CreationParts,
   volume: string,
@@ -112,15 +112,15 @@ export async function checkCreatable(
   checkVolumeName(volume);
   await agent.catchUp(STEP_MS);
   await whenSwitched(parts, volume);
-  const folder = agent.named.get(folderDatabaseOf(volume))?.record;
-  if (folder?.settings.volume === undefined) {
+  const metadata = agent.named.get(metadataDatabaseOf(volume))?.record;
+  if (metadata?.settings.volume === undefined) {
     if (agent.catalog.attached.size < VOLUMES_MAX) return null;
     throw new QuorliteError('too-large', `a cluster has at most ${VOLUMES_MAX}. Drop one first`);
   }
-  if (folder.settings.attached?.unfinished !== true)
+  if (metadata.settings.attached?.unfinished !== true)
     throw new QuorliteError('name-taken', `the volume ${volume} exists already`);
   const { node } = holdingOf(agent.catalog, volume);
-  if (node === null) return folder;
+  if (node === null) return metadata;
   throw new QuorliteError(
     'unavailable',
     `node ${node} is still creating ${volume}. Try again later`,
@@ -173,7 +173,7 @@ function openRoom(
   return operations.rooms.open({ volumeFloorBytes: volumeFloorOf(size), past, alternative });
 }
 
-async function createFolder(parts: CreationParts, wanted: NewVolume): Promise<DatabaseRecord> {
+async function createMetadata(parts: CreationParts, wanted: NewVolume): Promise<DatabaseRecord> {
   const { volume } = wanted;
   const { owner, exclude, maxBytes } = wanted.settings;
   const settings = {
@@ -184,12 +184,12 @@ async function createFolder(parts: CreationParts, wanted: NewVolume): Promise<Da
     ...(maxBytes !== null && { volumeMaxBytes: maxBytes }),
   } as const;
   const creation = { like: null, settings, timeoutMs: STEP_MS };
-  return await createDatabase(parts, folderDatabaseOf(volume), creation);
+  return await createDatabase(parts, metadataDatabaseOf(volume), creation);
 }
 
 async function fill(
   { attachments, clock }: CreationParts,
-  { folder, room }: { readonly folder: DatabaseRecord; readonly room: CopyRoom },
+  { metadata, room }: { readonly metadata: DatabaseRecord; readonly room: CopyRoom },
   { volume, entries, origin, size, signal }: NewVolume,
 ): Promise<VolumeOutcome> {
   const warnings: string[] = [];
@@ -199,7 +199,7 @@ async function fill(
   };
   await using attachment = await attachments.attach(volume, { signal, onNotice, isCreating: true });
   const { store } = attachment;
-  if (store.folder.id !== folder.id) throw overtaken();
+  if (store.metadata.id !== metadata.id) throw overtaken();
   signal.addEventListener('abort', () => store.close(signal.reason), { signal: store.ended });
   signal.throwIfAborted();
   const source = {

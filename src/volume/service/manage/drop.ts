@@ -10,9 +10,9 @@ import type { Change } from '../../../cluster/catalog/ask.ts';
 import { holdingOf } from '../../../cluster/catalog/holdings.ts';
 import { MAIN } from '../../../cluster/catalog/names.ts';
 import type { DatabaseRecord } from '../../../cluster/catalog/records.ts';
-import { TERM_TABLES } from '../../../cluster/catalog/terms.ts';
+import { TENURE_TABLES } from '../../../cluster/catalog/tenures.ts';
 import { begin } from '../../../cluster/catalog/transitions.ts';
-import { freeVolume, hasNoHolder } from '../../../cluster/catalog/volume-terms.ts';
+import { freeVolume, hasNoHolder } from '../../../cluster/catalog/volume-tenures.ts';
 import { STEP_MS } from '../../../cluster/control/parts.ts';
 import type { LoadParts } from '../../../cluster/history/publish.ts';
 import { reserveUndos } from '../../past/undo-reserve.ts';
@@ -22,7 +22,7 @@ import { recordsOf, whenSwitched } from '../../tables/databases.ts';
 export interface VolumeDrop {
   readonly volume: string;
   /** The volume is dropped only if it still has this group, with these settings. */
-  readonly folder: DatabaseRecord;
+  readonly metadata: DatabaseRecord;
   /** Whether it may do without an undo. */
   readonly isForced: boolean;
 }
@@ -37,18 +37,18 @@ const FORGET = 'DELETE FROM retired WHERE id IN (SELECT value FROM json_each(?))
  */
 export async function dropVolume(parts: LoadParts, drop: VolumeDrop): Promise<string[]> {
   const { agent, table, random } = parts;
-  const { volume, folder, isForced } = drop;
-  const records = [folder, ...recordsOf(agent.catalog, volume).values()];
+  const { volume, metadata, isForced } = drop;
+  const records = [metadata, ...recordsOf(agent.catalog, volume).values()];
   checkDroppable(parts, volume, records);
-  const isUnfinished = folder.settings.attached?.unfinished === true;
+  const isUnfinished = metadata.settings.attached?.unfinished === true;
   const warnings = isUnfinished ? [] : await reserveUndos(parts, records, isForced);
   const drops = records.map((old) => ({ old, token: hexadecimal(random, 32) }));
   const changes = drops.flatMap((one) =>
     begin({ ...one, kind: 'drop', name: null, isForced: false, copy: null }),
   );
   const tokens = drops.map(({ token }) => token);
-  // A holder that was declared lost must not add a database afterwards, so its term ends.
-  const decision = [...TERM_TABLES, ...changes, confirmDrop(drop, tokens), ...freeVolume(volume)];
+  // A holder that was declared lost must not add a database afterwards, so its tenure ends.
+  const decision = [...TENURE_TABLES, ...changes, confirmDrop(drop, tokens), ...freeVolume(volume)];
   const deciding = table.change(decision, STEP_MS);
   if ((await deciding.catch(nullIf('sql'))) === null)
     throw new QuorliteError('moved', 'it is being mounted, restored or changed. Try again');
@@ -89,7 +89,7 @@ function checkDroppable(
  * Fails the transaction, by a row without a token, unless the volume is as it was seen, has no
  * holder, and loses every database. A copy that is being staged counts as one.
  */
-function confirmDrop({ volume, folder }: VolumeDrop, tokens: readonly string[]): Change {
+function confirmDrop({ volume, metadata }: VolumeDrop, tokens: readonly string[]): Change {
   const sql = `WITH dropped AS (SELECT old FROM operations
       WHERE token IN (SELECT value FROM json_each(?2))),
     spared AS (SELECT 1 FROM databases
@@ -97,5 +97,5 @@ function confirmDrop({ volume, folder }: VolumeDrop, tokens: readonly string[]):
     INSERT INTO operations(token) SELECT NULL WHERE NOT (${hasNoHolder('?1')})
       OR EXISTS (SELECT 1 FROM spared)
       OR NOT EXISTS (SELECT 1 FROM databases WHERE id = ?3 AND settings = ?4)`;
-  return [sql, volume, JSON.stringify(tokens), BigInt(folder.id), folder.stored];
+  return [sql, volume, JSON.stringify(tokens), BigInt(metadata.id), metadata.stored];
 }

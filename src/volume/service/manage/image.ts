@@ -16,21 +16,21 @@ import {
   type StoredInode,
 } from '../../core/protocol.ts';
 import { JOURNAL_END_BYTES, restoreHeader, superJournalIn } from '../../core/sqlite-format.ts';
-import { extentsIn, filesIn } from '../../past/folder-files.ts';
-import { type FolderPages, FolderSql } from '../../past/folder-sql.ts';
 import { pageCountOf, type PastRecord } from '../../past/from-history.ts';
 import { isLost } from '../../past/lost-files.ts';
+import { extentsIn, filesIn } from '../../past/metadata-files.ts';
+import { type MetadataPages, MetadataSql } from '../../past/metadata-sql.ts';
 import type { VolumeMoment } from '../../past/moment.ts';
 import { databaseOf, type SnapshotDatabase } from '../../past/snapshot-bytes.ts';
 import type { ContentSize } from '../../tables/content-size.ts';
 import type { BlobReader } from '../../tables/extent-contents.ts';
-import { bytesOfName } from '../../tables/folder-schema.ts';
-import { type FileRange, type FolderReader, FolderTable } from '../../tables/folder-table.ts';
 import { type SourceEntry, UnreadableFile } from '../../tables/local-folder.ts';
+import { bytesOfName } from '../../tables/metadata-schema.ts';
+import { type FileRange, type MetadataReader, MetadataTable } from '../../tables/metadata-table.ts';
 
 /** The parts of a volume at one moment. */
 export interface VolumeImage {
-  readonly folder: FolderPages;
+  readonly metadata: MetadataPages;
   /** The pages of all SQLite files. */
   readonly filePages: number;
   readonly blobs: BlobReader;
@@ -41,7 +41,7 @@ export interface VolumeImage {
 /** An entry with its whole path. */
 type Found = Omit<StoredEntry, 'name'> & { readonly path: string };
 
-/** A term deletes the blocks that are cut off before it reads any. */
+/** A tenure deletes the blocks that are cut off before it reads any. */
 const HIDE_CUT = `CREATE TEMP VIEW block AS SELECT * FROM main.block
   WHERE NOT EXISTS (SELECT 1 FROM cut WHERE id BETWEEN low AND high)`;
 
@@ -61,30 +61,31 @@ export async function imageOf(
     const { pages } = rebuilt;
     return { ...databaseOf(token, pages), [Symbol.dispose]: () => pages[Symbol.dispose]() };
   };
-  return { folder: moment.folder.pages, filePages, blobs: moment.blobs, open };
+  return { metadata: moment.metadata.pages, filePages, blobs: moment.blobs, open };
 }
 
 /** Returns the size of what a fork writes. */
 export async function sizeOfImage(
-  { folder, filePages }: VolumeImage,
+  { metadata, filePages }: VolumeImage,
   pace: Pace,
 ): Promise<ContentSize> {
   let blobBytes = 0;
-  for (const { start, stop } of extentsIn(folder, [])) {
+  for (const { start, stop } of extentsIn(metadata, [])) {
     blobBytes += stop - start;
     if (pace.isDue) await pace.pause();
   }
-  const folderPages = folder.pageCount === 0 ? 0 : folder.pageCount - freePagesIn(folder.view(1));
-  return { blobBytes, pageBytes: (folderPages + filePages) * PAGE_BYTES };
+  const metadataPages =
+    metadata.pageCount === 0 ? 0 : metadata.pageCount - freePagesIn(metadata.view(1));
+  return { blobBytes, pageBytes: (metadataPages + filePages) * PAGE_BYTES };
 }
 
 /** Yields each directory before its entries. Reading a damaged file throws `UnreadableFile`. */
 export async function* entriesIn(image: VolumeImage, pace: Pace): AsyncIterable<SourceEntry> {
-  if (filesIn(image.folder, []) === null)
+  if (filesIn(image.metadata, []) === null)
     throw new QuorliteError('invalid-request', 'its files are still being moved in');
-  using sql = new FolderSql(image.folder);
+  using sql = new MetadataSql(image.metadata);
   sql.run(HIDE_CUT);
-  const table = await FolderTable.reader(
+  const table = await MetadataTable.reader(
     async (...query) => {
       if (pace.isDue) await pace.pause();
       return sql.select(...query);
@@ -110,7 +111,7 @@ export async function* entriesIn(image: VolumeImage, pace: Pace): AsyncIterable<
   }
 }
 
-async function* walk(table: FolderReader, found: Found): AsyncIterable<Found> {
+async function* walk(table: MetadataReader, found: Found): AsyncIterable<Found> {
   yield found;
   let after = '';
   let hasMore = isDirectory(found.inode);
@@ -146,7 +147,7 @@ async function* pagesOf(
 }
 
 async function* bytesOf(
-  table: FolderReader,
+  table: MetadataReader,
   { ino, size }: StoredInode,
 ): AsyncIterable<Uint8Array> {
   for (let position = 0; position < size; position += PIECE_BYTES)
@@ -157,7 +158,11 @@ async function* bytesOf(
  * The journal of an undecided commit over several files names its super-journal by a path in the
  * original volume. Without its last byte it is an ordinary one, which SQLite rolls back.
  */
-async function detachedSize(table: FolderReader, sql: FolderSql, found: Found): Promise<number> {
+async function detachedSize(
+  table: MetadataReader,
+  sql: MetadataSql,
+  found: Found,
+): Promise<number> {
   const { ino, size } = found.inode;
   if (!found.path.endsWith('-journal') || size === 0) return size;
   const length = Math.min(size, JOURNAL_END_BYTES);
@@ -167,7 +172,7 @@ async function detachedSize(table: FolderReader, sql: FolderSql, found: Found): 
   return isDecided ? size : size - 1;
 }
 
-async function readRange(table: FolderReader, range: FileRange): Promise<Uint8Array> {
+async function readRange(table: MetadataReader, range: FileRange): Promise<Uint8Array> {
   return must(await table.read(range), () => 'A reader throws for a blob that it cannot read');
 }
 

@@ -3,12 +3,12 @@
 import type { GroupId, NodeId } from '../../../base/pure/ids.ts';
 import { holdingOf } from '../../../cluster/catalog/holdings.ts';
 import type { Catalog } from '../../../cluster/catalog/records.ts';
-import { droppedFoldersIn } from '../../../cluster/catalog/volume-rules.ts';
+import { droppedMetadataIn } from '../../../cluster/catalog/volume-rules.ts';
 import type { Parts } from '../../../cluster/control/parts.ts';
 import { timeText } from '../../../database/history/moment.ts';
 import {
   type DatabaseSettings,
-  folderVolumeOf,
+  metadataVolumeOf,
 } from '../../../sqlite/request/database-settings.ts';
 import type { VolumeUndos } from '../../past/volume-undos.ts';
 import type { VolumeSettings } from './settings.ts';
@@ -36,7 +36,7 @@ export interface DroppedVolume {
 /** Returns all volumes, in the order of their names. */
 export function listVolumes(catalog: Catalog): VolumeEntry[] {
   const entries = [...catalog.volumes.values()].flatMap(({ name, settings }): VolumeEntry[] => {
-    const volume = folderVolumeOf(settings);
+    const volume = metadataVolumeOf(settings);
     if (volume === null || name === null) return [];
     const { isAttached, isLost, node: holder } = holdingOf(catalog, volume);
     let state: VolumeEntry['state'] = holder === null ? 'free' : 'held';
@@ -50,7 +50,7 @@ export function listVolumes(catalog: Catalog): VolumeEntry[] {
 
 /** Returns the dropped volumes that are within their windows, the latest drop first. */
 export function listDropped({ agent, node }: Parts): DroppedVolume[] {
-  const dropped = droppedFoldersIn(agent.catalog).flatMap(({ id, endedMs, settings }) => {
+  const dropped = droppedMetadataIn(agent.catalog).flatMap(({ id, endedMs, settings }) => {
     const { volume, historyMs, attached } = settings;
     if (volume === undefined || endedMs === null || attached?.unfinished === true) return [];
     if (historyMs === 0 || node.clock.isOlder(endedMs, historyMs)) return [];
@@ -68,7 +68,7 @@ export async function listUndroppable(parts: Parts, undos: VolumeUndos): Promise
     .map((one) => (standings.get(one.id) === 'reserved' ? one : { ...one, mayEndEarly: true }));
 }
 
-/** Interprets the settings of a folder's database. */
+/** Interprets the settings of a metadata database. */
 export function volumeSettingsOf({
   attached,
   volumeMaxBytes,

@@ -1,6 +1,6 @@
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { GroupId } from '../../../base/pure/ids.ts';
-import { folderDatabaseOf } from '../../../cluster/catalog/names.ts';
+import { metadataDatabaseOf } from '../../../cluster/catalog/names.ts';
 import type { DatabaseRecord } from '../../../cluster/catalog/records.ts';
 import { configure } from '../../../cluster/catalog/transitions.ts';
 import { STEP_MS } from '../../../cluster/control/parts.ts';
@@ -79,7 +79,7 @@ export class VolumeManagement {
   /** Asks a majority. Rejects for a volume that the archive has yet to bring back. */
   async find(name: string): Promise<VolumeEntry | null> {
     await this.#parts.agent.catchUp(STEP_MS);
-    this.#parts.operations.checkNotPlanned(folderDatabaseOf(name));
+    this.#parts.operations.checkNotPlanned(metadataDatabaseOf(name));
     return this.list().find(({ volume }) => volume === name) ?? null;
   }
 
@@ -123,7 +123,7 @@ export class VolumeManagement {
           ? { ...parseAskedMoment(moment.at, clock.calendar()), volume }
           : ({ kind: 'undo', volume, folder: await this.#dropped({ volume, ...moment }) } as const);
       return await snapshots.withMoment({ target, only: [], signal }, async (found) => {
-        const { group } = found.folder;
+        const { group } = found.metadata;
         const past = { group: group.id, clockMs: found.clockMs, isUndo: moment.kind === 'drop' };
         return await copy(await imageOf(this.#parts, found), group, past);
       });
@@ -153,7 +153,7 @@ export class VolumeManagement {
   drop(volume: string, isForced: boolean): Promise<DropOutcome> {
     return this.#attempt('drop', volume, async () => {
       const folder = await this.#folderOf(volume);
-      const warnings = await dropVolume(this.#parts, { volume, folder, isForced });
+      const warnings = await dropVolume(this.#parts, { volume, metadata: folder, isForced });
       this.#parts.logger.info?.('Dropped a volume', { volume, id: folder.id });
       return { id: folder.settings.attached?.unfinished === true ? null : folder.id, warnings };
     });
@@ -165,7 +165,7 @@ export class VolumeManagement {
     const { volume } = request;
     return this.#attempt('bring back', volume, async () => {
       const folder = await this.#dropped(request);
-      if (agent.named.has(folderDatabaseOf(volume)))
+      if (agent.named.has(metadataDatabaseOf(volume)))
         throw new QuorliteError(
           'name-taken',
           'another volume has its name now. Drop that one, or add: --as OTHER-NAME',
@@ -197,7 +197,7 @@ export class VolumeManagement {
     await agent.catchUp(STEP_MS);
     await whenSwitched(this.#parts, volume);
     checkVolume(agent, volume);
-    return operations.get(folderDatabaseOf(volume)).record;
+    return operations.get(metadataDatabaseOf(volume)).record;
   }
 
   async #dropped({ volume, id }: UndropRequest): Promise<GroupId> {

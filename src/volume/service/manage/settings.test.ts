@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { namesInVolume } from '../../../cluster/catalog/file-names.ts';
-import { checkName, folderDatabaseOf } from '../../../cluster/catalog/names.ts';
+import { checkName, metadataDatabaseOf } from '../../../cluster/catalog/names.ts';
 import { checkVolumeName, parseVolumeSettings } from './settings.ts';
 
 test('checkVolumeName() takes only names whose databases can be named', () => {
@@ -10,7 +10,7 @@ test('checkVolumeName() takes only names whose databases can be named', () => {
     assert.throws(() => checkVolumeName(name), { code: 'invalid-request' });
   const longest = 'a'.repeat(48);
   checkVolumeName(longest);
-  checkName(folderDatabaseOf(longest));
+  checkName(metadataDatabaseOf(longest));
   for (const name of Iterator.from(namesInVolume(longest, 'some long/path of a.db')).take(2)) {
     checkName(name);
     assert.ok(name.startsWith(`${longest}.`));

@@ -32,8 +32,8 @@ import { HistoryCount } from './history-count.ts';
 /** What a round works on. */
 export interface CollectionParts extends Parts {
   readonly blobs: VolumeBlobs;
-  /** Returns the groups of the volume's folder in the node's catalog, living or ended. */
-  readonly folders: () => readonly DatabaseRecord[];
+  /** Returns the groups of the volume's metadata in the node's catalog, living or ended. */
+  readonly metadataRecords: () => readonly DatabaseRecord[];
 }
 
 /** One round fetches at most so many blobs whose files have disappeared. */
@@ -69,11 +69,11 @@ export class BlobCollection {
 
   /** @throws {QuorliteError} if the round must be repeated */
   async run(): Promise<void> {
-    const { agent, node, blobs, folders } = this.#parts;
+    const { agent, node, blobs, metadataRecords } = this.#parts;
     using pins = blobs.pins.watch();
     // An outdated catalog may lack a group that the node has stored.
     await agent.catchUp(STEP_MS);
-    const records = folders();
+    const records = metadataRecords();
     // A group that is being made has no state yet.
     if (records.some(({ name, endedMs }) => name === null && endedMs === null)) throw moved();
     await this.#list();

@@ -11,7 +11,7 @@ import { Peers } from '../../../cluster/control/peers.ts';
 import type { VolumeBlobs } from '../../../database/blobs/volume-blobs.ts';
 import type { Index } from '../../../replication/raft/entry.ts';
 import { TOPIC } from '../../../replication/replica/topics.ts';
-import { folderVolumeOf } from '../../../sqlite/request/database-settings.ts';
+import { metadataVolumeOf } from '../../../sqlite/request/database-settings.ts';
 import { BlobCollection } from './collection.ts';
 
 /** Where the collection of one volume stands. */
@@ -37,7 +37,10 @@ export class BlobCollector {
   readonly #peers: Peers<GroupId>;
   readonly #logLimit: LogLimit;
   readonly #standings = new Map<VolumeBlobs, Standing>();
-  readonly #folders = new WeakMap<Catalog, ReadonlyMap<VolumeBlobs | null, DatabaseRecord[]>>();
+  readonly #metadataRecords = new WeakMap<
+    Catalog,
+    ReadonlyMap<VolumeBlobs | null, DatabaseRecord[]>
+  >();
 
   constructor(parts: Parts) {
     const { node, scope, clock } = parts;
@@ -90,8 +93,8 @@ export class BlobCollector {
   async #collect(blobs: VolumeBlobs, standing: Standing): Promise<void> {
     const names = this.#describeNames(blobs);
     if (names === standing.seen && !this.#parts.node.history.blobs.isOutdated(blobs.key)) return;
-    const folders = (): readonly DatabaseRecord[] => this.#foldersOf(blobs);
-    const round = new BlobCollection({ ...this.#parts, blobs, folders });
+    const metadataRecords = (): readonly DatabaseRecord[] => this.#foldersOf(blobs);
+    const round = new BlobCollection({ ...this.#parts, blobs, metadataRecords });
     try {
       await round.run();
     } finally {
@@ -116,12 +119,12 @@ export class BlobCollector {
     const { agent, node } = this.#parts;
     const { catalog } = agent;
     const all =
-      this.#folders.get(catalog) ??
+      this.#metadataRecords.get(catalog) ??
       Map.groupBy([...catalog.volumes.values(), ...catalog.retired.values()], ({ settings }) => {
-        const volume = folderVolumeOf(settings);
+        const volume = metadataVolumeOf(settings);
         return volume === null ? null : node.blobs.ofVolume(volume);
       });
-    this.#folders.set(catalog, all);
+    this.#metadataRecords.set(catalog, all);
     return all.get(blobs) ?? [];
   }
 

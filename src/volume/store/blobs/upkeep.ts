@@ -10,16 +10,16 @@ import type { Index } from '../../../replication/raft/entry.ts';
 import { PIECE_BYTES } from '../../core/protocol.ts';
 import type { BlobWriter } from '../../tables/blob-writer.ts';
 import { IS_SPARSE } from '../../tables/extents.ts';
-import type { FileRange, FolderTable } from '../../tables/folder-table.ts';
 import type { VolumeGroup } from '../../tables/group.ts';
+import type { FileRange, MetadataTable } from '../../tables/metadata-table.ts';
 
 /** The dependencies of `BlobUpkeep`. */
 export interface BlobUpkeepParts {
   readonly scope: Scope;
-  readonly folder: Pick<VolumeGroup, 'id' | 'select' | 'change' | 'writtenIndex'>;
-  readonly table: FolderTable;
+  readonly metadata: Pick<VolumeGroup, 'id' | 'select' | 'change' | 'writtenIndex'>;
+  readonly table: MetadataTable;
   readonly writer: Pick<BlobWriter, 'close'>;
-  /** Runs a task between two transactions of the application. Its failure ends the term. */
+  /** Runs a task between two transactions of the application. Its failure ends the tenure. */
   readonly enqueue: (task: () => Promise<void>) => void;
   /** Whether the disks take one more piece. */
   readonly hasRoom: () => boolean;
@@ -49,7 +49,7 @@ const FIRST_DEATH = 'SELECT min(died) AS died FROM blob WHERE live = 0';
 const PRUNE = `DELETE FROM blob WHERE rowid IN
   (SELECT rowid FROM blob WHERE live = 0 AND died <= ? LIMIT ${PRUNED_MAX})`;
 
-/** Lasts for one term. */
+/** Lasts for one tenure. */
 export class BlobUpkeep {
   readonly #parts: BlobUpkeepParts;
   readonly #alarm: Alarm;
@@ -63,22 +63,22 @@ export class BlobUpkeep {
     const { scope, enqueue } = parts;
     this.#parts = parts;
     this.#alarm = scope.alarm(() => enqueue(() => this.#step()));
-    // A request of the folder fails only with the term.
+    // A request of the metadata fails only with the tenure.
     const stop = (error: unknown): void => scope.stop(error);
     this.#pruning = scope.alarm(() => void this.#prune().catch(stop));
     this.#pruning.set(PRUNE_MS);
   }
 
-  /** Call it after each transaction of the folder. */
+  /** Call it after each transaction of the metadata. */
   look(): void {
     const { hasDead, hasSparse } = this.#parts.table.untidy;
     if (hasDead || hasSparse) this.#alarm.set(DELAY_MS);
   }
 
   async #step(): Promise<void> {
-    const { folder, table, writer } = this.#parts;
+    const { metadata, table, writer } = this.#parts;
     if (table.untidy.hasDead) await table.noteDeaths();
-    const rows = table.untidy.hasSparse ? await folder.select(SPARSE_EXTENTS, this.#skipped) : [];
+    const rows = table.untidy.hasSparse ? await metadata.select(SPARSE_EXTENTS, this.#skipped) : [];
     const [first] = rows;
     if (first === undefined) {
       this.#skipped = '';
@@ -100,17 +100,17 @@ export class BlobUpkeep {
   }
 
   async #prune(): Promise<void> {
-    const { folder, table, enqueue, oldestKept } = this.#parts;
-    const { writtenIndex } = folder;
+    const { metadata, table, enqueue, oldestKept } = this.#parts;
+    const { writtenIndex } = metadata;
     if (table.hasBlobs && writtenIndex !== this.#firstDeath.writtenIndex) {
-      const [row] = await folder.select(FIRST_DEATH);
+      const [row] = await metadata.select(FIRST_DEATH);
       this.#firstDeath = { died: Number(row?.['died'] ?? Infinity), writtenIndex };
     }
     const { died } = this.#firstDeath;
-    const oldest = died === Infinity ? 0 : await oldestKept(folder.id);
+    const oldest = died === Infinity ? 0 : await oldestKept(metadata.id);
     if (oldest < died) return this.#pruning.set(PRUNE_MS);
     enqueue(async () => {
-      await folder.change([[PRUNE, BigInt(oldest)]]);
+      await metadata.change([[PRUNE, BigInt(oldest)]]);
       this.#pruning.set(PAUSE_MS);
     });
   }

@@ -1,6 +1,6 @@
 /**
- * One term's account of disk space. A transaction that has begun is repeated until it succeeds, so
- * the core asks for room first. That room must be on this node and on a majority.
+ * One tenure's account of disk space. A transaction that has begun is repeated until it succeeds,
+ * so the core asks for room first. That room must be on this node and on a majority.
  */
 
 import { FREE_BYTES } from '../../../base/disk/free-space.ts';
@@ -15,7 +15,7 @@ import { freePagesIn } from '../../../sqlite/pages/first-page.ts';
 import type { PinnedPages } from '../../../sqlite/pages/versioned-pages.ts';
 import {
   type Answers,
-  type FolderChange,
+  type MetadataChange,
   PAGE_BYTES,
   PIECE_BYTES,
   type Question,
@@ -27,8 +27,8 @@ import { databaseBytesIn } from '../../tables/databases.ts';
 import { volumeLimits } from '../../tables/limits.ts';
 import { makeRoom, type NodeSpace, spaceOf, type SpaceSurvey } from './node-space.ts';
 import {
-  type FolderPages,
   fullestNeeded,
+  type MetadataSpace,
   placementOf,
   type RoomFacts,
   roomOf,
@@ -39,7 +39,7 @@ import {
 /** The dependencies of a `SpaceAccount`. */
 export interface SpaceAccountOptions {
   readonly volume: string;
-  readonly folder: GroupId;
+  readonly metadata: GroupId;
   readonly scope: Scope;
   readonly survey: SpaceSurvey;
   readonly backlogBytes: () => number;
@@ -80,7 +80,7 @@ export class SpaceAccount {
   /** The latest deletions, of which the collectors may not know yet. */
   #deleted = { bytes: 0, until: 0 };
   #patientAt = 0;
-  #folder: FolderPages = { usedBytes: 0, freeBytes: 0 };
+  #metadata: MetadataSpace = { usedBytes: 0, freeBytes: 0 };
 
   constructor(parts: Parts, options: SpaceAccountOptions) {
     this.#parts = parts;
@@ -110,22 +110,22 @@ export class SpaceAccount {
   }
 
   /** A database that sleeps, or is being repaired, counts as it was last seen. */
-  get folder(): FolderPages {
-    const machine = this.#parts.node.machines.get(this.#options.folder);
-    if (machine === undefined || machine.bytes === 0) return this.#folder;
+  get metadata(): MetadataSpace {
+    const machine = this.#parts.node.machines.get(this.#options.metadata);
+    if (machine === undefined || machine.bytes === 0) return this.#metadata;
     const first = Buffer.allocUnsafe(PAGE_BYTES);
     let pages: PinnedPages | undefined;
     try {
       pages = machine.pinPages();
       pages.read(1, first, 0);
       const freeBytes = freePagesIn(first) * PAGE_BYTES;
-      this.#folder = { usedBytes: pages.pageCount * PAGE_BYTES - freeBytes, freeBytes };
+      this.#metadata = { usedBytes: pages.pageCount * PAGE_BYTES - freeBytes, freeBytes };
     } catch (error) {
       this.#options.scope.expect(failureOf(error), isOperational);
     } finally {
       pages?.release();
     }
-    return this.#folder;
+    return this.#metadata;
   }
 
   get space(): Answers['space'] {
@@ -138,7 +138,7 @@ export class SpaceAccount {
     this.#deleted.bytes = Math.max(0, this.#deleted.bytes - bytes);
   }
 
-  onChanges(changes: readonly FolderChange[]): void {
+  onChanges(changes: readonly MetadataChange[]): void {
     for (const change of changes) {
       if (change.kind === 'cut') this.#onDeleted(change.oldSize - change.size);
       if (change.kind === 'release') this.#onDeleted(Infinity);
@@ -198,8 +198,8 @@ export class SpaceAccount {
   }
 
   get #quotaBytes(): number | null {
-    const { folder, volume } = this.#options;
-    const maxBytes = this.#parts.agent.catalog.databases.get(folder)?.settings.volumeMaxBytes;
+    const { metadata, volume } = this.#options;
+    const maxBytes = this.#parts.agent.catalog.databases.get(metadata)?.settings.volumeMaxBytes;
     return maxBytes === undefined ? null : maxBytes - databaseBytesIn(this.#parts, volume);
   }
 
@@ -234,7 +234,14 @@ export class SpaceAccount {
     const { node, bytes } = needed.bytes < own.bytes ? needed : own;
     const backlogBytes = this.#options.backlogBytes();
     const { spareBytes } = this.#parts.node.opened.storage.journal.status();
-    return { node, ownBytes, sharedBytes: bytes, backlogBytes, spareBytes, folder: this.folder };
+    return {
+      node,
+      ownBytes,
+      sharedBytes: bytes,
+      backlogBytes,
+      spareBytes,
+      metadata: this.metadata,
+    };
   }
 
   #watchVoters(): void {

@@ -1,8 +1,8 @@
 /**
- * Gives the space in a folder's database back: large files move to blobs, and `VACUUM` drops the
- * free pages. Each step is one transaction that leaves all files as they are, so a term may end at
- * any point. The history gets a copy of each dropped page, which can push out its older moments. So
- * only an operator begins this, or a disk that is too full for any history.
+ * Gives the space in a metadata database back: large files move to blobs, and `VACUUM` drops the
+ * free pages. Each step is one transaction that leaves all files as they are, so a tenure may end
+ * at any point. The history gets a copy of each dropped page, which can push out its older moments.
+ * So only an operator begins this, or a disk that is too full for any history.
  */
 
 import { QuorliteError } from '../../../base/pure/errors.ts';
@@ -14,26 +14,26 @@ import { PAGE_COPIES } from '../../core/allowance.ts';
 import { PIECE_BYTES } from '../../core/protocol.ts';
 import { STREAM_BYTES_MIN } from '../../tables/blob-writer.ts';
 import { INODE_BYTES } from '../../tables/content-size.ts';
-import { BLOCK_BITS, BLOCK_BYTES } from '../../tables/folder-schema.ts';
-import type { FileRange, FolderTable } from '../../tables/folder-table.ts';
 import type { VolumeGroup } from '../../tables/group.ts';
+import { BLOCK_BITS, BLOCK_BYTES } from '../../tables/metadata-schema.ts';
+import type { FileRange, MetadataTable } from '../../tables/metadata-table.ts';
 import type { SpaceAccount } from './account.ts';
 
-/** The dependencies of `FolderCompaction`. */
-export interface FolderCompactionParts {
+/** The dependencies of `MetadataCompaction`. */
+export interface MetadataCompactionParts {
   readonly scope: Scope;
-  readonly folder: Pick<VolumeGroup, 'select' | 'vacuum'>;
-  readonly table: FolderTable;
+  readonly metadata: Pick<VolumeGroup, 'select' | 'vacuum'>;
+  readonly table: MetadataTable;
   readonly account: SpaceAccount;
   readonly areBlobsKnown: () => boolean;
-  /** Runs a task between two transactions of the application. Its failure ends the term. */
+  /** Runs a task between two transactions of the application. Its failure ends the tenure. */
   readonly enqueue: (task: () => Promise<void>) => void;
 }
 
 /** The answer to `POST /volumes/compact`. */
 export interface CompactionProgress {
   readonly movedBytes: number;
-  /** The size of the folder's database now. */
+  /** The size of the metadata database now. */
   readonly databaseBytes: number;
   readonly done: boolean;
 }
@@ -68,22 +68,22 @@ const MOVING_BYTES = `SELECT total(length(data)) AS bytes FROM inode CROSS JOIN 
 const STAYING_BYTES = `SELECT total(iif(token NOT NULL OR ${IS_LARGE}, 0, size) + ${INODE_BYTES})
   AS bytes FROM inode`;
 
-/** Lasts for one term. */
-export class FolderCompaction {
-  readonly #parts: FolderCompactionParts;
+/** Lasts for one tenure. */
+export class MetadataCompaction {
+  readonly #parts: MetadataCompactionParts;
   readonly #runs = new Serial();
   /** The last block that the present pass has moved. */
   #lastBlock = 0n;
 
-  constructor(parts: FolderCompactionParts) {
+  constructor(parts: MetadataCompactionParts) {
     this.#parts = parts;
   }
 
-  /** Shrinks the database whenever the disks are short of space, until the term ends. */
+  /** Shrinks the database whenever the disks are short of space, until the tenure ends. */
   async watch(): Promise<void> {
     const { scope, account } = this.#parts;
     for (; !scope.isStopped; await scope.sleep(LOOK_MS)) {
-      const { usedBytes, freeBytes } = account.folder;
+      const { usedBytes, freeBytes } = account.metadata;
       const pays = freeBytes >= Math.max(FREE_BYTES_MIN, usedBytes);
       if (!pays || !account.wantsShrinking || this.#obstacleOf(usedBytes) !== null) continue;
       const reason = await this.#between(() => this.#shrink());
@@ -110,23 +110,23 @@ export class FolderCompaction {
       }
       const failure = done ? await this.#between(() => this.#shrink()) : null;
       if (failure !== null) throw refusal(failure);
-      const { usedBytes, freeBytes } = account.folder;
+      const { usedBytes, freeBytes } = account.metadata;
       return { movedBytes, databaseBytes: usedBytes + freeBytes, done };
     });
   }
 
   /** Moving the files only takes more space, unless the database can shrink afterwards. */
   async #checkWorthwhile(): Promise<void> {
-    const { folder, account, areBlobsKnown } = this.#parts;
+    const { metadata, account, areBlobsKnown } = this.#parts;
     if (!areBlobsKnown()) throw refusal('a node may still run release 0.5. Finish the upgrade');
-    const [staying] = await folder.select(STAYING_BYTES);
+    const [staying] = await metadata.select(STAYING_BYTES);
     const obstacle = this.#obstacleOf(Number(staying?.['bytes']));
     if (obstacle !== null) throw refusal(obstacle);
-    const [moving] = await folder.select(MOVING_BYTES);
+    const [moving] = await metadata.select(MOVING_BYTES);
     const neededBytes = Number(moving?.['bytes']);
     const { bytes, node } = account.report;
     // Blobs cannot use the free pages.
-    const roomBytes = Math.max(0, bytes - account.folder.freeBytes);
+    const roomBytes = Math.max(0, bytes - account.metadata.freeBytes);
     if (neededBytes <= roomBytes) return;
     throw refusal(
       `${NO_ROOM}. The large files need ${Math.ceil(neededBytes / PIECE_BYTES)} MiB on node ` +
@@ -136,8 +136,8 @@ export class FolderCompaction {
 
   /** Returns how many bytes have moved, or null at the end of the pass. */
   async #movePiece(): Promise<number | null> {
-    const { folder, table } = this.#parts;
-    const rows = await folder.select(NEXT_BLOCKS, this.#lastBlock);
+    const { metadata, table } = this.#parts;
+    const rows = await metadata.select(NEXT_BLOCKS, this.#lastBlock);
     const ranges: FileRange[] = [];
     this.#lastBlock = 0n;
     for (const { id, ino, position, length } of rows as unknown as (FileRange & { id: number })[]) {
@@ -155,13 +155,13 @@ export class FolderCompaction {
 
   /** Returns why the database has not shrunk, or null. */
   async #shrink(): Promise<string | null> {
-    const { folder, account } = this.#parts;
+    const { metadata, account } = this.#parts;
     // A read wakes this node's copy, and waits until that has the last write.
-    await folder.select('SELECT 1');
-    const { usedBytes, freeBytes } = account.folder;
+    await metadata.select('SELECT 1');
+    const { usedBytes, freeBytes } = account.metadata;
     if (freeBytes === 0) return null;
-    const failure = this.#obstacleOf(usedBytes) ?? (await folder.vacuum())?.message ?? null;
-    await folder.select('SELECT 1');
+    const failure = this.#obstacleOf(usedBytes) ?? (await metadata.vacuum())?.message ?? null;
+    await metadata.select('SELECT 1');
     return failure;
   }
 

@@ -6,8 +6,14 @@ import { placementOf, type RoomFacts, roomOf, shouldShrink } from './room.ts';
 const MIB = 1_048_576;
 
 function factsOf({ disk = 1000, used = 1, free = 0 }): RoomFacts {
-  const folder = { usedBytes: used * MIB, freeBytes: free * MIB };
-  return { ownBytes: disk * MIB, sharedBytes: disk * MIB, backlogBytes: 0, spareBytes: 0, folder };
+  const metadata = { usedBytes: used * MIB, freeBytes: free * MIB };
+  return {
+    ownBytes: disk * MIB,
+    sharedBytes: disk * MIB,
+    backlogBytes: 0,
+    spareBytes: 0,
+    metadata,
+  };
 }
 
 test('shouldShrink() keeps the free pages that the reserve of the disk would swallow', () => {

@@ -3,10 +3,10 @@
 import { FREE_BYTES } from '../../../base/disk/free-space.ts';
 import { PIECE_BYTES, type Room } from '../../core/protocol.ts';
 import type { Placement } from '../../tables/blob-writer.ts';
-import { BLOCKS_BYTES_MAX, FOLDER_BYTES_MAX } from '../../tables/limits.ts';
+import { BLOCKS_BYTES_MAX, METADATA_BYTES_MAX } from '../../tables/limits.ts';
 
-/** The pages of a folder's database. */
-export interface FolderPages {
+/** The pages of a metadata database. */
+export interface MetadataSpace {
   readonly usedBytes: number;
   readonly freeBytes: number;
 }
@@ -21,18 +21,18 @@ export interface RoomFacts {
   readonly backlogBytes: number;
   /** What the journal of the active node can take without any free space. */
   readonly spareBytes: number;
-  readonly folder: FolderPages;
+  readonly metadata: MetadataSpace;
 }
 
 /** Returns the room for each use. */
 export function roomOf(facts: RoomFacts): Room {
-  const { ownBytes, sharedBytes, backlogBytes, spareBytes, folder } = facts;
+  const { ownBytes, sharedBytes, backlogBytes, spareBytes, metadata } = facts;
   const above = (reserve: number): number => Math.max(0, sharedBytes - reserve - backlogBytes);
-  const inFolder = folder.usedBytes < FOLDER_BYTES_MAX ? Infinity : 0;
+  const inMetadata = metadata.usedBytes < METADATA_BYTES_MAX ? Infinity : 0;
   // Free pages take bytes without a larger file, but the log and its checkpoint need some space.
-  const reusable = above(FREE_BYTES.conversions) > 0 ? folder.freeBytes - backlogBytes : 0;
+  const reusable = above(FREE_BYTES.conversions) > 0 ? metadata.freeBytes - backlogBytes : 0;
   return {
-    files: Math.min(inFolder, above(FREE_BYTES.files) + Math.max(0, reusable)),
+    files: Math.min(inMetadata, above(FREE_BYTES.files) + Math.max(0, reusable)),
     local: Math.max(0, ownBytes - FREE_BYTES.files),
     sqliteFiles: above(FREE_BYTES.sqliteFiles),
     conversions: above(FREE_BYTES.conversions),
@@ -43,19 +43,19 @@ export function roomOf(facts: RoomFacts): Room {
 }
 
 /** Returns where the next transaction must put its bytes, so that they fit. */
-export function placementOf({ sharedBytes, folder }: RoomFacts): Placement {
-  if (sharedBytes < FREE_BYTES.files && folder.freeBytes >= PIECE_BYTES) return 'blocks';
-  return folder.usedBytes < BLOCKS_BYTES_MAX ? 'by size' : 'blobs';
+export function placementOf({ sharedBytes, metadata }: RoomFacts): Placement {
+  if (sharedBytes < FREE_BYTES.files && metadata.freeBytes >= PIECE_BYTES) return 'blocks';
+  return metadata.usedBytes < BLOCKS_BYTES_MAX ? 'by size' : 'blobs';
 }
 
 /**
- * Whether the disks should get the folder's free pages. Files can use all of those, but only the
+ * Whether the disks should get the metadata's free pages. Files can use all of those, but only the
  * disk space above their reserve. So the pages stay unless little is lost, or SQLite needs them.
  */
-export function shouldShrink({ sharedBytes, folder }: RoomFacts): boolean {
+export function shouldShrink({ sharedBytes, metadata }: RoomFacts): boolean {
   if (sharedBytes >= FREE_BYTES.volumeUndos) return false;
   const lostBytes = FREE_BYTES.files - sharedBytes;
-  return lostBytes <= folder.freeBytes / 8 || sharedBytes < FREE_BYTES.sqliteFiles + PIECE_BYTES;
+  return lostBytes <= metadata.freeBytes / 8 || sharedBytes < FREE_BYTES.sqliteFiles + PIECE_BYTES;
 }
 
 /** Returns the fullest of the voters that a majority needs, among those that answer. */

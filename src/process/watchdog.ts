@@ -1,0 +1,177 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import type { Socket } from 'node:net';
+import { createInterface } from 'node:readline';
+
+import { runtimeDescriptor } from '../base/system/runtime.ts';
+import { shell } from './entrance.ts';
+import type { InstanceScope } from './members.ts';
+import { sweeperEnvironment, type SweepOrder } from './sweeper-call.ts';
+
+/** The script's descriptor of the executable, which an upgrade may delete at any time. */
+const HELD_RUNTIME = 7;
+
+/**
+ * Waits for a line or the end of its input, and then passes the input to the sweeper. So the death
+ * of the node ends the instance in the same way as an order does. The first process's group is
+ * stopped at once, and is killed even if the sweeper cannot start.
+ *
+ * Meanwhile the script looks regularly whether the node is stopped, as by Ctrl-Z, and pauses the
+ * instance for that long. Otherwise the instance would go on beside the one that replaces it. Where
+ * `read` has a time limit, the script waits without a new process, on a socket that stays silent.
+ */
+const SCRIPT = `
+group() { [ -z "$FIRST" ] || kill "-$1" "-$FIRST"; }
+find_runtime() { [ -x "$RUNTIME" ] || RUNTIME=/proc/self/fd/${HELD_RUNTIME}; }
+[ -n "$HOLDS" ] || exec 3</dev/null
+exec 5<&0
+done=resume
+nap() { read -r -t "$LOOK" _ <&6 || [ "$?" -gt 128 ] || sleep "$LOOK"; }
+while nap && kill -0 "$$"; do
+  read -r state < "/proc/$PPID/stat" || state=$(ps -o state= -p "$PPID")
+  case \${state##*") "} in T*) due=pause ;; *) due=resume ;; esac
+  [ "$due" = "$done" ] || { find_runtime; "$RUNTIME" "$SWEEPER" "$due"; }
+  done=$due
+done 6<&1 >/dev/null 3<&- 5<&- &
+trap '' TERM HUP INT
+read -r _ || group STOP
+find_runtime
+"$RUNTIME" "$SWEEPER" end <&5 &
+exec 3<&-
+wait "$!" || group KILL
+[ -z "$SCRATCH" ] || rm -rf "$SCRATCH"
+kill -TERM "-$$"
+wait`;
+
+/** The pause before a watchdog that was killed, or could not start its sweeper, is replaced. */
+const RESTART_MS = 500;
+
+/** What a watchdog is responsible for. */
+export interface WatchdogCharge {
+  readonly scope: InstanceScope;
+  /** How often the watchdog looks whether its parent is stopped. The default is each second. */
+  readonly lookSeconds?: number;
+  /** A directory that must not outlive the instance. */
+  readonly scratch: string | null;
+  /**
+   * Returns the socket that keeps the mounts alive, and the descriptors that reserve a namespace.
+   */
+  readonly holds: () => readonly (Socket | number)[];
+}
+
+/** A small process that ends all processes of an instance when the node says so, or has died. */
+export class Watchdog {
+  /** The processes that have not ended since they were killed. It is empty before that is known. */
+  survivors: readonly string[] = [];
+  readonly #charge: WatchdogCharge;
+  readonly #searched = Promise.withResolvers<void>();
+  readonly #killed = Promise.withResolvers<void>();
+  readonly #ended = Promise.withResolvers<void>();
+  readonly #orders: SweepOrder[] = [];
+  #state: 'keeping' | 'killing' | 'ended' = 'keeping';
+  #input: Socket | null = null;
+
+  /** Kills the processes whose marks begin with `mark`, and new ones too until it has `ended`. */
+  static killLeftovers(mark: string, volumes: InstanceScope['volumes']): Watchdog {
+    const scope = { mark, first: null, namespace: null, volumes };
+    const watchdog = new Watchdog({ scope, scratch: null, holds: () => [] });
+    watchdog.kill();
+    return watchdog;
+  }
+
+  constructor(charge: WatchdogCharge) {
+    this.#charge = charge;
+    this.#start();
+  }
+
+  /**
+   * Resolves when the sweeper has tried to kill every process. It holds the mounts until it has.
+   */
+  get killed(): Promise<void> {
+    return this.#killed.promise;
+  }
+
+  /** Resolves when `survivors` is known, or the sweeper has failed. A slow one is awaited. */
+  get searched(): Promise<void> {
+    return this.#searched.promise;
+  }
+
+  /** Resolves when the instance has no process left. That follows `kill`, or an order to all. */
+  get ended(): Promise<void> {
+    return this.#ended.promise;
+  }
+
+  order(order: SweepOrder): void {
+    if (this.#state !== 'keeping') return;
+    if (this.#orders.length === 0) this.#input?.write('\n');
+    this.#orders.push(order);
+    this.#input?.write(`${JSON.stringify(order)}\n`);
+  }
+
+  kill(): void {
+    if (this.#state !== 'keeping') return;
+    this.#state = 'killing';
+    this.#input?.end();
+  }
+
+  #start(): void {
+    const child = this.#spawn();
+    // Each failure also closes the process.
+    child.on('error', () => {});
+    child.once('close', () => this.#onClose());
+    if (child.pid === undefined) return;
+    const output = child.stdout as Socket;
+    // The loop of a killed watchdog would keep its output open, and so delay the replacement.
+    child.once('exit', (_code, signal) => signal !== null && output.destroy());
+    createInterface(output).on('line', (line) => this.#onSurvivors(JSON.parse(line) as string[]));
+    this.#input = (child.stdin as Socket).on('error', () => {});
+    // A process that cannot be killed must not keep the node from exiting.
+    for (const handle of [child, output, this.#input]) handle.unref();
+    if (this.#state === 'killing') this.#input.end();
+    else for (const order of this.#orders.splice(0)) this.order(order);
+  }
+
+  #spawn(): ChildProcess {
+    const { scope, scratch, lookSeconds = 1 } = this.#charge;
+    const holds = this.#charge.holds();
+    // The id of a first process that has ended may be given to another.
+    const isOver = this.#state === 'killing' || this.#orders.some(({ to }) => to === 'all');
+    const first = isOver ? null : scope.first;
+    const [program = '/bin/sh', ...flags] = process.platform === 'linux' ? shell() : [];
+    const used = ['pipe', 'pipe', 'ignore', ...holds] as const;
+    const unused = Array.from({ length: HELD_RUNTIME - used.length }, () => 'ignore' as const);
+    return spawn(program, [...flags, '-c', SCRIPT, 'keeper'], {
+      cwd: '/',
+      detached: true,
+      stdio: [...used, ...unused, runtimeDescriptor()],
+      env: {
+        // So may the name of a namespace that is no longer reserved.
+        ...sweeperEnvironment({
+          ...scope,
+          first,
+          namespace: holds.length > 0 ? scope.namespace : null,
+        }),
+        FIRST: String(first ?? ''),
+        HOLDS: holds.length > 0 ? 'yes' : '',
+        LOOK: String(lookSeconds),
+        SCRATCH: scratch ?? '',
+      },
+    });
+  }
+
+  #onSurvivors(survivors: readonly string[]): void {
+    this.survivors = survivors;
+    this.#killed.resolve();
+    if (survivors.length === 0) {
+      this.#state = 'ended';
+      this.#ended.resolve();
+    }
+    this.#searched.resolve();
+  }
+
+  #onClose(): void {
+    this.#input = null;
+    if (this.#state === 'killing') this.#searched.resolve();
+    // tidy-allow scopes: nothing may stop a watchdog before its processes have ended
+    if (this.#state !== 'ended') setTimeout(() => this.#start(), RESTART_MS).unref();
+  }
+}

@@ -1,0 +1,129 @@
+/**
+ * Makes the folder of a volume refuse writes while the volume is not mounted. The folder loses its
+ * write permission for good. That does not stop root, so a node that may mount also covers the
+ * folder with a read-only file system, which has only the note.
+ */
+
+import fs from 'node:fs';
+
+import { syncPathSoon } from '../../base/disk/durable.ts';
+import { messageOf } from '../../base/pure/errors.ts';
+import { type Logger, LogLimit } from '../../base/pure/logger.ts';
+import { Serial } from '../../base/system/serial.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
+import { COVER_SOURCE } from '../../process/mount-sources.ts';
+import { failureOf, isCovered, isMounted, removeCover } from './mounts.ts';
+import { NOTE, strayNames } from './note.ts';
+
+const WRITE_BITS = 0o222;
+
+/** Covers the folder $0. The cover is filled elsewhere, so that the note $1 is never missing. */
+const COVER = `set -e
+cover=$(mktemp -d)
+trap 'umount -l "$cover" || true; rmdir "$cover"' EXIT
+mount -n -t tmpfs -o size=64k,mode=555 ${COVER_SOURCE} "$cover"
+cp "$0/$1" "$cover"
+mount -n -o remount,ro "$cover"
+mount -n -o bind "$cover" "$0"`;
+
+/** The cover of one folder. Its methods take turns, and do nothing while the volume is mounted. */
+export class FolderCover {
+  readonly #path: string;
+  readonly #logger: Logger;
+  #mayCover: boolean;
+  readonly #logLimit = new LogLimit(SYSTEM_CLOCK, Infinity);
+  /** The folder beneath the cover. */
+  #covered: fs.promises.FileHandle | null = null;
+  readonly #turns = new Serial();
+
+  constructor(
+    path: string,
+    { mayCover, logger }: { readonly mayCover: boolean; readonly logger: Logger },
+  ) {
+    this.#path = path;
+    this.#mayCover = mayCover;
+    this.#logger = logger;
+  }
+
+  /** Covers the folder if its files have moved in. Logs a warning if that fails. */
+  apply(): Promise<void> {
+    return this.#inTurn(async () => {
+      if (isCovered(this.#path) || !(await this.#hasNote())) return;
+      await this.#changeMode((mode) => mode & ~WRITE_BITS);
+      if (this.#mayCover) await this.#cover();
+    });
+  }
+
+  /** Lets the folder's owner write again, for example to delete the note. */
+  lift(): Promise<void> {
+    return this.#inTurn(async () => {
+      await this.#uncover();
+      if (await this.#hasNote()) await this.#changeMode((mode) => mode | fs.constants.S_IWUSR);
+    });
+  }
+
+  /** Removes the cover for good, so that a stopped node leaves no mount. */
+  close(): Promise<void> {
+    this.#mayCover = false;
+    return this.#inTurn(() => this.#uncover());
+  }
+
+  /** Leaves the cover in place, also after the node has stopped. */
+  async leave(): Promise<void> {
+    await this.#covered?.close();
+    this.#covered = null;
+  }
+
+  /** Returns the names beside the note in the bare folder, or null if they cannot be seen. */
+  async strays(): Promise<string[] | null> {
+    if (this.#covered !== null) return await strayNames(`/proc/self/fd/${this.#covered.fd}`);
+    return isMounted(this.#path) ? null : await strayNames(this.#path);
+  }
+
+  #hasNote(): Promise<boolean> {
+    return fs.promises.access(`${this.#path}/${NOTE}`).then(
+      () => true,
+      () => false,
+    );
+  }
+
+  async #changeMode(change: (mode: number) => number): Promise<void> {
+    const { mode } = await fs.promises.stat(this.#path);
+    if (change(mode) === mode) return;
+    await fs.promises
+      .chmod(this.#path, change(mode))
+      .then(() => syncPathSoon(this.#path))
+      .catch((error: unknown) => this.#warn(messageOf(error)));
+  }
+
+  async #cover(): Promise<void> {
+    await this.#uncover();
+    this.#covered = await fs.promises.open(this.#path);
+    const failure = await failureOf(['/bin/sh', '-c', COVER, this.#path, NOTE]);
+    if (failure === null) return;
+    this.#mayCover = false;
+    this.#warn(failure);
+  }
+
+  async #uncover(): Promise<void> {
+    const covered = this.#covered;
+    if (covered === null) return;
+    this.#covered = null;
+    // A deployment may have renamed a parent of the folder.
+    const current = await fs.promises.readlink(`/proc/self/fd/${covered.fd}`);
+    await covered.close();
+    await removeCover(current);
+  }
+
+  #warn(reason: string): void {
+    if (!this.#logLimit.allows()) return;
+    this.#logger.warn?.('A folder may take writes while its volume is not mounted', {
+      path: this.#path,
+      reason,
+    });
+  }
+
+  #inTurn(step: () => Promise<void>): Promise<void> {
+    return this.#turns.run(() => (isMounted(this.#path) ? undefined : step()));
+  }
+}

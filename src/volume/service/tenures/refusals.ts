@@ -1,0 +1,74 @@
+/** Why a node may not attach a volume. `attempt` continues "Cannot ". */
+
+import { QuorliteError } from '../../../base/pure/errors.ts';
+import type { NodeId } from '../../../base/pure/ids.ts';
+import { metadataDatabaseOf } from '../../../cluster/catalog/names.ts';
+import { awaitFormat } from '../../../cluster/control/await-format.ts';
+import { STEP_MS } from '../../../cluster/control/parts.ts';
+import { FORMAT_OF } from '../../../database/state/entry.ts';
+import { checkVolume } from '../../tables/databases.ts';
+import type { VolumeParts } from '../../tables/group.ts';
+
+/** The volume has a holder that lives. */
+export class VolumeInUse extends QuorliteError {
+  readonly holder: NodeId;
+
+  constructor(volume: string, holder: NodeId) {
+    super('locked', `the volume ${volume} is in use on node ${holder}`);
+    this.holder = holder;
+  }
+}
+
+/** Also catches up with the catalog. @throws {QuorliteError} unless all members have the format */
+export async function checkFormat(parts: VolumeParts, attempt: string): Promise<void> {
+  const { agent, operations } = parts;
+  await agent.catchUp(STEP_MS);
+  await operations.upgrade();
+  await awaitFormat(parts, { format: FORMAT_OF.attachedVolumes, attempt, code: 'membership' });
+}
+
+/** @throws {QuorliteError} `invalid-request` if this node is unfit for good, else `not-ready` */
+export function checkNode(parts: VolumeParts, attempt: string): void {
+  const { node } = parts;
+  if (node.isWitness)
+    throw refusal(attempt, `node ${node.id} is a witness, and has no data. Use another node`);
+  if (isLeaving(parts))
+    throw refusal(attempt, `node ${node.id} is leaving the cluster. Use another node`);
+  const problem = hasHangingDisk(parts) ? 'the disk of this node hangs' : node.missingCopies();
+  if (problem !== null) throw new QuorliteError('not-ready', `Cannot ${attempt}: ${problem}`);
+}
+
+/** @throws {QuorliteError} unless this node's catalog has the volume, ready to be attached */
+export function checkAttachable(parts: VolumeParts, volume: string, isCreating: boolean): void {
+  const { agent, operations } = parts;
+  const attempt = `attach the volume ${volume}`;
+  checkVolume(agent, volume);
+  const { attached } = operations.get(metadataDatabaseOf(volume)).record.settings;
+  if (attached === undefined)
+    throw refusal(
+      attempt,
+      'it belongs to the application of "quorlite run". To take it from there, stop that ' +
+        `application, and run: quorlite volume set ${volume} --mode attach`,
+    );
+  if (attached.unfinished === true && !isCreating)
+    throw refusal(
+      attempt,
+      'its creation has not finished. Wait for it, or create the volume again',
+    );
+}
+
+/** Whether this node is being removed from the cluster. */
+export function isLeaving({ node }: VolumeParts): boolean {
+  return node.members.some(({ id, role }) => id === node.id && role === 'leaving');
+}
+
+/** Whether the disk keeps this node from following a cluster that can go on without it. */
+export function hasHangingDisk({ node }: VolumeParts): boolean {
+  const { disks } = node.opened;
+  return disks.hangs && disks.problem !== null && node.members.length > 1;
+}
+
+/** Returns the error for a request that only an operator can make possible. */
+export function refusal(attempt: string, reason: string): QuorliteError {
+  return new QuorliteError('invalid-request', `Cannot ${attempt}: ${reason}`);
+}
