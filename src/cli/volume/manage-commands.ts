@@ -2,6 +2,7 @@
 
 import type { Command } from 'commander';
 
+import { VOLUME_NAME_RULE } from '../../volume/core/volume-name.ts';
 import { addCommand, type CommandSpec } from '../command.ts';
 import { atOption } from '../database/history-commands.ts';
 import { jsonOption } from '../options.ts';
@@ -58,7 +59,7 @@ const CREATE: CommandSpec<VolumeCreateOptions> = {
   summary: 'Create a volume that any node can mount.',
   examples: ['volume create shop --from /srv/shop/data --exclude cache --max-size 10GiB'],
   notes: `Stop the programs that use the folder first. The folder stays as it is.\n${NEEDS_ALL}`,
-  argument: { name: '<name>', about: '1 to 48 letters, digits, "_", "-" and "."' },
+  argument: { name: '<name>', about: VOLUME_NAME_RULE },
   options: {
     from: optional(filePath('directory'), { about: 'copy this folder of this machine into it' }),
     ...STORED,

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { basename } from 'node:path';
 
-import { POSITIONS } from './names.ts';
+import { isMetadataDatabase, POSITIONS } from './names.ts';
 
 /** A database's name has at most this many characters. */
 const LENGTH_MAX = 64;
@@ -19,14 +19,21 @@ export function* namesFor(path: string): Iterable<string> {
   const long = nameOf(whole);
   if (short !== POSITIONS) yield short;
   if (long !== short && long !== POSITIONS) yield long;
-  for (let attempt = 0; ; attempt++) yield withHash(usable(whole), `${attempt} ${path}`);
+  yield* hashedNames(whole, path);
 }
 
 /** Like `namesFor`, in an attached volume. Each name begins with that of the volume. */
 export function* namesInVolume(volume: string, path: string): Iterable<string> {
   const whole = `${volume}.${withoutExtension(path).replaceAll('/', '-')}`;
   yield nameOf(whole);
-  for (let attempt = 0; ; attempt++) yield withHash(usable(whole), `${attempt} ${volume}/${path}`);
+  yield* hashedNames(whole, `${volume}/${path}`);
+}
+
+/** No file may take a name with the prefix of volumes, so a search among those would never end. */
+function* hashedNames(text: string, path: string): Iterable<string> {
+  const name = usable(text);
+  const start = isMetadataDatabase(`${name}-`) ? `_${name}` : name;
+  for (let attempt = 0; ; attempt++) yield withHash(start, `${attempt} ${path}`);
 }
 
 function withoutExtension(path: string): string {

@@ -7,6 +7,7 @@ import { makeDurableDirectory } from '../../base/disk/durable.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { OwnFile } from '../../base/pure/own-file.ts';
 import { withoutLinks } from '../../process/folders.ts';
+import { defaultVolumeName, isVolumeName, VOLUME_NAME_RULE } from '../core/volume-name.ts';
 import type { MountedVolume } from '../fuse/channel.ts';
 import { isMounted, removeDeadMounts } from './mounts.ts';
 import { readNote } from './note.ts';
@@ -31,10 +32,6 @@ export interface VolumeOptions {
 
 /** Each volume has a thread in the mount's process. */
 const VOLUMES_MAX = 16;
-
-/** The name of its database has a prefix, and 64 characters at most. */
-const NAME = /^[\p{L}\p{N}_.-]+$/u;
-const NAME_LENGTH_MAX = 48;
 
 /** As in the kernel. */
 const LINKS_MAX = 40;
@@ -99,18 +96,9 @@ function leadsThrough(volumes: readonly GivenVolume[], file: string): boolean {
 function volumeOf(text: string, { exclude, data }: VolumeOptions): GivenVolume {
   const [, folder = text, chosen] = /^(.+)=([^/]*)$/s.exec(text) ?? [];
   const given = path.resolve(folder);
-  const name =
-    chosen ??
-    path
-      .basename(given)
-      .normalize('NFC')
-      .replaceAll(/[^\p{L}\p{N}_.-]/gu, '_');
-  if (!NAME.test(name) || name.length > NAME_LENGTH_MAX || /^\.+$/.test(name))
-    throw refusal(
-      given,
-      `its name needs 1 to ${NAME_LENGTH_MAX} letters, digits, "_", "-" or ".". Write ` +
-        `${folder}=NAME`,
-    );
+  const name = chosen ?? defaultVolumeName(path.basename(given));
+  if (!isVolumeName(name))
+    throw refusal(given, `its name needs ${VOLUME_NAME_RULE}. Write ${folder}=NAME`);
   const place = { path: resolved(given), given };
   const excluded = exclude.flatMap((pattern) => patternIn(place, pattern) ?? []);
   if (excluded.some((pattern) => /^[*/]*$/.test(pattern)))

@@ -1,13 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { namesInVolume } from '../../../cluster/catalog/file-names.ts';
+import { namesFor, namesInVolume } from '../../../cluster/catalog/file-names.ts';
 import { checkName, metadataDatabaseOf } from '../../../cluster/catalog/names.ts';
 import { checkVolumeName, parseVolumeSettings } from './settings.ts';
 
 test('checkVolumeName() takes only names whose databases can be named', () => {
-  for (const name of ['', '-a', '.', 'a/b', 'a b', 'a\n', 'quorlite-a', 'a'.repeat(49)])
+  for (const name of ['', '.', '..', 'a/b', 'a b', 'a\n', 'quorlite-a', 'a'.repeat(49)])
     assert.throws(() => checkVolumeName(name), { code: 'invalid-request' });
+  for (const name of ['a', '0.a_b-C', '-a', '.config', '_data', 'données', '数据'])
+    checkVolumeName(name);
   const longest = 'a'.repeat(48);
   checkVolumeName(longest);
   checkName(metadataDatabaseOf(longest));
@@ -28,4 +30,15 @@ test('parseVolumeSettings() refuses wrong values, and a path to read', () => {
   const patterns = ['/data/cache', '../a', '.', '**/*', 1].map((one) => ({ exclude: [one] }));
   for (const given of [...patterns, { owner: 'root' }, { maxBytes: 10 }, { from: 'data' }])
     assert.throws(() => parseVolumeSettings(given), { code: 'invalid-request' });
+});
+
+test('a SQLite file finds a name even if its path begins like the database of a volume', () => {
+  for (const names of [
+    namesInVolume('quorlite-volume-a', 'app.db'),
+    namesFor('quorlite/volume/main.db'),
+    namesFor('quorlite/volume.db'),
+  ]) {
+    const [third] = Iterator.from(names).drop(2);
+    assert.match(String(third), /^_quorlite-volume-/);
+  }
 });

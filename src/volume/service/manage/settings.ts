@@ -2,6 +2,7 @@
 
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { AttachedSettings } from '../../../sqlite/request/database-settings.ts';
+import { isVolumeName, VOLUME_NAME_RULE } from '../../core/volume-name.ts';
 
 /** What a volume stores. */
 export interface VolumeSettings {
@@ -13,8 +14,8 @@ export interface VolumeSettings {
 /** The settings of a volume that was given none. */
 export const NO_VOLUME_SETTINGS: VolumeSettings = { owner: null, exclude: [], maxBytes: null };
 
-/** Container engines take such names. With its prefix, a database's name has 64 characters. */
-const NAME = /^(?!quorlite-)[A-Za-z\d][\w.-]{0,47}$/;
+/** The databases of an attached volume begin with its name, and the cluster's own with this. */
+const RESERVED_PREFIX = 'quorlite-';
 
 /** The mount matches each new name against all patterns. */
 const PATTERNS_MAX = 100;
@@ -28,12 +29,12 @@ const ID_MAX = 2 ** 32 - 2;
 
 /** @throws {QuorliteError} `invalid-request` unless a new volume can have the name */
 export function checkVolumeName(name: string): void {
-  if (NAME.test(name)) return;
+  if (isVolumeName(name) && !name.startsWith(RESERVED_PREFIX)) return;
   throw new QuorliteError(
     'invalid-request',
-    `Cannot name a volume ${JSON.stringify(name.slice(0, 128))}: a name has 1 to 48 of the ` +
-      'characters A-Z, a-z, 0-9, "_", "-" and ".". It starts with a letter or a digit, and not ' +
-      'with "quorlite-"',
+    `Cannot name a volume ${JSON.stringify(name.slice(0, 128))}: a name has ` +
+      `${VOLUME_NAME_RULE}. Names of only dots, or with the prefix ` +
+      `"${RESERVED_PREFIX}", are reserved`,
   );
 }
 
