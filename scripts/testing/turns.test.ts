@@ -27,7 +27,8 @@ test('a file runs at every commit that changes it, its helpers or what it covers
   const file = 'test/volume/failover.test.ts';
   for (const path of [file, 'test/volume/access.ts', 'src/cluster/control/watch.ts'])
     assert.equal(runsOf(file, ['LICENSE', path]), TURNS.length, path);
-  for (const path of ['src/volumes.ts', 'src/volume/fuse/channel.test.ts', 'docs/README.md'])
+  const pages = ['docs/README.md', 'src/volume/README.md', 'test/volume/README.md'];
+  for (const path of ['src/volumes.ts', 'src/volume/fuse/channel.test.ts', ...pages])
     assert.equal(runsOf(file, [path]), 1, path);
 });
 

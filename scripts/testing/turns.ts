@@ -164,6 +164,8 @@ export function outOfTurn(commit: number, changed: readonly string[]): OutOfTurn
 /** A test covers itself, the helpers beside it and its subjects, but no other test. */
 function covers(file: string, subjects: readonly string[], path: string): boolean {
   if (path.endsWith('.test.ts')) return path === file;
+  // A page beside the code changes no behavior.
+  if (/^(?:src|sim|test)\/.*\.md$/.test(path)) return false;
   if (posix.dirname(path) === posix.dirname(file)) return true;
   return subjects.some((subject) => `${path}/`.startsWith(`${subject}/`));
 }
