@@ -16,7 +16,7 @@ import { Clocks } from './clocks.ts';
 import type { Plan } from './plan.ts';
 import { RateLimit } from './rate-limit.ts';
 
-/** The promises that a run checks. docs/internals/TESTING.md describes them. */
+/** The promises that a run checks. sim/cluster/README.md describes them. */
 export type Invariant =
   | 'alarms'
   | 'answers'

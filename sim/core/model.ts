@@ -75,7 +75,7 @@ export function runOp(cells: Cells, op: Op): OpResult {
     }
     case 'insert': {
       // Count the inserts of each value, to detect a write that ran twice (I11 in
-      // docs/internals/TESTING.md).
+      // sim/core/README.md).
       const times = cells.get(`i/${op.value}`) ?? 0;
       if (times === 0) cells.set('ids', (cells.get('ids') ?? 0) + 1);
       cells.set(`i/${op.value}`, times + 1);

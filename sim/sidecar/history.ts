@@ -45,7 +45,7 @@ export function hasCommand(seed: number): boolean {
 }
 
 /**
- * Runs the simulation for a seed. Throws if an invariant of docs/internals/TESTING.md is broken.
+ * Runs the simulation for a seed. Throws if an invariant of sim/sidecar/README.md is broken.
  */
 export async function runHistory(
   seed: number,

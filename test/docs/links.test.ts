@@ -5,6 +5,7 @@ import { existsSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { test } from 'node:test';
 
+import { AREAS } from '../../scripts/areas.ts';
 import { ROOT } from '../../scripts/root.ts';
 import { readPage } from '../../src/cli/help/manual.ts';
 import { readPages } from './pages.ts';
@@ -35,6 +36,22 @@ test('each source file mentioned in the documentation exists', () => {
   const missing = [...pages].flatMap(([path, prose]) =>
     [...prose.matchAll(/`((?:src|sim|test|scripts|bench)\/[\w./-]+)`/g)]
       .filter(([, file = '']) => !existsSync(join(ROOT, file)))
+      .map(([name]) => `${path} ${name}`),
+  );
+  assert.deepEqual(missing, []);
+});
+
+test('each area has a README', () => {
+  const missing = AREAS.filter((area) => !pages.has(`src/${area}/README.md`));
+  assert.deepEqual(missing, []);
+});
+
+test('each source file that a README names exists, from its folder or from the root', () => {
+  const readmes = [...pages].filter(([path]) => /^(?:src|sim|test)\/.*README\.md$/.test(path));
+  const missing = readmes.flatMap(([path, prose]) =>
+    [...prose.matchAll(/`([a-z\d./-]+\.ts)`/g)]
+      .filter(([, file = '']) => !existsSync(join(ROOT, file)))
+      .filter(([, file = '']) => !existsSync(join(ROOT, dirname(path), file)))
       .map(([name]) => `${path} ${name}`),
   );
   assert.deepEqual(missing, []);

@@ -1,4 +1,4 @@
-// npm run long-run: real nodes under workloads and faults. See docs/internals/TESTING.md.
+// npm run long-run: real nodes under workloads and faults. See test/long-run/README.md.
 //
 // This process builds the programs, and starts `inside.ts` in new mount, network and PID
 // namespaces. However that ends, the kernel removes all its processes, links and mounts.

@@ -24,7 +24,7 @@ export interface Leadership {
 
 /**
  * Checks that the group has recovered after all faults have ended (invariant I12 in
- * docs/internals/TESTING.md). It must have a leader and no pending requests. All members must have
+ * sim/core/README.md). It must have a leader and no pending requests. All members must have
  * applied the whole log and have the same content. Returns null on success.
  *
  * If the group has not recovered:
@@ -59,7 +59,7 @@ export function leadershipOf(group: SimulatedGroup): Leadership | null {
 
 /**
  * Checks that the leader has not changed since `before` was recorded (invariant I12 in
- * docs/internals/TESTING.md). The check is skipped if the Raft membership has changed since then,
+ * sim/core/README.md). The check is skipped if the Raft membership has changed since then,
  * because a membership change may demote the leader. A chain may get a term for each joining node.
  */
 export function requireStability(group: SimulatedGroup, before: Leadership | null): void {
@@ -77,7 +77,7 @@ export function requireStability(group: SimulatedGroup, before: Leadership | nul
 
 /**
  * Checks that at least one write succeeded among those sent to the group's members since the time
- * `since` (invariant I12 in docs/internals/TESTING.md).
+ * `since` (invariant I12 in sim/core/README.md).
  */
 export function requireProgress({ group, history }: Workload, since: number): void {
   const members = new Set(leadershipOf(group)?.config.members.map(({ id }) => id));

@@ -5,7 +5,7 @@ import { Violation } from '../watch.ts';
 
 /**
  * Checks that all nodes report the same database hash for the same log index. This is invariant I16
- * in docs/internals/TESTING.md.
+ * in sim/core/README.md.
  */
 export class Comparisons {
   readonly #digests = new Map<Index, string>();
