@@ -3,7 +3,7 @@
 import type { Bug } from '../bug.ts';
 
 const ATTACHMENTS = 'volume/service/tenures/attachments.ts';
-const CLAIM = 'volume/service/tenures/volume-claim.ts';
+const HELD = 'cluster/control/held-tenure.ts';
 const REFUSALS = 'volume/service/tenures/refusals.ts';
 const STAGING = 'cluster/control/staging.ts';
 const TENURES = 'cluster/catalog/tenures.ts';
@@ -67,15 +67,15 @@ export const ATTACH_BUGS: Readonly<Record<string, Bug>> = {
   },
   'attach: a holder that is cut off goes on': {
     story: 'attach/cut-off',
-    edits: [[CLAIM, 'catalog.leader() !== null && !hangs', '!hangs']],
+    edits: [[HELD, 'catalog.leader() !== null && !hangs', '!hangs']],
   },
   'attach: a holder with a hanging disk goes on': {
     story: 'attach/unfit',
-    edits: [[CLAIM, ' && !hangs', '']],
+    edits: [[HELD, ' && !hangs', '']],
   },
   'attach: an election ends a holder': {
     story: 'attach/cut-off',
-    edits: [[CLAIM, 'parts, options.cutOffMs', 'parts, 0']],
+    edits: [[HELD, 'cutOffMs ?? defaultCutOffMs(node)', '0']],
   },
   'attach: silence: connections ignore the election timeout': {
     story: 'attach/long-pauses',
@@ -83,7 +83,7 @@ export const ATTACH_BUGS: Readonly<Record<string, Bug>> = {
   },
   'attach: silence: the cut-off ignores the election timeout': {
     story: 'attach/paused-leader',
-    edits: [['cluster/control/cut-off.ts', 'defaultCutOffMs(node)', '10_000']],
+    edits: [[HELD, 'defaultCutOffMs(node)', '10_000']],
   },
   'attach: silence: a reset counts as a death': {
     story: 'attach/resets',

@@ -5,17 +5,16 @@
 
 import type { NodeId } from '../../base/pure/ids.ts';
 import { extendedMs } from '../../base/pure/silence.ts';
-import { isTransient } from '../../base/system/failures.ts';
 import { sleep, within } from '../../base/system/waiting.ts';
 import { admit, claim } from '../../cluster/catalog/application-transitions.ts';
 import { fencedBy } from '../../cluster/catalog/holdings.ts';
 import type { ApplicationOrders, Catalog } from '../../cluster/catalog/records.ts';
-import { APPLICATION, resign } from '../../cluster/catalog/tenures.ts';
+import { APPLICATION } from '../../cluster/catalog/tenures.ts';
 import { awaitFormat } from '../../cluster/control/await-format.ts';
 import { isOnAllNodes } from '../../cluster/control/first-copies.ts';
+import type { HeldTenure } from '../../cluster/control/held-tenure.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
 import { Tenure } from '../../cluster/control/tenure.ts';
-import { RESIGN_MS, type Watch } from '../../cluster/control/watch.ts';
 import type { ClusterParts } from '../../cluster/databases/cluster-parts.ts';
 import { FORMAT_OF } from '../../database/state/entry.ts';
 import { type Installation, obstacleOf } from './installation.ts';
@@ -40,7 +39,7 @@ export interface ClaimedTenure {
 }
 
 type CandidacyParts = ClusterParts & {
-  readonly watch: Watch;
+  readonly held: HeldTenure;
   readonly installation: Installation;
   readonly successors: Successors;
 };
@@ -51,14 +50,12 @@ const LAGGING_MS = 2000;
 /** The target of a move has this long to begin the next tenure. Then any node may. */
 const TARGET_MS = 10_000;
 
-/** Claims tenures for this node, and gives them up. */
+/** Decides when this node claims the application, and when it lets others go first. */
 export class Candidacy {
   readonly #parts: CandidacyParts;
   readonly #options: CandidacyOptions;
   /** The revision of the latest order whose target has let its time pass. */
   #missedRevision = 0;
-  /** The latest tenure that this node has begun. Its own catalog may not have it yet. */
-  #begun = 0;
 
   constructor(parts: CandidacyParts, options: CandidacyOptions) {
     this.#parts = parts;
@@ -72,14 +69,14 @@ export class Candidacy {
 
   /** Returns null to be called again. Rejects with the reason while this node must wait. */
   async tryToBegin(signal: AbortSignal): Promise<ClaimedTenure | null> {
-    const { agent, clock, node, operations, table, watch } = this.#parts;
+    const { agent, clock, held, node, operations } = this.#parts;
     if (!agent.isCurrent) await agent.catchUp(STEP_MS);
     await operations.upgrade();
     const attempt = 'start the application';
     await awaitFormat(this.#parts, { format: FORMAT_OF.applications, attempt, code: 'not-ready' });
     if (this.#options.runsEverywhere) return await this.#beginBesideOthers();
     const isFree = ({ active }: Catalog): boolean => (active.node ?? node.id) === node.id;
-    if (!isFree(agent.catalog)) watch.claimed.delete(APPLICATION);
+    if (!isFree(agent.catalog)) held.withdraw();
     if (!(await agent.until(isFree, STEP_MS, signal))) return null;
     const { orders } = agent.catalog;
     if ((orders.target ?? node.id) !== node.id && orders.revision !== this.#missedRevision) {
@@ -87,32 +84,16 @@ export class Candidacy {
       return null;
     }
     const version = await this.#qualify(orders).catch(async (error: unknown) => {
-      await this.giveUp();
+      await held.resign();
       throw error;
     });
     if (this.#lacksData()) await sleep(clock, LAGGING_MS, signal);
     signal.throwIfAborted();
-    watch.claimed.add(APPLICATION);
     const change = claim(agent.catalog.active.term, node.id, { orders, version });
-    const [row] = (await table.change(change, STEP_MS)).rows;
-    if (row === undefined) {
-      await agent.catchUp(STEP_MS);
-      return null;
-    }
-    this.#begun = Number(row['term']);
-    return { tenure: new Tenure(this.#parts, this.#begun), orders, version };
-  }
-
-  /** Lets other nodes take over. */
-  async giveUp(): Promise<void> {
-    const { agent, node, scope, table, watch } = this.#parts;
-    if (!watch.claimed.delete(APPLICATION)) return;
-    const tenure = {
-      subject: APPLICATION,
-      number: Math.max(this.#begun, agent.catalog.active.term),
-    };
-    // If this fails, the catalog's leader vacates the tenure when it next asks this node.
-    await table.change(resign(tenure, node.id), RESIGN_MS).catch(scope.tolerate(isTransient));
+    const tenure = await held.claim(change);
+    if (tenure !== null) return { tenure, orders, version };
+    await agent.catchUp(STEP_MS);
+    return null;
   }
 
   async #beginBesideOthers(): Promise<ClaimedTenure | null> {
@@ -128,7 +109,7 @@ export class Candidacy {
   }
 
   async #yieldToTarget({ revision }: ApplicationOrders): Promise<void> {
-    await this.giveUp();
+    await this.#parts.held.resign();
     const isDecided = ({ orders }: Catalog): boolean =>
       orders.revision !== revision || orders.target === null;
     const limitMs = extendedMs(TARGET_MS, this.#parts.node);

@@ -6,7 +6,8 @@ import { abortable } from '../../base/system/abortable.ts';
 import { isExternal } from '../../base/system/failures.ts';
 import { sleep, whenAborted, within } from '../../base/system/waiting.ts';
 import type { Catalog } from '../../cluster/catalog/records.ts';
-import { CutOffTimer } from '../../cluster/control/cut-off.ts';
+import { APPLICATION } from '../../cluster/catalog/tenures.ts';
+import { HeldTenure, TENURE_CHECK_MS } from '../../cluster/control/held-tenure.ts';
 import type { Tenure } from '../../cluster/control/tenure.ts';
 import type { Watch } from '../../cluster/control/watch.ts';
 import type { ClusterParts } from '../../cluster/databases/cluster-parts.ts';
@@ -88,7 +89,8 @@ type Activity =
   | { readonly kind: 'standby' | 'starting' | 'stopping' | 'stopped' | 'failed' }
   | { readonly kind: 'running'; readonly health: InstanceHealth };
 
-const LOOK_MS = 250;
+/** The pauses of a standby after a new reason to wait, and after the same one again. */
+const STANDBY_MS = { first: 25, again: 125 };
 
 /** A deposed instance can commit nothing, so it needs little time to end. */
 const DEPOSED_MS = 1000;
@@ -122,6 +124,7 @@ export class Supervisor {
   readonly installation: Installation;
   readonly #parts: SupervisorParts;
   readonly #options: Supervision;
+  readonly #held: HeldTenure;
   readonly #candidacy: Candidacy;
   #activity: Activity = { kind: 'standby' };
   /** The revision of the orders under which the latest tenure of this node began. */
@@ -135,7 +138,18 @@ export class Supervisor {
     this.#parts = parts;
     this.#options = options;
     this.installation = new Installation(parts, options);
-    this.#candidacy = new Candidacy({ ...parts, watch, installation: this.installation }, options);
+    this.#held = new HeldTenure(
+      { ...parts, watch },
+      {
+        subject: APPLICATION,
+        cutOffMs: options.runsEverywhere ? Infinity : options.cutOffMs,
+        isDiskHanging: () => parts.successors.canTakeOver && parts.node.opened.disks.hangs,
+        onHangingDisk: 'resign',
+        resignation: 'immediate',
+      },
+    );
+    const { installation } = this;
+    this.#candidacy = new Candidacy({ ...parts, held: this.#held, installation }, options);
   }
 
   /** Whether an instance serves here, and has a majority as far as this node knows. */
@@ -182,7 +196,7 @@ export class Supervisor {
       }
     } finally {
       watching.stop();
-      await this.#candidacy.giveUp();
+      await this.#held.resign();
     }
   }
 
@@ -211,7 +225,7 @@ export class Supervisor {
     this.#activity = { kind: 'failed' };
     this.#parts.logger.warn?.('The application has crashed', { code, pauseMs });
     // A second crash may have its cause on this machine, so another gets its turn.
-    if (isRepeated) await this.#candidacy.giveUp();
+    if (isRepeated) await this.#held.resign();
     await this.#parts.agent.until(this.#hasNewOrder, pauseMs, signal);
   }
 
@@ -243,7 +257,7 @@ export class Supervisor {
         this.#parts.scope.expect(error, isExternal);
         const reason = messageOf(error);
         if (reason !== told && !signal.aborted) logger.info?.('The application waits', { reason });
-        const lookMs = reason === told ? LOOK_MS / 2 : LOOK_MS / 10;
+        const lookMs = reason === told ? STANDBY_MS.again : STANDBY_MS.first;
         const backoffMs = claimed === null ? 0 : starts.next();
         const isOwnFault = error instanceof QuorliteError && error.code === 'configuration';
         if (claimed !== null && !signal.aborted && (isOwnFault || starts.failures > STARTS_EXCUSED))
@@ -270,7 +284,7 @@ export class Supervisor {
         ? null
         : await this.#during(tenure, (over) => begin(tenure, over), signal);
     if (failure !== null) {
-      await this.#candidacy.giveUp();
+      await this.#held.resign();
       throw failure;
     }
     this.installation.onStart();
@@ -321,7 +335,7 @@ export class Supervisor {
     if (cause.kind !== 'exited') instance.stop(cause.kind === 'deposed' ? DEPOSED_MS : stopMs);
     const code = await instance.exited;
     if (cause.kind === 'deposed') {
-      await this.#candidacy.giveUp();
+      await this.#held.resign();
       return { kind: 'replaced' };
     }
     await this.#finishWork(tenure);
@@ -378,28 +392,21 @@ export class Supervisor {
     signal: AbortSignal,
     onBadDisk?: (state: 'slow' | 'full') => void,
   ): Promise<string | null> {
-    const { agent, catalog, node, scope, successors } = this.#parts;
-    const { cutOffMs, runsEverywhere } = this.#options;
+    const { agent, catalog, successors } = this.#parts;
     const isOver = (now: Catalog): boolean => tenure.isOver(now);
-    const cutOff = new CutOffTimer(this.#parts, cutOffMs);
+    this.#held.resetCutOff();
     while (!signal.aborted) {
       if (agent.isStopped) return 'its node has stopped';
       if (isOver(agent.catalog)) return 'another node takes over';
-      const hasContact = runsEverywhere || catalog.leader() !== null;
-      if (cutOff.checkExpired(hasContact)) return 'its node has lost the majority';
-      if (successors.canTakeOver && node.opened.disks.hangs) {
-        // The next tenure must not wait for a process that may be stuck in the disk.
-        scope.spawn(this.#candidacy.giveUp());
-        return 'the disk of its node hangs';
-      }
+      const loss = this.#held.check();
+      if (loss !== null) return loss.message;
       if (successors.canTakeOver) onBadDisk?.('slow');
       if (successors.haveMoreRoom) onBadDisk?.('full');
       // Without a majority, the instance's calls wait, and so may its answers.
       if (this.#activity.kind === 'running' && catalog.leader() === null)
         this.#activity.health.excuse();
       tenure.lead();
-      // The leader and the disk change without the catalog, so this wait has a timeout.
-      await agent.until(isOver, LOOK_MS, signal);
+      await agent.until(isOver, TENURE_CHECK_MS, signal);
     }
     return null;
   }

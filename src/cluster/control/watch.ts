@@ -9,9 +9,6 @@ import { APPLICATION, type TenureId, type TenureSubject, vacate } from '../catal
 import { type Parts, STEP_MS } from './parts.ts';
 import { Peers } from './peers.ts';
 
-/** How long a node that gives a tenure up tries to tell the others. They notice it anyway. */
-export const RESIGN_MS = 1000;
-
 /** A node holds its answer for this long, so that a broken connection is noticed at once. */
 const HOLD_MS = 250;
 

@@ -8,17 +8,22 @@
  */
 
 import { FREE_BYTES } from '../../../base/disk/free-space.ts';
-import { hasCode, messageOf } from '../../../base/pure/errors.ts';
+import { hasCode, messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import type { NodeId } from '../../../base/pure/ids.ts';
 import { RetryPauses } from '../../../base/pure/polling.ts';
 import { abortable } from '../../../base/system/abortable.ts';
 import { isTransient } from '../../../base/system/failures.ts';
-import type { Alarm } from '../../../base/system/scope.ts';
-import { sleep } from '../../../base/system/waiting.ts';
+import type { Alarm, Scope } from '../../../base/system/scope.ts';
+import { sleep, whenAborted } from '../../../base/system/waiting.ts';
 import { holdingOf } from '../../../cluster/catalog/holdings.ts';
 import { metadataDatabaseOf } from '../../../cluster/catalog/names.ts';
 import type { Catalog } from '../../../cluster/catalog/records.ts';
-import type { VolumeMode } from '../../../cluster/catalog/volume-tenures.ts';
+import { claimVolume, type VolumeMode } from '../../../cluster/catalog/volume-tenures.ts';
+import {
+  HeldTenure,
+  type HeldTenureParts,
+  TENURE_CHECK_MS,
+} from '../../../cluster/control/held-tenure.ts';
 import { STEP_MS } from '../../../cluster/control/parts.ts';
 import type { Tenure } from '../../../cluster/control/tenure.ts';
 import type { StoreOptions, VolumeStore } from '../../store/store.ts';
@@ -26,8 +31,15 @@ import { checkRestored, whenSwitched } from '../../tables/databases.ts';
 import { DatabaseReplaced } from '../../tables/group.ts';
 import { readVolumeRow } from '../../tables/metadata-schema.ts';
 import { pass, type PassingParts } from './passing.ts';
-import { checkAttachable, checkFormat, checkNode, refusal, VolumeInUse } from './refusals.ts';
-import { type ClaimParts, VolumeClaim } from './volume-claim.ts';
+import {
+  checkAttachable,
+  checkFormat,
+  checkNode,
+  hasHangingDisk,
+  isLeaving,
+  refusal,
+  VolumeInUse,
+} from './refusals.ts';
 
 /** How to attach a volume. */
 export interface AttachOptions extends Partial<Pick<StoreOptions, 'hostNames' | 'onNotice'>> {
@@ -58,14 +70,20 @@ export interface Attachment extends AsyncDisposable {
   release(): Promise<void>;
 }
 
-type AttachmentParts = ClaimParts &
+type AttachmentParts = HeldTenureParts &
   PassingParts & {
     readonly openStore: (options: Omit<StoreOptions, 'collector' | 'survey'>) => VolumeStore;
   };
 
 type AttachRequest = Required<AttachOptions> & { readonly volume: string };
 
-const LOOK_MS = 250;
+interface VolumeClaim {
+  readonly held: HeldTenure;
+  /** Stopping it gives the volume up. */
+  readonly scope: Scope;
+  /** Resolves when this node has given the volume up. Never rejects. */
+  readonly released: Promise<void>;
+}
 
 /** A waiting node with a slow or full disk, or a drained one, lets the others go first. */
 const RELUCTANT_MS = 2000;
@@ -78,11 +96,11 @@ export class Attachments {
   readonly #parts: AttachmentParts;
   readonly #claims = new Map<string, VolumeClaim>();
   /** One timer serves all claims, so that an idle volume costs none. */
-  readonly #nextLook: Alarm;
+  readonly #nextCheck: Alarm;
 
   constructor(parts: AttachmentParts) {
     this.#parts = parts;
-    this.#nextLook = parts.scope.alarm(() => this.#look());
+    this.#nextCheck = parts.scope.alarm(() => this.#checkClaims());
   }
 
   /** `attempt` continues "Cannot ". @throws {QuorliteError} unless this node can hold volumes */
@@ -126,17 +144,14 @@ export class Attachments {
 
   /** Returns null to be called again. */
   async #attempt(request: AttachRequest): Promise<Attachment | null> {
-    const { volume, cutOffMs, signal } = request;
+    const { volume, signal } = request;
     const seen = await abortable(() => this.#termToFollow(request), signal);
     signal.throwIfAborted();
     if (seen === null || this.#claims.has(volume)) return null;
-    const claim = new VolumeClaim(this.#parts, { volume, seen, cutOffMs });
-    this.#claims.set(volume, claim);
-    void claim.released.then(() => this.#claims.delete(volume));
-    this.#nextLook.set(LOOK_MS);
+    const claim = this.#addClaim(request);
     let attachment: Attachment | null = null;
     try {
-      attachment = await abortable(() => this.#open(claim, request), signal);
+      attachment = await abortable(() => this.#open(claim, seen, request), signal);
       return attachment;
     } finally {
       if (attachment === null) claim.scope.stop();
@@ -181,8 +196,30 @@ export class Attachments {
     checkAttachable(this.#parts, volume, isCreating);
   }
 
-  async #open(claim: VolumeClaim, request: AttachRequest): Promise<Attachment | null> {
-    const tenure = await claim.tenure();
+  #addClaim({ volume, cutOffMs }: AttachRequest): VolumeClaim {
+    const held = new HeldTenure(this.#parts, {
+      subject: volume,
+      cutOffMs,
+      isDiskHanging: () => hasHangingDisk(this.#parts),
+      onHangingDisk: 'cut off',
+      resignation: 'confirmed',
+    });
+    const scope = this.#parts.scope.child();
+    const released = whenAborted(scope.signal).then(() => held.resign());
+    const claim = { held, scope, released };
+    this.#claims.set(volume, claim);
+    void released.then(() => this.#claims.delete(volume));
+    this.#nextCheck.set(TENURE_CHECK_MS);
+    return claim;
+  }
+
+  async #open(
+    claim: VolumeClaim,
+    seen: number,
+    request: AttachRequest,
+  ): Promise<Attachment | null> {
+    const change = claimVolume(request.volume, this.#parts.node.id, seen);
+    const tenure = await abortable(() => claim.held.claim(change), claim.scope.signal);
     if (tenure === null) return null;
     const store = await this.#openStore(claim, tenure, request);
     const release = (): Promise<void> => {
@@ -236,9 +273,16 @@ export class Attachments {
     return disks.problem !== null || isFull || agent.catalog.drains.has(node.incarnation);
   }
 
-  #look(): void {
-    for (const claim of this.#claims.values()) claim.look();
-    if (this.#claims.size > 0) this.#nextLook.set(LOOK_MS);
+  #checkClaims(): void {
+    for (const { held, scope } of this.#claims.values()) {
+      if (scope.isStopped) continue;
+      const loss = held.check();
+      if (loss !== null) scope.stop(loss);
+      else if (isLeaving(this.#parts))
+        scope.stop(new QuorliteError('not-member', 'its node is leaving the cluster'));
+      else held.tenure?.lead();
+    }
+    if (this.#claims.size > 0) this.#nextCheck.set(TENURE_CHECK_MS);
   }
 }
 
