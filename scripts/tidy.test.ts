@@ -12,6 +12,7 @@ const FAULTS: Readonly<Record<string, Record<string, string>>> = {
   bugs: { 'docs/internals/regressions.md': '| X1 | a bug that no test names |' },
   changelog: { 'CHANGELOG.md': '# Changes' },
   comments: { 'src/cli/main.ts': 'export const a = 1;' },
+  cycles: { 'src/cli/main.ts': "await import('./main.ts');" },
   dead: { 'src/base/pure/a.ts': '' },
   guest: { 'src/cli/main.ts': 'new Worker(a);' },
   imports: { 'src/cli/main.ts': "import '../../sim/a.ts';" },

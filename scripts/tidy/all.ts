@@ -1,6 +1,7 @@
 import { checkBugs } from './bugs.ts';
 import { checkChangelog } from './changelog.ts';
 import { checkComments } from './comments.ts';
+import { checkCycles } from './cycles.ts';
 import { checkDead } from './dead.ts';
 import { checkGuest } from './guest.ts';
 import { checkImports } from './imports.ts';
@@ -24,6 +25,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
   bugs: checkBugs,
   changelog: checkChangelog,
   comments: checkComments,
+  cycles: checkCycles,
   dead: checkDead,
   guest: checkGuest,
   imports: checkImports,

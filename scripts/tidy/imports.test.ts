@@ -57,3 +57,17 @@ test('checkImports() keeps the order of the folders in an area, except in tests'
   assert.deepEqual(findings('src/sqlite/execute/x.ts', "import '../load/a.ts';"), []);
   assert.match(findings('src/sqlite/other/x.ts', '').join(), /give the folder other its place/);
 });
+
+for (const [area, order] of [
+  ['volume', ['core', 'fuse', 'tables', 'past', 'store', 'browse', 'service', 'mount', 'attach']],
+  ['application', ['proxy', 'supervisor', 'launch']],
+] as const)
+  test(`checkImports() refuses each import of a later folder in ${area}`, () => {
+    for (const [at, lower] of order.entries())
+      for (const upper of order.slice(at + 1)) {
+        const upward = findings(`src/${area}/${lower}/x.ts`, `import '../${upper}/deep/a.ts';`);
+        assert.match(upward.join(), new RegExp(`may not import .*${upper}`));
+        assert.deepEqual(findings(`src/${area}/${upper}/x.ts`, `import '../${lower}/a.ts';`), []);
+      }
+    assert.match(findings(`src/${area}/x.ts`, '').join(), /give the folder . its place/);
+  });

@@ -10,7 +10,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import { connectTo } from '../connect.ts';
 import type { AccessOptions } from '../options/access.ts';
 import { columnLines, type Format, print } from '../output.ts';
-import type { OrderOptions } from './commands.ts';
+import type { OrderOptions } from './options.ts';
 
 /** The node's own answer to a timeout must arrive before this command gives up. */
 const ANSWER_MS = 30_000;

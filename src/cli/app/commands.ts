@@ -7,16 +7,7 @@ import { type AccessOptions, accessOptions } from '../options/access.ts';
 import { option, type OptionTable } from '../options/table.ts';
 import { duration, flag } from '../options/value.ts';
 import type { Format } from '../output.ts';
-
-/** Options of the commands that give an order. `wait` is in milliseconds. */
-export interface OrderOptions extends AccessOptions, Format {
-  readonly wait: number;
-}
-
-/** Options of those that start a copy. */
-export interface StartingOptions extends OrderOptions {
-  readonly allowOlder: boolean;
-}
+import type { OrderOptions, StartingOptions } from './options.ts';
 
 const envPrefix = 'QUORLITE_APP_';
 

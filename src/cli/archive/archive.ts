@@ -40,7 +40,7 @@ import { openGivenArchive } from '../machine/archive.ts';
 import { findMachine } from '../machine/installed.ts';
 import type { Format } from '../output.ts';
 import { visible } from '../shell/cell.ts';
-import type { ArchiveOptions, RestoreOptions } from './commands.ts';
+import type { ArchiveOptions, RestoreOptions } from './options.ts';
 import { pagesBeside, saveAsPlainFile } from './plain-file.ts';
 import { checkByReplay } from './replay-check.ts';
 import {

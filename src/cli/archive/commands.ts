@@ -6,19 +6,7 @@ import { jsonOption } from '../options.ts';
 import { option, optional, type OptionSpec } from '../options/table.ts';
 import { flag, secret, text } from '../options/value.ts';
 import type { Format } from '../output.ts';
-
-/** Options of the commands that read an archive. */
-export interface ArchiveOptions {
-  readonly archiveKey: string | null;
-}
-
-/** Options of `quorlite restore`. */
-export interface RestoreOptions extends ArchiveOptions {
-  readonly from: string | null;
-  readonly db: string;
-  readonly at: string | null;
-  readonly allowEarlier: boolean;
-}
+import type { ArchiveOptions, RestoreOptions } from './options.ts';
 
 /** The option `--archive-key`. */
 export const archiveKey: OptionSpec<string | null> = optional(secret('key'), {

@@ -7,23 +7,7 @@ import { option, type OptionTable } from '../options/table.ts';
 import { duration, flag } from '../options/value.ts';
 import type { Format } from '../output.ts';
 import { type MoveCommandOptions, moveNotes, moveOptions } from './move-options.ts';
-
-/** Options of `quorlite status` and `quorlite cluster list`. The timeout is in milliseconds. */
-export interface ViewOptions extends AccessOptions, Format {
-  readonly timeout: number;
-}
-
-/** Options of `quorlite cluster remove`. `wait` is in milliseconds. */
-export interface RemoveOptions extends AccessOptions {
-  readonly yes: boolean;
-  readonly acceptLoss: boolean;
-  readonly wait: number;
-}
-
-/** Options of `quorlite cluster transfer`. */
-export interface TransferOptions extends AccessOptions {
-  readonly db: string;
-}
+import type { RemoveOptions, TransferOptions, ViewOptions } from './options.ts';
 
 const envPrefix = 'QUORLITE_CLUSTER_';
 

@@ -11,8 +11,8 @@ import { confirm, unconfirmed } from '../confirm.ts';
 import { connectTo } from '../connect.ts';
 import { withRemedy } from '../failure.ts';
 import { columnLines, print } from '../output.ts';
-import type { RemoveOptions, ViewOptions } from './commands.ts';
 import { glanceAt, watchMoves } from './moves.ts';
+import type { RemoveOptions, ViewOptions } from './options.ts';
 import { hasPlacement } from './placement.ts';
 
 /** A proxy may fail at once, and must not be asked in a tight loop. */

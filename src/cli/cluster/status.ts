@@ -6,8 +6,8 @@ import { withPassword } from '../connect.ts';
 import { standbysText } from '../doctor/application.ts';
 import type { Finding } from '../doctor/finding.ts';
 import { ageText, bytesText, columnLines, countText, print } from '../output.ts';
-import type { ViewOptions } from './commands.ts';
 import { roleOf } from './members.ts';
+import type { ViewOptions } from './options.ts';
 import { type ArchiveSummary, type Summary, summaryOf } from './summary.ts';
 import { survey } from './survey.ts';
 

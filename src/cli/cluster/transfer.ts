@@ -4,7 +4,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeDocument } from '../../sdk/remote/administration.ts';
 import type { HttpPort } from '../../sdk/remote/http-port.ts';
 import { connectTo } from '../connect.ts';
-import type { TransferOptions } from './commands.ts';
+import type { TransferOptions } from './options.ts';
 
 /** A transfer returns when the old leader has stepped down. The others learn of it this soon. */
 const LEARN_MS = 10_000;

@@ -3,27 +3,10 @@ import type { Command } from 'commander';
 import { parseDuration } from '../../base/pure/duration.ts';
 import { addCommand } from '../command.ts';
 import { jsonOption } from '../options.ts';
-import { type AccessOptions, accessOptions } from '../options/access.ts';
+import { accessOptions } from '../options/access.ts';
 import { option, optional, type OptionSpec } from '../options/table.ts';
 import { count, flag, ValueError } from '../options/value.ts';
-
-/** Options of the commands that take a moment. */
-export interface PastOptions extends AccessOptions {
-  /** A time in RFC 3339, or a log index. */
-  readonly at: string | null;
-}
-
-/** Options of `quorlite database restore`. */
-export interface RestoreOptions extends PastOptions {
-  readonly force: boolean;
-}
-
-/** Options of `quorlite database history`. */
-export interface HistoryOptions extends PastOptions {
-  readonly limit: number;
-  readonly schema: boolean;
-  readonly json: boolean;
-}
+import type { HistoryOptions, PastOptions, RestoreOptions } from './options.ts';
 
 /** The help text for `--at`. */
 export const MOMENT_NOTES: string =

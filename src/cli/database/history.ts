@@ -5,7 +5,7 @@ import { reportWarnings } from '../../sdk/api/databases.ts';
 import { WARNS } from '../load/file.ts';
 import { bytesText } from '../output.ts';
 import { withDatabases } from './databases.ts';
-import type { HistoryOptions, PastOptions, RestoreOptions } from './history-commands.ts';
+import type { HistoryOptions, PastOptions, RestoreOptions } from './options.ts';
 
 /** How many changes of the schema one line shows. */
 const SHOWN_MAX = 4;

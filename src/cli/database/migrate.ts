@@ -2,7 +2,7 @@ import { Progress } from '../../base/system/progress.ts';
 import { migrateAll } from '../../sdk/api/migrate-all.ts';
 import { DEFAULTS } from '../../sdk/api/options.ts';
 import { connectTo } from '../connect.ts';
-import type { MigrateOptions } from './tenant-commands.ts';
+import type { MigrateOptions } from './options.ts';
 
 /** `quorlite database migrate`: resolves with exit code 1 if a database failed. */
 export async function migrate(

@@ -5,13 +5,7 @@ import { addCommand } from '../command.ts';
 import { type AccessOptions, accessOptions } from '../options/access.ts';
 import { option, optional } from '../options/table.ts';
 import { count, duration, flag, text } from '../options/value.ts';
-
-/** Options of `quorlite database migrate`. */
-export interface MigrateOptions extends AccessOptions {
-  readonly first: string | null;
-  readonly concurrency: number;
-  readonly timeout: number;
-}
+import type { MigrateOptions } from './options.ts';
 
 /** Options of `quorlite database token`. */
 interface TokenOptions extends AccessOptions {

@@ -7,8 +7,8 @@ import { messageOf } from '../../base/pure/errors.ts';
 import type { Address } from '../../base/pure/ids.ts';
 import { listenError } from '../../base/pure/listen-error.ts';
 import type { ServeOptions } from '../serve/options.ts';
-import type { NodeCheckOptions } from './commands.ts';
 import { attempt, type Finding, judge } from './finding.ts';
+import type { NodeCheckOptions } from './options.ts';
 
 const CONNECT_MS = 2000;
 const check = 'address';

@@ -4,8 +4,9 @@ import { addCommand, addGroup, URL_ARGUMENT } from '../command.ts';
 import { type AccessOptions, accessOptions } from '../options/access.ts';
 import { option, type OptionTable } from '../options/table.ts';
 import { flag } from '../options/value.ts';
-import { type RunOptions, runOptions } from '../run-command/options.ts';
+import { runOptions } from '../run-command/options.ts';
 import { report, type ReportOptions } from './finding.ts';
+import type { NodeCheckOptions } from './options.ts';
 
 const EXIT = 'Exits with 1 if it finds an error. With --strict, warnings count as errors.\n';
 
@@ -13,11 +14,6 @@ const reportOptions: OptionTable<ReportOptions> = {
   json: option(flag(), { about: 'print the findings as JSON', default: 'false' }),
   strict: option(flag(), { about: 'also exit with 1 on warnings', default: 'false' }),
 };
-
-/** Options of `quorlite doctor node`. */
-export interface NodeCheckOptions extends RunOptions {
-  readonly running: boolean;
-}
 
 const running = option(flag(), {
   about: 'the node runs, so its ports are in use',

@@ -39,10 +39,10 @@ import type { ServeOptions } from '../serve/options.ts';
 import { secretsOf } from '../serve/secrets.ts';
 import { FLAGS, settingsOf } from '../serve/serve.ts';
 import { checkAddresses } from './addresses.ts';
-import type { NodeCheckOptions } from './commands.ts';
 import { judgeEnd } from './credentials.ts';
 import { judgeSpace, judgeSync } from './disk.ts';
 import { attempt, type Finding, judge } from './finding.ts';
+import type { NodeCheckOptions } from './options.ts';
 
 /** With less address space, a node may not even open its first databases and threads. */
 const ADDRESS_SPACE_BYTES_MIN = 8 * 2 ** 30;

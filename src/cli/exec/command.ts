@@ -5,15 +5,7 @@ import { isRootFor, runAsOwner } from '../machine/as-owner.ts';
 import { machineAt, nodeDataOption } from '../machine/installed.ts';
 import { option, type OptionTable, shared } from '../options/table.ts';
 import { duration, flag } from '../options/value.ts';
-
-/** Options of `quorlite exec`. */
-export interface ExecOptions {
-  readonly data: string;
-  readonly ifActive: boolean;
-  readonly ifRunning: boolean;
-  /** In milliseconds. */
-  readonly wait: number;
-}
+import type { ExecOptions } from './options.ts';
 
 const execOptions: OptionTable<ExecOptions> = {
   data: shared(nodeDataOption),

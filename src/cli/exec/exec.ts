@@ -9,8 +9,8 @@ import { entering, type JobAccess } from '../../process/entrance.ts';
 import { enterNamespacesOf } from '../../volume/mount/mount-setup.ts';
 import { isMounted } from '../../volume/mount/mounts.ts';
 import { refusal } from '../run-command/supervised.ts';
-import type { ExecOptions } from './command.ts';
 import { NodeLink } from './node-link.ts';
+import type { ExecOptions } from './options.ts';
 
 /** The exit code of a job that has lost its data before its end (EX_TEMPFAIL in sysexits.h). */
 const INTERRUPTED = 75;

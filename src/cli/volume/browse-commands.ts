@@ -3,16 +3,11 @@ import type { Command } from 'commander';
 import { addCommand } from '../command.ts';
 import { atOption } from '../database/history-commands.ts';
 import { jsonOption } from '../options.ts';
-import { type AccessOptions, accessOptions } from '../options/access.ts';
+import { accessOptions } from '../options/access.ts';
 import { optional } from '../options/table.ts';
 import { text } from '../options/value.ts';
 import type { Format } from '../output.ts';
-
-/** Options of `quorlite volume ls`, `diff` and `cat`. */
-export interface BrowseOptions extends AccessOptions {
-  readonly volume: string | null;
-  readonly at: string | null;
-}
+import type { BrowseOptions } from './options.ts';
 
 const NOTES =
   'A time is like 2026-01-31T23:59:59Z, or an age such as "10m ago".\n' +

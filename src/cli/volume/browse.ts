@@ -16,7 +16,7 @@ import { connectTo } from '../connect.ts';
 import { interruptible } from '../interruptible.ts';
 import { bytesText, type Format, jsonLine } from '../output.ts';
 import { visible } from '../shell/cell.ts';
-import type { BrowseOptions } from './browse-commands.ts';
+import type { BrowseOptions } from './options.ts';
 import { onlyVolume, volumesIn } from './sources.ts';
 
 /** Returns the answer of a route below `/volumes/NAME/`. */

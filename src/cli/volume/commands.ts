@@ -1,40 +1,23 @@
 import type { Command } from 'commander';
 
-import { archiveKey, type ArchiveOptions } from '../archive/commands.ts';
+import { archiveKey } from '../archive/commands.ts';
 import { addCommand, addGroup, type CommandSpec } from '../command.ts';
 import { atOption } from '../database/history-commands.ts';
 import { jsonOption } from '../options.ts';
-import { type AccessOptions, accessOptions } from '../options/access.ts';
+import { accessOptions } from '../options/access.ts';
 import { option, optional, shared } from '../options/table.ts';
 import { flag, text } from '../options/value.ts';
-import type { Format } from '../output.ts';
 import { addBrowseCommands } from './browse-commands.ts';
 import { addManageCommands } from './manage-commands.ts';
 import { MOUNT, UNMOUNT } from './mount/commands.ts';
-
-/** Options of `quorlite volume export`. */
-export interface ExportOptions extends AccessOptions, ArchiveOptions {
-  readonly volume: string | null;
-  readonly at: string | null;
-  readonly path: string | null;
-  readonly from: string | null;
-  readonly allowEarlier: boolean;
-}
-
-/** Options of `quorlite volume restore`. */
-export interface VolumeRestoreOptions extends AccessOptions {
-  readonly volume: string | null;
-  readonly at: string | null;
-  readonly undo: boolean;
-  readonly force: boolean;
-}
+import type {
+  ExportOptions,
+  VolumeCompactOptions,
+  VolumeRestoreOptions,
+  VolumeStatusOptions,
+} from './options.ts';
 
 const TIME_NOTES = 'A time is like 2026-01-31T23:59:59Z, or an age such as "10m ago".\n';
-
-/** Options of `quorlite volume status`. */
-export interface VolumeStatusOptions extends AccessOptions, Format {
-  readonly volume: string | null;
-}
 
 const STATUS: CommandSpec<VolumeStatusOptions> = {
   name: 'status',
@@ -49,11 +32,6 @@ const STATUS: CommandSpec<VolumeStatusOptions> = {
   envPrefix: 'QUORLITE_VOLUME_STATUS_',
   run: async (options) => (await import('./status.ts')).showVolumes(options),
 };
-
-/** Options of `quorlite volume compact`. */
-export interface VolumeCompactOptions extends AccessOptions {
-  readonly volume: string | null;
-}
 
 const COMPACT: CommandSpec<VolumeCompactOptions> = {
   name: 'compact',

@@ -5,7 +5,7 @@ import type { CompactionProgress } from '../../volume/store/space/compaction.ts'
 import { connectToAll } from '../connect.ts';
 import { interruptible } from '../interruptible.ts';
 import { bytesText } from '../output.ts';
-import type { VolumeCompactOptions } from './commands.ts';
+import type { VolumeCompactOptions } from './options.ts';
 import { volumesIn } from './sources.ts';
 
 /** `quorlite volume compact`: resolves with the exit code. */

@@ -14,7 +14,7 @@ import { bytesOfName } from '../../volume/tables/metadata-schema.ts';
 import { parseVolumePath } from '../../volume/tables/volume-path.ts';
 import { interruptible } from '../interruptible.ts';
 import { visible } from '../shell/cell.ts';
-import type { ExportOptions } from './commands.ts';
+import type { ExportOptions } from './options.ts';
 import { ExportReceiver } from './receive.ts';
 import { archiveSource, clusterSource, type ExportSource, onlyVolume } from './sources.ts';
 import { type Unpacked, Unpacker, type UnpackTarget } from './unpack.ts';

@@ -3,7 +3,7 @@ import type { VolumesStatus, VolumeStatus } from '../../volume/service/reports.t
 import { askAny } from '../cluster/members.ts';
 import { connectTo } from '../connect.ts';
 import { bytesText, columnLines, print } from '../output.ts';
-import type { VolumeListOptions } from './manage-commands.ts';
+import type { VolumeListOptions } from './options.ts';
 import { REPORT_MS } from './status.ts';
 
 /** `quorlite volume list`: resolves with the exit code. */

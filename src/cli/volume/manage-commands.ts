@@ -6,38 +6,18 @@ import { VOLUME_NAME_RULE } from '../../volume/core/volume-name.ts';
 import { addCommand, type CommandSpec } from '../command.ts';
 import { atOption } from '../database/history-commands.ts';
 import { jsonOption } from '../options.ts';
-import { type AccessOptions, accessOptions } from '../options/access.ts';
+import { accessOptions } from '../options/access.ts';
 import { option, optional, type OptionTable } from '../options/table.ts';
 import { count, filePath, flag, oneOf, size, text, textList } from '../options/value.ts';
-import type { Format } from '../output.ts';
-
-/** The options for what a volume stores. Null leaves a setting alone. */
-export interface StoredOptions extends AccessOptions {
-  readonly owner: string | null;
-  readonly exclude: readonly string[] | null;
-  readonly maxSize: number | null;
-}
-
-/** Options of `quorlite volume create`. */
-export type VolumeCreateOptions = StoredOptions & { readonly from: string | null };
-
-/** Options of `quorlite volume list`. */
-export type VolumeListOptions = AccessOptions & Format & { readonly dropped: boolean };
-
-/** Options of `quorlite volume set`. */
-export type VolumeSetOptions = StoredOptions & { readonly mode: 'attach' | 'run' | null };
-
-/** Options of `quorlite volume fork`. */
-export type VolumeForkOptions = StoredOptions & { readonly at: string | null };
-
-/** Options of `quorlite volume drop`. */
-export type VolumeDropOptions = AccessOptions & { readonly force: boolean };
-
-/** Options of `quorlite volume undrop`. */
-export interface VolumeUndropOptions extends AccessOptions {
-  readonly id: number | null;
-  readonly as: string | null;
-}
+import type {
+  StoredOptions,
+  VolumeCreateOptions,
+  VolumeDropOptions,
+  VolumeForkOptions,
+  VolumeListOptions,
+  VolumeSetOptions,
+  VolumeUndropOptions,
+} from './options.ts';
 
 const NAME = { name: '<name>', about: 'the volume' };
 

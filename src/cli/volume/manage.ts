@@ -26,7 +26,7 @@ import type {
   VolumeForkOptions,
   VolumeSetOptions,
   VolumeUndropOptions,
-} from './manage-commands.ts';
+} from './options.ts';
 
 /** Creates an empty volume, or one with the files of a folder. */
 export async function runCreate(options: VolumeCreateOptions, volume: string): Promise<number> {

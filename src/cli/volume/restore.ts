@@ -6,7 +6,7 @@ import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import { connectTo } from '../connect.ts';
 import { interruptible } from '../interruptible.ts';
 import { visible } from '../shell/cell.ts';
-import type { VolumeRestoreOptions } from './commands.ts';
+import type { VolumeRestoreOptions } from './options.ts';
 import { volumesIn } from './sources.ts';
 
 /** The answer to `POST /volumes/restore`. */

@@ -22,7 +22,7 @@ import { shellWord } from '../init/script-steps.ts';
 import { openGivenArchive } from '../machine/archive.ts';
 import { sizeText } from '../options/value.ts';
 import { visible } from '../shell/cell.ts';
-import type { ExportOptions } from './commands.ts';
+import type { ExportOptions } from './options.ts';
 
 /** The volumes of a cluster or an archive. */
 export interface ExportSource extends AsyncDisposable {

@@ -5,7 +5,7 @@ import type { Waiting } from '../../volume/store/waiting-paths.ts';
 import { askAny } from '../cluster/members.ts';
 import { connectTo } from '../connect.ts';
 import { bytesText, columnLines, countText, print } from '../output.ts';
-import type { VolumeStatusOptions } from './commands.ts';
+import type { VolumeStatusOptions } from './options.ts';
 
 type MountStatus = NonNullable<VolumeStatus['mount']>;
 

@@ -2,19 +2,8 @@ import type { CommandSpec } from '../../command.ts';
 import { nodeDataOption } from '../../machine/installed.ts';
 import { option, shared } from '../../options/table.ts';
 import { flag } from '../../options/value.ts';
-import { type SupervisionOptions, supervisionOptions } from '../../run-command/options.ts';
-
-/** Options of `quorlite volume unmount`. */
-export interface UnmountOptions {
-  readonly data: string;
-  readonly force: boolean;
-}
-
-/** Options of `quorlite volume mount`. */
-export interface MountOptions
-  extends UnmountOptions, Pick<SupervisionOptions, 'cutOff' | 'stopSignal' | 'stopTimeout'> {
-  readonly wait: boolean;
-}
+import { supervisionOptions } from '../../run-command/options.ts';
+import type { MountOptions, UnmountOptions } from './options.ts';
 
 /** `quorlite volume mount` */
 export const MOUNT: CommandSpec<MountOptions> = {

@@ -11,8 +11,8 @@ import {
   WATCHDOG_LOOK_SECONDS,
 } from '../../../volume/attach/protocol.ts';
 import { resolved } from '../../../volume/mount/volume-options.ts';
-import type { MountOptions } from './commands.ts';
 import { MountLink } from './link.ts';
+import type { MountOptions } from './options.ts';
 
 /** A command line of `quorlite volume mount`. */
 export interface MountLine extends MountOptions {

@@ -7,8 +7,8 @@ import { isMounted } from '../../../volume/mount/mounts.ts';
 import { NOTE } from '../../../volume/mount/note.ts';
 import { resolved } from '../../../volume/mount/volume-options.ts';
 import { findWriter } from '../../../volume/mount/writers.ts';
-import type { UnmountOptions } from './commands.ts';
 import { MountLink } from './link.ts';
+import type { UnmountOptions } from './options.ts';
 
 /** `quorlite volume unmount`. It also cleans up after a node that is down. */
 export async function unmountVolume(
