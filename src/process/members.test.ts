@@ -3,62 +3,23 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
-import { test, type TestContext } from 'node:test';
+import { test } from 'node:test';
 
-import { InstanceMembers, type InstanceScope } from './members.ts';
+import {
+  DISK,
+  fakeProc,
+  MACHINE,
+  MARK,
+  NODE,
+  OTHER_MARK,
+  type Processes,
+  SCOPE,
+  VOLUME,
+} from './fake-proc.suite.ts';
+import { InstanceMembers } from './members.ts';
+import { COVER_SOURCE } from './mount-sources.ts';
 import { containerKeyOf, parseMountTable } from './mount-table.ts';
 import { writingContainersFile } from './writing-containers.ts';
-
-const NODE = '7111111111';
-const MARK = `${NODE}000000001`;
-const OTHER_MARK = `${NODE}000000002`;
-const SCOPE: InstanceScope = { mark: MARK, first: null, namespace: null, volumes: [] };
-
-const VOLUME = `- fuse.quorlite quorlite:data:${MARK} rw`;
-const DISK = '- ext4 /dev/sda1 rw';
-const MACHINE = [`1 0 8:1 / / rw ${DISK}`, `2 1 0:50 / /srv/data rw ${VOLUME}`];
-
-/** A process names its parent and its session's leader. `self` is the one that searches. */
-const ORDINARY = {
-  parent: 'init',
-  session: 'init',
-  state: 'S',
-  threads: 1,
-  mark: 'unlimited',
-  uts: 'uts:[1]',
-  mounts: MACHINE,
-  hasOwnPids: false,
-};
-
-type Processes = Record<string, Partial<typeof ORDINARY>>;
-
-/** Replaces /proc for one test. Later changes of a process show there. */
-function fakeProc(t: TestContext, processes: Processes) {
-  const names = [...new Set(['init', 'self', ...Object.keys(processes)])];
-  const pidOf = (name: string) => (name === 'init' ? 1 : process.pid + names.indexOf(name) - 1);
-  const read = (path: string): string => {
-    const [, id, file] = /^\/proc\/(\w+)\/(.*)/.exec(path) ?? [];
-    const name = names.find((one) => one === id || pidOf(one) === Number(id)) ?? assert.fail(path);
-    const one = { ...ORDINARY, ...processes[name] };
-    if (file === 'limits') return `Max file locks            ${one.mark}  unlimited  locks\n`;
-    if (file === 'mountinfo') return one.mounts.join('\n');
-    if (file === 'ns/uts') return one.uts;
-    return (
-      `Name:\t${name}\nState:\t${one.state}\nPPid:\t${name === 'init' ? 0 : pidOf(one.parent)}\n` +
-      `NSpid:\t${id}${one.hasOwnPids ? '\t1' : ''}\nNSsid:\t${pidOf(one.session)}\n` +
-      `Threads:\t${one.threads}\n`
-    );
-  };
-  const { readdirSync, readFileSync } = fs;
-  t.mock.method(fs, 'readdirSync', (path: string, options: null) =>
-    path === '/proc' ? names.map((name) => String(pidOf(name))) : readdirSync(path, options),
-  );
-  t.mock.method(fs, 'readFileSync', (path: fs.PathLike, options: null) =>
-    String(path).startsWith('/proc/') ? read(String(path)) : readFileSync(path, options),
-  );
-  t.mock.method(fs.promises, 'readlink', (path: string) => Promise.resolve(read(path)));
-  return pidOf;
-}
 
 async function namesOf(members: InstanceMembers): Promise<string[]> {
   return (await members.search()).map(({ name }) => name);
@@ -140,4 +101,34 @@ test('search() finds the containers that were given the volume, and no bystander
   });
   const volumes = [{ path: '/srv/data', scratch: scratch.path }];
   assert.deepEqual(await namesOf(new InstanceMembers({ ...SCOPE, volumes })), ['app', 'writer']);
+});
+
+test("search() tells a sandbox's own bind from a copy of the machine's mounts", async (t) => {
+  using scratch = fs.mkdtempDisposableSync(`${tmpdir()}/quorlite-members-`);
+  const sandbox = (point: string) => ({
+    hasOwnPids: true,
+    mounts: [`10 9 8:1 / / rw ${DISK}`, `11 10 0:50 / ${point} rw ${VOLUME}`],
+  });
+  const bind = `3 1 0:50 / /mnt/bind rw ${VOLUME}`;
+  const cover = `4 1 0:51 / /mnt/covered ro - tmpfs ${COVER_SOURCE} ro`;
+  fakeProc(t, {
+    init: { mounts: [...MACHINE, bind, cover] },
+    given: sandbox('/data'),
+    service: { ...sandbox('/data'), hasOwnPids: false },
+    copied: sandbox('/mnt/bind'),
+    covered: sandbox('/mnt/covered'),
+    ended: { hasOwnPids: true, mounts: [] },
+  });
+  const volumes = [{ path: '/srv/data', scratch: scratch.path }];
+  assert.deepEqual(await namesOf(new InstanceMembers({ ...SCOPE, volumes })), ['given']);
+});
+
+test('remaining() searches again before it reports that no member is left', async (t) => {
+  const processes: Processes = { first: {}, daemon: { mark: MARK } };
+  const pidOf = fakeProc(t, processes);
+  const members = new InstanceMembers({ ...SCOPE, first: pidOf('first') });
+  const remaining = async () => (await members.remaining()).map(({ name }) => name);
+  assert.deepEqual(await remaining(), ['first']);
+  processes['first'] = { state: 'Z' };
+  assert.deepEqual(await remaining(), ['daemon']);
 });
