@@ -1,5 +1,6 @@
 import { Option, type Command } from 'commander';
 
+import { type Argument, declareArguments, readArguments } from './arguments.ts';
 import { runAsClient } from './machine/login.ts';
 import { type AccessOptions, accessOptions } from './options/access.ts';
 import { readConfigFile } from './options/file.ts';
@@ -13,14 +14,8 @@ import {
   type OptionTable,
 } from './options/table.ts';
 
-/** A positional argument: its name in the help, such as `[url]`, and its description. */
-export interface Argument {
-  readonly name: string;
-  readonly about: string;
-}
-
 /** As the first argument of a client command, this is another way to write `--url`. */
-export const URL_ARGUMENT: Argument = { name: '[url]', about: 'the same as --url' };
+export const URL_ARGUMENT: Argument = { name: '[url]', about: 'the same as --url', option: 'url' };
 
 /** The declaration of a command: its help texts, its options and the function that runs it. */
 export interface CommandSpec<V> {
@@ -34,7 +29,7 @@ export interface CommandSpec<V> {
   readonly notes: string;
   /** The first positional argument; null if the command takes none. */
   readonly argument: Argument | null;
-  /** The second positional argument, if any. */
+  /** The second positional argument. After an optional first one, it takes a lone word. */
   readonly second?: Argument;
   /** The command line that follows the options. After other arguments, it needs `--`. */
   readonly rest?: Argument;
@@ -67,7 +62,7 @@ export function addCommand<V>(
   const command = program.command(spec.name).summary(spec.summary).description(describe(spec));
   SPECS.set(command, spec);
   const expected = [spec.argument, spec.second ?? null].filter((argument) => argument !== null);
-  for (const { name, about } of expected) command.argument(name, about);
+  declareArguments(command, expected);
   if (spec.rest)
     command.argument(spec.rest.name, spec.rest.about).passThroughOptions(expected.length === 0);
   const { common = [] } = spec;
@@ -80,14 +75,8 @@ export function addCommand<V>(
     () => `${spec.notes === '' ? '' : '\n'}${spec.notes}${sourcesNote(spec)}`,
   );
   command.allowExcessArguments(false);
-  command.action(async (...all: readonly unknown[]) => {
-    const [argument, second] = expected.map((_, at) =>
-      typeof all[at] === 'string' ? all[at] : null,
-    );
-    if (spec.argument === URL_ARGUMENT && typeof argument === 'string') {
-      if ('url' in command.opts()) command.error('give the URL either as an argument or as --url');
-      command.setOptionValue('url', argument);
-    }
+  command.action(async () => {
+    const [argument, second] = readArguments(command, expected);
     const given = optionsOf(spec, command.opts());
     const isClient = 'url' in spec.options && spec.options.url === accessOptions.url;
     const run = (options: V): Promise<number> =>

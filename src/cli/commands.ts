@@ -54,6 +54,7 @@ const CLUSTER_EXAMPLE =
 export function addCommands(program: Command, onExit: (code: number) => void): void {
   addNodes(program.commandsGroup('Run a node:'), onExit);
   addTrials(program.commandsGroup('Try it on this machine:'), onExit);
+  addVolumeCommands(program.commandsGroup('Volumes and containers:'), onExit);
   addData(program.commandsGroup('Work with data:'), onExit);
   addOperations(program.commandsGroup('Operate a cluster:'), onExit);
   addBackups(program.commandsGroup('Back up and restore:'), onExit);
@@ -251,7 +252,6 @@ function addBackups(program: Command, onExit: (code: number) => void): void {
     onExit,
   );
   addArchiveCommands(program, onExit);
-  addVolumeCommands(program, onExit);
   addCommand(
     program,
     {

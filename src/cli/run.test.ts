@@ -143,3 +143,8 @@ test('run() prints a file of the guides, unless its name fits several', async ()
   assert.deepEqual([code, stdout], [2, '']);
   assert.match(stderr, /deploy\/containers\/compose.yaml, deploy\/docker\/compose.yaml/);
 });
+
+test("run() points to a subcommand's own help, in one sentence", async () => {
+  const { stderr } = await runAndListen(['volume', 'list', 'shop']);
+  assert.match(stderr, /but got 1: shop; see quorlite volume list --help\n$/);
+});

@@ -78,11 +78,17 @@ export function reportFailure(error: unknown): void {
 
 /** Reformats a Commander error as one line that points to `--help`. */
 function usageError(text: string, program: Command): string {
-  const command = program.commands.find((one) => one.name() === program.args[0]);
-  const help = command === undefined ? '--help' : `${command.name()} --help`;
+  const help = `${chosenName(program)} --help`;
   const line = text
     .trim()
     .replace(/^error: /, '')
+    .replace(/\.$/, '')
     .replaceAll(/\s*\n\s*/g, ' ');
-  return `quorlite: Cannot understand the command line: ${line}; see quorlite ${help}\n`;
+  return `quorlite: Cannot understand the command line: ${line}; see ${help}\n`;
+}
+
+/** Returns the name of `command`, followed by the subcommands on the command line. */
+function chosenName(command: Command): string {
+  const chosen = command.commands.find((one) => one.name() === command.args[0]);
+  return chosen === undefined ? command.name() : `${command.name()} ${chosenName(chosen)}`;
 }

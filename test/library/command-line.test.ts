@@ -74,7 +74,7 @@ test('a command takes the URL from an argument or --url, before the shared varia
   }
   const both = await quorlite(`verify ${first} --url ${second}`);
   assert.equal(both.code, 2);
-  assert.match(both.text, /either as an argument or as --url/);
+  assert.match(both.text, /the first argument and --url disagree/);
 });
 
 test('status shows every node, the leader and the archive', async () => {

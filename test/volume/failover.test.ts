@@ -86,7 +86,7 @@ test('files of all kinds survive their machine, and are exported as they are', a
 
   const target = `${machines.root}/export`;
   const words = ['volume', 'export', '--url', machines.url(3 - first - second), target];
-  assert.match((await runProgram(words)).stderr, /choose one with --volume: data, other/);
+  assert.match((await runProgram(words)).stderr, /name one before the path: data, other/);
   assert.match((await runProgram([...words, '--volume', 'data'])).stderr, /Exported 9 files/);
   assert.equal(await describe(target), before);
   assert.match((await runProgram([...words, '--volume', 'data'])).stderr, /not empty/);

@@ -179,6 +179,26 @@ test('every command that takes a moment takes a log index', async () => {
     await says(machines, `volume ls --volume ${volume}`, /^0: .*file/s);
 });
 
+test('each command takes the name first, and a single argument stays a path', async () => {
+  await using machines = await startAlone();
+  await says(machines, 'volume create shop');
+  await says(machines, 'volume mount shop mount -- mkdir -p mount/shop/inner');
+  await says(machines, 'volume ls shop', /^0: (?=.*as in: shop \/\n).* shop\/inner\/\n/s);
+  await says(machines, 'volume fork shop _büro');
+  await says(machines, 'volume ls shop /', /^0: directory .* shop\/\n$/);
+  await says(machines, 'volume mount _büro mount');
+  await sh(machines.path(0), "sqlite3 mount/app.db 'CREATE TABLE t (n)'");
+  const at = await now();
+  await sh(machines.path(0), 'echo text > mount/file');
+  await says(machines, 'volume unmount shop mount', /^1: .*has the volume _büro, not shop/);
+  await says(machines, 'volume unmount _büro mount');
+  await says(machines, 'volume cat _büro file', /^0: text/);
+  await says(machines, `volume diff _büro / --at ${at}`, /^0: .*added [^\n]* file\n$/s);
+  await says(machines, 'volume export _büro out', /Exported 2 files of the volume _büro to out/);
+  for (const verb of ['status', 'compact'])
+    assert.doesNotMatch(await says(machines, `volume ${verb} shop`, /^0: .*volume shop/), /büro/);
+});
+
 test('an interrupted export makes no volume', async () => {
   await using machines = await startAlone();
   await sh(machines.path(0), 'mkdir -p from/QUORLITE-EXPORT-UNFINISHED');
@@ -253,7 +273,7 @@ test('a restore takes back one application, and the others go on', async () => {
   await says(machines, `volume restore --at ${at}`, /^0: Restored the volume data .*\nTo undo/);
   await nextStart(machines);
   assert.equal(await sh(home, 'echo newer >> mount/file; cat data/file'), 'old');
-  await says(machines, `volume restore --at ${at} --volume shop`, /--undo --volume shop\n$/);
+  await says(machines, `volume restore --at ${at} --volume shop`, /restore shop --undo\n$/);
   await says(machines, 'volume mount shop second --wait -- cat second/file', /^0: old\n/);
   await says(machines, 'volume restore --undo --volume shop');
   await says(machines, 'volume compact --volume shop');
@@ -274,7 +294,7 @@ test('the printed undo takes back the volume that was named', async () => {
   await sh(home, 'echo old | tee data/file more/file');
   const at = await now();
   await sh(home, 'echo new | tee data/file more/file');
-  const printed = await says(machines, `volume restore --at ${at} --volume data`);
+  const printed = await says(machines, `volume restore data --at ${at}`);
   await says(machines, `volume restore --at ${at} --volume more`);
   await says(machines, printed.replace(/^.*To undo this: quorlite /s, '').trim());
   await says(machines, 'volume cat file --volume data', /^0: new/);

@@ -4,16 +4,16 @@ import { addCommand } from '../command.ts';
 import { atOption } from '../database/history-commands.ts';
 import { jsonOption } from '../options.ts';
 import { accessOptions } from '../options/access.ts';
-import { optional } from '../options/table.ts';
-import { text } from '../options/value.ts';
 import type { Format } from '../output.ts';
+import { optionalName, volumeOption } from './name-argument.ts';
 import type { BrowseOptions } from './options.ts';
 
 const NOTES =
+  'A single argument is a path. The top directory of a volume is /.\n' +
   'A time is like 2026-01-31T23:59:59Z, or an age such as "10m ago".\n' +
   'In a path, \\xNN is a byte and \\\\ a backslash. It needs the permission "all".\n';
 
-const volume = optional(text('name'), { about: 'the volume, if there are several' });
+const argument = optionalName('the only one');
 const json = { ...jsonOption, about: 'print a line of JSON for each file' };
 const time = (about: string): ReturnType<typeof atOption> => ({
   ...atOption(about),
@@ -27,12 +27,19 @@ export function addBrowseCommands(group: Command, onExit: (code: number) => void
     {
       name: 'ls',
       summary: 'List the files in a directory of a volume, as they are or were.',
-      examples: ["volume ls uploads --at '10m ago'"],
+      examples: ['volume ls shop /', "volume ls shop uploads --at '10m ago'"],
       notes: NOTES,
-      argument: { name: '[path]', about: 'a directory or a file within the volume' },
-      options: { at: time('list the files as they were then'), volume, json, ...accessOptions },
+      argument,
+      second: { name: '[path]', about: 'a directory or a file within the volume' },
+      options: {
+        at: time('list the files as they were then'),
+        volume: volumeOption,
+        json,
+        ...accessOptions,
+      },
       envPrefix: 'QUORLITE_VOLUME_LS_',
-      run: async (options, path) => (await import('./browse.ts')).printFiles(options, path ?? ''),
+      run: async (options, _name, path) =>
+        (await import('./browse.ts')).printFiles(options, path ?? ''),
     },
     onExit,
   );
@@ -41,12 +48,19 @@ export function addBrowseCommands(group: Command, onExit: (code: number) => void
     {
       name: 'diff',
       summary: 'List the files that were added, deleted or modified since a moment.',
-      examples: ["volume diff --at '10m ago'"],
+      examples: ["volume diff shop / --at '10m ago'"],
       notes: NOTES,
-      argument: { name: '[path]', about: 'only this directory or file' },
-      options: { at: time('the moment to compare with'), volume, json, ...accessOptions },
+      argument,
+      second: { name: '[path]', about: 'only this directory or file' },
+      options: {
+        at: time('the moment to compare with'),
+        volume: volumeOption,
+        json,
+        ...accessOptions,
+      },
       envPrefix: 'QUORLITE_VOLUME_DIFF_',
-      run: async (options, path) => (await import('./browse.ts')).printDiff(options, path ?? ''),
+      run: async (options, _name, path) =>
+        (await import('./browse.ts')).printDiff(options, path ?? ''),
     },
     onExit,
   );
@@ -55,12 +69,14 @@ export function addBrowseCommands(group: Command, onExit: (code: number) => void
     {
       name: 'cat',
       summary: 'Write one file of a volume to standard output, as it is or was.',
-      examples: ["volume cat uploads/logo.png --at '10m ago' > logo.png"],
+      examples: ["volume cat shop uploads/logo.png --at '10m ago' > logo.png"],
       notes: NOTES,
-      argument: { name: '<path>', about: 'a file within the volume' },
-      options: { at: time('read the file as it was then'), volume, ...accessOptions },
+      argument,
+      second: { name: '<path>', about: 'a file within the volume' },
+      options: { at: time('read the file as it was then'), volume: volumeOption, ...accessOptions },
       envPrefix: 'QUORLITE_VOLUME_CAT_',
-      run: async (options, path) => (await import('./browse.ts')).printFile(options, path ?? ''),
+      run: async (options, _name, path) =>
+        (await import('./browse.ts')).printFile(options, path ?? ''),
     },
     onExit,
   );

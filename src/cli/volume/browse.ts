@@ -64,7 +64,7 @@ async function printAll(
 ): Promise<number> {
   const { at } = options;
   await using port = await connectTo(options);
-  const volume = options.volume ?? onlyVolume(volumesIn(await port.databases.list()), 'read');
+  const volume = options.volume ?? defaultVolume(volumesIn(await port.databases.list()), path);
   const query = { path, limit: PAGE_FILES, ...(at !== null && { at }) };
   try {
     await interruptible((signal) => {
@@ -77,6 +77,15 @@ async function printAll(
     if ((error as NodeJS.ErrnoException).code !== 'EPIPE') throw error;
   }
   return 0;
+}
+
+/** Returns the volume of a command that names none. Warns if its path may be meant as a name. */
+function defaultVolume(volumes: readonly string[], path: string): string {
+  if (volumes.includes(path))
+    console.error(
+      `quorlite: a single argument is a path. For the volume ${path}, add a path, as in: ${path} /`,
+    );
+  return onlyVolume(volumes, 'read');
 }
 
 async function* pagesOf<P extends Pick<FileListing, 'next'>>(

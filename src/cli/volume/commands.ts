@@ -10,6 +10,7 @@ import { flag, text } from '../options/value.ts';
 import { addBrowseCommands } from './browse-commands.ts';
 import { addManageCommands } from './manage-commands.ts';
 import { MOUNT, UNMOUNT } from './mount/commands.ts';
+import { optionalName, volumeOption } from './name-argument.ts';
 import type {
   ExportOptions,
   VolumeCompactOptions,
@@ -17,15 +18,19 @@ import type {
   VolumeStatusOptions,
 } from './options.ts';
 
+const NOTES =
+  "\nA volume's name is the first argument. For the containers of Docker or Podman,\n" +
+  'see: quorlite help containers.md';
+
 const TIME_NOTES = 'A time is like 2026-01-31T23:59:59Z, or an age such as "10m ago".\n';
 
 const STATUS: CommandSpec<VolumeStatusOptions> = {
   name: 'status',
-  argument: null,
+  argument: optionalName('all'),
   summary: 'Show how full each volume is, how far back it goes, and where calls wait.',
   notes: 'It needs the permission "status", and "all" to show paths.\n',
   options: {
-    volume: optional(text('name'), { about: 'only this volume (default: all)' }),
+    volume: volumeOption,
     json: jsonOption,
     ...accessOptions,
   },
@@ -35,13 +40,13 @@ const STATUS: CommandSpec<VolumeStatusOptions> = {
 
 const COMPACT: CommandSpec<VolumeCompactOptions> = {
   name: 'compact',
-  argument: null,
+  argument: optionalName('all'),
   summary: 'Give back the disk space of small deleted files, and of files from release 0.5.',
   notes:
     'The application can keep running. The history may get shorter.\n' +
     'It needs the permission "all".\n',
   options: {
-    volume: optional(text('name'), { about: 'only this volume (default: all)' }),
+    volume: volumeOption,
     ...accessOptions,
   },
   envPrefix: 'QUORLITE_VOLUME_COMPACT_',
@@ -50,7 +55,17 @@ const COMPACT: CommandSpec<VolumeCompactOptions> = {
 
 /** Adds `volume` with its subcommands. */
 export function addVolumeCommands(program: Command, onExit: (code: number) => void): void {
-  const group = addGroup(program, 'volume', "Work with an application's volumes.");
+  const group = addGroup(
+    program,
+    'volume',
+    'Create, mount and restore volumes, for programs and containers.',
+  );
+  group.addHelpText('after', NOTES);
+  // Only a command's own usage says which of its arguments can be left out.
+  group.configureHelp({
+    ...group.configureHelp(),
+    subcommandTerm: (command) => `${command.name()} ${command.usage()}`,
+  });
   addManageCommands(group, onExit);
   addCommand(group, STATUS, onExit);
   addCommand(group, MOUNT, onExit);
@@ -63,9 +78,11 @@ export function addVolumeCommands(program: Command, onExit: (code: number) => vo
       name: 'export',
       summary: 'Write a volume to a plain folder, as it is or was at one moment.',
       notes: `${TIME_NOTES}The application can keep running. It needs the permission "all".\n`,
-      argument: { name: '<directory>', about: 'a new or empty folder' },
+      examples: ['volume export shop /backups/monday'],
+      argument: optionalName('the only one'),
+      second: { name: '<directory>', about: 'a new or empty folder' },
       options: {
-        volume: optional(text('name'), { about: 'the volume, if there are several' }),
+        volume: volumeOption,
         at: { ...atOption('export the volume as it was then'), placeholder: 'time' },
         path: optional(text('path'), { about: 'only this file or directory of the volume' }),
         from: optional(text('url'), { about: 'read this archive, and no cluster' }),
@@ -77,7 +94,7 @@ export function addVolumeCommands(program: Command, onExit: (code: number) => vo
         ...accessOptions,
       },
       envPrefix: 'QUORLITE_EXPORT_',
-      run: async (options, directory) =>
+      run: async (options, _name, directory) =>
         (await import('./export.ts')).exportVolume(options, directory ?? ''),
     },
     onExit,
@@ -86,13 +103,14 @@ export function addVolumeCommands(program: Command, onExit: (code: number) => vo
     group,
     {
       name: 'restore',
-      argument: null,
+      argument: optionalName('those of "quorlite run"'),
+      examples: ["volume restore shop --at '10m ago'", 'volume restore shop --undo'],
       summary: "Take all of the application's files and databases back to one moment.",
       notes: `${TIME_NOTES}The application is restarted. It needs the permission "all".\n`,
       options: {
         at: { ...atOption('the moment to go back to'), placeholder: 'time' },
         undo: option(flag(), { about: 'undo the last restore', default: 'false' }),
-        volume: optional(text('name'), { about: 'the volume (default: those of "quorlite run")' }),
+        volume: volumeOption,
         force: option(flag(), { about: 'even if no node has room for the undo', default: 'false' }),
         ...accessOptions,
       },

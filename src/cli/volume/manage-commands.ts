@@ -9,6 +9,7 @@ import { jsonOption } from '../options.ts';
 import { accessOptions } from '../options/access.ts';
 import { option, optional, type OptionTable } from '../options/table.ts';
 import { count, filePath, flag, oneOf, size, text, textList } from '../options/value.ts';
+import { NAME } from './name-argument.ts';
 import type {
   StoredOptions,
   VolumeCreateOptions,
@@ -18,8 +19,6 @@ import type {
   VolumeSetOptions,
   VolumeUndropOptions,
 } from './options.ts';
-
-const NAME = { name: '<name>', about: 'the volume' };
 
 const NEEDS_ALL = 'It needs the permission "all".\n';
 
@@ -39,7 +38,7 @@ const CREATE: CommandSpec<VolumeCreateOptions> = {
   summary: 'Create a volume that any node can mount.',
   examples: ['volume create shop --from /srv/shop/data --exclude cache --max-size 10GiB'],
   notes: `Stop the programs that use the folder first. The folder stays as it is.\n${NEEDS_ALL}`,
-  argument: { name: '<name>', about: VOLUME_NAME_RULE },
+  argument: { ...NAME, about: VOLUME_NAME_RULE },
   options: {
     from: optional(filePath('directory'), { about: 'copy this folder of this machine into it' }),
     ...STORED,

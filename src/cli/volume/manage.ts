@@ -18,6 +18,7 @@ import type { ContentSize } from '../../volume/tables/content-size.ts';
 import { connectToAll } from '../connect.ts';
 import { interruptible } from '../interruptible.ts';
 import { visible } from '../shell/cell.ts';
+import { volumeCommandLine } from './command-line.ts';
 import { openFolder } from './folder-source.ts';
 import type {
   StoredOptions,
@@ -83,7 +84,7 @@ export async function runDrop(options: VolumeDropOptions, volume: string): Promi
   const { id, warnings } = (await send(port, 'drop', request)) as DropOutcome;
   say(`Dropped the volume ${volume}.`);
   if (id === null || warnings.length > 0) return 0;
-  return say(`To undo this: quorlite volume undrop ${volume} --id ${id}`);
+  return say(`To undo this: ${volumeCommandLine('undrop', volume, ['--id', String(id)])}`);
 }
 
 /** Brings a volume back, under its name or another. */

@@ -6,6 +6,7 @@ import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import { connectTo } from '../connect.ts';
 import { interruptible } from '../interruptible.ts';
 import { visible } from '../shell/cell.ts';
+import { volumeCommandLine } from './command-line.ts';
 import type { VolumeRestoreOptions } from './options.ts';
 import { volumesIn } from './sources.ts';
 
@@ -33,7 +34,7 @@ export async function restoreVolumes(options: VolumeRestoreOptions): Promise<num
   if (first === undefined && attached.length > 0)
     throw new QuorliteError(
       'configuration',
-      `Cannot restore: choose a volume with --volume: ${attached.join(', ')}`,
+      `Cannot restore: name a volume as the first argument: ${attached.join(', ')}`,
     );
   if (first === undefined)
     throw new QuorliteError(
@@ -53,8 +54,10 @@ export async function restoreVolumes(options: VolumeRestoreOptions): Promise<num
   for (const warning of answer.warnings) console.error(`quorlite: ${visible(warning)}`);
   for (const one of answer.volumes)
     process.stdout.write(`Restored the volume ${one.volume} to its state of ${one.time}.\n`);
-  const named = volume === null ? '' : ` --volume ${volume}`;
-  if (answer.warnings.length === 0)
-    process.stdout.write(`To undo this: quorlite volume restore --undo${named}\n`);
+  const undoLine =
+    volume === null
+      ? 'quorlite volume restore --undo'
+      : volumeCommandLine('restore', volume, ['--undo']);
+  if (answer.warnings.length === 0) process.stdout.write(`To undo this: ${undoLine}\n`);
   return 0;
 }

@@ -22,6 +22,7 @@ import { shellWord } from '../init/script-steps.ts';
 import { openGivenArchive } from '../machine/archive.ts';
 import { sizeText } from '../options/value.ts';
 import { visible } from '../shell/cell.ts';
+import { volumeCommandLine } from './command-line.ts';
 import type { ExportOptions } from './options.ts';
 
 /** The volumes of a cluster or an archive. */
@@ -41,12 +42,12 @@ export function volumesIn(
   return [...new Set(folders.flatMap(({ settings }) => settings.volume ?? []))];
 }
 
-/** Returns the volume of a command without `--volume`. @throws {QuorliteError} `configuration` */
+/** Returns the volume of a command that names none. @throws {QuorliteError} `configuration` */
 export function onlyVolume(volumes: readonly string[], verb: string): string {
   const [first, second] = volumes;
   if (first !== undefined && second === undefined) return first;
   const reason =
-    first === undefined ? 'there is none' : `choose one with --volume: ${volumes.join(', ')}`;
+    first === undefined ? 'there is none' : `name one before the path: ${volumes.join(', ')}`;
   throw new QuorliteError('configuration', `Cannot ${verb} a volume: ${reason}`);
 }
 
@@ -127,6 +128,6 @@ function reportSettings(volume: string, settings: Partial<DatabaseSettings>): vo
   if (exclude.length > 0) flags.push(`--exclude=${shellWord(exclude.join(','))}`);
   if (maxBytes !== null) flags.push(`--max-size=${sizeText(maxBytes)}`);
   if (flags.length === 0) return;
-  const command = `quorlite volume set ${shellWord(volume)} ${flags.join(' ')}`;
+  const command = volumeCommandLine('set', volume, flags);
   console.error(visible(`To give a new volume its settings: ${command}`));
 }

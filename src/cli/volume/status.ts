@@ -32,7 +32,7 @@ export async function showVolumes(options: VolumeStatusOptions): Promise<number>
   if (options.volume !== null && volumes.length === 0)
     throw new QuorliteError(
       'unknown-database',
-      `There is no volume ${JSON.stringify(options.volume)}. Leave out --volume to see all`,
+      `There is no volume ${JSON.stringify(options.volume)}. Leave out the name to see all`,
     );
   const blocks =
     volumes.length === 0 ? [['The cluster has no volume.']] : volumes.flatMap(blocksOf);

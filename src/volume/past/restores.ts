@@ -76,7 +76,7 @@ export class VolumeRestores {
     if (attached === undefined) return await this.#run(request.token, plan);
     if (request.volumes.length === 1) return await this.#run(request.token, { ...plan, attached });
     const text = `Cannot restore ${attached} with other volumes: it has an application of its own`;
-    throw new QuorliteError('invalid-request', `${text}. Name one volume with --volume`);
+    throw new QuorliteError('invalid-request', `${text}. Name one volume`);
   }
 
   /** Brings back the dropped volume whose last `metadata` that was. @throws as `restore` */
@@ -107,7 +107,7 @@ export class VolumeRestores {
       const asked = parseAskedMoment(at, clock.calendar());
       if (asked.kind === 'index' && volumes.length > 1) {
         const text = 'Cannot restore several volumes to a log index: each has its own log';
-        throw new QuorliteError('invalid-request', `${text}. Name one volume with --volume`);
+        throw new QuorliteError('invalid-request', `${text}. Name one volume`);
       }
       return { targets: volumes.map((volume) => ({ ...asked, volume })), isForced };
     }

@@ -3,6 +3,7 @@ import { nodeDataOption } from '../../machine/installed.ts';
 import { option, shared } from '../../options/table.ts';
 import { flag } from '../../options/value.ts';
 import { supervisionOptions } from '../../run-command/options.ts';
+import { NAME } from '../name-argument.ts';
 import type { MountOptions, UnmountOptions } from './options.ts';
 
 /** `quorlite volume mount` */
@@ -16,7 +17,7 @@ export const MOUNT: CommandSpec<MountOptions> = {
   notes:
     "It works on a node's machine, for root and for the node's user. The exit status is the\n" +
     "command's, or 75 if the volume was lost or the node has stopped.\n",
-  argument: { name: '<name>', about: 'the volume' },
+  argument: NAME,
   second: { name: '<directory>', about: 'a new or empty folder' },
   rest: { name: '[command...]', about: 'after --, the program for which the mount lasts' },
   options: {
@@ -48,12 +49,13 @@ export const UNMOUNT: CommandSpec<UnmountOptions> = {
   name: 'unmount',
   summary: 'End a mount that has no command, and make its folder writable again.',
   notes: '',
-  argument: { name: '<directory>', about: 'the folder that was given to volume mount' },
+  argument: { name: '[name]', about: 'the volume (default: the one that is mounted there)' },
+  second: { name: '<directory>', about: 'the folder that was given to volume mount' },
   options: {
     data: shared(nodeDataOption),
     force: option(flag(), { about: 'even if a file is open for writing', default: 'false' }),
   },
   envPrefix: 'QUORLITE_UNMOUNT_',
-  run: async (options, directory) =>
-    (await import('./unmount.ts')).unmountVolume(options, String(directory)),
+  run: async (options, volume, directory) =>
+    (await import('./unmount.ts')).unmountVolume({ ...options, volume }, String(directory)),
 };

@@ -2,6 +2,8 @@ import fs from 'node:fs';
 import path from 'node:path';
 
 import { QuorliteError } from '../../../base/pure/errors.ts';
+import { isVolumeMount, volumeNameOf } from '../../../process/mount-sources.ts';
+import { readMountTable } from '../../../process/mount-table.ts';
 import { uncoverFolder } from '../../../volume/attach/folders.ts';
 import { isMounted } from '../../../volume/mount/mounts.ts';
 import { NOTE } from '../../../volume/mount/note.ts';
@@ -12,7 +14,7 @@ import type { UnmountOptions } from './options.ts';
 
 /** `quorlite volume unmount`. It also cleans up after a node that is down. */
 export async function unmountVolume(
-  { data, force }: UnmountOptions,
+  { data, force, volume }: UnmountOptions & { readonly volume: string | null },
   given: string,
 ): Promise<number> {
   const directory = resolved(path.resolve(given));
@@ -20,6 +22,11 @@ export async function unmountVolume(
     new QuorliteError('configuration', `Cannot unmount ${directory}: ${reason}`);
   if (!isMounted(directory) && !fs.existsSync(`${directory}/${NOTE}`))
     throw refusal('it is not the folder of a volume');
+  const mount = readMountTable('self').findLast(
+    (one) => one.point === directory && isVolumeMount(one),
+  );
+  if (volume !== null && mount !== undefined && volumeNameOf(mount) !== volume)
+    throw refusal(`it has the volume ${volumeNameOf(mount)}, not ${volume}. Check the folder`);
   const writer = force ? null : await findWriter(directory);
   if (writer !== null)
     throw refusal(
