@@ -21,7 +21,7 @@ const EXEMPT: Readonly<Record<string, readonly string[]>> = {
     'cli/import/file',
     'cli/compat/marmot/pane',
     'application/launch/jobs/job-server',
-    'application/launch/volume-launcher',
+    'volume/mount/tenure-mount',
     'replication/host/read-catalog',
     'sdk/driver/file-calls',
     'server/driver/handles',

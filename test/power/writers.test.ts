@@ -86,8 +86,12 @@ test('recover syncs the owners that it gives back', { skip }, (t) => {
 
 test('volume mount syncs a new folder, its note and its seal', { skip }, async (t) => {
   const folder = new WatchedFolder(t);
-  const folders = new MountFolders(folder.path, logger);
-  await folders.claim(`${folder.path}/a/b`, { volume: 'v', isTemporary: false, mayCover: false });
+  const path = `${folder.path}/a/b`;
+  const folders = new MountFolders({ data: `${folder.path}/node`, own: [] });
+  await folders.claim(
+    { path, given: path },
+    { volume: 'v', kind: 'attached', mayCover: false, logger },
+  );
   assert.deepEqual(folder.unsynced, []);
 });
 

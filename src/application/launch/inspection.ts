@@ -6,8 +6,9 @@ import path from 'node:path';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { isSystemError, nullIf } from '../../base/system/failures.ts';
 import { becoming } from '../../process/account.ts';
+import { relativeIn } from '../../volume/mount/folder-guard.ts';
 import { failureOf, isMounted } from '../../volume/mount/mounts.ts';
-import { type GivenVolume, relativeIn } from '../../volume/mount/volume-options.ts';
+import type { GivenVolume } from '../../volume/mount/volume-options.ts';
 import { isVersion, VERSION_FORM } from '../supervisor/versions.ts';
 import type { Profile } from './profile/profile.ts';
 

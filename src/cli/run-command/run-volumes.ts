@@ -6,19 +6,13 @@ import { SqliteWatcher } from '../../application/launch/sqlite-watcher.ts';
 import { VolumeLauncher } from '../../application/launch/volume-launcher.ts';
 import { checkSettings } from '../../node/check.ts';
 import type { NodeSettings } from '../../node/node-settings.ts';
-import { markServed } from '../../process/folders.ts';
 import { isLocal } from '../../sdk/driver/store/link.ts';
 import { DiskFolder } from '../../volume/mount/disk-folder.ts';
 import { doubtAbout } from '../../volume/mount/exclusions.ts';
-import { FolderCover } from '../../volume/mount/folder-cover.ts';
+import { type FolderGuard, guardFolder, relativeIn } from '../../volume/mount/folder-guard.ts';
 import { FolderWatch } from '../../volume/mount/folder-watch.ts';
 import { findCommandMountSetup, mayBind, rehearseMount } from '../../volume/mount/mount-setup.ts';
-import {
-  type GivenVolume,
-  patternIn,
-  prepareVolumes,
-  relativeIn,
-} from '../../volume/mount/volume-options.ts';
+import { type GivenVolume, patternIn, prepareVolumes } from '../../volume/mount/volume-options.ts';
 import { ownFilesOf } from '../options/own-files.ts';
 import { FLAGS } from '../serve/serve.ts';
 import { type ApplicationNode, runApplication } from './application-node.ts';
@@ -38,16 +32,15 @@ export async function runOnVolumes(
   const { logger } = settings;
   const account = await accountToRunAs(options.runAs);
   const given = await volumesOf(options, settings);
-  for (const volume of given) markServed(volume.path);
   const setup = await findCommandMountSetup(options.hostname);
-  const covering = { mayCover: mayBind(setup), logger };
-  const covers = new Map(given.map((one) => [one.path, new FolderCover(one.path, covering)]));
-  await using _covers = {
+  const guarding = { kind: 'run', mayCover: mayBind(setup), logger } as const;
+  const guards = new Map<string, FolderGuard>();
+  await using _guards = {
     async [Symbol.asyncDispose](): Promise<void> {
-      for (const cover of covers.values()) await cover.close();
+      for (const guard of guards.values()) await guard[Symbol.asyncDispose]();
     },
   };
-  for (const cover of covers.values()) await cover.apply();
+  for (const one of given) guards.set(one.path, await guardFolder(one.path, guarding));
   if (setup.isPrivate)
     logger.info?.('Only the command will see its volumes. As root, the whole machine would');
   if (setup.usesFusermount) logger.info?.('The volumes will be mounted with fusermount3');
@@ -67,7 +60,7 @@ export async function runOnVolumes(
     using folders = FolderWatch.start({
       volumes,
       folders: given,
-      covers,
+      guards,
       report,
       logger,
     });

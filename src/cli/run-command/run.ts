@@ -65,7 +65,7 @@ export async function runCommand(options: RunOptions, words: readonly string[]):
     using folders = FolderWatch.start({
       volumes,
       folders: [],
-      covers: new Map(),
+      guards: new Map(),
       report: application.unprotected,
       logger,
     });

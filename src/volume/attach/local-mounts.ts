@@ -19,16 +19,18 @@ import {
 } from '../../process/mount-sources.ts';
 import { type MountEntry, readMountTable } from '../../process/mount-table.ts';
 import { Watchdog } from '../../process/watchdog.ts';
+import { deleteFolder, uncoverFolder } from '../mount/folder-guard.ts';
 import { reportUnexcluded } from '../mount/folder-watch.ts';
 import { findCommandMountSetup, mayBind, type MountSetup } from '../mount/mount-setup.ts';
 import { isCovered, unmount } from '../mount/mounts.ts';
 import { VolumeNotices } from '../mount/notices.ts';
 import { claimOwnFolder } from '../mount/own-folder.ts';
+import { watchForUnmounts } from '../mount/tenure-mount.ts';
 import { ownFoldersOf } from '../mount/volume-options.ts';
 import type { UnprotectedFiles } from '../service/unprotected.ts';
 import type { Volumes } from '../service/volumes.ts';
 import { readVolumeRow } from '../tables/metadata-schema.ts';
-import { checkNoOwnFile, deleteFolder, MountFolders, uncoverFolder } from './folders.ts';
+import { MountFolders } from './folders.ts';
 import { mountRefusal } from './protocol.ts';
 import {
   type MountUse,
@@ -87,7 +89,7 @@ const STOP_MS = 10_000;
 const JOIN_MS = 15_000;
 
 /** How often the node looks whether its folders are still mounted. A cover lies beneath each. */
-const LOOK_MS = 2000;
+const UNMOUNT_CHECK_MS = 2000;
 
 /** The attached volumes that this node has mounted, or waits for. */
 export class LocalMounts {
@@ -119,8 +121,11 @@ export class LocalMounts {
   constructor(host: MountHost) {
     const { scope } = host;
     this.#host = host;
-    this.#folders = new MountFolders(host.directory, scope.logger);
-    scope.every(LOOK_MS, () => this.#checkFolders());
+    this.#folders = new MountFolders({ data: fs.realpathSync(host.directory), own: host.ownFiles });
+    watchForUnmounts(scope, {
+      pauseMs: UNMOUNT_CHECK_MS,
+      mounts: () => [...this.#mounts.values()].map(({ mount }) => mount),
+    });
     scope.onStop(() => {
       for (const mount of this.#mounts.values()) scope.spawn(mount.stop());
     });
@@ -187,9 +192,14 @@ export class LocalMounts {
     const setup = await this.#findSetup();
     checkUser(setup, request);
     const path = this.#folders.resolve(request.directory);
-    checkNoOwnFile({ path, given: request.directory }, this.#host.ownFiles);
-    const use = { volume, isTemporary: user === 'engine', mayCover: mayBind(setup) };
-    await this.#folders.claim(path, use);
+    const kind = user === 'engine' ? 'temporary' : 'attached';
+    const use = {
+      volume,
+      kind,
+      mayCover: mayBind(setup),
+      logger: this.#host.scope.logger,
+    } as const;
+    await this.#folders.claim({ path, given: request.directory }, use);
     const onClosed = (): Promise<void> => this.#folders.drop(path).catch(this.#warn);
     let mountUse: MountUse | null = null;
     try {
@@ -299,12 +309,6 @@ export class LocalMounts {
       onWait?.(reason);
     }
     return (await shared).volumes;
-  }
-
-  #checkFolders(): void {
-    if (this.#mounts.size === 0) return;
-    const table = readMountTable('self');
-    for (const mount of this.#mounts.values()) mount.checkFolders(table);
   }
 
   readonly #warn = (error: unknown): void => {

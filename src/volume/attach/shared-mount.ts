@@ -1,27 +1,22 @@
 /**
  * One tenure of an attached volume on this machine. Its uses share one mount, and so one cache and
  * one table of locks. Further folders are binds, and any folder may be the last.
- *
- * However the tenure ends, its commands and containers are killed before a waiting call fails.
  */
 
 import fs from 'node:fs';
 
+import { must } from '../../base/pure/assert.ts';
 import { hasCode, messageOf } from '../../base/pure/errors.ts';
-import { abortable } from '../../base/system/abortable.ts';
-import { isExternal } from '../../base/system/failures.ts';
 import type { Scope } from '../../base/system/scope.ts';
 import { Serial } from '../../base/system/serial.ts';
 import { whenAborted, within } from '../../base/system/waiting.ts';
 import { KILLED_MS } from '../../process/command.ts';
 import { extendMark } from '../../process/mark.ts';
-import { type MountEntry, readMountTable } from '../../process/mount-table.ts';
 import { unknownCallersFile } from '../../process/unknown-callers.ts';
 import { Watchdog } from '../../process/watchdog.ts';
 import type { MountedVolume } from '../fuse/channel.ts';
 import { mayBind, type MountSetup } from '../mount/mount-setup.ts';
-import { DRAIN_MS, Mount } from '../mount/mount.ts';
-import { failureOf, foldersOf, unmount } from '../mount/mounts.ts';
+import { DRAIN_MS, TenureMount } from '../mount/tenure-mount.ts';
 import type { Attachment } from '../service/tenures/attachments.ts';
 import {
   MOUNT_USES_MAX,
@@ -80,10 +75,9 @@ const CALL_RULES = { holdsAnswers: false, isGated: false, logsCalls: false };
 export class SharedMount {
   /** Resolves when its folders are unmounted, and the volume is free. */
   readonly closed: Promise<void>;
+  readonly mount: TenureMount;
   readonly #plan: SharedMountPlan;
-  readonly #mount: Mount;
   readonly #watchdog: Watchdog;
-  readonly #folders: Set<string>;
   readonly #mountUses = new Map<MountUse, MountUseEnds>();
   readonly #turns = new Serial();
   /** Whether the mount has ended on purpose. */
@@ -92,27 +86,30 @@ export class SharedMount {
   /** Mounts the volume at its path. The caller must `lend` that folder at once. */
   static async open(plan: SharedMountPlan): Promise<SharedMount> {
     const { attachment, volume, setup, mark, scope } = plan;
-    await fs.promises.rm(volume.scratch, { recursive: true, force: true });
-    await fs.promises.mkdir(volume.scratch, { recursive: true, mode: 0o700 });
-    attachment.over.throwIfAborted();
-    const mount = new Mount({ ...setup, ...CALL_RULES, volumes: [volume], mark }, scope);
-    await mount.serve([attachment.store]);
+    const mount = await TenureMount.open({
+      plan: { ...setup, ...CALL_RULES, volumes: [volume], mark },
+      stores: [attachment.store],
+      signal: attachment.over,
+      ports: scope,
+    });
+    if (mount.ended.aborted) await mount.closed;
+    mount.ended.throwIfAborted();
     return new SharedMount(plan, mount);
   }
 
-  constructor(plan: SharedMountPlan, mount: Mount) {
+  constructor(plan: SharedMountPlan, mount: TenureMount) {
     const { mark, namespace, volumes, holds } = mount.site;
     const scope = { mark, namespace, volumes, first: null };
     this.#plan = plan;
-    this.#mount = mount;
-    this.#folders = new Set([plan.volume.path]);
+    this.mount = mount;
     this.#watchdog = new Watchdog({
       scope,
       scratch: null,
       holds,
       lookSeconds: WATCHDOG_LOOK_SECONDS,
     });
-    this.closed = whenAborted(mount.failed).then(() => this.#close());
+    mount.setUsers({ kill: () => this.#killUsers(), exited: null });
+    this.closed = whenAborted(mount.ended).then(() => this.#close());
   }
 
   get mountUses(): readonly MountUse[] {
@@ -124,52 +121,33 @@ export class SharedMount {
     return this.#turns.run(async () => {
       if (this.#mountUses.size === MOUNT_USES_MAX)
         throw mountRefusal(`it has ${MOUNT_USES_MAX} users already`);
-      this.checkFolders(readMountTable('self'));
-      if (!this.#hasEnded() && !this.#folders.has(useOptions.path))
-        await this.#bind(useOptions.path);
-      return this.#hasEnded() ? null : this.#newUse(useOptions);
+      this.mount.checkFolders();
+      await this.#showAt(useOptions.path);
+      return this.mount.ended.aborted ? null : this.#newUse(useOptions);
     });
-  }
-
-  /** Ends the tenure if someone has unmounted one of its folders. */
-  checkFolders(table: readonly MountEntry[]): void {
-    const removal = this.#removalIn(table);
-    if (removal !== null) this.#plan.attachment.store.close(removal);
   }
 
   /** Gives the commands their time to end, then the containers, and frees the volume. */
   async stop(): Promise<void> {
     const commands = this.mountUses.filter(({ user }) => user === 'command');
     await Promise.all(
-      commands.map(({ stopMs, closed }) => this.#await(stopMs + KILLED_MS, closed)),
+      commands.map(({ stopMs, closed }) => this.mount.waitFor(closed, stopMs + KILLED_MS)),
     );
     await this.#turns.run(async () => {
       await this.#endContainers();
-      await this.#drain();
+      await this.mount.drain();
       this.#finish();
     });
   }
 
-  #hasEnded(): boolean {
-    return this.#mount.failed.aborted;
-  }
-
-  #removalIn(table: readonly MountEntry[]): Error | null {
-    if (this.#plan.setup.isPrivate) return null;
-    const [gone] = this.#folders.difference(new Set(foldersOf(this.#plan.mark, table)));
-    return gone === undefined ? null : new Error(`${gone} was unmounted`);
-  }
-
-  async #bind(folder: string): Promise<void> {
-    const [source = ''] = this.#folders;
+  async #showAt(folder: string): Promise<void> {
+    const { ended, folders } = this.mount;
+    if (ended.aborted || folders.has(folder)) return;
+    const source = must([...folders][0], () => 'A mounted volume has no folder');
     if (!mayBind(this.#plan.setup))
       throw mountRefusal(`a node without root has one folder for each volume. Use ${source}`);
-    const failure = await failureOf(
-      ['mount', '-n', '-o', 'bind', source, folder],
-      this.#mount.failed,
-    );
-    if (failure !== null && !this.#hasEnded()) throw mountRefusal(failure);
-    this.#folders.add(folder);
+    const failure = await this.mount.addFolder(folder, source);
+    if (failure !== null) throw mountRefusal(failure);
   }
 
   #newUse(useOptions: MountUseOptions): MountUse {
@@ -182,7 +160,7 @@ export class SharedMount {
       ...useOptions,
       entrance: {
         mark: extendMark(mark, 'command', taken),
-        namespaces: this.#mount.site.namespaces,
+        namespaces: this.mount.site.namespaces,
         isPrivate: setup.isPrivate,
       },
       ended: ended.signal,
@@ -197,7 +175,7 @@ export class SharedMount {
     try {
       fs.writeFileSync(unknownCallersFile(scratch), '');
     } catch (error) {
-      this.#plan.attachment.store.close(error);
+      this.mount.end(error);
       throw error;
     }
   }
@@ -207,9 +185,9 @@ export class SharedMount {
     if (ends === undefined) return;
     const isLast = this.#mountUses.size === 1;
     if (isLast) await this.#endContainers();
-    if (!(await this.#drain()))
+    if (!(await this.mount.drain()))
       ends.ended.abort(new Error('its last changes have not reached a majority'));
-    if (this.#hasEnded()) return;
+    if (this.mount.ended.aborted) return;
     this.#mountUses.delete(mountUse);
     if (isLast) {
       this.#finish();
@@ -217,65 +195,41 @@ export class SharedMount {
       return;
     }
     if (!this.mountUses.some(({ path }) => path === mountUse.path))
-      await this.#unmount(mountUse.path);
+      await this.mount.removeFolder(mountUse.path);
     ends.close();
   }
 
   async #endContainers(): Promise<void> {
     this.#watchdog.order({ to: 'all', signal: 'SIGTERM' });
-    await this.#await(
-      Math.max(0, ...this.mountUses.map(({ stopMs }) => stopMs)),
-      this.#watchdog.ended,
-    );
+    const stopMs = Math.max(0, ...this.mountUses.map((mountUse) => mountUse.stopMs));
+    await this.mount.waitFor(this.#watchdog.ended, stopMs);
   }
 
-  /** Resolves with whether a majority has all changes so far. */
-  #drain(): Promise<boolean> {
-    return this.#await(DRAIN_MS, this.#mount.drain());
-  }
-
-  /** Resolves with false if `ms` have passed before `work` or the mount has ended. */
-  async #await(ms: number, work: Promise<void>): Promise<boolean> {
-    const settled = Promise.allSettled([abortable(() => work, this.#mount.failed)]);
-    return (await within(this.#plan.scope.clock, ms, settled)) !== undefined;
+  #killUsers(): Promise<void> {
+    this.#watchdog.kill();
+    return within(this.#plan.scope.clock, SWEEP_MS, this.#watchdog.killed);
   }
 
   #finish(): void {
     this.#isFinished = true;
-    this.#plan.attachment.store.close(this.#plan.scope.signal.reason);
+    this.mount.end(this.#plan.scope.signal.reason);
   }
 
   async #close(): Promise<void> {
     const { attachment, scope, volume } = this.#plan;
-    // The mount's process ends by itself when its last folder is unmounted.
-    const reason: unknown =
-      this.#removalIn(readMountTable('self')) ?? inWordsOfVolumes(this.#mount.failed.reason);
+    const reason = inWordsOfVolumes(this.mount.ended.reason);
     const fields = { volume: volume.name, reason: messageOf(reason) };
     if (!this.#isFinished)
       scope.logger.warn?.(
         'A volume has lost its mount. Killing its commands and containers',
         fields,
       );
-    this.#watchdog.kill();
-    // A process in a call that waits survives SIGKILL for as long as its mount does.
-    this.#mount.abort();
     for (const { ended } of this.#mountUses.values()) ended.abort(reason);
-    // Until then, the sweeper reads the scratch files and the machine's mounts.
-    await within(scope.clock, SWEEP_MS, this.#watchdog.killed);
-    this.#mount.release();
+    await this.mount.closed.catch((error: unknown) => scope.logger.error?.(messageOf(error)));
     await this.#turns.idle;
-    for (const folder of this.#folders) await this.#unmount(folder);
-    await this.#mount.close().catch(scope.tolerate(isExternal));
     await within(scope.clock, DRAIN_MS, attachment.release());
     scope.logger.info?.('Unmounted a volume', { volume: volume.name });
     for (const { close } of this.#mountUses.values()) close();
-  }
-
-  async #unmount(folder: string): Promise<void> {
-    this.#folders.delete(folder);
-    await unmount(folder).catch((error: unknown) =>
-      this.#plan.scope.logger.error?.(messageOf(error)),
-    );
   }
 }
 

@@ -20,6 +20,7 @@ import type {
   SourceEntry,
 } from '../tables/local-folder.ts';
 import { exclusionUnder, keepExcluded } from './exclusions.ts';
+import { relativeIn } from './folder-guard.ts';
 import { isMounted } from './mounts.ts';
 import {
   beginNote,
@@ -32,7 +33,7 @@ import {
 import { claimOwnFolder } from './own-folder.ts';
 import { layoutOf, readXattrsOf, withXattrs } from './source-access.ts';
 import { entriesOf, filesUnder, type FoundFile, readPieces, sizeOfFiles } from './source-files.ts';
-import { type GivenVolume, relativeIn } from './volume-options.ts';
+import type { GivenVolume } from './volume-options.ts';
 import { findWriter } from './writers.ts';
 
 /** The files of a folder at one time. The stamp changes with any of them. */

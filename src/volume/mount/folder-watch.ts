@@ -11,7 +11,7 @@ import type { UnprotectedFiles } from '../service/unprotected.ts';
 import type { Volumes } from '../service/volumes.ts';
 import { bytesOfName } from '../tables/metadata-schema.ts';
 import { formerlyExcluded } from './exclusions.ts';
-import type { FolderCover } from './folder-cover.ts';
+import type { FolderGuard } from './folder-guard.ts';
 import { VolumeNotices } from './notices.ts';
 
 /** What a `FolderWatch` looks at, and where it reports. */
@@ -19,7 +19,7 @@ export interface FolderWatchOptions {
   readonly volumes: Volumes;
   readonly folders: readonly MountedVolume[];
   /** By the paths of the folders. */
-  readonly covers: ReadonlyMap<string, FolderCover>;
+  readonly guards: ReadonlyMap<string, FolderGuard>;
   readonly report: UnprotectedFiles;
   readonly logger: Logger;
 }
@@ -112,7 +112,7 @@ export class FolderWatch implements Disposable {
 
   /** Covers the folders whose files are in their volumes. */
   async cover(): Promise<void> {
-    for (const [folder, cover] of this.#options.covers)
+    for (const [folder, { cover }] of this.#options.guards)
       if (this.#isMovedIn(folder)) await cover.apply();
   }
 
@@ -120,7 +120,7 @@ export class FolderWatch implements Disposable {
   async findStrays(): Promise<void> {
     const { report, folders } = this.#options;
     for (const volume of folders) reportUnexcluded(volume, report);
-    for (const [folder, cover] of this.#options.covers) {
+    for (const [folder, { cover }] of this.#options.guards) {
       const names = await cover.strays();
       if (names === null) continue;
       const strays = names.map((name) => path.join(folder, bytesOfName(name).toString()));
@@ -147,7 +147,7 @@ export class FolderWatch implements Disposable {
 
   /** The operator may have to change a folder that does not fit its volume. */
   async #uncoverUnsettled(): Promise<void> {
-    for (const [folder, cover] of this.#options.covers)
+    for (const [folder, { cover }] of this.#options.guards)
       if (!this.#isMovedIn(folder)) await cover.lift();
   }
 

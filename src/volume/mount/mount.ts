@@ -19,11 +19,8 @@ import { fusermounting } from '../fuse/fusermount.ts';
 import type { VolumeStore } from '../store/store.ts';
 import { warnIfOutdated } from './exclusions.ts';
 import { enterNamespacesOf, makeNamespaces, type MountSetup } from './mount-setup.ts';
-import { foldersOf, isMounted, unmount } from './mounts.ts';
+import { foldersOf, unmount } from './mounts.ts';
 import { MountRelay } from './relay.ts';
-
-/** How often the node looks whether its volumes are still mounted. */
-const LOOK_MS = 250;
 
 /** Each thread and each arena of malloc keeps memory, and a mount needs no certificates. */
 const LEAN_RUNTIME = {
@@ -32,10 +29,10 @@ const LEAN_RUNTIME = {
   NODE_EXTRA_CA_CERTS: undefined,
 };
 
-/** How long the last changes of a command that has ended may take. Nobody was promised them. */
-export const DRAIN_MS = 5000;
+/** What a mount's process is started with. */
+export type MountOptions = Omit<MountTask, 'scratchBytes'> & MountSetup;
 
-/** The process that mounts the volumes of one tenure, as its node sees it. */
+/** The process that mounts the volumes of one tenure, as its `TenureMount` sees it. */
 export class Mount {
   /** Aborted, with the reason, as soon as a volume cannot go on. */
   readonly failed: AbortSignal;
@@ -52,7 +49,7 @@ export class Mount {
   #closing: Promise<void> | null = null;
 
   /** Starts the process. Calls on its volumes wait until `serve`. */
-  constructor(given: Omit<MountTask, 'scratchBytes'> & MountSetup, ports: ScopePorts) {
+  constructor(given: MountOptions, ports: ScopePorts) {
     const plan = { ...given, scratchBytes: scratchBytesFor(given.volumes.length) };
     const sockets = plan.volumes.flatMap(() => ['pipe', 'pipe'] as const);
     const stdio = ['ignore', 'pipe', 'pipe', ...sockets] as const;
@@ -90,14 +87,6 @@ export class Mount {
       await this.close();
       throw cause;
     }
-  }
-
-  /** Fails after `umount -l`, which shows the command the bare folder while the mount lives on. */
-  watchFolders(): void {
-    this.#scope.every(LOOK_MS, () => {
-      const gone = this.#plan.volumes.find(({ path }) => !isMounted(path));
-      if (gone !== undefined) this.#scope.stop(new Error(`${gone.path} was unmounted`));
-    });
   }
 
   /** Where the instance runs, so that it sees the volumes. */
@@ -139,11 +128,6 @@ export class Mount {
       .map(([relay, counter]) => relay.reach(counter.read()))
       .filter((wait) => wait !== null);
     return waits.length === 0 ? null : Promise.all(waits);
-  }
-
-  /** Resolves when a majority has all changes so far, or a store has ended. */
-  async drain(): Promise<void> {
-    await Promise.allSettled(this.#stores.map((store) => store.settled()));
   }
 
   /** Answers no further call. The mounts stay, and their calls wait until `release`. */

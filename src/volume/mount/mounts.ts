@@ -35,6 +35,11 @@ export async function removeDeadMounts(directory: string): Promise<void> {
   await removeCover(directory);
 }
 
+/** Shows the mount at `source` at `folder` too. Resolves with why that has failed, or null. */
+export function bind(source: string, folder: string, signal: AbortSignal): Promise<string | null> {
+  return failureOf(['mount', '-n', '-o', 'bind', source, folder], signal);
+}
+
 /** Removes the volume's mount at `directory`, if there is one. Its open files stay unusable. */
 export function unmount(directory: string): Promise<void> {
   return detach(directory, isMounted);

@@ -20,6 +20,11 @@ export interface VolumeNote {
 /** The name of the note. */
 export const NOTE = 'QUORLITE-VOLUME.txt';
 
+/** The note in the folder of an attached volume. */
+export const ATTACHED_NOTE_TEXT: string =
+  'quorlite mounts an attached volume here. The volume is not mounted now, so this folder\n' +
+  'refuses writes. To use the folder for something else, run: quorlite volume unmount DIRECTORY\n';
+
 /** Holds what an export has received. While it is in a folder, the export is not complete. */
 export const UNFINISHED_EXPORT = 'QUORLITE-EXPORT-UNFINISHED';
 

@@ -3,19 +3,15 @@
 import fs from 'node:fs';
 import path from 'node:path';
 
-import { makeDurableDirectory } from '../../base/disk/durable.ts';
-import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
 import type { OwnFile } from '../../base/pure/own-file.ts';
-import { withoutLinks } from '../../process/folders.ts';
 import { defaultVolumeName, isVolumeName, VOLUME_NAME_RULE } from '../core/volume-name.ts';
 import type { MountedVolume } from '../fuse/channel.ts';
-import { isMounted, removeDeadMounts } from './mounts.ts';
-import { readNote } from './note.ts';
+import { type FolderPlace, prepareFolder, problemOfPlace, relativeIn } from './folder-guard.ts';
+import { isMounted } from './mounts.ts';
 
 /** A volume of the command line. */
-export interface GivenVolume extends MountedVolume {
-  /** Its absolute path as it was given, which may lead through symbolic links. */
-  readonly given: string;
+export interface GivenVolume extends MountedVolume, FolderPlace {
   /** Whether it was given with `=NAME`. */
   readonly isNamed: boolean;
 }
@@ -44,15 +40,9 @@ const LINKS_MAX = 40;
 export async function prepareVolumes(options: VolumeOptions): Promise<GivenVolume[]> {
   const workingDirectory = process.cwd();
   const volumes = checkedVolumes(options);
-  for (const volume of volumes) await removeDeadMounts(volume.path);
   for (const { path: folder, given } of volumes) {
-    try {
-      makeDurableDirectory(folder);
-      // A folder whose files have moved in is covered.
-      if (readNote(folder) === null) fs.accessSync(folder, fs.constants.R_OK | fs.constants.W_OK);
-    } catch (error) {
-      throw refusal(given, `it must be a folder that this user can write (${messageOf(error)})`);
-    }
+    const problem = await prepareFolder(folder, 'run');
+    if (problem !== null) throw refusal(given, `it ${problem}`);
   }
   // This process may have started in a dead mount, which is gone now.
   process.chdir(workingDirectory);
@@ -76,21 +66,6 @@ export function checkedVolumes(options: VolumeOptions): GivenVolume[] {
     checkOutside(volume, options);
   }
   return volumes;
-}
-
-/** Returns the path of an absolute `file` in a volume, or null if it is outside. */
-export function relativeIn(
-  { path: real, given }: Pick<GivenVolume, 'path' | 'given'>,
-  file: string,
-): string | null {
-  const root = [real, given].find((one) => `${file}/`.startsWith(path.join(one, '/')));
-  return root === undefined ? null : path.relative(root, file);
-}
-
-/** Whether `file`, or a symbolic link on the way to it, is in a volume. It does not touch that. */
-function leadsThrough(volumes: readonly GivenVolume[], file: string): boolean {
-  const isInside = (step: string): boolean => volumes.some((one) => relativeIn(one, step) !== null);
-  return withoutLinks(path.resolve(file), isInside) === null;
 }
 
 function volumeOf(text: string, { exclude, data }: VolumeOptions): GivenVolume {
@@ -122,10 +97,7 @@ export function ownFoldersOf(
 }
 
 /** Returns a pattern relative to a volume, or null if it is for other files. */
-export function patternIn(
-  volume: Pick<GivenVolume, 'path' | 'given'>,
-  pattern: string,
-): string | null {
+export function patternIn(volume: FolderPlace, pattern: string): string | null {
   return pattern.startsWith('**/')
     ? pattern.replace(/\/$/, '/*')
     : relativeIn(volume, path.resolve(pattern));
@@ -141,16 +113,9 @@ function checkApart(volume: GivenVolume, other: GivenVolume): void {
     );
 }
 
-/** The node serves the volume, so it would wait for itself if it used a file in it. */
 function checkOutside(volume: GivenVolume, { data, own }: VolumeOptions): void {
-  for (const { what, path: file, use } of own)
-    if (use !== 'before-mounts' && leadsThrough([volume], file))
-      throw refusal(
-        volume.given,
-        `it contains ${what}. Move that elsewhere, or name a smaller folder`,
-      );
-  if (`${volume.path}/`.startsWith(path.join(resolved(path.resolve(data)), '/')))
-    throw refusal(volume.given, 'it is in the data directory. Give another --data');
+  const problem = problemOfPlace(volume, 'run', { data: resolved(path.resolve(data)), own });
+  if (problem !== null) throw refusal(volume.given, `it ${problem}`);
   if (relativeIn(volume, process.cwd()))
     throw refusal(
       volume.given,

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import { isVolumeMount, volumeNameOf } from '../../../process/mount-sources.ts';
 import { readMountTable } from '../../../process/mount-table.ts';
-import { uncoverFolder } from '../../../volume/attach/folders.ts';
+import { uncoverFolder } from '../../../volume/mount/folder-guard.ts';
 import { isMounted } from '../../../volume/mount/mounts.ts';
 import { NOTE } from '../../../volume/mount/note.ts';
 import { resolved } from '../../../volume/mount/volume-options.ts';

@@ -1,0 +1,248 @@
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { after, test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+
+import { messageOf } from '../../base/pure/errors.ts';
+import { loggerOfWarnings } from '../../base/pure/logger.ts';
+import { ManualClock } from '../../base/pure/manual-clock.ts';
+import { Scope } from '../../base/system/scope.ts';
+import { plainSite } from '../../process/command.ts';
+import { parseMountTable } from '../../process/mount-table.ts';
+import type { VolumeStore } from '../store/store.ts';
+import type { MountOptions } from './mount.ts';
+import { type MountSystem, TenureMount, watchForUnmounts } from './tenure-mount.ts';
+
+const root = fs.mkdtempDisposableSync(`${tmpdir()}/quorlite-tenure-`);
+after(() => root.remove());
+
+const PLAN: MountOptions = {
+  volumes: ['a', 'b'].map((name) => ({
+    name,
+    path: `/${name}`,
+    scratch: `${root.path}/${name}`,
+    local: `${root.path}/excluded`,
+    excluded: [],
+  })),
+  mark: 'ours',
+  isPrivate: false,
+  usesFusermount: false,
+  hasOwnUts: false,
+  hostname: null,
+  holdsAnswers: true,
+  isGated: false,
+  logsCalls: false,
+};
+
+/** A machine that mounts nothing. It records each step, and the test decides when that finishes. */
+class Machine implements MountSystem {
+  readonly clock = new ManualClock();
+  readonly warnings: string[] = [];
+  readonly logger = loggerOfWarnings((text) => void this.warnings.push(text));
+  readonly failure = new AbortController();
+  readonly withdrawal = new AbortController();
+  /** The mark of the mount at each folder. */
+  readonly marks = new Map(PLAN.volumes.map(({ path }) => [path, PLAN.mark]));
+  readonly closedStores = new Set<string>();
+  readonly users = { kill: () => this.#step('kill'), exited: null };
+  onServe = (): void => {};
+  readonly #steps: string[] = [];
+  readonly #held = new Map<string, Promise<void>>();
+
+  open(changes: Partial<MountOptions> = {}): Promise<TenureMount> {
+    const stores = PLAN.volumes.map(({ name }): Pick<VolumeStore, 'close' | 'settled'> => ({
+      close: () => void this.closedStores.add(name),
+      settled: () => this.#step(`settle ${name}`),
+    })) as VolumeStore[];
+    const plan = { ...PLAN, ...changes };
+    return TenureMount.open({ plan, stores, signal: this.withdrawal.signal, ports: this }, this);
+  }
+
+  /** Keeps a step from finishing until the result is settled. */
+  hold(step: string): PromiseWithResolvers<void> {
+    const held = Promise.withResolvers<void>();
+    this.#held.set(step, held.promise);
+    return held;
+  }
+
+  /** Checks which steps have begun since the last call. */
+  async expect(...steps: string[]): Promise<void> {
+    await nextTurn();
+    assert.deepEqual(this.#steps.splice(0), steps);
+  }
+
+  spawn(): ReturnType<MountSystem['spawn']> {
+    return {
+      failed: this.failure.signal,
+      site: plainSite(PLAN.mark, null),
+      access: { kind: 'machine', paths: [] },
+      serve: () => Promise.try(this.onServe),
+      durable: () => this.#step('durable'),
+      abort: () => void this.#step('stop answering'),
+      release: () => void this.#step('fail calls'),
+      close: () => this.#step('unmount volumes'),
+    };
+  }
+
+  readTable(): ReturnType<MountSystem['readTable']> {
+    return [...this.marks].flatMap(([folder, mark]) =>
+      parseMountTable(`2 1 0:9 / ${folder} rw - fuse.quorlite quorlite:a:${mark} rw`),
+    );
+  }
+
+  bind(_source: string, folder: string): Promise<string | null> {
+    this.marks.set(folder, PLAN.mark);
+    return this.#step(`bind ${folder}`).then(() => null, messageOf);
+  }
+
+  unmount(folder: string): Promise<void> {
+    this.marks.delete(folder);
+    return this.#step(`unmount ${folder}`);
+  }
+
+  async #step(name: string): Promise<void> {
+    this.#steps.push(name);
+    await this.#held.get(name);
+  }
+}
+
+const ENDINGS: [string, RegExp, (machine: Machine, mount: TenureMount) => unknown][] = [
+  ['a planned end', /is closed/, (_, mount) => mount.close()],
+  ['a failure', /deposed/, ({ failure }) => failure.abort(new Error('deposed'))],
+  ['an umount of a volume', /\/b was unmounted/, ({ marks }) => marks.delete('/b')],
+  ['an umount of a bind', /\/c was unmounted/, ({ marks }) => marks.delete('/c')],
+  ['a replaced mount', /\/a was unmounted/, ({ marks }) => marks.set('/a', 'theirs')],
+  [
+    "an umount that ends the mount's process",
+    /\/a was unmounted/,
+    ({ marks, failure }) => {
+      marks.clear();
+      failure.abort(new Error('the process has ended'));
+    },
+  ],
+];
+
+for (const [name, reason, end] of ENDINGS)
+  test(`TenureMount kills, then fails calls, then unmounts after ${name}`, async () => {
+    const machine = new Machine();
+    const mount = await machine.open();
+    const kill = machine.hold('kill');
+    const exit = Promise.withResolvers<void>();
+    mount.setUsers({ ...machine.users, exited: exit.promise });
+    watchForUnmounts(new Scope(machine), { pauseMs: 250, mounts: () => [mount] }, machine);
+    await mount.addFolder('/c', '/a');
+    machine.clock.advance(250);
+    await machine.expect('bind /c');
+
+    end(machine, mount);
+    machine.clock.advance(250);
+    assert.match(messageOf(mount.ended.reason), reason);
+    assert.deepEqual([...machine.closedStores], ['a', 'b']);
+    await machine.expect('kill', 'stop answering');
+    kill.resolve();
+    await machine.expect('fail calls');
+    exit.resolve();
+    await machine.expect('unmount /c', 'unmount volumes');
+    await mount.closed;
+  });
+
+test('TenureMount kills users that were starting when it ended', async () => {
+  const machine = new Machine();
+  const mount = await machine.open();
+  const start = Promise.withResolvers<Machine['users']>();
+  mount.setUsers(start.promise);
+  mount.end();
+  await machine.expect();
+  start.resolve(machine.users);
+  await machine.expect('kill', 'stop answering', 'fail calls', 'unmount volumes');
+  assert.throws(() => mount.setUsers(machine.users), /is closed/);
+});
+
+test('TenureMount unmounts if its users cannot start, and reports a failed umount', async () => {
+  const machine = new Machine();
+  const mount = await machine.open();
+  const unmounting = machine.hold('unmount volumes');
+  mount.setUsers(Promise.reject(new Error('no such program')));
+  mount.end();
+  await machine.expect('stop answering', 'fail calls', 'unmount volumes');
+  unmounting.reject(new Error('not permitted'));
+  await assert.rejects(mount.closed, /not permitted/);
+});
+
+test('TenureMount removes a bind that its end has interrupted', async () => {
+  const machine = new Machine();
+  const mount = await machine.open();
+  const binding = machine.hold('bind /c');
+  const added = mount.addFolder('/c', '/a');
+  await machine.expect('bind /c');
+  mount.end();
+  await machine.expect('stop answering', 'fail calls');
+  binding.reject(new Error('aborted'));
+  await machine.expect('unmount /c', 'unmount volumes');
+  assert.equal(await added, null);
+});
+
+test('checkFolders() accepts a folder after removeFolder(), and a private mount', async () => {
+  const machine = new Machine();
+  const mount = await machine.open();
+  await mount.addFolder('/c', '/a');
+  await mount.removeFolder('/a');
+  mount.checkFolders();
+  const hidden = await machine.open({ isPrivate: true });
+  hidden.checkFolders([]);
+  await machine.expect('bind /c', 'unmount /a');
+});
+
+test('open() obeys its signal only until the volumes are mounted', async () => {
+  const early = new Machine();
+  early.onServe = () => {
+    early.withdrawal.abort();
+    throw new Error('the process has ended');
+  };
+  await assert.rejects(early.open(), /has ended/);
+  await early.expect('stop answering');
+  await assert.rejects(early.open(), { name: 'AbortError' });
+
+  const late = new Machine();
+  await late.open();
+  late.withdrawal.abort();
+  await late.expect();
+});
+
+test('drain() waits for the returned calls, and then for each store', async () => {
+  const machine = new Machine();
+  const mount = await machine.open();
+  const durable = machine.hold('durable');
+  const drained = mount.drain();
+  await machine.expect('durable');
+  durable.resolve();
+  await machine.expect('settle a', 'settle b');
+  assert.equal(await drained, true);
+});
+
+test('drain() gives up after 5 s, or 30 s under the gate, and leaves the mount', async () => {
+  for (const isGated of [false, true]) {
+    const machine = new Machine();
+    const mount = await machine.open({ isGated });
+    machine.hold('settle b');
+    const drained = mount.drain();
+    machine.clock.advance(isGated ? 29_999 : 4999);
+    assert.equal(await Promise.race([drained, nextTurn('waits')]), 'waits');
+    machine.clock.advance(1);
+    assert.equal(await drained, false);
+    assert.equal(mount.ended.aborted, false);
+  }
+});
+
+test('drain() ends with the mount, and warns of changes that may be lost', async () => {
+  const machine = new Machine();
+  const mount = await machine.open();
+  const durable = machine.hold('durable');
+  const drained = mount.drain();
+  mount.end();
+  await drained;
+  durable.reject(new Error('deposed'));
+  await nextTurn();
+  assert.match(machine.warnings.join('\n'), /last changes may be lost/);
+});

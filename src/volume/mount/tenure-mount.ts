@@ -1,0 +1,231 @@
+/**
+ * The volumes of one tenure, mounted on this machine. `quorlite run` and attaching are adapters on
+ * this class. However a tenure ends, the same steps follow, so that no process that uses a volume
+ * sees a waiting call fail:
+ *
+ * 1. The processes get their kill.
+ * 2. The mount stops answering. Its calls go on waiting.
+ * 3. Once the kill has reached all processes, the calls fail.
+ * 4. The folders are unmounted.
+ */
+
+import { addAbortListener } from 'node:events';
+import fs from 'node:fs';
+
+import { messageOf } from '../../base/pure/errors.ts';
+import { abortable } from '../../base/system/abortable.ts';
+import { markHandled } from '../../base/system/failures.ts';
+import { Scope, type ScopePorts } from '../../base/system/scope.ts';
+import { Serial } from '../../base/system/serial.ts';
+import { whenAborted, within } from '../../base/system/waiting.ts';
+import { type MountEntry, readMountTable } from '../../process/mount-table.ts';
+import type { VolumeStore } from '../store/store.ts';
+import { Mount, type MountOptions } from './mount.ts';
+import { bind, foldersOf, unmount } from './mounts.ts';
+
+/** What a tenure mounts. */
+export interface TenureMountOptions {
+  readonly plan: MountOptions;
+  /** One for each volume. The end of any store ends the mount, and the mount closes them all. */
+  readonly stores: readonly VolumeStore[];
+  /** Ends the mounting. It means nothing once `open` has resolved. */
+  readonly signal: AbortSignal;
+  readonly ports: ScopePorts;
+}
+
+/** The processes that use a mount: an instance, or the commands and containers of a volume. */
+export interface MountUsers {
+  /** Kills them. Resolves when their waiting calls may fail, and never rejects. */
+  readonly kill: () => Promise<unknown>;
+  /** What the unmounting waits for after the kill, or null. */
+  readonly exited: Promise<unknown> | null;
+}
+
+/** The calls that need FUSE and the right to mount. Unit tests replace them. */
+export interface MountSystem {
+  readonly spawn: (plan: MountOptions, ports: ScopePorts) => Pick<Mount, keyof Mount>;
+  readonly readTable: () => readonly MountEntry[];
+  readonly bind: typeof bind;
+  readonly unmount: typeof unmount;
+}
+
+type SpawnedMount = ReturnType<MountSystem['spawn']>;
+
+/** How long the last changes of a command that has ended may take. Nobody was promised them. */
+export const DRAIN_MS = 5000;
+
+/** `DRAIN_MS` under the gate, where the last changes include commits. */
+export const GATED_DRAIN_MS = 30_000;
+
+const LINUX: MountSystem = {
+  spawn: (plan, ports) => new Mount(plan, ports),
+  readTable: () => readMountTable('self'),
+  bind,
+  unmount,
+};
+
+/** A mounted tenure. For a planned end, stop its users, `drain`, and then `end`. */
+export class TenureMount {
+  /** Aborted, with the reason, as soon as a volume cannot go on. */
+  readonly ended: AbortSignal;
+  /** Resolves when all steps of the end are done. Rejects if a volume cannot be unmounted. */
+  readonly closed: Promise<void>;
+  readonly #options: TenureMountOptions;
+  readonly #system: MountSystem;
+  readonly #mount: SpawnedMount;
+  readonly #scope: Scope;
+  readonly #folders: Set<string>;
+  readonly #folderChanges = new Serial();
+  #users: Promise<MountUsers> | null = null;
+
+  /** Mounts each volume at its path. After a rejection, the caller must close the stores. */
+  static async open(
+    options: TenureMountOptions,
+    system: MountSystem = LINUX,
+  ): Promise<TenureMount> {
+    const { plan, stores, signal, ports } = options;
+    for (const { scratch } of plan.volumes) {
+      await fs.promises.rm(scratch, { recursive: true, force: true });
+      await fs.promises.mkdir(scratch, { recursive: true, mode: 0o700 });
+    }
+    signal.throwIfAborted();
+    const mount = system.spawn(plan, ports);
+    using _withdrawal = addAbortListener(signal, () => mount.abort());
+    await mount.serve(stores);
+    return new TenureMount(options, mount, system);
+  }
+
+  constructor(options: TenureMountOptions, mount: SpawnedMount, system: MountSystem) {
+    this.#options = options;
+    this.#system = system;
+    this.#mount = mount;
+    this.#scope = new Scope(options.ports);
+    this.#folders = new Set(options.plan.volumes.map(({ path }) => path));
+    this.ended = this.#scope.signal;
+    this.closed = whenAborted(this.ended).then(() => this.#takeDown());
+    markHandled(this.closed);
+    addAbortListener(mount.failed, () => {
+      // The mount's process ends by itself when its last folder is unmounted.
+      this.checkFolders();
+      this.end(mount.failed.reason);
+    });
+  }
+
+  /** Where the users run, so that they see the volumes. */
+  get site(): Mount['site'] {
+    return this.#mount.site;
+  }
+
+  /** How a process that the node has not started reaches the volumes. */
+  get access(): Mount['access'] {
+    return this.#mount.access;
+  }
+
+  /** The folders that show a volume now. */
+  get folders(): ReadonlySet<string> {
+    return this.#folders;
+  }
+
+  /** Names the processes that the end must kill, as soon as they begin to start. */
+  setUsers(users: MountUsers | Promise<MountUsers>): void {
+    this.ended.throwIfAborted();
+    this.#users = Promise.resolve(users);
+    markHandled(this.#users);
+  }
+
+  /** Shows the volume at `source` at a further folder too. Resolves with why it cannot, or null. */
+  addFolder(folder: string, source: string): Promise<string | null> {
+    return this.#folderChanges.run(async () => {
+      if (this.ended.aborted) return null;
+      const failure = await this.#system.bind(source, folder, this.ended);
+      // A bind that the end has interrupted may exist nevertheless.
+      if (failure !== null && !this.#scope.isStopped) return failure;
+      this.#folders.add(folder);
+      return null;
+    });
+  }
+
+  /** Unmounts a folder, while another keeps its volume mounted. A failure is only logged. */
+  removeFolder(folder: string): Promise<void> {
+    return this.#folderChanges.run(async () => {
+      this.#folders.delete(folder);
+      await this.#system
+        .unmount(folder)
+        .catch((error: unknown) => this.#scope.logger.error?.(messageOf(error)));
+    });
+  }
+
+  /** Ends the mount after `umount -l`, which shows its users the bare folder. */
+  checkFolders(table?: readonly MountEntry[]): void {
+    const { isPrivate, mark } = this.#options.plan;
+    if (isPrivate || this.ended.aborted) return;
+    const mounted = new Set(foldersOf(mark, table ?? this.#system.readTable()));
+    const [gone] = this.#folders.difference(mounted);
+    if (gone !== undefined) this.end(new Error(`${gone} was unmounted`));
+  }
+
+  /** What an answer in the proxy waits for, and each drain. See `Mount.durable`. */
+  durable(): Promise<unknown> | null {
+    return this.#mount.durable();
+  }
+
+  /** Waits until a majority has all changes so far, or the mount ends. False means a timeout. */
+  drain(): Promise<boolean> {
+    return this.waitFor(this.#save(), this.#options.plan.isGated ? GATED_DRAIN_MS : DRAIN_MS);
+  }
+
+  /** Resolves with false if `ms` have passed before `work` or the mount has ended. */
+  async waitFor(work: Promise<unknown>, ms: number): Promise<boolean> {
+    const settled = Promise.allSettled([abortable(() => work, this.ended)]);
+    return (await within(this.#scope.clock, ms, settled)) !== undefined;
+  }
+
+  /** Begins the steps of the end, without a drain. Only the first reason counts. */
+  end(reason: unknown = new Error('the volume is closed')): void {
+    this.#scope.stop(reason);
+    for (const store of this.#options.stores) store.close(this.ended.reason);
+  }
+
+  /** Calls `end`, and returns `closed`. */
+  close(): Promise<void> {
+    this.end();
+    return this.closed;
+  }
+
+  async #save(): Promise<void> {
+    await this.durable()?.catch((error: unknown) => {
+      const text = 'The last changes may be lost. No answer that followed them has passed the gate';
+      this.#scope.logger.warn?.(text, { reason: messageOf(error) });
+    });
+    await Promise.allSettled(this.#options.stores.map((store) => store.settled()));
+  }
+
+  async #takeDown(): Promise<void> {
+    const [start] = await Promise.allSettled([this.#users]);
+    const users = start.status === 'fulfilled' ? start.value : null;
+    const killed = users?.kill();
+    // A process in a call that waits survives SIGKILL for as long as its mount does.
+    this.#mount.abort();
+    // Until then, the sweeper also reads the scratch files and the machine's mounts.
+    await killed;
+    this.#mount.release();
+    await Promise.allSettled([users?.exited, this.#folderChanges.idle]);
+    const first = new Set(this.#options.plan.volumes.map(({ path }) => path));
+    for (const folder of this.#folders.difference(first)) await this.removeFolder(folder);
+    await this.#mount.close();
+  }
+}
+
+/** Checks the folders of all `mounts` regularly, with one reading of the machine's table. */
+export function watchForUnmounts(
+  scope: Scope,
+  { pauseMs, mounts }: { readonly pauseMs: number; readonly mounts: () => readonly TenureMount[] },
+  system: MountSystem = LINUX,
+): void {
+  scope.every(pauseMs, () => {
+    const live = mounts().filter(({ ended }) => !ended.aborted);
+    if (live.length === 0) return;
+    const table = system.readTable();
+    for (const mount of live) mount.checkFolders(table);
+  });
+}
