@@ -23,15 +23,17 @@ export interface MountService extends AsyncDisposable {
 /** Listens for `volume mount` and for engines. The users of volumes begin to end with `signal`. */
 export async function startMounts(
   { application, clock }: AssembledNode,
-  { directory, logger, ownFiles = [], volumePlugin: socket }: NodeSettings,
+  { directory, logger, ownFiles = [], logsFileCalls = false, volumePlugin: socket }: NodeSettings,
   signal: AbortSignal,
 ): Promise<MountService> {
   const scope = new Scope({ clock, logger });
   const prefix = attachedPrefixOf(directory);
+  // No proxy stands before an attached volume.
+  const calls = { holdsAnswers: false, isGated: false, logsCalls: logsFileCalls };
   let loaded: Promise<LocalMounts> | null = null;
   const load = async (): Promise<LocalMounts> => {
     const { LocalMounts } = await import('../volume/attach/local-mounts.ts');
-    return await LocalMounts.open({ application, directory, ownFiles, prefix, scope });
+    return await LocalMounts.open({ application, directory, ownFiles, calls, prefix, scope });
   };
   const mounts = (): Promise<LocalMounts> => abortable(() => (loaded ??= load()), scope.signal);
   const server = createServer((client) =>

@@ -53,6 +53,8 @@ export interface NodeSettings
   readonly isInstalled?: boolean;
   /** Path of the socket at which the command line serves container engines. */
   readonly volumePlugin?: string | undefined;
+  /** Whether the node logs each call on an attached volume. */
+  readonly logsFileCalls?: boolean;
   /** The files over which the command line mounts no attached volume. */
   readonly ownFiles?: readonly OwnFile[];
   /** TLS for connections between nodes; null for no encryption. */

@@ -100,6 +100,18 @@ test('the users of one machine share a mount, and each ends by itself', async ()
   );
 });
 
+test('serve logs the calls on an attached volume, and its status warns of host names', async () => {
+  await using machines = await Machines.make(1);
+  const node = machines.start(0, ['--log-file-calls'], null);
+  await createVolumes(machines, ['shop']);
+  const mount = mounterOf(machines, 0);
+  await started(mount(['shop', 'shop'], `mkdir shop/größe@$(uname -n); ${STAY}`));
+  await logs(node, /"volume":"shop","call":.*größe@/);
+  await logs(node, /contains this machine's host name/);
+  const status = volumeCommand(machines, 0, ['status', '--url', machines.url(0)]);
+  await endsWith(status, 0, /größe@\S+ has the host name.* container with a fixed/);
+});
+
 test('a node of run mounts beside its application, and refuses unfit folders', async () => {
   await using machines = await Machines.make(1);
   const home = machines.path(0);

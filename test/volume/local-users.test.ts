@@ -111,6 +111,9 @@ test('another Unix user reaches a volume only while it is open, with a warning',
   for (const request of [read('main'), 'GET /metrics', 'GET /readyz', 'GET /application'])
     assert.equal(await statusOf(other, request), 200, request);
   assert.match(await (await fetch(`${other}/volumes/data`)).text(), /needs root or the Unix user/);
+  await sh(machines.path(0, 'data'), 'touch private@$(uname -n)');
+  await logs(node, /private@/);
+  assert.doesNotMatch(await (await fetch(`${other}/volumes`)).text(), /private@/);
   assert.match(await (await fetch(`${other}/volumes`)).text(), /"paths":null/);
   assert.match(await (await fetch(`${own}/volumes`)).text(), /"paths":\[/);
   assert.match(await openStream(address), /needs root/);

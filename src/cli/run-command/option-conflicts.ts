@@ -11,7 +11,6 @@ export function checkOptionConflicts(options: RunOptions): void {
   if (options.appVersion !== null && options.appVersionFile !== null)
     throw refusal('give --app-version or --app-version-file, but not both');
   if (options.volume.length === 0) {
-    if (options.logFileCalls) throw refusal('--log-file-calls needs --volume');
     if (options.hostname !== null) throw refusal('--hostname needs --volume');
     return;
   }

@@ -3,7 +3,6 @@ import { constants } from 'node:os';
 import { option, optional, type OptionTable } from '../options/table.ts';
 import {
   filePath,
-  flag,
   count,
   duration,
   oneOf,
@@ -107,7 +106,6 @@ export interface RunOptions
   readonly runAs: string | null;
   readonly appEnv: string | null;
   readonly hostname: string | null;
-  readonly logFileCalls: boolean;
 }
 
 /** Option definitions for `run`, which include all options of `serve`. */
@@ -144,11 +142,6 @@ export const runOptions: OptionTable<RunOptions> = {
   hostname: optional(HOSTNAME, {
     group,
     about: 'the host name that the application sees on every machine; needs --volume',
-  }),
-  logFileCalls: option(flag(), {
-    group,
-    about: 'log each call on a volume, with its path and duration',
-    default: 'false',
   }),
   ...lifecycleOptions,
   ...supervisionOptions,

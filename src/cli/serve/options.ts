@@ -86,6 +86,7 @@ export interface ServeOptions {
   readonly peerNoVerify: boolean;
   readonly functions: string | null;
   readonly volumePlugin: string | null;
+  readonly logFileCalls: boolean;
   readonly scrubRate: number;
   readonly scrubPause: number;
   readonly historySize: number | null;
@@ -338,6 +339,10 @@ export const serveOptions: OptionTable<ServeOptions> = {
       'offer volumes to Docker and Podman at this socket, usually ' +
       '/run/docker/plugins/quorlite.sock',
     ownFile: { what: 'the socket for container engines' },
+  }),
+  logFileCalls: option(flag(), {
+    about: 'log each call on a volume, with its path and duration',
+    default: 'false',
   }),
   scrubRate: option(size({ min: '0', max: '1GiB' }), {
     group: BACKUPS,

@@ -202,6 +202,7 @@ export function settingsOf(options: ServeOptions, logger: Logger): NodeSettings 
     tls: peerTlsOf(options),
     functions: options.functions === null ? null : pathToFileURL(options.functions).href,
     volumePlugin: options.volumePlugin ?? undefined,
+    logsFileCalls: options.logFileCalls,
     ownFiles: ownFilesOf(serveOptions, options),
     autoBackup: options.autoBackup,
     autoRestore: options.autoRestore,

@@ -56,11 +56,18 @@ function blocksOf(status: VolumeStatus): string[][] {
   const queued = `${bytesText(bytes)} in ${transactions} transaction(s), for ${secondsText(ageMs)}`;
   const age = `${countText(Math.round(mount.mountedMs / 1000))} s`;
   return [
-    [`The volume ${volume} has been mounted on ${mount.node} for ${age}.`],
+    [`The volume ${volume} has been mounted on ${mount.node} for ${age}.`, ...warningLines(status)],
     columnLines([...rows, ['Backlog:', bytes + transactions === 0 ? 'none' : queued]]),
     callLines(mount),
     pathLines(mount),
   ];
+}
+
+function warningLines({ kind, mount }: VolumeStatus): string[] {
+  const path = mount?.pathWithHostName ?? null;
+  if (path === null) return [];
+  const remedy = kind === 'attached' ? 'a container with a fixed host name' : '--hostname';
+  return [`Warning: ${path} has the host name, which a failover changes. Use ${remedy}.`];
 }
 
 function limitRows({ sizeBytes, maxBytes }: VolumeStatus): string[][] {

@@ -110,7 +110,7 @@ function statusRoute(answers: Answers, reportsOf: () => Volumes['reports'] | nul
     const shown = volumes.map((one) =>
       access.permits('all', metadataDatabaseOf(one.volume))
         ? one
-        : { ...one, mount: one.mount && { ...one.mount, paths: null } },
+        : { ...one, mount: one.mount && { ...one.mount, paths: null, pathWithHostName: null } },
     );
     answers.json(response, { volumes: shown, ...others }, parameters.pretty);
   };

@@ -33,6 +33,7 @@ import { readVolumeRow } from '../tables/metadata-schema.ts';
 import { MountFolders } from './folders.ts';
 import { mountRefusal } from './protocol.ts';
 import {
+  type CallRules,
   type MountUse,
   type MountUseOptions,
   type MountUser,
@@ -52,6 +53,7 @@ export interface MountHost {
   readonly application: VolumeSource;
   readonly directory: string;
   readonly ownFiles: readonly OwnFile[];
+  readonly calls: CallRules;
   /** How the marks of its mounts begin. */
   readonly prefix: string;
   /** Stops when the node is to stop. */
@@ -263,7 +265,7 @@ export class LocalMounts {
   }
 
   async #mount(request: PreparedRequest): Promise<SharedMount> {
-    const { application, directory, prefix, scope } = this.#host;
+    const { application, directory, calls, prefix, scope } = this.#host;
     const {
       volume: name,
       setup,
@@ -285,7 +287,7 @@ export class LocalMounts {
       reportUnexcluded(volume, application.unprotected);
       const mark = extendMark(prefix, 'mount', [...this.#marks.values()]);
       this.#marks.set(name, mark);
-      const mount = await SharedMount.open({ attachment, volume, setup, mark, scope });
+      const mount = await SharedMount.open({ attachment, volume, setup, calls, mark, scope });
       scope.logger.info?.('Mounted a volume', { volume: name, path, term: attachment.tenure });
       this.#mounts.set(name, mount);
       void mount.closed.then(() => {

@@ -14,7 +14,7 @@ import { KILLED_MS } from '../../process/command.ts';
 import { extendMark } from '../../process/mark.ts';
 import { unknownCallersFile } from '../../process/unknown-callers.ts';
 import { Watchdog } from '../../process/watchdog.ts';
-import type { MountedVolume } from '../fuse/channel.ts';
+import type { MountedVolume, MountPlan } from '../fuse/channel.ts';
 import { mayBind, type MountSetup } from '../mount/mount-setup.ts';
 import { DRAIN_MS, TenureMount } from '../mount/tenure-mount.ts';
 import type { Attachment } from '../service/tenures/attachments.ts';
@@ -49,11 +49,15 @@ export interface MountUse extends MountUseOptions {
   readonly release: () => Promise<void>;
 }
 
+/** How a mount treats its calls. */
+export type CallRules = Pick<MountPlan, 'holdsAnswers' | 'isGated' | 'logsCalls'>;
+
 /** What a `SharedMount` is made of. */
 export interface SharedMountPlan {
   readonly attachment: Attachment;
   readonly volume: MountedVolume;
   readonly setup: MountSetup;
+  readonly calls: CallRules;
   readonly mark: string;
   /** Stops when the node is to stop. */
   readonly scope: Scope;
@@ -67,9 +71,6 @@ interface MountUseEnds {
 
 /** How long the search for a tenure's processes may take, as when many volumes end together. */
 export const SWEEP_MS = 30_000;
-
-/** No proxy stands before an attached volume. */
-const CALL_RULES = { holdsAnswers: false, isGated: false, logsCalls: false };
 
 /** A mounted volume. It ends with its last use, with its tenure, or with the node. */
 export class SharedMount {
@@ -85,9 +86,9 @@ export class SharedMount {
 
   /** Mounts the volume at its path. The caller must `lend` that folder at once. */
   static async open(plan: SharedMountPlan): Promise<SharedMount> {
-    const { attachment, volume, setup, mark, scope } = plan;
+    const { attachment, volume, setup, calls, mark, scope } = plan;
     const mount = await TenureMount.open({
-      plan: { ...setup, ...CALL_RULES, volumes: [volume], mark },
+      plan: { ...setup, ...calls, volumes: [volume], mark },
       stores: [attachment.store],
       signal: attachment.over,
       ports: scope,

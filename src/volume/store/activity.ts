@@ -1,5 +1,7 @@
 import type { Clock } from '../../base/pure/clock.ts';
 import type { CallKind, MountFigures } from '../core/figures.ts';
+import type { Notice } from '../core/protocol.ts';
+import { bytesOfName } from '../tables/metadata-schema.ts';
 import type { VolumeQueue } from './queue.ts';
 import type { Backlog } from './shipper.ts';
 import { type PathWaiting, type Waiting, WaitingPaths } from './waiting-paths.ts';
@@ -15,6 +17,8 @@ export interface ActivityReport extends MountFigures {
   readonly waiting: Readonly<Partial<Record<WaitKind, Waiting>>>;
   /** Null for a client that may not read the volume. */
   readonly paths: readonly PathWaiting[] | null;
+  /** The first new path with the machine's host name. Hidden like `paths`, and absent in 0.6. */
+  readonly pathWithHostName?: string | null;
 }
 
 /** What a `VolumeActivity` observes. */
@@ -37,6 +41,7 @@ export class VolumeActivity {
   readonly #paths = new WaitingPaths();
   /** Each path, with the number of messages before its calls. */
   readonly #recent: { readonly path: string; readonly after: number }[] = [];
+  #pathWithHostName: string | null = null;
 
   constructor(sources: ActivitySources) {
     this.#sources = sources;
@@ -58,7 +63,12 @@ export class VolumeActivity {
       backlog: queue.backlog,
       waiting: { ...this.#waiting },
       paths: this.#paths.longest,
+      pathWithHostName: this.#pathWithHostName,
     };
+  }
+
+  onNotice({ subject, path }: Notice): void {
+    if (subject === 'host name') this.#pathWithHostName ??= bytesOfName(path).toString();
   }
 
   /** The mount's next requests come from calls on `path`. */

@@ -196,8 +196,10 @@ export class VolumeStore {
     this.ended.throwIfAborted();
     if (request.kind === 'question') return await this.#queue.answer(request.question);
     if (request.kind === 'changes') this.account.onChanges(request.changes);
-    if (request.kind === 'notice') this.#onNotice(request);
-    else this.#queue.take(request);
+    if (request.kind === 'notice') {
+      this.activity.onNotice(request);
+      this.#onNotice(request);
+    } else this.#queue.take(request);
     if (this.#hasCore) this.durableCount.onTaken(this.#queue.newest);
     return await this.#queue.room();
   }
