@@ -82,3 +82,8 @@ export interface NodeSettings
   /** An optional sidecar that replicates an application's SQLite file through this node. */
   readonly sidecar?: NodeExtension;
 }
+
+/** Returns the addresses on which a node listens for its clients and its peers. */
+export function listenAddressesOf({ http, grpc, peerAddress }: NodeSettings): string[] {
+  return [http?.listen, grpc?.listen, peerAddress].filter((one) => typeof one === 'string');
+}

@@ -17,7 +17,7 @@ export const LIFECYCLE_BUGS: Readonly<Record<string, Bug>> = {
   },
   'lifecycle: versions are compared as text': {
     story: 'script/late-claim',
-    edits: [['application/supervisor/versions.ts', 'areNumbers ?', 'false ?']],
+    edits: [['base/pure/app-versions.ts', 'areNumbers ?', 'false ?']],
   },
   'lifecycle: a claim ignores newer orders': {
     story: 'script/late-claim',

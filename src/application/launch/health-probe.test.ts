@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
 import { type AddressInfo, createServer } from 'node:net';
+import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 
 import { probeHealth } from './health-probe.ts';
@@ -40,3 +41,35 @@ for (const scheme of ['http', 'https'])
     );
     assert.deepEqual(headers, [`PROXY TCP4 127.0.0.1 127.0.0.1 ${port}\r\n`, '']);
   });
+
+test('probeHealth() can refuse a forwarder that has nothing behind it', async (t) => {
+  const answers = ['', 'greeting', ''];
+  await using server = createServer((socket) => {
+    socket.on('error', () => {}).resume();
+    const answer = answers.shift();
+    if (answer !== undefined) socket.end(answer);
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const url = new URL(`tcp://127.0.0.1:${(server.address() as AddressInfo).port}`);
+  const probe = (staysOpenMs: number) =>
+    probeHealth(url, t.signal, { proxied: [], user: null, staysOpenMs });
+  await assert.rejects(probe(60_000), /closes each connection at once/);
+  await probe(60_000);
+  await probe(0);
+  await probe(1);
+});
+
+const skip = process.platform !== 'linux' && 'only Linux has volumes';
+
+test('probeHealth() follows no link to the socket of an unknown user', { skip }, async (t) => {
+  const folder = realpathSync(mkdtempSync(`${tmpdir()}/quorlite-probe-`));
+  t.after(() => rmSync(folder, { recursive: true }));
+  await using server = createServer((socket) => socket.destroy()).listen(`${folder}/socket`);
+  await once(server, 'listening');
+  symlinkSync('socket', `${folder}/link`);
+  symlinkSync('.', `${folder}/parent`);
+  const probe = (name: string) =>
+    probeHealth(new URL(`unix:${folder}/${name}`), t.signal, { proxied: [], user: 'unknown' });
+  await probe('socket');
+  for (const name of ['link', 'parent/socket']) await assert.rejects(probe(name), /symbolic link/);
+});

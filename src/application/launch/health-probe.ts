@@ -5,20 +5,36 @@ import tls from 'node:tls';
 
 import { messageOf } from '../../base/pure/errors.ts';
 import type { Address } from '../../base/pure/ids.ts';
+import { SYSTEM_CLOCK } from '../../base/system/system.ts';
+import { within } from '../../base/system/waiting.ts';
 import { parseTarget, placeOfTarget, type TargetAddress } from '../../process/target-address.ts';
-import type { Owner } from '../../volume/fuse/messages.ts';
+import type { ProxyRoute } from '../proxy/routes.ts';
 import { proxyHeaderOf } from '../proxy/sockets.ts';
-import { dialTarget } from '../proxy/targets.ts';
+import { dialTarget, type TargetUser } from '../proxy/targets.ts';
+
+/** How to ask an application. */
+export interface ProbeOptions {
+  /** The ports of these addresses expect the PROXY protocol. */
+  readonly proxied: readonly Address[];
+  readonly user: TargetUser;
+  /** A check of `tcp:` fails if the port closes within this time, and has sent nothing. */
+  readonly staysOpenMs?: number;
+}
+
+/** The options that say where an application listens. */
+export interface TargetOptions {
+  readonly health: string | null;
+  readonly proxy: readonly ProxyRoute[];
+}
 
 /**
  * Asks the address of `--health` once, on a new connection. Rejects unless it accepts a
- * connection, or answers a GET with a status below 400. Redirects are not followed. The ports of
- * the addresses in `proxied` expect the PROXY protocol.
+ * connection, or answers a GET with a status below 400. Redirects are not followed.
  */
 export async function probeHealth(
   url: URL,
   signal: AbortSignal,
-  { proxied, user }: { readonly proxied: readonly Address[]; readonly user: Owner | null },
+  { proxied, user, staysOpenMs = 0 }: ProbeOptions,
 ): Promise<void> {
   const address = healthAddressOf(url);
   const page = pageOf(url);
@@ -28,6 +44,8 @@ export async function probeHealth(
   try {
     await once(socket, 'connect', { signal });
     if (places.includes(placeOfTarget(address))) await sendHeader(socket);
+    if (url.protocol === 'tcp:' && staysOpenMs > 0)
+      await within(SYSTEM_CLOCK, staysOpenMs, firstByte(socket, signal));
     if (page !== null)
       await getOnce(
         page,
@@ -49,6 +67,17 @@ export function healthAddressOf(url: URL): TargetAddress {
   return { host: hostOf(url), port: Number(url.port || (url.protocol === 'https:' ? 443 : 80)) };
 }
 
+/** Returns the addresses at which the node expects the application. */
+export function targetsOf({ health, proxy }: TargetOptions): TargetAddress[] {
+  const targets = proxy.map(({ target }) => parseTarget(target));
+  return health === null ? targets : [...targets, healthAddressOf(new URL(health))];
+}
+
+/** Returns the paths of the Unix sockets among those. */
+export function socketPathsOf(options: TargetOptions): string[] {
+  return targetsOf(options).flatMap((target) => ('path' in target ? [target.path] : []));
+}
+
 function hostOf(url: URL): string {
   return url.hostname.replace(/^\[|\]$/g, '');
 }
@@ -58,6 +87,11 @@ function pageOf(url: URL): URL | null {
   if (url.protocol !== 'unix:') return url.protocol === 'tcp:' ? null : url;
   const page = /:(.*)/.exec(url.pathname)?.[1];
   return page === undefined ? null : new URL(`http://localhost${page}${url.search}`);
+}
+
+async function firstByte(socket: net.Socket, signal: AbortSignal): Promise<void> {
+  if (!socket.destroyed) await once(socket, 'readable', { signal });
+  if (socket.read() === null) throw new Error('the port closes each connection at once');
 }
 
 function sendHeader(socket: net.Socket): Promise<void> {

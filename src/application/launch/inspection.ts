@@ -3,13 +3,13 @@
 import fs from 'node:fs/promises';
 import path from 'node:path';
 
+import { isVersion, VERSION_FORM } from '../../base/pure/app-versions.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { isSystemError, nullIf } from '../../base/system/failures.ts';
 import { becoming } from '../../process/account.ts';
 import { relativeIn } from '../../volume/mount/folder-guard.ts';
 import { failureOf, isMounted } from '../../volume/mount/mounts.ts';
 import type { GivenVolume } from '../../volume/mount/volume-options.ts';
-import { isVersion, VERSION_FORM } from '../supervisor/versions.ts';
 import type { Profile } from './profile/profile.ts';
 
 /** A command, and the volumes that it runs on. */

@@ -18,8 +18,9 @@ import { Calls } from '../../replication/peer/calls.ts';
 import { channelOf } from '../../replication/peer/codec.ts';
 import { MemoryNetwork } from '../../replication/peer/memory.ts';
 import { WINDOW_BYTES } from './endpoint.ts';
+import { ProxyExchange } from './exchange.ts';
 import { ApplicationProxy, type ProxySettings } from './proxy.ts';
-import { connectToTarget, listenOnRoutes, proxyHeaderOf } from './sockets.ts';
+import { connectToTarget, listenForProxy, listenOnRoutes, proxyHeaderOf } from './sockets.ts';
 
 const HOST = '127.0.0.1';
 const MIB = 1_048_576;
@@ -66,7 +67,9 @@ async function setUp(t: TestContext, given: Partial<Record<Node, Partial<ProxySe
       connectionsMax: 100,
       ...given[id],
     };
-    const proxy = new ApplicationProxy({ ...ports, ...view, calls, logger }, settings);
+    const exchange = new ProxyExchange({ ...ports, ...view, calls });
+    const parts = { ...view, clock, logger, exchange, volumes: [] };
+    const proxy = new ApplicationProxy(parts, settings);
     await transport.start({
       onPacket: (from, packet) => calls.onPacket(from, packet),
       onDisconnected: (peer) => calls.onDisconnected(peer),
@@ -83,7 +86,7 @@ async function setUp(t: TestContext, given: Partial<Record<Node, Partial<ProxySe
       void proxy.close();
       return transport.close();
     });
-    return { proxy, port, stop, transport, counts: proxy.counts };
+    return { proxy, parts, settings, port, stop, transport, counts: proxy.counts };
   };
   const nodes = { active: await start('active'), standby: await start('standby') };
   nodes.standby.transport.connect([{ id: 'active', address: 'active' }]);
@@ -354,4 +357,39 @@ test('a stopping node lets its clients wait for a slow start elsewhere', async (
   state.isServing = true;
   assert.equal(String(await readAll(client)), 'answer');
   await closed;
+});
+
+test("applications with an equal target never get each other's clients", async (t) => {
+  const { active, standby, server, exit, warnings } = await setUp(t);
+  const reached: string[] = [];
+  const add = ({ parts, settings }: typeof active, volume: string, waitMs = 60_000) => {
+    const connectAs: ProxySettings['connect'] = (request) => {
+      reached.push(volume);
+      return settings.connect(request);
+    };
+    const own = { ...settings, waitMs, connect: connectAs };
+    const proxy = new ApplicationProxy({ ...parts, volumes: [volume] }, own);
+    t.after(() => void proxy.close());
+    return proxy;
+  };
+  const dial = async (proxy: ApplicationProxy) => {
+    const [port = 0] = await findFreePorts(1);
+    const routes = [{ listen: `${HOST}:${port}`, target: String(active.settings.targets[0]) }];
+    t.after(await listenForProxy(proxy, routes, {}));
+    const client = connect({ host: HOST, port }).on('error', () => {});
+    t.after(() => client.destroy());
+    return client;
+  };
+  // The application of `run` has the port, and the volume wiki has no command on that node.
+  const shop = add(active, 'shop', 1);
+  shop.follow(new Promise(() => {}), () => null);
+  await isReset(await dial(shop));
+  assert.match(String(warnings), /the application of quorlite run has the target/);
+  await dial(add(standby, 'wiki'));
+  await dial(add(standby, 'shop'));
+  await until(() => standby.counts.waiting === 2);
+  exit.resolve();
+  await once(server, 'connection');
+  await until(() => standby.counts.waiting === 1);
+  assert.deepEqual(reached, ['shop']);
 });

@@ -11,18 +11,17 @@
 import { must } from '../../base/pure/assert.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { Address, NodeId } from '../../base/pure/ids.ts';
-import { type Logger, LogLimit } from '../../base/pure/logger.ts';
-import { Scope } from '../../base/system/scope.ts';
+import { LogLimit } from '../../base/pure/logger.ts';
+import { Scope, type ScopePorts } from '../../base/system/scope.ts';
 import { sleep, within } from '../../base/system/waiting.ts';
 import type { Endpoint } from './endpoint.ts';
+import type { ProxiedApplication, ProxyCounts, ProxyExchange } from './exchange.ts';
 import type { PeerStream } from './peer-stream.ts';
-import { PeerStreams, type PeerStreamsParts } from './peer-streams.ts';
 import { type AnswerHold, NO_HOLD, splice, type SpliceSide } from './splice.ts';
 import type { ProxyRequest } from './stream-codec.ts';
-import { TurnBudget } from './turn-budget.ts';
 import { WaitingLine } from './waiting-line.ts';
 
-/** The proxy of one node. */
+/** The proxy of one application on one node. */
 export interface ProxySettings {
   readonly targets: readonly Address[];
   /** Connects to a target on this machine. It must settle within a few seconds. */
@@ -30,27 +29,17 @@ export interface ProxySettings {
   /** How long a new connection waits for the application. */
   readonly waitMs: number;
   readonly waitingMax: number;
-  /** Counts the connections of clients and of other nodes, also those that wait. */
+  /** Counts the connections of all the node's proxies: from clients or nodes, waiting or not. */
   readonly connectionsMax: number;
 }
 
 /** What the proxy needs of its node. */
-export interface ProxyParts extends Omit<PeerStreamsParts, 'onOpen'> {
-  readonly logger: Logger;
+export interface ProxyParts extends ScopePorts, Pick<ProxiedApplication, 'volumes'> {
+  readonly exchange: ProxyExchange;
   /** Whether the instance on this node takes new connections. */
   readonly isServing: () => boolean;
   /** The node of the active instance, if that is another one. */
   readonly activePeer: () => NodeId | null;
-  readonly isMember: (id: NodeId) => boolean;
-}
-
-/** The figures of a proxy. */
-export interface ProxyCounts {
-  open: number;
-  waiting: number;
-  /** What has become of the connections of this node's clients. */
-  readonly outcomes: Record<'local' | 'forwarded' | 'timeout' | 'refused', number>;
-  readonly bytesFrom: Record<'client' | 'application', number>;
 }
 
 interface LocalInstance {
@@ -80,37 +69,35 @@ const LOOK_MS = 100;
 /** A warning is repeated at most this often. */
 const WARN_MS = 60_000;
 
-/** The proxy of a node. Without settings, it only tells other nodes that it has no targets. */
+/** The proxy of an application. Without settings, it has no targets. */
 export class ApplicationProxy {
-  readonly counts: ProxyCounts = {
-    open: 0,
-    waiting: 0,
-    outcomes: { local: 0, forwarded: 0, timeout: 0, refused: 0 },
-    bytesFrom: { client: 0, application: 0 },
-  };
+  /** Those of the whole node. */
+  readonly counts: ProxyCounts;
   readonly #parts: ProxyParts;
   readonly #settings: ProxySettings | null;
-  readonly #streams: PeerStreams;
-  readonly #budget: TurnBudget;
+  readonly #application: ProxiedApplication;
   readonly #lines = new Map<Address, WaitingLine>();
   readonly #clients = new Set<Endpoint>();
   readonly #scope: Scope;
   readonly #logLimit: LogLimit;
   /** The latest instance on this node. */
   #instance: LocalInstance | null = null;
+  #waiting = 0;
 
   constructor(parts: ProxyParts, settings: ProxySettings | null) {
     this.#parts = parts;
     this.#settings = settings;
-    this.#budget = new TurnBudget(parts.clock);
+    this.counts = parts.exchange.counts;
     const scope = new Scope(parts);
     this.#scope = scope;
     this.#logLimit = new LogLimit(parts.clock, WARN_MS);
-    this.#streams = new PeerStreams({
-      ...parts,
+    this.#application = {
+      volumes: parts.volumes,
+      targets: settings?.targets ?? [],
       onOpen: (...open) => scope.spawn(this.#onOpen(...open)),
-    });
-    for (const target of settings?.targets ?? []) this.#lines.set(target, new WaitingLine(scope));
+    };
+    parts.exchange.add(this.#application);
+    for (const target of this.#application.targets) this.#lines.set(target, new WaitingLine(scope));
   }
 
   /**
@@ -120,22 +107,26 @@ export class ApplicationProxy {
   retire(): void {
     resetAll(this.#instance?.clients ?? []);
     this.#instance = null;
+    this.#parts.exchange.onExit(this.#application);
   }
 
   /** An instance has started on this node. */
   follow(exited: Promise<unknown>, hold: AnswerHold): void {
+    const { exchange } = this.#parts;
     const instance = { hold, clients: new Set<Endpoint>(), unanswered: new Set<Endpoint>() };
     const linger = (): void => {
+      if (instance === this.#instance) exchange.onExit(this.#application);
       if (instance.clients.size === 0) return;
       this.#scope.after(LINGER_MS, () => resetAll(instance.clients)).unref?.();
     };
     this.#instance = instance;
+    exchange.onStart(this.#application);
     exited.then(linger, linger);
   }
 
   /** Serves a client of this node. Resolves when its connection has closed. */
   async accept(client: Endpoint, request: ProxyRequest): Promise<void> {
-    const refusal = this.#refusalOf(request);
+    const refusal = this.#findRefusal();
     if (refusal !== null) {
       this.#giveUp('refused', refusal);
       return client.reset();
@@ -158,11 +149,12 @@ export class ApplicationProxy {
 
   /** Gives the open connections a moment to end, and resets the rest. */
   async close(): Promise<void> {
-    const waits = (): boolean => this.counts.waiting > 0;
+    const waits = (): boolean => this.#waiting > 0;
     await this.#waitWhile(waits, LINGER_MS);
     await this.#waitWhile(() => waits() && this.#parts.activePeer() !== null, HANDOVER_MS);
-    await this.#waitWhile(() => this.#clients.size > this.counts.waiting, LINGER_MS);
+    await this.#waitWhile(() => this.#clients.size > this.#waiting, LINGER_MS);
     this.#scope.stop();
+    this.#parts.exchange.remove(this.#application);
     resetAll(this.#clients);
   }
 
@@ -176,17 +168,15 @@ export class ApplicationProxy {
     return must(this.#settings, () => 'This node has no proxy');
   }
 
-  #refusalOf({ target }: ProxyRequest): string | null {
+  #findRefusal(): string | null {
     if (this.#scope.isStopped) return 'it is stopping';
-    if (!this.#lines.has(target))
-      return `it has no --proxy with the target ${target}. Give all nodes the same targets`;
     const { connectionsMax } = this.#given;
-    if (this.#clients.size < connectionsMax) return null;
+    if (this.counts.open < connectionsMax) return null;
     return `it has ${connectionsMax} connections, which is its limit`;
   }
 
-  async #onOpen(stream: PeerStream, request: ProxyRequest, from: NodeId): Promise<void> {
-    const refusal = this.#parts.isMember(from) ? this.#refusalOf(request) : `${from} is no member`;
+  async #onOpen(stream: PeerStream, request: ProxyRequest): Promise<void> {
+    const refusal = this.#findRefusal();
     if (refusal !== null) return stream.reset(refusal);
     await this.#counting(stream, async () => {
       const reached = await this.#tryHere(request);
@@ -213,7 +203,7 @@ export class ApplicationProxy {
     const hold = instance?.hold ?? NO_HOLD;
     instance?.clients.add(client);
     instance?.unanswered.add(client);
-    await splice({ client, application, hold, onSent, budget: this.#budget });
+    await splice({ client, application, hold, onSent, budget: this.#parts.exchange.budget });
     instance?.clients.delete(client);
     instance?.unanswered.delete(client);
   }
@@ -225,14 +215,16 @@ export class ApplicationProxy {
     const line = must(this.#lines.get(request.target), () => `No target ${request.target}`);
     const deadline = clock.now() + waitMs;
     let reached = await this.#try(request, deadline);
-    if (typeof reached === 'string' && this.counts.waiting >= waitingMax)
+    if (typeof reached === 'string' && this.#waiting >= waitingMax)
       return this.#giveUp('refused', `${waitingMax} connections wait already: ${reached}`);
+    this.#waiting++;
     this.counts.waiting++;
     while (typeof reached === 'string') {
       await line.wait(Math.max(0, deadline - clock.now()));
       if (this.#scope.isStopped || clock.now() >= deadline) break;
       reached = await this.#try(request, deadline);
     }
+    this.#waiting--;
     this.counts.waiting--;
     if (typeof reached === 'string') return this.#giveUp('timeout', reached);
     // Each success lets two more try, so the line empties as fast as the application accepts.
@@ -242,10 +234,10 @@ export class ApplicationProxy {
 
   /** Each attempt returns a connection, or the reason why there is none. */
   async #try(request: ProxyRequest, deadline: number): Promise<Reached | string> {
-    const { activePeer, clock } = this.#parts;
+    const { activePeer, clock, exchange } = this.#parts;
     const peer = activePeer();
     if (peer === null) return await this.#tryHere(request);
-    const stream = this.#streams.open(peer, request);
+    const stream = exchange.open(peer, this.#application, request);
     if (stream === null) return `node ${peer} is not connected`;
     // A node that has fallen silent loses the application sooner than its connection.
     let failure = await within(clock, LOOK_MS, stream.opened);
@@ -258,9 +250,11 @@ export class ApplicationProxy {
   }
 
   async #tryHere(request: ProxyRequest): Promise<Reached | string> {
-    const { isServing } = this.#parts;
+    const { exchange, isServing } = this.#parts;
     const instance = this.#instance;
     if (instance === null || !isServing()) return 'the application is not serving';
+    const conflict = exchange.conflictAt(request.target, this.#application);
+    if (conflict !== null) return conflict;
     const application = await this.#given.connect(request).catch(messageOf);
     if (typeof application === 'string') return application;
     if (instance === this.#instance && isServing()) return { application, instance };
@@ -269,10 +263,11 @@ export class ApplicationProxy {
   }
 
   #giveUp(outcome: 'timeout' | 'refused', reason: string): null {
-    const { logger } = this.#parts;
+    const { logger, volumes } = this.#parts;
     this.counts.outcomes[outcome]++;
     if (!this.#logLimit.allows(outcome)) return null;
-    logger.warn?.('The proxy cannot pass a connection to the application', { outcome, reason });
+    const fields = { outcome, reason, ...(volumes.length > 0 && { volumes: volumes.join() }) };
+    logger.warn?.('The proxy cannot pass a connection to the application', fields);
     return null;
   }
 }

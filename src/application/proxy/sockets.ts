@@ -9,23 +9,20 @@ import { must } from '../../base/pure/assert.ts';
 import type { Address } from '../../base/pure/ids.ts';
 import { listenError } from '../../base/pure/listen-error.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import { memoryShare } from '../../base/system/memory.ts';
+import { spareDescriptors } from '../../base/system/open-files.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { within } from '../../base/system/waiting.ts';
 import { parseTarget } from '../../process/target-address.ts';
-import type { Owner } from '../../volume/fuse/messages.ts';
 import type { Endpoint } from './endpoint.ts';
+import type { ApplicationProxy, ProxySettings } from './proxy.ts';
+import type { ProxyRoute } from './routes.ts';
 import { SOCKET_OPTIONS, SocketEndpoint } from './socket-endpoint.ts';
 import type { ProxyRequest } from './stream-codec.ts';
-import { dialTarget } from './targets.ts';
-
-/** One `--proxy LISTEN=TARGET`. */
-export interface ProxyRoute {
-  readonly listen: Address;
-  readonly target: Address;
-}
+import { dialTarget, type TargetUser } from './targets.ts';
 
 /** A target on this machine answers at once, unless its queue of new connections is full. */
-const CONNECT_MS = 2000;
+export const CONNECT_MS = 2000;
 
 /** How many new connections may wait for the node. The kernel lowers it to `somaxconn`. */
 const BACKLOG = 65_535;
@@ -38,6 +35,27 @@ const LONG_TURNS_MAX = 100;
 
 /** How long a client may take no bytes, or stay silent after the application has closed. */
 const STALL_MS = 300_000;
+
+/** More would overwhelm an application that has only just started. */
+const WAITING_MAX = 1024;
+
+/** Returns the limits of a proxy on this machine. */
+export function proxyLimits(): Pick<ProxySettings, 'waitingMax' | 'connectionsMax'> {
+  // The proxies have half of the descriptors, and a connection takes two.
+  const connectionsMax = Math.min(memoryShare('proxied'), Math.ceil(spareDescriptors() / 4));
+  return { waitingMax: WAITING_MAX, connectionsMax };
+}
+
+/** Like `listenOnRoutes`, and gives each client to `proxy`. */
+export async function listenForProxy(
+  proxy: ApplicationProxy,
+  routes: readonly ProxyRoute[],
+  logger: Logger,
+): Promise<() => Promise<void>> {
+  const stop = await listenOnRoutes(routes, (...client) => void proxy.accept(...client), logger);
+  for (const route of routes) logger.info?.('The proxy listens', { ...route });
+  return stop;
+}
 
 /**
  * Listens on all routes. The returned function stops that, and leaves open connections alone.
@@ -84,7 +102,7 @@ export async function listenOnRoutes(
 export async function connectToTarget(
   request: ProxyRequest,
   sendsHeader: boolean,
-  user: Owner | null,
+  user: TargetUser,
 ): Promise<Endpoint> {
   const address = parseTarget(request.target);
   const socket = (await dialTarget(address, user)).pause();

@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { decodeStreamNote, encodeStreamNote, type StreamStep } from './stream-codec.ts';
+import {
+  decodeStreamNote,
+  encodeStreamNote,
+  qualifiedTarget,
+  type StreamStep,
+} from './stream-codec.ts';
 
 const request = {
   target: 'a:1',
@@ -11,6 +16,10 @@ const request = {
 
 const GOLDEN: readonly [StreamStep, string][] = [
   [{ kind: 'open', request }, '0100ac020703613a31033a3a310201033a3a325000'],
+  [
+    { kind: 'open', request: { ...request, target: qualifiedTarget('a:1', 'v') } },
+    '0100ac02070d766f6c756d6520763a20613a31033a3a310201033a3a325000',
+  ],
   [{ kind: 'opened' }, '0101ac0207'],
   [{ kind: 'data', bytes: Uint8Array.of(254, 255) }, '0102ac0207feff'],
   [{ kind: 'credit', cost: 65_536 }, '0103ac0207808004'],

@@ -37,6 +37,14 @@ const HEAD_BYTES_MAX = 18;
 /** An IP address needs no other characters, and others must not reach a PROXY header. */
 const IP_ADDRESS = /^[\da-f.:]{2,45}$/;
 
+/**
+ * Returns the target of an `open`, for the command on an attached volume or for `quorlite run`.
+ * Release 0.6 refuses the first kind, as a target that it lacks.
+ */
+export function qualifiedTarget(target: Address, volume: string | null): string {
+  return volume === null ? target : `volume ${volume}: ${target}`;
+}
+
 /** Returns the body of a note. */
 export function encodeStreamNote({ stream, sequence, step }: StreamNote): Uint8Array {
   const writer = new ByteWriter(HEAD_BYTES_MAX + (step.kind === 'data' ? step.bytes.length : 0));

@@ -13,18 +13,25 @@ import { SOCKET_OPTIONS } from './socket-endpoint.ts';
 /** Opens any kind of file on Linux, only to refer to it. */
 const O_PATH = 0o10000000;
 
+/** The user of an application. That is null for the node's own, and `unknown` in a container. */
+export type TargetUser = Owner | 'unknown' | null;
+
 /**
- * Returns a socket that has begun to connect. A Unix socket must belong to `user`, if given:
- * the application could otherwise link its path to a socket of root, and reach that as a client.
+ * Returns a socket that has begun to connect. A Unix socket must belong to `user`, or have no link
+ * in its path if that is unknown. The application could otherwise link its path to a socket of
+ * root, and reach that as a client.
  */
-export async function dialTarget(address: TargetAddress, user: Owner | null): Promise<Socket> {
+export async function dialTarget(address: TargetAddress, user: TargetUser): Promise<Socket> {
   if (user === null || !('path' in address)) return connect({ ...SOCKET_OPTIONS, ...address });
   const descriptor = await promisify(fs.open)(address.path, O_PATH);
   try {
     const { uid } = await promisify(fs.fstat)(descriptor);
-    if (uid !== user.uid)
+    const opened = `/proc/self/fd/${descriptor}`;
+    if (user === 'unknown' && fs.readlinkSync(opened) !== address.path)
+      throw new Error(`${address.path} leads through a symbolic link`);
+    if (user !== 'unknown' && uid !== user.uid)
       throw new Error(`${address.path} does not belong to the user of --run-as`);
-    return connect({ ...SOCKET_OPTIONS, path: `/proc/self/fd/${descriptor}` });
+    return connect({ ...SOCKET_OPTIONS, path: opened });
   } finally {
     fs.closeSync(descriptor);
   }

@@ -11,12 +11,13 @@ import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
 import { UnprotectedFiles } from '../../volume/service/unprotected.ts';
 import { Volumes } from '../../volume/service/volumes.ts';
 import type { LocalFolder } from '../../volume/tables/local-folder.ts';
-import { ApplicationProxy, type ProxyCounts, type ProxySettings } from '../proxy/proxy.ts';
+import type { ProxyCounts, ProxyExchange } from '../proxy/exchange.ts';
+import { ApplicationProxy, type ProxySettings } from '../proxy/proxy.ts';
 import { ApplicationControl, type ReportQuestion } from './control.ts';
 import { FileRecords } from './file-records.ts';
 import { ApplicationFiles } from './files.ts';
 import type { LocalFiles } from './local-files.ts';
-import { proxyPartsOf, withProxiedInstances } from './proxying.ts';
+import { exchangeOf, proxyPartsOf, withProxiedInstances } from './proxying.ts';
 import { Successors } from './successors.ts';
 import { type Supervision, Supervisor } from './supervisor.ts';
 
@@ -36,6 +37,7 @@ interface Entered {
   readonly files: ApplicationFiles;
   readonly volumes: Volumes;
   readonly proxy: ApplicationProxy;
+  readonly exchange: ProxyExchange;
 }
 
 /**
@@ -44,8 +46,6 @@ interface Entered {
  */
 export class Application {
   readonly unprotected: UnprotectedFiles;
-  /** The figures of the proxy, if the node has one and is a member. */
-  proxyCounts: ProxyCounts | null = null;
   /** Null until the node is a member. */
   volumeReports: Volumes['reports'] | null = null;
   readonly #proxy: ProxySettings | null;
@@ -54,6 +54,7 @@ export class Application {
   readonly #entered = Promise.withResolvers<Entered>();
   #control: ApplicationControl | null = null;
   #parts: ClusterParts | null = null;
+  #exchange: ProxyExchange | null = null;
   #supervisor: Supervisor | null = null;
   #hold: Promise<void> | null = null;
 
@@ -63,6 +64,11 @@ export class Application {
     this.unprotected = new UnprotectedFiles(logger);
     this.#local = local;
     this.#proxy = proxy ?? null;
+  }
+
+  /** The figures of the proxies, once the node has had one. */
+  get proxyCounts(): ProxyCounts | null {
+    return this.#exchange?.wasUsed === true ? this.#exchange.counts : null;
   }
 
   /** The node that has the current tenure, as far as this one knows. */
@@ -142,10 +148,12 @@ export class Application {
       this.#reportAs(parts.node.id, question),
     );
     const successors = new Successors(parts, this.#control);
-    const proxy = new ApplicationProxy(proxyPartsOf(parts, this, successors), this.#proxy);
+    const exchange = exchangeOf(parts);
+    const proxyParts = proxyPartsOf({ ...parts, exchange }, this, successors);
+    const proxy = new ApplicationProxy(proxyParts, this.#proxy);
     this.volumeReports = volumes.reports;
-    this.proxyCounts = this.#proxy && proxy.counts;
-    this.#entered.resolve({ parts, proxy, successors, watch, files, volumes });
+    this.#exchange = exchange;
+    this.#entered.resolve({ parts, proxy, exchange, successors, watch, files, volumes });
     parts.scope.spawn(watch.run());
   }
 
@@ -161,6 +169,11 @@ export class Application {
     await this.#hold;
     await agent.until(() => agent.isCurrent, parts.scope.signal);
     return { files, volumes, proxy, tenure: new Tenure(parts, 0) };
+  }
+
+  /** Resolves, once the node is a member, with what the commands of `volume mount` need. */
+  whenEntered(): Promise<Pick<Entered, 'parts' | 'exchange' | 'volumes'>> {
+    return this.#entered.promise;
   }
 
   /** See `Supervisor.run`. Call it once the node is a member. */

@@ -1,3 +1,4 @@
+import { isOlder, versionRefusal } from '../../base/pure/app-versions.ts';
 import type {
   InstanceReport,
   SharedOptions,
@@ -9,7 +10,6 @@ import { sleep, within } from '../../base/system/waiting.ts';
 import type { Parts } from '../../cluster/control/parts.ts';
 import { type ComparingParts, OptionComparison } from './option-comparison.ts';
 import { FULL_DISK, type Successors } from './successors.ts';
-import { isOlder } from './versions.ts';
 
 /** How a node looks at the application that is installed on its machine. */
 export interface Inspection {
@@ -170,12 +170,8 @@ export function obstacleOf(
   required: string | null,
 ): StartObstacle | null {
   if (problem !== null) return { kind: 'machine', message: problem };
-  if (!isOlder(version, required)) return null;
-  const own = version === null ? 'an application without a version' : `version ${version}`;
-  const remedy =
-    version === null ? 'Give this node --app-version-file or --app-version' : 'Deploy that version';
-  const message =
-    `Cannot start ${own} after version ${required}. ${remedy}. To go back, run ` +
-    'quorlite app move, restart or start with --allow-older';
+  if (required === null || !isOlder(version, required)) return null;
+  const wayBack = 'quorlite app move, restart or start with --allow-older';
+  const message = versionRefusal({ version, required, starter: 'this node', wayBack });
   return { kind: 'version', message };
 }

@@ -1,5 +1,6 @@
 /** Decides what an operator's order changes, and when it has been carried out. Pure. */
 
+import { isOlder } from '../../base/pure/app-versions.ts';
 import {
   type ApplicationOrder,
   type ApplicationReport,
@@ -9,7 +10,6 @@ import {
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
 import type { ApplicationOrders } from '../../cluster/catalog/records.ts';
-import { isOlder } from './versions.ts';
 
 /** What an operator asks for. */
 export interface OrderRequest {

@@ -1,26 +1,32 @@
 /** Connects the proxy to its node, and to the instances that the node runs. */
 
+import type { NodeId } from '../../base/pure/ids.ts';
 import type { Parts } from '../../cluster/control/parts.ts';
+import { ProxyExchange } from '../proxy/exchange.ts';
 import type { ApplicationProxy, ProxyParts } from '../proxy/proxy.ts';
 import { NO_HOLD } from '../proxy/splice.ts';
 import type { Successors } from './successors.ts';
 import type { Supervision } from './supervisor.ts';
 
-/** Returns what a proxy needs of a cluster's member. */
+/** Returns the exchange of a cluster's member. */
+export function exchangeOf({ clock, node, random }: Parts): ProxyExchange {
+  const { calls, transport } = node.opened;
+  const isMember = (id: NodeId): boolean => node.members.some((member) => member.id === id);
+  return new ProxyExchange({ calls, transport, clock, random, isMember });
+}
+
+/** Returns what the proxy of `quorlite run` needs of a cluster's member. */
 export function proxyPartsOf(
-  { agent, clock, logger, node, random }: Parts,
+  { agent, clock, exchange, logger, node }: Parts & Pick<ProxyParts, 'exchange'>,
   application: { readonly isActive: boolean },
   successors: Successors,
 ): ProxyParts {
-  const { calls, transport } = node.opened;
   return {
-    calls,
-    transport,
     clock,
     logger,
-    random,
+    exchange,
+    volumes: [],
     isServing: () => application.isActive,
-    isMember: (id) => node.members.some((member) => member.id === id),
     activePeer: () => {
       const active = successors.serving ?? agent.catalog.active.node;
       return active === node.id || application.isActive ? null : active;

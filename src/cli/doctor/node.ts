@@ -8,6 +8,7 @@ import {
   readVersion,
 } from '../../application/launch/inspection.ts';
 import { accountToRunAs, readProfile } from '../../application/launch/profile/profile.ts';
+import { routesOf } from '../../application/proxy/routes.ts';
 import { NodeDisk } from '../../base/disk/node-disk.ts';
 import {
   type CertificateFiles,
@@ -33,7 +34,6 @@ import { ownFilesOf } from '../options/own-files.ts';
 import { EXPOSED_REMEDY, exposedPaths } from '../run-command/exposed-paths.ts';
 import { checkOptionConflicts } from '../run-command/option-conflicts.ts';
 import { type RunOptions, runOptions } from '../run-command/options.ts';
-import { routesOf } from '../run-command/proxy-options.ts';
 import { rehearseProxy } from '../run-command/proxy.ts';
 import type { ServeOptions } from '../serve/options.ts';
 import { secretsOf } from '../serve/secrets.ts';

@@ -1,4 +1,4 @@
-import { probeHealth } from '../../application/launch/health-probe.ts';
+import { probeHealth, socketPathsOf, targetsOf } from '../../application/launch/health-probe.ts';
 import {
   checkInstalled,
   checkPermitted,
@@ -27,7 +27,7 @@ import { runNode } from '../serve/serve.ts';
 import { EXPOSED_REMEDY, exposedPaths } from './exposed-paths.ts';
 import { type RunOptions, runOptions } from './options.ts';
 import { openProxy, type TargetGuard, withProxy } from './proxy.ts';
-import { sharedOptionsOf, socketPathsOf, targetsOf } from './shared-options.ts';
+import { sharedOptionsOf } from './shared-options.ts';
 import { limitsOf, passSignals, refusal } from './supervised.ts';
 
 /** How the instances are started: with the drivers, or on volumes. */

@@ -1,4 +1,4 @@
-import { isVersion, VERSION_FORM } from '../../application/supervisor/versions.ts';
+import { isVersion, VERSION_FORM } from '../../base/pure/app-versions.ts';
 import type { Address } from '../../base/pure/ids.ts';
 import { option, optional, type OptionTable } from '../options/table.ts';
 import { address, duration, filePath, ValueError, type ValueType } from '../options/value.ts';
@@ -73,3 +73,9 @@ export const lifecycleOptions: OptionTable<LifecycleOptions> = {
     ownFile: { what: 'the file of the version', use: 'from-application' },
   }),
 };
+
+/** Returns the refusal of two sources for the version, or null. */
+export function conflictOfVersions(options: LifecycleOptions): string | null {
+  if (options.appVersion === null || options.appVersionFile === null) return null;
+  return 'give --app-version or --app-version-file, but not both';
+}

@@ -1,3 +1,4 @@
+import { conflictOfVersions } from './lifecycle-options.ts';
 import type { RunOptions } from './options.ts';
 import { refusal } from './supervised.ts';
 
@@ -8,8 +9,8 @@ import { refusal } from './supervised.ts';
  */
 export function checkOptionConflicts(options: RunOptions): void {
   if (options.role === 'witness') throw refusal('a witness has no data. Start it with serve');
-  if (options.appVersion !== null && options.appVersionFile !== null)
-    throw refusal('give --app-version or --app-version-file, but not both');
+  const conflict = conflictOfVersions(options);
+  if (conflict !== null) throw refusal(conflict);
   if (options.volume.length === 0) {
     if (options.hostname !== null) throw refusal('--hostname needs --volume');
     return;

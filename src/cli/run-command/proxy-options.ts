@@ -1,5 +1,5 @@
-import type { ProxyRoute } from '../../application/proxy/sockets.ts';
-import { isLoopback, isWildcard, parseAddress } from '../../base/pure/address.ts';
+import { type GivenRoute, mayReach } from '../../application/proxy/routes.ts';
+import { isWildcard, parseAddress } from '../../base/pure/address.ts';
 import type { Address } from '../../base/pure/ids.ts';
 import { option, type OptionTable } from '../options/table.ts';
 import { address, duration, flag, textList, ValueError, type ValueType } from '../options/value.ts';
@@ -7,11 +7,6 @@ import { address, duration, flag, textList, ValueError, type ValueType } from '.
 const group = 'Proxy:';
 
 const ROUTES_MAX = 64;
-
-/** A `--proxy`. One with only a port listens on loopback, until `routesOf` gives it its host. */
-export interface GivenRoute extends ProxyRoute {
-  readonly lacksHost: boolean;
-}
 
 /** Options of the proxy of `quorlite run`. Times are in milliseconds. */
 export interface ProxyOptions {
@@ -59,24 +54,12 @@ export const proxyOptions: OptionTable<ProxyOptions> = {
   }),
 };
 
-/** Returns where a node listens. As under `init`, a port alone is on the host of `--peer`. */
-export function routesOf({
-  proxy,
-  peer,
-}: Pick<ProxyOptions, 'proxy'> & { readonly peer: Address }): ProxyRoute[] {
-  const host = peer.slice(0, peer.lastIndexOf(':'));
-  return proxy.map(({ listen, target, lacksHost }) => ({
-    listen: lacksHost ? host + listen.slice(listen.lastIndexOf(':')) : listen,
-    target,
-  }));
-}
-
-/** Whether a connection to `target` may arrive at a listener of the same machine on `listen`. */
-export function mayReach(target: Address, listen: Address): boolean {
-  if (parseAddress(target)?.port !== parseAddress(listen)?.port) return false;
-  if (target === listen) return true;
-  const hasName = [target, listen].some((one) => one.startsWith('localhost:'));
-  return isLoopback(target) && (isWildcard(listen) || (hasName && isLoopback(listen)));
+/** Returns the refusal of a flag that means nothing without `--proxy`, or null. */
+export function flagWithoutProxy(options: ProxyOptions): string | null {
+  const { proxy, gate, proxyProtocol, proxyNoHold } = options;
+  const flags = { gate, 'proxy-protocol': proxyProtocol, 'proxy-no-hold': proxyNoHold };
+  const given = Object.entries(flags).find(([, isGiven]) => isGiven);
+  return given && proxy.length === 0 ? `--${given[0]} needs --proxy LISTEN=TARGET` : null;
 }
 
 /** A longer path would be cut off on macOS. @throws {ValueError} unless `target` is `unix:/path` */

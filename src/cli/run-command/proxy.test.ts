@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { test } from 'node:test';
 
+import { routesOf } from '../../application/proxy/routes.ts';
 import { resolveOptions } from '../options/table.ts';
 import { settingsOf } from '../serve/serve.ts';
 import { runOptions } from './options.ts';
-import { routesOf } from './proxy-options.ts';
 import { rehearseProxy } from './proxy.ts';
 
 async function start(flags: Record<string, string>): Promise<void> {

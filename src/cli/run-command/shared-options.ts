@@ -1,9 +1,7 @@
 // What the options of `quorlite run` say about the application, whichever machine runs it.
 
-import { healthAddressOf } from '../../application/launch/health-probe.ts';
 import type { SharedOptions } from '../../base/pure/application-report.ts';
 import type { UnixAccount } from '../../process/account.ts';
-import { parseTarget, type TargetAddress } from '../../process/target-address.ts';
 import type { GivenVolume } from '../../volume/mount/volume-options.ts';
 import type { RunOptions } from './options.ts';
 
@@ -32,17 +30,6 @@ export function sharedOptionsOf(
     '--proxy-no-hold': String(options.proxyNoHold),
     '--gate': String(options.gate),
   };
-}
-
-/** Returns the addresses at which the node expects the application. */
-export function targetsOf({ health, proxy }: RunOptions): TargetAddress[] {
-  const targets = proxy.map(({ target }) => parseTarget(target));
-  return health === null ? targets : [...targets, healthAddressOf(new URL(health))];
-}
-
-/** Returns the paths of the Unix sockets among those. */
-export function socketPathsOf(options: RunOptions): string[] {
-  return targetsOf(options).flatMap((target) => ('path' in target ? [target.path] : []));
 }
 
 function listOf(values: readonly string[]): string {

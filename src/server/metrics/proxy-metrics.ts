@@ -1,4 +1,4 @@
-import type { ProxyCounts } from '../../application/proxy/proxy.ts';
+import type { ProxyCounts } from '../../application/proxy/exchange.ts';
 import type { Exposition } from './exposition.ts';
 
 /** Writes the metrics of the application's proxy. `counts` is null on a node without one. */

@@ -68,12 +68,18 @@ export function checkedVolumes(options: VolumeOptions): GivenVolume[] {
   return volumes;
 }
 
-function volumeOf(text: string, { exclude, data }: VolumeOptions): GivenVolume {
+/** Reads `DIRECTORY[=NAME]`. @throws {QuorliteError} `configuration` */
+export function parseVolumeOption(text: string): Pick<GivenVolume, 'name' | 'given' | 'isNamed'> {
   const [, folder = text, chosen] = /^(.+)=([^/]*)$/s.exec(text) ?? [];
   const given = path.resolve(folder);
   const name = chosen ?? defaultVolumeName(path.basename(given));
   if (!isVolumeName(name))
     throw refusal(given, `its name needs ${VOLUME_NAME_RULE}. Write ${folder}=NAME`);
+  return { name, given, isNamed: chosen !== undefined };
+}
+
+function volumeOf(text: string, { exclude, data }: VolumeOptions): GivenVolume {
+  const { name, given, isNamed } = parseVolumeOption(text);
   const place = { path: resolved(given), given };
   const excluded = exclude.flatMap((pattern) => patternIn(place, pattern) ?? []);
   if (excluded.some((pattern) => /^[*/]*$/.test(pattern)))
@@ -81,7 +87,7 @@ function volumeOf(text: string, { exclude, data }: VolumeOptions): GivenVolume {
   return {
     ...place,
     name,
-    isNamed: chosen !== undefined,
+    isNamed,
     ...ownFoldersOf(data, name),
     excluded,
   };

@@ -3,7 +3,7 @@
  * commits that `git describe` counts follow their tag.
  */
 
-import { must } from '../../base/pure/assert.ts';
+import { must } from './assert.ts';
 
 const VERSION = /^v?(\d+(?:\.\d+)*)(?:-([\w.:-]+))?(?:\+[\w.-]+)?$/;
 
@@ -31,6 +31,26 @@ export function isOlder(version: string | null, other: string | null): boolean {
   const others = partsOf(other);
   const order = compareLists(own.release, others.release) || comparePrereleases(own, others);
   return order === 0 ? own.commits < others.commits : order < 0;
+}
+
+/** A start that the version guard refuses. */
+export interface RefusedVersion {
+  readonly version: string | null;
+  readonly required: string;
+  /** What takes the options for the version. */
+  readonly starter: 'this node' | 'this command';
+  /** The command that allows the older version. */
+  readonly wayBack: string;
+}
+
+/** Returns the cause and the remedies. */
+export function versionRefusal({ version, required, starter, wayBack }: RefusedVersion): string {
+  const own = version === null ? 'an application without a version' : `version ${version}`;
+  const remedy =
+    version === null
+      ? `Give ${starter} --app-version-file or --app-version`
+      : 'Deploy that version';
+  return `Cannot start ${own} after version ${required}. ${remedy}. To go back, run ${wayBack}`;
 }
 
 interface VersionParts {
