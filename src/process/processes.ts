@@ -70,7 +70,7 @@ export function hasProcessTable(): boolean {
 }
 
 /** Returns a file of a process, or '' if the process has ended. */
-export function readProcess(pid: number, file: 'status' | 'limits'): string {
+export function readProcess(pid: number, file: 'status' | 'statm' | 'limits'): string {
   return read(`/proc/${pid}/${file}`);
 }
 

@@ -69,6 +69,7 @@ export const PROC_CHECKS: Readonly<Record<string, string>> = {
   fdinfo: `test "$(grep -cE '^(flags|mnt_id):' /proc/self/fdinfo/0)" = 2`,
   limits: `test "$(grep -cE '^Max (open files|file locks) ' /proc/self/limits)" = 2`,
   locks: 'cat /proc/locks',
+  maps: `grep -qE '^[0-9a-f-]+ r..p [0-9a-f]+ [0-9a-f:]+ [0-9]+ ' /proc/self/maps`,
   mountinfo: `grep -qE '^[0-9]+ [0-9]+ [0-9]+:[0-9]+ / /proc r[ow].* - proc ' /proc/self/mountinfo`,
   net: `grep -q 'local_address.* uid .* inode' /proc/net/tcp; grep -q 'Inode Path' /proc/net/unix`,
   ns: 'for one in pid user uts; do test -L /proc/self/ns/$one; done',

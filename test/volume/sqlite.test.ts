@@ -1,11 +1,9 @@
 // Tier: long
 
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
 
-import { until } from '../cluster/nodes.ts';
 import { Machines } from '../cluster/run/machines.ts';
-import { IDLE, logs, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';
+import { IDLE, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';
 
 const test = volumeTests(import.meta.filename, 'sqlite3 -version; python3 -V');
 
@@ -132,29 +130,6 @@ test('a database keeps its name and history through large commits and conversion
     await nextStart(node);
     assert.equal(await run('PRAGMA integrity_check; SELECT n FROM mark'), `ok\n${at}`);
   }
-});
-
-test('only a shared mapping that is not synced is reported', async () => {
-  await using node = await oneMachine();
-  // Closing a descriptor sends the pages, as the kernel does by itself after half a minute.
-  const script = `import mmap, os, sys
-maps = []
-for name in ['lock.mdb', 'data.mdb', 'unsynced']:
-    file = os.open(name, os.O_RDWR | os.O_CREAT); os.ftruncate(file, 9)
-    maps.append(mmap.mmap(file, 0)); maps[-1][0] = 1
-    if name == 'data.mdb': maps[-1].flush()
-    os.close(file)
-sys.stdin.read()`;
-  using mapper = spawn('python3', ['-c', script], { cwd: node.folder });
-  await logs(node.programs[0], /unsynced/);
-  // An excluded cache comes back outdated, and Berkeley DB then overwrites newer commits.
-  assert.match(node.programs[0]?.stderr ?? '', /unless the application rebuilds it at each start/);
-  assert.doesNotMatch(node.programs[0]?.stderr ?? '', /\.mdb/);
-  const isReported = async (): Promise<boolean> =>
-    (await (await fetch(`${node.url(0)}/status`)).text()).includes('shared mapping');
-  assert.ok(await isReported());
-  mapper.stdin.end();
-  await until('the end of the report', async () => !(await isReported()) || null);
 });
 
 test('no call in the middle of a save waits for the node', async () => {

@@ -86,7 +86,7 @@ export class VolumeLauncher implements AsyncDisposable {
     if (mount.ended.aborted) return { exited: Promise.resolve(null), stop: () => {} };
     const startedMs = Date.now();
     const { site } = mount;
-    const jobs = new InstanceJobs(mount.access, { ...site, profile }, async () => mount.durable());
+    const jobs = new InstanceJobs(mount.access, { ...site, profile }, () => mount.flush());
     const endJobs = (): Promise<void> => jobs.end(JOB_GRACE_MS);
     const starting = instances.start({
       ...invocation,

@@ -50,12 +50,18 @@ const NOT_FILES = { directory: 'a directory', link: 'a link', other: 'a special 
 export class VolumeBrowser {
   readonly #parts: VolumeParts;
   readonly #undos: VolumeUndos;
+  readonly #flushMappings: (volume: string) => Promise<void>;
   readonly #past: PastViews;
   readonly #listings = new Admission();
   /** A download lasts as long as its client likes, and must not hold up a listing. */
   readonly #downloads = new Admission();
 
-  constructor(parts: VolumeParts, undos: VolumeUndos) {
+  constructor(
+    parts: VolumeParts,
+    undos: VolumeUndos,
+    flushMappings: (volume: string) => Promise<void>,
+  ) {
+    this.#flushMappings = flushMappings;
     this.#undos = undos;
     this.#parts = parts;
     this.#past = new PastViews(parts);
@@ -85,6 +91,7 @@ export class VolumeBrowser {
     return this.#run(this.#downloads, request, async (pace) => {
       const path = parseSpelledPath(request.path);
       const blobs = this.#parts.node.blobs.ofVolume(request.volume);
+      if (request.at === null) await this.#flushMappings(request.volume);
       using pin = blobs.pins.pin();
       using view = await this.#viewOf(request);
       const entry = view.tree.find(path);

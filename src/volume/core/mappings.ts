@@ -1,38 +1,112 @@
-import type { Inode } from './inode.ts';
-import type { Steps } from './protocol.ts';
-
-/** Programs share locks through such files, and rebuild them at each start. */
-const LOCK_FILE = /^lock\.mdb$|[.-](?:lock|lck|shm)$/;
-
-/** More reports at a time would only fill the log. */
-const REPORTED_MAX = 100;
-
 /**
- * Finds the files that are written through a shared mapping and not synced. The kernel sends such
- * pages for `msync`, for `close`, or by itself after half a minute. Only what follows tells which.
+ * Knows which files may have stores that only the kernel has. FUSE is not told of `mmap`. But a
+ * shared mapping can be written only if its file was opened with `O_RDWR`, and the kernel releases
+ * that handle only when the mapping has ended and its pages are written.
  */
+
+import { hasBlocks } from './contents.ts';
+import type { Inode } from './inode.ts';
+import type { FileHandle, ThreadId } from './open-files.ts';
+import type { InodeNumber, Message } from './protocol.ts';
+
+/** A handle through which a stored file can be mapped for writing, and its opening thread. */
+export interface MappableHandle {
+  readonly handle: FileHandle;
+  readonly ino: InodeNumber;
+  readonly thread: ThreadId;
+}
+
+/** What the node must know to flush the mappings. */
+export type MappingEvent =
+  | ({ readonly kind: 'mappable' } & MappableHandle)
+  | { readonly kind: 'unmappable'; readonly handle: FileHandle }
+  /** The first pages of the file's mapping follow. */
+  | { readonly kind: 'mapped'; readonly ino: InodeNumber };
+
+interface WritableFile {
+  readonly inode: Inode;
+  readonly threads: Map<FileHandle, ThreadId>;
+}
+
+/** SQLite and LMDB change these files even to read, and rebuild them at each start. */
+const LOCK_FILE = /-shm$|^lock\.mdb$|\.mdb-lock$/;
+
+/** The files of one volume that are open for reading and writing. */
 export class Mappings {
-  /** The path under which each file was reported. */
-  readonly #reported = new Map<Inode, string>();
-  readonly #synced = new WeakSet<Inode>();
+  /** The caller removes the events that it has passed on. */
+  readonly events: MappingEvent[] = [];
+  readonly #files = new Map<InodeNumber, WritableFile>();
+  /** Those of `#files` whose stores count. */
+  readonly #mappable = new Set<InodeNumber>();
+  /** Those of `#mappable` whose pages have come from a mapping. */
+  readonly #mapped = new Set<InodeNumber>();
 
-  *onPagesWritten(inode: Inode): Steps {
-    const isKnown = this.#reported.has(inode) || this.#synced.has(inode);
-    if (isKnown || inode.links === 0 || this.#reported.size === REPORTED_MAX) return;
-    if (LOCK_FILE.test(inode.ownSlot.name)) return;
-    this.#reported.set(inode, inode.path);
-    yield { kind: 'notice', path: inode.path, subject: 'mapped' };
+  /** Whether some open file is known to be written through a mapping. */
+  get hasMapped(): boolean {
+    return this.#mapped.size > 0;
   }
 
-  /** A program that syncs its mapping knows what is safe, so its file is not reported again. */
-  *onSynced(inode: Inode): Steps {
-    if (this.#reported.has(inode)) this.#synced.add(inode);
-    yield* this.onClosed(inode);
+  isMappable(ino: InodeNumber): boolean {
+    return this.#mappable.has(ino);
   }
 
-  *onClosed(inode: Inode): Steps {
-    const path = this.#reported.get(inode);
-    this.#reported.delete(inode);
-    if (path !== undefined) yield { kind: 'notice', path, subject: 'mapping saved' };
+  /** Whether any file but `ino` is mappable. */
+  hasOtherThan(ino: InodeNumber): boolean {
+    return this.#mappable.size > Number(this.#mappable.has(ino));
   }
+
+  /** A file was opened with `O_RDWR`. */
+  onOpened(inode: Inode, { handle, thread }: Omit<MappableHandle, 'ino'>): void {
+    const { ino } = inode;
+    const file = this.#files.get(ino) ?? { inode, threads: new Map<FileHandle, ThreadId>() };
+    this.#files.set(ino, file);
+    file.threads.set(handle, thread);
+    if (this.#mappable.has(ino)) this.events.push({ kind: 'mappable', handle, ino, thread });
+    else this.#classify(ino);
+  }
+
+  onReleased({ ino, handle }: Omit<MappableHandle, 'thread'>): void {
+    const file = this.#files.get(ino);
+    if (file?.threads.delete(handle) !== true) return;
+    if (this.#mappable.has(ino)) this.events.push({ kind: 'unmappable', handle });
+    if (file.threads.size > 0) return;
+    this.#files.delete(ino);
+    this.#mappable.delete(ino);
+    this.#mapped.delete(ino);
+  }
+
+  /** Call it before pages of a mapping are written. */
+  beforePages(ino: InodeNumber): void {
+    if (!this.#mappable.has(ino) || this.#mapped.has(ino)) return;
+    this.#mapped.add(ino);
+    this.events.push({ kind: 'mapped', ino });
+  }
+
+  /** Call it with each message. A file's size, links and home cannot change without one. */
+  onMessage(message: Message): void {
+    if (message.kind !== 'changes' || this.#files.size === 0) return;
+    for (const change of message.changes) {
+      if (change.kind === 'inode') this.#classify(change.inode.ino);
+      if (change.kind === 'link' || change.kind === 'remove') this.#classify(change.ino);
+    }
+  }
+
+  #classify(ino: InodeNumber): void {
+    const file = this.#files.get(ino);
+    if (file === undefined || keepsStores(file.inode) === this.#mappable.has(ino)) return;
+    if (this.#mappable.delete(ino)) {
+      this.#mapped.delete(ino);
+      for (const handle of file.threads.keys()) this.events.push({ kind: 'unmappable', handle });
+      return;
+    }
+    this.#mappable.add(ino);
+    for (const [handle, thread] of file.threads)
+      this.events.push({ kind: 'mappable', handle, ino, thread });
+  }
+}
+
+/** Whether a store into the file is possible, and matters after a failover. */
+function keepsStores(inode: Inode): boolean {
+  const hasContent = hasBlocks(inode) && inode.links > 0 && inode.size > 0;
+  return hasContent && !LOCK_FILE.test(inode.ownSlot.name);
 }

@@ -96,9 +96,9 @@ export interface CommitStamp extends Pick<DatabaseLink, 'header'> {
 /**
  * An update is a series of calls between which a file is of no use. It makes a new file, overwrites
  * parts of a file, or replaces the whole content. No `fsync` or `close` may follow a rewrite that
- * is open-ended.
+ * is open-ended. `mappings` has all changes up to the next flush of the mapped files.
  */
-export type UpdateKind = 'creation' | 'patch' | 'rewrite' | 'open-ended';
+export type UpdateKind = 'creation' | 'patch' | 'rewrite' | 'open-ended' | 'mappings';
 
 /** An update begins or goes on with the next change, or has ended with the previous one. */
 export interface UpdateMessage {
@@ -144,11 +144,9 @@ export interface Notice {
     | 'damaged'
     | 'host name'
     | 'kept as bytes'
-    | 'mapped'
     | 'missing database'
     | 'repaired'
     | 'unsynced'
-    | 'mapping saved'
     | 'no checksums'
     | 'refused commit';
 }

@@ -51,6 +51,8 @@ export type FileState =
 export interface PlacedBytes {
   readonly position: number;
   readonly data: Uint8Array;
+  /** Whether the bytes were stored into a shared mapping. */
+  readonly isMapped: boolean;
 }
 
 /**
@@ -97,7 +99,8 @@ export class SqliteWrites {
       case 'nameless':
         return yield* this.#contents.write(inode, write.position, write.data);
       case 'plain':
-        yield* this.#context.files.beforeWrite(file, write.position);
+        // No `close` follows the pages of a mapping. The node makes an update of them.
+        if (!write.isMapped) yield* this.#context.files.beforeWrite(file, write.position);
         return yield* this.#writeBytes(file, write);
       case 'main':
         if (!(yield* this.#isJournaled(inode))) yield* this.#beforePage(file, state.head, write);

@@ -19,7 +19,6 @@ import { Conversions } from './conversions.ts';
 import { HostNameCheck } from './host-names.ts';
 import { type Errno, FileError, type Inode, MODE, type Slot } from './inode.ts';
 import { DirectoryListing, type ListedEntry } from './listing.ts';
-import { Mappings } from './mappings.ts';
 import { Names, type RenameMode } from './names.ts';
 import { type FileHandle, type OpenFile, OpenFiles, type ThreadId } from './open-files.ts';
 import { Outbox } from './outbox.ts';
@@ -36,7 +35,7 @@ import {
 import { admitGrowth, growthOf } from './quota.ts';
 import { FileReadAhead } from './read-ahead.ts';
 import { SqliteNames } from './sqlite-names.ts';
-import { SqliteWrites } from './sqlite-writes.ts';
+import { type PlacedBytes, SqliteWrites } from './sqlite-writes.ts';
 import { NAME_BYTES_MAX, type NewInode, Tree } from './tree.ts';
 import { mustWait, type WaitingCall } from './waits.ts';
 import { admitWrite } from './write-admission.ts';
@@ -58,13 +57,6 @@ export type AttributeChange = Partial<
   Pick<Attributes, 'mode' | 'uid' | 'gid' | 'size' | 'atimeNs' | 'mtimeNs'>
 >;
 
-/** Bytes for a file. `isMapped` says that they were stored into a shared mapping. */
-export interface FileWrite {
-  readonly position: number;
-  readonly data: Uint8Array;
-  readonly isMapped: boolean;
-}
-
 /** What `statfs` tells. */
 export interface VolumeSpace {
   readonly usedBytes: number;
@@ -85,7 +77,6 @@ export class Volume {
   readonly #conversions: Conversions;
   readonly #writes: SqliteWrites;
   readonly #names: Names;
-  readonly #mappings = new Mappings();
   readonly #listings = new WeakMap<Inode, DirectoryListing>();
   /** What the current call is. */
   #call: WaitingCall = OTHER_CALL;
@@ -147,6 +138,11 @@ export class Volume {
     return inode && remember(inode);
   }
 
+  /** Like `lookup`, for a further name of an inode that the caller knows. */
+  lookUpNumber(ino: InodeNumber): Attributes {
+    return remember(this.#tree.get(ino));
+  }
+
   forget(ino: InodeNumber, lookups: number): void {
     const inode = this.#tree.get(ino);
     inode.lookups -= lookups;
@@ -158,7 +154,8 @@ export class Volume {
     return this.#tree.pathOf(ino);
   }
 
-  attributes(ino: InodeNumber): Attributes {
+  /** The caller must not change the result. */
+  attributes(ino: InodeNumber): Inode {
     return this.#tree.get(ino);
   }
 
@@ -278,7 +275,7 @@ export class Volume {
     return this.#ahead.read(this.#tree.get(ino), range);
   }
 
-  *write(handle: FileHandle, write: FileWrite): Steps {
+  *write(handle: FileHandle, write: PlacedBytes): Steps {
     const { files, outbox } = this.#context;
     const file = files.get(handle);
     const { inode } = file;
@@ -289,10 +286,7 @@ export class Volume {
     yield* admitWrite(this.#context.allowance, target, admitted);
     this.#contents.checkSize(inode, position + data.length);
     yield* admitGrowth(this.#context, growth);
-    if (write.isMapped && inode.home === 'store') {
-      files.onMappedWrite(inode);
-      yield* this.#mappings.onPagesWritten(inode);
-    }
+    if (isMapped && inode.home === 'store') files.onMappedWrite(inode);
     this.#ahead.forget(inode);
     files.onChange(inode);
     yield* this.#writes.write(file, write);
@@ -308,7 +302,6 @@ export class Volume {
     yield* this.#writes.beforeEnd(file);
     yield* files.end(file, 'synced');
     if (isCommit) yield* this.#conversions.toDatabaseIfWhole(inode.ownSlot);
-    yield* this.#mappings.onSynced(inode);
     if (file.state !== 'opened') file.state = 'synced';
     if (inode.home === 'excluded' && inode.links > 0) excluded?.syncFile(inode.path, inode.ino);
     this.#call = { kind: 'sync', inode };
@@ -339,7 +332,6 @@ export class Volume {
     yield* files.release(file);
     if (inode.opens > 0) return;
     this.#ahead.forget(inode);
-    yield* this.#mappings.onClosed(inode);
     yield* this.#writes.onClosed(inode);
     this.#tree.collect(inode);
   }

@@ -6,11 +6,13 @@
 
 import { must } from '../../base/pure/assert.ts';
 import { FileError, MODE } from '../core/inode.ts';
+import { Mappings } from '../core/mappings.ts';
 import type { RenameMode } from '../core/names.ts';
 import { PAGE_BYTES, PIECE_BYTES, type Steps } from '../core/protocol.ts';
 import { NAME_BYTES_MAX, type NewInode } from '../core/tree.ts';
 import type { AttributeChange, EntryName, Volume } from '../core/volume.ts';
-import { FuseReply, type FuseRequest, type Owner } from './messages.ts';
+import { isFlushInode } from './flush-directory.ts';
+import { FuseReply, type FuseRequest, OPENED, type Owner } from './messages.ts';
 import { NAME_AT, OPCODE } from './opcodes.ts';
 import { XATTR_FEATURES, XattrCalls } from './xattr-calls.ts';
 
@@ -33,7 +35,6 @@ const FEATURES = 1 | (1 << 3) | (1 << 5) | (1 << 18) | (1 << 22) | (1 << 23);
 /** The handles of open directories. */
 const DIRECTORY = { uncached: 0, cached: 1 } as const;
 
-const OPENED = { keepCache: 2, cacheDirectory: 8, noFlush: 32 } as const;
 const SET = { mode: 1, uid: 2, gid: 4, size: 8, atime: 16, mtime: 32, handle: 64 } as const;
 
 /** By the flags of renameat2. */
@@ -57,12 +58,14 @@ const SETATTR_IN = { valid: 0, handle: 8 } as const;
 const HANDLE_AT = 0;
 
 const ACCESS_MODE = 3;
+const O_RDWR = 2;
 const O_TRUNC = 0o1000;
 const WRITE_FROM_CACHE = 1;
 const KEEP_SIZE = 1;
 
 /** The calls on one mount. */
 export class FuseCalls {
+  readonly mappings: Mappings = new Mappings();
   readonly #volume: Volume;
   readonly #reply: FuseReply;
   readonly #xattrs: XattrCalls;
@@ -122,6 +125,7 @@ export class FuseCalls {
       case OPCODE.fsyncdir:
         return volume.syncDirectory(ino);
       case OPCODE.release:
+        this.mappings.onReleased({ ino, handle: request.u64(HANDLE_AT) });
         return yield* volume.release(request.u64(HANDLE_AT));
       case OPCODE.fallocate:
         return yield* this.#allocate(request);
@@ -143,10 +147,10 @@ export class FuseCalls {
       case OPCODE.lookup:
         return reply.entry(yield* volume.lookup(nameIn(request)));
       case OPCODE.forget:
-        return volume.forget(request.ino, request.u64(0));
+        return isFlushInode(request.ino) ? null : volume.forget(request.ino, request.u64(0));
       case OPCODE.batchForget:
         for (let at = 8; at < 8 + 16 * request.u32(0); at += 16)
-          volume.forget(request.u64(at), request.u64(at + 8));
+          if (!isFlushInode(request.u64(at))) volume.forget(request.u64(at), request.u64(at + 8));
         return null;
       case OPCODE.create:
         return yield* this.#create(request);
@@ -204,6 +208,7 @@ export class FuseCalls {
   *#open(request: FuseRequest): Steps {
     const flags = request.u32(0);
     const handle = yield* this.#volume.open(request.ino, { truncates: (flags & O_TRUNC) !== 0 });
+    this.#onOpened(request, { ino: request.ino, handle });
     const isReadOnly = (flags & ACCESS_MODE) === 0;
     this.#reply.u64(handle).u64(OPENED.keepCache | (isReadOnly ? OPENED.noFlush : 0));
   }
@@ -211,12 +216,19 @@ export class FuseCalls {
   *#create(request: FuseRequest): Steps {
     const given = newInode(request, CREATE_IN);
     const { inode, handle } = yield* this.#volume.create(nameIn(request), given);
+    this.#onOpened(request, { ino: inode.ino, handle });
     this.#reply.entry(inode).u64(handle).u64(OPENED.keepCache);
+  }
+
+  #onOpened(request: FuseRequest, { ino, handle }: Record<'ino' | 'handle', number>): void {
+    if ((request.u32(0) & ACCESS_MODE) !== O_RDWR) return;
+    this.mappings.onOpened(this.#volume.attributes(ino), { handle, thread: request.thread });
   }
 
   *#write(request: FuseRequest): Steps {
     const data = request.rest(40);
     const isMapped = !isWriteCall(request);
+    if (isMapped) this.mappings.beforePages(request.ino);
     yield* this.#volume.write(request.u64(HANDLE_AT), { position: request.u64(8), data, isMapped });
     this.#reply.u64(data.length);
   }
@@ -283,6 +295,11 @@ export class FuseCalls {
 /** Whether a request is a program's `write`, which a `close` will follow. A mapping has none. */
 export function isWriteCall(request: FuseRequest): boolean {
   return request.opcode === OPCODE.write && (request.u32(20) & WRITE_FROM_CACHE) === 0;
+}
+
+/** Whether a request sets the size of a file. */
+export function isTruncation(request: FuseRequest): boolean {
+  return request.opcode === OPCODE.setattr && (request.u32(SETATTR_IN.valid) & SET.size) !== 0;
 }
 
 /** `fallocate` has no such flag. The kernel first sends a `setattr` that sets nothing. */

@@ -10,6 +10,7 @@ import { JoinedWrites } from './joined-writes.ts';
 
 const HOLD: MountRequest = {
   kind: 'hold',
+  flush: 'bypass',
   until: 'pace',
   call: 'close',
   reply: Buffer.from('reply'),

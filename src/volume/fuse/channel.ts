@@ -1,7 +1,7 @@
 /**
  * How a node and its mount process talk. Both are of one release. Each volume has two sockets:
  *
- * - On the first, the mount gets a `VolumeStart`, sends requests, and gets the answers to its
+ * - On the first, the mount gets a `MountStart`, sends requests, and gets the answers to its
  *   questions. It blocks, so a node that reads nothing makes file calls wait.
  * - On the second, it gets back each reply that it has asked the node to hold, and `SEND_JOINED`.
  *   It sends its `MountFigures` there.
@@ -12,6 +12,7 @@
 
 import fs from 'node:fs';
 
+import type { VolumeStart } from '../core/protocol.ts';
 import {
   decodeFrame,
   encodeMountRequest,
@@ -48,16 +49,25 @@ export interface MountPlan {
   readonly logsCalls: boolean;
 }
 
+/** The first frame that a mount gets. */
+export interface MountStart extends VolumeStart {
+  /** The name of its `FlushDirectory`. */
+  readonly flushName: string;
+}
+
 /** An empty frame, with which the node asks for the joined writes, because an answer waits. */
 export const SEND_JOINED: Uint8Array = Uint8Array.of(LENGTH_BYTES, 0, 0, 0);
 
-/** The requests that are no messages for the store. */
+/** The requests that no answer waits for. The others count as messages. */
 const UNCOUNTED: ReadonlySet<MountRequest['kind']> = new Set([
   'question',
   'hold',
   'after',
   'path',
   'trace',
+  'unmappable',
+  'mapped',
+  'flushed',
 ]);
 
 /** The argument of a mount process, as JSON. */

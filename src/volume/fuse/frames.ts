@@ -9,13 +9,17 @@ import v8 from 'node:v8';
 import { assert } from '../../base/pure/assert.ts';
 import { CALL_KINDS, type CallKind } from '../core/figures.ts';
 import type { HoldKind } from '../core/holds.ts';
+import type { MappingEvent } from '../core/mappings.ts';
 import type { Message, MetadataChange, StoredInode, StoreRequest } from '../core/protocol.ts';
 import { viewOf } from '../core/sqlite-format.ts';
+import type { FlushedRound } from './flush-directory.ts';
+import type { FlushNeed } from './flush-need.ts';
 
 /** A reply to the kernel, which the node sends back when its hold ends. */
 export interface HeldReply {
   readonly kind: 'hold';
-  readonly until: HoldKind;
+  readonly until: HoldKind | null;
+  readonly flush: FlushNeed;
   readonly call: CallKind;
   readonly reply: Uint8Array;
 }
@@ -36,6 +40,10 @@ export type MountRequest =
   | StoreRequest
   | HeldReply
   | TracedCall
+  | MappingEvent
+  | FlushedRound
+  /** Pages of a mapping were refused with this negative error. The kernel does not try again. */
+  | { readonly kind: 'refused pages'; readonly error: number }
   /** What follows comes from calls on this path. */
   | { readonly kind: 'path'; readonly path: string }
   /** What follows must wait until a majority has `count` messages of another volume. */
@@ -60,8 +68,9 @@ const PATH_BYTES_MAX = 1024;
 const BODY_AT = 8;
 const KIND = { value: 0, bytes: 1, hold: 2, commit: 3, write: 4, path: 5 } as const;
 
-const HOLD = { until: 8, call: 9, reply: 10 };
-const HOLD_KINDS: readonly HoldKind[] = ['majority', 'commit', 'pace'];
+const HOLD = { until: 8, call: 9, flush: 10, reply: 11 };
+const HOLD_KINDS: readonly (HoldKind | null)[] = ['majority', 'commit', 'pace', null];
+const FLUSH_NEEDS: readonly FlushNeed[] = ['none', 'start', 'flush', 'bypass'];
 
 /** Where the fields of a commit are. Its numbers are followed by token, header and data. */
 const COMMIT = { time: 8, count: 16, isLast: 20, tokenBytes: 21, headerBytes: 23, numbers: 24 };
@@ -166,18 +175,20 @@ export class FrameSplitter {
   }
 }
 
-function encodeHold({ until, call, reply }: HeldReply): Buffer {
+function encodeHold({ until, flush, call, reply }: HeldReply): Buffer {
   const frame = Buffer.allocUnsafe(HOLD.reply + reply.length);
   frame.writeUInt8(HOLD_KINDS.indexOf(until), HOLD.until);
   frame.writeUInt8(CALL_KINDS.indexOf(call), HOLD.call);
+  frame.writeUInt8(FLUSH_NEEDS.indexOf(flush), HOLD.flush);
   frame.set(reply, HOLD.reply);
   return labeled(frame, 'hold');
 }
 
 function decodeHold(frame: Buffer): HeldReply {
-  const until = HOLD_KINDS[frame.readUInt8(HOLD.until)] as HoldKind;
+  const until = HOLD_KINDS[frame.readUInt8(HOLD.until)] as HoldKind | null;
+  const flush = FLUSH_NEEDS[frame.readUInt8(HOLD.flush)] as FlushNeed;
   const call = CALL_KINDS[frame.readUInt8(HOLD.call)] as CallKind;
-  return { kind: 'hold', until, call, reply: frame.subarray(HOLD.reply) };
+  return { kind: 'hold', until, flush, call, reply: frame.subarray(HOLD.reply) };
 }
 
 /** A path of the core has a character for each byte. The node reads those as UTF-8, for people. */

@@ -1,23 +1,27 @@
 // Answers the kernel's requests for one volume, one at a time. A reply that must wait for the
 // cluster goes through the node to the main thread, so other calls go on meanwhile.
 
+import { release } from 'node:os';
+
 import { collectGarbage } from '../../base/system/garbage.ts';
 import { workerParent } from '../../base/system/threads.ts';
 import { WritingContainers } from '../../process/writing-containers.ts';
 import type { CallKind } from '../core/figures.ts';
 import { holdOf } from '../core/holds.ts';
-import type { Answers, Message, Question, VolumeStart } from '../core/protocol.ts';
+import type { Answers, Message, Question } from '../core/protocol.ts';
 import { Volume } from '../core/volume.ts';
 import { AwaitedCounts } from './awaited-counts.ts';
 import { type Answered, FuseCalls, isWriteCall } from './calls.ts';
-import { BlockingChannel, type MountedVolume, type MountTask } from './channel.ts';
+import { BlockingChannel, type MountedVolume, type MountStart, type MountTask } from './channel.ts';
 import { readRequest, writeReply } from './device.ts';
 import { DirectReads } from './direct-reads.ts';
 import { ExcludedDirectory } from './excluded-directory.ts';
+import { FlushDirectory } from './flush-directory.ts';
+import { closeLocksOn, flushNeedOf } from './flush-need.ts';
 import { JoinedWrites } from './joined-writes.ts';
-import { BUFFER_BYTES, errorInReply, FuseRequest, type Owner } from './messages.ts';
+import { BUFFER_BYTES, errorInReply, FuseReply, FuseRequest, type Owner } from './messages.ts';
 import { OldBuffers } from './old-buffers.ts';
-import { callKindOf } from './opcodes.ts';
+import { callKindOf, OPCODE } from './opcodes.ts';
 import { ScratchFiles } from './scratch-files.ts';
 import { SharedFigures } from './shared-figures.ts';
 
@@ -54,8 +58,21 @@ const awaitedCounts = plan.holdsAnswers
   : null;
 const scratch = new ScratchFiles(volume.scratch, plan.scratchBytes);
 const excluded = volume.excluded.length === 0 ? null : new ExcludedDirectory(volume, scratch);
-const core = new Volume(channel.receive() as VolumeStart, { scratch, excluded, nowNs });
+const start = channel.receive() as MountStart;
+const core = new Volume(start, { scratch, excluded, nowNs });
 const calls = new FuseCalls(core, soleOwner);
+const { mappings } = calls;
+const closeLocks = closeLocksOn(release());
+const flushDirectory = new FlushDirectory({
+  name: start.flushName,
+  volume: core,
+  mappings,
+  reply: new FuseReply(soleOwner),
+  onRound: (round) => {
+    channel.send(round);
+    channel.flush();
+  },
+});
 const writers = new WritingContainers(volume.scratch);
 const direct = new DirectReads((question) => askNode(question) as Answers['extent']);
 const figures = new SharedFigures(counted);
@@ -70,7 +87,12 @@ let toldPath = '';
 /** The last message of the current call. */
 let lastMessage: Message | null = null;
 
-for (;;) serve(new FuseRequest(readRequest(device, buffer)));
+for (;;) {
+  const request = new FuseRequest(readRequest(device, buffer));
+  const reply = flushDirectory.answer(request);
+  if (reply === null) serve(request);
+  else writeReply(device, reply);
+}
 
 function serve(request: FuseRequest): void {
   const beganAt = plan.logsCalls ? performance.now() : 0;
@@ -78,6 +100,8 @@ function serve(request: FuseRequest): void {
   const answered = drive(request);
   const isUpdate = isWriteCall(request) || answered?.mustWait === true;
   if (isUpdate && channel.messages > messagesBefore) writers.add(request.thread);
+  tellMappings();
+  if (answered !== null) tellRefusedPages(request, answered);
   const isCommit = answered?.mustWait === true && lastMessage?.kind === 'commit';
   const call = isCommit ? 'commit' : callKindOf(request.opcode);
   const isHeld = answered !== null && deliver(request, answered, call);
@@ -112,6 +136,8 @@ function drive(request: FuseRequest): Answered | null {
     }
     awaitedCounts?.beforeMessage(channel);
     direct.onMessage(value);
+    mappings.onMessage(value);
+    tellMappings();
     lastMessage = value;
     hasNewChanges = true;
     if (mayJoin) channel.sendOrJoin(value);
@@ -139,15 +165,31 @@ function deliver(request: FuseRequest, { reply, mustWait }: Answered, call: Call
   awaitedCounts?.publish(channel.messages, waits);
   const until = holdOf(waits, lastMessage);
   const isDurable = !hasNewChanges && Atomics.load(held, 0) === 0;
-  if (until === null || isDurable) {
+  const hasFlusher = flushDirectory.isEntered;
+  const flush = flushNeedOf(request, { until, mappings, hasFlusher, closeLocks });
+  if (flush === 'none' && (until === null || isDurable)) {
     writeReply(device, reply);
     return false;
   }
   if (waits) hasNewChanges = false;
   Atomics.add(held, 0, 1);
   tellPath(request);
-  channel.send({ kind: 'hold', until, call, reply });
+  channel.send({ kind: 'hold', until, flush, call, reply });
   return true;
+}
+
+function tellMappings(): void {
+  if (mappings.events.length === 0) return;
+  for (const event of mappings.events.splice(0)) channel.send(event);
+}
+
+function tellRefusedPages(request: FuseRequest, { reply }: Answered): void {
+  if (request.opcode !== OPCODE.write || isWriteCall(request)) return;
+  const error = errorInReply(reply);
+  if (error === 0 || !mappings.isMappable(request.ino)) return;
+  hasNewChanges = true;
+  tellPath(request);
+  channel.send({ kind: 'refused pages', error });
 }
 
 function tellPath(request: FuseRequest): void {

@@ -11,6 +11,12 @@ export type Owner = Pick<Attributes, 'uid' | 'gid'>;
 /** Holds the largest write or read, with its headers. */
 export const BUFFER_BYTES: number = PIECE_BYTES + PAGE_BYTES;
 
+/** The flags of the reply to an `open`. */
+export const OPENED = { keepCache: 2, cacheDirectory: 8, noFlush: 32 } as const;
+
+/** What the kernel may cache of a reply. */
+type Cached = 'all' | 'name' | 'attributes';
+
 const REQUEST_HEADER_BYTES = 40;
 const REPLY_HEADER_BYTES = 16;
 
@@ -119,15 +125,16 @@ export class FuseReply {
   }
 
   /** Appends `fuse_entry_out`. With null, the kernel remembers that the name is free. */
-  entry(inode: Attributes | null): this {
+  entry(inode: Attributes | null, cached: Cached = 'all'): this {
     this.u64(inode?.ino ?? 0).u64(0);
-    this.u64(VALID_SECONDS).u64(VALID_SECONDS).u64(0);
+    this.u64(cached === 'attributes' ? 0 : VALID_SECONDS);
+    this.u64(cached === 'name' ? 0 : VALID_SECONDS).u64(0);
     return inode === null ? this.zeros(88) : this.#stat(inode);
   }
 
   /** Appends `fuse_attr_out`. */
-  attributes(inode: Attributes): this {
-    return this.u64(VALID_SECONDS).u64(0).#stat(inode);
+  attributes(inode: Attributes, cached: Cached = 'all'): this {
+    return this.u64(cached === 'name' ? 0 : VALID_SECONDS).u64(0).#stat(inode);
   }
 
   /** Returns the reply, which is valid until the next one begins. With an error, it has no body. */

@@ -121,7 +121,7 @@ export class Mount {
 
   /**
    * With `holdsAnswers`, resolves when a majority has the changes of all calls that have returned,
-   * and rejects if they may be lost. Returns null if there is nothing to wait for.
+   * and all stores into mappings. Rejects if they may be lost. Returns null if nothing is pending.
    */
   durable(): Promise<unknown> | null {
     const waits = [...this.#counters]
@@ -154,6 +154,11 @@ export class Mount {
 
   async #connect(stores: readonly VolumeStore[]): Promise<void> {
     this.#stores.push(...stores);
+    // A process in the UTS namespace would count as a part of the application.
+    const namespaces = enterNamespacesOf(this.#child.pid as number, {
+      ...this.#plan,
+      hasOwnUts: false,
+    });
     for (const [index, volume] of this.#plan.volumes.entries()) {
       const store = storeNamed(stores, volume.name);
       const { requests, replies } = descriptorsOf(index);
@@ -163,7 +168,8 @@ export class Mount {
         storeOf: (name) => storeNamed(stores, name),
         requests: this.#socket(requests),
         replies: this.#socket(replies),
-        logger: this.#scope.logger,
+        site: { namespaces, folders: () => [volume.path, ...foldersOf(this.#plan.mark)] },
+        ports: this.#scope,
       });
       if (this.#plan.holdsAnswers) this.#counters.set(relay, new AwaitedCountFile(volume));
       await warnIfOutdated(volume, store, this.#scope.logger);

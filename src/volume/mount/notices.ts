@@ -1,6 +1,5 @@
 import path from 'node:path';
 
-import type { Timer } from '../../base/pure/clock.ts';
 import type { Scope } from '../../base/system/scope.ts';
 import type { Notice } from '../core/protocol.ts';
 import type { UnprotectedFiles } from '../service/unprotected.ts';
@@ -20,17 +19,6 @@ const DAMAGED = {
     'Start any node that is down. Otherwise replace the file from the archive; see: ' +
     'quorlite help volume-files.md',
 };
-
-const MAPPED = {
-  reason: 'it is written through a shared mapping, which the kernel passes on only now and then',
-  remedy:
-    'Let the application call msync or fsync, or run its crash recovery at each start. Do not ' +
-    'exclude the file unless the application rebuilds it at each start; see: ' +
-    'quorlite help volumes.md',
-};
-
-/** The pages of an `msync` or a `close` arrive first, and the call itself within this time. */
-const MAPPED_MS = 10_000;
 
 const WARNINGS = {
   'host name':
@@ -60,8 +48,6 @@ export class VolumeNotices {
   readonly #report: UnprotectedFiles;
   readonly #scope: Scope;
   readonly #missing = new Set<string>();
-  /** The files with unsynced mappings, each with the timer that reports it. */
-  readonly #mapped = new Map<string, Timer>();
   /** The first file of this tenure whose name has the machine's host name. */
   #tiedToHost: string | null = null;
 
@@ -83,10 +69,6 @@ export class VolumeNotices {
     if (subject === 'missing database' || subject === 'damaged') {
       this.#missing.add(file);
       this.#report.add({ path: file, ...(subject === 'damaged' ? DAMAGED : MISSING) });
-    } else if (subject === 'mapped' || subject === 'mapping saved') {
-      this.#forgetMapping(file);
-      const add = (): void => this.#report.add({ path: file, ...MAPPED });
-      if (subject === 'mapped') this.#mapped.set(file, this.#scope.after(MAPPED_MS, add));
     } else logger[subject === 'repaired' ? 'error' : 'warn']?.(WARNINGS[subject], { path: file });
   }
 
@@ -95,11 +77,5 @@ export class VolumeNotices {
     for (const file of this.#missing) this.#report.remove(file);
     this.#missing.clear();
     this.#tiedToHost = null;
-    for (const file of this.#mapped.keys()) this.#forgetMapping(file);
-  }
-
-  #forgetMapping(file: string): void {
-    this.#mapped.get(file)?.cancel();
-    if (this.#mapped.delete(file)) this.#report.remove(file);
   }
 }

@@ -1,12 +1,13 @@
+import { randomUUID } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { getSystemErrorName } from 'node:util';
 
 import { shareReads } from '../../base/net/shared-reads.ts';
-import type { Logger } from '../../base/pure/logger.ts';
 import { checkMemory } from '../../base/system/memory-watch.ts';
+import { Scope, type ScopePorts } from '../../base/system/scope.ts';
 import type { MountFigures } from '../core/figures.ts';
 import type { Question } from '../core/protocol.ts';
-import { SEND_JOINED } from '../fuse/channel.ts';
+import { type MountStart, SEND_JOINED } from '../fuse/channel.ts';
 import {
   decodeFrame,
   encodeMountAnswer,
@@ -16,6 +17,8 @@ import {
   type TracedCall,
 } from '../fuse/frames.ts';
 import type { VolumeStore } from '../store/store.ts';
+import { type FlusherSite, flushFailure } from './mappings/flusher.ts';
+import { MappingFlushes } from './mappings/flushes.ts';
 
 /** What a `MountRelay` connects. */
 export interface MountRelayParts {
@@ -24,13 +27,16 @@ export interface MountRelayParts {
   readonly storeOf: (volume: string) => VolumeStore;
   readonly requests: Socket;
   readonly replies: Socket;
-  readonly logger: Logger;
+  readonly site: Omit<FlusherSite, 'name'>;
+  readonly ports: ScopePorts;
 }
 
 /** Passes a mount's requests to its store. It reads no further while the store's queue is full. */
 export class MountRelay {
   readonly #parts: MountRelayParts;
   readonly #splitter = new FrameSplitter();
+  readonly #flushName = `.quorlite-${randomUUID()}`;
+  readonly #flushes: MappingFlushes;
   /** The frames that are being passed on. It is empty whenever the relay is idle. */
   #frames: Buffer[] = [];
   /** The last message for which the mount was asked. */
@@ -39,7 +45,18 @@ export class MountRelay {
   #lastHeld: Promise<unknown> = Promise.resolve();
 
   constructor(parts: MountRelayParts) {
+    const { store, site } = parts;
+    const scope = new Scope(parts.ports);
+    scope.onStop(() => store.close(scope.signal.reason));
+    store.ended.addEventListener('abort', () => scope.stop(store.ended.reason));
     this.#parts = parts;
+    this.#flushes = new MappingFlushes({
+      store,
+      scope,
+      site: { ...site, name: this.#flushName },
+      isBusy: () => this.#frames.length > 0 || store.hasShipments,
+    });
+    store.flushMappings = () => this.#flushes.flushAll();
   }
 
   /** Starts the store, and lets the mount begin. */
@@ -48,7 +65,7 @@ export class MountRelay {
     const start = await store.start();
     const splitter = new FrameSplitter();
     store.activity.figures = { usage: start.usage, calls: {} };
-    this.#answer(start);
+    this.#answer({ ...start, flushName: this.#flushName } satisfies MountStart);
     replies.on('data', (chunk: Buffer) => {
       for (const frame of splitter.add(chunk))
         store.activity.figures = decodeFrame(frame) as MountFigures;
@@ -57,15 +74,23 @@ export class MountRelay {
     requests.on('data', (chunk: Buffer) => this.#onData(chunk));
   }
 
-  /** Like `DurableCount.reach`, but also asks the mount for writes that it is still joining. */
+  /** Like `DurableCount.reach`, and also covers joined writes and stores into mappings. */
   reach(count: number): Promise<void> | null {
     const { store, replies } = this.#parts;
     if (count > store.durableCount.taken && count > this.#asked) {
       this.#asked = count;
       replies.write(SEND_JOINED);
     }
-    const reached = store.durableCount.reach(count);
+    // A message that is still on its way may make a file mappable.
+    const mayBeMapped = this.#flushes.isNeeded || count > store.durableCount.taken;
+    const reached = mayBeMapped ? this.#reachWithStores(count) : store.durableCount.reach(count);
     return reached && store.activity.timeAnswer(count, reached);
+  }
+
+  async #reachWithStores(count: number): Promise<void> {
+    const { durableCount } = this.#parts.store;
+    const flushed = durableCount.whenTaken(count).then(() => this.#flushes.flush());
+    await Promise.all([durableCount.reach(count), flushed]);
   }
 
   #onData(chunk: Buffer): void {
@@ -78,31 +103,74 @@ export class MountRelay {
   }
 
   async #passFrames(): Promise<void> {
-    const { store, storeOf, requests } = this.#parts;
+    const { requests } = this.#parts;
     // The loop also visits the frames that arrive while it waits.
     for (const frame of this.#frames) {
-      const request = decodeFrame(frame) as MountRequest;
-      if (request.kind === 'hold') this.#hold(request);
-      else if (request.kind === 'path') store.activity.onPath(request.path);
-      else if (request.kind === 'trace') void this.#log(request);
-      else if (request.kind === 'after')
-        await storeOf(request.volume).durableCount.reach(request.count);
-      else if (request.kind === 'question') await this.#ask(request.question);
-      else await store.activity.timeMessage(store.handle(request));
+      const passing = this.#pass(decodeFrame(frame) as MountRequest);
+      if (passing !== undefined) await passing;
     }
     this.#frames = [];
     if (requests.isPaused()) requests.resume();
   }
 
+  #pass(request: MountRequest): Promise<unknown> | void {
+    const { store } = this.#parts;
+    switch (request.kind) {
+      case 'hold':
+        return this.#hold(request);
+      case 'path':
+        return store.activity.onPath(request.path);
+      case 'trace':
+        return void this.#log(request);
+      case 'after':
+        return this.#awaitOther(request);
+      case 'question':
+        return this.#ask(request.question);
+      case 'mappable':
+        this.#flushes.onEvent(request);
+        return store.durableCount.onTaken(null);
+      case 'unmappable':
+      case 'mapped':
+        return this.#flushes.onEvent(request);
+      case 'flushed':
+        return this.#flushes.onRound(request);
+      case 'refused pages':
+        throw flushFailure(
+          `writing ${store.activity.path} has failed with ${getSystemErrorName(request.error)}`,
+        );
+      default:
+        this.#flushes.beforeMessage(request);
+        return store.activity.timeMessage(store.handle(request));
+    }
+  }
+
+  async #awaitOther({ volume, count }: Extract<MountRequest, { kind: 'after' }>): Promise<void> {
+    const other = this.#parts.storeOf(volume);
+    await other.durableCount.whenTaken(count);
+    // The end of the other volume's flush may in turn wait for this volume.
+    other.markMappings('ended');
+    await other.durableCount.reach(count);
+  }
+
   /** If the store fails, the call never returns, and the command is killed. */
-  #hold({ until, call, reply }: HeldReply): void {
+  #hold(held: HeldReply): void {
+    const { call, reply } = held;
     const { store, replies } = this.#parts;
     this.#lastHeld = store.activity
-      .timeCall(call, () => store.holdReply(until))
+      .timeCall(call, () => this.#mayReturn(held))
       .then(
         () => replies.write(reply),
         (error: unknown) => store.close(error),
       );
+  }
+
+  #mayReturn({ until, flush }: HeldReply): Promise<unknown> {
+    const flushes = this.#flushes;
+    const stored = until === null ? Promise.resolve() : this.#parts.store.holdReply(until);
+    if (flush === 'none') return stored;
+    if (flush === 'flush') return Promise.all([stored, flushes.flush()]);
+    flushes.endUpdate();
+    return flush === 'start' ? Promise.all([stored, flushes.start()]) : stored;
   }
 
   async #ask(question: Question): Promise<void> {
@@ -114,12 +182,12 @@ export class MountRelay {
 
   /** Logs a call when it returns. */
   async #log({ call, thread, error, ms, isHeld }: TracedCall): Promise<void> {
-    const { store, logger } = this.#parts;
+    const { store, ports } = this.#parts;
     const fields = { volume: store.name, call, path: store.activity.path, thread };
     const heldAt = performance.now();
     if (isHeld) await this.#lastHeld;
     if (store.ended.aborted) return;
-    logger.info?.('File call', {
+    ports.logger.info?.('File call', {
       ...fields,
       ms: Number((ms + performance.now() - heldAt).toFixed(2)),
       ...(isHeld && { waited: true }),

@@ -169,6 +169,12 @@ export class TenureMount {
     return this.#mount.durable();
   }
 
+  /** What the end of a job waits for: `durable`, and the mappings even without a proxy. */
+  async flush(): Promise<void> {
+    await this.durable();
+    await Promise.all(this.#options.stores.map((store) => store.flushMappings()));
+  }
+
   /** Waits until a majority has all changes so far, or the mount ends. False means a timeout. */
   drain(): Promise<boolean> {
     return this.waitFor(this.#save(), this.#options.plan.isGated ? GATED_DRAIN_MS : DRAIN_MS);

@@ -10,6 +10,7 @@ import { CleanupStack } from '../../base/pure/cleanup-stack.ts';
 import { hasCode, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { isOperational } from '../../base/system/failures.ts';
+import { within } from '../../base/system/waiting.ts';
 import { holdingOf } from '../../cluster/catalog/holdings.ts';
 import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
@@ -61,6 +62,8 @@ export interface PastRequest {
 interface Pause {
   readonly volume: string;
   readonly ms: number;
+  /** Asks for a flush of the mappings instead. Release 0.6 ignores this field. */
+  readonly flushes?: true;
 }
 
 /** A snapshot whose pin still keeps all blobs. */
@@ -84,6 +87,10 @@ const PAUSE_MS = 3000;
 
 const ATTEMPTS_MAX = 10;
 
+/** The active node answers so if a flush takes longer than `FLUSH_MS`, and is asked again. */
+const STILL_FLUSHING = Uint8Array.of(1);
+const FLUSH_MS = 3000;
+
 /** Takes snapshots of volumes, and pauses this node's stores for those of other nodes. */
 export class VolumeSnapshots {
   readonly #parts: VolumeParts;
@@ -105,6 +112,7 @@ export class VolumeSnapshots {
    */
   async take(volume: string, only: VolumePath): Promise<VolumeSnapshot> {
     if (this.#parts.node.isWitness) throw noData(null);
+    await this.flushMappings(volume);
     const lost = new Set<GroupId>();
     const suspected = new Set<GroupId>();
     for (;;) {
@@ -121,15 +129,33 @@ export class VolumeSnapshots {
     }
   }
 
+  /** Resolves when a majority has the stores into the volume's mappings. @throws `unavailable` */
+  async flushMappings(volume: string): Promise<void> {
+    await this.#parts.agent.catchUp(STEP_MS);
+    for (let attempts = 0; attempts < ATTEMPTS_MAX; attempts++) {
+      const answer = await this.#askHolder({ volume, ms: 0, flushes: true });
+      if (answer === null)
+        this.#parts.scope.logger.warn?.(
+          'The active node does not answer, so a copy of its volume may lack the last changes',
+          { volume },
+        );
+      if (answer?.length !== STILL_FLUSHING.length) return;
+    }
+    throw new QuorliteError(
+      'unavailable',
+      `Cannot read the volume ${volume}: its memory-mapped files are not saved yet. Try again`,
+    );
+  }
+
   async #takeSteady(volume: string, part: SnapshotPart): Promise<WideSnapshot> {
     // The first attempt wakes the databases, and is enough for a quiet application.
     let snapshot = await this.#attempt(volume, part);
     for (let attempts = 1; snapshot === null && attempts < ATTEMPTS_MAX; attempts++) {
-      await this.#pause({ volume, ms: PAUSE_MS });
+      await this.#askHolder({ volume, ms: PAUSE_MS });
       try {
         snapshot = await this.#attempt(volume, part);
       } finally {
-        await this.#pause({ volume, ms: 0 });
+        await this.#askHolder({ volume, ms: 0 });
       }
     }
     if (snapshot !== null) return snapshot;
@@ -235,19 +261,25 @@ export class VolumeSnapshots {
     return records.map(([token, { name, id }]) => [token, String(name), id]);
   }
 
-  async #pause(pause: Pause): Promise<void> {
+  /** Returns null if the holder does not answer. It is then about to lose its tenure. */
+  async #askHolder(pause: Pause): Promise<Uint8Array | null> {
     const { agent, node, scope } = this.#parts;
     const holder = holdingOf(agent.catalog, pause.volume).node;
-    if (holder === node.id) await this.#onPause(pause);
-    // A node that does not answer is about to lose its tenure.
-    else if (holder !== null)
-      await this.#peers
-        .ask(holder, pause, { timeoutMs: PAUSE_MS })
-        .catch(scope.tolerate(isOperational));
+    if (holder === null) return NO_BYTES;
+    if (holder === node.id) return await this.#onPause(pause);
+    const timeoutMs = PAUSE_MS + (pause.flushes ? FLUSH_MS : 0);
+    return await this.#peers.ask(holder, pause, { timeoutMs }).catch(scope.tolerate(isOperational));
   }
 
-  async #onPause({ volume, ms }: Pause): Promise<Uint8Array> {
-    await this.#stores.get(volume)?.pause(Math.min(ms, PAUSE_MS));
+  async #onPause({ volume, ms, flushes }: Pause): Promise<Uint8Array> {
+    const store = this.#stores.get(volume);
+    if (store !== undefined && flushes) {
+      // A flush fails only with its tenure, and the volume is then as after a failover.
+      const ended = Promise.allSettled([store.flushMappings()]);
+      const outcome = await within(this.#parts.clock, FLUSH_MS, ended);
+      return outcome === undefined ? STILL_FLUSHING : NO_BYTES;
+    }
+    await store?.pause(Math.min(ms, PAUSE_MS));
     return NO_BYTES;
   }
 }

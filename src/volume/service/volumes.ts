@@ -110,7 +110,7 @@ export class Volumes {
       isMovedIn: async (volume) => typeof (await this.#volumeRow(volume))?.id === 'string',
     });
     this.snapshots = new VolumeSnapshots(parts, this.#stores);
-    this.browser = new VolumeBrowser(parts, undos);
+    this.browser = new VolumeBrowser(parts, undos, (name) => this.snapshots.flushMappings(name));
     this.restores = new VolumeRestores(parts);
     const { attachments, snapshots, restores } = this;
     this.management = new VolumeManagement({ ...parts, attachments, snapshots, restores });

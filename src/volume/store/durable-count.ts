@@ -59,6 +59,15 @@ export class DurableCount<S> {
     return isDurable ? null : this.#wait(count);
   }
 
+  /** Resolves when the store has taken `count` messages, and rejects if it ends first. */
+  whenTaken(count: number): Promise<void> {
+    const taken = Promise.withResolvers<void>();
+    if (this.#ended.aborted) taken.reject(this.#ended.reason);
+    else if (count <= this.#taken) taken.resolve();
+    else this.#awaited.add({ count, taken });
+    return taken.promise;
+  }
+
   #follow({ shipment, done }: PendingShipment<S>): void {
     this.#pending.set(shipment, this.#taken);
     // A shipment that fails stays pending, and `ended` reports the failure.
@@ -70,11 +79,7 @@ export class DurableCount<S> {
 
   async #wait(count: number): Promise<void> {
     this.#ended.throwIfAborted();
-    if (count > this.#taken) {
-      const taken = Promise.withResolvers<void>();
-      this.#awaited.add({ count, taken });
-      await taken.promise;
-    }
+    if (count > this.#taken) await this.whenTaken(count);
     const shipment = this.#lastPendingOf(count);
     if (shipment !== null) await this.#ship(shipment);
   }

@@ -59,6 +59,8 @@ const STATEMENTS_MAX = 800;
 /** Each message takes memory, however few bytes it writes. */
 const MESSAGES_MAX = 65_536;
 
+/** A flush ends its update much sooner, unless it is stuck. */
+const FLUSH = { pauseMs: 2000, totalMs: 2000 };
 const LONG = { pauseMs: 500, totalMs: 2000 };
 const MEDIUM = { pauseMs: 200, totalMs: 1000 };
 const BRIEF = { pauseMs: 50, totalMs: 500 };
@@ -70,6 +72,7 @@ const PATIENCE: Readonly<Record<UpdateKind, Patience>> = {
   patch: { unawaited: MEDIUM, awaited: NONE, folderBytes: METADATA_BYTES_MAX },
   rewrite: { unawaited: LONG, awaited: MEDIUM, folderBytes: METADATA_BYTES_MAX },
   'open-ended': { unawaited: MEDIUM, awaited: BRIEF, folderBytes: METADATA_BYTES_MAX },
+  mappings: { unawaited: FLUSH, awaited: FLUSH, folderBytes: METADATA_BYTES_MAX },
 };
 
 /** An update that has not ended. */

@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 
 import { unreachable } from '../../base/pure/assert.ts';
+import { ROOT_INODE } from '../../base/pure/ids.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
 import { Scope } from '../../base/system/scope.ts';
 import { Serial } from '../../base/system/serial.ts';
@@ -68,6 +69,8 @@ export class VolumeStore {
    * Aborted, with the reason, when the store fails or is closed. No waiting call may return then.
    */
   readonly ended: AbortSignal;
+  /** Resolves when a majority has all earlier stores into mappings. The mount sets it. */
+  flushMappings: () => Promise<void> = () => Promise.resolve();
   readonly #scope: Scope;
   readonly #parts: TenureParts;
   readonly #table: MetadataTable;
@@ -150,6 +153,11 @@ export class VolumeStore {
     return this.#hasCore && !this.ended.aborted;
   }
 
+  /** Whether a transaction is on its way to a majority. */
+  get hasShipments(): boolean {
+    return this.#queue.backlog.transactions > 0;
+  }
+
   get limits(): VolumeStart['limits'] {
     return volumeLimits(this.#parts.agent.catalog.format);
   }
@@ -204,6 +212,12 @@ export class VolumeStore {
     return await this.#queue.room();
   }
 
+  /** Begins, continues or ends the update of the mapped files. That counts as no message. */
+  markMappings(state: 'mappings' | 'ended'): void {
+    this.ended.throwIfAborted();
+    this.#queue.take({ kind: 'update', ino: ROOT_INODE, state, token: null });
+  }
+
   /** See `VolumeQueue.holdReply`. */
   holdReply(until: HoldKind): Promise<void> {
     return this.#queue.holdReply(until);
@@ -214,8 +228,9 @@ export class VolumeStore {
     return this.#queue.durable();
   }
 
-  /** Like `durable`, and also waits until the databases have the names of their files. */
+  /** Like `durable`, and also waits for mappings, and until the databases have their names. */
   async settled(): Promise<void> {
+    await this.flushMappings();
     await this.#queue.drain();
     await this.#tidying.idle;
   }

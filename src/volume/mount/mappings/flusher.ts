@@ -1,0 +1,70 @@
+/**
+ * The process that closes files to flush them; see fuse/flush-directory.ts. A thread cannot do
+ * that: a call on a dead mount waits until the node and the mount's process have ended.
+ *
+ * The flusher has its own session, and neither the mark nor the UTS namespace of the application.
+ * It holds no descriptor of /dev/fuse, and ends with its input. POSIX locks belong to a process,
+ * so its `close` releases none.
+ */
+
+import { spawn } from 'node:child_process';
+import type { Writable } from 'node:stream';
+
+import { QuorliteError } from '../../../base/pure/errors.ts';
+import type { Scope } from '../../../base/system/scope.ts';
+import { SYSTEM_ENVIRONMENT } from '../../../base/system/system-programs.ts';
+import type { InodeNumber } from '../../core/protocol.ts';
+import { END_NAME } from '../../fuse/flush-directory.ts';
+
+/** Where a flusher works. */
+export interface FlusherSite {
+  /** The words that start a program where it sees the mount. */
+  readonly namespaces: readonly string[];
+  /** Returns folders that may show the volume. An attached volume can lose its first one. */
+  readonly folders: () => readonly string[];
+  /** The name of the mount's flush directory. */
+  readonly name: string;
+}
+
+/** Each line is a round. The mount reports which files were closed, so errors are of no use. */
+const SCRIPT = `trap '' TERM HUP INT USR1
+until cd -P "$1/$NAME"; do shift; test $# != 0 || exit; done
+exec 2>/dev/null
+while read -r files; do
+  for file in $files; do command exec 3<"$file" && exec 3<&-; done
+  test -e ${END_NAME} || exit
+done`;
+
+/** The flusher of one volume. It stops its scope if it ends, and ends if the scope stops. */
+export class Flusher {
+  readonly #input: Writable;
+
+  constructor({ namespaces, folders, name }: FlusherSite, scope: Scope) {
+    const [program, ...words] = [...namespaces, '/bin/sh', '-c', SCRIPT, 'quorlite-flusher'];
+    const child = spawn(program, [...words, ...folders()], {
+      cwd: '/',
+      detached: true,
+      env: { ...SYSTEM_ENVIRONMENT, NAME: name },
+      stdio: ['pipe', 'ignore', 'pipe'],
+    });
+    let complaint = '';
+    child.on('error', (error) => scope.stop(flushFailure(error.message)));
+    child.on('close', () => scope.stop(flushFailure(`the flusher has ended${complaint}`)));
+    child.stderr.setEncoding('utf8').once('data', (text: string) => {
+      complaint = `: ${text.trim()}`;
+    });
+    // The exit reports a broken pipe.
+    this.#input = child.stdin.on('error', () => {});
+    scope.onStop(() => child.kill('SIGKILL'));
+  }
+
+  /** Begins a round, whose end the mount reports. */
+  begin(inos: Iterable<InodeNumber>): void {
+    this.#input.write(`${[...inos].join(' ')}\n`);
+  }
+}
+
+/** Returns the error that ends a tenure whose stores may be missing. */
+export function flushFailure(cause: string): QuorliteError {
+  return new QuorliteError('disk', `Cannot save the stores into memory-mapped files: ${cause}`);
+}

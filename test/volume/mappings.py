@@ -1,0 +1,60 @@
+"""Runs the code that each client sends, in the folder `data`, and answers with `result`."""
+
+import ctypes
+import fcntl
+import mmap
+import os
+import socket
+import sqlite3
+import sys
+import traceback
+
+libc = ctypes.CDLL(None)
+libc.mmap.restype = ctypes.c_void_p
+
+
+def create(name):
+    file = os.open(name, os.O_RDWR | os.O_CREAT)
+    os.ftruncate(file, 1)
+    return file
+
+
+def map_without_descriptor(name):
+    """Python's own mappings keep a descriptor. This one is also read-only at first."""
+    file = create(name)
+    address = libc.mmap(None, 1, mmap.PROT_READ, mmap.MAP_SHARED, file, ctypes.c_long(0))
+    os.close(file)
+    assert libc.mprotect(ctypes.c_void_p(address), 1, mmap.PROT_READ | mmap.PROT_WRITE) == 0
+    return (ctypes.c_char * 1).from_address(address)
+
+
+def is_locked(file):
+    """Whether another process is refused the file's lock."""
+    if os.fork() == 0:
+        os._exit(libc.lockf(file, os.F_TEST, ctypes.c_long(0)) != 0)
+    return os.wait()[1] != 0
+
+
+def dirty_kb():
+    """How much of this process's mappings on the volume the kernel has not written."""
+    total = 0
+    for words in map(str.split, open('/proc/self/smaps')):
+        if not words[0].endswith(':'):
+            counts = words[-1].startswith(os.getcwd()) and not words[-1].endswith('-shm')
+        elif counts and words[0] in ('Private_Dirty:', 'Shared_Dirty:'):
+            total += int(words[1])
+    return total
+
+
+os.chdir('data')
+server = socket.create_server(('127.0.0.1', int(sys.argv[1])))
+while True:
+    with server.accept()[0] as client:
+        result = 'done'
+        try:
+            exec(client.makefile().read())
+            client.sendall(str(result).encode())
+        except ConnectionError:
+            pass
+        except Exception:
+            client.sendall(traceback.format_exc().encode())
