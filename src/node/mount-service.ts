@@ -28,8 +28,8 @@ export async function startMounts(
 ): Promise<MountService> {
   const scope = new Scope({ clock, logger });
   const prefix = attachedPrefixOf(directory);
-  // No proxy stands before an attached volume.
-  const calls = { holdsAnswers: false, isGated: false, logsCalls: logsFileCalls };
+  // A user with a proxy may join any mount, so each counts what answers must wait for.
+  const calls = { holdsAnswers: true, isGated: false, logsCalls: logsFileCalls };
   let loaded: Promise<LocalMounts> | null = null;
   const load = async (): Promise<LocalMounts> => {
     const { LocalMounts } = await import('../volume/attach/local-mounts.ts');

@@ -283,7 +283,7 @@ test('a restore takes back one application, and the others go on', async () => {
 
   const body = JSON.stringify({ volumes: ['data', 'shop'], at });
   const both = await fetch(`${machines.url(0)}/volumes/restore`, { method: 'POST', body });
-  assert.match(await both.text(), /Name one volume/);
+  assert.match(await both.text(), /"volume":"data".*"volume":"shop"/);
 });
 
 test('the printed undo takes back the volume that was named', async () => {

@@ -21,23 +21,69 @@ export const ATTACH_BUGS: Readonly<Record<string, Bug>> = {
     edits: [
       [
         ATTACHMENTS,
-        'await this.#awaitVacancy(request, holder);',
-        'if ((await this.#parts.watch.claimsOf(holder)).length === 0) return tenure;' +
-          'await this.#awaitVacancy(request, holder);',
+        'await this.#awaitVacancy(request, volume, holder);',
+        'if ((await this.#parts.watch.claimsOf(holder)).length === 0) ' +
+          'return seen.set(volume, tenure);' +
+          'await this.#awaitVacancy(request, volume, holder);',
       ],
     ],
   },
   'attach: a claim ignores the terms since its node looked': {
     story: 'attach/refusals',
-    edits: [['cluster/catalog/volume-tenures.ts', '} = ?3`', '} >= ?3`']],
+    edits: [['cluster/catalog/volume-tenures.ts', '} = seen.value', '} >= seen.value']],
+  },
+  'attach: sets: a request holds one volume while it waits for the next': {
+    story: 'attach/sets/moves',
+    edits: [
+      [
+        ATTACHMENTS,
+        'await this.#awaitVacancy(request, volume, holder);',
+        'const part = seen.size > 0 ? await this.attachAll([...seen.keys()], request) : null;' +
+          'await this.#awaitVacancy(request, volume, holder); await part?.release();',
+      ],
+    ],
+  },
+  'attach: sets: one unchanged volume is enough for a claim': {
+    story: 'attach/sets/moves',
+    edits: [['cluster/catalog/volume-tenures.ts', 'SELECT min(', 'SELECT max(']],
+  },
+  'attach: sets: only the first volume gets new headers': {
+    story: 'attach/sets/moves',
+    edits: [[TENURES, 'IN (SELECT value FROM json_each(${volumes}))', '= ?1']],
+  },
+  'attach: sets: only the first volume is given up': {
+    story: 'attach/sets/moves',
+    edits: [[HELD, 'subjects.flatMap(', 'subjects.slice(0, 1).flatMap(']],
+  },
+  'attach: sets: a volume outlasts the loss of another': {
+    story: 'attach/sets/restores',
+    edits: [[ATTACHMENTS, 'scope.onStop(() => store.close(scope.signal.reason));', '']],
+  },
+  'attach: sets: a restore takes only the last volume': {
+    story: 'attach/sets/restores',
+    edits: [
+      [
+        'volume/past/restore-attempt.ts',
+        'of this.#plan.targets)',
+        'of this.#plan.targets.slice(-1))',
+      ],
+    ],
+  },
+  'attach: sets: restores of one volume overlap': {
+    story: 'attach/sets/restores',
+    edits: [['volume/past/restore-rows.ts', 'OR ${SHARES_VOLUME}', '']],
+  },
+  'attach: sets: no request waits for a creation': {
+    story: 'attach/sets/unfinished',
+    edits: [[REFUSALS, 'new VolumeUnfinished(', 'new QuorliteError(']],
   },
   'attach: each volume counts its own terms': {
     story: 'attach/passing',
     edits: [
       [
         TENURES,
-        'volume_terms SELECT ?1, ${NEWEST}',
-        "volume_terms SELECT ?1, ${tenureOf('?1')} + 1",
+        'volume_terms SELECT value, ${NEWEST}',
+        "volume_terms SELECT value, ${tenureOf('?1')} + 1",
       ],
     ],
   },
@@ -59,7 +105,7 @@ export const ATTACH_BUGS: Readonly<Record<string, Bug>> = {
   },
   'attach: a caller that has gone keeps the volume': {
     story: 'attach/abandoned',
-    edits: [[ATTACHMENTS, 'if (attachment === null) claim.scope.stop();', '']],
+    edits: [[ATTACHMENTS, 'claim.scope.stop();', '']],
   },
   'attach: a restarted node keeps its volumes': {
     story: 'attach/abandoned',
@@ -114,11 +160,7 @@ export const ATTACH_BUGS: Readonly<Record<string, Bug>> = {
   'attach: a term waits for the headers of other volumes': {
     story: 'attach/neighbors',
     edits: [
-      [
-        'cluster/control/tenure.ts',
-        'fencedBy(catalog, this.subject)',
-        '[...catalog.fenced.values()]',
-      ],
+      ['cluster/control/tenure.ts', 'fencedBy(catalog, subject)', '[...catalog.fenced.values()]'],
     ],
   },
   'attach: a restore ends the term of run': {

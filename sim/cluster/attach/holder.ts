@@ -5,7 +5,10 @@ import { Serial } from '../../../src/base/system/serial.ts';
 import { sleep, whenAborted } from '../../../src/base/system/waiting.ts';
 import type { AssembledNode } from '../../../src/node/assemble.ts';
 import type { VolumeLimits } from '../../../src/volume/core/protocol.ts';
-import type { Attachment } from '../../../src/volume/service/tenures/attachments.ts';
+import type {
+  AttachedVolume,
+  Attachment,
+} from '../../../src/volume/service/tenures/attachments.ts';
 import { Programs } from '../../volume/programs.ts';
 import type { Recording } from '../../volume/recording.ts';
 import { insertOf } from '../../volume/sqlite-program.ts';
@@ -14,7 +17,13 @@ import type { World } from '../world.ts';
 import type { AttachModel, Held } from './model.ts';
 
 /** What a holder runs on. */
-export interface HolderParts extends Pick<Attachment, 'store' | 'tenure' | 'release'> {
+export interface HolderParts extends Pick<
+  Attachment & AttachedVolume,
+  'store' | 'tenure' | 'release'
+> {
+  readonly together: readonly string[];
+  /** Whether `release` was called for any of those volumes. */
+  readonly isReleased: () => boolean;
   readonly world: World;
   readonly model: AttachModel;
   readonly machine: Machine;
@@ -33,6 +42,8 @@ const CALL_MS = 150_000;
  */
 export class Holder implements Held {
   readonly volume: string;
+  readonly together: readonly string[];
+  readonly metadata: number;
   readonly tenure: number;
   readonly machine: Machine;
   /** How many calls have got `ENOSPC`. */
@@ -42,12 +53,13 @@ export class Holder implements Held {
   readonly #parts: HolderParts;
   readonly #calls = new Serial();
   #programs: Programs | null = null;
-  #isReleased = false;
 
   constructor(parts: HolderParts) {
     const { store } = parts;
     this.#parts = parts;
     this.volume = store.name;
+    this.together = parts.together;
+    this.metadata = store.metadata.id;
     this.tenure = parts.tenure;
     this.machine = parts.machine;
     parts.world.note(this.machine.id, `holds ${this.volume} in term ${this.tenure}`);
@@ -76,7 +88,6 @@ export class Holder implements Held {
 
   /** Call it inside the process. */
   close(): Promise<void> {
-    this.#isReleased = true;
     return this.#parts.release();
   }
 
@@ -144,7 +155,8 @@ export class Holder implements Held {
     const { world, model } = this.#parts;
     world.note(this.machine.id, `ends term ${this.tenure}: ${messageOf(reason)}`);
     this.#checkEnding(reason);
-    if (!this.#isReleased) model.onTaken(this, messageOf(reason));
+    model.onEnded(this);
+    if (!this.#parts.isReleased()) model.onTaken(this, messageOf(reason));
   }
 
   #checkEnding(reason: unknown): void {

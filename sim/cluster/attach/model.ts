@@ -3,10 +3,12 @@
  *
  * - Each holder finds all that earlier ones were promised, and those are promised nothing more.
  * - No two holders have one tenure, and a later request gets a later tenure.
- * - Only a fault, or a force or a restore of its own volume, takes a volume from its holder.
+ * - Only a fault, or a force or a restore of one of its volumes, takes a volume from its holder.
  * - A holder that has a successor stops within its cut-off.
+ * - The volumes of one request end together, and no request finds only a part of a restore.
  */
 
+import { must } from '../../../src/base/pure/assert.ts';
 import { sleep } from '../../../src/base/system/waiting.ts';
 import type { Machine } from '../machine.ts';
 import type { World } from '../world.ts';
@@ -27,6 +29,10 @@ const NEWS_MS = 500;
 /** What the model knows of a holder. */
 export interface Held {
   readonly volume: string;
+  /** All volumes of its request. */
+  readonly together: readonly string[];
+  /** The group of its metadata, which a restore replaces. */
+  readonly metadata: number;
   readonly tenure: number;
   readonly machine: Machine;
   /** Whether its process runs, and would answer a file call. */
@@ -41,8 +47,10 @@ export class AttachModel {
   readonly limited: Set<string> = new Set();
   readonly #world: World;
   readonly #contents = new Map<string, VolumeContents>();
-  readonly #holders = new Map<number, Held>();
-  readonly #takings: { readonly volume: string; endedMs: number }[] = [];
+  readonly #holders = new Map<number, readonly Held[]>();
+  /** The metadata of each volume before the restore that is under way. */
+  readonly #beforeRestore = new Map<string, number>();
+  readonly #takings: { readonly volumes: readonly string[]; endedMs: number }[] = [];
 
   constructor(world: World) {
     this.#world = world;
@@ -64,34 +72,61 @@ export class AttachModel {
     return contents;
   }
 
-  /** Lets a volume be taken from its holder, until the result is disposed. */
-  allowTaking(volume: string): Disposable {
-    const taking = { volume, endedMs: Infinity };
+  /** Lets volumes be taken from their holders, until the result is disposed. */
+  allowTaking(...volumes: readonly string[]): Disposable {
+    const taking = { volumes, endedMs: Infinity };
     this.#takings.push(taking);
     return { [Symbol.dispose]: () => (taking.endedMs = this.#world.now) };
   }
 
-  /** A node has got a volume, for which it has asked when `newestTenure` was `after`. */
-  onHeld(holder: Held, after: number): void {
-    const { volume, tenure } = holder;
+  /** Like `allowTaking`. A holder must have read the result of the restore before. */
+  expectRestore(volumes: readonly string[]): Disposable {
+    const taking = this.allowTaking(...volumes);
+    for (const { volume, metadata } of [...this.#holders.values()].flat())
+      if (volumes.includes(volume))
+        this.#beforeRestore.set(volume, Math.max(metadata, this.#beforeRestore.get(volume) ?? 0));
+    return {
+      [Symbol.dispose]: () => {
+        taking[Symbol.dispose]();
+        this.#beforeRestore.clear();
+      },
+    };
+  }
+
+  /** A node has got volumes, for which it has asked when `newestTenure` was `after`. */
+  onHeld(holders: readonly Held[], after: number): void {
+    const { together, tenure } = must(holders[0], () => 'A request has no volume');
+    const names = together.join(', ');
     if (tenure <= after || this.#holders.has(tenure))
-      this.#world.violate('holders', `${volume} got the term ${tenure}, which is not new`);
-    for (const other of this.#holders.values()) {
-      if (other.volume !== volume || !other.isLive) continue;
+      this.#world.violate('holders', `${names} got the term ${tenure}, which is not new`);
+    const areRestored = holders
+      .filter(({ volume }) => this.#beforeRestore.has(volume))
+      .map(({ volume, metadata }) => this.#beforeRestore.get(volume) !== metadata);
+    if (new Set(areRestored).size > 1)
+      this.#world.violate('holders', `only some of ${names} are restored`);
+    for (const other of [...this.#holders.values()].flat()) {
+      const holder = holders.find(({ volume }) => volume === other.volume);
+      if (holder === undefined || !other.isLive) continue;
       const earlier = other.tenure < tenure ? other : holder;
       this.onTaken(earlier, 'it has a successor');
       this.#expectStop(earlier);
     }
-    this.#holders.set(tenure, holder);
+    this.#holders.set(tenure, holders);
+  }
+
+  /** A holder's store has ended, for any reason. */
+  onEnded({ volume, tenure }: Held): void {
+    const left = this.#holders.get(tenure)?.find(({ isLive }) => isLive);
+    if (left !== undefined) this.#world.violate('holders', `${left.volume} outlasts ${volume}`);
   }
 
   /** A holder has lost its volume against its will. */
-  onTaken({ volume, machine }: Held, reason: string): void {
+  onTaken({ volume, together, machine }: Held, reason: string): void {
     const world = this.#world;
     world.count('attach: taken');
     if (this.isTroubled && !this.sparesHolders) return;
-    if (this.#takings.some((one) => one.volume === volume && world.now < one.endedMs + NEWS_MS))
-      return;
+    const takings = this.#takings.filter(({ endedMs }) => world.now < endedMs + NEWS_MS);
+    if (takings.some(({ volumes }) => volumes.some((one) => together.includes(one)))) return;
     world.violate('holders', `${machine.id} lives, and has lost ${volume}: ${reason}`);
   }
 

@@ -27,7 +27,7 @@ export async function holdWithoutVote(scene: AttachScene): Promise<void> {
     await outage;
     await scene.pause(3000);
     await fork(scene, volume, `${volume}2`);
-    await restore(scene, volume, () => scene.expectCommit(holder));
+    await restore(scene, [volume], () => scene.expectCommit(holder));
     await dropAndUndo(scene, volume);
   }
   await checkAtRest(scene.cluster);

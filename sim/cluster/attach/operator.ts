@@ -1,4 +1,4 @@
-/** What an operator does to one volume. After each act, a new holder compares all its files. */
+/** What an operator does to volumes. After each act, a new holder compares all their files. */
 
 import { CONSEQUENCES, knownCode } from '../../../src/base/pure/error-table.ts';
 import { timeText } from '../../../src/database/history/moment.ts';
@@ -9,23 +9,25 @@ import type { AttachScene } from './scene.ts';
 /** The time of a restore lies this far inside the time in which its files were observed. */
 const MARGIN_MS = 50;
 
-/** Takes a volume back to the time before `meanwhile`. */
+/** Takes volumes back to the time before `meanwhile`. */
 export async function restore(
   scene: AttachScene,
-  volume: string,
+  volumes: readonly string[],
   meanwhile: () => Promise<unknown>,
-): Promise<void> {
+): Promise<Answer<Awaited<ReturnType<Volumes['restores']['restore']>>>> {
   const { world, model } = scene;
-  const observed = model.contentsOf(volume).observe();
+  const observed = new Map(volumes.map((volume) => [volume, model.contentsOf(volume).observe()]));
   await world.sleep(2 * MARGIN_MS);
-  observed[Symbol.dispose]();
+  for (const one of observed.values()) one[Symbol.dispose]();
   const at = timeText(world.clock.calendar() - MARGIN_MS);
   await meanwhile();
-  model.contentsOf(volume).expect(observed.folders);
-  const request = { token: `${volume} ${at}`, volumes: [volume], at, isForced: false };
-  using _taking = model.allowTaking(volume);
-  await order(scene, `restore ${volume}`, ({ restores }) => restores.restore(request));
-  await reread(scene, volume);
+  for (const [volume, { folders }] of observed) model.contentsOf(volume).expect(folders);
+  const names = volumes.join(', ');
+  const request = { token: `${names} ${at}`, volumes, at, isForced: false };
+  using _restore = model.expectRestore(volumes);
+  const answer = await order(scene, `restore ${names}`, (all) => all.restores.restore(request));
+  await reread(scene, ...volumes);
+  return answer;
 }
 
 /** Drops a volume unless it is in use, and brings it back. */
@@ -71,14 +73,14 @@ export async function fill(
   await order(scene, `unlimit ${volume}`, (all) => all.management.set(volume, { maxBytes: null }));
 }
 
-/** Waits until a tenure that begins from now on has read a volume. */
-export async function reread(scene: AttachScene, volume: string): Promise<void> {
-  await scene.expectSoon(`no node can read ${volume}`, async () => {
-    const answer = await scene.attach(scene.draw.pick(scene.hosts), volume, { wait: true });
+/** Waits until a tenure that begins from now on has read the volumes. */
+export async function reread(scene: AttachScene, ...volumes: readonly string[]): Promise<void> {
+  await scene.expectSoon(`no node can read ${volumes.join(', ')}`, async () => {
+    const answer = await scene.attachAll(scene.draw.pick(scene.hosts), volumes, { wait: true });
     if (answer.kind !== 'done') return false;
-    const hasRead = await answer.value.read();
-    await answer.value.release();
-    return hasRead;
+    const haveRead = await Promise.all(answer.value.map((holder) => holder.read()));
+    await answer.value[0]?.release();
+    return haveRead.every(Boolean);
   });
 }
 

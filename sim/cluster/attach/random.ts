@@ -56,8 +56,8 @@ async function call(scene: AttachScene, volume: string, draw: Draw): Promise<voi
   }
 }
 
-/** The release may come in the middle of a call. */
-async function use({ world }: AttachScene, holder: Holder, draw: Draw): Promise<void> {
+/** Works until the tenure ends. The release may come in the middle of a call. */
+export async function use({ world }: AttachScene, holder: Holder, draw: Draw): Promise<void> {
   world.clock.after(draw.below(draw.pick([100, 3000, 10_000])), () => void holder.release());
   while (await holder.step()) {
     if (draw.percent(30)) world.onLocked(holder.machine.number);
@@ -78,7 +78,7 @@ async function operate(scene: AttachScene): Promise<void> {
     const volume = draw.pick(VOLUMES);
     await pause();
     await draw.pick([
-      () => restore(scene, volume, pause),
+      () => restore(scene, [volume], pause),
       () => fill(scene, volume, pause),
       () => fork(scene, volume, `copy${count}`),
       () => create(scene, `new${count}`),

@@ -80,15 +80,27 @@ export class AttachScene extends ScriptSteps implements Disposable {
   }
 
   async attach(machine: Machine, volume: string, wish: Wish = {}): Promise<Answer<Holder>> {
+    const answer = await this.attachAll(machine, [volume], wish);
+    if (answer.kind !== 'done') return answer;
+    return { ...answer, value: must(answer.value[0], () => `${volume} has no holder`) };
+  }
+
+  async attachAll(
+    machine: Machine,
+    volumes: readonly string[],
+    wish: Wish = {},
+  ): Promise<Answer<Holder[]>> {
     const after = this.model.newestTenure;
-    using _taking = wish.force === true ? this.model.allowTaking(volume) : null;
-    const what = `attach ${volume} ${JSON.stringify(wish)}`;
+    using _taking = wish.force === true ? this.model.allowTaking(...volumes) : null;
+    const what = `attach ${volumes.join(', ')} ${JSON.stringify(wish)}`;
     const answer = await this.ask(machine, what, async ({ attachments }, node) => {
       const caller = new AbortController();
       const leave = (): void => caller.abort(new QuorliteError('timeout', 'the caller has gone'));
       node.clock.after(wish.patienceMs ?? SOON_MS, leave);
       const options = { ...wish, signal: caller.signal, cutOffMs: this.#cutOffMs };
-      return this.#add({ ...(await attachments.attach(volume, options)), machine, node }, after);
+      const attachment = await attachments.attachAll(volumes, options);
+      const stores = attachment.volumes.map(({ store }) => store);
+      return this.#add(stores, { ...attachment, machine, node }, after);
     });
     this.world.count(`attach: ${answer.kind === 'refused' ? answer.code : answer.kind}`);
     return answer;
@@ -152,11 +164,23 @@ export class AttachScene extends ScriptSteps implements Disposable {
     return this.world.plan.electionTimeoutMs === undefined ? CUT_OFF_MS : null;
   }
 
-  #add(parts: Omit<HolderParts, 'world' | 'model'>, after: number): Holder {
-    const holder = new Holder({ ...parts, world: this.world, model: this.model });
-    this.model.onHeld(holder, after);
-    this.#holders.push(holder);
-    return holder;
+  #add(
+    stores: readonly VolumeStore[],
+    parts: Pick<HolderParts, 'tenure' | 'release' | 'machine' | 'node'>,
+    after: number,
+  ): Holder[] {
+    const { world, model } = this;
+    let isReleased = false;
+    const release = (): Promise<void> => {
+      isReleased = true;
+      return parts.release();
+    };
+    const together = stores.map(({ name }) => name);
+    const shared = { ...parts, world, model, together, release, isReleased: () => isReleased };
+    const holders = stores.map((store) => new Holder({ ...shared, store }));
+    model.onHeld(holders, after);
+    this.#holders.push(...holders);
+    return holders;
   }
 
   async #supervise(machine: Machine): Promise<void> {
@@ -174,7 +198,7 @@ export class AttachScene extends ScriptSteps implements Disposable {
     const start: Supervision['start'] = ({ number: tenure }) => {
       const store = must(stores[0], () => 'The volume is not open');
       const release = (): Promise<void> => Promise.resolve(store.close());
-      this.#add({ store, tenure, release, machine, node }, 0);
+      this.#add([store], { tenure, release, machine, node }, 0);
       const exited = whenAborted(store.ended).then(() => null);
       return Promise.resolve({ exited, stop: () => store.close() });
     };

@@ -180,9 +180,9 @@ export async function spareNeighbors(scene: AttachScene): Promise<void> {
     await scene.expectCommit(...neighbors);
   });
   await fork(scene, 'shop', 'trial');
-  await restore(scene, 'shop', () => scene.expectCommit(holder));
+  await restore(scene, ['shop'], () => scene.expectCommit(holder));
   // This restore keeps the database, and so must shut the holder out.
-  await restore(scene, 'shop', () => scene.attach(machine, 'shop'));
+  await restore(scene, ['shop'], () => scene.attach(machine, 'shop'));
   await dropAndUndo(scene, 'shop');
   await scene.expectCommit(...neighbors);
 

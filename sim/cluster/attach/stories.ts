@@ -24,6 +24,7 @@ import {
   spareNeighbors,
   upgrade,
 } from './scripts.ts';
+import { awaitCreation, competeForSets, moveTogether, restoreTogether } from './sets.ts';
 import { pauseHolders, pauseLeader, replaceHolders, resetConnections } from './silences.ts';
 
 const SCRIPTED: Partial<Plan> = {
@@ -41,6 +42,10 @@ export const ATTACH_STORIES: readonly Story[] = [
   { ...storyOf('attach', compete, busy, underFaults), weight: 40 },
   { ...storyOf('attach/run', compete, busy, underFaults, WITH_RUN), weight: 25 },
   { ...storyOf('attach/calm', compete, busy, WITH_RUN), weight: 10 },
+  { ...storyOf('attach/sets', competeForSets, busy, underFaults), weight: 25 },
+  storyOf('attach/sets/moves', moveTogether),
+  storyOf('attach/sets/restores', restoreTogether),
+  storyOf('attach/sets/unfinished', awaitCreation),
   storyOf('attach/refusals', refuse),
   storyOf('attach/abandoned', abandon),
   storyOf(

@@ -141,7 +141,7 @@ export class Supervisor {
     this.#held = new HeldTenure(
       { ...parts, watch },
       {
-        subject: APPLICATION,
+        subjects: [APPLICATION],
         cutOffMs: options.runsEverywhere ? Infinity : options.cutOffMs,
         isDiskHanging: () => parts.successors.canTakeOver && parts.node.opened.disks.hangs,
         onHangingDisk: 'resign',

@@ -32,6 +32,16 @@ export function holdingOfSubject(
   return volumeTenures.get(subject) ?? NEVER_HELD;
 }
 
+/** Returns the other volumes of a volume's latest tenure, unless they have had a later one. */
+export function volumesHeldWith(catalog: Catalog, volume: string): string[] {
+  const { subject, term: tenure } = holdingOf(catalog, volume);
+  const all =
+    subject === APPLICATION
+      ? inVolumesOfApplication(catalog).flatMap((record) => volumeOf(record) ?? [])
+      : [...catalog.volumeTenures].filter(([, { term }]) => term === tenure).map(([name]) => name);
+  return [...new Set(all)].filter((name) => name !== volume);
+}
+
 /** Returns the fenced databases that follow the tenures of a subject. */
 export function fencedBy(catalog: Catalog, subject: TenureSubject): DatabaseRecord[] {
   const { term: tenure } = holdingOfSubject(catalog, subject);

@@ -3,14 +3,17 @@ import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 
 import { claim } from './application-transitions.ts';
-import { resign, skipTenure, TENURE_TABLES, vacate } from './tenures.ts';
+import { holdsMetadata, resign, skipTenure, TENURE_TABLES, vacate } from './tenures.ts';
 import { create, schemaOf, UPGRADE } from './transitions.ts';
-import { claimVolume, passVolume } from './volume-tenures.ts';
+import { claimVolumes, passVolume } from './volume-tenures.ts';
 
 const START = {
   orders: { revision: 0, isStopped: false, target: null, version: null },
   version: null,
 };
+
+const claimAll = (seen, node) => claimVolumes(new Map(Object.entries(seen)), node);
+const claimVolume = (volume, node, seen) => claimAll({ [volume]: seen }, node);
 
 function openCatalog(t) {
   const db = new DatabaseSync(':memory:');
@@ -39,7 +42,7 @@ test('the late changes of a term leave the next one alone', (t) => {
   assert.deepEqual(rows(), [['shop', 2, 'a']]);
 });
 
-test('claimVolume() counts on from the terms of release 0.5 and of dropped volumes', (t) => {
+test('claimVolumes() counts on from the terms of release 0.5 and of dropped volumes', (t) => {
   const { db, run, add, rows } = openCatalog(t);
   db.exec('UPDATE active_copy SET term = 7');
   run(claimVolume('shop', 'a', 0));
@@ -61,4 +64,30 @@ test('passVolume() does nothing if a holder or the application has come first', 
   assert.deepEqual(run(claimVolume('shop', 'a', 3)), []);
   assert.equal(run(claim(2, 'c', START))[0].term, 4);
   assert.deepEqual(rows(), []);
+});
+
+test('claimVolumes() takes all volumes or none, and vacate() frees them together', (t) => {
+  const { run, add, rows } = openCatalog(t);
+  add('wiki');
+  run(claimVolume('wiki', 'a', 0));
+  assert.deepEqual(run(claimAll({ shop: 0, wiki: 0 }, 'b')), []);
+  assert.deepEqual(run(claimAll({ shop: 0, missing: 0 }, 'b')), []);
+  assert.deepEqual(rows().map(String), ['wiki,1,a']);
+  run(claimAll({ wiki: 1, shop: 0 }, 'b'));
+  assert.deepEqual(rows().map(String), ['shop,2,b', 'wiki,2,b']);
+  run(vacate({ subject: 'shop', number: 2 }));
+  assert.deepEqual(rows().map(String), ['shop,2,', 'wiki,2,']);
+});
+
+test('holdsMetadata() is false for a taken volume, while another still has the tenure', (t) => {
+  const { run, add } = openCatalog(t);
+  const holds = (volume) => {
+    const [{ id }] = run([
+      ['SELECT id FROM databases WHERE name = ?', `quorlite-volume-${volume}`],
+    ]);
+    return run([[`SELECT 1 WHERE ${holdsMetadata({ tenure: 1, metadata: id })}`]]).length > 0;
+  };
+  add('wiki');
+  run([...claimAll({ shop: 0, wiki: 0 }, 'a'), ...claimVolume('shop', 'b', 1)]);
+  assert.deepEqual([holds('shop'), holds('wiki')], [false, true]);
 });

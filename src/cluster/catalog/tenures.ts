@@ -2,6 +2,7 @@
  * What the tenures of the application and of attached volumes share in the catalog.
  *
  * - All tenures come from one counter, so no database sees a number twice.
+ * - Volumes that are claimed together have the same tenure. A later one may take only some of them.
  * - A fenced database follows the row of its volume in `volume_terms`, or else `active_copy`.
  *   A transaction that changes the tenure of a database also raises the revision of its header.
  * - Each change checks its own conditions, so it does no harm if it is repeated or delayed.
@@ -73,6 +74,8 @@ const LOST_TENURES_MAX = 100_000;
 /** A tenure that is to begin. */
 export interface NextTenure {
   readonly subject: TenureSubject;
+  /** Further volumes that get the same tenure. */
+  readonly others?: readonly string[];
   /** With null, the tenure only makes the headers refuse the one before. */
   readonly node: NodeId | null;
   /** An SQL condition and its values, which are ?3 and up. ?1 is the subject, and ?2 the node. */
@@ -82,17 +85,17 @@ export interface NextTenure {
 /** Begins a tenure if its condition holds, and then returns a row with its number as `term`. */
 export function beginTenure({
   subject,
+  others = [],
   node,
   condition: [holds, ...values],
 }: NextTenure): Change[] {
-  // Each statement must have both parameters.
-  const when = `?2 IS ?2 AND (${holds})`;
+  const all = [subject, node, ...values, JSON.stringify([subject, ...others])];
+  const subjects = `?${all.length}`;
+  // Each statement must have all parameters.
+  const when = `?1 IS ?1 AND ?2 IS ?2 AND ${subjects} NOT NULL AND (${holds})`;
   const draw = `UPDATE term_counter SET newest = ${NEWEST} + 1 WHERE ${when}`;
-  const steps = subject === APPLICATION ? applicationSteps(when) : volumeSteps(when);
-  return [
-    ...TENURE_TABLES,
-    ...[draw, ...steps].map((sql): Change => [sql, subject, node, ...values]),
-  ];
+  const steps = subject === APPLICATION ? applicationSteps(when) : volumeSteps(when, subjects);
+  return [...TENURE_TABLES, ...[draw, ...steps].map((sql): Change => [sql, ...all])];
 }
 
 /** Makes the headers of a subject refuse all tenures up to `number`, unless they do already. */
@@ -149,8 +152,9 @@ export function tenureOf(subject: string): string {
  * within a tenure.
  */
 export function holdsMetadata({ tenure, metadata }: MetadataHolder): string {
-  return `${tenure} IN (SELECT term FROM active_copy UNION ALL SELECT term FROM volume_terms)
-    AND EXISTS (SELECT 1 FROM databases WHERE id = ${metadata} AND NOT sealed)`;
+  const ofVolume = `(SELECT term FROM volume_terms WHERE volume = held.settings ->> 'volume')`;
+  return `EXISTS (SELECT 1 FROM databases AS held WHERE id = ${metadata} AND NOT sealed
+    AND ${tenure} = ifnull(${ofVolume}, (SELECT term FROM active_copy)))`;
 }
 
 /** Returns the SQL condition that a volume exists, and is marked as attached. */
@@ -169,11 +173,12 @@ function applicationSteps(when: string): string[] {
 }
 
 /** The rows of dropped volumes go when no header follows them any more. */
-function volumeSteps(when: string): string[] {
+function volumeSteps(when: string, volumes: string): string[] {
   return [
     `DELETE FROM volume_terms WHERE ${when} AND NOT ${isAttached('volume')}
       AND volume NOT IN (SELECT ${VOLUME} FROM databases)`,
-    `${NEW_HEADERS} AND ${when} AND ${VOLUME} = ?1`,
-    `REPLACE INTO volume_terms SELECT ?1, ${NEWEST}, ?2, 0 WHERE ${when} RETURNING term`,
+    `${NEW_HEADERS} AND ${when} AND ${VOLUME} IN (SELECT value FROM json_each(${volumes}))`,
+    `REPLACE INTO volume_terms SELECT value, ${NEWEST}, ?2, 0 FROM json_each(${volumes})
+      WHERE ${when} RETURNING term`,
   ];
 }

@@ -1,5 +1,6 @@
 /** The changes of the catalog that choose the holder of a volume. See `terms.ts`. */
 
+import { must } from '../../base/pure/assert.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
 import type { Change } from './ask.ts';
 import { metadataDatabaseOf } from './names.ts';
@@ -8,14 +9,21 @@ import { beginTenure, isAttached, TENURE_TABLES, tenureOf } from './tenures.ts';
 /** Whether nodes mount a volume on request, or for the application of `quorlite run`. */
 export type VolumeMode = 'attach' | 'run';
 
+/** The latest tenure of each volume in a node's catalog. */
+export type SeenTenures = ReadonlyMap<string, number>;
+
 /**
- * Gives `node` the tenure that follows `seen`, unless another has. A tenure never gets a second
- * holder, so this displaces no node but the one that the caller has seen. Returns a row with the
- * `term`.
+ * Gives `node` one new tenure of all the volumes, or of none if any has had a later one. A tenure
+ * never gets a second holder, so this displaces only nodes that the caller has seen. Returns rows
+ * with the `term`.
  */
-export function claimVolume(volume: string, node: NodeId, seen: number): Change[] {
-  const condition = [`${isAttached('?1')} AND ${tenureOf('?1')} = ?3`, BigInt(seen)] as const;
-  return beginTenure({ subject: volume, node, condition });
+export function claimVolumes(seen: SeenTenures, node: NodeId): Change[] {
+  const [first, ...others] = seen.keys();
+  const subject = must(first, () => 'A claim has no volume');
+  const isUnchanged = `${isAttached('seen.key')} AND ${tenureOf('seen.key')} = seen.value`;
+  const holds = `SELECT min(${isUnchanged}) FROM json_each(?3) AS seen`;
+  const condition = [holds, JSON.stringify(Object.fromEntries(seen))] as const;
+  return beginTenure({ subject, others, node, condition });
 }
 
 /** Ends the tenure of an attached volume, and forgets a lost holder. */

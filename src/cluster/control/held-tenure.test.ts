@@ -36,7 +36,7 @@ function claiming({ electionTimeoutMs = 1000, ...options } = {}) {
   const held = new HeldTenure(
     { agent, catalog: { leader: () => facts.leader }, clock, node, scope, table, watch },
     {
-      subject: 'shop',
+      subjects: ['shop'],
       cutOffMs: 500,
       isDiskHanging: () => facts.hangs,
       onHangingDisk: 'cut off',
@@ -64,7 +64,7 @@ test('claim() tells the watch before it sends, and returns the tenure', async ()
   const { claim, requests } = claiming();
   assert.partialDeepStrictEqual(requests, [{ changes: CLAIM, wasClaimed: true }]);
   requests[0].resolve(WON);
-  assert.partialDeepStrictEqual(await claim, { subject: 'shop', number: 7 });
+  assert.partialDeepStrictEqual(await claim, { subjects: ['shop'], number: 7 });
 });
 
 test('claim() returns null when it is refused, and keeps the tenure before', async () => {

@@ -2,7 +2,7 @@
  * Claims a tenure, decides when its holder must stop, and resigns it. The caller decides when to
  * claim, and ends its own work. Safety depends on none of this: `Tenure` fences the databases.
  *
- * - The subject is in `Watch.claimed` before the request is sent. Otherwise the catalog's leader
+ * - Each subject is in `Watch.claimed` before the request is sent. Otherwise the catalog's leader
  *   could vacate the tenure as soon as it begins.
  * - A resignation may fail. The leader then vacates the tenure when it next asks this node.
  */
@@ -35,7 +35,8 @@ export interface HeldTenureParts extends Parts {
 
 /** What to hold, and how to give it up. */
 export interface HeldTenureOptions {
-  readonly subject: TenureSubject;
+  /** The application, or volumes that are held together. */
+  readonly subjects: readonly TenureSubject[];
   /** How long the holder goes on without a majority. With null, it follows the election timeout. */
   readonly cutOffMs: number | null;
   /** Whether this node's disk hangs while the cluster could go on without the node. */
@@ -50,7 +51,7 @@ export interface HeldTenureOptions {
   readonly resignation: 'immediate' | 'confirmed';
 }
 
-/** This node's claim of the application or of a volume. A node has one per subject at a time. */
+/** This node's claim of the application or of volumes. A node has one per subject at a time. */
 export class HeldTenure {
   readonly #parts: HeldTenureParts;
   readonly #options: HeldTenureOptions;
@@ -72,10 +73,10 @@ export class HeldTenure {
 
   /**
    * Sends `changes`, whose last one returns the new tenure as `term`. Returns null if it returns no
-   * row. With any outcome, the subject stays claimed until `resign` or `withdraw`.
+   * row. With any outcome, the subjects stay claimed until `resign` or `withdraw`.
    */
   claim(changes: readonly Change[]): Promise<Tenure | null> {
-    this.#parts.watch.claimed.add(this.#options.subject);
+    for (const subject of this.#options.subjects) this.#parts.watch.claimed.add(subject);
     const request = this.#send(changes);
     this.#request = request;
     return request;
@@ -109,42 +110,49 @@ export class HeldTenure {
 
   /** Lets other nodes take over. Never rejects. */
   async resign(): Promise<void> {
-    if (!this.#parts.watch.claimed.has(this.#options.subject)) return;
+    if (!this.#options.subjects.some((subject) => this.#parts.watch.claimed.has(subject))) return;
     if (this.#options.resignation === 'immediate') await this.#resignImmediately();
     else await this.#resignAndConfirm();
   }
 
   /** Ends the claim without a change of the catalog. */
   withdraw(): void {
-    this.#parts.watch.claimed.delete(this.#options.subject);
+    for (const subject of this.#options.subjects) this.#parts.watch.claimed.delete(subject);
   }
 
   async #send(changes: readonly Change[]): Promise<Tenure | null> {
     const [row] = (await this.#parts.table.change(changes, STEP_MS)).rows;
     if (row === undefined) return null;
-    this.#tenure = new Tenure(this.#parts, Number(row['term']), this.#options.subject);
+    this.#tenure = new Tenure(this.#parts, Number(row['term']), this.#options.subjects);
     return this.#tenure;
   }
 
   async #resignImmediately(): Promise<void> {
-    const { agent, node, scope, table } = this.#parts;
-    const { subject } = this.#options;
+    const { agent, scope } = this.#parts;
+    const { subjects } = this.#options;
     this.withdraw();
     // A request whose answer was lost may have begun a tenure that only the catalog shows.
-    const shown = holdingOfSubject(agent.catalog, subject).term;
-    const latest = { subject, number: Math.max(this.#tenure?.number ?? 0, shown) };
-    await table.change(resign(latest, node.id), RESIGN_MS).catch(scope.tolerate(isTransient));
+    const shown = subjects.map((subject) => holdingOfSubject(agent.catalog, subject).term);
+    const latest = Math.max(this.#tenure?.number ?? 0, ...shown);
+    await this.#sendResignation(latest).catch(scope.tolerate(isTransient));
   }
 
   async #resignAndConfirm(): Promise<void> {
-    const { agent, node, scope, table } = this.#parts;
+    const { agent, scope } = this.#parts;
     await this.#request.catch(scope.tolerate(isOperational));
     const tenure = this.#tenure;
     if (tenure !== null && !scope.isStopped && !this.#isCutOff) {
-      const resigning = table.change(resign(tenure, node.id), RESIGN_MS);
+      const resigning = this.#sendResignation(tenure.number);
       if (await scope.succeeds(resigning, isOperational))
         await agent.until((catalog) => tenure.isOver(catalog), RESIGN_MS);
     }
     this.withdraw();
+  }
+
+  #sendResignation(number: number): Promise<unknown> {
+    const { node, table } = this.#parts;
+    const { subjects } = this.#options;
+    const changes = subjects.flatMap((subject) => resign({ subject, number }, node.id));
+    return table.change(changes, RESIGN_MS);
   }
 }

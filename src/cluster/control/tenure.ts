@@ -13,31 +13,33 @@ import type { Parts } from './parts.ts';
 const TRANSFER_MS = 2000;
 
 /**
- * One start of an application's instance or one attachment of a volume, and its access to the
- * databases. It uses none until every database that earlier tenures of its subject have used
+ * One start of an application's instance or one attachment of volumes, and its access to the
+ * databases. It uses none until every database that earlier tenures of its subjects have used
  * refuses their writes. Instances that run side by side have the number 0, and nothing is refused
  * to them.
  */
 export class Tenure {
   readonly number: number;
-  readonly subject: TenureSubject;
+  readonly subjects: readonly TenureSubject[];
   readonly #parts: Parts;
   /** The groups whose headers are known to name this tenure. */
   readonly #fenced = new Set<GroupId>();
   /** The groups whose leadership is being transferred to this node. */
   readonly #moving = new Set<GroupId>();
 
-  constructor(parts: Parts, number: number, subject: TenureSubject = APPLICATION) {
+  constructor(parts: Parts, number: number, subjects: readonly TenureSubject[] = [APPLICATION]) {
     this.#parts = parts;
     this.number = number;
-    this.subject = subject;
+    this.subjects = subjects;
   }
 
-  /** Whether this node knows that the tenure has ended. */
+  /** Whether this node knows that the tenure has ended for any of its subjects. */
   isOver(catalog: Catalog): boolean {
     if (this.number === 0 || catalog.newestTenure < this.number) return false;
-    const { term: tenure, node } = holdingOfSubject(catalog, this.subject);
-    return tenure !== this.number || node !== this.#parts.node.id;
+    return this.subjects.some((subject) => {
+      const { term: tenure, node } = holdingOfSubject(catalog, subject);
+      return tenure !== this.number || node !== this.#parts.node.id;
+    });
   }
 
   /** Opens the database `name`. */
@@ -111,7 +113,8 @@ export class Tenure {
     if (catalog.newestTenure < this.number) return false;
     // A request to a database that is gone looks for its successor.
     if (own !== undefined && (own.header.writer === undefined || !isAligned(own))) return false;
-    const others = this.#fenced.size === 0 ? fencedBy(catalog, this.subject) : [];
+    const awaited = this.#fenced.size === 0 ? this.subjects : [];
+    const others = awaited.flatMap((subject) => fencedBy(catalog, subject));
     return others.every((record) => record.name === null || isAligned(record));
   }
 }

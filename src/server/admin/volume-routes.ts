@@ -5,7 +5,7 @@ import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import { cancelled } from '../../cluster/control/staging.ts';
-import type { VolumeRestoreRequest } from '../../volume/past/restores.ts';
+import type { VolumeRestoreRequest } from '../../volume/past/restore-plan.ts';
 import type { Volumes } from '../../volume/service/volumes.ts';
 import { parseVolumePath } from '../../volume/tables/volume-path.ts';
 import { checkPermissions } from '../common/access-check.ts';
@@ -68,7 +68,11 @@ export function volumeRoutes(
       checkPermissions(exchange.access, ['all'], metadataDatabaseOf(volume));
     const restored = await (await volumes()).restores.restore(request);
     const times = restored.volumes.map(({ volume, time }) => ({ volume, time }));
-    answers.json(response, { volumes: times, warnings: restored.warnings }, parameters.pretty);
+    const leftOut = restored.leftOut.filter((volume) =>
+      exchange.access.permits('all', metadataDatabaseOf(volume)),
+    );
+    const { warnings } = restored;
+    answers.json(response, { volumes: times, warnings, leftOut }, parameters.pretty);
   };
   const changes = new Map([
     ['/volumes/compact', compactionHandler(answers, volumes)],

@@ -1,4 +1,3 @@
-import { addAbortListener } from 'node:events';
 import fs from 'node:fs';
 import { hostname } from 'node:os';
 
@@ -7,7 +6,6 @@ import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { OwnFile } from '../../base/pure/own-file.ts';
 import { abortable } from '../../base/system/abortable.ts';
 import type { Scope } from '../../base/system/scope.ts';
-import { SerialByKey } from '../../base/system/serial.ts';
 import { within } from '../../base/system/waiting.ts';
 import { extendMark } from '../../process/mark.ts';
 import {
@@ -19,6 +17,7 @@ import {
 } from '../../process/mount-sources.ts';
 import { type MountEntry, readMountTable } from '../../process/mount-table.ts';
 import { Watchdog } from '../../process/watchdog.ts';
+import type { MountedVolume } from '../fuse/channel.ts';
 import { deleteFolder, uncoverFolder } from '../mount/folder-guard.ts';
 import { reportUnexcluded } from '../mount/folder-watch.ts';
 import { findCommandMountSetup, mayBind, type MountSetup } from '../mount/mount-setup.ts';
@@ -27,11 +26,13 @@ import { VolumeNotices } from '../mount/notices.ts';
 import { claimOwnFolder } from '../mount/own-folder.ts';
 import { watchForUnmounts } from '../mount/tenure-mount.ts';
 import { ownFoldersOf } from '../mount/volume-options.ts';
+import type { AttachedVolume, Attachments } from '../service/tenures/attachments.ts';
 import type { UnprotectedFiles } from '../service/unprotected.ts';
 import type { Volumes } from '../service/volumes.ts';
 import { readVolumeRow } from '../tables/metadata-schema.ts';
 import { MountFolders } from './folders.ts';
-import { mountRefusal } from './protocol.ts';
+import { type MountAttempt, MountAttempts } from './mount-attempts.ts';
+import { checkDistinct, checkUser, checkVisible } from './request-checks.ts';
 import {
   type CallRules,
   type MountUse,
@@ -39,6 +40,7 @@ import {
   type MountUser,
   SharedMount,
   SWEEP_MS,
+  type UsedFolder,
 } from './shared-mount.ts';
 
 /** What attaching needs from the node's part in the cluster. */
@@ -60,10 +62,15 @@ export interface MountHost {
   readonly scope: Scope;
 }
 
-/** A request for a volume. */
-export interface MountUseRequest {
+/** A volume, and where to mount it. */
+export interface WantedVolume {
+  readonly volume: string;
   /** An absolute path. For an engine, the folder exists only while it is in use. */
   readonly directory: string;
+}
+
+/** How to get volumes. */
+export interface MountUseRequest {
   readonly user: MountUser;
   /** A process that must see the mount. */
   readonly caller: number;
@@ -77,9 +84,10 @@ export interface MountUseRequest {
   readonly onWait?: (reason: string) => void;
 }
 
-/** A request whose folder is ready. */
+/** A request whose folders are ready. */
 interface PreparedRequest extends MountUseRequest {
-  readonly volume: string;
+  readonly volumes: readonly string[];
+  readonly attachments: Attachments;
   readonly setup: MountSetup;
   readonly useOptions: MountUseOptions;
 }
@@ -97,13 +105,10 @@ const UNMOUNT_CHECK_MS = 2000;
 export class LocalMounts {
   readonly #host: MountHost;
   readonly #folders: MountFolders;
-  readonly #mounts = new Map<string, SharedMount>();
+  readonly #mounts = new Set<SharedMount>();
   /** The latest mark of each volume. */
   readonly #marks = new Map<string, string>();
-  /** The requests for one volume take turns. */
-  readonly #turns = new SerialByKey<string>();
-  /** The requests that may keep their turn for long, with their volumes. An abort ends the turn. */
-  readonly #waiting = new Map<AbortController, string>();
+  readonly #attempts = new MountAttempts();
   /** Each request, until it has failed or its use has closed. */
   readonly #unfinished = new Set<Promise<unknown>>();
   #setup: Promise<MountSetup> | null = null;
@@ -126,40 +131,54 @@ export class LocalMounts {
     this.#folders = new MountFolders({ data: fs.realpathSync(host.directory), own: host.ownFiles });
     watchForUnmounts(scope, {
       pauseMs: UNMOUNT_CHECK_MS,
-      mounts: () => [...this.#mounts.values()].map(({ mount }) => mount),
+      mounts: () => [...this.#mounts].map(({ mount }) => mount),
     });
     scope.onStop(() => {
-      for (const mount of this.#mounts.values()) scope.spawn(mount.stop());
+      for (const mount of this.#mounts) scope.spawn(mount.stop());
     });
   }
 
   /**
-   * Mounts a volume, or shares the mount that this node has.
+   * Mounts volumes together, or shares a mount of this node that has them all.
    *
    * @throws {QuorliteError} `configuration` if the folder or the machine is unfit, or any error of
    *   attaching
    */
-  acquire(volume: string, request: MountUseRequest): Promise<MountUse> {
+  acquire(wanted: readonly WantedVolume[], request: MountUseRequest): Promise<MountUse> {
     const signal = AbortSignal.any([request.signal, this.#host.scope.signal]);
-    const acquired = this.#acquire(volume, { ...request, signal });
+    const acquired = this.#acquire(wanted, { ...request, signal });
     const finished = Promise.allSettled([acquired.then(({ closed }) => closed)]);
     this.#unfinished.add(finished);
     void finished.then(() => this.#unfinished.delete(finished));
     return acquired;
   }
 
-  /** Ends the mount that a folder has without a command, if any, and uncovers the folder. */
+  /** Checks and covers the folders as `acquire` does, and waits for the join. It claims nothing. */
+  async reserve(
+    wanted: readonly WantedVolume[],
+    request: MountUseRequest,
+  ): Promise<AsyncDisposable> {
+    const signal = AbortSignal.any([request.signal, this.#host.scope.signal]);
+    const { useOptions } = await this.#prepareRequest(wanted, { ...request, signal });
+    return { [Symbol.asyncDispose]: () => closeAll(useOptions.folders) };
+  }
+
+  /** Ends the uses without a command that have a folder, if any, and uncovers their folders. */
   async unmount(directory: string): Promise<void> {
     const folder = this.#folders.resolve(directory);
-    for (const { path, user, release } of [...this.#mounts.values()].flatMap(
-      ({ mountUses }) => mountUses,
-    ))
-      if (path === folder && user === 'anyone') await release();
+    for (const { folders, user, release } of this.#mountUses) {
+      if (user !== 'anyone' || !folders.some(({ path }) => path === folder)) continue;
+      await release();
+      for (const { path } of folders)
+        if (path !== folder) await this.#folders.ifUnclaimed(path, uncoverFolder);
+    }
     if (await this.#folders.ifUnclaimed(folder, uncoverFolder)) return;
-    throw new QuorliteError(
-      'locked',
-      `Cannot unmount ${folder}: a command or container uses it, or waits for it. Stop that first`,
-    );
+    const volumes = [...this.#mounts].find(({ mount }) => mount.folders.has(folder))?.volumes ?? [];
+    const reason =
+      volumes.length > 1
+        ? `the volumes ${volumes.join(', ')} stay mounted while anything uses one of them`
+        : 'a command or container uses it, or waits for it';
+    throw new QuorliteError('locked', `Cannot unmount ${folder}: ${reason}. Stop that first`);
   }
 
   /** Deletes a folder that an earlier run of the node has made for an engine. */
@@ -169,12 +188,20 @@ export class LocalMounts {
 
   /** Whether a command of `quorlite volume mount` has the volume. */
   hasCommand(volume: string): boolean {
-    return this.#mounts.get(volume)?.mountUses.some(({ user }) => user === 'command') === true;
+    return this.#mountWithAny([volume])?.mountUses.some(({ user }) => user === 'command') === true;
   }
 
   /** Resolves when all requests and uses so far have ended. */
   async idle(): Promise<void> {
     await Promise.all(this.#unfinished);
+  }
+
+  get #mountUses(): MountUse[] {
+    return [...this.#mounts].flatMap(({ mountUses }) => mountUses);
+  }
+
+  #mountWithAny(volumes: readonly string[]): SharedMount | undefined {
+    return this.#mounts.values().find((one) => one.volumes.some((name) => volumes.includes(name)));
   }
 
   /** The sweep lasts as long as a call hangs, so it must match no mark of a later mount. */
@@ -189,36 +216,46 @@ export class LocalMounts {
     await within(scope.clock, SWEEP_MS, watchdog.killed);
   }
 
-  async #acquire(volume: string, request: MountUseRequest): Promise<MountUse> {
-    const { user, caller, signal, stopMs = STOP_MS } = request;
-    const setup = await this.#findSetup();
-    checkUser(setup, request);
-    const path = this.#folders.resolve(request.directory);
-    const kind = user === 'engine' ? 'temporary' : 'attached';
-    const use = {
-      volume,
-      kind,
-      mayCover: mayBind(setup),
-      logger: this.#host.scope.logger,
-    } as const;
-    await this.#folders.claim({ path, given: request.directory }, use);
-    const onClosed = (): Promise<void> => this.#folders.drop(path).catch(this.#warn);
+  async #acquire(wanted: readonly WantedVolume[], request: MountUseRequest): Promise<MountUse> {
+    const prepared = await this.#prepareRequest(wanted, request);
+    const { folders } = prepared.useOptions;
     let mountUse: MountUse | null = null;
     try {
-      // A standby learns of this now, and not when it must take over.
-      checkVisible(path, caller, ({ source }) => source === COVER_SOURCE);
-      mountUse = await this.#lendInTurn({
-        ...request,
-        volume,
-        setup,
-        useOptions: { path, user, stopMs, onClosed },
-      });
-      checkVisible(path, caller, isVolumeMount);
-      signal.throwIfAborted();
+      while (mountUse === null) mountUse = await this.#tryToLend(prepared);
+      for (const { path } of folders) checkVisible(path, request.caller, isVolumeMount);
+      request.signal.throwIfAborted();
       mountUse.ended.throwIfAborted();
       return mountUse;
     } catch (error) {
-      await (mountUse === null ? onClosed() : mountUse.release());
+      await (mountUse === null ? closeAll(folders) : mountUse.release());
+      throw error;
+    }
+  }
+
+  async #prepareRequest(
+    wanted: readonly WantedVolume[],
+    request: MountUseRequest,
+  ): Promise<PreparedRequest> {
+    const { user, caller, stopMs = STOP_MS } = request;
+    const setup = await this.#findSetup();
+    checkUser(setup, request);
+    const places = wanted.map((one) => ({ ...one, path: this.#folders.resolve(one.directory) }));
+    checkDistinct(places);
+    const kind = user === 'engine' ? 'temporary' : 'attached';
+    const guard = { kind, mayCover: mayBind(setup), logger: this.#host.scope.logger } as const;
+    const folders: UsedFolder[] = [];
+    try {
+      for (const { volume, path, directory } of places) {
+        await this.#folders.claim({ path, given: directory }, { ...guard, volume });
+        folders.push({ volume, path, onClosed: () => this.#folders.drop(path).catch(this.#warn) });
+        // A standby learns of this now, and not when it must take over.
+        checkVisible(path, caller, ({ source }) => source === COVER_SOURCE);
+      }
+      const { attachments } = await this.#volumes(request);
+      const volumes = wanted.map(({ volume }) => volume);
+      return { ...request, volumes, attachments, setup, useOptions: { folders, user, stopMs } };
+    } catch (error) {
+      await closeAll(folders);
       throw error;
     }
   }
@@ -231,67 +268,47 @@ export class LocalMounts {
     return this.#setup;
   }
 
-  /** Waiting requests go to the end of the line whenever another request comes or is withdrawn. */
-  async #lendInTurn(request: PreparedRequest): Promise<MountUse> {
-    const { volume, wait } = request;
-    const interrupt = (): void => {
-      for (const [turn, awaited] of this.#waiting) if (awaited === volume) turn.abort();
-    };
-    interrupt();
-    using _withdrawal = addAbortListener(request.signal, interrupt);
-    for (;;) {
-      request.signal.throwIfAborted();
-      const turn = new AbortController();
-      const signal = wait ? turn.signal : request.signal;
-      if (wait) this.#waiting.set(turn, volume);
-      try {
-        return await this.#turns.run(volume, () => this.#lend({ ...request, signal }));
-      } catch (error) {
-        if (!turn.signal.aborted) throw error;
-      } finally {
-        this.#waiting.delete(turn);
-      }
+  /** Resolves with null to be called again. */
+  async #tryToLend(request: PreparedRequest): Promise<MountUse | null> {
+    const { volumes, signal } = request;
+    signal.throwIfAborted();
+    const claim = this.#attempts.claimOf(volumes);
+    if (claim !== null) return await abortable(() => claim, signal).then(() => null);
+    const existing = this.#mountWithAny(volumes);
+    if (existing !== undefined) return await share(existing, request);
+    using attempt = this.#attempts.begin(volumes);
+    try {
+      return await lend(await this.#mount(request, attempt), request);
+    } catch (error) {
+      if (attempt.overtaken.aborted) return null;
+      throw error;
     }
   }
 
-  async #lend(request: PreparedRequest): Promise<MountUse> {
-    for (;;) {
-      request.signal.throwIfAborted();
-      const mount = this.#mounts.get(request.volume) ?? (await this.#mount(request));
-      const mountUse = await mount.lend(request.useOptions);
-      if (mountUse !== null) return mountUse;
-      await mount.closed;
-    }
-  }
-
-  async #mount(request: PreparedRequest): Promise<SharedMount> {
-    const { application, directory, calls, prefix, scope } = this.#host;
-    const {
-      volume: name,
-      setup,
-      useOptions: { path },
-    } = request;
-    const volumes = await this.#volumes(request);
+  async #mount(request: PreparedRequest, attempt: MountAttempt): Promise<SharedMount> {
+    const { application, calls, prefix, scope } = this.#host;
     const notices = new VolumeNotices(application.unprotected, scope);
-    const attachment = await volumes.attachments.attach(name, {
+    const attachment = await request.attachments.attachAll(request.volumes, {
       ...request,
+      signal: AbortSignal.any([request.signal, attempt.overtaken]),
       hostNames: { machine: hostname(), given: null },
-      onNotice: (notice) => notices.onNotice(path, notice),
+      onNotice: (notice, volume) => notices.onNotice(pathOf(request, volume), notice),
+      onClaim: attempt.onClaim,
+      onClaimFailed: attempt.onClaimFailed,
     });
     try {
-      const { excluded } = attachment;
-      const volume = { name, path, excluded, ...ownFoldersOf(directory, name) };
-      const row = await readVolumeRow((sql) => attachment.store.metadata.select(sql));
-      const id = must(row?.id, () => `The attached volume ${name} has no id`);
-      await claimOwnFolder(volume, id, scope.logger);
-      reportUnexcluded(volume, application.unprotected);
+      const volumes: MountedVolume[] = [];
+      for (const one of attachment.volumes)
+        volumes.push(await this.#prepareVolume(one, pathOf(request, one.store.name)));
       const mark = extendMark(prefix, 'mount', [...this.#marks.values()]);
-      this.#marks.set(name, mark);
-      const mount = await SharedMount.open({ attachment, volume, setup, calls, mark, scope });
-      scope.logger.info?.('Mounted a volume', { volume: name, path, term: attachment.tenure });
-      this.#mounts.set(name, mount);
+      for (const { name } of volumes) this.#marks.set(name, mark);
+      const { setup } = request;
+      const mount = await SharedMount.open({ attachment, volumes, setup, calls, mark, scope });
+      for (const { name, path } of volumes)
+        scope.logger.info?.('Mounted a volume', { volume: name, path, term: attachment.tenure });
+      this.#mounts.add(mount);
       void mount.closed.then(() => {
-        this.#mounts.delete(name);
+        this.#mounts.delete(mount);
         notices.onTenureEnded();
       });
       return mount;
@@ -300,6 +317,17 @@ export class LocalMounts {
       notices.onTenureEnded();
       throw error;
     }
+  }
+
+  async #prepareVolume({ store, excluded }: AttachedVolume, path: string): Promise<MountedVolume> {
+    const { application, directory, scope } = this.#host;
+    const { name } = store;
+    const volume = { name, path, excluded, ...ownFoldersOf(directory, name) };
+    const row = await readVolumeRow((sql) => store.metadata.select(sql));
+    const id = must(row?.id, () => `The attached volume ${name} has no id`);
+    await claimOwnFolder(volume, id, scope.logger);
+    reportUnexcluded(volume, application.unprotected);
+    return volume;
   }
 
   async #volumes({ wait, signal, onWait }: MountUseRequest): Promise<Volumes> {
@@ -320,31 +348,37 @@ export class LocalMounts {
   };
 }
 
-/** Only a command of the node's own user can enter the namespace of a private mount. */
-function checkUser({ isPrivate }: MountSetup, { user, caller }: MountUseRequest): void {
-  if (
-    !isPrivate ||
-    (user === 'command' && fs.statSync(`/proc/${caller}`).uid === process.getuid?.())
-  )
-    return;
-  throw mountRefusal(
-    'this node mounts only for a command that its own user gives after --. Start the node as root',
-  );
+/**
+ * Resolves with null once the mount has closed. A tenure cannot get further volumes, and force ends
+ * no user on this machine, who may be the caller's own parent.
+ */
+async function share(existing: SharedMount, request: PreparedRequest): Promise<MountUse | null> {
+  const { volumes, wait, signal, onWait } = request;
+  const lacking = volumes.filter((volume) => !existing.volumes.includes(volume));
+  if (lacking.length === 0) return await lend(existing, request);
+  if (!existing.mount.ended.aborted) {
+    const reason =
+      `this node has mounted ${existing.volumes.join(', ')} without ${lacking.join(', ')}. ` +
+      `Stop what uses ${[...existing.mount.folders].join(', ')}`;
+    if (!wait) throw new QuorliteError('locked', `Cannot mount the volumes together: ${reason}`);
+    onWait?.(reason);
+  }
+  await abortable(() => existing.closed, signal);
+  return null;
 }
 
-/** Checks that the caller sees those of the node's mounts at `folder` that are `wanted`. */
-function checkVisible(
-  folder: string,
-  caller: number,
-  wanted: (mount: MountEntry) => boolean,
-): void {
-  const devicesOf = (pid: number | 'self'): Set<string> => {
-    const mounts = readMountTable(pid).filter((mount) => mount.point === folder && wanted(mount));
-    return new Set(mounts.map(({ device }) => device));
-  };
-  if (devicesOf('self').isSubsetOf(devicesOf(caller))) return;
-  throw mountRefusal(
-    `the node's mounts at ${folder} do not reach the caller, which has another mount namespace. ` +
-      "Remove PrivateTmp, ProtectSystem and the like from the node's unit",
-  );
+/** Resolves with null once the mount has closed. */
+async function lend(mount: SharedMount, { useOptions }: PreparedRequest): Promise<MountUse | null> {
+  const mountUse = await mount.lend(useOptions);
+  if (mountUse === null) await mount.closed;
+  return mountUse;
+}
+
+async function closeAll(folders: readonly UsedFolder[]): Promise<void> {
+  await Promise.all(folders.map(({ onClosed }) => onClosed()));
+}
+
+function pathOf({ useOptions }: PreparedRequest, volume: string): string {
+  const folder = useOptions.folders.find((one) => one.volume === volume);
+  return must(folder, () => `The volume ${volume} has no folder`).path;
 }

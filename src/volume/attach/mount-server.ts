@@ -63,7 +63,7 @@ async function lend(
         'volume. Run both on the machine itself, or in one container',
     );
   const onWait = (reason: string): void => send({ kind: 'waiting', reason });
-  const mountUse = await mounts.acquire(order.volume, { ...order, signal: gone, onWait });
+  const mountUse = await mounts.acquire([order], { ...order, signal: gone, onWait });
   const onStopping = (): void => send({ kind: 'stopping' });
   send({ kind: 'mounted', ...mountUse.entrance });
   stopping.addEventListener('abort', onStopping, { signal: gone });

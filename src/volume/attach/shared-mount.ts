@@ -1,6 +1,8 @@
 /**
- * One tenure of an attached volume on this machine. Its uses share one mount, and so one cache and
+ * One tenure of attached volumes on this machine. Its uses share one mount, and so one cache and
  * one table of locks. Further folders are binds, and any folder may be the last.
+ *
+ * A use may have only some of the volumes. All stay mounted until the last use has ended.
  */
 
 import fs from 'node:fs';
@@ -28,25 +30,36 @@ import {
 /** Who uses a folder: a command of `volume mount`, containers of an engine, or any process. */
 export type MountUser = 'command' | 'engine' | 'anyone';
 
-/** What a use is for. */
-export interface MountUseOptions {
+/** Where a use has one of its volumes. */
+export interface UsedFolder {
+  readonly volume: string;
   readonly path: string;
-  readonly user: MountUser;
-  /** How long its users may take to end after their stop signal. */
-  readonly stopMs: number;
-  /** Runs when the use no longer keeps its folder mounted. It must not reject. */
+  /** Runs when the use no longer keeps the folder mounted. It must not reject. */
   readonly onClosed: () => Promise<void>;
 }
 
-/** The use of a volume at one folder. */
+/** What a use is for. */
+export interface MountUseOptions {
+  readonly folders: readonly UsedFolder[];
+  readonly user: MountUser;
+  /** How long its users may take to end after their stop signal. */
+  readonly stopMs: number;
+}
+
+/** The use of volumes, each at one folder. */
 export interface MountUse extends MountUseOptions {
+  readonly tenure: number;
   readonly entrance: MountUseEntrance;
   /** Aborted, with the reason, if the mount ends before `release` has saved its changes. */
   readonly ended: AbortSignal;
-  /** Resolves after `onClosed`, whatever has ended the use. */
+  /** Resolves when its folders are closed or left to the mount, whatever has ended the use. */
   readonly closed: Promise<void>;
-  /** The last use also ends the volume's containers, and frees the volume. It never rejects. */
+  /** `TenureMount.durable`, which covers all volumes and all users of the mount. */
+  readonly durable: () => Promise<unknown> | null;
+  /** The last use also ends the volumes' containers, and frees the volumes. It never rejects. */
   readonly release: () => Promise<void>;
+  /** Frees the volumes even if they have other uses. All uses end with `reason`. */
+  readonly endMount: (reason: unknown) => Promise<void>;
 }
 
 /** How a mount treats its calls. */
@@ -55,7 +68,7 @@ export type CallRules = Pick<MountPlan, 'holdsAnswers' | 'isGated' | 'logsCalls'
 /** What a `SharedMount` is made of. */
 export interface SharedMountPlan {
   readonly attachment: Attachment;
-  readonly volume: MountedVolume;
+  readonly volumes: readonly MountedVolume[];
   readonly setup: MountSetup;
   readonly calls: CallRules;
   readonly mark: string;
@@ -72,24 +85,26 @@ interface MountUseEnds {
 /** How long the search for a tenure's processes may take, as when many volumes end together. */
 export const SWEEP_MS = 30_000;
 
-/** A mounted volume. It ends with its last use, with its tenure, or with the node. */
+/** Mounted volumes. They end with their last use, with their tenure, or with the node. */
 export class SharedMount {
-  /** Resolves when its folders are unmounted, and the volume is free. */
+  /** Resolves when its folders are unmounted, and the volumes are free. */
   readonly closed: Promise<void>;
   readonly mount: TenureMount;
   readonly #plan: SharedMountPlan;
   readonly #watchdog: Watchdog;
   readonly #mountUses = new Map<MountUse, MountUseEnds>();
+  /** The folders of all uses, and one for each volume that no use has any more. */
+  readonly #folders = new Set<UsedFolder>();
   readonly #turns = new Serial();
   /** Whether the mount has ended on purpose. */
   #isFinished = false;
 
-  /** Mounts the volume at its path. The caller must `lend` that folder at once. */
+  /** Mounts each volume at its path. The caller must `lend` those folders at once. */
   static async open(plan: SharedMountPlan): Promise<SharedMount> {
-    const { attachment, volume, setup, calls, mark, scope } = plan;
+    const { attachment, volumes, setup, calls, mark, scope } = plan;
     const mount = await TenureMount.open({
-      plan: { ...setup, ...calls, volumes: [volume], mark },
-      stores: [attachment.store],
+      plan: { ...setup, ...calls, volumes, mark },
+      stores: attachment.volumes.map(({ store }) => store),
       signal: attachment.over,
       ports: scope,
     });
@@ -113,6 +128,10 @@ export class SharedMount {
     this.closed = whenAborted(mount.ended).then(() => this.#close());
   }
 
+  get volumes(): readonly string[] {
+    return this.#plan.volumes.map(({ name }) => name);
+  }
+
   get mountUses(): readonly MountUse[] {
     return [...this.#mountUses.keys()];
   }
@@ -123,28 +142,43 @@ export class SharedMount {
       if (this.#mountUses.size === MOUNT_USES_MAX)
         throw mountRefusal(`it has ${MOUNT_USES_MAX} users already`);
       this.mount.checkFolders();
-      await this.#showAt(useOptions.path);
+      await this.#showAll(useOptions.folders);
       return this.mount.ended.aborted ? null : this.#newUse(useOptions);
     });
   }
 
-  /** Gives the commands their time to end, then the containers, and frees the volume. */
+  /** Gives the commands their time to end, then the containers, and frees the volumes. */
   async stop(): Promise<void> {
     const commands = this.mountUses.filter(({ user }) => user === 'command');
     await Promise.all(
       commands.map(({ stopMs, closed }) => this.mount.waitFor(closed, stopMs + KILLED_MS)),
     );
-    await this.#turns.run(async () => {
+    await this.#endAllUses(this.#plan.scope.signal.reason);
+  }
+
+  #endAllUses(reason: unknown): Promise<void> {
+    return this.#turns.run(async () => {
       await this.#endContainers();
       await this.mount.drain();
-      this.#finish();
+      this.#finish(reason);
     });
   }
 
-  async #showAt(folder: string): Promise<void> {
-    const { ended, folders } = this.mount;
-    if (ended.aborted || folders.has(folder)) return;
-    const source = must([...folders][0], () => 'A mounted volume has no folder');
+  async #showAll(folders: readonly UsedFolder[]): Promise<void> {
+    const added = folders.filter(({ path }) => !this.mount.folders.has(path));
+    try {
+      for (const folder of added) await this.#show(folder);
+    } catch (error) {
+      for (const { path } of added)
+        if (this.mount.folders.has(path)) await this.mount.removeFolder(path);
+      throw error;
+    }
+  }
+
+  async #show({ volume, path: folder }: UsedFolder): Promise<void> {
+    if (this.mount.ended.aborted) return;
+    const shown = this.#folders.values().find((one) => one.volume === volume);
+    const source = must(shown, () => `The mounted volume ${volume} has no folder`).path;
     if (!mayBind(this.#plan.setup))
       throw mountRefusal(`a node without root has one folder for each volume. Use ${source}`);
     const failure = await this.mount.addFolder(folder, source);
@@ -152,23 +186,28 @@ export class SharedMount {
   }
 
   #newUse(useOptions: MountUseOptions): MountUse {
-    const { mark, setup, volume } = this.#plan;
-    if (useOptions.user === 'anyone') this.#expectUnknownCallers(volume.scratch);
+    const { attachment, mark, setup, volumes } = this.#plan;
+    if (useOptions.user === 'anyone')
+      for (const { scratch } of volumes) this.#expectUnknownCallers(scratch);
     const taken = this.mountUses.map(({ entrance }) => entrance.mark);
     const ended = new AbortController();
     const closed = Promise.withResolvers<void>();
     const mountUse: MountUse = {
       ...useOptions,
+      tenure: attachment.tenure,
       entrance: {
         mark: extendMark(mark, 'command', taken),
         namespaces: this.mount.site.namespaces,
         isPrivate: setup.isPrivate,
       },
       ended: ended.signal,
-      closed: closed.promise.then(useOptions.onClosed),
+      closed: closed.promise,
+      durable: () => this.mount.durable(),
+      endMount: (reason) => this.#endAllUses(reason).then(() => this.closed),
       release: () => this.#turns.run(() => this.#release(mountUse)).then(() => mountUse.closed),
     };
     this.#mountUses.set(mountUse, { ended, close: closed.resolve });
+    for (const folder of useOptions.folders) this.#folders.add(folder);
     return mountUse;
   }
 
@@ -191,13 +230,25 @@ export class SharedMount {
     if (this.mount.ended.aborted) return;
     this.#mountUses.delete(mountUse);
     if (isLast) {
-      this.#finish();
+      this.#finish(this.#plan.scope.signal.reason);
       void this.closed.then(ends.close);
       return;
     }
-    if (!this.mountUses.some(({ path }) => path === mountUse.path))
-      await this.mount.removeFolder(mountUse.path);
+    await this.#closeUnusedFolders();
     ends.close();
+  }
+
+  /** Each volume keeps a folder, because the mount's process ends when a volume has none. */
+  async #closeUnusedFolders(): Promise<void> {
+    const used = new Set(this.mountUses.flatMap(({ folders }) => folders));
+    for (const folder of this.#folders.difference(used)) {
+      const others = [...this.#folders].filter((one) => one !== folder);
+      if (!others.some(({ volume }) => volume === folder.volume)) continue;
+      this.#folders.delete(folder);
+      if (!others.some(({ path }) => path === folder.path))
+        await this.mount.removeFolder(folder.path);
+      await folder.onClosed();
+    }
   }
 
   async #endContainers(): Promise<void> {
@@ -211,15 +262,15 @@ export class SharedMount {
     return within(this.#plan.scope.clock, SWEEP_MS, this.#watchdog.killed);
   }
 
-  #finish(): void {
+  #finish(reason: unknown): void {
     this.#isFinished = true;
-    this.mount.end(this.#plan.scope.signal.reason);
+    this.mount.end(reason);
   }
 
   async #close(): Promise<void> {
-    const { attachment, scope, volume } = this.#plan;
+    const { attachment, scope } = this.#plan;
     const reason = inWordsOfVolumes(this.mount.ended.reason);
-    const fields = { volume: volume.name, reason: messageOf(reason) };
+    const fields = { volume: this.volumes.join(', '), reason: messageOf(reason) };
     if (!this.#isFinished)
       scope.logger.warn?.(
         'A volume has lost its mount. Killing its commands and containers',
@@ -229,7 +280,8 @@ export class SharedMount {
     await this.mount.closed.catch((error: unknown) => scope.logger.error?.(messageOf(error)));
     await this.#turns.idle;
     await within(scope.clock, DRAIN_MS, attachment.release());
-    scope.logger.info?.('Unmounted a volume', { volume: volume.name });
+    for (const volume of this.volumes) scope.logger.info?.('Unmounted a volume', { volume });
+    await Promise.all(this.#folders.values().map(({ onClosed }) => onClosed()));
     for (const { close } of this.#mountUses.values()) close();
   }
 }

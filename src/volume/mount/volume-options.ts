@@ -27,7 +27,7 @@ export interface VolumeOptions {
 }
 
 /** Each volume has a thread in the mount's process. */
-const VOLUMES_MAX = 16;
+export const TENURE_VOLUMES_MAX = 16;
 
 /** As in the kernel. */
 const LINKS_MAX = 40;
@@ -57,10 +57,10 @@ export async function prepareVolumes(options: VolumeOptions): Promise<GivenVolum
 export function checkedVolumes(options: VolumeOptions): GivenVolume[] {
   const volumes = options.volume.map((text) => volumeOf(text, options));
   for (const [index, volume] of volumes.entries()) {
-    if (index === VOLUMES_MAX)
+    if (index === TENURE_VOLUMES_MAX)
       throw refusal(
         volume.given,
-        `an application has at most ${VOLUMES_MAX}. Name a folder that contains several`,
+        `an application has at most ${TENURE_VOLUMES_MAX}. Name a folder that contains several`,
       );
     for (const other of volumes) if (other !== volume) checkApart(volume, other);
     checkOutside(volume, options);

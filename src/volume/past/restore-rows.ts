@@ -14,10 +14,12 @@ export interface RestorePlan {
   readonly targets: readonly VolumeTarget[];
   /** Whether it may do without an undo. */
   readonly isForced: boolean;
-  /** The only target, if that is an attached volume. Its restore runs beside those of others. */
+  /** The first target, if all are attached volumes. Their restore runs beside those of others. */
   readonly attached?: string;
   /** Whether that volume is dropped, and comes back. */
   readonly isUndrop?: true;
+  /** See `RestoreResult`. Release 0.6 has not written this. */
+  readonly leftOut?: readonly string[];
 }
 
 /** What a restore has done. */
@@ -33,6 +35,12 @@ export interface RestoredVolumes {
   }[];
   /** Why the undo may not be kept. */
   readonly warnings: readonly string[];
+}
+
+/** The answer to a request for a restore. */
+export interface RestoreResult extends RestoredVolumes {
+  /** The other volumes that were last mounted or restored together with these. */
+  readonly leftOut: readonly string[];
 }
 
 /** `plan` is JSON. `outcome` is empty, the JSON of `RestoredVolumes`, or an encoded error. */
@@ -54,6 +62,10 @@ const TABLE = `CREATE TABLE IF NOT EXISTS volume_restores (
   outcome TEXT NOT NULL DEFAULT ''
 ) STRICT`;
 
+/** Whether the plan of a row and the plan ?2 have a volume in common. */
+const SHARES_VOLUME = `EXISTS (SELECT 1 FROM json_each(plan, '$.targets') AS one
+  JOIN json_each(?2, '$.targets') AS other ON one.value ->> 'volume' = other.value ->> 'volume')`;
+
 /** Returns the rows in this node's catalog, newest first. */
 export async function readRestores(table: CatalogTable): Promise<readonly RestoreRow[]> {
   const rows = await table.select('SELECT * FROM volume_restores ORDER BY id DESC');
@@ -69,14 +81,14 @@ export async function readUndoable(table: CatalogTable): Promise<RestoredVolumes
     .map(({ outcome }) => JSON.parse(outcome) as RestoredVolumes);
 }
 
-/** Adds a restore, unless its application has another. Returns a row if the catalog has it. */
+/** Adds a restore, unless its application or a volume has another. Returns a row if it exists. */
 export function askRestore(token: string, plan: RestorePlan): Change[] {
   const old = `DELETE FROM volume_restores AS own WHERE
     (SELECT count(*) FROM volume_restores WHERE phase = own.phase AND id > own.id) >= ${KEPT_MAX}
     AND phase <> 'asked'`;
   const insert = `INSERT OR IGNORE INTO volume_restores(token, phase, plan) SELECT ?1, 'asked', ?2
     WHERE NOT EXISTS (SELECT 1 FROM volume_restores
-      WHERE phase = 'asked' AND plan ->> 'attached' IS ?2 ->> 'attached')`;
+      WHERE phase = 'asked' AND (plan ->> 'attached' IS ?2 ->> 'attached' OR ${SHARES_VOLUME}))`;
   return [
     [TABLE],
     [old],

@@ -10,36 +10,25 @@ import { decodeError, isWorthRetry } from '../../base/pure/error-table.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
-import { holdingOf } from '../../cluster/catalog/holdings.ts';
 import type { Catalog } from '../../cluster/catalog/records.ts';
 import { volumeOfOperation } from '../../cluster/catalog/volume-rules.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
 import { Peers, refuseIfSick } from '../../cluster/control/peers.ts';
 import type { ClusterParts } from '../../cluster/databases/cluster-parts.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
-import { checkVolume, isSwitching } from '../tables/databases.ts';
-import { askedText, parseAskedMoment } from './asked-moment.ts';
-import type { VolumeTarget } from './from-history.ts';
+import { isSwitching } from '../tables/databases.ts';
+import { askedText } from './asked-moment.ts';
 import { attemptRestore } from './restore-attempt.ts';
+import { planRestore, type VolumeRestoreRequest } from './restore-plan.ts';
 import {
   askRestore,
   failRestore,
   readRestores,
-  readUndoable,
   type RestoredVolumes,
   type RestorePlan,
+  type RestoreResult,
   type RestoreRow,
 } from './restore-rows.ts';
-
-/** A client's request. */
-export interface VolumeRestoreRequest {
-  /** A request with the token of an earlier one only waits for that. */
-  readonly token: string;
-  readonly volumes: readonly string[];
-  /** A time or a log index. Null undoes the last restore of any of the volumes. */
-  readonly at: string | null;
-  readonly isForced: boolean;
-}
 
 /** How long another node may work on an attempt. */
 const ATTEMPT_MS = 86_400_000;
@@ -68,15 +57,9 @@ export class VolumeRestores {
    *
    * @throws {QuorliteError} `unknown-outcome` if it may go on. After any other, nothing has changed
    */
-  async restore(request: VolumeRestoreRequest): Promise<RestoredVolumes> {
-    const { agent } = this.#parts;
-    await agent.catchUp(STEP_MS);
-    const plan = await this.#planOf(request);
-    const attached = request.volumes.find((one) => holdingOf(agent.catalog, one).isAttached);
-    if (attached === undefined) return await this.#run(request.token, plan);
-    if (request.volumes.length === 1) return await this.#run(request.token, { ...plan, attached });
-    const text = `Cannot restore ${attached} with other volumes: it has an application of its own`;
-    throw new QuorliteError('invalid-request', `${text}. Name one volume`);
+  async restore(request: VolumeRestoreRequest): Promise<RestoreResult> {
+    await this.#parts.agent.catchUp(STEP_MS);
+    return await this.#run(request.token, await planRestore(this.#parts, request));
   }
 
   /** Brings back the dropped volume whose last `metadata` that was. @throws as `restore` */
@@ -86,46 +69,19 @@ export class VolumeRestores {
     return await this.#run(hexadecimal(this.#parts.random, 32), plan);
   }
 
-  async #run(token: string, plan: RestorePlan): Promise<RestoredVolumes> {
+  async #run(token: string, plan: RestorePlan): Promise<RestoreResult> {
     const { rows } = await this.#parts.table.change(askRestore(token, plan), STEP_MS);
     if (rows.length === 0) {
       const text = 'Cannot restore now: another restore of a volume is under way';
       throw new QuorliteError('invalid-request', `${text}. It ends by itself`);
     }
-    const { phase, outcome } = await this.#whenEnded(token, plan).catch((cause: unknown) => {
+    const row = await this.#whenEnded(token, plan).catch((cause: unknown) => {
       const text = `The restore goes on, but this node cannot follow it: ${messageOf(cause)}`;
       throw new QuorliteError('unknown-outcome', text, { cause });
     });
-    if (phase === 'failed') throw decodeError(outcome, 'not-kept');
-    return JSON.parse(outcome) as RestoredVolumes;
-  }
-
-  async #planOf({ volumes, at, isForced }: VolumeRestoreRequest): Promise<RestorePlan> {
-    const { agent, clock, table } = this.#parts;
-    for (const volume of volumes) checkVolume(agent, volume);
-    if (at !== null) {
-      const asked = parseAskedMoment(at, clock.calendar());
-      if (asked.kind === 'index' && volumes.length > 1) {
-        const text = 'Cannot restore several volumes to a log index: each has its own log';
-        throw new QuorliteError('invalid-request', `${text}. Name one volume`);
-      }
-      return { targets: volumes.map((volume) => ({ ...asked, volume })), isForced };
-    }
-    for (const restored of await readUndoable(table)) {
-      const targets = restored.volumes
-        .filter(({ volume }) => volumes.includes(volume))
-        .map(({ volume, replaced, kept = [] }): VolumeTarget => ({
-          kind: 'undo',
-          volume,
-          folder: replaced,
-          kept,
-        }));
-      if (targets.length > 0) return { targets, isForced };
-    }
-    throw new QuorliteError(
-      'invalid-request',
-      `Cannot undo: ${volumes.join(', ')} has had no restore`,
-    );
+    if (row.phase === 'failed') throw decodeError(row.outcome, 'not-kept');
+    const { leftOut = [] } = JSON.parse(row.plan) as RestorePlan;
+    return { ...(JSON.parse(row.outcome) as RestoredVolumes), leftOut };
   }
 
   async #whenEnded(token: string, { targets }: RestorePlan): Promise<RestoreRow> {

@@ -10,7 +10,8 @@ import { SerialByKey } from '../../../base/system/serial.ts';
 import { whenAborted } from '../../../base/system/waiting.ts';
 import type { MountUse } from '../shared-mount.ts';
 
-type EngineMountUse = Pick<MountUse, 'path' | 'ended' | 'release'>;
+/** An engine's use of one volume. */
+export type EngineMountUse = Pick<MountUse, 'ended' | 'release'> & { readonly path: string };
 
 /** What `EngineMounts` works with. */
 export interface EngineMountPorts {

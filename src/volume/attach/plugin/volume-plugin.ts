@@ -4,15 +4,15 @@ import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 
+import { must } from '../../../base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { isTransient } from '../../../base/system/failures.ts';
 import { Scope } from '../../../base/system/scope.ts';
 import { retry, whenAborted, within } from '../../../base/system/waiting.ts';
 import { VolumeInUse } from '../../service/tenures/refusals.ts';
 import type { LocalMounts, VolumeSource } from '../local-mounts.ts';
-import type { MountUse } from '../shared-mount.ts';
 import { watchBinds } from './bind-watch.ts';
-import { EngineMounts } from './engine-mounts.ts';
+import { EngineMounts, type EngineMountUse } from './engine-mounts.ts';
 import { listenAsPlugin } from './plugin-server.ts';
 import { VolumeDriver } from './volume-driver.ts';
 
@@ -134,13 +134,13 @@ function insistOnMount(
 }
 
 /** Each use has a new folder, so an engine that remembers an earlier one finds nothing there. */
-function acquire(
+async function acquire(
   { socket, mounts }: PluginHost,
   volume: string,
   signal: AbortSignal,
-): Promise<MountUse> {
-  return mounts.acquire(volume, {
-    directory: path.join(mountParentOf(socket), `${volume}.${randomBytes(4).toString('hex')}`),
+): Promise<EngineMountUse> {
+  const directory = path.join(mountParentOf(socket), `${volume}.${randomBytes(4).toString('hex')}`);
+  const mountUse = await mounts.acquire([{ volume, directory }], {
     user: 'engine',
     // The engine has the mounts of the machine's first process.
     caller: 1,
@@ -148,4 +148,5 @@ function acquire(
     force: false,
     signal,
   });
+  return { ...mountUse, path: must(mountUse.folders[0], () => `${volume} has no folder`).path };
 }

@@ -4,10 +4,13 @@
  * - A node claims a volume only if the catalog names no other holder, or with force.
  * - Only the catalog's leader declares a holder lost. A node that cannot reach the holder may be
  *   the one at fault.
- * - The store and the tenure end together, whichever ends first.
+ * - One transaction claims all volumes of a request, and a request that waits holds none. So
+ *   requests cannot deadlock, however their volumes overlap.
+ * - The stores and the tenure end together, whichever ends first.
  */
 
 import { FREE_BYTES } from '../../../base/disk/free-space.ts';
+import { must } from '../../../base/pure/assert.ts';
 import { hasCode, messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import type { NodeId } from '../../../base/pure/ids.ts';
 import { RetryPauses } from '../../../base/pure/polling.ts';
@@ -18,16 +21,20 @@ import { sleep, whenAborted } from '../../../base/system/waiting.ts';
 import { holdingOf } from '../../../cluster/catalog/holdings.ts';
 import { metadataDatabaseOf } from '../../../cluster/catalog/names.ts';
 import type { Catalog } from '../../../cluster/catalog/records.ts';
-import { claimVolume, type VolumeMode } from '../../../cluster/catalog/volume-tenures.ts';
+import {
+  claimVolumes,
+  type SeenTenures,
+  type VolumeMode,
+} from '../../../cluster/catalog/volume-tenures.ts';
 import {
   HeldTenure,
   type HeldTenureParts,
   TENURE_CHECK_MS,
 } from '../../../cluster/control/held-tenure.ts';
 import { STEP_MS } from '../../../cluster/control/parts.ts';
-import type { Tenure } from '../../../cluster/control/tenure.ts';
+import type { Notice } from '../../core/protocol.ts';
 import type { StoreOptions, VolumeStore } from '../../store/store.ts';
-import { checkRestored, whenSwitched } from '../../tables/databases.ts';
+import { checkRestored, isSwitching, whenSwitched } from '../../tables/databases.ts';
 import { DatabaseReplaced } from '../../tables/group.ts';
 import { readVolumeRow } from '../../tables/metadata-schema.ts';
 import { pass, type PassingParts } from './passing.ts';
@@ -37,12 +44,13 @@ import {
   checkNode,
   hasHangingDisk,
   isLeaving,
+  VolumeUnfinished,
   refusal,
   VolumeInUse,
 } from './refusals.ts';
 
-/** How to attach a volume. */
-export interface AttachOptions extends Partial<Pick<StoreOptions, 'hostNames' | 'onNotice'>> {
+/** How to attach volumes. */
+export interface AttachOptions extends Partial<Pick<StoreOptions, 'hostNames'>> {
   /** Ends the attaching, and leaves no holder. It means nothing once `attach` has resolved. */
   readonly signal: AbortSignal;
   /** Whether to wait while the volume is in use, or the cluster or this node is not ready. */
@@ -55,18 +63,28 @@ export interface AttachOptions extends Partial<Pick<StoreOptions, 'hostNames' | 
   readonly isCreating?: boolean;
   /** Gets each new reason for waiting. */
   readonly onWait?: (reason: string) => void;
+  readonly onNotice?: (notice: Notice, volume: string) => void;
+  /** Runs when a claim begins. Until that fails or ends, this node refuses its other callers. */
+  readonly onClaim?: () => void;
+  readonly onClaimFailed?: () => void;
 }
 
-/** A volume that this node holds. All its databases refuse the writes of earlier holders. */
-export interface Attachment extends AsyncDisposable {
-  /** It is not started yet. Any end of it frees the volume. */
+/** One volume of an attachment. */
+export interface AttachedVolume {
+  /** It is not started yet. Any end of it ends the attachment. */
   readonly store: VolumeStore;
-  readonly tenure: number;
   /** The stored patterns of the paths that stay on each machine. */
   readonly excluded: readonly string[];
-  /** Aborted, with the reason, when this node no longer holds the volume. */
+}
+
+/** Volumes that this node holds. All their databases refuse the writes of earlier holders. */
+export interface Attachment extends AsyncDisposable {
+  /** In the order of the request. */
+  readonly volumes: readonly AttachedVolume[];
+  readonly tenure: number;
+  /** Aborted, with the reason, when this node no longer holds the volumes. */
   readonly over: AbortSignal;
-  /** Closes the store without draining it, and lets other nodes attach. Never rejects. */
+  /** Closes the stores without draining them, and lets other nodes attach. Never rejects. */
   release(): Promise<void>;
 }
 
@@ -75,13 +93,13 @@ type AttachmentParts = HeldTenureParts &
     readonly openStore: (options: Omit<StoreOptions, 'collector' | 'survey'>) => VolumeStore;
   };
 
-type AttachRequest = Required<AttachOptions> & { readonly volume: string };
+type AttachRequest = Required<AttachOptions> & { readonly volumes: readonly string[] };
 
 interface VolumeClaim {
   readonly held: HeldTenure;
-  /** Stopping it gives the volume up. */
+  /** Stopping it gives the volumes up. */
   readonly scope: Scope;
-  /** Resolves when this node has given the volume up. Never rejects. */
+  /** Resolves when this node has given the volumes up. Never rejects. */
   readonly released: Promise<void>;
 }
 
@@ -90,6 +108,17 @@ const RELUCTANT_MS = 2000;
 
 /** The pauses of a waiting caller after failures in a row. */
 const PAUSES = { pauseMs: 25, pauseMsMax: 1000 };
+
+const DEFAULTS: Required<Omit<AttachOptions, 'signal' | 'onWait'>> = {
+  wait: false,
+  force: false,
+  cutOffMs: null,
+  isCreating: false,
+  hostNames: null,
+  onNotice: () => {},
+  onClaim: () => {},
+  onClaimFailed: () => {},
+};
 
 /** The attached volumes of one node. */
 export class Attachments {
@@ -115,17 +144,23 @@ export class Attachments {
     return pass(this.#parts, volume, mode);
   }
 
+  /** `attachAll` for one volume. */
+  async attach(volume: string, options: AttachOptions): Promise<Attachment & AttachedVolume> {
+    const attachment = await this.attachAll([volume], options);
+    return { ...attachment, ...must(attachment.volumes[0], () => `${volume} is not attached`) };
+  }
+
   /**
-   * Makes this node the holder of a volume. A second caller on this node is refused too, or waits.
+   * Makes this node the holder of volumes. A second caller on this node is refused too, or waits.
    *
    * @throws {VolumeInUse} while another holder lives
    * @throws {QuorliteError} `unknown-database`; `invalid-request`; any transient one without `wait`
    */
-  async attach(volume: string, options: AttachOptions): Promise<Attachment> {
+  async attachAll(volumes: readonly string[], options: AttachOptions): Promise<Attachment> {
     const { clock, scope } = this.#parts;
     const signal = AbortSignal.any([options.signal, scope.signal]);
     const pauses = new RetryPauses(PAUSES);
-    let request = requestOf(volume, { ...options, signal });
+    let request = requestOf(volumes, { ...options, signal });
     for (;;) {
       try {
         const attachment = await this.#attempt(request);
@@ -133,9 +168,10 @@ export class Attachments {
         pauses.reset();
       } catch (error) {
         signal.throwIfAborted();
-        // Two callers with force must not take the volume from each other again and again.
+        const mayPass = isTransient(error) || error instanceof VolumeUnfinished;
+        // Two callers with force must not take a volume from each other again and again.
         if (hasCode(error, 'forbidden')) request = { ...request, force: false };
-        else if (request.wait && isTransient(error)) request.onWait(messageOf(error));
+        else if (request.wait && mayPass) request.onWait(messageOf(error));
         else if (!(error instanceof DatabaseReplaced)) throw error;
         await sleep(clock, pauses.next(), signal);
       }
@@ -144,61 +180,73 @@ export class Attachments {
 
   /** Returns null to be called again. */
   async #attempt(request: AttachRequest): Promise<Attachment | null> {
-    const { volume, signal } = request;
-    const seen = await abortable(() => this.#termToFollow(request), signal);
+    const { volumes, signal } = request;
+    const seen = await abortable(() => this.#tenuresToFollow(request), signal);
     signal.throwIfAborted();
-    if (seen === null || this.#claims.has(volume)) return null;
+    if (seen === null || volumes.some((volume) => this.#claims.has(volume))) return null;
     const claim = this.#addClaim(request);
     let attachment: Attachment | null = null;
     try {
+      request.onClaim();
       attachment = await abortable(() => this.#open(claim, seen, request), signal);
       return attachment;
     } finally {
-      if (attachment === null) claim.scope.stop();
+      if (attachment === null) {
+        claim.scope.stop();
+        request.onClaimFailed();
+      }
     }
   }
 
-  /** Returns the tenure after which this node may claim the volume, or null after a wait. */
-  async #termToFollow(request: AttachRequest): Promise<number | null> {
+  /** Returns the tenures after which this node may claim the volumes, or null after a wait. */
+  async #tenuresToFollow(request: AttachRequest): Promise<SeenTenures | null> {
     const { agent, clock, node } = this.#parts;
-    const { volume, force, wait, signal } = request;
-    await this.checkFit(`attach the volume ${volume}`);
-    await this.#checkVolume(request);
-    const own = this.#claims.get(volume);
-    if (own !== undefined) {
-      if (!own.scope.isStopped) refuseUnlessWaiting(request, node.id);
-      await own.released;
-      return null;
-    }
-    const { term: tenure, node: holder } = holdingOf(agent.catalog, volume);
-    if (holder !== null && holder !== node.id && !force) {
-      await this.#awaitVacancy(request, holder);
-      return null;
+    const { volumes, force, wait, signal } = request;
+    await this.checkFit(`attach the volume${volumes.length > 1 ? 's' : ''} ${volumes.join(', ')}`);
+    await this.#checkVolumes(request);
+    signal.throwIfAborted();
+    const seen = new Map<string, number>();
+    for (const volume of volumes) {
+      const own = this.#claims.get(volume);
+      if (own !== undefined) {
+        if (!own.scope.isStopped) refuseUnlessWaiting(request, new VolumeInUse(volume, node.id));
+        await own.released;
+        return null;
+      }
+      const { term: tenure, node: holder } = holdingOf(agent.catalog, volume);
+      if (holder !== null && holder !== node.id && !force) {
+        await this.#awaitVacancy(request, volume, holder);
+        return null;
+      }
+      seen.set(volume, tenure);
     }
     if (wait && !force && this.#isReluctant) await sleep(clock, RELUCTANT_MS, signal);
-    return tenure;
+    return seen;
   }
 
   /** A caller that does not wait still gives the leader the time to judge a silent holder. */
-  async #awaitVacancy(request: AttachRequest, holder: NodeId): Promise<void> {
+  async #awaitVacancy(request: AttachRequest, volume: string, holder: NodeId): Promise<void> {
     const { agent, watch } = this.#parts;
-    const { volume, wait, signal } = request;
+    const { wait, signal } = request;
     const hasLeft = (catalog: Catalog): boolean =>
       catalog.volumeTenures.get(volume)?.node !== holder;
     const isDoubtful = !wait && !(await watch.claimsOf(holder)).includes(volume);
     if (isDoubtful && (await agent.until(hasLeft, 2 * watch.silenceMs, signal))) return;
-    refuseUnlessWaiting(request, holder);
+    refuseUnlessWaiting(request, new VolumeInUse(volume, holder));
     await agent.until(hasLeft, signal);
   }
 
-  async #checkVolume({ volume, isCreating }: AttachRequest): Promise<void> {
-    await whenSwitched(this.#parts, volume);
-    checkAttachable(this.#parts, volume, isCreating);
+  async #checkVolumes(request: AttachRequest): Promise<void> {
+    const { volumes, isCreating } = request;
+    // A restore of one volume may be decided during the wait for another.
+    while (volumes.some((volume) => isSwitching(this.#parts.agent.catalog, volume)))
+      for (const volume of volumes) await whenSwitched(this.#parts, volume);
+    for (const volume of volumes) checkAttachable(this.#parts, volume, isCreating);
   }
 
-  #addClaim({ volume, cutOffMs }: AttachRequest): VolumeClaim {
+  #addClaim({ volumes, cutOffMs }: AttachRequest): VolumeClaim {
     const held = new HeldTenure(this.#parts, {
-      subject: volume,
+      subjects: volumes,
       cutOffMs,
       isDiskHanging: () => hasHangingDisk(this.#parts),
       onHangingDisk: 'cut off',
@@ -207,63 +255,56 @@ export class Attachments {
     const scope = this.#parts.scope.child();
     const released = whenAborted(scope.signal).then(() => held.resign());
     const claim = { held, scope, released };
-    this.#claims.set(volume, claim);
-    void released.then(() => this.#claims.delete(volume));
+    for (const volume of volumes) {
+      this.#claims.set(volume, claim);
+      void released.then(() => this.#claims.delete(volume));
+    }
     this.#nextCheck.set(TENURE_CHECK_MS);
     return claim;
   }
 
   async #open(
-    claim: VolumeClaim,
-    seen: number,
+    { held, scope, released }: VolumeClaim,
+    seen: SeenTenures,
     request: AttachRequest,
   ): Promise<Attachment | null> {
-    const change = claimVolume(request.volume, this.#parts.node.id, seen);
-    const tenure = await abortable(() => claim.held.claim(change), claim.scope.signal);
+    const { agent, node, openStore } = this.#parts;
+    const tenure = await abortable(() => held.claim(claimVolumes(seen, node.id)), scope.signal);
     if (tenure === null) return null;
-    const store = await this.#openStore(claim, tenure, request);
-    const release = (): Promise<void> => {
-      store.close();
-      return claim.released;
-    };
-    const { settings } = this.#parts.operations.get(metadataDatabaseOf(request.volume)).record;
-    const excluded = settings.attached?.exclude ?? [];
-    return {
-      store,
-      tenure: tenure.number,
-      excluded,
-      over: store.ended,
-      release,
-      [Symbol.asyncDispose]: release,
-    };
-  }
-
-  async #openStore(
-    { scope }: VolumeClaim,
-    tenure: Tenure,
-    request: AttachRequest,
-  ): Promise<VolumeStore> {
-    const { agent, openStore } = this.#parts;
-    const { volume: name, hostNames, onNotice } = request;
     // A restore or a drop may have come before the tenure.
     await agent.catchUp(STEP_MS);
-    await this.#checkVolume(request);
+    await this.#checkVolumes(request);
     scope.signal.throwIfAborted();
-    const store = openStore({ name, tenure, hostNames, onNotice });
-    scope.onStop(() => store.close(scope.signal.reason));
-    store.ended.addEventListener('abort', () => scope.stop(store.ended.reason));
+    const stores = request.volumes.map((name) => {
+      const onNotice = (notice: Notice): void => request.onNotice(notice, name);
+      const store = openStore({ name, tenure, hostNames: request.hostNames, onNotice });
+      scope.onStop(() => store.close(scope.signal.reason));
+      store.ended.addEventListener('abort', () => scope.stop(store.ended.reason));
+      return store;
+    });
+    const volumes = await Promise.all(stores.map((store) => this.#enter(store, request)));
+    const release = (): Promise<void> => {
+      for (const store of stores) store.close();
+      return released;
+    };
+    const over = scope.signal;
+    return { volumes, tenure: tenure.number, over, release, [Symbol.asyncDispose]: release };
+  }
+
+  async #enter(store: VolumeStore, { isCreating }: AttachRequest): Promise<AttachedVolume> {
     // The first read waits for the headers of all databases, and refuses a newer format.
     const row = await abortable(
       () => readVolumeRow((sql) => store.metadata.select(sql)),
       store.ended,
     );
     // After a restore of the cluster, the settings may be newer than the files.
-    if (!request.isCreating && typeof row?.id !== 'string')
+    if (!isCreating && typeof row?.id !== 'string')
       throw refusal(
-        `attach the volume ${name}`,
+        `attach the volume ${store.name}`,
         'it lacks its first files. Drop it, and create it again',
       );
-    return store;
+    const { settings } = this.#parts.operations.get(metadataDatabaseOf(store.name)).record;
+    return { store, excluded: settings.attached?.exclude ?? [] };
   }
 
   get #isReluctant(): boolean {
@@ -274,7 +315,7 @@ export class Attachments {
   }
 
   #checkClaims(): void {
-    for (const { held, scope } of this.#claims.values()) {
+    for (const { held, scope } of new Set(this.#claims.values())) {
       if (scope.isStopped) continue;
       const loss = held.check();
       if (loss !== null) scope.stop(loss);
@@ -286,19 +327,16 @@ export class Attachments {
   }
 }
 
-function requestOf(volume: string, options: AttachOptions): AttachRequest {
-  const { signal, wait = false, force = false, isCreating = false } = options;
-  const { cutOffMs = null, hostNames = null, onNotice = () => {} } = options;
+function requestOf(volumes: readonly string[], options: AttachOptions): AttachRequest {
   let told = '';
   const onWait = (reason: string): void => {
     if (reason !== told) options.onWait?.(reason);
     told = reason;
   };
-  return { volume, signal, wait, force, isCreating, cutOffMs, hostNames, onNotice, onWait };
+  return { ...DEFAULTS, ...options, volumes, onWait };
 }
 
-function refuseUnlessWaiting({ volume, wait, onWait }: AttachRequest, holder: NodeId): void {
-  const refusal = new VolumeInUse(volume, holder);
-  if (!wait) throw refusal;
-  onWait(refusal.message);
+function refuseUnlessWaiting({ wait, onWait }: AttachRequest, inUse: VolumeInUse): void {
+  if (!wait) throw inUse;
+  onWait(inUse.message);
 }

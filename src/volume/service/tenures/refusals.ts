@@ -19,6 +19,9 @@ export class VolumeInUse extends QuorliteError {
   }
 }
 
+/** The volume's creation is under way, or was interrupted. */
+export class VolumeUnfinished extends QuorliteError {}
+
 /** Also catches up with the catalog. @throws {QuorliteError} unless all members have the format */
 export async function checkFormat(parts: VolumeParts, attempt: string): Promise<void> {
   const { agent, operations } = parts;
@@ -51,9 +54,9 @@ export function checkAttachable(parts: VolumeParts, volume: string, isCreating: 
         `application, and run: quorlite volume set ${volume} --mode attach`,
     );
   if (attached.unfinished === true && !isCreating)
-    throw refusal(
-      attempt,
-      'its creation has not finished. Wait for it, or create the volume again',
+    throw new VolumeUnfinished(
+      'invalid-request',
+      `Cannot ${attempt}: its creation has not finished. Wait for it, or create the volume again`,
     );
 }
 

@@ -1,0 +1,77 @@
+/** Turns a client's request for a restore into the plan that the catalog stores. */
+
+import { must } from '../../base/pure/assert.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
+import { holdingOf, volumesHeldWith } from '../../cluster/catalog/holdings.ts';
+import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
+import type { Parts } from '../../cluster/control/parts.ts';
+import { checkVolume } from '../tables/databases.ts';
+import { parseAskedMoment } from './asked-moment.ts';
+import type { VolumeTarget } from './from-history.ts';
+import { readUndoable, type RestoredVolumes, type RestorePlan } from './restore-rows.ts';
+
+/** A client's request. */
+export interface VolumeRestoreRequest {
+  /** A request with the token of an earlier one only waits for that. */
+  readonly token: string;
+  readonly volumes: readonly string[];
+  /** A time or a log index. Null undoes the last restore of any of the volumes. */
+  readonly at: string | null;
+  readonly isForced: boolean;
+}
+
+/** The catalog must be current. @throws {QuorliteError} `unknown-database`; `invalid-request` */
+export async function planRestore(
+  parts: Parts,
+  { volumes, at, isForced }: VolumeRestoreRequest,
+): Promise<RestorePlan> {
+  const { agent, table } = parts;
+  for (const volume of volumes) checkVolume(agent, volume);
+  const last = (await readUndoable(table)).find((restored) =>
+    restored.volumes.some(({ volume }) => volumes.includes(volume)),
+  );
+  const attached = volumes.filter((volume) => holdingOf(agent.catalog, volume).isAttached);
+  const targets = at === null ? targetsOfUndo(volumes, last) : targetsAt(parts, volumes, at);
+  const names = targets.map(({ volume }) => volume);
+  const lacking = volumes.filter((volume) => !names.includes(volume));
+  // A client that was given no name asks for all volumes of `quorlite run`, and means any of them.
+  if (lacking.length > 0 && attached.length > 0)
+    throw new QuorliteError(
+      'invalid-request',
+      `Cannot undo: the last restore of ${names.join(', ')} did not include ` +
+        `${lacking.join(', ')}. Undo each restore by itself`,
+    );
+  const related = [
+    ...(last?.volumes.map(({ volume }) => volume) ?? []),
+    ...(at === null ? [] : names.flatMap((volume) => volumesHeldWith(agent.catalog, volume))),
+  ];
+  const leftOut = [...new Set(related)].filter(
+    (volume) => !names.includes(volume) && agent.named.has(metadataDatabaseOf(volume)),
+  );
+  const plan = { targets, isForced, leftOut };
+  if (attached.length < volumes.length) return plan;
+  return { ...plan, attached: must(attached[0], () => 'A restore has no volume') };
+}
+
+function targetsAt({ clock }: Parts, volumes: readonly string[], at: string): VolumeTarget[] {
+  const asked = parseAskedMoment(at, clock.calendar());
+  if (asked.kind === 'index' && volumes.length > 1) {
+    const text = 'Cannot restore several volumes to a log index: each has its own log';
+    throw new QuorliteError('invalid-request', `${text}. Name one volume`);
+  }
+  return volumes.map((volume) => ({ ...asked, volume }));
+}
+
+function targetsOfUndo(
+  volumes: readonly string[],
+  last: RestoredVolumes | undefined,
+): VolumeTarget[] {
+  if (last === undefined)
+    throw new QuorliteError(
+      'invalid-request',
+      `Cannot undo: ${volumes.join(', ')} has had no restore`,
+    );
+  return last.volumes
+    .filter(({ volume }) => volumes.includes(volume))
+    .map(({ volume, replaced, kept = [] }) => ({ kind: 'undo', volume, folder: replaced, kept }));
+}
