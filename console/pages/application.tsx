@@ -166,6 +166,7 @@ function Protection({ report }: { readonly report: ApplicationReport }): JSX.Ele
     ...databases.names.map((name) => row(name, 'good', 'A database')),
     ...(more > 0 ? [row(`${formatNumber(more)} more`, 'good', 'Databases')] : []),
     ...(host?.excluded ?? []).map((pattern) => row(pattern, '', 'Named in --exclude')),
+    ...(host?.caches ?? []).map((pattern) => row(pattern, '', 'Named in --cache')),
     row('All other files', '', 'They stay on their machine'),
   ];
   return (

@@ -73,7 +73,7 @@ function addNodes(program: Command, onExit: (code: number) => void): void {
         'run --volume data --data /var/lib/quorlite -- ./server  # on one machine',
         `run --volume data --proxy 0.0.0.0:8080=127.0.0.1:3000 ${CLUSTER_EXAMPLE} -- ./server`,
       ],
-      common: ['volume', 'proxy', 'health', 'exclude', ...COMMON_NODE_OPTIONS],
+      common: ['volume', 'proxy', 'health', 'exclude', 'cache', ...COMMON_NODE_OPTIONS],
       notes:
         'One node runs the command, and another starts it on the same files if that node fails.\n' +
         'To try that on one computer, use quorlite dev --volume. For production, quorlite init\n' +

@@ -34,7 +34,7 @@ export function foreignFile(data: string): Obstacle | null {
   for (let file = pending.pop(); file !== undefined; file = pending.pop()) {
     const status = fs.lstatSync(file, { throwIfNoEntry: false });
     // A volume's excluded files are the application's, which may have another user.
-    const isExcluded = /^volumes\/[^/]+\/excluded$/.test(path.relative(root, file));
+    const isExcluded = /^volumes\/[^/]+\/(?:excluded|discarded)$/.test(path.relative(root, file));
     if (status === undefined || status.isSymbolicLink() || isExcluded) continue;
     if (path.basename(file) === 'lost+found') continue;
     if (mayChange(file)) {

@@ -16,12 +16,12 @@ let thread: StartedWorker | null = null;
 /** Runs a call on the thread. It can take as long as a call on a volume. */
 export async function inspectProcesses<K extends keyof ProcessCalls>(
   call: K,
-  pid: number,
+  argument: Parameters<ProcessCalls[K]>[0],
 ): Promise<ReturnType<ProcessCalls[K]>> {
   const answer = Promise.withResolvers<unknown>();
   thread ??= startThread();
   thread.worker.ref();
-  thread.port.postMessage([call, pid]);
+  thread.port.postMessage([call, argument]);
   waiting.push(answer);
   return (await answer.promise) as ReturnType<ProcessCalls[K]>;
 }

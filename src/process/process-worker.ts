@@ -2,16 +2,19 @@
 
 import { whileBusy } from '../base/system/blocked-threads.ts';
 import { workerParent } from '../base/system/threads.ts';
+import { findBinder, findBypasses } from './mount-views.ts';
 import { filesOfCommand } from './processes.ts';
 
-/** What the thread can find out about the command whose first process has a given id. */
+/** What the thread can find out about other processes. Each call has one argument. */
 export interface ProcessCalls {
   readonly filesOfCommand: typeof filesOfCommand;
+  readonly findBinder: typeof findBinder;
+  readonly findBypasses: typeof findBypasses;
 }
 
-const CALLS: ProcessCalls = { filesOfCommand };
+const CALLS: ProcessCalls = { findBinder, findBypasses, filesOfCommand };
 
 const { data: isBusy, port } = workerParent<Int32Array>();
-port.on('message', ([call, pid]: readonly [keyof ProcessCalls, number]) => {
-  whileBusy(isBusy, () => port.postMessage(CALLS[call](pid)));
+port.on('message', ([call, argument]: readonly [keyof ProcessCalls, never]) => {
+  whileBusy(isBusy, () => port.postMessage(CALLS[call](argument)));
 });

@@ -24,7 +24,13 @@ const WRITERS: Readonly<Record<string, (root: string) => unknown>> = {
   'init syncs its folder': (root) =>
     writeFolder(`${root}/a/b/cluster`, { 'n1/node.pem': 'key' }, {} as ClusterRecord),
   'run syncs a new folder of a volume': (root) =>
-    prepareVolumes({ volume: [`${root}/a/b`], exclude: [], data: `${root}/data`, own: [] }),
+    prepareVolumes({
+      volume: [`${root}/a/b`],
+      exclude: [],
+      cache: [],
+      data: `${root}/data`,
+      own: [],
+    }),
   'a move-in syncs the copies of excluded files': moveIn,
   'a mount syncs the files that are no longer excluded': async (root) => {
     await moveIn(root);

@@ -82,7 +82,7 @@ test('a folder survives its upload, a drop, a fork and the loss of the cluster',
   await says(
     machines,
     'volume list',
-    /EXCLUDE\ncopy +attach +free +- +2.9 MiB +1.0 GiB +- +cache\n$/,
+    /EXCLUDE +CACHE\ncopy +attach +free +- +2.9 MiB +1.0 GiB +- +cache +-\n$/,
   );
   await says(machines, 'volume mount copy mount');
   assert.equal(await describe(`${home}/mount/files`), await describe(`${home}/from/files`));

@@ -36,7 +36,7 @@ export function Volumes(props: PageProps): JSX.Element {
         {volumes.length > 0 && <VolumeList volumes={volumes} />}
       </>
     );
-  const { volume, usage, historyFrom } = status;
+  const { volume, usage, historyFrom, exclude, cache } = status;
   const siblings = volumes.filter(
     (one) => one !== status && one.kind === 'application' && status.kind === 'application',
   );
@@ -50,6 +50,8 @@ export function Volumes(props: PageProps): JSX.Element {
         <span class="muted">
           {usage !== null && `${sizeText(status)} in ${formatCount(usage.inodes, 'file')}. `}
           {historyFrom !== null && `History from ${formatDate(historyFrom)}.`}
+          {exclude.length > 0 && ` Excluded: ${exclude.join(', ')}.`}
+          {cache.length > 0 && ` Caches: ${cache.join(', ')}.`}
         </span>
       </section>
       {obstacle === null ? (

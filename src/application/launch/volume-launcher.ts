@@ -7,6 +7,7 @@ import type { Tenure } from '../../cluster/control/tenure.ts';
 import type { Command, Invocation } from '../../process/command.ts';
 import type { MountPlan } from '../../volume/fuse/channel.ts';
 import type { FolderWatch } from '../../volume/mount/folder-watch.ts';
+import { LocalFiles, type LocalFilesOptions } from '../../volume/mount/local/local-files.ts';
 import type { MountSetup } from '../../volume/mount/mount-setup.ts';
 import {
   GATED_DRAIN_MS,
@@ -24,7 +25,7 @@ import { profiledLine } from './profile/profiled-line.ts';
 import type { SqliteWatcher } from './sqlite-watcher.ts';
 
 /** On which volumes a command is started. */
-export interface VolumeLaunch {
+export interface VolumeLaunch extends Pick<LocalFilesOptions, 'report' | 'rules'> {
   readonly plan: MountPlan & MountSetup;
   readonly instances: Instances;
   readonly volumes: Volumes;
@@ -50,11 +51,13 @@ export class VolumeLauncher implements AsyncDisposable {
   jobs: InstanceJobs | null = null;
   readonly #launch: VolumeLaunch;
   readonly #scope: Scope;
+  readonly #localFiles: LocalFiles;
   #mount: TenureMount | null = null;
 
   constructor(launch: VolumeLaunch) {
     this.#launch = launch;
     this.#scope = new Scope({ clock: SYSTEM_CLOCK, logger: launch.logger });
+    this.#localFiles = new LocalFiles({ ...launch, scope: this.#scope });
     const mounts = (): TenureMount[] => (this.#mount === null ? [] : [this.#mount]);
     if (!launch.plan.isPrivate)
       watchForUnmounts(this.#scope, { pauseMs: UNMOUNT_CHECK_MS, mounts });
@@ -73,7 +76,14 @@ export class VolumeLauncher implements AsyncDisposable {
     try {
       await folders.cover();
       const plan = { ...this.#launch.plan, mark: instances.nextMark() };
-      this.#mount = await TenureMount.open({ plan, stores, signal, ports: this.#scope });
+      const localFiles = this.#localFiles;
+      this.#mount = await TenureMount.open({
+        plan,
+        stores,
+        localFiles,
+        signal,
+        ports: this.#scope,
+      });
     } catch (error) {
       for (const store of stores) store.close();
       throw error;

@@ -43,6 +43,7 @@ export interface Supervision extends CandidacyOptions, Inspection {
   readonly health?: HealthCheck;
   /** The patterns of the paths that are not replicated, for reports. */
   readonly excluded?: readonly string[];
+  readonly caches?: readonly string[];
   /** The file that a sidecar replicates, for reports. */
   readonly sidecarFile?: string | null;
   /**
@@ -168,6 +169,7 @@ export class Supervisor {
       health: this.#activity.kind === 'running' ? this.#activity.health.problem : null,
       everywhere: this.#options.runsEverywhere,
       excluded: this.#options.excluded ?? [],
+      caches: this.#options.caches ?? [],
       sidecar: this.#options.sidecarFile ?? null,
     };
   }

@@ -29,6 +29,8 @@ export interface UnprotectedFile {
   readonly reason: string;
   /** What the operator can do, as sentences without the last full stop. */
   readonly remedy: string;
+  /** Set if writes below a volume's path do not reach the volume. Other reports are warnings. */
+  readonly level?: 'error';
 }
 
 /** What keeps a node from starting an instance: its `version`, or something on its `machine`. */
@@ -60,6 +62,8 @@ export interface InstanceReport {
   readonly everywhere: boolean;
   /** The patterns of `--exclude`. */
   readonly excluded: readonly string[];
+  /** The patterns of `--cache`. Release 0.6 lacks them. */
+  readonly caches?: readonly string[];
   /** The file of `quorlite sidecar`, or null under `quorlite run`. */
   readonly sidecar: string | null;
   /** What may be wrong but stops nothing, as sentences. A node of release 0.5 reports none. */

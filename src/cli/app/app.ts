@@ -62,7 +62,10 @@ function applicationLines(report: ApplicationReport): readonly string[] {
       'Protected databases:',
       [...databases.names, ...(more > 0 ? [`${more} more`] : [])].join(', ') || 'none',
     ],
-    ['Not protected:', [...(host?.excluded ?? []), 'all other files'].join(', ')],
+    [
+      'Not protected:',
+      [...(host?.excluded ?? []), ...(host?.caches ?? []), 'all other files'].join(', '),
+    ],
   ];
   const notes = nodes.flatMap((one) => notesOf(one).map((note) => `${one.id}: ${note}.`));
   const parts = [columnLines(rows), columnLines(protection), notes];

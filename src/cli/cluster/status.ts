@@ -13,6 +13,9 @@ import { survey } from './survey.ts';
 
 const HEAD = ['NODE', 'STATE', 'ROLE', 'LEADS', 'LAG', 'DISK FREE', 'VERSION', 'URL'];
 
+/** Further unprotected paths share a line, so that the status fits a screen. */
+const PATHS_MAX = 10;
+
 /** `quorlite status`: resolves with exit code 1 if any data is unavailable, damaged or at risk. */
 export async function status(options: ViewOptions): Promise<number> {
   const summary = summaryOf(await survey(await withPassword(options), options.timeout));
@@ -132,10 +135,13 @@ function archiveText(archive: ArchiveSummary | null): string {
   return `${url}, ${state}${Math.round(lagMs / 1000)} s behind, written by ${writer}, ${pass}`;
 }
 
-/** A problem may concern many databases and many nodes. It still gets one line. */
+/** A problem may concern many databases and many nodes. It gets one line for each path. */
 function problemLines(problems: readonly Finding[]): string[] {
   if (problems.length === 0) return [];
-  const kinds = Map.groupBy(problems, ({ node, check, kind }) => `${check} ${kind} ${node}`);
+  const named = problems.filter(({ path }) => path !== undefined).slice(0, PATHS_MAX);
+  const kinds = Map.groupBy(problems, (one) =>
+    named.includes(one) ? one : `${one.check} ${one.kind} ${one.node}`,
+  );
   const firsts = [...kinds.values()].map(([first, ...more]) => {
     const { level, node, message } = first as Finding;
     return {

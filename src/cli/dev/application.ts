@@ -114,6 +114,7 @@ async function routesOf(
 function flagsOf({
   volume,
   exclude,
+  cache,
   health,
   options,
   logLevel,
@@ -125,6 +126,7 @@ function flagsOf({
     ...electionArguments(electionTimeout),
     ...volume.map((folder) => `--volume=${folder}`),
     ...exclude.map((pattern) => `--exclude=${pattern}`),
+    ...cache.map((pattern) => `--cache=${pattern}`),
     ...(health === null ? [] : [`--health=${health}`]),
     ...(options === null ? [] : [`--config=${options}`]),
   ];

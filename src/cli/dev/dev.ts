@@ -24,9 +24,9 @@ const REQUEST_MS = 30_000;
 
 /** `quorlite dev`: resolves with the exit code once the cluster has stopped. */
 export async function dev(options: DevOptions, words: readonly string[]): Promise<number> {
-  const { volume, proxy, exclude, health, protocol } = options;
+  const { volume, proxy, exclude, cache, health, protocol } = options;
   const isSqlOnly =
-    [words, volume, proxy, exclude].every(({ length }) => length === 0) &&
+    [words, volume, proxy, exclude, cache].every(({ length }) => length === 0) &&
     health === null &&
     options.options === null;
   if (isSqlOnly) return await devServers(options);

@@ -10,7 +10,10 @@ const group = 'Application:';
 export const DEFAULT_DATA = './quorlite-dev';
 
 /** Options of `quorlite dev`. */
-export interface DevOptions extends Pick<RunOptions, 'volume' | 'proxy' | 'health' | 'exclude'> {
+export interface DevOptions extends Pick<
+  RunOptions,
+  'volume' | 'proxy' | 'health' | 'exclude' | 'cache'
+> {
   readonly options: string | null;
   readonly nodes: number;
   readonly data: string | null;
@@ -33,6 +36,7 @@ export const devOptions: OptionTable<DevOptions> = {
   },
   health: runOptions.health,
   exclude: runOptions.exclude,
+  cache: runOptions.cache,
   options: optional(filePath('file'), {
     group,
     about: 'TOML file with further options of quorlite run',

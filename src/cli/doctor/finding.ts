@@ -12,6 +12,8 @@ export interface Finding {
   /** The id of the affected node. Absent for findings about the cluster or the local machine. */
   readonly node?: string;
   readonly message: string;
+  /** The file or directory that is not protected. */
+  readonly path?: string;
   /** How the operator can fix the problem. Null if the level is `ok`. */
   readonly advice: string | null;
 }

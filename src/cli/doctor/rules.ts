@@ -158,10 +158,11 @@ export function judgeSettings(nodes: readonly Observation[]): readonly Finding[]
   ];
 }
 
-/** Warns of a file that a node has reported. */
-export function judgeFile({ path, reason, remedy }: UnprotectedFile): Finding {
+/** Returns the finding for a file that a node has reported. */
+export function judgeFile({ path, reason, remedy, level }: UnprotectedFile): Finding {
   const advice = `${remedy}. ${runbook('FileUnprotected')}`;
-  return judge('files', `${path} is not protected: ${reason}`, [true, 'warning', advice]);
+  const message = `${path} is not protected: ${reason}`;
+  return { ...judge('files', message, [true, level ?? 'warning', advice]), path };
 }
 
 /** Chooses the advice for the `error` of an unreachable member in `/nodes`. */

@@ -160,6 +160,7 @@ function supervisionOf(
     idle: (tenure) => steps.start(tenure, { words: IDLE_COMMAND, stopSignal: null }, profile),
     trouble: () => steps.folders.trouble,
     excluded: options.exclude,
+    caches: options.cache,
     // Also with the drivers: the application must not start if its files are in a volume.
     check: () => steps.folders.reporting(() => volumes.check()),
     runsEverywhere: options.active === 'all',

@@ -12,6 +12,8 @@ export function checkOptionConflicts(options: RunOptions): void {
   const conflict = conflictOfVersions(options);
   if (conflict !== null) throw refusal(conflict);
   if (options.volume.length === 0) {
+    if (options.cache.length > 0) throw refusal('--cache needs --volume');
+    if (options.acceptLocal.length > 0) throw refusal('--accept-local needs --volume');
     if (options.hostname !== null) throw refusal('--hostname needs --volume');
     return;
   }

@@ -103,6 +103,8 @@ export interface RunOptions
   readonly active: 'one' | 'all';
   readonly file: readonly string[];
   readonly exclude: readonly string[];
+  readonly cache: readonly string[];
+  readonly acceptLocal: readonly string[];
   readonly runAs: string | null;
   readonly appEnv: string | null;
   readonly hostname: string | null;
@@ -128,6 +130,16 @@ export const runOptions: OptionTable<RunOptions> = {
   exclude: option(textList('pattern'), {
     group,
     about: 'keep these paths on each machine, not replicated; * and ** are wildcards',
+    default: '',
+  }),
+  cache: option(textList('pattern'), {
+    group,
+    about: 'exclude these paths of a volume, and empty them after another holder or a restore',
+    default: '',
+  }),
+  acceptLocal: option(textList('pattern'), {
+    group,
+    about: 'do not report other mounts, or outdated excluded files, at these paths',
     default: '',
   }),
   runAs: optional(anyText('user[:group]'), {

@@ -12,7 +12,12 @@ import { doubtAbout } from '../../volume/mount/exclusions.ts';
 import { type FolderGuard, guardFolder, relativeIn } from '../../volume/mount/folder-guard.ts';
 import { FolderWatch } from '../../volume/mount/folder-watch.ts';
 import { findCommandMountSetup, mayBind, rehearseMount } from '../../volume/mount/mount-setup.ts';
-import { type GivenVolume, patternIn, prepareVolumes } from '../../volume/mount/volume-options.ts';
+import {
+  type GivenVolume,
+  localRulesOf,
+  patternIn,
+  prepareVolumes,
+} from '../../volume/mount/volume-options.ts';
 import { ownFilesOf } from '../options/own-files.ts';
 import { FLAGS } from '../serve/serve.ts';
 import { type ApplicationNode, runApplication } from './application-node.ts';
@@ -67,6 +72,8 @@ export async function runOnVolumes(
     const plan = { volumes: given, ...setup, ...callRulesOf(options) };
     await using launcher = new VolumeLauncher({
       plan,
+      report,
+      rules: localRulesOf(given, options),
       instances,
       volumes,
       folders,
@@ -104,9 +111,16 @@ async function volumesOf(options: RunOptions, settings: NodeSettings): Promise<G
       logger.info?.('An excluded path is in no volume. It counts from the working directory', {
         pattern,
       });
+  for (const pattern of options.cache)
+    if (volumes.every((volume) => patternIn(volume, pattern) === null))
+      logger.warn?.(
+        'A cache is in no volume, and is never emptied. It counts from the working directory',
+        { pattern },
+      );
   for (const pattern of new Set(volumes.flatMap(({ excluded }) => excluded))) {
     const reason = doubtAbout(pattern);
-    if (reason !== null) logger.warn?.('Check a pattern of --exclude', { pattern, reason });
+    if (reason !== null)
+      logger.warn?.('Check a pattern of --exclude or --cache', { pattern, reason });
   }
   return volumes;
 }

@@ -2,7 +2,7 @@
 
 import type { SharedOptions } from '../../base/pure/application-report.ts';
 import type { UnixAccount } from '../../process/account.ts';
-import type { GivenVolume } from '../../volume/mount/volume-options.ts';
+import { type GivenVolume, localRulesOf } from '../../volume/mount/volume-options.ts';
 import type { RunOptions } from './options.ts';
 
 /** Returns the options that all nodes should have. Paths and listening addresses may differ. */
@@ -14,9 +14,14 @@ export function sharedOptionsOf(
   const excluded = volumes.flatMap((one) =>
     one.excluded.map((pattern) => `${one.name}/${pattern}`),
   );
+  const caches = [...localRulesOf(volumes, options)].flatMap(([name, { cache }]) =>
+    cache.map((pattern) => `${name}/${pattern}`),
+  );
   return {
     '--volume': listOf(volumes.map(({ name }) => name)),
+    // It includes the caches, which a node of release 0.6 must exclude.
     '--exclude': listOf(volumes.length > 0 ? excluded : options.exclude),
+    '--cache': listOf(caches),
     '--active': options.active,
     // A volume stores its owners as numbers.
     ...(volumes.length > 0 && {

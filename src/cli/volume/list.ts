@@ -17,7 +17,15 @@ export async function showVolumeList(options: VolumeListOptions): Promise<number
 
 function summaryOf(status: VolumeStatus): object {
   const { volume, kind, state, holder, sizeBytes, maxBytes, owner, exclude } = status;
-  return { volume, kind, state, holder, sizeBytes, maxBytes, owner, exclude };
+  return { volume, kind, state, holder, sizeBytes, maxBytes, owner, exclude, ...rulesOf(status) };
+}
+
+/** A node of release 0.6 lacks these fields. */
+function rulesOf({
+  cache = [],
+  acceptLocal = [],
+}: Partial<VolumeStatus>): Pick<VolumeStatus, 'cache' | 'acceptLocal'> {
+  return { cache, acceptLocal };
 }
 
 function volumeLines(volumes: readonly VolumeStatus[]): string[] {
@@ -31,8 +39,9 @@ function volumeLines(volumes: readonly VolumeStatus[]): string[] {
     one.maxBytes === null ? '-' : bytesText(one.maxBytes),
     one.owner === null ? '-' : `${one.owner.uid}:${one.owner.gid}`,
     one.exclude.join(',') || '-',
+    rulesOf(one).cache.join(',') || '-',
   ]);
-  const head = ['VOLUME', 'MODE', 'STATE', 'HOLDER', 'SIZE', 'LIMIT', 'OWNER', 'EXCLUDE'];
+  const head = ['VOLUME', 'MODE', 'STATE', 'HOLDER', 'SIZE', 'LIMIT', 'OWNER', 'EXCLUDE', 'CACHE'];
   return columnLines([head, ...rows]);
 }
 

@@ -27,6 +27,12 @@ const STORED: OptionTable<StoredOptions> = {
   exclude: optional(textList('pattern'), {
     about: 'paths in the volume that stay on each machine, or none',
   }),
+  cache: optional(textList('pattern'), {
+    about: 'like --exclude, but emptied after another holder or a restore',
+  }),
+  acceptLocal: optional(textList('pattern'), {
+    about: 'mounts and excluded paths that are not reported, or none',
+  }),
   maxSize: optional(size({ min: '0', max: '64TiB' }), {
     about: 'limit on the size of all files; 0 for none',
   }),
@@ -36,7 +42,7 @@ const STORED: OptionTable<StoredOptions> = {
 const CREATE: CommandSpec<VolumeCreateOptions> = {
   name: 'create',
   summary: 'Create a volume that any node can mount.',
-  examples: ['volume create shop --from /srv/shop/data --exclude cache --max-size 10GiB'],
+  examples: ['volume create shop --from /srv/shop/data --cache cache --max-size 10GiB'],
   notes: `Stop the programs that use the folder first. The folder stays as it is.\n${NEEDS_ALL}`,
   argument: { ...NAME, about: VOLUME_NAME_RULE },
   options: {
@@ -65,8 +71,8 @@ const SET: CommandSpec<VolumeSetOptions> = {
   name: 'set',
   summary: 'Change the owner, the exclusions, the size limit or the mode of a volume.',
   notes:
-    'The limit holds at once. Exclusions, and the owner of the top directory, change at the\n' +
-    `next mount. ${NEEDS_ALL}`,
+    'The limit and --accept-local hold at once. Exclusions, caches, and the owner of the top\n' +
+    `directory change at the next mount. ${NEEDS_ALL}`,
   argument: NAME,
   options: {
     mode: optional(oneOf(['attach', 'run']), {

@@ -36,7 +36,8 @@ export async function runCreate(options: VolumeCreateOptions, volume: string): P
   await using port = await connectToAll(options);
   if (options.from === null) await send(port, 'create', JSON.stringify(request));
   else {
-    const { entries, size } = await openFolder(options.from, request.exclude ?? [], warn);
+    const { exclude = [], cache = [] } = request;
+    const { entries, size } = await openFolder(options.from, [...exclude, ...cache], warn);
     const stated = await checkUpload(port, volume, size);
     await send(port, 'upload', encodeUpload({ ...request, ...stated }, entries));
   }
@@ -50,14 +51,15 @@ export async function runSet(options: VolumeSetOptions, volume: string): Promise
   if (mode === null && Object.keys(settings).length === 0)
     throw new QuorliteError(
       'configuration',
-      'Cannot change the volume: give --owner, --exclude, --max-size or --mode',
+      'Cannot change the volume: ' +
+        'give --owner, --exclude, --cache, --accept-local, --max-size or --mode',
     );
   await using port = await connectToAll(options);
   await send(port, 'set', JSON.stringify({ volume, mode, ...settings }));
   say(`Changed the volume ${volume}.`);
   if (settings.owner)
     say('The next mount gives only the top directory this owner. For its files, use chown -R.');
-  if (settings.exclude) say('The exclusions apply from the next mount.');
+  if (settings.exclude ?? settings.cache) say('The exclusions apply from the next mount.');
   return 0;
 }
 
@@ -117,14 +119,19 @@ function sayCopied({ omitted }: VolumeOutcome, line: string): number {
 }
 
 async function settingsOf(options: StoredOptions): Promise<Partial<VolumeSettings>> {
-  const { owner, exclude, maxSize } = options;
-  for (const pattern of exclude ?? []) {
-    const doubt = doubtAbout(pattern);
-    if (doubt !== null) warn(`--exclude ${pattern}: ${doubt}`);
-  }
+  const { owner, exclude, cache, acceptLocal, maxSize } = options;
+  for (const [flag, patterns] of Object.entries({ exclude, cache }))
+    for (const pattern of patterns ?? []) {
+      const doubt = doubtAbout(pattern);
+      if (doubt !== null) warn(`--${flag} ${pattern}: ${doubt}`);
+    }
+  const listOf = (patterns: readonly string[] | null): string[] | undefined =>
+    patterns?.filter((pattern) => pattern !== 'none');
   return parseVolumeSettings({
     ...(owner !== null && { owner: owner === 'none' ? null : await findAccount(owner) }),
-    ...(exclude !== null && { exclude: exclude.filter((pattern) => pattern !== 'none') }),
+    exclude: listOf(exclude),
+    cache: listOf(cache),
+    acceptLocal: listOf(acceptLocal),
     ...(maxSize !== null && { maxBytes: maxSize }),
   });
 }

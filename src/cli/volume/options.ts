@@ -6,6 +6,8 @@ import type { Format } from '../output.ts';
 export interface StoredOptions extends AccessOptions {
   readonly owner: string | null;
   readonly exclude: readonly string[] | null;
+  readonly cache: readonly string[] | null;
+  readonly acceptLocal: readonly string[] | null;
   readonly maxSize: number | null;
 }
 

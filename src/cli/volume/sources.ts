@@ -122,10 +122,11 @@ export async function archiveSource(
 
 /** A folder cannot carry them, and no other command shows those of an archive. */
 function reportSettings(volume: string, settings: Partial<DatabaseSettings>): void {
-  const { owner, exclude, maxBytes } = volumeSettingsOf(settings);
+  const { owner, exclude, cache, acceptLocal, maxBytes } = volumeSettingsOf(settings);
   const flags: string[] = [];
   if (owner !== null) flags.push(`--owner=${owner.uid}:${owner.gid}`);
-  if (exclude.length > 0) flags.push(`--exclude=${shellWord(exclude.join(','))}`);
+  for (const [flag, patterns] of Object.entries({ exclude, cache, 'accept-local': acceptLocal }))
+    if (patterns.length > 0) flags.push(`--${flag}=${shellWord(patterns.join(','))}`);
   if (maxBytes !== null) flags.push(`--max-size=${sizeText(maxBytes)}`);
   if (flags.length === 0) return;
   const command = volumeCommandLine('set', volume, flags);

@@ -100,7 +100,7 @@ async function set({
   const settings = parseVolumeSettings(rest);
   if (mode !== null && mode !== 'attach' && mode !== 'run')
     throw malformed('"mode" must be "attach" or "run"');
-  if (mode === 'run' && ('owner' in settings || 'exclude' in settings))
+  if (mode === 'run' && Object.keys(settings).some((field) => field !== 'maxBytes'))
     throw malformed('the options of "quorlite run" decide the owner and the exclusions');
   if (mode !== null) await attachments.pass(volume, mode);
   await management.set(volume, settings);

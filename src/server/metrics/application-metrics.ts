@@ -8,6 +8,8 @@ export function writeApplicationMetrics(out: Exposition, application: Applicatio
   const sample = (valueOf: (own: InstanceReport) => number | boolean): number | Sample[] =>
     instance === null ? [] : Number(valueOf(instance));
   out.write('quorlite_unprotected_files', unprotected.all.length);
+  const hidden = unprotected.all.filter(({ level }) => level === 'error');
+  out.write('quorlite_hidden_volume_paths', hidden.length);
   out.write(
     'quorlite_application_serving',
     sample(({ state }) => state === 'serving'),

@@ -212,6 +212,10 @@ export const METRICS = {
     'gauge',
     'Files of the application whose content the cluster does not have.',
   ],
+  quorlite_hidden_volume_paths: [
+    'gauge',
+    'Paths of volumes at which another mount takes the writes.',
+  ],
   quorlite_application_serving: ['gauge', '1 if the application serves on this node.'],
   quorlite_application_standby_ready: [
     'gauge',

@@ -90,6 +90,10 @@ export interface AttachedSettings {
   readonly owner?: { readonly uid: number; readonly gid: number };
   /** Patterns for the files that stay on each machine, relative to the top directory. */
   readonly exclude?: readonly string[];
+  /** Those of them that are caches. */
+  readonly cache?: readonly string[];
+  /** Patterns for the mounts and the excluded files that are not reported. */
+  readonly acceptLocal?: readonly string[];
   /** Set until the volume has all its first files. */
   readonly unfinished?: true;
 }

@@ -20,6 +20,7 @@ import { Watchdog } from '../../process/watchdog.ts';
 import type { MountedVolume } from '../fuse/channel.ts';
 import { deleteFolder, uncoverFolder } from '../mount/folder-guard.ts';
 import { reportUnexcluded } from '../mount/folder-watch.ts';
+import { LocalFiles } from '../mount/local/local-files.ts';
 import { findCommandMountSetup, mayBind, type MountSetup } from '../mount/mount-setup.ts';
 import { isCovered, unmount } from '../mount/mounts.ts';
 import { VolumeNotices } from '../mount/notices.ts';
@@ -105,6 +106,7 @@ const UNMOUNT_CHECK_MS = 2000;
 export class LocalMounts {
   readonly #host: MountHost;
   readonly #folders: MountFolders;
+  readonly #localFiles: LocalFiles;
   readonly #mounts = new Set<SharedMount>();
   /** The latest mark of each volume. */
   readonly #marks = new Map<string, string>();
@@ -128,6 +130,8 @@ export class LocalMounts {
   constructor(host: MountHost) {
     const { scope } = host;
     this.#host = host;
+    const report = host.application.unprotected;
+    this.#localFiles = new LocalFiles({ scope: host.scope, report, rules: new Map() });
     this.#folders = new MountFolders({ data: fs.realpathSync(host.directory), own: host.ownFiles });
     watchForUnmounts(scope, {
       pauseMs: UNMOUNT_CHECK_MS,
@@ -303,7 +307,15 @@ export class LocalMounts {
       const mark = extendMark(prefix, 'mount', [...this.#marks.values()]);
       for (const { name } of volumes) this.#marks.set(name, mark);
       const { setup } = request;
-      const mount = await SharedMount.open({ attachment, volumes, setup, calls, mark, scope });
+      const mount = await SharedMount.open({
+        localFiles: this.#localFiles,
+        attachment,
+        volumes,
+        setup,
+        calls,
+        mark,
+        scope,
+      });
       for (const { name, path } of volumes)
         scope.logger.info?.('Mounted a volume', { volume: name, path, term: attachment.tenure });
       this.#mounts.add(mount);

@@ -17,6 +17,7 @@ import { extendMark } from '../../process/mark.ts';
 import { unknownCallersFile } from '../../process/unknown-callers.ts';
 import { Watchdog } from '../../process/watchdog.ts';
 import type { MountedVolume, MountPlan } from '../fuse/channel.ts';
+import type { LocalFiles } from '../mount/local/local-files.ts';
 import { mayBind, type MountSetup } from '../mount/mount-setup.ts';
 import { DRAIN_MS, TenureMount } from '../mount/tenure-mount.ts';
 import type { Attachment } from '../service/tenures/attachments.ts';
@@ -70,6 +71,7 @@ export interface SharedMountPlan {
   readonly attachment: Attachment;
   readonly volumes: readonly MountedVolume[];
   readonly setup: MountSetup;
+  readonly localFiles: LocalFiles;
   readonly calls: CallRules;
   readonly mark: string;
   /** Stops when the node is to stop. */
@@ -106,6 +108,7 @@ export class SharedMount {
       plan: { ...setup, ...calls, volumes, mark },
       stores: attachment.volumes.map(({ store }) => store),
       signal: attachment.over,
+      localFiles: plan.localFiles,
       ports: scope,
     });
     if (mount.ended.aborted) await mount.closed;

@@ -12,34 +12,27 @@ import type { MountedVolume } from '../fuse/channel.ts';
 import { applyAttributes, pathUnder } from '../fuse/disk-files.ts';
 import { matcherOf } from '../fuse/excluded-directory.ts';
 import { ExcludedXattrs } from '../fuse/excluded-xattrs.ts';
-import type { VolumeStore } from '../store/store.ts';
 import { LostXattrs } from '../tables/lost-xattrs.ts';
-import { bytesOfName } from '../tables/metadata-schema.ts';
 import { isOwnName } from './note.ts';
 import { withXattrs } from './source-access.ts';
 import { filesUnder, type FoundFile } from './source-files.ts';
 
-const OUTDATED =
-  'The excluded files on this machine may be outdated, because another machine has had the ' +
-  'volume, or it was restored. That does no harm to logs. If the application trusts an excluded ' +
-  'cache or index, delete that at the start of the command; see: quorlite help volumes.md';
-
-/** Returns the test whether a file under `root` is excluded. A journal goes with its database. */
+/** Returns the test whether a file under `root` is excluded. */
 export function exclusionUnder(
   root: string,
   patterns: readonly string[],
 ): (found: FoundFile) => boolean {
   const matches = matcherOf(patterns);
-  const isFile = (name: string): boolean =>
-    fs.lstatSync(pathUnder(root, name), { throwIfNoEntry: false })?.isFile() === true;
-  return ({ path: name, type }) => {
-    const main = type === 'file' ? companionOf(name)?.main : undefined;
-    return isExcluded(
-      { matches },
-      main !== undefined && isFile(main) ? main : name,
-      type === 'directory',
-    );
-  };
+  return (found) =>
+    isExcluded({ matches }, decidingPathOf(root, found), found.type === 'directory');
+}
+
+/** Returns the path that patterns must match for a file. A journal goes with its database. */
+export function decidingPathOf(root: string, { path: name, type }: FoundFile): string {
+  const main = type === 'file' ? companionOf(name)?.main : undefined;
+  if (main === undefined) return name;
+  const database = fs.lstatSync(pathUnder(root, main), { throwIfNoEntry: false });
+  return database?.isFile() === true ? main : name;
 }
 
 /** Copies the excluded files of a folder to where its mount finds them, durably. */
@@ -76,22 +69,6 @@ export async function keepExcluded(
   if (fs.existsSync(local)) await syncTree(local);
 }
 
-/** Warns if a mount is about to show excluded files that have not followed their volume. */
-export async function warnIfOutdated(
-  { path: folder, local, excluded }: MountedVolume,
-  store: VolumeStore,
-  logger: Logger,
-): Promise<void> {
-  if (excluded.length === 0) return;
-  const hasMovedOn = await store.becomeLastHolder();
-  if (!hasMovedOn || !fs.existsSync(local)) return;
-  for await (const found of filesUnder(local, () => false)) {
-    if (found.type === 'directory') continue;
-    logger.warn?.(OUTDATED, { example: path.join(folder, bytesOfName(found.path).toString()) });
-    return;
-  }
-}
-
 /** Returns why a pattern may not do on a volume what its author expects, or null. */
 export function doubtAbout(pattern: string): string | null {
   if (/\[.+\]|[{}]|[!@+*?]\(.*\)/s.test(pattern))
@@ -118,7 +95,11 @@ export async function setAsideUnexcluded(volume: MountedVolume): Promise<void> {
   if (!fs.existsSync(local)) return;
   const aside = path.join(formerlyExcluded(volume), new Date().toISOString());
   const files: FoundFile[] = [];
-  for await (const found of filesUnder(local, exclusionUnder(local, excluded)))
+  const matches = matcherOf(excluded);
+  // A mount waits for this search, so it does not list a directory that is excluded as a whole.
+  const stays = (found: FoundFile): boolean =>
+    matches(found.type === 'directory' ? `${found.path}/` : decidingPathOf(local, found));
+  for await (const found of filesUnder(local, stays))
     if (found.type !== 'directory') files.push(found);
   if (files.length === 0) return;
   makeDurableDirectory(aside);

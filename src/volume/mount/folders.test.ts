@@ -42,6 +42,7 @@ test('prepareVolumes() refuses folders that could not work', async () => {
   ] as const) {
     const options = {
       volume: folders.map(at),
+      cache: [],
       exclude: [at('cache/**')],
       data: at('state/node'),
       own: [

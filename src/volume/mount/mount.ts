@@ -17,7 +17,6 @@ import { AwaitedCountFile } from '../fuse/awaited-counts.ts';
 import { descriptorsOf, type MountTask } from '../fuse/channel.ts';
 import { fusermounting } from '../fuse/fusermount.ts';
 import type { VolumeStore } from '../store/store.ts';
-import { warnIfOutdated } from './exclusions.ts';
 import { enterNamespacesOf, makeNamespaces, type MountSetup } from './mount-setup.ts';
 import { foldersOf, unmount } from './mounts.ts';
 import { MountRelay } from './relay.ts';
@@ -172,7 +171,6 @@ export class Mount {
         ports: this.#scope,
       });
       if (this.#plan.holdsAnswers) this.#counters.set(relay, new AwaitedCountFile(volume));
-      await warnIfOutdated(volume, store, this.#scope.logger);
       await relay.start();
     }
     await Promise.race([this.#mounted, this.#exited]);

@@ -56,7 +56,11 @@ class Machine implements MountSystem {
       settled: () => this.#step(`settle ${name}`),
     })) as VolumeStore[];
     const plan = { ...PLAN, ...changes };
-    return TenureMount.open({ plan, stores, signal: this.withdrawal.signal, ports: this }, this);
+    const localFiles = { prepare: () => Promise.resolve(), watch: () => {}, onDrained: () => {} };
+    return TenureMount.open(
+      { plan, stores, localFiles, signal: this.withdrawal.signal, ports: this },
+      this,
+    );
   }
 
   /** Keeps a step from finishing until the result is settled. */

@@ -20,6 +20,7 @@ import { Serial } from '../../base/system/serial.ts';
 import { whenAborted, within } from '../../base/system/waiting.ts';
 import { type MountEntry, readMountTable } from '../../process/mount-table.ts';
 import type { VolumeStore } from '../store/store.ts';
+import type { LocalFiles } from './local/local-files.ts';
 import { Mount, type MountOptions } from './mount.ts';
 import { bind, foldersOf, unmount } from './mounts.ts';
 
@@ -28,6 +29,7 @@ export interface TenureMountOptions {
   readonly plan: MountOptions;
   /** One for each volume. The end of any store ends the mount, and the mount closes them all. */
   readonly stores: readonly VolumeStore[];
+  readonly localFiles: Pick<LocalFiles, keyof LocalFiles>;
   /** Ends the mounting. It means nothing once `open` has resolved. */
   readonly signal: AbortSignal;
   readonly ports: ScopePorts;
@@ -88,6 +90,7 @@ export class TenureMount {
       await fs.promises.rm(scratch, { recursive: true, force: true });
       await fs.promises.mkdir(scratch, { recursive: true, mode: 0o700 });
     }
+    await options.localFiles.prepare(options, signal);
     signal.throwIfAborted();
     const mount = system.spawn(plan, ports);
     using _withdrawal = addAbortListener(signal, () => mount.abort());
@@ -104,6 +107,7 @@ export class TenureMount {
     this.ended = this.#scope.signal;
     this.closed = whenAborted(this.ended).then(() => this.#takeDown());
     markHandled(this.closed);
+    options.localFiles.watch(options, this.ended);
     addAbortListener(mount.failed, () => {
       // The mount's process ends by itself when its last folder is unmounted.
       this.checkFolders();
@@ -204,6 +208,7 @@ export class TenureMount {
       this.#scope.logger.warn?.(text, { reason: messageOf(error) });
     });
     await Promise.allSettled(this.#options.stores.map((store) => store.settled()));
+    if (!this.ended.aborted) this.#options.localFiles.onDrained(this.#options);
   }
 
   async #takeDown(): Promise<void> {

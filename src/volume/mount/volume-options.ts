@@ -1,4 +1,4 @@
-/** Turns `--volume` and `--exclude` into volumes, and refuses those that could not work. */
+/** Turns `--volume` and its patterns into volumes, and refuses those that could not work. */
 
 import fs from 'node:fs';
 import path from 'node:path';
@@ -8,6 +8,7 @@ import type { OwnFile } from '../../base/pure/own-file.ts';
 import { defaultVolumeName, isVolumeName, VOLUME_NAME_RULE } from '../core/volume-name.ts';
 import type { MountedVolume } from '../fuse/channel.ts';
 import { type FolderPlace, prepareFolder, problemOfPlace, relativeIn } from './folder-guard.ts';
+import type { LocalRules } from './local/patterns.ts';
 import { isMounted } from './mounts.ts';
 
 /** A volume of the command line. */
@@ -20,6 +21,7 @@ export interface GivenVolume extends MountedVolume, FolderPlace {
 export interface VolumeOptions {
   readonly volume: readonly string[];
   readonly exclude: readonly string[];
+  readonly cache: readonly string[];
   /** The node's data directory. */
   readonly data: string;
   /** The files that the node itself uses, including that directory. */
@@ -78,12 +80,13 @@ export function parseVolumeOption(text: string): Pick<GivenVolume, 'name' | 'giv
   return { name, given, isNamed: chosen !== undefined };
 }
 
-function volumeOf(text: string, { exclude, data }: VolumeOptions): GivenVolume {
+function volumeOf(text: string, { exclude, cache, data }: VolumeOptions): GivenVolume {
   const { name, given, isNamed } = parseVolumeOption(text);
   const place = { path: resolved(given), given };
-  const excluded = exclude.flatMap((pattern) => patternIn(place, pattern) ?? []);
-  if (excluded.some((pattern) => /^[*/]*$/.test(pattern)))
-    throw refusal(given, '--exclude leaves nothing of it');
+  for (const [flag, patterns] of Object.entries({ exclude, cache }))
+    if (patternsIn(place, patterns).some((pattern) => /^[*/]*$/.test(pattern)))
+      throw refusal(given, `--${flag} leaves nothing of it`);
+  const excluded = patternsIn(place, [...exclude, ...cache]);
   return {
     ...place,
     name,
@@ -107,6 +110,23 @@ export function patternIn(volume: FolderPlace, pattern: string): string | null {
   return pattern.startsWith('**/')
     ? pattern.replace(/\/$/, '/*')
     : relativeIn(volume, path.resolve(pattern));
+}
+
+/** Returns what the options of `run` say about the local files of each volume, by its name. */
+export function localRulesOf(
+  volumes: readonly GivenVolume[],
+  { cache, acceptLocal }: LocalRules,
+): Map<string, LocalRules> {
+  const points = acceptLocal.map((pattern) => path.resolve(pattern));
+  const rulesOf = (volume: GivenVolume): LocalRules => ({
+    cache: patternsIn(volume, cache),
+    acceptLocal: [...points, ...patternsIn(volume, acceptLocal).map((one) => one || '**')],
+  });
+  return new Map(volumes.map((volume) => [volume.name, rulesOf(volume)]));
+}
+
+function patternsIn(volume: FolderPlace, patterns: readonly string[]): string[] {
+  return patterns.flatMap((pattern) => patternIn(volume, pattern) ?? []);
 }
 
 function checkApart(volume: GivenVolume, other: GivenVolume): void {

@@ -10,6 +10,7 @@ import type { Catalog } from '../../cluster/catalog/records.ts';
 import type { Tenure } from '../../cluster/control/tenure.ts';
 import { FORMAT_OF } from '../../database/state/entry.ts';
 import { deposed } from '../../database/state/failure.ts';
+import type { AttachedSettings } from '../../sqlite/request/database-settings.ts';
 import type { HoldKind } from '../core/holds.ts';
 import type {
   DatabaseToken,
@@ -39,7 +40,7 @@ import { VolumeActivity } from './activity.ts';
 import type { BlobCollector } from './blobs/collector.ts';
 import { blobsOfTenure } from './blobs/tenure-blobs.ts';
 import { BlobUpkeep } from './blobs/upkeep.ts';
-import { becomeLastHolder } from './last-holder.ts';
+import { HolderRecord } from './last-holder.ts';
 import { findOrphans, setOrphansAside } from './orphans.ts';
 import { type Shipment, VolumeQueue } from './queue.ts';
 import { SpaceAccount } from './space/account.ts';
@@ -61,6 +62,7 @@ export class VolumeStore {
   readonly name: string;
   readonly metadata: VolumeGroup;
   readonly databases: VolumeDatabases;
+  readonly holder: Pick<HolderRecord, keyof HolderRecord>;
   readonly durableCount: VolumeQueue['durableCount'];
   readonly activity: VolumeActivity;
   readonly account: SpaceAccount;
@@ -103,6 +105,7 @@ export class VolumeStore {
       parts.operations.get(metadataDatabaseOf(name)).record.id,
     );
     this.databases = new VolumeDatabases(this.#parts, name, this.metadata);
+    this.holder = new HolderRecord(parts, name, this.metadata);
     const blobs = blobsOfTenure(this.#parts, name);
     this.#writer = blobs.writer;
     this.#table = new MetadataTable(this.metadata, blobs);
@@ -158,6 +161,11 @@ export class VolumeStore {
     return this.#queue.backlog.transactions > 0;
   }
 
+  /** The present settings of an attached volume. */
+  get attached(): AttachedSettings | undefined {
+    return this.#parts.agent.catalog.databases.get(this.metadata.id)?.settings.attached;
+  }
+
   get limits(): VolumeStart['limits'] {
     return volumeLimits(this.#parts.agent.catalog.format);
   }
@@ -187,11 +195,6 @@ export class VolumeStore {
       limits: this.limits,
       tokenPrefix: this.newToken(),
     };
-  }
-
-  /** Records this node's mount. Returns whether another holder or a restore came since its last. */
-  becomeLastHolder(): Promise<boolean> {
-    return becomeLastHolder(this.metadata, this.#parts.node.id);
   }
 
   /** Returns a token that no other tenure can have. */
@@ -246,8 +249,7 @@ export class VolumeStore {
   }
 
   async #applyOwner(): Promise<void> {
-    const owner = this.#parts.agent.catalog.databases.get(this.metadata.id)?.settings.attached
-      ?.owner;
+    const owner = this.attached?.owner;
     if (owner !== undefined) await this.metadata.change([storeRootOwner(owner)]);
   }
 

@@ -175,12 +175,12 @@ function openRoom(
 
 async function createMetadata(parts: CreationParts, wanted: NewVolume): Promise<DatabaseRecord> {
   const { volume } = wanted;
-  const { owner, exclude, maxBytes } = wanted.settings;
+  const { owner, exclude, cache, acceptLocal, maxBytes } = wanted.settings;
   const settings = {
     ...VOLUME_SETTINGS,
     volume,
     localUsers: false,
-    attached: { ...(owner !== null && { owner }), exclude, unfinished: true },
+    attached: { ...(owner !== null && { owner }), exclude, cache, acceptLocal, unfinished: true },
     ...(maxBytes !== null && { volumeMaxBytes: maxBytes }),
   } as const;
   const creation = { like: null, settings, timeoutMs: STEP_MS };

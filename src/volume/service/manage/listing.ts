@@ -73,9 +73,12 @@ export function volumeSettingsOf({
   attached,
   volumeMaxBytes,
 }: Partial<DatabaseSettings>): VolumeSettings {
+  const { exclude = [], cache = [], acceptLocal = [] } = attached ?? {};
   return {
     owner: attached?.owner ?? null,
-    exclude: attached?.exclude ?? [],
+    exclude: exclude.filter((pattern) => !cache.includes(pattern)),
+    cache,
+    acceptLocal,
     maxBytes: volumeMaxBytes ?? null,
   };
 }

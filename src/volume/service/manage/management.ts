@@ -24,7 +24,7 @@ import {
 import { dropVolume } from './drop.ts';
 import { entriesIn, imageOf, sizeOfImage, type VolumeImage } from './image.ts';
 import { listDropped, listVolumes, type VolumeEntry, volumeSettingsOf } from './listing.ts';
-import { NO_VOLUME_SETTINGS, type VolumeSettings } from './settings.ts';
+import { NO_VOLUME_SETTINGS, storedPatternsOf, type VolumeSettings } from './settings.ts';
 
 /** The parts of a node that manage volumes. */
 export interface ManagementParts extends CreationParts {
@@ -130,11 +130,10 @@ export class VolumeManagement {
     });
   }
 
-  /** A limit holds at once, the other settings from the next mount on. */
+  /** A limit and `acceptLocal` hold at once, the other settings from the next mount on. */
   set(volume: string, { maxBytes, ...attached }: Partial<VolumeSettings>): Promise<void> {
     const { agent, table } = this.#parts;
     const needsAttached = Object.keys(attached).length > 0;
-    const patch = { volumeMaxBytes: maxBytes, ...(needsAttached && { attached }) };
     return this.#attempt('change', volume, async () => {
       for (;;) {
         const folder = await this.#folderOf(volume);
@@ -143,6 +142,11 @@ export class VolumeManagement {
             'invalid-request',
             'the options of "quorlite run" decide its owner and its exclusions',
           );
+        const patterns = storedPatternsOf(volumeSettingsOf(folder.settings), attached);
+        const patch = {
+          volumeMaxBytes: maxBytes,
+          ...(needsAttached && { attached: { ...attached, ...patterns } }),
+        };
         const { rows } = await table.change(configure(folder, patch, false), STEP_MS);
         if (rows.length > 0) return await agent.tryCatchUp(STEP_MS);
       }
@@ -181,7 +185,11 @@ export class VolumeManagement {
   ): Promise<VolumeOutcome> {
     const { clock, scope } = this.#parts;
     const { volume, source, origin, past, size = NO_CONTENT, signal = scope.signal } = request;
-    const settings = { ...defaults, ...request.settings };
+    const settings = {
+      ...defaults,
+      ...request.settings,
+      ...storedPatternsOf(defaults, request.settings),
+    };
     const entries = ownedBy(
       request.settings.owner ?? null,
       source ?? [emptyRoot(clock.calendar())],

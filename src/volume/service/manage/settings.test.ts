@@ -3,7 +3,12 @@ import { test } from 'node:test';
 
 import { namesFor, namesInVolume } from '../../../cluster/catalog/file-names.ts';
 import { checkName, metadataDatabaseOf } from '../../../cluster/catalog/names.ts';
-import { checkVolumeName, parseVolumeSettings } from './settings.ts';
+import {
+  checkVolumeName,
+  NO_VOLUME_SETTINGS,
+  parseVolumeSettings,
+  storedPatternsOf,
+} from './settings.ts';
 
 test('checkVolumeName() takes only names whose databases can be named', () => {
   for (const name of ['', '.', '..', 'a/b', 'a b', 'a\n', 'quorlite-a', 'a'.repeat(49)])
@@ -41,4 +46,20 @@ test('a SQLite file finds a name even if its path begins like the database of a 
     const [third] = Iterator.from(names).drop(2);
     assert.match(String(third), /^_quorlite-volume-/);
   }
+});
+
+test('parseVolumeSettings() takes absolute paths only in acceptLocal', () => {
+  assert.deepEqual(parseVolumeSettings({ cache: null, acceptLocal: ['/a//b/', './logs'] }), {
+    cache: [],
+    acceptLocal: ['/a/b', 'logs'],
+  });
+  for (const bad of [{ cache: ['/a'] }, { cache: ['**'] }, { acceptLocal: [''] }, { cache: 'a' }])
+    assert.throws(() => parseVolumeSettings(bad), { code: 'invalid-request' });
+});
+
+test('storedPatternsOf() moves a pattern to the list for which it is given', () => {
+  const former = { ...NO_VOLUME_SETTINGS, exclude: ['a'], cache: ['b'] };
+  assert.deepEqual(storedPatternsOf(former, {}), { exclude: ['a', 'b'], cache: ['b'] });
+  assert.deepEqual(storedPatternsOf(former, { exclude: ['b'] }), { exclude: ['b'], cache: [] });
+  assert.deepEqual(storedPatternsOf(former, { cache: ['a'] }), { exclude: ['a'], cache: ['a'] });
 });

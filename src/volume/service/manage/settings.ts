@@ -8,11 +8,19 @@ import { isVolumeName, VOLUME_NAME_RULE } from '../../core/volume-name.ts';
 export interface VolumeSettings {
   readonly owner: NonNullable<AttachedSettings['owner']> | null;
   readonly exclude: readonly string[];
+  readonly cache: readonly string[];
+  readonly acceptLocal: readonly string[];
   readonly maxBytes: number | null;
 }
 
 /** The settings of a volume that was given none. */
-export const NO_VOLUME_SETTINGS: VolumeSettings = { owner: null, exclude: [], maxBytes: null };
+export const NO_VOLUME_SETTINGS: VolumeSettings = {
+  owner: null,
+  exclude: [],
+  cache: [],
+  acceptLocal: [],
+  maxBytes: null,
+};
 
 /** The databases of an attached volume begin with its name, and the cluster's own with this. */
 const RESERVED_PREFIX = 'quorlite-';
@@ -42,15 +50,32 @@ export function checkVolumeName(name: string): void {
 export function parseVolumeSettings(
   given: Readonly<Record<string, unknown>>,
 ): Partial<VolumeSettings> {
-  const { owner, exclude, maxBytes, ...rest } = given;
+  const { owner, exclude, cache, acceptLocal, maxBytes, ...rest } = given;
   const [unknown] = Object.keys(rest);
   if (unknown !== undefined)
     throw refusal(`there is no field ${JSON.stringify(unknown.slice(0, 64))}`);
   return {
     ...(owner !== undefined && { owner: parseOwner(owner) }),
-    ...(exclude !== undefined && { exclude: parsePatterns(exclude ?? []) }),
+    ...(exclude !== undefined && { exclude: parseList('exclude', exclude).map(parsePattern) }),
+    ...(cache !== undefined && { cache: parseList('cache', cache).map(parsePattern) }),
+    ...(acceptLocal !== undefined && {
+      acceptLocal: parseList('acceptLocal', acceptLocal).map(parseAccepted),
+    }),
     ...(maxBytes !== undefined && { maxBytes: parseLimit(maxBytes) }),
   };
+}
+
+/**
+ * Applies a change, and returns the two lists as they are stored: `exclude` has the caches too. A
+ * pattern that is given for one list leaves the other.
+ */
+export function storedPatternsOf(
+  former: VolumeSettings,
+  change: Partial<VolumeSettings>,
+): Pick<VolumeSettings, 'exclude' | 'cache'> {
+  const exclude = change.exclude ?? former.exclude;
+  const cache = change.cache ?? former.cache.filter((pattern) => !exclude.includes(pattern));
+  return { exclude: [...new Set([...exclude, ...cache])], cache };
 }
 
 /** Whether `value` is a whole number from 0 to `max`. */
@@ -65,16 +90,36 @@ function parseOwner(given: unknown): VolumeSettings['owner'] {
   throw refusal(`the owner needs a "uid" and a "gid" from 0 to ${ID_MAX}`);
 }
 
-function parsePatterns(given: unknown): string[] {
-  if (Array.isArray(given) && given.length <= PATTERNS_MAX) return given.map(parsePattern);
-  throw refusal(`"exclude" must be a list of at most ${PATTERNS_MAX} patterns`);
+function parseList(field: string, given: unknown): string[] {
+  if (given === null) return [];
+  if (Array.isArray(given) && given.length <= PATTERNS_MAX) return given.map(parseText);
+  throw refusal(`"${field}" must be a list of at most ${PATTERNS_MAX} patterns`);
 }
 
-function parsePattern(given: unknown): string {
+function parseText(given: unknown): string {
   if (typeof given !== 'string' || given.length > PATTERN_LENGTH_MAX || given.includes('\0'))
     throw refusal(`a pattern is a text of at most ${PATTERN_LENGTH_MAX} characters`);
+  return given;
+}
+
+/** Such a pattern can be absolute, and can name everything. */
+function parseAccepted(given: string): string {
+  const names = namesOf(given);
+  if (names.length > 0 && !names.includes('..'))
+    return (given.startsWith('/') ? '/' : '') + names.join('/');
+  throw refusal(
+    `the pattern ${JSON.stringify(given)} must be a path within the volume, such as "logs", or ` +
+      'that of a mount, such as "/var/lib/redis"',
+  );
+}
+
+function namesOf(pattern: string): string[] {
+  return pattern.split('/').filter((name) => name !== '' && name !== '.');
+}
+
+function parsePattern(given: string): string {
   const quoted = JSON.stringify(given);
-  const names = given.split('/').filter((name) => name !== '' && name !== '.');
+  const names = namesOf(given);
   if (given.startsWith('/') || names.includes('..'))
     throw refusal(`the pattern ${quoted} must be a path within the volume, such as "cache"`);
   if (names.every((name) => /^\*+$/.test(name)))

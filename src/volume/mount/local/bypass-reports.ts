@@ -1,0 +1,64 @@
+/** Decides which bypasses are a problem, and words them. Pure. */
+
+import type { UnprotectedFile } from '../../../base/pure/application-report.ts';
+import type { Bypass } from '../../../process/bypasses.ts';
+import { matcherOf } from '../../fuse/excluded-directory.ts';
+
+/** What a volume's user has declared local. */
+export interface DeclaredLocal {
+  readonly excluded: readonly string[];
+  /** Absolute patterns name mount points, and the others paths within the volume. */
+  readonly accepted: readonly string[];
+}
+
+const HIDING_REMEDY =
+  'Copy its files into the volume, and remove that mount. For the VOLUME of an image, mount a ' +
+  'replicated volume at exactly this path';
+
+const BESIDE_REMEDY = 'Move its files into a replicated volume, and mount that here';
+
+const ON_PURPOSE =
+  'If the files may be lost, name the path in --accept-local of "quorlite volume set" or ' +
+  '"quorlite run"';
+
+/** Returns the reports for each of `volumes`, by its name. */
+export function reportsOfBypasses(
+  all: readonly Bypass[],
+  volumes: ReadonlyMap<string, DeclaredLocal>,
+): Map<string, UnprotectedFile[]> {
+  const tests = new Map(volumes.entries().map(([name, one]) => [name, intentionOf(one)]));
+  // In a container with several volumes, any of them can accept a mount.
+  const intended = new Set(all.filter((one) => tests.get(one.volume)?.(one)).map(keyOf));
+  const problems = all.filter((one) => !intended.has(keyOf(one)));
+  const reportsOf = (name: string): UnprotectedFile[] =>
+    problems.filter(({ volume }) => volume === name).map(reportOf);
+  return new Map(volumes.keys().map((name) => [name, reportsOf(name)]));
+}
+
+/** Identifies a mount, whichever volume it was found for. */
+export function keyOf({ path, what }: Bypass): string {
+  return JSON.stringify([path, what]);
+}
+
+function intentionOf({ excluded, accepted }: DeclaredLocal): (bypass: Bypass) => boolean {
+  const namesPoint = matcherOf(accepted.filter((pattern) => pattern.startsWith('/')));
+  const namesPart = matcherOf([...excluded, ...accepted]);
+  const contentOf = (path: string): string => Buffer.from(`${path}/`).toString('latin1');
+  return ({ path, hidden }) =>
+    namesPoint(contentOf(path)) || (hidden !== null && namesPart(contentOf(hidden)));
+}
+
+function reportOf({ volume, path, hidden, what, where }: Bypass): UnprotectedFile {
+  if (hidden === null)
+    return {
+      path,
+      reason: `${where}, it is ${what}, which stays on this machine in a failover`,
+      remedy: `${BESIDE_REMEDY}. ${ON_PURPOSE}`,
+    };
+  return {
+    path,
+    reason: `${where}, writes there go to ${what}, and do not reach the volume ${volume}`,
+    remedy: `${HIDING_REMEDY}. ${ON_PURPOSE}`,
+    level: 'error',
+  };
+}

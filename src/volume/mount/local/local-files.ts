@@ -1,0 +1,191 @@
+/**
+ * Looks after what stays on this machine although it appears in a volume: caches, excluded files,
+ * and other mounts. `TenureMount` calls `prepare`, then `watch`, and after a drain `onDrained`.
+ *
+ * The caches are emptied durably before the cluster or the machine records the new mount. So after
+ * a crash at any step, the next mount empties them again.
+ */
+
+import { addAbortListener } from 'node:events';
+
+import type { UnprotectedFile } from '../../../base/pure/application-report.ts';
+import { must } from '../../../base/pure/assert.ts';
+import { messageOf } from '../../../base/pure/errors.ts';
+import { isSystemError } from '../../../base/system/failures.ts';
+import type { Alarm, Scope } from '../../../base/system/scope.ts';
+import { Serial } from '../../../base/system/serial.ts';
+import { inspectProcesses } from '../../../process/process-thread.ts';
+import type { MountedVolume } from '../../fuse/channel.ts';
+import type { UnprotectedFiles } from '../../service/unprotected.ts';
+import type { VolumeStore } from '../../store/store.ts';
+import type { MountOptions } from '../mount.ts';
+import { keyOf, reportsOfBypasses } from './bypass-reports.ts';
+import { deleteGently, emptyCaches, heapsOf } from './caches.ts';
+import { readLastMount, stalenessOf, writeLastMount } from './last-mount.ts';
+import { markOutdated, OutdatedFiles } from './outdated.ts';
+import type { LocalRules } from './patterns.ts';
+
+type LocalStore = Pick<VolumeStore, 'name' | 'holder' | 'attached' | 'close'>;
+
+/** The volumes of a tenure. */
+export interface LocalTenure {
+  readonly plan: Pick<MountOptions, 'volumes' | 'mark' | 'isGated'>;
+  readonly stores: readonly LocalStore[];
+}
+
+/** What `LocalFiles` works with. */
+export interface LocalFilesOptions {
+  readonly scope: Scope;
+  readonly report: UnprotectedFiles;
+  /** By the names of the volumes of `run`. An attached volume stores its rules. */
+  readonly rules: ReadonlyMap<string, LocalRules>;
+}
+
+interface WatchedVolume {
+  readonly volume: MountedVolume;
+  readonly mark: string;
+  readonly store: LocalStore;
+  readonly outdated: OutdatedFiles;
+  outdatedReports: readonly UnprotectedFile[];
+}
+
+/** The pause between two looks doubles from a new mount on, when most containers start. */
+const PAUSE_MS = { first: 250, usual: 5000, max: 30_000 };
+
+/** On a machine with many processes, the usual pause is this many times as long as a look. */
+const REST_FACTOR = 200;
+
+/** The local files of all volumes that an adapter mounts. Without a mount, it sets no timer. */
+export class LocalFiles {
+  readonly #options: LocalFilesOptions;
+  readonly #watched = new Set<WatchedVolume>();
+  readonly #nextLook: Alarm;
+  readonly #looks = new Serial();
+  readonly #deletions = new Serial();
+  readonly #deleting = new Set<string>();
+  /** The bypasses of the last look. A container that is being set up has some for a moment. */
+  #sighted: ReadonlySet<string> = new Set();
+  #pauseMs = PAUSE_MS.first;
+
+  constructor(options: LocalFilesOptions) {
+    const { scope } = options;
+    this.#options = options;
+    this.#nextLook = scope.alarm(() => scope.spawn(this.#looks.run(() => this.#lookAndRest())));
+  }
+
+  /** Empties the caches and marks the excluded files of each volume that has moved on. */
+  async prepare(tenure: LocalTenure, signal: AbortSignal): Promise<void> {
+    // That ends a query which waits for a majority.
+    using _withdrawal = addAbortListener(signal, () => {
+      for (const store of tenure.stores) store.close(signal.reason);
+    });
+    for (const volume of tenure.plan.volumes) {
+      await this.#prepareVolume(volume, storeOf(tenure, volume), tenure.plan.isGated);
+      for (const heap of heapsOf(volume)) this.#options.scope.spawn(this.#delete(heap));
+    }
+  }
+
+  /** Reports outdated files and bypasses until the mount has `ended`. */
+  watch(tenure: LocalTenure, ended: AbortSignal): void {
+    for (const volume of tenure.plan.volumes) {
+      const store = storeOf(tenure, volume);
+      const outdated = new OutdatedFiles(volume, this.#rulesOf(store).cache);
+      const watched = { volume, mark: tenure.plan.mark, store, outdated, outdatedReports: [] };
+      this.#watched.add(watched);
+      addAbortListener(ended, () => {
+        this.#watched.delete(watched);
+        this.#options.report.replace(watched, []);
+      });
+    }
+    this.#pauseMs = PAUSE_MS.first;
+    this.#nextLook.reset(this.#pauseMs);
+  }
+
+  /** Records that the volumes have all commits from which their caches were derived. */
+  onDrained({ plan }: LocalTenure): void {
+    if (!plan.isGated) return;
+    try {
+      for (const volume of plan.volumes) {
+        const last = readLastMount(volume);
+        if (last !== null) writeLastMount(volume, { ...last, mayBeAhead: false });
+      }
+    } catch (error) {
+      // The next mount then empties the caches.
+      this.#options.scope.expect(error, isSystemError);
+    }
+  }
+
+  async #prepareVolume(volume: MountedVolume, store: LocalStore, isGated: boolean): Promise<void> {
+    const holder = await store.holder.last();
+    if (volume.excluded.length === 0) {
+      // Other nodes can have other patterns.
+      if (holder === 'another') await store.holder.record();
+      return;
+    }
+    const caches = this.#rulesOf(store).cache.filter((one) => volume.excluded.includes(one));
+    const now = { ...store.holder.origin, caches, mayBeAhead: isGated && caches.length > 0 };
+    const stale = stalenessOf(holder, readLastMount(volume), now);
+    if (await emptyCaches(volume, stale.caches))
+      this.#options.scope.logger.info?.('Emptied the caches of a volume', { volume: volume.name });
+    if (stale.hasMovedOn) markOutdated(volume);
+    if (holder !== 'this node') await store.holder.record();
+    writeLastMount(volume, now);
+  }
+
+  #rulesOf({ name, attached }: LocalStore): LocalRules {
+    return this.#options.rules.get(name) ?? { cache: [], acceptLocal: [], ...attached };
+  }
+
+  async #delete(heap: string): Promise<void> {
+    const { scope } = this.#options;
+    if (this.#deleting.has(heap)) return;
+    this.#deleting.add(heap);
+    try {
+      await this.#deletions.run(() => deleteGently(Buffer.from(heap), scope.signal));
+    } catch (error) {
+      if (!isSystemError(error)) throw error;
+      const text = 'Cannot delete the files of an emptied cache. Delete the folder';
+      scope.logger.warn?.(text, { path: heap, reason: messageOf(error) });
+    } finally {
+      this.#deleting.delete(heap);
+    }
+  }
+
+  async #lookAndRest(): Promise<void> {
+    const { scope } = this.#options;
+    if (this.#watched.size === 0) return;
+    const beganAt = scope.clock.now();
+    const hasNews = await this.#look().catch(scope.tolerate());
+    const restMs = Math.max(PAUSE_MS.usual, REST_FACTOR * (scope.clock.now() - beganAt));
+    this.#pauseMs = Math.min(2 * this.#pauseMs, restMs, PAUSE_MS.max);
+    this.#nextLook.set(hasNews === true ? PAUSE_MS.first : this.#pauseMs);
+  }
+
+  /** Resolves with whether a bypass waits for its second sighting. */
+  async #look(): Promise<boolean> {
+    const { scope, report } = this.#options;
+    const all = [...this.#watched];
+    const marks = all.map(({ mark }) => mark);
+    const found = await inspectProcesses('findBypasses', marks);
+    const lasting = found.filter((one) => this.#sighted.has(keyOf(one)));
+    this.#sighted = new Set(found.map(keyOf));
+    const declared = all.map(({ volume: { name, excluded }, store }) => {
+      return [name, { excluded, accepted: this.#rulesOf(store).acceptLocal }] as const;
+    });
+    const bypasses = reportsOfBypasses(lasting, new Map(declared));
+    for (const one of all) {
+      if (!this.#watched.has(one)) continue;
+      const search = one.outdated.find(this.#rulesOf(one.store).acceptLocal);
+      const outdated = await search.catch(scope.tolerate(isSystemError));
+      if (outdated !== null) one.outdatedReports = outdated;
+      const own = must(bypasses.get(one.volume.name), () => `${one.volume.name} was not judged`);
+      if (this.#watched.has(one)) report.replace(one, [...own, ...one.outdatedReports]);
+    }
+    return lasting.length < found.length;
+  }
+}
+
+function storeOf({ stores }: LocalTenure, volume: MountedVolume): LocalStore {
+  const store = stores.find(({ name }) => name === volume.name);
+  return must(store, () => `The volume ${volume.name} has no store`);
+}

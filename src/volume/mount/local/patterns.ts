@@ -1,0 +1,67 @@
+/** Questions about the patterns of `--exclude` and `--cache`. Paths have a character a byte. */
+
+import { matcherOf } from '../../fuse/excluded-directory.ts';
+
+/** What `--cache` and `--accept-local` say about one volume. */
+export interface LocalRules {
+  /** These patterns are among the volume's excluded ones too. */
+  readonly cache: readonly string[];
+  readonly acceptLocal: readonly string[];
+}
+
+/** A pattern, relative to the top directory of a volume. */
+export class LocalPattern {
+  /** Whether it names a path or one of its directories. "a/" asks about all the content of "a". */
+  readonly matches: (path: string) => boolean;
+  /** The tests for its names before the first `**`. */
+  readonly #leading: readonly ((name: string) => boolean)[];
+  readonly #depthMax: number;
+
+  constructor(text: string) {
+    const names = text.split('/');
+    const open = names.findIndex((name) => name.includes('**'));
+    this.matches = matcherOf([text]);
+    this.#leading = (open < 0 ? names : names.slice(0, open)).map((name) => matcherOf([name]));
+    this.#depthMax = open < 0 ? names.length : Infinity;
+  }
+
+  /** Returns how many names of a path the pattern needs to match, or 0 if it does not. */
+  depthIn(path: string): number {
+    if (!this.matches(path)) return 0;
+    const names = path.split(/(?<=\/)/);
+    return 1 + names.findIndex((_, at) => this.matches(names.slice(0, at + 1).join('')));
+  }
+
+  /** Whether the pattern can name some of a directory's content, without naming all of it. */
+  mayDivide(directory: string): boolean {
+    const names = directory.split('/');
+    if (names.length >= this.#depthMax || this.matches(`${directory}/`)) return false;
+    return names.every((name, at) => this.#leading[at]?.(name) ?? true);
+  }
+}
+
+/** Tells caches from other excluded files. The innermost pattern decides, and a cache wins ties. */
+export class CachePatterns {
+  readonly #caches: readonly LocalPattern[];
+  readonly #kept: readonly LocalPattern[];
+
+  /** `excluded` has all patterns for local files, also the `caches`. */
+  constructor(excluded: readonly string[], caches: readonly string[]) {
+    const kept = excluded.filter((text) => !caches.includes(text));
+    this.#caches = caches.map((text) => new LocalPattern(text));
+    this.#kept = kept.map((text) => new LocalPattern(text));
+  }
+
+  isCache(path: string): boolean {
+    const depth = Math.max(0, ...this.#caches.map((one) => one.depthIn(path)));
+    return depth > 0 && this.#kept.every((one) => one.depthIn(path) <= depth);
+  }
+
+  /** Says how much of a directory's content can be a cache. */
+  shareOf(directory: string): 'all' | 'some' | 'none' {
+    const isCache = this.isCache(`${directory}/`);
+    const exceptions = isCache ? this.#kept : this.#caches;
+    if (exceptions.some((one) => one.mayDivide(directory))) return 'some';
+    return isCache ? 'all' : 'none';
+  }
+}

@@ -1,0 +1,133 @@
+// Tier: long
+
+import assert from 'node:assert/strict';
+import { isDeepStrictEqual } from 'node:util';
+
+import type { UnprotectedFile } from '../../src/base/pure/application-report.ts';
+import { until } from '../cluster/nodes.ts';
+import { runProgram } from '../cluster/program.ts';
+import { Machines } from '../cluster/run/machines.ts';
+import { createVolumes, untilReady, volumeCommand } from './attached-machines.ts';
+import {
+  holds,
+  IDLE,
+  logs,
+  nextStart,
+  processTests,
+  sh,
+  startContainer,
+  VOLUME,
+} from './volume-test.ts';
+
+const test = processTests(import.meta.filename, 'true');
+
+/** Waits until the first node reports exactly these levels and paths. */
+async function reports(machines: Machines, ...expected: string[]): Promise<void> {
+  let seen: string[] = [];
+  const look = async (): Promise<true | null> => {
+    const status = await (await fetch(`${machines.url(0)}/status`)).json();
+    const files: UnprotectedFile[] = status.unprotected_files ?? [];
+    seen = files.map(
+      ({ level, path }) => `${level ?? 'warning'} ${path.replace(`${machines.path(0)}/`, '')}`,
+    );
+    return isDeepStrictEqual(seen.sort(), expected) || null;
+  };
+  await until('the reports', look, 90_000).catch((cause: unknown) => {
+    throw new Error(`The node reports: ${seen.join(', ')}`, { cause });
+  });
+}
+
+async function ask(machines: Machines, ...words: string[]): Promise<string> {
+  const { code, stdout, stderr } = await runProgram([...words, '--url', machines.url(0)]);
+  assert.equal(code, 0, stderr);
+  return stdout;
+}
+
+test('an attached volume empties its caches, and reports what else stays local', async () => {
+  await using machines = await Machines.make(3);
+  for (const at of [0, 1, 2]) machines.start(at, [], null);
+  await createVolumes(machines, ['shop'], { exclude: ['logs/**'], cache: ['cache'] });
+  const mountAt = async (at: number, script: string): Promise<void> => {
+    await untilReady(machines, at);
+    const words = ['mount', 'shop', 'shop', '--wait', '--', 'sh', '-ec', `cd shop; ${script}`];
+    await using mount = volumeCommand(machines, at, words);
+    const { code, stderr } = await mount.ended();
+    assert.equal(code, 0, stderr);
+  };
+  await mountAt(0, 'mkdir cache logs db; touch cache/index logs/old');
+  await mountAt(0, 'test -f cache/index');
+  await mountAt(1, 'test ! -e cache/index');
+  assert.doesNotMatch(machines.programs[0].stderr, /not protected/);
+
+  const home = machines.path(0);
+  await using _mount = volumeCommand(machines, 0, ['mount', 'shop', 'shop', '--', ...IDLE]);
+  await holds(home, 'test -f shop/logs/old');
+  assert.equal(await sh(home, 'ls -A shop/cache; mkdir -p volumes/redis/_data'), '');
+  const mounts = `mount -t tmpfs none in/db; mount -t tmpfs none in/cache; exec sleep 600`;
+  const binds = '--bind volumes/redis/_data $root/dev; mount --bind shop';
+  startContainer(home, binds, mounts);
+  await reports(machines, 'error /in/db', 'warning /dev', 'warning shop/logs/old');
+  await logs(machines.programs[0], /"error".*\/in\/db.*do not reach the volume shop/);
+  for (const words of [['status'], ['doctor', 'cluster']]) {
+    const { stdout } = await runProgram([...words, '--url', machines.url(0)]);
+    assert.match(stdout, /error.*\/in\/db is not protected/i);
+    assert.match(stdout, /logs\/old.*may be outdated/);
+  }
+  const metrics = await (await fetch(`${machines.url(0)}/metrics`)).text();
+  assert.match(metrics, /^quorlite_hidden_volume_paths 1$/m);
+
+  await ask(machines, 'volume', 'set', 'shop', '--accept-local', '/dev,logs');
+  await ask(machines, 'volume', 'fork', 'shop', 'copy', '--exclude', 'other');
+  assert.match(await ask(machines, 'volume', 'list'), /other +cache\n.* logs\/\*\* +cache\n/);
+  await reports(machines, 'error /in/db');
+});
+
+test('run reports a mount beneath its folder, and empties a cache after each restore', async () => {
+  await using machines = await Machines.make(1);
+  const data = machines.path(0, 'data');
+  await sh(
+    machines.path(0),
+    'mkdir -p data/{cache/views,logs,disk}; sqlite3 data/app.db "CREATE TABLE t(a)"',
+  );
+  const flags = [...VOLUME, '--cache', 'data/cache', '--exclude', 'data/logs'];
+  machines.start(0, flags, IDLE);
+  await nextStart(machines);
+  await sh(data, 'mount -t tmpfs none disk; touch logs/old');
+  await reports(machines, 'error data/disk');
+  await sh(data, 'umount disk');
+  await reports(machines);
+
+  const before = new Date().toISOString();
+  const cacheAfter = async (step: () => Promise<unknown>): Promise<string> => {
+    await sh(data, 'touch cache/views/1; sqlite3 app.db "INSERT INTO t VALUES (1)"');
+    await step();
+    await nextStart(machines);
+    return await sh(data, 'ls cache/views');
+  };
+  const restart = async (between: () => Promise<unknown>): Promise<void> => {
+    machines.programs[0].signal('SIGTERM');
+    await machines.programs[0].ended();
+    await between();
+    machines.start(0, flags, IDLE);
+  };
+  assert.equal(await cacheAfter(() => restart(() => Promise.resolve())), '1');
+  assert.equal(await cacheAfter(() => ask(machines, 'volume', 'restore', '--at', before)), '');
+  await reports(machines, 'warning data/logs/old');
+  await sh(data, 'rm logs/old; touch logs/new');
+  await reports(machines);
+  assert.equal(
+    await cacheAfter(() => ask(machines, 'database', 'restore', 'app', '--at', before)),
+    '',
+  );
+  const recover = async (): Promise<void> => {
+    const { code, stderr } = await runProgram([
+      'recover',
+      '--data',
+      machines.path(0, 'quorlite-data'),
+      '--yes',
+    ]);
+    assert.equal(code, 0, stderr);
+  };
+  assert.equal(await cacheAfter(() => restart(recover)), '');
+  await holds(machines.path(0, 'quorlite-data/volumes/data/discarded'), 'test -z "$(ls)"');
+});
