@@ -16,7 +16,7 @@ export const FOLDERS: Readonly<Record<string, string>> = {
     'redundancy placement databases sinks backups archive',
   process: '.',
   volume: 'core fuse tables past store browse service mount attach',
-  application: 'proxy supervisor launch',
+  application: 'proxy supervisor launch mount-commands',
   server: 'common metrics http rqlite admin hrana changes replicas grpc driver .',
   sdk: 'api remote libsql driver+better-sqlite3+node-sqlite',
   node: 'upgrade recovery . deprecated',

@@ -31,14 +31,28 @@ export function declareArguments(command: Command, expected: readonly Argument[]
   command.usage(`[options] ${usage}`);
 }
 
+/** Returns how many words are arguments. An optional one takes no word of a command after `--`. */
+export function countArguments(command: Command, expected: readonly Argument[]): number {
+  const hasCommand = command.registeredArguments.length > expected.length;
+  // Only the parent still has the separator.
+  const line = command.parent?.args ?? [];
+  if (!hasCommand || !canSkipFirst(expected) || !line.includes('--')) return expected.length;
+  const following = line.length - line.indexOf('--') - 1;
+  return Math.min(expected.length, Math.max(0, command.args.length - following));
+}
+
 /**
  * Returns the word of each argument or null, and sets the options that arguments stand for.
  *
  * @throws {CommanderError} if an argument is missing, or disagrees with its flag
  */
-export function readArguments(command: Command, expected: readonly Argument[]): (string | null)[] {
-  const isFirstSkipped = canSkipFirst(expected) && command.args.length === 1;
-  const words = isFirstSkipped ? [null, ...command.args] : command.args;
+export function readArguments(
+  command: Command,
+  expected: readonly Argument[],
+  given: readonly string[],
+): (string | null)[] {
+  const isFirstSkipped = canSkipFirst(expected) && given.length === 1;
+  const words = isFirstSkipped ? [null, ...given] : given;
   return expected.map((argument, at) => {
     const word = words[at] ?? null;
     if (word === null && !isOptional(argument))

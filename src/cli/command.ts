@@ -1,6 +1,6 @@
 import { Option, type Command } from 'commander';
 
-import { type Argument, declareArguments, readArguments } from './arguments.ts';
+import { type Argument, countArguments, declareArguments, readArguments } from './arguments.ts';
 import { runAsClient } from './machine/login.ts';
 import { type AccessOptions, accessOptions } from './options/access.ts';
 import { readConfigFile } from './options/file.ts';
@@ -21,6 +21,8 @@ export const URL_ARGUMENT: Argument = { name: '[url]', about: 'the same as --url
 export interface CommandSpec<V> {
   readonly name: string;
   readonly summary: string;
+  /** What follows the name in the help, if the list of arguments would mislead. */
+  readonly usage?: string;
   /** Command lines without the word `quorlite`, printed before the options. */
   readonly examples?: readonly string[];
   /** The options that the help lists first, in this order. */
@@ -65,6 +67,7 @@ export function addCommand<V>(
   declareArguments(command, expected);
   if (spec.rest)
     command.argument(spec.rest.name, spec.rest.about).passThroughOptions(expected.length === 0);
+  if (spec.usage !== undefined) command.usage(spec.usage);
   const { common = [] } = spec;
   for (const name of common)
     command.addOption(toFlag(name, { ...spec.options[name], group: 'Common options:' }));
@@ -76,11 +79,12 @@ export function addCommand<V>(
   );
   command.allowExcessArguments(false);
   command.action(async () => {
-    const [argument, second] = readArguments(command, expected);
+    const count = countArguments(command, expected);
+    const [argument, second] = readArguments(command, expected, command.args.slice(0, count));
     const given = optionsOf(spec, command.opts());
     const isClient = 'url' in spec.options && spec.options.url === accessOptions.url;
     const run = (options: V): Promise<number> =>
-      spec.run(options, argument ?? null, second ?? null, command.args.slice(expected.length));
+      spec.run(options, argument ?? null, second ?? null, command.args.slice(count));
     onExit(await (isClient ? runAsClient(given as V & AccessOptions, run) : run(given)));
   });
 }

@@ -1,5 +1,7 @@
 import { createServer } from 'node:net';
 
+import type { MountCommands } from '../application/mount-commands/mount-commands.ts';
+import { answerMountClient } from '../application/mount-commands/mount-server.ts';
 import { messageOf } from '../base/pure/errors.ts';
 import { abortable } from '../base/system/abortable.ts';
 import { isExternal } from '../base/system/failures.ts';
@@ -7,12 +9,11 @@ import { Scope } from '../base/system/scope.ts';
 import { listenLocally } from '../process/local-socket.ts';
 import { attachedPrefixOf } from '../process/mark.ts';
 import type { LocalMounts } from '../volume/attach/local-mounts.ts';
-import { answerMountClient } from '../volume/attach/mount-server.ts';
 import type { VolumePlugin } from '../volume/attach/plugin/volume-plugin.ts';
 import { MOUNT_USES_MAX, mountSocketIn } from '../volume/attach/protocol.ts';
 import { foldersOf } from '../volume/mount/mounts.ts';
 import type { AssembledNode } from './assemble.ts';
-import type { NodeSettings } from './node-settings.ts';
+import { listenAddressesOf, type NodeSettings } from './node-settings.ts';
 
 /** A node's attached volumes. Disposal resolves when their users have ended, and they are free. */
 export interface MountService extends AsyncDisposable {
@@ -23,9 +24,16 @@ export interface MountService extends AsyncDisposable {
 /** Listens for `volume mount` and for engines. The users of volumes begin to end with `signal`. */
 export async function startMounts(
   { application, clock }: AssembledNode,
-  { directory, logger, ownFiles = [], logsFileCalls = false, volumePlugin: socket }: NodeSettings,
+  settings: NodeSettings,
   signal: AbortSignal,
 ): Promise<MountService> {
+  const {
+    directory,
+    logger,
+    ownFiles = [],
+    logsFileCalls = false,
+    volumePlugin: socket,
+  } = settings;
   const scope = new Scope({ clock, logger });
   const prefix = attachedPrefixOf(directory);
   // A user with a proxy may join any mount, so each counts what answers must wait for.
@@ -36,8 +44,11 @@ export async function startMounts(
     return await LocalMounts.open({ application, directory, ownFiles, calls, prefix, scope });
   };
   const mounts = (): Promise<LocalMounts> => abortable(() => (loaded ??= load()), scope.signal);
+  let loadedCommands: Promise<MountCommands> | null = null;
+  const commands = (): Promise<MountCommands> =>
+    (loadedCommands ??= loadCommands(application, settings, scope));
   const server = createServer((client) =>
-    scope.spawn(answerMountClient(client, mounts, scope.signal)),
+    scope.spawn(answerMountClient(client, { mounts, commands }, scope.signal)),
   );
   server.maxConnections = MOUNT_USES_MAX;
   const warn = (error: unknown): void =>
@@ -64,7 +75,27 @@ export async function startMounts(
     async [Symbol.asyncDispose](): Promise<void> {
       scope.stop();
       await (await loaded)?.idle();
+      await (await loadedCommands)?.close();
       await plugin?.closed;
     },
   };
+}
+
+async function loadCommands(
+  application: AssembledNode['application'],
+  settings: NodeSettings,
+  scope: Scope,
+): Promise<MountCommands> {
+  const { MountCommands } = await import('../application/mount-commands/mount-commands.ts');
+  const { listenForBalancers } = await import('../server/admin/active-listener.ts');
+  const { parts, exchange, volumes } = await application.whenEntered();
+  return new MountCommands({
+    parts,
+    scope,
+    exchange,
+    reports: volumes.reports.commands,
+    peerAddress: settings.peerAddress ?? parts.node.host.self.peerAddress,
+    ownAddresses: listenAddressesOf(settings),
+    listenForBalancers,
+  });
 }

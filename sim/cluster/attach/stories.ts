@@ -26,6 +26,7 @@ import {
 } from './scripts.ts';
 import { awaitCreation, competeForSets, moveTogether, restoreTogether } from './sets.ts';
 import { pauseHolders, pauseLeader, replaceHolders, resetConnections } from './silences.ts';
+import { deployAtRandom, guardVersions } from './versions.ts';
 
 const SCRIPTED: Partial<Plan> = {
   volume: { journalModes: [], handlesFiles: false },
@@ -68,6 +69,8 @@ export const ATTACH_STORIES: readonly Story[] = [
     roles: [...voters(2), draw.pick(['voter', 'witness'] as const), 'replica', 'standby'],
     skipsViews: true,
   })),
+  storyOf('attach/versions', guardVersions),
+  storyOf('attach/deployments', deployAtRandom, busy, underFaults),
   storyOf('attach/upgrade', upgrade),
   storyOf('attach/recover', recoverBehind),
   storyOf('recovery/attached', recoverMixed, {

@@ -14,6 +14,7 @@ import { judgeStuck, placementSeen } from '../doctor/placement.ts';
 import { judgeRedundancy } from '../doctor/redundancy.ts';
 import { judgeMembers, judgeNode, judgeSidecar } from '../doctor/rules.ts';
 import { judgeDamage } from '../doctor/scrub.ts';
+import { judgeCommands } from '../doctor/volume-commands.ts';
 import { judgeHolders, sightVolumes, type VolumeSighting } from '../doctor/volumes.ts';
 import type { Survey, Surveyed } from './survey.ts';
 
@@ -219,6 +220,7 @@ function problemsOf(
     ...judgeBackground(seen),
     ...judgeDamage(seen),
     ...judgeHolders(seen),
+    ...judgeCommands(seen),
     ...judgeApplication(application, seen),
     ...running.flatMap((one) => problemsOfNode(one, down)),
   ]);

@@ -16,6 +16,7 @@ import { judgePlacement, placementSeen } from './placement.ts';
 import { bestInformed, judgeRedundancy, sightRedundancy } from './redundancy.ts';
 import { judgeMembers, judgeNode, judgeQuorum, judgeSettings, judgeSidecar } from './rules.ts';
 import { judgeDamage, judgeScrubbing } from './scrub.ts';
+import { judgeCommands } from './volume-commands.ts';
 import { judgeHolders } from './volumes.ts';
 
 /** How the checks reach a cluster. */
@@ -63,6 +64,7 @@ export async function examine(source: ExaminedCluster): Promise<Examination> {
     ...judgeDamage(seen),
     ...judgeScrubbing(seen),
     ...judgeHolders(seen),
+    ...judgeCommands(seen),
     ...(await checkPlacement(source.json, seen)),
     ...judgeApplication(await sightApplication(source.json, seen), seen),
     ...findings,

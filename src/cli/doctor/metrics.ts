@@ -42,7 +42,7 @@ const OF_VOLUMES = [
 ] as const;
 
 /** Release 0.6 lacks these, which is no problem of a cluster that is being upgraded. */
-type Recent = 'processor_starved';
+type Recent = 'processor_starved' | 'volume_commands';
 
 type Checked<Kind> = ((typeof CHECKED | typeof OF_VOLUMES)[number] | Recent) &
   Unprefixed<MetricName<Kind>>;

@@ -36,6 +36,9 @@ const STORED: OptionTable<StoredOptions> = {
   maxSize: optional(size({ min: '0', max: '64TiB' }), {
     about: 'limit on the size of all files; 0 for none',
   }),
+  appVersion: optional(text('version'), {
+    about: 'the oldest version of the application that may start on it, or none',
+  }),
   ...accessOptions,
 };
 

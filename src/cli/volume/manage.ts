@@ -52,7 +52,7 @@ export async function runSet(options: VolumeSetOptions, volume: string): Promise
     throw new QuorliteError(
       'configuration',
       'Cannot change the volume: ' +
-        'give --owner, --exclude, --cache, --accept-local, --max-size or --mode',
+        'give --owner, --exclude, --cache, --accept-local, --max-size, --app-version or --mode',
     );
   await using port = await connectToAll(options);
   await send(port, 'set', JSON.stringify({ volume, mode, ...settings }));
@@ -119,7 +119,7 @@ function sayCopied({ omitted }: VolumeOutcome, line: string): number {
 }
 
 async function settingsOf(options: StoredOptions): Promise<Partial<VolumeSettings>> {
-  const { owner, exclude, cache, acceptLocal, maxSize } = options;
+  const { owner, exclude, cache, acceptLocal, maxSize, appVersion } = options;
   for (const [flag, patterns] of Object.entries({ exclude, cache }))
     for (const pattern of patterns ?? []) {
       const doubt = doubtAbout(pattern);
@@ -133,6 +133,7 @@ async function settingsOf(options: StoredOptions): Promise<Partial<VolumeSetting
     cache: listOf(cache),
     acceptLocal: listOf(acceptLocal),
     ...(maxSize !== null && { maxBytes: maxSize }),
+    ...(appVersion !== null && { appVersion: appVersion === 'none' ? null : appVersion }),
   });
 }
 

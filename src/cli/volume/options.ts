@@ -9,6 +9,7 @@ export interface StoredOptions extends AccessOptions {
   readonly cache: readonly string[] | null;
   readonly acceptLocal: readonly string[] | null;
   readonly maxSize: number | null;
+  readonly appVersion: string | null;
 }
 
 /** Options of `quorlite volume create`. */

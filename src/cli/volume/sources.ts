@@ -122,12 +122,13 @@ export async function archiveSource(
 
 /** A folder cannot carry them, and no other command shows those of an archive. */
 function reportSettings(volume: string, settings: Partial<DatabaseSettings>): void {
-  const { owner, exclude, cache, acceptLocal, maxBytes } = volumeSettingsOf(settings);
+  const { owner, exclude, cache, acceptLocal, maxBytes, appVersion } = volumeSettingsOf(settings);
   const flags: string[] = [];
   if (owner !== null) flags.push(`--owner=${owner.uid}:${owner.gid}`);
   for (const [flag, patterns] of Object.entries({ exclude, cache, 'accept-local': acceptLocal }))
     if (patterns.length > 0) flags.push(`--${flag}=${shellWord(patterns.join(','))}`);
   if (maxBytes !== null) flags.push(`--max-size=${sizeText(maxBytes)}`);
+  if (typeof appVersion === 'string') flags.push(`--app-version=${shellWord(appVersion)}`);
   if (flags.length === 0) return;
   const command = volumeCommandLine('set', volume, flags);
   console.error(visible(`To give a new volume its settings: ${command}`));

@@ -46,11 +46,13 @@ function blocksOf(status: VolumeStatus): string[][] {
   const { volume, historyFrom, mount, room } = status;
   const history = historyFrom === null ? 'none known' : `back to ${historyFrom}`;
   const rows = [...limitRows(status), ...usageRows(status), ['History:', history]];
+  if (typeof status.appVersion === 'string') rows.push(['Version:', status.appVersion]);
   if (room !== null) rows.push(['Room:', `${bytesText(room.bytes)}, on ${room.node}`]);
   if (mount === null)
     return [
       [`No node reports a mount of the volume ${volume}.${UNMOUNTED[status.state] ?? ''}`],
       columnLines(rows),
+      ...commandBlocks(status),
     ];
   const { bytes, transactions, ageMs } = mount.backlog;
   const queued = `${bytesText(bytes)} in ${transactions} transaction(s), for ${secondsText(ageMs)}`;
@@ -58,6 +60,7 @@ function blocksOf(status: VolumeStatus): string[][] {
   return [
     [`The volume ${volume} has been mounted on ${mount.node} for ${age}.`, ...warningLines(status)],
     columnLines([...rows, ['Backlog:', bytes + transactions === 0 ? 'none' : queued]]),
+    ...commandBlocks(status),
     callLines(mount),
     pathLines(mount),
   ];
@@ -68,6 +71,12 @@ function warningLines({ kind, mount }: VolumeStatus): string[] {
   if (path === null) return [];
   const remedy = kind === 'attached' ? 'a container with a fixed host name' : '--hostname';
   return [`Warning: ${path} has the host name, which a failover changes. Use ${remedy}.`];
+}
+
+function commandBlocks({ commands = [] }: VolumeStatus): string[][] {
+  const rows = commands.map((one) => [one.node, one.state, one.version ?? '-', one.problem ?? '-']);
+  if (rows.length === 0) return [];
+  return [columnLines([['NODE', 'COMMAND', 'VERSION', 'PROBLEM'], ...rows])];
 }
 
 function limitRows({ sizeBytes, maxBytes }: VolumeStatus): string[][] {

@@ -45,7 +45,7 @@ export const ENTRY_FORMAT = 4;
  * What this release announces as `Hello.entryFormat`. It is raised by every release that stores
  * something which the one before would misread: 3 is release 0.3, 4 is release 0.4, and so on.
  */
-export const RELEASE_FORMAT = 6;
+export const RELEASE_FORMAT = 7;
 
 /** The `RELEASE_FORMAT` that all members need before a feature is used. */
 export const FORMAT_OF = {
@@ -60,6 +60,7 @@ export const FORMAT_OF = {
   xattrs: 6,
   blobs: 6,
   attachedVolumes: 6,
+  volumeVersions: 7,
 } as const;
 
 /** The newest format of releases 0.3 to 0.5. It has no blobs. */

@@ -238,6 +238,10 @@ export const METRICS = {
     'gauge',
     '1 on the node that has mounted a volume. Only that node reports its use, backlog and calls.',
   ],
+  quorlite_volume_commands: [
+    'gauge',
+    'Commands of "volume mount" on this node, by state. A blocked one could not take over.',
+  ],
   quorlite_volume_holder_lost: [
     'gauge',
     '1 if the holder of an attached volume was lost, and no node has taken the volume since.',

@@ -25,6 +25,7 @@ export function writeVolumeMetrics(
     mounted(name, ({ waiting }) => byKind(waiting, of));
   each('quorlite_volume_mounted', ({ activity }) => Number(activity !== null));
   each('quorlite_volume_holder_lost', ({ state }) => Number(state === 'lost'));
+  each('quorlite_volume_commands', commandsByState);
   each('quorlite_volume_used', usedBy);
   each('quorlite_volume_limit', ({ limits, maxBytes }) => byResource(limits, maxBytes));
   each('quorlite_volume_room_bytes', ({ room }) => room?.bytes ?? []);
@@ -46,6 +47,11 @@ export function writeVolumeMetrics(
 function labeled(volume: string, samples: number | readonly Sample[]): Sample[] {
   if (typeof samples === 'number') return [[{ volume }, samples]];
   return samples.map(([labels, value]) => [{ volume, ...labels }, value]);
+}
+
+function commandsByState({ commands = [] }: NodeVolumeReport): Sample[] {
+  const byState = Map.groupBy(commands, ({ state }) => state);
+  return [...byState].map(([state, all]) => [{ state }, all.length]);
 }
 
 function usedBy({ activity, maxBytes, databaseBytes }: NodeVolumeReport): Sample[] {

@@ -96,6 +96,8 @@ export interface AttachedSettings {
   readonly acceptLocal?: readonly string[];
   /** Set until the volume has all its first files. */
   readonly unfinished?: true;
+  /** No command with an older version of the application starts on the volume. */
+  readonly appVersion?: string;
 }
 
 /** The settings that affect how each request is executed. */

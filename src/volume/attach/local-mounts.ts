@@ -33,7 +33,7 @@ import type { Volumes } from '../service/volumes.ts';
 import { readVolumeRow } from '../tables/metadata-schema.ts';
 import { MountFolders } from './folders.ts';
 import { type MountAttempt, MountAttempts } from './mount-attempts.ts';
-import { checkDistinct, checkUser, checkVisible } from './request-checks.ts';
+import { checkDistinct, checkUnversioned, checkUser, checkVisible } from './request-checks.ts';
 import {
   type CallRules,
   type MountUse,
@@ -138,7 +138,7 @@ export class LocalMounts {
       mounts: () => [...this.#mounts].map(({ mount }) => mount),
     });
     scope.onStop(() => {
-      for (const mount of this.#mounts) scope.spawn(mount.stop());
+      for (const mount of this.#mounts) scope.spawn(mount.stop(scope.signal.reason));
     });
   }
 
@@ -301,6 +301,7 @@ export class LocalMounts {
       onClaimFailed: attempt.onClaimFailed,
     });
     try {
+      if (request.user === 'engine') checkUnversioned(attachment.volumes);
       const volumes: MountedVolume[] = [];
       for (const one of attachment.volumes)
         volumes.push(await this.#prepareVolume(one, pathOf(request, one.store.name)));

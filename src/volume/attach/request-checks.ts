@@ -5,6 +5,7 @@ import fs from 'node:fs';
 import { type MountEntry, readMountTable } from '../../process/mount-table.ts';
 import type { MountSetup } from '../mount/mount-setup.ts';
 import { TENURE_VOLUMES_MAX } from '../mount/volume-options.ts';
+import type { AttachedVolume } from '../service/tenures/attachments.ts';
 import { mountRefusal } from './protocol.ts';
 import type { MountUser, UsedFolder } from './shared-mount.ts';
 
@@ -51,4 +52,14 @@ export function checkVisible(
     `the node's mounts at ${folder} do not reach the caller, which has another mount namespace. ` +
       "Remove PrivateTmp, ProtectSystem and the like from the node's unit",
   );
+}
+
+/** An engine states no version, so it may only share the mount of a volume that requires one. */
+export function checkUnversioned(volumes: readonly AttachedVolume[]): void {
+  for (const { store, appVersion } of volumes)
+    if (appVersion !== null)
+      throw mountRefusal(
+        `${store.name} needs version ${appVersion} of its application. Start the container under ` +
+          'quorlite volume mount, with --app-version-file or --app-version',
+      );
 }

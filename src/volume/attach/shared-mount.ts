@@ -59,7 +59,7 @@ export interface MountUse extends MountUseOptions {
   readonly durable: () => Promise<unknown> | null;
   /** The last use also ends the volumes' containers, and frees the volumes. It never rejects. */
   readonly release: () => Promise<void>;
-  /** Frees the volumes even if they have other uses. All uses end with `reason`. */
+  /** Frees the volumes as a stop of the node does. The uses that remain end with `reason`. */
   readonly endMount: (reason: unknown) => Promise<void>;
 }
 
@@ -151,16 +151,12 @@ export class SharedMount {
   }
 
   /** Gives the commands their time to end, then the containers, and frees the volumes. */
-  async stop(): Promise<void> {
+  async stop(reason: unknown): Promise<void> {
     const commands = this.mountUses.filter(({ user }) => user === 'command');
     await Promise.all(
       commands.map(({ stopMs, closed }) => this.mount.waitFor(closed, stopMs + KILLED_MS)),
     );
-    await this.#endAllUses(this.#plan.scope.signal.reason);
-  }
-
-  #endAllUses(reason: unknown): Promise<void> {
-    return this.#turns.run(async () => {
+    await this.#turns.run(async () => {
       await this.#endContainers();
       await this.mount.drain();
       this.#finish(reason);
@@ -206,7 +202,7 @@ export class SharedMount {
       ended: ended.signal,
       closed: closed.promise,
       durable: () => this.mount.durable(),
-      endMount: (reason) => this.#endAllUses(reason).then(() => this.closed),
+      endMount: (reason) => this.stop(reason).then(() => this.closed),
       release: () => this.#turns.run(() => this.#release(mountUse)).then(() => mountUse.closed),
     };
     this.#mountUses.set(mountUse, { ended, close: closed.resolve });

@@ -19,6 +19,7 @@ import { databaseBytesIn } from '../tables/databases.ts';
 import type { VolumeParts } from '../tables/group.ts';
 import { oldestMomentMs } from '../tables/history-window.ts';
 import { volumeLimits } from '../tables/limits.ts';
+import { type CommandReport, CommandReports } from './command-reports.ts';
 import {
   type DroppedVolume,
   listUndroppable,
@@ -39,6 +40,8 @@ export interface NodeVolumeReport extends VolumeEntry {
   readonly room: RoomReport | null;
   /** Since the node's start: the blobs found damaged on all nodes, and the parts repaired here. */
   readonly damage: { readonly lost: number; readonly repairs: number };
+  /** Release 0.6 reports none. */
+  readonly commands?: readonly CommandReport[];
 }
 
 /** What the cluster knows of a volume. */
@@ -50,6 +53,8 @@ export interface VolumeStatus extends VolumeEntry, Pick<NodeVolumeReport, 'limit
   /** The oldest moment in any node's history. */
   readonly historyFrom: string | null;
   readonly mount: (Omit<ActivityReport, 'usage'> & { readonly node: NodeId }) | null;
+  /** Those of `volume mount`, on all nodes. Release 0.6 reports none. */
+  readonly commands?: readonly (CommandReport & { readonly node: NodeId })[];
 }
 
 /** The answer to `GET /volumes`. */
@@ -73,6 +78,7 @@ const ANSWER_MS = 3000;
 
 /** Gives this node's reports, and gathers those of the others. */
 export class VolumeReports {
+  readonly commands: CommandReports = new CommandReports();
   readonly #parts: VolumeParts;
   readonly #sources: ReportSources;
   readonly #peers: Peers<null>;
@@ -104,7 +110,18 @@ export class VolumeReports {
       const { lost, repairs } = node.blobs.ofVolume(volume);
       const damage = { lost: lost.size, repairs };
       const databaseBytes = databaseBytesIn(this.#parts, volume);
-      return { ...entry, databaseBytes, node: node.id, limits, oldestMs, activity, room, damage };
+      const commands = this.commands.of(volume);
+      return {
+        ...entry,
+        commands,
+        databaseBytes,
+        node: node.id,
+        limits,
+        oldestMs,
+        activity,
+        room,
+        damage,
+      };
     });
   }
 
@@ -142,7 +159,10 @@ export class VolumeReports {
     const historyFrom = times.length === 0 ? null : timeText(Math.min(...times));
     // A witness has no databases.
     const databaseBytes = Math.max(...reports.map((one) => one.databaseBytes));
-    const known = { ...entry, limits, room, historyFrom };
+    const commands = reports
+      .flatMap((one) => (one.commands ?? []).map((command) => ({ node: one.node, ...command })))
+      .sort((a, b) => a.node.localeCompare(b.node));
+    const known = { ...entry, commands, limits, room, historyFrom };
     if (activity !== null) {
       const { usage, ...mount } = activity;
       return { ...known, usage, sizeBytes: usage.bytes + databaseBytes, mount: { node, ...mount } };

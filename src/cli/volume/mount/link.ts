@@ -45,6 +45,11 @@ export class MountLink implements Disposable {
     return news;
   }
 
+  /** Asks the node to give the command no more clients. */
+  settle(): void {
+    if (this.#socket.writable) this.#socket.write('settle\n');
+  }
+
   /** Tells the node that the command has ended, or that there is none. */
   finish(): void {
     if (this.#socket.writable) this.#socket.write('\n');

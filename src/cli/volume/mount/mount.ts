@@ -4,22 +4,19 @@ import { isatty } from 'node:tty';
 
 import { Command, plainSite } from '../../../process/command.ts';
 import {
-  type MountOrder,
+  type MountNews,
   mountRefusal,
+  type MountRequestOrder,
   type MountUseEntrance,
-  ownPidNamespace,
   WATCHDOG_LOOK_SECONDS,
 } from '../../../volume/attach/protocol.ts';
-import { resolved } from '../../../volume/mount/volume-options.ts';
 import { MountLink } from './link.ts';
 import type { MountOptions } from './options.ts';
+import { lineOf, type MountLine, orderOf } from './order.ts';
 
-/** A command line of `quorlite volume mount`. */
-export interface MountLine extends MountOptions {
-  readonly volume: string;
-  readonly directory: string;
-  readonly words: readonly string[];
-}
+type CheckedLine = MountLine & Pick<MountRequestOrder, 'folders'>;
+
+type StopStep = Required<Extract<MountNews, { kind: 'settled' | 'stopping' }>>;
 
 /** The exit code of a command that has lost its volume (EX_TEMPFAIL in sysexits.h). */
 const INTERRUPTED = 75;
@@ -27,12 +24,21 @@ const INTERRUPTED = 75;
 /** How often a node that is down is looked for. */
 const RETRY_MS = 500;
 
+/** A node settles its clients within two seconds. One that hangs must not delay a stop for long. */
+const SETTLE_MS = 5000;
+
 const PASSED_ON = ['SIGHUP', 'SIGUSR1', 'SIGUSR2'] as const;
 
 /** `quorlite volume mount`: resolves with the exit code. */
-export async function mountVolume(given: MountLine): Promise<number> {
+export async function mountVolume(
+  options: MountOptions,
+  pair: readonly (string | null)[],
+  words: readonly string[],
+): Promise<number> {
   if (process.platform !== 'linux') throw mountRefusal('volumes need Linux');
-  const line = { ...given, directory: resolved(path.resolve(given.directory)) };
+  const given = lineOf(options, pair, words);
+  const order = orderOf(given);
+  const line = { ...given, folders: order.folders };
   const data = path.resolve(line.data);
   const absent = `no node uses ${data}. Start it, or give its directory with --data`;
   let told = '';
@@ -43,7 +49,7 @@ export async function mountVolume(given: MountLine): Promise<number> {
   // A reload of the unit reaches a standby too.
   for (const name of PASSED_ON) if (name !== 'SIGHUP' || !hasTerminal()) process.on(name, () => {});
   for (;;) {
-    using node = await MountLink.open(line.data, orderOf(line));
+    using node = await MountLink.open(line.data, order);
     const entrance = node && (await awaitMount(node, tell));
     if (node !== null && entrance !== null)
       return await (line.words.length === 0
@@ -53,29 +59,6 @@ export async function mountVolume(given: MountLine): Promise<number> {
     tell(absent);
     await setTimeout(RETRY_MS);
   }
-}
-
-function orderOf({
-  volume,
-  directory,
-  words,
-  wait,
-  force,
-  cutOff,
-  stopTimeout,
-}: MountLine): MountOrder {
-  return {
-    kind: 'mount',
-    volume,
-    directory,
-    user: words.length === 0 ? 'anyone' : 'command',
-    wait,
-    force,
-    ...(cutOff !== null && { cutOffMs: cutOff }),
-    stopMs: stopTimeout,
-    caller: process.pid,
-    pidNamespace: ownPidNamespace(),
-  };
 }
 
 /** Resolves with null if the node has stopped first. */
@@ -90,20 +73,22 @@ async function awaitMount(
   }
 }
 
-async function keepMount(node: MountLink, { volume, directory }: MountLine): Promise<number> {
+async function keepMount(node: MountLink, { folders }: CheckedLine): Promise<number> {
   node.finish();
   const loss = await awaitEnd(node, () => {});
   if (loss !== null) throw mountRefusal(loss);
-  console.log(`Mounted the volume ${volume} at ${directory}`);
+  for (const { volume, directory } of folders)
+    console.log(`Mounted the volume ${volume} at ${directory}`);
   return 0;
 }
 
 /** The command has a watchdog of its own, which ends it if this process is killed. */
 async function runOnMount(
   node: MountLink,
-  line: MountLine,
+  line: CheckedLine,
   entrance: MountUseEntrance,
 ): Promise<number> {
+  const isInFolder = line.folders.some(({ directory }) => directory === process.cwd());
   const mayEnter = entrance.isPrivate || process.geteuid?.() === 0;
   const command = await Command.start({
     words: line.words,
@@ -114,34 +99,52 @@ async function runOnMount(
       lookSeconds: WATCHDOG_LOOK_SECONDS,
       namespaces: mayEnter ? entrance.namespaces : [],
       // The mount may cover the working directory.
-      directory: entrance.isPrivate || process.cwd() === line.directory ? process.cwd() : null,
+      directory: entrance.isPrivate || isInFolder ? process.cwd() : null,
     },
     keepsTerminal: hasTerminal(),
     endJobs: async () => {},
   });
-  const stop = (signal: NodeJS.Signals): void =>
+  const settled = Promise.withResolvers<void>();
+  const stopNow = (signal: NodeJS.Signals): void =>
     command.stop(AbortSignal.abort(signal), line.stopTimeout);
+  const stop = (signal: NodeJS.Signals): void => {
+    if (line.proxy.length === 0) return stopNow(signal);
+    node.settle();
+    const overdue = setTimeout(SETTLE_MS, null, { ref: false });
+    void Promise.race([settled.promise, overdue]).then(() => stopNow(signal));
+  };
   process.on('SIGTERM', stop);
   for (const name of PASSED_ON) process.on(name, () => command.signal(name));
   // A terminal sends these to the command itself.
   process.on('SIGINT', (name) => hasTerminal() || stop(name));
   process.on('SIGQUIT', (name) => hasTerminal() || command.signal(name));
   void command.exited.then(() => node.finish());
-  const loss = await awaitEnd(node, () => stop('SIGTERM'));
+  const loss = await awaitEnd(node, (news) => {
+    if (news.kind === 'settled') return settled.resolve();
+    console.error(`quorlite: Stopping the command: ${news.reason}`);
+    stopNow('SIGTERM');
+  });
   if (loss === null) return await command.exited;
   command.kill();
-  console.error(`quorlite: The command has lost the volume ${line.volume}: ${loss}`);
+  const names = line.folders.map(({ volume }) => volume).join(' and ');
+  console.error(`quorlite: The command has lost the volume ${names}: ${loss}`);
   await command.exited;
   return INTERRUPTED;
 }
 
 /** Resolves with why the volume was lost, or with null. */
-async function awaitEnd(node: MountLink, onStopping: () => void): Promise<string | null> {
-  const news = await node.next();
-  if (news.kind !== 'stopping') return news.kind === 'lost' ? news.reason : null;
-  onStopping();
-  await node.next();
-  return 'the node is stopping';
+async function awaitEnd(node: MountLink, onStep: (step: StopStep) => void): Promise<string | null> {
+  let stopReason: string | null = null;
+  for (;;) {
+    const news = await node.next();
+    if (news.kind === 'settled') onStep(news);
+    else if (news.kind !== 'stopping')
+      return stopReason ?? (news.kind === 'lost' ? news.reason : null);
+    else if (stopReason === null) {
+      stopReason = news.reason ?? 'the node is stopping';
+      onStep({ kind: 'stopping', reason: stopReason });
+    }
+  }
 }
 
 function hasTerminal(): boolean {

@@ -175,12 +175,19 @@ function openRoom(
 
 async function createMetadata(parts: CreationParts, wanted: NewVolume): Promise<DatabaseRecord> {
   const { volume } = wanted;
-  const { owner, exclude, cache, acceptLocal, maxBytes } = wanted.settings;
+  const { owner, exclude, cache, acceptLocal, maxBytes, appVersion = null } = wanted.settings;
   const settings = {
     ...VOLUME_SETTINGS,
     volume,
     localUsers: false,
-    attached: { ...(owner !== null && { owner }), exclude, cache, acceptLocal, unfinished: true },
+    attached: {
+      ...(owner !== null && { owner }),
+      exclude,
+      cache,
+      acceptLocal,
+      ...(appVersion !== null && { appVersion }),
+      unfinished: true,
+    },
     ...(maxBytes !== null && { volumeMaxBytes: maxBytes }),
   } as const;
   const creation = { like: null, settings, timeoutMs: STEP_MS };

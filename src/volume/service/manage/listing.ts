@@ -80,5 +80,6 @@ export function volumeSettingsOf({
     cache,
     acceptLocal,
     maxBytes: volumeMaxBytes ?? null,
+    ...(attached?.appVersion !== undefined && { appVersion: attached.appVersion }),
   };
 }

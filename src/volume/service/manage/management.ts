@@ -11,6 +11,7 @@ import type { VolumeRestores } from '../../past/restores.ts';
 import { type ContentSize, NO_CONTENT } from '../../tables/content-size.ts';
 import { checkVolume, whenSwitched } from '../../tables/databases.ts';
 import type { VolumeSnapshots } from '../snapshots.ts';
+import { checkVersionFormat } from '../tenures/app-version.ts';
 import {
   checkCreatable,
   checkUploadFits,
@@ -114,9 +115,10 @@ export class VolumeManagement {
     };
     return this.#attempt('fork', volume, async () => {
       if (moment.kind === 'now') {
-        const folder = await this.#folderOf(volume);
+        await this.#folderOf(volume);
         using snapshot = await snapshots.take(volume, []);
-        return await copy(snapshot.image, folder);
+        // The copy needs the version of any command that has started before the snapshot.
+        return await copy(snapshot.image, await this.#folderOf(volume));
       }
       const target =
         moment.kind === 'time'
@@ -135,12 +137,13 @@ export class VolumeManagement {
     const { agent, table } = this.#parts;
     const needsAttached = Object.keys(attached).length > 0;
     return this.#attempt('change', volume, async () => {
+      if (typeof attached.appVersion === 'string') await checkVersionFormat(this.#parts);
       for (;;) {
         const folder = await this.#folderOf(volume);
         if (needsAttached && folder.settings.attached === undefined)
           throw new QuorliteError(
             'invalid-request',
-            'the options of "quorlite run" decide its owner and its exclusions',
+            'the options of "quorlite run" decide its owner and its exclusions, and its version',
           );
         const patterns = storedPatternsOf(volumeSettingsOf(folder.settings), attached);
         const patch = {
@@ -190,6 +193,7 @@ export class VolumeManagement {
       ...request.settings,
       ...storedPatternsOf(defaults, request.settings),
     };
+    if (typeof settings.appVersion === 'string') await checkVersionFormat(this.#parts);
     const entries = ownedBy(
       request.settings.owner ?? null,
       source ?? [emptyRoot(clock.calendar())],

@@ -1,5 +1,6 @@
 /** Checks the names and settings that clients give to volumes. */
 
+import { isVersion, VERSION_FORM } from '../../../base/pure/app-versions.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { AttachedSettings } from '../../../sqlite/request/database-settings.ts';
 import { isVolumeName, VOLUME_NAME_RULE } from '../../core/volume-name.ts';
@@ -11,6 +12,8 @@ export interface VolumeSettings {
   readonly cache: readonly string[];
   readonly acceptLocal: readonly string[];
   readonly maxBytes: number | null;
+  /** See `AttachedSettings`. A volume without one lacks the field, and null removes it. */
+  readonly appVersion?: string | null;
 }
 
 /** The settings of a volume that was given none. */
@@ -50,7 +53,7 @@ export function checkVolumeName(name: string): void {
 export function parseVolumeSettings(
   given: Readonly<Record<string, unknown>>,
 ): Partial<VolumeSettings> {
-  const { owner, exclude, cache, acceptLocal, maxBytes, ...rest } = given;
+  const { owner, exclude, cache, acceptLocal, maxBytes, appVersion, ...rest } = given;
   const [unknown] = Object.keys(rest);
   if (unknown !== undefined)
     throw refusal(`there is no field ${JSON.stringify(unknown.slice(0, 64))}`);
@@ -62,6 +65,7 @@ export function parseVolumeSettings(
       acceptLocal: parseList('acceptLocal', acceptLocal).map(parseAccepted),
     }),
     ...(maxBytes !== undefined && { maxBytes: parseLimit(maxBytes) }),
+    ...(appVersion !== undefined && { appVersion: parseVersion(appVersion) }),
   };
 }
 
@@ -133,6 +137,11 @@ function parseLimit(given: unknown): number | null {
   if (given === null || given === 0) return null;
   if (isCount(given, Number.MAX_SAFE_INTEGER) && given >= SIZE_MIN) return given;
   throw refusal(`the size limit must be at least 1MiB (${SIZE_MIN} bytes), or 0 for none`);
+}
+
+function parseVersion(given: unknown): string | null {
+  if (given === null || (typeof given === 'string' && isVersion(given))) return given;
+  throw refusal(`expected ${VERSION_FORM}`);
 }
 
 function refusal(reason: string): QuorliteError {

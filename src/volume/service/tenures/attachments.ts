@@ -75,6 +75,8 @@ export interface AttachedVolume {
   readonly store: VolumeStore;
   /** The stored patterns of the paths that stay on each machine. */
   readonly excluded: readonly string[];
+  /** The version of the application that the volume required when the tenure began. */
+  readonly appVersion: string | null;
 }
 
 /** Volumes that this node holds. All their databases refuse the writes of earlier holders. */
@@ -304,7 +306,8 @@ export class Attachments {
         'it lacks its first files. Drop it, and create it again',
       );
     const { settings } = this.#parts.operations.get(metadataDatabaseOf(store.name)).record;
-    return { store, excluded: settings.attached?.exclude ?? [] };
+    const appVersion = settings.attached?.appVersion ?? null;
+    return { store, appVersion, excluded: settings.attached?.exclude ?? [] };
   }
 
   get #isReluctant(): boolean {
