@@ -31,6 +31,10 @@ const INTRODUCTION = `# Options
 An option is a flag such as \`--http-advertise\`, or a variable such as \`QUORLITE_HTTP_ADVERTISE\`.
 A command with \`--config\` also reads it from that TOML file, as \`http-advertise\`. A flag
 overrides a variable, which overrides the file.
+
+A flag whose value ends with an ellipsis is a list, and each repetition adds to it. If another flag
+is repeated, its last value counts, and the command warns. A command that takes only one
+\`--volume\` or \`--path\` refuses a second.
 `;
 
 const CLIENTS = `## Client commands

@@ -12,7 +12,7 @@ import { kebabCase } from './options/table.ts';
 export interface Argument {
   readonly name: string;
   readonly about: string;
-  /** The option that the argument sets, as the option's flag would. */
+  /** The option that the argument sets, as its flag would. `[name...]` sets a list. */
   readonly option?: string;
 }
 
@@ -54,7 +54,8 @@ export function readArguments(
   const isFirstSkipped = canSkipFirst(expected) && given.length === 1;
   const words = isFirstSkipped ? [null, ...given] : given;
   return expected.map((argument, at) => {
-    const word = words[at] ?? null;
+    const isList = argument.name.endsWith('...]') && words.length > at;
+    const word = isList ? words.slice(at).join(',') : (words[at] ?? null);
     if (word === null && !isOptional(argument))
       command.error(`missing required argument '${bareName(argument)}'`);
     if (word !== null && argument.option !== undefined) setOption(command, argument.option, word);

@@ -4,6 +4,7 @@ import { type Argument, countArguments, declareArguments, readArguments } from '
 import { runAsClient } from './machine/login.ts';
 import { type AccessOptions, accessOptions } from './options/access.ts';
 import { readConfigFile } from './options/file.ts';
+import { lastValueOf } from './options/repeats.ts';
 import {
   kebabCase,
   optionEntries,
@@ -167,10 +168,11 @@ function toFlag(name: string, spec: OptionSpec<unknown>): Option {
   const flag = new Option(`${short}--${kebabCase(name)}${value}`, about);
   if (spec.group !== 'Options:') flag.helpGroup(spec.group);
   if (value === '') return flag;
-  // Repeated list flags are joined with commas. For other flags, the last value wins.
-  return flag.argParser((value, previous: string | undefined) =>
-    previous === undefined || !spec.placeholder.endsWith('…') ? value : `${previous},${value}`,
-  );
+  return flag.argParser((value, previous: string | undefined) => {
+    const isList = spec.placeholder.endsWith('…');
+    if (isList && previous !== undefined) return `${previous},${value}`;
+    return lastValueOf(`--${kebabCase(name)}`, previous, value);
+  });
 }
 
 function sourcesNote<V>(spec: CommandSpec<V>): string {

@@ -37,8 +37,10 @@ export function Volumes(props: PageProps): JSX.Element {
       </>
     );
   const { volume, usage, historyFrom, exclude, cache } = status;
-  const siblings = volumes.filter(
-    (one) => one !== status && one.kind === 'application' && status.kind === 'application',
+  const siblings = volumes.filter((one) =>
+    status.kind === 'application'
+      ? one !== status && one.kind === 'application'
+      : status.heldWith?.includes(one.volume) === true,
   );
   const obstacle = obstacleOf(status, props);
   return (

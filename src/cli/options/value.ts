@@ -195,6 +195,18 @@ export function textList(placeholder: string): ValueType<readonly string[]> {
   return { placeholder: `${placeholder},…`, limit: '', parse: splitList };
 }
 
+/** A list of what a command acts on. An empty item, as from an unset variable, is an error. */
+export function choiceList(placeholder: string): ValueType<readonly string[]> {
+  return {
+    ...textList(placeholder),
+    parse(value) {
+      const items = value.split(',').map((item) => item.trim());
+      if (items.includes('')) throw new ValueError(`a ${placeholder} is empty`);
+      return [...new Set(items)];
+    },
+  };
+}
+
 interface Measure {
   readonly placeholder: string;
   readonly example: string;

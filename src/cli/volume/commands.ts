@@ -10,7 +10,7 @@ import { flag, text } from '../options/value.ts';
 import { addBrowseCommands } from './browse-commands.ts';
 import { addManageCommands } from './manage-commands.ts';
 import { MOUNT, UNMOUNT } from './mount/commands.ts';
-import { optionalName, volumeOption } from './name-argument.ts';
+import { optionalName, optionalNames, volumeOption, volumesOption } from './name-argument.ts';
 import type {
   ExportOptions,
   VolumeCompactOptions,
@@ -26,11 +26,11 @@ const TIME_NOTES = 'A time is like 2026-01-31T23:59:59Z, or an age such as "10m 
 
 const STATUS: CommandSpec<VolumeStatusOptions> = {
   name: 'status',
-  argument: optionalName('all'),
+  argument: optionalNames('all'),
   summary: 'Show how full each volume is, how far back it goes, and where calls wait.',
   notes: 'It needs the permission "status", and "all" to show paths.\n',
   options: {
-    volume: volumeOption,
+    volume: volumesOption,
     json: jsonOption,
     ...accessOptions,
   },
@@ -40,13 +40,13 @@ const STATUS: CommandSpec<VolumeStatusOptions> = {
 
 const COMPACT: CommandSpec<VolumeCompactOptions> = {
   name: 'compact',
-  argument: optionalName('all'),
+  argument: optionalNames('all'),
   summary: 'Give back the disk space of small deleted files, and of files from release 0.5.',
   notes:
     'The application can keep running. The history may get shorter.\n' +
     'It needs the permission "all".\n',
   options: {
-    volume: volumeOption,
+    volume: volumesOption,
     ...accessOptions,
   },
   envPrefix: 'QUORLITE_VOLUME_COMPACT_',
@@ -103,14 +103,18 @@ export function addVolumeCommands(program: Command, onExit: (code: number) => vo
     group,
     {
       name: 'restore',
-      argument: optionalName('those of "quorlite run"'),
-      examples: ["volume restore shop --at '10m ago'", 'volume restore shop --undo'],
+      argument: optionalNames('those of "quorlite run"'),
+      examples: [
+        "volume restore shop --at '10m ago'",
+        'volume restore shop --undo',
+        "volume restore db files --at '10m ago'",
+      ],
       summary: "Take all of the application's files and databases back to one moment.",
       notes: `${TIME_NOTES}The application is restarted. It needs the permission "all".\n`,
       options: {
         at: { ...atOption('the moment to go back to'), placeholder: 'time' },
         undo: option(flag(), { about: 'undo the last restore', default: 'false' }),
-        volume: volumeOption,
+        volume: volumesOption,
         force: option(flag(), { about: 'even if no node has room for the undo', default: 'false' }),
         ...accessOptions,
       },

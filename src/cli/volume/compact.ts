@@ -11,8 +11,7 @@ import { volumesIn } from './sources.ts';
 /** `quorlite volume compact`: resolves with the exit code. */
 export async function compactVolumes(options: VolumeCompactOptions): Promise<number> {
   await using port = await connectToAll(options);
-  const volumes =
-    options.volume === null ? volumesIn(await port.databases.list()) : [options.volume];
+  const volumes = options.volume ?? volumesIn(await port.databases.list());
   if (volumes.length === 0)
     throw new QuorliteError(
       'configuration',

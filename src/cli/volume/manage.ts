@@ -86,7 +86,7 @@ export async function runDrop(options: VolumeDropOptions, volume: string): Promi
   const { id, warnings } = (await send(port, 'drop', request)) as DropOutcome;
   say(`Dropped the volume ${volume}.`);
   if (id === null || warnings.length > 0) return 0;
-  return say(`To undo this: ${volumeCommandLine('undrop', volume, ['--id', String(id)])}`);
+  return say(`To undo this: ${volumeCommandLine('undrop', [volume], ['--id', String(id)])}`);
 }
 
 /** Brings a volume back, under its name or another. */

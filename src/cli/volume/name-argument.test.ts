@@ -6,7 +6,7 @@ import { Command } from 'commander';
 import { type CommandSpec, SPECS } from '../command.ts';
 import { addVolumeCommands } from './commands.ts';
 
-type VolumeSpec = CommandSpec<{ readonly volume?: string | null }>;
+type VolumeSpec = CommandSpec<{ readonly volume?: string | readonly string[] | null }>;
 
 /** Returns the volume and the second argument that a command's implementation would get. */
 async function parse(t: TestContext, line: string): Promise<unknown> {
@@ -14,7 +14,7 @@ async function parse(t: TestContext, line: string): Promise<unknown> {
   addVolumeCommands(program, () => {});
   let parsed: unknown;
   const run: VolumeSpec['run'] = (options, first, second) => {
-    parsed = ['volume' in options ? options.volume : first, second];
+    parsed = ['volume' in options ? (options.volume?.toString() ?? null) : first, second];
     return Promise.resolve(0);
   };
   for (const command of program.commands.flatMap((group) => group.commands))
@@ -61,4 +61,13 @@ test('a missing, surplus or empty argument is refused', async (t) => {
     await assert.rejects(parse(t, verb), /missing required argument '(?:path|directory)'/);
   await assert.rejects(parse(t, 'ls shop a b'), /too many arguments/);
   await assert.rejects(parse(t, 'restore  --undo'), /it is empty/);
+});
+
+test('each name counts in a command that takes several', async (t) => {
+  for (const verb of WITHOUT_PATH) {
+    for (const names of ['--volume db --volume files', 'db files', 'db files db'])
+      assert.deepEqual(await parse(t, `${verb} ${names}`), ['db,files', null]);
+    for (const names of ['--volume db --volume=', '--volume=,', 'db '])
+      await assert.rejects(parse(t, `${verb} ${names}`), /a name is empty/);
+  }
 });

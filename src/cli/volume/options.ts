@@ -50,7 +50,7 @@ export interface ExportOptions extends AccessOptions, ArchiveOptions {
 
 /** Options of `quorlite volume restore`. */
 export interface VolumeRestoreOptions extends AccessOptions {
-  readonly volume: string | null;
+  readonly volume: readonly string[] | null;
   readonly at: string | null;
   readonly undo: boolean;
   readonly force: boolean;
@@ -58,10 +58,10 @@ export interface VolumeRestoreOptions extends AccessOptions {
 
 /** Options of `quorlite volume status`. */
 export interface VolumeStatusOptions extends AccessOptions, Format {
-  readonly volume: string | null;
+  readonly volume: readonly string[] | null;
 }
 
 /** Options of `quorlite volume compact`. */
 export interface VolumeCompactOptions extends AccessOptions {
-  readonly volume: string | null;
+  readonly volume: readonly string[] | null;
 }

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 
 import { isOutcomeUnknown } from '../../base/pure/error-table.ts';
-import { QuorliteError } from '../../base/pure/errors.ts';
+import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import { connectTo } from '../connect.ts';
 import { interruptible } from '../interruptible.ts';
@@ -14,11 +14,16 @@ import { volumesIn } from './sources.ts';
 interface RestoreAnswer {
   readonly volumes: readonly { readonly volume: string; readonly time: string }[];
   readonly warnings: readonly string[];
+  /** Release 0.6 does not send it. */
+  readonly leftOut?: readonly string[];
 }
 
 const GOES_ON =
   'If the cluster has got the request, it finishes the restore by itself. ' +
   'See: quorlite database history';
+
+/** Release 0.6 refuses several volumes in these words, and advises to restore only one. */
+const ONLY_ONE = 'it has an application of its own';
 
 /** `quorlite volume restore`: resolves with the exit code. */
 export async function restoreVolumes(options: VolumeRestoreOptions): Promise<number> {
@@ -29,7 +34,7 @@ export async function restoreVolumes(options: VolumeRestoreOptions): Promise<num
   const databases = await port.databases.list();
   const attached = volumesIn(databases.filter(({ settings }) => settings.attached !== undefined));
   const ofApplication = volumesIn(databases).filter((one) => !attached.includes(one));
-  const volumes = volume === null ? ofApplication : [volume];
+  const volumes = volume ?? ofApplication;
   const [first] = volumes;
   if (first === undefined && attached.length > 0)
     throw new QuorliteError(
@@ -48,16 +53,32 @@ export async function restoreVolumes(options: VolumeRestoreOptions): Promise<num
     } catch (error) {
       if (signal.aborted || isOutcomeUnknown(error))
         console.error(`${GOES_ON} ${metadataDatabaseOf(first)}`);
-      throw error;
+      if (!messageOf(error).includes(ONLY_ONE)) throw error;
+      throw new QuorliteError(
+        'configuration',
+        `Cannot restore ${volumes.join(', ')} together: the node runs an older release. ` +
+          'Nothing has changed. Upgrade the node, or ask another with --url',
+        { cause: error },
+      );
     }
   });
   for (const warning of answer.warnings) console.error(`quorlite: ${visible(warning)}`);
   for (const one of answer.volumes)
     process.stdout.write(`Restored the volume ${one.volume} to its state of ${one.time}.\n`);
-  const undoLine =
-    volume === null
-      ? 'quorlite volume restore --undo'
-      : volumeCommandLine('restore', volume, ['--undo']);
+  const undoLine = volumeCommandLine('restore', volume ?? [], ['--undo']);
   if (answer.warnings.length === 0) process.stdout.write(`To undo this: ${undoLine}\n`);
+  reportLeftOut(answer, undo);
   return 0;
+}
+
+function reportLeftOut({ volumes, leftOut = [] }: RestoreAnswer, isUndo: boolean): void {
+  if (leftOut.length === 0) return;
+  const restored = volumes.map(({ volume }) => volume).join(', ');
+  const remedy = isUndo
+    ? `run: ${volumeCommandLine('restore', leftOut, ['--undo'])}`
+    : 'undo this restore, and repeat it with all their names';
+  console.error(
+    `quorlite: ${restored} went back without ${leftOut.join(', ')}. These volumes were last ` +
+      `mounted or restored together. To take them to one moment, ${remedy}`,
+  );
 }

@@ -130,6 +130,6 @@ function reportSettings(volume: string, settings: Partial<DatabaseSettings>): vo
   if (maxBytes !== null) flags.push(`--max-size=${sizeText(maxBytes)}`);
   if (typeof appVersion === 'string') flags.push(`--app-version=${shellWord(appVersion)}`);
   if (flags.length === 0) return;
-  const command = volumeCommandLine('set', volume, flags);
+  const command = volumeCommandLine('set', [volume], flags);
   console.error(visible(`To give a new volume its settings: ${command}`));
 }

@@ -28,11 +28,14 @@ const UNMOUNTED: Readonly<Partial<Record<VolumeStatus['state'], string>>> = {
 export async function showVolumes(options: VolumeStatusOptions): Promise<number> {
   await using port = await connectTo(options);
   const { volumes: all, unanswered } = (await askAny(port, '/volumes', REPORT_MS)) as VolumesStatus;
-  const volumes = all.filter(({ volume }) => options.volume === null || volume === options.volume);
-  if (options.volume !== null && volumes.length === 0)
+  const volumes = all.filter(
+    ({ volume }) => options.volume === null || options.volume.includes(volume),
+  );
+  const unknown = options.volume?.find((name) => !all.some(({ volume }) => volume === name));
+  if (unknown !== undefined)
     throw new QuorliteError(
       'unknown-database',
-      `There is no volume ${JSON.stringify(options.volume)}. Leave out the name to see all`,
+      `There is no volume ${JSON.stringify(unknown)}. Leave out the name to see all`,
     );
   const blocks =
     volumes.length === 0 ? [['The cluster has no volume.']] : volumes.flatMap(blocksOf);

@@ -1,4 +1,5 @@
 import { QuorliteError } from '../../../base/pure/errors.ts';
+import { lastValueOf } from '../../options/repeats.ts';
 
 /** A parsed Go-style command line. */
 export interface GoArguments {
@@ -25,7 +26,7 @@ export function parseArguments(
     if (next === undefined) {
       throw new QuorliteError('configuration', `Cannot use -${name}: it needs a value`);
     }
-    flags.set(name, next);
+    flags.set(name, lastValueOf(`-${name}`, flags.get(name), next));
   }
   return { flags, rest: given.slice(given[at] === '--' ? at + 1 : at) };
 }

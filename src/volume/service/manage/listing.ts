@@ -1,7 +1,7 @@
 /** What the catalog says of each volume. */
 
 import type { GroupId, NodeId } from '../../../base/pure/ids.ts';
-import { holdingOf } from '../../../cluster/catalog/holdings.ts';
+import { holdingOf, volumesHeldWith } from '../../../cluster/catalog/holdings.ts';
 import type { Catalog } from '../../../cluster/catalog/records.ts';
 import { droppedMetadataIn } from '../../../cluster/catalog/volume-rules.ts';
 import type { Parts } from '../../../cluster/control/parts.ts';
@@ -20,6 +20,8 @@ export interface VolumeEntry extends VolumeSettings {
   /** `lost`: its holder stopped answering, and no node has taken the volume since. */
   readonly state: 'unfinished' | 'free' | 'held' | 'lost';
   readonly holder: NodeId | null;
+  /** The other attached volumes of its latest tenure, if there are any. */
+  readonly heldWith?: readonly string[];
 }
 
 /** A volume whose drop may still be undone. Times are in RFC 3339. */
@@ -43,7 +45,17 @@ export function listVolumes(catalog: Catalog): VolumeEntry[] {
     if (isLost) state = 'lost';
     if (settings.attached?.unfinished === true) state = 'unfinished';
     const kind = isAttached ? 'attached' : 'application';
-    return [{ volume, kind, state, holder, ...volumeSettingsOf(settings) }];
+    const heldWith = isAttached ? volumesHeldWith(catalog, volume) : [];
+    return [
+      {
+        volume,
+        kind,
+        state,
+        holder,
+        ...(heldWith.length > 0 && { heldWith }),
+        ...volumeSettingsOf(settings),
+      },
+    ];
   });
   return entries.sort((a, b) => (a.volume < b.volume ? -1 : 1));
 }
