@@ -28,7 +28,7 @@ export function judgeCommands(seen: readonly Pick<Observation, 'metrics' | 'stat
 function* judgeVolume(volume: string, commands: readonly CommandSighting[]): Generator<Finding> {
   const nodesIn = (wanted: CommandReport['state']): string[] =>
     commands.filter(({ state }) => state === wanted).map(({ node }) => node);
-  const advice = `For the reason, run: ${volumeCommandLine('status', volume, [])}`;
+  const advice = `For the reason, run: ${volumeCommandLine('status', [volume], [])}`;
   const subject = `The command on the volume ${volume}`;
   const ready = nodesIn('ready');
   // A worker without a version is blocked until the server beside it has started.
