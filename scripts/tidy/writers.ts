@@ -27,6 +27,7 @@ const EXEMPT: Readonly<Record<string, readonly string[]>> = {
     'server/driver/handles',
     'sqlite/pages/spill-file',
     'volume/fuse/awaited-counts',
+    'process/watchdog-cgroup',
     'process/writing-containers',
   ],
   'the next start makes their folders again': [

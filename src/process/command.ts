@@ -4,9 +4,10 @@ import type { Socket } from 'node:net';
 import { constants } from 'node:os';
 
 import { messageOf, QuorliteError } from '../base/pure/errors.ts';
-import { silentLogger } from '../base/pure/logger.ts';
+import { type Logger, silentLogger } from '../base/pure/logger.ts';
 import { Scope } from '../base/system/scope.ts';
 import { SYSTEM_CLOCK } from '../base/system/system.ts';
+import { startAnchor } from './anchor.ts';
 import { type Entrance, entering } from './entrance.ts';
 import type { InstanceScope } from './members.ts';
 import { Watchdog, type WatchdogCharge } from './watchdog.ts';
@@ -22,7 +23,7 @@ const SIGNALLED = 128;
 
 /** Where an instance runs: its mark, namespaces and volumes. */
 export interface InstanceSite
-  extends Entrance, Omit<InstanceScope, 'first'>, Omit<WatchdogCharge, 'scope'> {
+  extends Entrance, Omit<InstanceScope, 'first'>, Omit<WatchdogCharge, 'scope' | 'logger'> {
   readonly mark: string;
 }
 
@@ -37,6 +38,8 @@ export interface Invocation {
 export interface CommandLine extends Invocation {
   readonly environment: NodeJS.ProcessEnv;
   readonly site: InstanceSite;
+  /** Gets the names of ended processes that were not below the command. */
+  readonly logger: Logger;
   /** Whether the command stays in this process's session and group. */
   readonly keepsTerminal?: boolean;
   /** Runs when the first process has ended, before the others are signalled. */
@@ -76,13 +79,16 @@ export class Command {
 
   /** @throws {QuorliteError} `configuration` if no process can be started */
   static async start(line: CommandLine): Promise<Command> {
-    const [program = '', ...rest] = entering(line.site, line.words, { awaitsKeeper: true });
+    const anchor = await startAnchor(line.site.mark);
+    const words = entering(line.site, line.words, { awaitsKeeper: true, tag: null });
+    const [program = '', ...rest] = [...(anchor?.entry ?? []), ...words];
     const child = spawn(program, rest, {
       detached: line.keepsTerminal !== true,
       stdio: ['inherit', 'inherit', 'inherit', 'pipe'],
       env: line.environment,
     });
     await once(child, 'spawn').catch((error: unknown) => {
+      anchor?.kill();
       throw new QuorliteError(
         'configuration',
         `Cannot start ${line.words[0]}: ${messageOf(error)}`,
@@ -96,9 +102,10 @@ export class Command {
     this.#child = child;
     this.#line = line;
     this.scope = { mark, namespace, volumes, first: this.pid };
-    this.watchdog = new Watchdog({ ...line.site, scope: this.scope });
+    this.watchdog = new Watchdog({ ...line.site, scope: this.scope, logger: line.logger });
     // The exit reports a process that has not read its line.
-    (child.stdio[3] as Socket).on('error', () => {}).end('\n');
+    const permission = (child.stdio[3] as Socket).on('error', () => {});
+    void this.watchdog.moved.then(() => permission.end('\n'));
     this.exited = this.#wait();
   }
 

@@ -33,9 +33,10 @@ const AWAIT_WATCHDOG = 'read -r _ <&3 || exit; exec 3<&-';
 export function entering(
   { mark, namespaces, directory }: Entrance,
   words: readonly string[],
-  { awaitsKeeper }: { readonly awaitsKeeper: boolean },
+  { awaitsKeeper, tag }: { readonly awaitsKeeper: boolean; readonly tag: number | null },
 ): string[] {
   const steps = [];
+  if (tag !== null && process.platform === 'linux') steps.push(`ulimit -S -m ${tag} 2>/dev/null`);
   if (mark !== null && process.platform === 'linux') steps.push(SET_MARK);
   if (awaitsKeeper) steps.push(AWAIT_WATCHDOG);
   if (directory !== null) steps.push('cd -P "$2" || exit');

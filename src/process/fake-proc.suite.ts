@@ -22,7 +22,10 @@ const ORDINARY = {
   state: 'S',
   threads: 1,
   mark: 'unlimited',
+  tag: 0,
+  uid: 0,
   uts: 'uts:[1]',
+  time: 'time:[1]',
   mounts: MACHINE,
   hasOwnPids: false,
   isKilled: false,
@@ -43,18 +46,30 @@ export function fakeProc(t: TestContext, processes: Processes): (name: string) =
     const [, id, file] = /^\/proc\/(\w+)\/(.*)/.exec(path) ?? [];
     const name = names.find((one) => one === id || pidOf(one) === Number(id)) ?? assert.fail(path);
     const one = { ...ORDINARY, ...processes[name] };
-    if (file === 'limits') return `Max file locks            ${one.mark}  unlimited  locks\n`;
+    if (file === 'limits')
+      return (
+        `Max file locks            ${one.mark}  unlimited  locks\n` +
+        `Max resident set ${one.tag * 1024} unlimited bytes\n`
+      );
     if (file === 'mountinfo') return one.mounts.join('\n');
     if (file === 'ns/uts') return one.uts;
+    if (file === 'ns/time') return one.time;
+    // The descriptor of a process's time namespace has the number of that process.
+    if (file?.startsWith('fd/') === true) return read(`/proc/${file.slice(3)}/ns/time`);
     if (file === 'ns/user') return `user:[${id}]`;
     if (file === `task/${id}/wchan`) return one.wchan;
     return (
       `Name:\t${name}\nState:\t${one.state}\nPPid:\t${name === 'init' ? 0 : pidOf(one.parent)}\n` +
       `NSpid:\t${id}${one.hasOwnPids ? '\t1' : ''}\nNSsid:\t${pidOf(one.session)}\n` +
+      `Uid:\t${one.uid}\t0\t0\t0\n` +
       `Threads:\t${one.threads}\nShdPnd:\t0000000000000${one.isKilled ? 1 : 0}00\n`
     );
   };
-  const { readdirSync, readFileSync } = fs;
+  const { closeSync, readdirSync, readFileSync } = fs;
+  t.mock.method(fs, 'open', (path: string, _flags: string, done: (...result: unknown[]) => void) =>
+    done(null, Number(path.split('/')[2])),
+  );
+  t.mock.method(fs, 'closeSync', (one: number) => one > PID_MAX || closeSync(one));
   t.mock.method(fs, 'readdirSync', (path: string, options: null) => {
     if (path === '/proc') return names.map((name) => String(pidOf(name)));
     const [, thread] = /^\/proc\/(\d+)\/task$/.exec(path) ?? [];

@@ -5,10 +5,16 @@
  *
  * The first ten digits stand for the node, and the other nine for the instance. Attached volumes
  * have another first part. Five digits then stand for the mount, and four for one of its commands.
+ *
+ * A *tag* tells apart processes with one mark. It is their soft RLIMIT_RSS in KiB, which Linux does
+ * not enforce either.
  */
 
 import { createHash, randomInt } from 'node:crypto';
 import fs from 'node:fs';
+
+/** The tag of an anchor. As a limit, every tag is beyond the memory of any machine. */
+export const ANCHOR_TAG: number = 2 ** 40;
 
 const PART_DIGITS = 9;
 const ATTACHED_DIGITS = { mount: 5, command: 4 };
@@ -43,6 +49,17 @@ export function newMark(prefix: string): string {
 /** Returns the mark in the text of /proc/PID/limits, or null. */
 export function markIn(limits: string): string | null {
   return /^Max file locks +(7\d{18}) /m.exec(limits)?.[1] ?? null;
+}
+
+/** Returns the tag for a new job. */
+export function newJobTag(): number {
+  return randomInt(ANCHOR_TAG + 1, 2 * ANCHOR_TAG);
+}
+
+/** Returns the tag in the text of /proc/PID/limits, or null. */
+export function tagIn(limits: string): number | null {
+  const bytes = /^Max resident set +(\d+) /m.exec(limits)?.[1];
+  return bytes === undefined ? null : Number(bytes) / 1024;
 }
 
 function prefixOf(directory: string, purpose: string): string {

@@ -16,6 +16,7 @@ import {
   SCOPE,
   VOLUME,
 } from './fake-proc.suite.ts';
+import { ANCHOR_TAG } from './mark.ts';
 import { InstanceMembers } from './members.ts';
 import { COVER_SOURCE } from './mount-sources.ts';
 import { containerKeyOf, parseMountTable } from './mount-table.ts';
@@ -100,7 +101,11 @@ test('search() finds the containers that were given the volume, and no bystander
     shell: {},
   });
   const volumes = [{ path: '/srv/data', scratch: scratch.path }];
-  assert.deepEqual(await namesOf(new InstanceMembers({ ...SCOPE, volumes })), ['app', 'writer']);
+  assert.deepEqual(await namesOf(new InstanceMembers({ ...SCOPE, volumes })), [
+    'app',
+    'reader',
+    'writer',
+  ]);
 });
 
 test("search() tells a sandbox's own bind from a copy of the machine's mounts", async (t) => {
@@ -131,4 +136,22 @@ test('remaining() searches again before it reports that no member is left', asyn
   assert.deepEqual(await remaining(), ['first']);
   processes['first'] = { state: 'Z' };
   assert.deepEqual(await remaining(), ['daemon']);
+});
+
+test("search() finds the namespaces of its own anchors, also after an anchor's end", async (t) => {
+  const anchor = { mark: MARK, tag: ANCHOR_TAG };
+  const processes: Processes = {
+    anchor: { ...anchor, time: 'time:[2]' },
+    worker: { time: 'time:[2]' },
+    otherAnchor: { ...anchor, mark: OTHER_MARK, time: 'time:[3]' },
+    otherWorker: { time: 'time:[3]' },
+    withoutRoot: { ...anchor, uid: 1000, time: 'time:[3]' },
+    onMachine: anchor,
+    bystander: {},
+  };
+  fakeProc(t, processes);
+  const members = new InstanceMembers(SCOPE);
+  assert.deepEqual(await namesOf(members), ['worker', 'withoutRoot']);
+  processes['anchor'] = { time: 'time:[2]' };
+  assert.deepEqual(await namesOf(members), ['anchor', 'worker', 'withoutRoot']);
 });

@@ -2,13 +2,15 @@
  * Finds the processes of an instance. They are:
  *
  * - those with its mark;
- * - those in its UTS namespace, which remains when `su` or `runuser` resets the mark;
+ * - those in its UTS namespace, or in the time namespace of one of its anchors. Both remain when
+ *   `su` or `runuser` resets the mark;
  * - those of a container that was given one of its volumes;
  * - the children of all these, and the members of their sessions.
  */
 
 import fs from 'node:fs';
 
+import { AnchoredNamespaces, isAnchorOf, namespaceOf } from './anchor.ts';
 import { isGivenVolume, type VolumeSighting } from './containers.ts';
 import { markIn } from './mark.ts';
 import { readMountTable } from './mount-table.ts';
@@ -30,6 +32,8 @@ export interface InstanceScope {
 /** The living processes of an instance. A member stays one when its parent ends. */
 export class InstanceMembers {
   readonly #scope: InstanceScope;
+  readonly #anchored = new AnchoredNamespaces();
+  #anchors: readonly number[] = [];
   #known: ReadonlySet<number>;
 
   constructor(scope: InstanceScope) {
@@ -37,14 +41,24 @@ export class InstanceMembers {
     this.#known = new Set(scope.first === null ? [] : [scope.first]);
   }
 
+  /** The anchors at the last search. They are no members, because they must end last. */
+  get anchors(): readonly number[] {
+    return this.#anchors;
+  }
+
   /** Examines every process of the machine. */
   async search(): Promise<readonly ProcessStatus[]> {
     const sighting = await this.#sight();
-    const all = this.#candidates();
+    const candidates = this.#candidates();
+    this.#anchors = candidates
+      .filter((one) => isAnchorOf(one, this.#scope.mark))
+      .map(({ pid }) => pid);
+    const all = this.#withoutAnchors(candidates);
     this.#extend(
       all,
       all.filter((one) => this.#isMarked(one) || isInContainer(one, sighting)),
     );
+    for (const anchor of this.#anchors) await this.#anchored.add(anchor);
     // Reading a namespace can wait for the process, so it is the last resort.
     const others = all.filter(({ pid }) => !this.#known.has(pid));
     const isInside = await Promise.all(others.map((one) => this.#isInNamespace(one)));
@@ -56,7 +70,7 @@ export class InstanceMembers {
 
   /** Like `search`, but cheaper: while known members live, it adds only their descendants. */
   async remaining(): Promise<readonly ProcessStatus[]> {
-    const known = this.#extend(this.#candidates(), []);
+    const known = this.#extend(this.#withoutAnchors(this.#candidates()), []);
     return known.length > 0 ? known : await this.search();
   }
 
@@ -76,14 +90,21 @@ export class InstanceMembers {
     return [...all.values()].filter(({ isZombie, session }) => !isZombie && session !== owner);
   }
 
+  #withoutAnchors(all: readonly ProcessStatus[]): ProcessStatus[] {
+    return all.filter(({ pid }) => !this.#anchors.includes(pid));
+  }
+
   #isMarked({ pid }: ProcessStatus): boolean {
     return markIn(readProcess(pid, 'limits'))?.startsWith(this.#scope.mark) === true;
   }
 
   async #isInNamespace({ pid }: ProcessStatus): Promise<boolean> {
     const { namespace } = this.#scope;
-    if (namespace === null) return false;
-    return (await unlessStuck(fs.promises.readlink(`/proc/${pid}/ns/uts`))) === namespace.name;
+    const [uts, isAnchored] = await Promise.all([
+      namespace === null ? null : namespaceOf(pid, 'uts'),
+      this.#anchored.contain(pid),
+    ]);
+    return isAnchored || uts === namespace?.name;
   }
 
   async #sight(): Promise<VolumeSighting> {

@@ -24,6 +24,8 @@ export interface ProcessStatus {
   readonly parent: number;
   readonly session: number;
   readonly isZombie: boolean;
+  /** Whether all its user ids are 0. */
+  readonly isRoot: boolean;
   /** Whether it has got SIGKILL, and so runs no further instruction of its own. */
   readonly isKilled: boolean;
   /** Whether it is in a PID namespace below that of /proc. */
@@ -32,6 +34,9 @@ export interface ProcessStatus {
 
 /** Only the first descriptors of a process are read. A busy server has mostly sockets. */
 const DESCRIPTORS_MAX = 4096;
+
+/** A message names so many processes. */
+const NAMES_MAX = 100;
 
 /** The kernel's functions in which a caller waits. The file system itself waits in `fuse_dev`. */
 const FUSE_WAIT = /^(?:request_wait_answer|_*fuse_(?!dev))/;
@@ -62,6 +67,13 @@ export function withDescendants(
 export function filesOfCommand(root: number): CommandFiles {
   const pids = [...processesOf(root)];
   return { named: pids.flatMap(pathsNamedBy), open: pids.flatMap(openFilesOf) };
+}
+
+/** Returns the ids and programs of processes, for a message. */
+export function namesOf(processes: readonly Pick<ProcessStatus, 'pid' | 'name'>[]): string {
+  const names = processes.slice(0, NAMES_MAX).map(({ pid, name }) => `${pid} (${name})`);
+  if (processes.length > NAMES_MAX) names.push(`and ${processes.length - NAMES_MAX} more`);
+  return names.join(', ');
 }
 
 /** Whether /proc exists, and has the process ids that this process can signal. */
@@ -95,6 +107,7 @@ function statusOf(pid: number): ProcessStatus {
     name: (/^Name:\s(.*)/.exec(text)?.[1] ?? '').replaceAll(/\p{C}/gu, '?'),
     // SIGKILL is the ninth bit of the mask.
     isKilled: /\nShdPnd:\s\w*[13579bdf]\w\w\n/.test(text),
+    isRoot: text.includes('\nUid:\t0\t0\t0\t0\n'),
     hasOwnPids: /\nNSpid:\t\d+\t/.test(text),
     session: Number(/\nNSsid:\s(\d+)/.exec(text)?.[1]),
     // The state is that of the first thread, which others may outlive.

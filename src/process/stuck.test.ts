@@ -9,7 +9,8 @@ test('unlessStuck() gives up on a read that hangs, but takes one that has arrive
   const arrived = Promise.withResolvers<string>();
   const results = [hanging, arrived].map(({ promise }) => unlessStuck(promise));
   // After a stall, the event loop runs its timers before it delivers finished reads.
-  t.mock.timers.tick(2000);
+  t.mock.timers.tick(1000);
+  t.mock.timers.tick(1000);
   arrived.resolve('answer');
   assert.deepEqual(await Promise.all(results), [null, 'answer']);
 });

@@ -5,6 +5,8 @@ import fs from 'node:fs';
 import { test, type TestContext } from 'node:test';
 
 import { fakeProc, MARK, type Processes, SCOPE } from './fake-proc.suite.ts';
+import { ANCHOR_TAG } from './mark.ts';
+import { namesOf } from './processes.ts';
 import { Sweep } from './sweep.ts';
 
 /** Returns a sweep from the process `first`, and its signals. A group's name begins with `-`. */
@@ -102,4 +104,30 @@ test('kill() signals only the group if /proc has the ids of another PID namespac
   await new Sweep(scope).kill();
   const delivered = sent.filter((line) => line.startsWith('SIG'));
   assert.deepEqual(delivered, ['SIGSTOP -first', 'SIGKILL -first']);
+});
+
+test('kill() ends an anchor only when no member is left', async (t) => {
+  const processes: Processes = { first: {}, anchor: { mark: MARK, tag: ANCHOR_TAG } };
+  const { sweep, sent } = sweepOf(t, processes);
+  await sweep.kill();
+  assert.deepEqual(sent.splice(0), ['SIGSTOP first', 'SIGKILL first']);
+  processes['first'] = { state: 'Z' };
+  await sweep.kill();
+  assert.deepEqual(sent, ['SIGKILL anchor']);
+});
+
+test('takeDetached() names each process once that was never below the first', async (t) => {
+  const processes: Processes = { first: {}, child: { parent: 'first' }, tmux: { mark: MARK } };
+  const { sweep } = sweepOf(t, processes);
+  await sweep.signalFirst('SIGTERM');
+  processes['child'] = { parent: 'init' };
+  await sweep.signalAll('SIGTERM');
+  assert.match(namesOf(sweep.takeDetached()), /^\d+ \(tmux\)$/);
+  await sweep.kill();
+  assert.deepEqual(sweep.takeDetached(), []);
+});
+
+test('namesOf() only counts the processes beyond its limit', () => {
+  const many = Array.from({ length: 103 }, (_, pid) => ({ pid, name: 'a' }));
+  assert.match(namesOf(many), / 99 \(a\), and 3 more$/);
 });

@@ -2,10 +2,10 @@ import { SYSTEM_CLOCK } from '../base/system/system.ts';
 import { sleep } from '../base/system/waiting.ts';
 import { InstanceMembers, type InstanceScope } from './members.ts';
 import { PodmanMonitors } from './podman.ts';
-import { hasProcessTable, type ProcessStatus } from './processes.ts';
+import { hasProcessTable, type ProcessStatus, withDescendants } from './processes.ts';
 
 /** A process, or a group if its id is negative. */
-type SignalTarget = Omit<ProcessStatus, 'isZombie'>;
+type SignalTarget = ProcessStatus;
 
 const LOOK_MS = 20;
 
@@ -14,15 +14,20 @@ const LOOK_MS = 20;
  */
 export class Sweep {
   readonly #first: number | null;
-  readonly #members: Record<'search' | 'remaining', () => Promise<readonly SignalTarget[]>>;
+  readonly #members: Pick<InstanceMembers, 'search' | 'remaining' | 'anchors'>;
   readonly #monitors = new PodmanMonitors();
+  /** The first process, and all that a search has found below it. */
+  #below: ReadonlySet<number>;
+  readonly #signalled = new Set<number>();
+  readonly #detached: SignalTarget[] = [];
 
   constructor(scope: InstanceScope) {
     const group = (): Promise<SignalTarget[]> => Promise.resolve(groupOf(scope.first));
     this.#first = scope.first;
+    this.#below = new Set(scope.first === null ? [] : [scope.first]);
     this.#members = hasProcessTable()
       ? new InstanceMembers(scope)
-      : { search: group, remaining: group };
+      : { search: group, remaining: group, anchors: [] };
   }
 
   /**
@@ -31,7 +36,7 @@ export class Sweep {
    */
   async signalFirst(name: NodeJS.Signals): Promise<void> {
     // The search remembers the children that the first process may leave behind.
-    await this.#members.search();
+    await this.#search();
     if (this.#first === null) return;
     // A command that keeps its terminal has no group of its own.
     if (name !== 'SIGINT' || !send(-this.#first, name)) send(this.#first, name);
@@ -39,20 +44,20 @@ export class Sweep {
 
   /** Asks all processes to end. In a container, only the first is asked, which tells the others. */
   async signalAll(name: NodeJS.Signals): Promise<void> {
-    const all = this.#monitors.others(await this.#members.search());
+    const all = this.#monitors.others(await this.#search());
     const contained = new Set(all.filter(({ hasOwnPids }) => hasOwnPids).map(({ pid }) => pid));
-    for (const { pid, parent } of all) if (!contained.has(parent)) send(pid, name);
+    for (const one of all) if (!contained.has(one.parent)) this.#end(one, name);
   }
 
   async resume(): Promise<void> {
-    for (const { pid } of await this.#members.search()) send(pid, 'SIGCONT');
+    for (const { pid } of await this.#search()) send(pid, 'SIGCONT');
   }
 
   /** Stops all processes, also those that are started meanwhile, and returns them. */
   async pause(): Promise<readonly SignalTarget[]> {
     const stopped = new Set<number>();
     for (;;) {
-      const all = await this.#members.search();
+      const all = await this.#search();
       const fresh = this.#monitors
         .others(all)
         .filter(({ pid }) => !stopped.has(pid) && send(pid, 'SIGSTOP'));
@@ -71,7 +76,8 @@ export class Sweep {
     const found = hasWaited ? await this.pause() : paused;
     const spared = this.#monitors
       .others(found)
-      .filter(({ pid, isKilled }) => !send(pid, 'SIGKILL') && !isKilled);
+      .filter((one) => !this.#end(one, 'SIGKILL') && !one.isKilled);
+    if (found.length === 0) for (const pid of this.#members.anchors) send(pid, 'SIGKILL');
     return { found, mayRun: spared.length > 0 };
   }
 
@@ -79,6 +85,25 @@ export class Sweep {
   async awaitEnd(signal: AbortSignal): Promise<void> {
     while (!signal.aborted && (await this.#members.remaining()).length > 0)
       await sleep(SYSTEM_CLOCK, LOOK_MS, signal);
+  }
+
+  /** Returns the processes that were told to end and were not below the first one, each once. */
+  takeDetached(): readonly SignalTarget[] {
+    return this.#detached.splice(0);
+  }
+
+  async #search(): Promise<readonly SignalTarget[]> {
+    const all = await this.#members.search();
+    this.#below = withDescendants(all, [...this.#below]);
+    return all;
+  }
+
+  #end(target: SignalTarget, name: NodeJS.Signals): boolean {
+    const { pid } = target;
+    if (!send(pid, name)) return false;
+    if (!this.#below.has(pid) && !this.#signalled.has(pid)) this.#detached.push(target);
+    this.#signalled.add(pid);
+    return true;
   }
 }
 
@@ -92,12 +117,14 @@ function groupOf(first: number | null): SignalTarget[] {
       hasOwnPids: false,
       name: 'process group',
       isKilled: false,
+      isZombie: false,
+      isRoot: false,
     },
   ];
 }
 
 /** Returns false if the process has ended, or this user may not signal it. */
-function send(pid: number, name: NodeJS.Signals | 0): boolean {
+export function send(pid: number, name: NodeJS.Signals | 0): boolean {
   try {
     return process.kill(pid, name);
   } catch (error) {

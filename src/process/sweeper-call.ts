@@ -14,6 +14,16 @@ export interface SweepOrder {
   readonly signal: NodeJS.Signals;
 }
 
+/** A line of the sweeper's output. Its other lines are lists of the remaining processes. */
+export interface SweepLogLine {
+  readonly level: 'info' | 'warn';
+  readonly message: string;
+  readonly fields: { readonly count: number; readonly processes: string };
+}
+
+/** The sweeper's descriptor of the node's standard error. */
+export const NODE_LOG = 8;
+
 /** While the sweeper has this descriptor open, no call on the instance's volumes fails. */
 export const MOUNT_HOLD = 3;
 

@@ -5,15 +5,22 @@ import fs from 'node:fs';
 import { createInterface } from 'node:readline';
 
 import { pauseAfter } from '../base/pure/polling.ts';
+import { isSystemError, nullIf } from '../base/system/failures.ts';
 import { SYSTEM_CLOCK } from '../base/system/system.ts';
 import { sleep } from '../base/system/waiting.ts';
 import type { InstanceScope } from './members.ts';
 import { findSocketOwners, type SocketQuestion } from './socket-owners.ts';
+import { findStaleReaders } from './stale-readers.ts';
+import { SweepLog } from './sweep-log.ts';
 import { Sweep } from './sweep.ts';
 import { MOUNT_HOLD, type SweepOrder } from './sweeper-call.ts';
 import { UnknownCallers } from './unknown-callers.ts';
 
 const PAUSES = { pauseMs: 5, pauseMsMax: 250 };
+
+const STALE = 'Programs keep files of an ended mount open, and may read old data. Restart them';
+
+const log = new SweepLog(process.env['SWEEPER_LOG_LEVELS']);
 
 // A service manager may signal all processes at once, and the node may have gone.
 for (const signal of ['SIGTERM', 'SIGHUP', 'SIGINT', 'SIGUSR1']) process.on(signal, () => {});
@@ -22,14 +29,15 @@ void run(String(process.argv.at(-1)), JSON.parse(String(process.env['SUBJECT']))
 
 async function run(task: string, subject: unknown): Promise<void> {
   if (task === 'sockets') return print(await findSocketOwners(subject as SocketQuestion));
-  const sweep = new Sweep(subject as InstanceScope);
+  const scope = subject as InstanceScope;
+  const sweep = new Sweep(scope);
   if (task === 'pause') await sweep.pause();
   else if (task === 'resume') await sweep.resume();
-  else await follow(sweep).then(() => killAll(sweep, new UnknownCallers(subject as InstanceScope)));
+  else await follow(sweep, scope).then(() => killAll(sweep, scope));
 }
 
 /** Follows the node's orders, until its input or the instance has ended. */
-async function follow(sweep: Sweep): Promise<void> {
+async function follow(sweep: Sweep, scope: InstanceScope): Promise<void> {
   const closed = new AbortController();
   const lines = createInterface(process.stdin).once('close', () => closed.abort());
   for await (const line of lines) {
@@ -39,6 +47,7 @@ async function follow(sweep: Sweep): Promise<void> {
       continue;
     }
     await sweep.signalAll(signal);
+    logEnded(sweep, scope);
     await sweep.awaitEnd(closed.signal);
     break;
   }
@@ -46,7 +55,8 @@ async function follow(sweep: Sweep): Promise<void> {
 }
 
 /** Prints the remaining processes after each round, and ends with an empty list. */
-async function killAll(sweep: Sweep, callers: UnknownCallers): Promise<void> {
+async function killAll(sweep: Sweep, scope: InstanceScope): Promise<void> {
+  const callers = new UnknownCallers(scope);
   let holdsMount = true;
   for (let round = 0; ; round++) {
     const { found, mayRun } = await sweep.kill();
@@ -54,10 +64,35 @@ async function killAll(sweep: Sweep, callers: UnknownCallers): Promise<void> {
     // A killed process leaves a waiting call only when that call fails.
     if (holdsMount && !mustHold) fs.closeSync(MOUNT_HOLD);
     holdsMount = mustHold;
+    logEnded(sweep, scope);
+    if (round === 0) await logStaleReaders(scope, found);
     print(found.map(({ pid, name }) => `${pid} (${name})`));
+    await log.close();
     if (found.length === 0 && !holdsMount) return;
     await sleep(SYSTEM_CLOCK, pauseAfter(round, PAUSES));
   }
+}
+
+function logEnded(sweep: Sweep, { first }: InstanceScope): void {
+  const which =
+    first === null
+      ? 'the remaining processes of a term'
+      : 'processes that were not below the command';
+  log.name('info', `Ending ${which}`, sweep.takeDetached());
+}
+
+async function logStaleReaders(
+  { mark, volumes }: InstanceScope,
+  members: readonly { readonly pid: number }[],
+): Promise<void> {
+  if (volumes.length === 0) return;
+  const readers = await findStaleReaders(mark).catch(nullIf(isSystemError));
+  if (readers === null) return;
+  log.name(
+    'warn',
+    STALE,
+    readers.filter((one) => !members.some(({ pid }) => pid === one.pid)),
+  );
 }
 
 function print(value: unknown): void {

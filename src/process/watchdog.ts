@@ -2,13 +2,20 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 
+import type { Logger } from '../base/pure/logger.ts';
 import { runtimeDescriptor } from '../base/system/runtime.ts';
 import { shell } from './entrance.ts';
 import type { InstanceScope } from './members.ts';
-import { sweeperEnvironment, type SweepOrder } from './sweeper-call.ts';
+import {
+  NODE_LOG,
+  sweeperEnvironment,
+  type SweepLogLine,
+  type SweepOrder,
+} from './sweeper-call.ts';
+import { CGROUP_REMEDY, CGROUP_RISK, leaveNodeCgroup } from './watchdog-cgroup.ts';
 
 /** The script's descriptor of the executable, which an upgrade may delete at any time. */
-const HELD_RUNTIME = 7;
+const HELD_RUNTIME = NODE_LOG - 1;
 
 /**
  * Waits for a line or the end of its input, and then passes the input to the sweeper. So the death
@@ -31,12 +38,12 @@ while nap && kill -0 "$$"; do
   case \${state##*") "} in T*) due=pause ;; *) due=resume ;; esac
   [ "$due" = "$done" ] || { find_runtime; "$RUNTIME" "$SWEEPER" "$due"; }
   done=$due
-done 6<&1 >/dev/null 3<&- 5<&- &
+done 6<&1 >/dev/null 3<&- 5<&- ${NODE_LOG}>&- &
 trap '' TERM HUP INT
 read -r _ || group STOP
 find_runtime
 "$RUNTIME" "$SWEEPER" end <&5 &
-exec 3<&-
+exec 3<&- ${NODE_LOG}>&-
 wait "$!" || group KILL
 [ -z "$SCRATCH" ] || rm -rf "$SCRATCH"
 kill -TERM "-$$"
@@ -45,9 +52,13 @@ wait`;
 /** The pause before a watchdog that was killed, or could not start its sweeper, is replaced. */
 const RESTART_MS = 500;
 
+/** Whether this process has logged that its watchdogs stay in its cgroup. */
+let hasLoggedCgroup = false;
+
 /** What a watchdog is responsible for. */
 export interface WatchdogCharge {
   readonly scope: InstanceScope;
+  readonly logger: Logger;
   /** How often the watchdog looks whether its parent is stopped. The default is each second. */
   readonly lookSeconds?: number;
   /** A directory that must not outlive the instance. */
@@ -62,6 +73,8 @@ export interface WatchdogCharge {
 export class Watchdog {
   /** The processes that have not ended since they were killed. It is empty before that is known. */
   survivors: readonly string[] = [];
+  /** Resolves when the watchdog of a mount has left the node's cgroup, or cannot. */
+  moved: Promise<void> = Promise.resolve();
   readonly #charge: WatchdogCharge;
   readonly #searched = Promise.withResolvers<void>();
   readonly #killed = Promise.withResolvers<void>();
@@ -71,9 +84,9 @@ export class Watchdog {
   #input: Socket | null = null;
 
   /** Kills the processes whose marks begin with `mark`, and new ones too until it has `ended`. */
-  static killLeftovers(mark: string, volumes: InstanceScope['volumes']): Watchdog {
+  static killLeftovers(mark: string, volumes: InstanceScope['volumes'], logger: Logger): Watchdog {
     const scope = { mark, first: null, namespace: null, volumes };
-    const watchdog = new Watchdog({ scope, scratch: null, holds: () => [] });
+    const watchdog = new Watchdog({ scope, logger, scratch: null, holds: () => [] });
     watchdog.kill();
     return watchdog;
   }
@@ -119,10 +132,11 @@ export class Watchdog {
     child.on('error', () => {});
     child.once('close', () => this.#onClose());
     if (child.pid === undefined) return;
+    if (this.#charge.holds().length > 0) this.moved = this.#move(child.pid);
     const output = child.stdout as Socket;
     // The loop of a killed watchdog would keep its output open, and so delay the replacement.
     child.once('exit', (_code, signal) => signal !== null && output.destroy());
-    createInterface(output).on('line', (line) => this.#onSurvivors(JSON.parse(line) as string[]));
+    createInterface(output).on('line', (line) => this.#onLine(line));
     this.#input = (child.stdin as Socket).on('error', () => {});
     // A process that cannot be killed must not keep the node from exiting.
     for (const handle of [child, output, this.#input]) handle.unref();
@@ -131,7 +145,7 @@ export class Watchdog {
   }
 
   #spawn(): ChildProcess {
-    const { scope, scratch, lookSeconds = 1 } = this.#charge;
+    const { scope, logger, scratch, lookSeconds = 1 } = this.#charge;
     const holds = this.#charge.holds();
     // The id of a first process that has ended may be given to another.
     const isOver = this.#state === 'killing' || this.#orders.some(({ to }) => to === 'all');
@@ -142,7 +156,7 @@ export class Watchdog {
     return spawn(program, [...flags, '-c', SCRIPT, 'keeper'], {
       cwd: '/',
       detached: true,
-      stdio: [...used, ...unused, runtimeDescriptor()],
+      stdio: [...used, ...unused, runtimeDescriptor(), 2],
       env: {
         // So may the name of a namespace that is no longer reserved.
         ...sweeperEnvironment({
@@ -154,8 +168,25 @@ export class Watchdog {
         HOLDS: holds.length > 0 ? 'yes' : '',
         LOOK: String(lookSeconds),
         SCRATCH: scratch ?? '',
+        SWEEPER_LOG_LEVELS: (['info', 'warn'] as const)
+          .filter((one) => logger[one] !== undefined)
+          .join(),
       },
     });
+  }
+
+  async #move(pid: number): Promise<void> {
+    const reason = await leaveNodeCgroup(pid);
+    if (reason === null || hasLoggedCgroup) return;
+    hasLoggedCgroup = true;
+    // The unit may have the remedy already, so this is no warning.
+    this.#charge.logger.info?.(`${CGROUP_RISK}. ${CGROUP_REMEDY}`, { reason });
+  }
+
+  #onLine(text: string): void {
+    const line = JSON.parse(text) as string[] | SweepLogLine;
+    if (Array.isArray(line)) this.#onSurvivors(line);
+    else this.#charge.logger[line.level]?.(line.message, line.fields);
   }
 
   #onSurvivors(survivors: readonly string[]): void {

@@ -18,8 +18,9 @@ const WAYS: readonly (readonly string[])[] = [[], ['--user', '--map-root-user']]
 
 /** The `unshare` flags for each kind of test. A `mounts` test still uses the host's network. */
 const NAMESPACES = {
-  mounts: ['--mount'],
-  network: ['--mount', '--net'],
+  // A node moves no watchdog out of its cgroup namespace, or out of the cgroup of process 1.
+  mounts: ['--mount', '--cgroup'],
+  network: ['--mount', '--cgroup', '--net'],
   // When the first process of a PID namespace ends, the kernel kills all others.
   processes: ['--mount', '--net', '--pid', '--kill-child', '--mount-proc'],
 } as const;

@@ -67,7 +67,7 @@ export const PROC_CHECKS: Readonly<Record<string, string>> = {
   exe: 'test -x /proc/self/exe',
   fd: 'test "$(cat /proc/self/fd/3/f 3< .)" = text',
   fdinfo: `test "$(grep -cE '^(flags|mnt_id):' /proc/self/fdinfo/0)" = 2`,
-  limits: `test "$(grep -cE '^Max (open files|file locks) ' /proc/self/limits)" = 2`,
+  limits: `test "$(grep -cE '^Max (open files|file locks|resident) ' /proc/self/limits)" = 3`,
   locks: 'cat /proc/locks',
   maps: `grep -qE '^[0-9a-f-]+ r..p [0-9a-f]+ [0-9a-f:]+ [0-9]+ ' /proc/self/maps`,
   mountinfo: `grep -qE '^[0-9]+ [0-9]+ [0-9]+:[0-9]+ / /proc r[ow].* - proc ' /proc/self/mountinfo`,

@@ -74,13 +74,13 @@ test('the users of one machine share a mount, and each ends by itself', async ()
   await endsWith(
     mount(['shop', 'my web'], `${DAEMON}; echo job > my\\ web/a; cat worker/a; exit 9`),
     9,
-    /^job\n$/,
+    /^job\n(?:quorlite: Ending processes .*\n)*$/,
   );
   await daemonsAre(2);
   web.signal('SIGHUP');
   await web.prints(/reloaded/);
   web.signal('SIGTERM');
-  await endsWith(web, 3, /reloaded\n$/);
+  await endsWith(web, 3, /reloaded\nquorlite: Ending processes .*: \d+ \(sleep\)\n$/);
   await daemonsAre(1);
   await assert.rejects(sh(home, 'touch my\\ web/lost'), /Read-only/);
   assert.equal(await sh(home, 'cat worker/last'), 'bye');

@@ -82,7 +82,7 @@ test('containers with the volume end before their calls fail, and bystanders liv
     mkdir in/my\\ data/waits; touch in/returned`;
   startContainer(home, '--rbind .', waiter);
   startContainer(home, '--bind my\\ data', 'exec sleep 700');
-  startContainer(home, '--bind -o ro my\\ data', 'exec sleep 800');
+  startContainer(home, '--bind -o ro my\\ data', 'exec sleep 700');
   startContainer(home, '--rbind .', 'ls in/my\\ data; exec sleep 800');
   startContainer(home, '--rbind /', `touch in/${home}/my\\ data/probe; exec sleep 800`);
   await sh(
@@ -91,14 +91,14 @@ test('containers with the volume end before their calls fail, and bystanders liv
      unshare -mpf sleep 800 & unshare -m sleep 800 & cd my\\ data; sleep 800 > open &`,
   );
   const bystanders = "pgrep -r S -cfx 'sleep 800'";
-  await holds(home, `test $(${bystanders}) = 6; test $(${COUNT}) = 1; test -e up`);
+  await holds(home, `test $(${bystanders}) = 5; test $(${COUNT}) = 2; test -e up`);
   await machines.kill(1 - active);
   await holds(home, "touch go; pgrep -fx 'mkdir in/my data/waits'");
   await machines.kill(active);
   await holds(home, "! pgrep -f '^sh -c mkdir'");
   assert.equal(existsSync(`${home}/returned`), false);
   await holds(home, `test $(${COUNT}) = 0`);
-  assert.equal(await sh(home, bystanders), '6');
+  assert.equal(await sh(home, bystanders), '5');
 });
 
 test('without root, daemons end, later mounts appear, and the folder is sealed', async () => {

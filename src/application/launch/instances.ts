@@ -1,3 +1,4 @@
+import type { Logger } from '../../base/pure/logger.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { within } from '../../base/system/waiting.ts';
 import { Command, type CommandLine } from '../../process/command.ts';
@@ -20,21 +21,27 @@ export class Instances {
   running: Command | null = null;
   /** The watchdogs of earlier instances that still have processes. */
   readonly #unfinished = new Set<Watchdog>();
+  readonly #logger: Logger;
 
   /**
    * Kills what is left of the node's earlier instances, as when their watchdog was killed with the
    * node. The caller must have locked the data directory.
    */
-  static async open(prefix: string, volumes: InstanceScope['volumes']): Promise<Instances> {
-    const instances = new Instances(prefix);
-    const watchdog = Watchdog.killLeftovers(prefix, volumes);
+  static async open(
+    prefix: string,
+    volumes: InstanceScope['volumes'],
+    logger: Logger,
+  ): Promise<Instances> {
+    const instances = new Instances(prefix, logger);
+    const watchdog = Watchdog.killLeftovers(prefix, volumes, logger);
     instances.#follow(watchdog);
     await within(SYSTEM_CLOCK, LEFTOVERS_MS, watchdog.ended);
     return instances;
   }
 
-  constructor(prefix: string) {
+  constructor(prefix: string, logger: Logger) {
     this.prefix = prefix;
+    this.#logger = logger;
   }
 
   /** Resolves with why no further instance may start, or with null. It awaits a slow search. */
@@ -56,8 +63,8 @@ export class Instances {
   }
 
   /** @throws {QuorliteError} `configuration` if no process can be started */
-  async start(line: CommandLine): Promise<Command> {
-    const command = await Command.start(line);
+  async start(line: Omit<CommandLine, 'logger'>): Promise<Command> {
+    const command = await Command.start({ ...line, logger: this.#logger });
     this.running = command;
     void command.exited.then(() => {
       this.running = null;

@@ -24,6 +24,7 @@ import { readAuthFile } from '../../cluster/users/auth-file.ts';
 import { readTokenKeys } from '../../cluster/users/token-keys.ts';
 import { checkSettings } from '../../node/check.ts';
 import { discoveryOf } from '../../node/discovery.ts';
+import { findCgroupMoves } from '../../process/watchdog-cgroup.ts';
 import { readIdentification } from '../../replication/journal/directory.ts';
 import { findCommandMountSetup } from '../../volume/mount/mount-setup.ts';
 import { isMounted } from '../../volume/mount/mounts.ts';
@@ -39,6 +40,7 @@ import type { ServeOptions } from '../serve/options.ts';
 import { secretsOf } from '../serve/secrets.ts';
 import { FLAGS, settingsOf } from '../serve/serve.ts';
 import { checkAddresses } from './addresses.ts';
+import { judgeCgroup } from './cgroup.ts';
 import { judgeEnd } from './credentials.ts';
 import { judgeSpace, judgeSync } from './disk.ts';
 import { attempt, type Finding, judge } from './finding.ts';
@@ -111,9 +113,10 @@ async function checkMount({
 }: RunOptions): Promise<readonly Finding[]> {
   if (volume.length === 0 && volumePlugin === null) return [];
   const { isPrivate, usesFusermount } = await findCommandMountSetup(hostname);
-  if (usesFusermount) return [judge('volume', 'A volume can be mounted with fusermount3')];
+  const cgroup = judgeCgroup(await findCgroupMoves(), { isRoot: process.geteuid?.() === 0 });
+  if (usesFusermount) return [judge('volume', 'A volume can be mounted with fusermount3'), cgroup];
   const viewers = isPrivate ? 'only the command' : 'the whole machine';
-  return [judge('volume', `A volume can be mounted, and ${viewers} will see it`)];
+  return [judge('volume', `A volume can be mounted, and ${viewers} will see it`), cgroup];
 }
 
 async function checkProxy(options: NodeCheckOptions): Promise<readonly Finding[]> {

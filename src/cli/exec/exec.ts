@@ -6,11 +6,20 @@ import type { JobEntrance } from '../../application/launch/jobs/protocol.ts';
 import { ownVariables } from '../../application/launch/profile/profile.ts';
 import { profiledLine } from '../../application/launch/profile/profiled-line.ts';
 import { entering, type JobAccess } from '../../process/entrance.ts';
+import { JobProcesses } from '../../process/job-processes.ts';
+import { namesOf } from '../../process/processes.ts';
 import { enterNamespacesOf } from '../../volume/mount/mount-setup.ts';
 import { isMounted } from '../../volume/mount/mounts.ts';
 import { refusal } from '../run-command/supervised.ts';
 import { NodeLink } from './node-link.ts';
 import type { ExecOptions } from './options.ts';
+
+/** A job, and how it reaches its instance. */
+interface JobPlan {
+  readonly access: JobAccess;
+  readonly entrance: JobEntrance;
+  readonly words: readonly string[];
+}
 
 /** The exit code of a job that has lost its data before its end (EX_TEMPFAIL in sysexits.h). */
 const INTERRUPTED = 75;
@@ -37,7 +46,7 @@ export async function exec(options: ExecOptions, words: readonly string[]): Prom
         throw refusal('the node runs an older quorlite, without --if-running. Restart the node');
       if (options.ifRunning && greeting.isStopped === true) return 0;
       const { access, entrance = entranceOfOldNode(access), hostname = null } = greeting;
-      return await follow(start(access, forCaller(entrance, hostname), words), node);
+      return await runJob({ access, entrance: forCaller(entrance, hostname), words }, node);
     }
     await setTimeout(RETRY_MS);
   } while (performance.now() < deadline);
@@ -64,12 +73,27 @@ function forCaller(entrance: JobEntrance, hostname: string | null): JobEntrance 
   return { ...entrance, namespaces: [], profile: { account: null, variables } };
 }
 
+async function runJob(plan: JobPlan, node: NodeLink): Promise<number> {
+  const processes = await JobProcesses.open(plan.entrance.mark);
+  try {
+    return await follow(start(plan, processes), node);
+  } finally {
+    const left = await processes.close();
+    if (left.length > 0)
+      console.error(
+        `quorlite: The command leaves processes behind: ${namesOf(left)}. They and all that they ` +
+          'start are killed when the application stops, moves or restarts',
+      );
+  }
+}
+
 /** A job on volumes enters its working directory anew, because a mount may cover that. */
-function start(access: JobAccess, entrance: JobEntrance, given: readonly string[]): Job {
+function start({ access, entrance, words: given }: JobPlan, { entry, tag }: JobProcesses): Job {
   const directory = access.kind === 'drivers' ? null : process.cwd();
   const variables = access.kind === 'drivers' ? access.variables : {};
   const { words: profiled, environment } = profiledLine(entrance.profile, given, { variables });
-  const words = entering({ ...entrance, directory }, profiled, { awaitsKeeper: false });
+  const inside = entering({ ...entrance, directory }, profiled, { awaitsKeeper: false, tag });
+  const words = [...entry, ...inside];
   if (access.kind === 'drivers') {
     if (!existsSync(access.socket))
       throw refusal(`${access.socket} is not visible here. Give the node a TMPDIR that is`);

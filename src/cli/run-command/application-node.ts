@@ -109,7 +109,8 @@ export async function runApplication(
       activeNode: () => application.activeNode,
       jobs: () => current?.jobs() ?? null,
     });
-    const instances = await Instances.open(markPrefixOf(settings.directory), plan.volumes);
+    const prefix = markPrefixOf(settings.directory);
+    const instances = await Instances.open(prefix, plan.volumes, settings.logger);
     const folders = plan.volumes.map(({ path }) => path);
     const sharesMachine = (): boolean => application.sharesMachine;
     const ports = new PortWatch({ targets: targetsOf(options), folders, instances, sharesMachine });

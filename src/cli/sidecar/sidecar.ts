@@ -23,7 +23,7 @@ export async function sidecar(options: SidecarOptions, words: readonly string[])
   const settings = settingsOf(options, logger);
   checkSettings(settings, FLAGS);
   const own = sidecarOf(options, logger, words.length > 0);
-  const companion = words.length > 0 ? companionOf(own, words, options) : null;
+  const companion = words.length > 0 ? companionOf(own, words, { ...options, logger }) : null;
   return await runNode({ ...settings, sidecar: own }, () => {}, companion);
 }
 
@@ -103,12 +103,16 @@ function checkForCommand({ cleanup, shards, keys, drops }: SidecarOptions): void
     if (isGiven) throw refusal(`${flag} is for sidecars that all write. Leave it out`);
 }
 
-function companionOf(own: Sidecar, words: readonly string[], options: SidecarOptions): Companion {
+function companionOf(
+  own: Sidecar,
+  words: readonly string[],
+  options: SidecarOptions & { readonly logger: Logger },
+): Companion {
   let running: Command | null = null;
   passSignals(options.reloadSignal ?? 'SIGHUP', (name) => running?.signal(name));
   return async ({ application }, signal) => {
     if ((await abortable(() => application.share(), signal).catch(() => null)) === null) return 0;
-    const instances = await Instances.open(markPrefixOf(options.data), []);
+    const instances = await Instances.open(markPrefixOf(options.data), [], options.logger);
     const steps = stepsOf({
       ask: (request) => own.ask(request),
       left: () => own.left(),

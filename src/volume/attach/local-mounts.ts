@@ -216,7 +216,7 @@ export class LocalMounts {
       ...ownFoldersOf(directory, volumeNameOf(mount)),
     }));
     for (const mount of dead) this.#marks.set(volumeNameOf(mount), mark);
-    const watchdog = Watchdog.killLeftovers(mark, volumes);
+    const watchdog = Watchdog.killLeftovers(mark, volumes, scope.logger);
     await within(scope.clock, SWEEP_MS, watchdog.killed);
   }
 

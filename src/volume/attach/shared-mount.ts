@@ -123,6 +123,7 @@ export class SharedMount {
     this.mount = mount;
     this.#watchdog = new Watchdog({
       scope,
+      logger: plan.scope.logger,
       scratch: null,
       holds,
       lookSeconds: WATCHDOG_LOOK_SECONDS,
@@ -144,6 +145,7 @@ export class SharedMount {
     return this.#turns.run(async () => {
       if (this.#mountUses.size === MOUNT_USES_MAX)
         throw mountRefusal(`it has ${MOUNT_USES_MAX} users already`);
+      await this.#watchdog.moved;
       this.mount.checkFolders();
       await this.#showAll(useOptions.folders);
       return this.mount.ended.aborted ? null : this.#newUse(useOptions);

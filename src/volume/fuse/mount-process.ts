@@ -9,6 +9,7 @@ import { inspect, promisify } from 'node:util';
 
 import { SYSTEM_ENVIRONMENT } from '../../base/system/system-programs.ts';
 import { startWorker } from '../../base/system/threads.ts';
+import { leaveNodeCgroup } from '../../process/watchdog-cgroup.ts';
 import { descriptorsOf, type MountedVolume, type MountTask, SEND_JOINED } from './channel.ts';
 import { mountArguments, writeReply } from './device.ts';
 import { encodeValue, FrameSplitter } from './frames.ts';
@@ -40,11 +41,14 @@ process.on('uncaughtException', end);
 // A service manager may signal all processes at once, and the command still needs its files.
 for (const signal of ['SIGTERM', 'SIGHUP', 'SIGINT', 'SIGUSR1']) process.on(signal, () => {});
 const devices = plan.volumes.map(serve);
-spawn('/bin/sh', ['-c', HOLDER], {
+const holder = spawn('/bin/sh', ['-c', HOLDER], {
   stdio: [1, 'ignore', 'ignore', ...devices],
   env: SYSTEM_ENVIRONMENT,
 });
-fs.writeSync(1, '\n');
+// If the holder cannot move, neither can the watchdog, and the node logs that.
+holder.once('spawn', () => {
+  void leaveNodeCgroup(holder.pid as number).then(() => fs.writeSync(1, '\n'));
+});
 
 /** Returns the descriptor of the mount. */
 function serve(volume: MountedVolume, index: number): number {

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 
+import { silentLogger } from '../../../src/base/pure/logger.ts';
 import { Command, plainSite } from '../../../src/process/command.ts';
 import { newMark } from '../../../src/process/mark.ts';
 import { isolatedTest } from '../../fault/isolated.ts';
@@ -24,6 +25,7 @@ isolatedTest({
       environment: process.env,
       stopSignal: null,
       site: plainSite(newMark('7000000000'), null),
+      logger: silentLogger,
       endJobs: async () => {},
     });
     await started;

@@ -2,6 +2,7 @@ import path from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 
+import { type LogFields, silentLogger } from '../../../base/pure/logger.ts';
 import { Command, plainSite } from '../../../process/command.ts';
 import {
   type MountNews,
@@ -101,6 +102,7 @@ async function runOnMount(
       // The mount may cover the working directory.
       directory: entrance.isPrivate || isInFolder ? process.cwd() : null,
     },
+    logger: { ...silentLogger, info: tellProcesses },
     keepsTerminal: hasTerminal(),
     endJobs: async () => {},
   });
@@ -145,6 +147,10 @@ async function awaitEnd(node: MountLink, onStep: (step: StopStep) => void): Prom
       onStep({ kind: 'stopping', reason: stopReason });
     }
   }
+}
+
+function tellProcesses(message: string, fields?: LogFields): void {
+  console.error(`quorlite: ${message}: ${String(fields?.['processes'])}`);
 }
 
 function hasTerminal(): boolean {
