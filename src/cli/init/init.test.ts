@@ -60,6 +60,18 @@ test("init gives machines their certificates, but no password and not the CA's k
   });
 });
 
+test('init runs a command beside --containers, and not as root', async (t) => {
+  const { init, read, options } = setUp(t);
+  await init('10.0.0.1 --containers --volume /srv/a -- go');
+  const unit = read('n1/quorlite.service');
+  assert.match(unit, /Before=docker.*quorlite run .* -- go\n/s);
+  assert.deepEqual(unit.match(/^(?:KillMode|User)=.*/gm), ['KillMode=process']);
+  assert.partialDeepStrictEqual(options('n1'), {
+    runAs: 'quorlite-app',
+    volumePlugin: '/run/docker/plugins/quorlite.sock',
+  });
+});
+
 test("init passes the application's command to systemd word for word", async (t) => {
   const { init, read, options } = setUp(t);
   await init(
@@ -138,7 +150,7 @@ test('init writes nothing for a command line that cannot work', async (t) => {
     ['a --app-user app --volume /var/lib/quorlite/a -- go', /cannot have a volume/],
     ['a --app-user app --volume /var/lib/quorlite-app/a -- go', /cannot have a volume/],
     ['a --app-env missing --volume /srv/a -- go', /with --app-user/],
-    ['a --containers --volume /srv/a -- go', /only one form/],
+    ['a --containers --run-as b --volume /srv/a -- go', /--app-user in place/],
     ['a --archive /backups', /must be file:/],
     ['a --pass-env KEY=secret', /only names/],
     ['a --pass-env NO_SUCH_KEY', /export that variable/],

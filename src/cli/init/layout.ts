@@ -51,6 +51,9 @@ export const APP_HOME = '/var/lib/quorlite-app';
 /** Where a load balancer asks which machine runs the application. */
 export const ACTIVE_PORT = 4080;
 
+/** The user of a command beside `--containers`, unless `--app-user` names another. */
+const APP_USER = 'quorlite-app';
+
 /** The unit makes these read-only, or gives the service its own. */
 const CLOSED_FOLDER = /^\/(?:usr|boot|efi|etc|tmp|var\/tmp)\//;
 
@@ -59,11 +62,11 @@ export function layoutOf(request: InitRequest): MachineLayout {
   const httpPort = request.httpPort ?? 4001;
   const peerPort = request.peerPort ?? 4002;
   const user = userOf('--run-as', request.runAs ?? 'quorlite');
-  const appUser = appUserOf(request);
   const hasContainers = request.containers;
-  if (hasContainers && (request.command.length > 0 || request.runAs !== null))
-    throw initError('with --containers, the node is root and runs no command. Give only one form');
-  const application = applicationOf(request);
+  if (hasContainers && request.runAs !== null)
+    throw initError('with --containers, the node is root. Use --app-user in place of --run-as');
+  const appUser = appUserOf(request);
+  const application = applicationOf({ ...request, appUser: appUser?.name ?? null });
   const ports = [httpPort, peerPort, ...request.proxy.map(portOf)];
   if (application !== null) ports.push(ACTIVE_PORT);
   const twice = ports.find((port, at) => ports.indexOf(port) < at);
@@ -134,7 +137,10 @@ function userOf(flag: string, name: string): string {
   throw initError(`${flag} must be the name of a user other than root`);
 }
 
-function appUserOf({ appUser, appIds, runAs }: InitRequest): AppUser | null {
+function appUserOf(request: InitRequest): AppUser | null {
+  const { appIds, runAs, containers, command } = request;
+  // The node of containers is root, which its command must not inherit.
+  const appUser = request.appUser ?? (containers && command.length > 0 ? APP_USER : null);
   if (appUser === null && appIds !== null) throw initError('--app-ids needs --app-user');
   if (appUser === null) return null;
   if (runAs !== null) throw initError('with --app-user, the node is root. Leave out --run-as');

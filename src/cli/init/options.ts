@@ -72,7 +72,7 @@ export const initOptions: OptionTable<InitOptions> = {
   }),
   witness: optional(text('machine'), { about: 'a further machine that votes, but has no data' }),
   containers: option(flag(), {
-    about: 'offer volumes to Docker and Podman, in place of running an application',
+    about: 'offer volumes to Docker and Podman, with or without a command',
     default: 'false',
   }),
   appUser: optional(text('user'), {

@@ -16,8 +16,14 @@ ProtectHome=yes
 # Add ReadWritePaths= for a backup directory.
 ProtectSystem=strict`;
 
-const CONTAINERS = `# If the node dies, its helpers must first end the containers that use a volume.
-KillMode=process
+const KILL_NODE = `# If the node dies, its helpers must first end the containers that use a volume.
+KillMode=process`;
+
+const KILL_MIXED = `\
+# Only the node gets SIGTERM. It stops the application, which can write until it has ended.
+KillMode=mixed`;
+
+const CONTAINERS = `${KILL_NODE}
 TimeoutStopSec=90
 Restart=always
 OOMPolicy=continue`;
@@ -103,17 +109,20 @@ function orderLines({ application, hasContainers }: MachineLayout): readonly str
 function serviceLines(layout: MachineLayout): readonly string[] {
   const { application, appUser, hasContainers } = layout;
   const user = `User=${layout.user}`;
-  if (hasContainers) return [SERVE, CONTAINERS, AS_ROOT];
+  if (application === null && hasContainers) return [SERVE, CONTAINERS, AS_ROOT];
   if (application === null) return [user, SERVE, ONLY_SQL, WITHOUT_RIGHTS];
-  if (appUser !== null) return [runLines(application), AS_ROOT];
-  return [user, runLines(application), IN_USER_NAMESPACE, WITHOUT_RIGHTS];
+  const run = runLines(application, hasContainers ? KILL_NODE : KILL_MIXED);
+  if (appUser !== null) return [run, AS_ROOT];
+  return [user, run, IN_USER_NAMESPACE, WITHOUT_RIGHTS];
 }
 
-function runLines({ command, workdir }: NonNullable<MachineLayout['application']>): string {
+function runLines(
+  { command, workdir }: NonNullable<MachineLayout['application']>,
+  killMode: string,
+): string {
   return `ExecStart=/usr/bin/env quorlite run ${CONFIG} -- ${command.map(quoted).join(' ')}
 WorkingDirectory=${workdir.replaceAll('%', '%%')}
-# Only the node gets SIGTERM. It stops the application, which can write until it has ended.
-KillMode=mixed
+${killMode}
 TimeoutStopSec=90
 SuccessExitStatus=143
 # The node also ends if the application exits with 0, and the cluster needs its vote.
