@@ -67,6 +67,12 @@ export class VolumeCluster {
     return tookMs;
   }
 
+  /** Moves the application, so that neither the kernel nor the mount knows any file. */
+  async remount(): Promise<void> {
+    await this.command('app', 'move');
+    this.#active = await nextStart(this.#machines);
+  }
+
   /** Kills a node that is not active, and returns its number. */
   async killStandby(): Promise<number> {
     const standby = (this.#active + 1) % NODES.length;

@@ -14,6 +14,7 @@ import { figureText, resultLines, type RoundResult } from './files/results.ts';
 import { FILE_ROWS, type FileRow, type RowSizes } from './files/rows.ts';
 import { localFolderIn, startFileFloor, startVolume } from './files/systems.ts';
 import { isolate } from './processes.ts';
+import { inTurn } from './rounds.ts';
 
 const OTHERS = { local: localFolderIn, floor: startFileFloor, gluster: startGluster };
 const SYSTEMS = [...Object.keys(OTHERS), 'volume'];
@@ -78,7 +79,7 @@ async function measureStage(stage: FileRow['stage'], roundCount: number): Promis
   for (const [row, { beside, measure }] of rows) {
     const own = [...systems].filter(([name]) => roots.has(name) || beside.includes(name));
     for (let round = WARMED.test(row) ? 0 : 1; round <= roundCount; round++)
-      for (const [name, system] of own) {
+      for (const [name, system] of inTurn(own, round)) {
         const figures = await measure({ ...sizes, system, clients, round });
         record({ row, system: name, round, figures });
       }

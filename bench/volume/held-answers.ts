@@ -1,4 +1,4 @@
-// npm run build && unshare -m node bench/volume/held-answers.ts [--seconds 2]
+// npm run build && unshare -m node bench/volume/held-answers.ts [--seconds 2] [--against COMMIT]
 // Measures a small server behind the proxy, which holds its answers, beside release 0.5, which does
 // not. Each has a volume on three nodes. It needs root.
 
@@ -24,13 +24,15 @@ http.createServer(({ url }, response) => {
   response.end(line);
 }).listen(process.argv[1], "127.0.0.1");`;
 
-const { values } = parseArgs({ options: { seconds: { type: 'string', default: '2' } } });
+const { values } = parseArgs({
+  options: { seconds: { type: 'string', default: '2' }, against: { type: 'string' } },
+});
 const roundMs = 1000 * Number(values.seconds);
 if (!(roundMs > 0)) throw new Error('--seconds must be above 0');
 
 await using stack = new AsyncDisposableStack();
 const sites = [
-  await start('0.5', await checkout(releaseOf('0.5').commit)),
+  await start(values.against ?? '0.5', await checkout(values.against ?? releaseOf('0.5').commit)),
   await start('held', ROOT),
 ];
 for (const path of ['read', 'append'])

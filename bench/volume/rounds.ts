@@ -24,7 +24,13 @@ interface Sample {
   readonly cpuMs: ReadonlyMap<string, number>;
 }
 
-const ROUNDS = 3;
+/** An even number, so that both orders count equally. */
+const ROUNDS = 4;
+
+/** Returns the order of a round. Every other round runs backwards. */
+export function inTurn<T>(items: readonly T[], round: number): readonly T[] {
+  return round % 2 === 0 ? items : items.toReversed();
+}
 
 /** Prints a line of medians for each site, with its rate as a multiple of those before it. */
 export async function compareSites(plan: RowPlan, contenders: readonly Contender[]): Promise<void> {
@@ -32,7 +38,8 @@ export async function compareSites(plan: RowPlan, contenders: readonly Contender
   const rounds: Sample[][] = [];
   while (rounds.length < ROUNDS) {
     const round: Sample[] = [];
-    for (const contender of contenders) round.push(await sample(contender, plan));
+    for (const [at, contender] of inTurn([...contenders.entries()], rounds.length))
+      round[at] = await sample(contender, plan);
     rounds.push(round);
   }
   const figure = (digits: number, read: (round: Sample[]) => number | undefined): string =>
