@@ -12,7 +12,9 @@ import { retry, whenAborted, within } from '../../../base/system/waiting.ts';
 import { VolumeInUse } from '../../service/tenures/refusals.ts';
 import type { LocalMounts, VolumeSource } from '../local-mounts.ts';
 import { watchBinds } from './bind-watch.ts';
+import { DockerApi } from './docker-api.ts';
 import { EngineMounts, type EngineMountUse } from './engine-mounts.ts';
+import { FailedStarts } from './failed-starts.ts';
 import { listenAsPlugin } from './plugin-server.ts';
 import { VolumeDriver } from './volume-driver.ts';
 
@@ -78,8 +80,14 @@ export async function startVolumePlugin(host: PluginHost): Promise<VolumePlugin>
       },
     },
   });
+  const failedStarts = failedStartsOf(host);
   try {
-    const server = await listenAsPlugin(socket, scope, (call) => driver.answer(call));
+    const server = await listenAsPlugin(socket, scope, (call) =>
+      driver.answer(call).catch((error: unknown) => {
+        if (call.path === '/VolumeDriver.Mount') failedStarts?.look();
+        throw error;
+      }),
+    );
     scope.onStop(() => server.close());
     await prepareFolders(host);
   } catch (cause) {
@@ -88,6 +96,7 @@ export async function startVolumePlugin(host: PluginHost): Promise<VolumePlugin>
     const text = `Cannot serve --volume-plugin ${socket}: ${messageOf(cause)}`;
     throw new QuorliteError('configuration', text, { cause });
   }
+  failedStarts?.look();
   const closed = whenAborted(host.scope.signal).then(async () => {
     await mounts.idle();
     await within(scope.clock, LAST_CALLS_MS, engines.unmounted());
@@ -103,6 +112,14 @@ export async function startVolumePlugin(host: PluginHost): Promise<VolumePlugin>
 export function mountParentOf(socket: string): string {
   const { dir, name } = path.parse(path.resolve(socket));
   return path.join(dir.replace(/^(?:\/var)?\/run\/docker(?:\/.*|$)/, '/run'), `${name}-mounts`);
+}
+
+/** Returns null if Docker does not look for plugins at the socket. */
+function failedStartsOf({ socket, scope, application }: PluginHost): FailedStarts | null {
+  const docker = DockerApi.ofPlugin(socket, scope.signal);
+  const findVolume = async (volume: string): Promise<unknown> =>
+    await (await application.share()).volumes.management.find(volume);
+  return docker && new FailedStarts({ scope, docker, findVolume });
 }
 
 /** Also deletes the folders that a killed node has left. */
