@@ -83,7 +83,7 @@ export class FileProgram {
   #changeName(): void {
     const call = this.#draw.pick(this.#validCalls(this.#anyPath(), this.#anyPath()));
     this.#recording.add(call);
-    const isOfAttributes = call.kind === 'own' || call.kind === 'xattr';
+    const isOfAttributes = call.kind === 'own' || call.kind === 'xattr' || call.kind === 'confirm';
     if (!isOfAttributes || !this.#isBeingWritten(call.path)) this.#recording.promise();
   }
 
@@ -101,6 +101,7 @@ export class FileProgram {
       return [{ kind: 'make', path, target: path.includes('/') || draw.percent(30) ? to : null }];
     const calls: FileCall[] = [
       { kind: 'own', path, permissions: draw.below(0o1000), uid: draw.below(9) },
+      { kind: 'confirm', path },
     ];
     if (type !== MODE.symlink)
       calls.push({

@@ -66,6 +66,8 @@ export interface ModelInode {
 
 /** A call of a program. It is valid: it would succeed on a disk. */
 export type FileCall =
+  /** Sets attributes to the values that they have. */
+  | { readonly kind: 'confirm'; readonly path: string }
   /** Creates the file if it is missing. */
   | {
       readonly kind: 'open';
@@ -154,6 +156,8 @@ export function after(folder: Folder, call: FileCall): Folder {
       return withNew(folder, call.path, madeBy(call));
     case 'remove':
       return { ...folder, names: without(folder.names, call.path) };
+    case 'confirm':
+      return folder;
     case 'own':
       return changed(folder, call.path, (inode) => ({
         ...afterChmod(inode, call.permissions),

@@ -178,6 +178,8 @@ export class SimulatedKernel {
           },
           null,
         );
+      case 'confirm':
+        return yield* this.#confirm(yield* this.#find(call.path));
       case 'xattr':
         return yield* volume.setXattr(yield* this.#find(call.path), xattrChangeOf(call));
       case 'link':
@@ -196,6 +198,11 @@ export class SimulatedKernel {
       default:
         return unreachable(call);
     }
+  }
+
+  #confirm(ino: InodeNumber): Steps<Attributes> {
+    const { mode, uid, gid, mtimeNs } = this.#volume.attributes(ino);
+    return this.#volume.setAttributes(ino, { mode, uid, gid, mtimeNs }, null);
   }
 
   /** What the kernel does after a call has returned. */

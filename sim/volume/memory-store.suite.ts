@@ -5,6 +5,7 @@ import type { HoldKind } from '../../src/volume/core/holds.ts';
 import { MODE } from '../../src/volume/core/inode.ts';
 import { pageAt } from '../../src/volume/core/page-set.ts';
 import {
+  ctimesIn,
   type Message,
   type MetadataChange,
   PAGE_BYTES,
@@ -95,7 +96,11 @@ export class MemoryStore {
   }
 
   holdReply(until: HoldKind): Promise<void> {
-    return until === 'pace' ? Promise.resolve() : this.durable();
+    const changes = this.#queue.findLastIndex((message) => ctimesIn(message) === null) + 1;
+    const unawaited = until === 'earlier' ? this.#queue.splice(changes) : [];
+    if (until !== 'pace') this.#drain();
+    this.#queue.push(...unawaited);
+    return Promise.resolve();
   }
 
   durable(): Promise<void> {

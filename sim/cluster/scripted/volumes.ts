@@ -32,6 +32,19 @@ export async function regrowBlock(scene: BlobScene): Promise<void> {
   await scene.reread();
 }
 
+/** A call that changes only a ctime follows a write, and then the machine is cut off. */
+export async function confirmAfterWrite(scene: BlobScene): Promise<void> {
+  await scene.run(append('log', 100), append('other', 100));
+  const active = await scene.active();
+  await scene.run((recording) => {
+    recording.write(recording.open('log'), 100, new Uint8Array(100));
+    recording.add({ kind: 'confirm', path: 'other' });
+    recording.promise();
+  });
+  await scene.inject('isolate', active, 5000);
+  await scene.reread();
+}
+
 /** Every other change of the folder is committed, but its reply is lost. */
 export async function loseMetadataReplies(scene: BlobScene): Promise<void> {
   const group = await scene.group();

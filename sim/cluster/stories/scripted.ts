@@ -67,7 +67,13 @@ import {
   readArrivingCopy,
   readThroughOldLeader,
 } from '../scripted/teams.ts';
-import { cutOffBefore, delayOwner, loseMetadataReplies, regrowBlock } from '../scripted/volumes.ts';
+import {
+  confirmAfterWrite,
+  cutOffBefore,
+  delayOwner,
+  loseMetadataReplies,
+  regrowBlock,
+} from '../scripted/volumes.ts';
 import { starve, stopQuietly } from '../scripted/warnings.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
 import { type FaultScript, tellWork } from '../work.ts';
@@ -112,6 +118,7 @@ export const SCRIPTED_STORIES: readonly Story[] = [
   scripted('script/planned-name', { ...ARCHIVE, clients: [] }, createPlannedName),
   scripted('script/recovery-ahead', { ...ARCHIVE, clients: [] }, recoverAhead),
   scripted('script/twin-replica', { roles: ['voter'] }, syncWithTwin),
+  storyOf('script/late-ctime', confirmAfterWrite, { roles: voters(3) }),
   storyOf('script/regrown-block', regrowBlock, { roles: ['voter'] }),
   storyOf('script/lost-replies', loseMetadataReplies, { roles: ['voter'] }),
   scripted('script/busy-scripts', { clients: ['scripts'], thinkMs: 20, workMs: 2000 }),

@@ -41,6 +41,10 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
     story: 'script/cut-off-rename',
     edits: [['volume/core/volume.ts', 'mode);\n    this.#call = NAME_CALL;', 'mode);']],
   },
+  'volume: a ctime confirms what no majority has': {
+    story: 'script/late-ctime',
+    edits: [[QUEUE, 'reach(this.#beforeCtimes)', 'reach(0)']],
+  },
   'volume: a commit does not wait': {
     story: 'volume/wal',
     edits: [[FINDER, "return 'commit';", "return 'nothing';"]],

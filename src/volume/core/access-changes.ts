@@ -6,6 +6,7 @@ import { FileError, type Inode, MODE } from './inode.ts';
 import { ask, type Steps } from './protocol.ts';
 import {
   ACCESS_ACL,
+  areSameXattrs,
   isAcl,
   isSupportedXattr,
   withXattr,
@@ -49,18 +50,24 @@ export function* accessAfter(
   return access;
 }
 
-/** Gives an inode a mode and extended attributes, and tells the store of the attributes. */
+/**
+ * Gives an inode a mode and extended attributes, and tells the store of the attributes. Returns
+ * whether anything has changed.
+ */
 export function setAccess(
   { outbox, usage }: VolumeContext,
   inode: Inode,
   { mode, xattrs }: FileAccess,
-): void {
+): boolean {
   const old = inode.xattrs;
+  const keepsXattrs = areSameXattrs(old, xattrs);
+  if (keepsXattrs && mode === inode.mode) return false;
   inode.mode = mode;
   inode.xattrs = xattrs;
-  if (inode.home !== 'store' || xattrs === old || xattrs.size + old.size === 0) return;
+  if (inode.home !== 'store' || keepsXattrs) return true;
   usage.xattrBytes += xattrBytesOf(xattrs) - xattrBytesOf(old);
   outbox.add({ kind: 'xattrs', ino: inode.ino, xattrs });
+  return true;
 }
 
 /** Returns the mode that a change of the owner leaves, or a write of someone other than root. */

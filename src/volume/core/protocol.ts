@@ -57,9 +57,14 @@ export interface StoredEntry {
   readonly xattrs: Xattrs;
 }
 
+/** The time of an inode's last change. */
+export type Ctime = Pick<Attributes, 'ino' | 'ctimeNs'>;
+
 /** A change of names, attributes or bytes. */
 export type MetadataChange =
   | { readonly kind: 'inode'; readonly inode: StoredInode }
+  /** From calls that change nothing else. Neither they nor any answer waits for it. */
+  | { readonly kind: 'ctimes'; readonly ctimes: readonly Ctime[] }
   /** Replaces all extended attributes of an inode. */
   | { readonly kind: 'xattrs'; readonly ino: InodeNumber; readonly xattrs: Xattrs }
   | { readonly kind: 'remove'; readonly ino: InodeNumber }
@@ -265,6 +270,13 @@ export interface VolumeStart {
 /** Whether an update replaces the whole content of its file. */
 export function isRewrite(kind: UpdateKind): boolean {
   return kind === 'rewrite' || kind === 'open-ended';
+}
+
+/** Returns the ctimes of a message that changes nothing else, or null. */
+export function ctimesIn(message: Message | null): readonly Ctime[] | null {
+  if (message?.kind !== 'changes' || message.changes.length !== 1) return null;
+  const [change] = message.changes;
+  return change?.kind === 'ctimes' ? change.ctimes : null;
 }
 
 /** Asks the store. */

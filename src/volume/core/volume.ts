@@ -65,6 +65,8 @@ export interface VolumeSpace {
   readonly freeInodes: number;
 }
 
+const PLAIN_ATTRIBUTES = ['uid', 'gid', 'atimeNs', 'mtimeNs'] as const;
+
 const OTHER_CALL: WaitingCall = { kind: 'other' };
 const NAME_CALL: WaitingCall = { kind: 'name' };
 
@@ -181,21 +183,32 @@ export class Volume {
     const { allowance } = this.#context;
     const shortens = size !== undefined && size <= inode.size;
     if (!staysLocal) yield* shortens ? allowance.takeDeletion(inode) : allowance.takeChange(inode);
-    if (size !== undefined) {
+    // Unlike `truncate`, `ftruncate` sets the mtime even if the size stays.
+    const resizes =
+      size !== undefined &&
+      (size !== inode.size ||
+        handle !== null ||
+        !hasBlocks(inode) ||
+        this.#context.files.isBeingWritten(inode));
+    if (resizes) {
       const file = handle === null ? null : this.#context.files.get(handle);
       yield* this.#resize(inode, size, file);
       if (file === null) this.#call = { kind: 'truncate by name', inode };
       else if (hasBlocks(inode)) file.state = 'written';
       if (mode === undefined && Object.keys(others).length === 0) return inode;
     }
-    if (mode !== undefined)
+    const changesAccess =
+      mode !== undefined &&
       setAccess(
         this.#context,
         inode,
         withMode(inode, (inode.mode & MODE.type) | (mode & MODE.permissions)),
       );
+    const changesOthers = PLAIN_ATTRIBUTES.some(
+      (key) => key in others && others[key] !== inode[key],
+    );
     Object.assign(inode, others);
-    this.#onAttributesSet(inode);
+    this.#onAttributesSet(inode, resizes || changesAccess || changesOthers);
     return inode;
   }
 
@@ -216,8 +229,9 @@ export class Volume {
   *setXattr(ino: InodeNumber, change: XattrChange): Steps {
     const inode = this.#tree.get(ino);
     if (inode.home === 'store') yield* this.#context.allowance.take('sqliteFiles', PAGE_BYTES);
-    setAccess(this.#context, inode, yield* accessAfter(this.#context, inode, change));
-    this.#onAttributesSet(inode);
+    const access = yield* accessAfter(this.#context, inode, change);
+    const isChanged = setAccess(this.#context, inode, access);
+    this.#onAttributesSet(inode, isChanged);
   }
 
   /** Clears set-ID bits, as a part of a write, a truncation or a change of the owner. */
@@ -348,10 +362,13 @@ export class Volume {
     };
   }
 
-  #onAttributesSet(inode: Inode): void {
-    this.#saveAttributes(inode);
-    this.#context.files.onChange(inode);
-    const isBeingWritten = this.#context.files.isBeingWritten(inode);
+  #onAttributesSet(inode: Inode, isChanged: boolean): void {
+    const { files } = this.#context;
+    const isBeingWritten = files.isBeingWritten(inode);
+    // The ctime of a file that is being written belongs to its update.
+    if (isChanged || isBeingWritten || inode.home !== 'store') this.#saveAttributes(inode);
+    else this.#saveCtime(inode);
+    files.onChange(inode);
     if (this.#call === OTHER_CALL) this.#call = { kind: 'attributes', inode, isBeingWritten };
   }
 
@@ -370,6 +387,12 @@ export class Volume {
     inode.ctimeNs = nowNs();
     if (inode.home === 'excluded' && inode.links > 0) excluded?.update(inode.path, inode);
     outbox.save(inode);
+  }
+
+  #saveCtime(inode: Inode): void {
+    const { outbox, nowNs } = this.#context;
+    inode.ctimeNs = nowNs();
+    outbox.add({ kind: 'ctimes', ctimes: [{ ino: inode.ino, ctimeNs: inode.ctimeNs }] });
   }
 
   #slot({ parent, name }: EntryName): Slot {

@@ -41,6 +41,15 @@ export function withXattr(xattrs: Xattrs, name: string, value: Uint8Array | null
   return copy;
 }
 
+/** Whether both have the same names and values. */
+export function areSameXattrs(left: Xattrs, right: Xattrs): boolean {
+  if (left.size !== right.size) return false;
+  return left.entries().every(([name, value]) => {
+    const other = right.get(name);
+    return other?.length === value.length && other.every((byte, at) => byte === value[at]);
+  });
+}
+
 /** Returns the stored form: each name and each value, after its length. */
 export function encodeXattrs(xattrs: Xattrs): Uint8Array {
   const writer = new ByteWriter();

@@ -11,8 +11,9 @@ import { ReturnedMessages } from './returned-messages.ts';
 export class AwaitedCountFile {
   #state: { kind: 'open'; descriptor: number } | { kind: 'closed'; count: number };
 
-  constructor({ scratch }: MountedVolume) {
-    this.#state = { kind: 'open', descriptor: fs.openSync(`${scratch}/gate`, 'a', 0o600) };
+  /** The file `ctimes` has the number of the last message with ctimes, for a drain. */
+  constructor({ scratch }: MountedVolume, name: 'gate' | 'ctimes' = 'gate') {
+    this.#state = { kind: 'open', descriptor: fs.openSync(`${scratch}/${name}`, 'a', 0o600) };
   }
 
   read(): number {

@@ -12,7 +12,7 @@
 
 import fs from 'node:fs';
 
-import type { VolumeStart } from '../core/protocol.ts';
+import type { Ctime, VolumeStart } from '../core/protocol.ts';
 import {
   decodeFrame,
   encodeMountRequest,
@@ -20,7 +20,7 @@ import {
   type MountRequest,
   plainWriteIn,
 } from './frames.ts';
-import type { JoinedWrites } from './joined-writes.ts';
+import type { FrameGrowth, JoinedWrites } from './joined-writes.ts';
 
 /** One volume of a mount process. */
 export interface MountedVolume {
@@ -123,9 +123,15 @@ export class BlockingChannel {
     if (write !== null && !joined.accepts(write)) this.#queue(joined.take());
     if (write === null || !joined.accepts(write)) return this.send(request);
     this.flush();
-    const { beginsFrame, needsTimer } = joined.add(write);
-    if (beginsFrame) this.messages++;
-    if (needsTimer) this.#beginTimer();
+    this.#onJoined(joined.add(write));
+  }
+
+  /** Sends a ctime together with those that follow it. */
+  joinCtime(ctime: Ctime): void {
+    const joined = this.#joined;
+    if (!joined.acceptsCtime) this.#queue(joined.take());
+    this.flush();
+    this.#onJoined(joined.addCtime(ctime));
   }
 
   flush(): void {
@@ -144,6 +150,11 @@ export class BlockingChannel {
     this.bytes += frame.length;
     this.#fill(frame, this.#length.copy(frame));
     return decodeFrame(frame);
+  }
+
+  #onJoined({ beginsFrame, needsTimer }: FrameGrowth): void {
+    if (beginsFrame) this.messages++;
+    if (needsTimer) this.#beginTimer();
   }
 
   #queue(frame: Buffer | null): void {

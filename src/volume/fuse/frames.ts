@@ -10,7 +10,13 @@ import { assert } from '../../base/pure/assert.ts';
 import { CALL_KINDS, type CallKind } from '../core/figures.ts';
 import type { HoldKind } from '../core/holds.ts';
 import type { MappingEvent } from '../core/mappings.ts';
-import type { Message, MetadataChange, StoredInode, StoreRequest } from '../core/protocol.ts';
+import type {
+  Ctime,
+  Message,
+  MetadataChange,
+  StoredInode,
+  StoreRequest,
+} from '../core/protocol.ts';
 import { viewOf } from '../core/sqlite-format.ts';
 import type { FlushedRound } from './flush-directory.ts';
 import type { FlushNeed } from './flush-need.ts';
@@ -62,14 +68,17 @@ export const LENGTH_BYTES = 4;
 /** Where the data begins in the frame of a `PlainWrite`. */
 export const WRITE_DATA_AT = 80;
 
+/** The length of one entry in a frame of ctimes. They begin at `WRITE_DATA_AT` too. */
+export const CTIME_ENTRY_BYTES = 16;
+
 /** A longer path is cut off in the status and the log. */
 const PATH_BYTES_MAX = 1024;
 
 const BODY_AT = 8;
-const KIND = { value: 0, bytes: 1, hold: 2, commit: 3, write: 4, path: 5 } as const;
+const KIND = { value: 0, bytes: 1, hold: 2, commit: 3, write: 4, path: 5, ctimes: 6 } as const;
 
 const HOLD = { until: 8, call: 9, flush: 10, reply: 11 };
-const HOLD_KINDS: readonly (HoldKind | null)[] = ['majority', 'commit', 'pace', null];
+const HOLD_KINDS: readonly (HoldKind | null)[] = ['majority', 'commit', 'earlier', 'pace', null];
 const FLUSH_NEEDS: readonly FlushNeed[] = ['none', 'start', 'flush', 'bypass'];
 
 /** Where the fields of a commit are. Its numbers are followed by token, header and data. */
@@ -103,6 +112,7 @@ export function decodeFrame(frame: Buffer): unknown {
   const kind = frame.readUInt32LE(LENGTH_BYTES);
   if (kind === KIND.commit) return decodeCommit(frame);
   if (kind === KIND.write) return decodeWrite(frame);
+  if (kind === KIND.ctimes) return decodeCtimes(frame);
   if (kind === KIND.hold) return decodeHold(frame);
   const body = frame.subarray(BODY_AT);
   if (kind === KIND.path) return { kind: 'path', path: body.toString() };
@@ -135,6 +145,14 @@ export function describeWrite(frame: Buffer, { inode, position }: Omit<PlainWrit
   view.setUint32(64, inode.gid);
   view.setUint32(68, inode.links);
   view.setFloat64(72, inode.device);
+}
+
+/** Fills in the head and the last entry of a frame of ctimes. */
+export function describeLastCtime(frame: Buffer, { ino, ctimeNs }: Ctime): void {
+  const view = viewOf(labeled(frame, 'ctimes'));
+  const at = frame.length - CTIME_ENTRY_BYTES;
+  view.setFloat64(at, ino);
+  view.setBigInt64(at + 8, ctimeNs);
 }
 
 /** Divides a stream into frames. */
@@ -196,6 +214,14 @@ function encodePath(path: string): Buffer {
   const frame = Buffer.allocUnsafe(BODY_AT + Math.min(path.length, PATH_BYTES_MAX));
   frame.write(path, BODY_AT, 'latin1');
   return labeled(frame, 'path');
+}
+
+function decodeCtimes(frame: Buffer): Message {
+  const view = viewOf(frame);
+  const ctimes: Ctime[] = [];
+  for (let at = WRITE_DATA_AT; at < frame.length; at += CTIME_ENTRY_BYTES)
+    ctimes.push({ ino: view.getFloat64(at), ctimeNs: view.getBigInt64(at + 8) });
+  return { kind: 'changes', changes: [{ kind: 'ctimes', ctimes }] };
 }
 
 function decodeWrite(frame: Buffer): Message {

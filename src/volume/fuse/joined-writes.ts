@@ -1,13 +1,22 @@
 /**
  * Joins small writes that follow each other in one file, so that the node wakes once for many.
+ * It does the same for the ctimes of calls that change nothing else.
  *
  * The kernel thread cannot have a timer, because it blocks. So the frame is in shared memory,
  * and the main thread sends it if nothing follows. The kernel thread calls `take` before it sends
  * anything else, which waits for that. So the socket has one writer at a time, and keeps the order.
  */
 
+import { assert } from '../../base/pure/assert.ts';
 import { PACE_BYTES } from '../core/holds.ts';
-import { describeWrite, type PlainWrite, WRITE_DATA_AT } from './frames.ts';
+import type { Ctime } from '../core/protocol.ts';
+import {
+  CTIME_ENTRY_BYTES,
+  describeLastCtime,
+  describeWrite,
+  type PlainWrite,
+  WRITE_DATA_AT,
+} from './frames.ts';
 
 /** How long the main thread lets writes gather. */
 export const JOIN_MS = 10;
@@ -18,9 +27,22 @@ const DATA_BYTES_MAX = PACE_BYTES;
 /** A larger write is worth a frame of its own. */
 const WRITE_BYTES_MAX = DATA_BYTES_MAX / 4;
 
+/** A frame with so many ctimes is still a small part of a transaction. */
+const CTIMES_MAX = 1024;
+
 /** The shared numbers: a lock, how much data the frame has, and whether a timer runs for it. */
 const WORD = { lock: 0, dataBytes: 1, isTimed: 2 } as const;
 const FRAME_AT = 16;
+
+/** The result of adding to the frame. With `needsTimer`, the main thread must begin its timer. */
+export interface FrameGrowth {
+  readonly beginsFrame: boolean;
+  readonly needsTimer: boolean;
+}
+
+type Added =
+  | { readonly kind: 'write'; readonly ino: number; readonly start: number; end: number }
+  | { readonly kind: 'ctimes'; count: number };
 
 type FrameWriter = (frame: Buffer) => Promise<void>;
 
@@ -29,8 +51,8 @@ export class JoinedWrites {
   readonly memory: SharedArrayBuffer;
   readonly #words: Int32Array;
   readonly #frame: Buffer;
-  /** The range that this thread has added since `take`. The main thread may have sent a part. */
-  #added: { readonly ino: number; readonly start: number; end: number } | null = null;
+  /** What this thread has added since `take`. The main thread may have sent a part. */
+  #added: Added | null = null;
   #sending: Promise<void> = Promise.resolve();
 
   /** Without `memory`, it makes a new frame. */
@@ -45,22 +67,33 @@ export class JoinedWrites {
     const added = this.#added;
     if (data.length === 0 || data.length > WRITE_BYTES_MAX) return false;
     if (added === null) return true;
-    const isNext = added.ino === inode.ino && added.end === position;
+    const isNext = added.kind === 'write' && added.ino === inode.ino && added.end === position;
     return isNext && position + data.length - added.start <= DATA_BYTES_MAX;
   }
 
-  /** Adds a write that it accepts. With `needsTimer`, the main thread must begin its timer. */
-  add({ inode, position, data }: PlainWrite): { beginsFrame: boolean; needsTimer: boolean } {
-    this.#added ??= { ino: inode.ino, start: position, end: position };
+  /** Like `accepts`, for a ctime. */
+  get acceptsCtime(): boolean {
+    const added = this.#added;
+    return added === null || (added.kind === 'ctimes' && added.count < CTIMES_MAX);
+  }
+
+  /** Adds a write that it accepts. */
+  add({ inode, position, data }: PlainWrite): FrameGrowth {
+    this.#added ??= { kind: 'write', ino: inode.ino, start: position, end: position };
+    assert(this.#added.kind === 'write', () => 'A write cannot join ctimes');
     this.#added.end += data.length;
-    this.#lock();
-    const before = Atomics.add(this.#words, WORD.dataBytes, data.length);
-    const frame = this.#frame.subarray(0, WRITE_DATA_AT + before + data.length);
-    frame.set(data, WRITE_DATA_AT + before);
-    describeWrite(frame, { inode, position: position - before });
-    const wasTimed = Atomics.exchange(this.#words, WORD.isTimed, 1) === 1;
-    this.#unlock();
-    return { beginsFrame: before === 0, needsTimer: !wasTimed };
+    return this.#grow(data.length, (frame, before) => {
+      frame.set(data, WRITE_DATA_AT + before);
+      describeWrite(frame, { inode, position: position - before });
+    });
+  }
+
+  /** Adds a ctime, if it `acceptsCtime`. */
+  addCtime(ctime: Ctime): FrameGrowth {
+    this.#added ??= { kind: 'ctimes', count: 0 };
+    assert(this.#added.kind === 'ctimes', () => 'A ctime cannot join writes');
+    this.#added.count++;
+    return this.#grow(CTIME_ENTRY_BYTES, (frame) => describeLastCtime(frame, ctime));
   }
 
   /** Removes the frame, if there is one. It is valid until the next `add`. */
@@ -84,6 +117,15 @@ export class JoinedWrites {
     // The calls take turns, or this thread would block on its own lock.
     this.#sending = this.#sending.then(() => this.#sendLocked(write));
     return this.#sending;
+  }
+
+  #grow(bytes: number, fill: (frame: Buffer, before: number) => void): FrameGrowth {
+    this.#lock();
+    const before = Atomics.add(this.#words, WORD.dataBytes, bytes);
+    fill(this.#frame.subarray(0, WRITE_DATA_AT + before + bytes), before);
+    const wasTimed = Atomics.exchange(this.#words, WORD.isTimed, 1) === 1;
+    this.#unlock();
+    return { beginsFrame: before === 0, needsTimer: !wasTimed };
   }
 
   async #sendLocked(write: FrameWriter): Promise<void> {

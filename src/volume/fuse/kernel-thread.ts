@@ -8,9 +8,15 @@ import { workerParent } from '../../base/system/threads.ts';
 import { WritingContainers } from '../../process/writing-containers.ts';
 import type { CallKind } from '../core/figures.ts';
 import { holdOf } from '../core/holds.ts';
-import type { Answers, Message, Question } from '../core/protocol.ts';
+import {
+  type Answers,
+  type Ctime,
+  ctimesIn,
+  type Message,
+  type Question,
+} from '../core/protocol.ts';
 import { Volume } from '../core/volume.ts';
-import { AwaitedCounts } from './awaited-counts.ts';
+import { AwaitedCountFile, AwaitedCounts } from './awaited-counts.ts';
 import { type Answered, FuseCalls, isWriteCall } from './calls.ts';
 import { BlockingChannel, type MountedVolume, type MountStart, type MountTask } from './channel.ts';
 import { readRequest, writeReply } from './device.ts';
@@ -56,6 +62,7 @@ const channel = new BlockingChannel(requests, new JoinedWrites(joined), beginTim
 const awaitedCounts = plan.holdsAnswers
   ? new AwaitedCounts(volume, plan.isGated ? plan.volumes : [])
   : null;
+const ctimeCount = new AwaitedCountFile(volume, 'ctimes');
 const scratch = new ScratchFiles(volume.scratch, plan.scratchBytes);
 const excluded = volume.excluded.length === 0 ? null : new ExcludedDirectory(volume, scratch);
 const start = channel.receive() as MountStart;
@@ -80,6 +87,9 @@ const buffer = Buffer.alloc(BUFFER_BYTES);
 
 /** Whether a change was sent after the last reply that was held for a majority. */
 let hasNewChanges = false;
+
+/** The same for ctimes, which are no such changes. */
+let hasNewCtimes = false;
 
 /** The path that the node was told last. */
 let toldPath = '';
@@ -123,9 +133,18 @@ function drive(request: FuseRequest): Answered | null {
   const mayJoin = !plan.isGated && isWriteCall(request);
   lastMessage = null;
   let step = steps.next();
-  if (step.done !== true) tellPath(request);
+  let isPathTold = false;
   while (step.done !== true) {
     const { value } = step;
+    const ctimes = value.kind === 'changes' ? ctimesIn(value) : null;
+    if (value.kind === 'changes' && ctimes !== null) {
+      lastMessage = value;
+      sendCtimes(ctimes);
+      step = steps.next();
+      continue;
+    }
+    if (!isPathTold) tellPath(request);
+    isPathTold = true;
     if (channel.bytes - collectedAt > GARBAGE_BYTES_MAX) {
       collectedAt = channel.bytes;
       collectGarbage('minor');
@@ -147,6 +166,13 @@ function drive(request: FuseRequest): Answered | null {
   return step.value;
 }
 
+function sendCtimes(ctimes: readonly Ctime[]): void {
+  const { messages } = channel;
+  for (const ctime of ctimes) channel.joinCtime(ctime);
+  if (channel.messages > messages) ctimeCount.write(channel.messages);
+  hasNewCtimes = true;
+}
+
 function answer(question: Question): unknown {
   const bytes = direct.answer(question);
   if (bytes === null) return askNode(question);
@@ -162,16 +188,22 @@ function askNode(question: Question): unknown {
 /** Returns whether the node holds the reply. */
 function deliver(request: FuseRequest, { reply, mustWait }: Answered, call: CallKind): boolean {
   const waits = mustWait && !plan.isGated;
-  awaitedCounts?.publish(channel.messages, waits);
+  const isCtime = ctimesIn(lastMessage) !== null;
+  awaitedCounts?.publish(channel.messages, waits || isCtime);
   const until = holdOf(waits, lastMessage);
-  const isDurable = !hasNewChanges && Atomics.load(held, 0) === 0;
+  const isDurable = !hasNewChanges && (isCtime || !hasNewCtimes) && Atomics.load(held, 0) === 0;
   const hasFlusher = flushDirectory.isEntered;
-  const flush = flushNeedOf(request, { until, mappings, hasFlusher, closeLocks });
+  // A flush of the mappings for each file would make `chown -R` slow.
+  const flush =
+    isCtime && isDurable
+      ? 'none'
+      : flushNeedOf(request, { until, mappings, hasFlusher, closeLocks });
   if (flush === 'none' && (until === null || isDurable)) {
     writeReply(device, reply);
     return false;
   }
   if (waits) hasNewChanges = false;
+  if (waits && !isCtime) hasNewCtimes = false;
   Atomics.add(held, 0, 1);
   tellPath(request);
   channel.send({ kind: 'hold', until, flush, call, reply });

@@ -129,6 +129,15 @@ export class Mount {
     return waits.length === 0 ? null : Promise.all(waits);
   }
 
+  /** Resolves when the stores have taken the ctimes of all calls that have returned. */
+  async receiveCtimes(): Promise<void> {
+    for (const volume of this.#plan.volumes) {
+      const counter = new AwaitedCountFile(volume, 'ctimes');
+      counter.close();
+      await storeNamed(this.#stores, volume.name).durableCount.whenTaken(counter.read());
+    }
+  }
+
   /** Answers no further call. The mounts stay, and their calls wait until `release`. */
   abort(): void {
     for (const store of this.#stores) store.close();

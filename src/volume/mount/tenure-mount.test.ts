@@ -82,6 +82,7 @@ class Machine implements MountSystem {
       site: plainSite(PLAN.mark, null),
       access: { kind: 'machine', paths: [] },
       serve: () => Promise.try(this.onServe),
+      receiveCtimes: () => Promise.resolve(),
       durable: () => this.#step('durable'),
       abort: () => void this.#step('stop answering'),
       release: () => void this.#step('fail calls'),

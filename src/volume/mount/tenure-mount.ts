@@ -207,6 +207,7 @@ export class TenureMount {
       const text = 'The last changes may be lost. No answer that followed them has passed the gate';
       this.#scope.logger.warn?.(text, { reason: messageOf(error) });
     });
+    await Promise.allSettled([this.#mount.receiveCtimes()]);
     await Promise.allSettled(this.#options.stores.map((store) => store.settled()));
     if (!this.ended.aborted) this.#options.localFiles.onDrained(this.#options);
   }

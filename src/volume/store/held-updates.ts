@@ -20,6 +20,7 @@ import {
   type UpdateMessage,
 } from '../core/protocol.ts';
 import { xattrBytesOf } from '../core/xattrs.ts';
+import { CTIME_BYTES } from '../tables/metadata-batch.ts';
 import { BLOCK_BYTES } from '../tables/metadata-schema.ts';
 import type { NumberedPage } from '../tables/page-parts.ts';
 
@@ -235,8 +236,9 @@ export class HeldUpdates {
   }
 }
 
-/** Returns the length of the content or the extended attributes in a change. */
+/** Returns the length of the content, the extended attributes or the ctimes in a change. */
 export function bytesOfChange(change: MetadataChange): number {
+  if (change.kind === 'ctimes') return change.ctimes.length * CTIME_BYTES;
   if (change.kind === 'xattrs') return xattrBytesOf(change.xattrs);
   return change.kind === 'write' ? change.data.length : 0;
 }

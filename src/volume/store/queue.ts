@@ -13,6 +13,7 @@ import type { HoldKind } from '../core/holds.ts';
 import { pageAt } from '../core/page-set.ts';
 import {
   type CommitStamp,
+  ctimesIn,
   type DatabaseToken,
   type Message,
   type MetadataChange,
@@ -85,6 +86,8 @@ export class VolumeQueue {
   #isBlocking = false;
   /** The batch of the last message, if that has completed a commit outside any hold. */
   #lastCommit: CommitBatch | null = null;
+  /** If the last messages have only ctimes, the number of those before them. */
+  #beforeCtimes: number | null = null;
 
   constructor(options: VolumeQueueOptions) {
     const { scope } = options;
@@ -127,6 +130,8 @@ export class VolumeQueue {
   /** Takes the next message, whose bytes it keeps. Call `room` before another one. */
   take(message: Exclude<Message, { kind: 'notice' }>): void {
     this.#lastCommit = null;
+    if (ctimesIn(message) === null) this.#beforeCtimes = null;
+    else this.#beforeCtimes ??= this.durableCount.taken;
     if (message.kind === 'update') this.#onUpdate(message);
     else if (message.kind === 'commit') this.#onPages(message);
     else this.#add(message);
@@ -147,6 +152,7 @@ export class VolumeQueue {
   holdReply(until: HoldKind): Promise<void> {
     // A pause of the writer would end its held update halfway. A hold has limits of its own.
     if (until === 'pace') return this.#hold === null ? this.#pace.hold() : Promise.resolve();
+    if (until === 'earlier') return this.#durableButCtimes();
     if (until === 'commit') this.#lastCommit?.onCallWaiting();
     this.#pace.onWait(until);
     return this.durable();
@@ -176,6 +182,11 @@ export class VolumeQueue {
   /** See `Shipper.pause`. */
   pause(ms: number): Promise<void> {
     return this.#shipper.pause(ms);
+  }
+
+  async #durableButCtimes(): Promise<void> {
+    if (this.#beforeCtimes === null) await this.durable();
+    else await this.durableCount.reach(this.#beforeCtimes);
   }
 
   #onUpdate(message: UpdateMessage): void {

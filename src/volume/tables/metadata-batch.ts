@@ -29,6 +29,9 @@ const BYTES_MAX = 4 * PIECE_BYTES;
 /** One transaction deletes at most about this many blocks. */
 export const DELETED_BLOCKS_MAX = 1024;
 
+/** What a ctime counts in the limits of a batch and of the queue: about its memory. */
+export const CTIME_BYTES = 128;
+
 type FileWrite = Omit<Extract<MetadataChange, { kind: 'write' }>, 'kind'>;
 
 /** Joins the changes of several file calls into one transaction of the metadata database. */
@@ -43,6 +46,8 @@ export class MetadataBatch {
   /** The last write to each file whose bytes it changes, or null after a cut. */
   readonly #writes = new Map<InodeNumber, WriteRun | null>();
   readonly #inodes = new Map<InodeNumber, StoredInode>();
+  /** The ctimes that are newer than the rows of `#inodes`. */
+  readonly #ctimes = new Map<InodeNumber, bigint>();
   /** The run of the last write, and how many steps there were after that write. */
   #lastWrite: { readonly run: WriteRun; readonly steps: number } | null = null;
   #deletedBlocks = 0;
@@ -68,6 +73,11 @@ export class MetadataBatch {
     switch (change.kind) {
       case 'inode':
         this.#inodes.set(change.inode.ino, change.inode);
+        this.#ctimes.delete(change.inode.ino);
+        return;
+      case 'ctimes':
+        for (const { ino, ctimeNs } of change.ctimes) this.#ctimes.set(ino, ctimeNs);
+        this.bytes += change.ctimes.length * CTIME_BYTES;
         return;
       case 'xattrs':
         if (!this.#hasXattrs) steps.push(...ADD_XATTRS);
@@ -135,7 +145,12 @@ export class MetadataBatch {
       if (step.kind === 'cut') return blocks.cut(step);
       return inBlobs.has(step) ? blocks.cover(step) : blocks.write(step);
     });
-    return [...steps, ...blocks.finish(), ...this.#inodes.values().map(storeInode)];
+    return [
+      ...steps,
+      ...blocks.finish(),
+      ...this.#inodes.values().map(storeInode),
+      ...storeCtimes(this.#ctimes),
+    ];
   }
 
   #write({ ino, position, data }: FileWrite): WriteRun {
@@ -162,6 +177,13 @@ export class MetadataBatch {
     this.hasCuts ||= this.#deletedBlocks > DELETED_BLOCKS_MAX;
     this.#steps.push({ ...change, isDeferred: this.hasCuts });
   }
+}
+
+function storeCtimes(ctimes: ReadonlyMap<InodeNumber, bigint>): Change[] {
+  if (ctimes.size === 0) return [];
+  const pairs = Array.from(ctimes, ([ino, ctimeNs]) => `"${ino}":${ctimeNs}`);
+  const sql = 'UPDATE inode SET ctime = value FROM json_each(?) WHERE ino = CAST(key AS INTEGER)';
+  return [[sql, `{${pairs.join()}}`]];
 }
 
 function keyOf({ parent, name }: { parent: InodeNumber; name: string }): [bigint, Uint8Array] {
