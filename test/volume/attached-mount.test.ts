@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 
 import { isMounted } from '../../src/volume/mount/mounts.ts';
 import { until } from '../cluster/nodes.ts';
-import { MAIN, type Program } from '../cluster/program.ts';
+import { MAIN, type Program, runProgram } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { createVolumes, volumeCommand } from './attached-machines.ts';
 import {
@@ -110,6 +110,8 @@ test('serve logs the calls on an attached volume, and its status warns of host n
   await logs(node, /contains this machine's host name/);
   const status = volumeCommand(machines, 0, ['status', '--url', machines.url(0)]);
   await endsWith(status, 0, /größe@\S+ has the host name.* container with a fixed/);
+  const doctor = await runProgram(['doctor', 'cluster', '--url', machines.url(0)]);
+  assert.match(doctor.stdout, /A file of the volume shop has the host name/);
 });
 
 test('a node of run mounts beside its application, and refuses unfit folders', async () => {

@@ -33,6 +33,7 @@ const CHECKED = [
 
 const OF_VOLUMES = [
   'volume_holder_lost',
+  'volume_tied_to_host',
   'volume_mounted',
   'volume_limit',
   'volume_room_bytes',

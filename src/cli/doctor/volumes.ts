@@ -27,6 +27,7 @@ export function judgeVolumes(metrics: string): readonly Finding[] {
   const repaired = samplesOf(metrics, 'volume_blob_repairs_total').filter(({ value }) => value > 0);
   return [
     ...judgeLimits(metrics),
+    ...judgeHostNames(metrics),
     ...full.map(({ labels: { volume } }) =>
       ofKind(
         'volume-full',
@@ -88,6 +89,18 @@ export function judgeHolders(seen: readonly Pick<Observation, 'metrics'>[]): Fin
       true,
       'error',
       'Start its application on any node. See quorlite help runbook/QuorliteVolumeHolderLost.md.',
+    ]),
+  );
+}
+
+/** Under `run`, the application's own warnings have this. */
+function judgeHostNames(metrics: string): readonly Finding[] {
+  const tied = samplesOf(metrics, 'volume_tied_to_host').filter(({ value }) => value === 1);
+  return tied.map(({ labels: { volume } }) =>
+    judge('volume', `A file of the volume ${volume} has the host name, which a failover changes`, [
+      true,
+      'warning',
+      `Use a container with a fixed host name. For the file, run quorlite volume status ${volume}.`,
     ]),
   );
 }

@@ -246,6 +246,10 @@ export const METRICS = {
     'gauge',
     '1 if the holder of an attached volume was lost, and no node has taken the volume since.',
   ],
+  quorlite_volume_tied_to_host: [
+    'gauge',
+    '1 if a name or a lock in an attached volume has a host name that a failover changes.',
+  ],
   quorlite_volume_used: [
     'gauge',
     'What a volume holds, by resource: bytes, files, databases, xattr_bytes, and size if limited.',

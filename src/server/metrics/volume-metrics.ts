@@ -26,6 +26,9 @@ export function writeVolumeMetrics(
   each('quorlite_volume_mounted', ({ activity }) => Number(activity !== null));
   each('quorlite_volume_holder_lost', ({ state }) => Number(state === 'lost'));
   each('quorlite_volume_commands', commandsByState);
+  each('quorlite_volume_tied_to_host', ({ kind, activity }) =>
+    Number(kind === 'attached' && typeof activity?.pathWithHostName === 'string'),
+  );
   each('quorlite_volume_used', usedBy);
   each('quorlite_volume_limit', ({ limits, maxBytes }) => byResource(limits, maxBytes));
   each('quorlite_volume_room_bytes', ({ room }) => room?.bytes ?? []);

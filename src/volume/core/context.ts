@@ -1,5 +1,5 @@
 import type { Allowance } from './allowance.ts';
-import type { HostNameCheck } from './host-names.ts';
+import type { HostNameWatch } from './host-name-watch.ts';
 import type { OpenFiles } from './open-files.ts';
 import type { Outbox } from './outbox.ts';
 import type { VolumePorts } from './ports.ts';
@@ -10,7 +10,7 @@ export interface VolumeContext extends VolumePorts {
   readonly outbox: Outbox;
   readonly allowance: Allowance;
   readonly files: OpenFiles;
-  readonly hostNames: HostNameCheck;
+  readonly hostNames: HostNameWatch;
   readonly limits: VolumeLimits;
   /** What the store holds. */
   readonly usage: { -readonly [K in keyof Usage]: number };

@@ -13,12 +13,13 @@ test("HostNameCheck reports the machine's name as whole words, unless --hostname
     ['web-1', 'web-1', 'rabbit@web-1', null, false],
     ['web', 'web-shop', 'rabbit@web-shop', null, false],
     ['localhost', null, 'rabbit@localhost', null, false],
+    ['mail', null, '1767212000.M20P7.mail,S=310:2,', null, false],
+    ['web-1', null, 'rabbit@0123456789ab', null, true],
+    ['web-1', null, 'app.ba9876543210.js', null, false],
   ] as const)
-    assert.equal(new HostNameCheck({ machine, given }).shouldReport(name, target), expected, name);
-});
-
-test('HostNameCheck reports ten names at most', () => {
-  const check = new HostNameCheck({ machine: 'mail', given: null });
-  const names = Array.from({ length: 20 }, (_, at) => `${at}.mail`);
-  assert.equal(names.filter((name) => check.shouldReport(name, null)).length, 10);
+    assert.equal(
+      new HostNameCheck({ machine, given }, () => '0123456789ab').isInName(name, target),
+      expected,
+      name,
+    );
 });

@@ -6,30 +6,42 @@ export interface HostNames {
   readonly given: string | null;
 }
 
-/** A mail folder has the host name in every file's name. A few examples are enough. */
-const REPORTS_MAX = 10;
+/** A few examples in one tenure are enough. */
+export const HOST_NAME_REPORTS_MAX = 10;
 
-/** Tells which names to report, during one tenure or one move. */
+/** A message of a Maildir has the host name only to be unique: `TIME.UNIQUE.HOST`. */
+const MAIL_MESSAGE = /^\d{9,10}\.[^.]+\./;
+
+/** The host name that an engine gives a container. The end of a UUID is none. */
+const GENERATED_NAME = /(?<![a-z\d]|-[a-f\d]{4}-)[a-f\d]{12}(?![a-z\d])/;
+
+/** Finds the host names that a failover changes. */
 export class HostNameCheck {
   readonly #machine: string | null;
   readonly #given: string | null;
-  #reports = 0;
+  readonly #generatedName: () => string | null;
 
-  /** With null, no name is reported. */
-  constructor(names: HostNames | null) {
+  /** `generatedName` returns the host name that the caller's container has by default, if any. */
+  constructor(names: HostNames | null, generatedName: () => string | null) {
+    this.#generatedName = generatedName;
     const machine = names === null ? null : wordsOfHost(names.machine);
     this.#machine = machine === wordsOfHost('localhost') ? null : machine;
     this.#given = names === null || names.given === null ? null : wordsOfHost(names.given);
   }
 
-  /** Whether a name, or the target of its symbolic link, has the machine's name as whole words. */
-  shouldReport(name: string, target: string | null): boolean {
-    if (this.#machine === null || this.#reports === REPORTS_MAX) return false;
-    let words = wordsOf(target === null ? name : `${name} ${target}`);
+  /** Whether a name, or the target of its symbolic link, depends on the host name. */
+  isInName(name: string, target: string | null): boolean {
+    return !MAIL_MESSAGE.test(name) && this.isInText(target === null ? name : `${name} ${target}`);
+  }
+
+  /** Whether a text has the host name as whole words. */
+  isInText(text: string): boolean {
+    const generated = GENERATED_NAME.test(text) ? this.#generatedName() : null;
+    let words = wordsOf(text);
+    if (generated !== null && words.includes(wordsOf(generated))) return true;
+    if (this.#machine === null) return false;
     if (this.#given?.includes(this.#machine) === true) words = words.replaceAll(this.#given, ' ');
-    if (!words.includes(this.#machine)) return false;
-    this.#reports++;
-    return true;
+    return words.includes(this.#machine);
   }
 }
 

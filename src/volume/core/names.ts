@@ -30,7 +30,7 @@ export class Names {
     const make = (home: Home | null): Steps<Inode> => this.#tree.create(slot, given, home ?? usual);
     const inode = yield* type === MODE.file ? this.#sqlite.create(slot, make) : make(null);
     if (inode.home === 'store') yield* this.#sqlite.onArrived(slot);
-    yield* this.#checkHostName(inode);
+    yield* this.#context.hostNames.onNamed(inode);
     return inode;
   }
 
@@ -43,7 +43,7 @@ export class Names {
     yield* this.#tree.publish(to.parent);
     this.#tree.link(to, inode);
     yield* this.#sqlite.onArrived(to);
-    yield* this.#checkHostName(inode);
+    yield* this.#context.hostNames.onNamed(inode);
   }
 
   /** Removes a file's name, or an empty directory. */
@@ -53,6 +53,7 @@ export class Names {
     yield* this.#checkEmpty(inode);
     yield* this.#context.allowance.takeDeletion(inode);
     if (inode.home === 'excluded' || inode.isDirectory) excluded?.remove(pathOf(slot));
+    yield* this.#context.hostNames.onUnnamed(inode);
     yield* this.#sqlite.unlink(slot, inode);
     // A temporary file is deleted before it is written. No other machine needs its content.
     const isTemporary = inode.links === 0 && inode.opens > 0 && inode.size === 0;
@@ -76,6 +77,7 @@ export class Names {
       inode.home === 'store' ? inode.isDirectory : replaced?.home === 'store';
     if (replaced !== null) {
       yield* this.#sqlite.beforeRemoval(replaced);
+      yield* this.#context.hostNames.onUnnamed(replaced);
       this.#tree.unlink(to, replaced);
       this.#tree.collect(replaced);
     }
@@ -83,10 +85,11 @@ export class Names {
     // The store's half will be durable. Without the local half, synced files would be out of reach.
     if (changesBothHomes)
       for (const { parent } of [to, from]) this.#context.excluded?.syncDirectory(parent.path);
+    yield* this.#context.hostNames.onUnnamed(inode);
     this.#tree.unlink(from, inode);
     this.#arrive(to, inode);
     yield* this.#sqlite.onArrived(to);
-    yield* this.#checkHostName(inode);
+    yield* this.#context.hostNames.onNamed(inode);
     if (replacesDatabase) yield* this.#sqlite.onReplaced(to);
   }
 
@@ -151,12 +154,6 @@ export class Names {
   *#checkFree(slot: Slot): Steps {
     if (slot.parent.links === 0) throw new FileError('ENOENT');
     if ((yield* this.#tree.find(slot)) !== null) throw new FileError('EEXIST');
-  }
-
-  *#checkHostName(inode: Inode): Steps {
-    const { hostNames, outbox } = this.#context;
-    if (inode.home === 'store' && hostNames.shouldReport(inode.ownSlot.name, inode.target))
-      yield* outbox.notice(inode, 'host name');
   }
 
   *#checkEmpty(inode: Inode): Steps {

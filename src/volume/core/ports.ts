@@ -49,4 +49,6 @@ export interface VolumePorts {
   readonly excluded: ExcludedFiles | null;
   /** The time since 1970. */
   readonly nowNs: () => bigint;
+  /** The default host name of a thread's container. Only a real mount has containers. */
+  readonly generatedHostName?: (thread: number) => string | null;
 }

@@ -140,7 +140,13 @@ export type Message =
       readonly isLast: boolean;
     }
   | UpdateMessage
-  | ({ readonly kind: 'notice' } & Notice);
+  | ({ readonly kind: 'notice' } & (Notice | NameEvent));
+
+/** A name with the host name has come or gone. It deserves a notice only if it lasts. */
+export interface NameEvent {
+  readonly path: string;
+  readonly subject: 'host name made' | 'host name gone';
+}
 
 /** Something about a file that its operator should know. */
 export interface Notice {

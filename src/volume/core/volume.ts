@@ -16,6 +16,7 @@ import { Allowance } from './allowance.ts';
 import { Contents, hasBlocks } from './contents.ts';
 import type { VolumeContext } from './context.ts';
 import { Conversions } from './conversions.ts';
+import { HostNameWatch } from './host-name-watch.ts';
 import { HostNameCheck } from './host-names.ts';
 import { type Errno, FileError, type Inode, MODE, type Slot } from './inode.ts';
 import { DirectoryListing, type ListedEntry } from './listing.ts';
@@ -82,17 +83,19 @@ export class Volume {
   readonly #listings = new WeakMap<Inode, DirectoryListing>();
   /** What the current call is. */
   #call: WaitingCall = OTHER_CALL;
+  #thread: ThreadId = 0;
 
   constructor(start: VolumeStart, ports: VolumePorts) {
     const outbox = new Outbox();
     const files = new OpenFiles(outbox, ports.nowNs);
+    const generatedName = (): string | null => ports.generatedHostName?.(this.#thread) ?? null;
     let tokens = 0;
     this.#context = {
       ...ports,
       outbox,
       allowance: new Allowance(start.limits.bytes, ports.nowNs, files),
       files,
-      hostNames: new HostNameCheck(start.hostNames),
+      hostNames: new HostNameWatch(new HostNameCheck(start.hostNames, generatedName)),
       limits: start.limits,
       usage: { ...start.usage },
       newToken: () => `${start.tokenPrefix}${tokens++}`,
@@ -120,6 +123,7 @@ export class Volume {
   *run<T>(call: Steps<T>, thread: ThreadId): Steps<CallOutcome<T>> {
     const { outbox, files } = this.#context;
     outbox.beginCall();
+    this.#thread = thread;
     this.#call = OTHER_CALL;
     let outcome: CallOutcome<T>;
     try {
@@ -290,7 +294,7 @@ export class Volume {
   }
 
   *write(handle: FileHandle, write: PlacedBytes): Steps {
-    const { files, outbox } = this.#context;
+    const { files, outbox, hostNames } = this.#context;
     const file = files.get(handle);
     const { inode } = file;
     const { position, data, isMapped } = write;
@@ -304,6 +308,7 @@ export class Volume {
     this.#ahead.forget(inode);
     files.onChange(inode);
     yield* this.#writes.write(file, write);
+    if (hostNames.isShort(inode)) yield* hostNames.onWritten(inode, position, data);
     if (outbox.hasCommit) yield* files.end(file, 'ended');
   }
 

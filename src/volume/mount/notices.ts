@@ -22,10 +22,10 @@ const DAMAGED = {
 
 const WARNINGS = {
   'host name':
-    "A name or a link's target in a volume contains this machine's host name, so the application " +
-    'may not find or accept it on another machine. Give all nodes the same --hostname. On an ' +
-    'attached volume, run the application in a container with a fixed name. If the file is a ' +
-    'lock, you can instead delete it at the start of the command',
+    "A name, a link or a lock in a volume contains this machine's host name, or a container's " +
+    'generated one, so the application may not find or accept it after a failover. Give all ' +
+    'nodes the same --hostname. On an attached volume, run the application in a container with ' +
+    'a fixed host name. You can instead delete a lock at the start of the command',
   'kept as bytes':
     'A SQLite file is replicated as bytes, which is slower, and SQL from outside cannot read it. ' +
     'A database needs plain pages of 4096 bytes, UTF-8, and free space of three times its size',

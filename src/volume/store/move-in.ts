@@ -76,7 +76,7 @@ export class MoveIn {
     this.#store = store;
     this.#source = source;
     this.#limits = store.limits;
-    this.#hostNames = new HostNameCheck(source.folder.hostNames);
+    this.#hostNames = new HostNameCheck(source.folder.hostNames, () => null);
     this.#lost = new LostXattrs(source.folder.path, logger);
     this.#logger = logger;
     this.#pace = new Pace(clock, null);
@@ -125,7 +125,7 @@ export class MoveIn {
 
   async #add(entry: SourceEntry): Promise<void> {
     const { path, attributes, xattrs, identity } = entry;
-    if (this.#hostNames.shouldReport(posix.basename(path), attributes.target))
+    if (this.#hostNames.isInName(posix.basename(path), attributes.target))
       await this.#store.handle({ kind: 'notice', path, subject: 'host name' });
     this.#warnOfLink(entry);
     const known = this.#linked.get(identity);

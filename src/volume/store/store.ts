@@ -41,6 +41,7 @@ import type { BlobCollector } from './blobs/collector.ts';
 import { blobsOfTenure } from './blobs/tenure-blobs.ts';
 import { BlobUpkeep } from './blobs/upkeep.ts';
 import { HolderRecord } from './last-holder.ts';
+import { LastingNames } from './lasting-names.ts';
 import { findOrphans, setOrphansAside } from './orphans.ts';
 import { type Shipment, VolumeQueue } from './queue.ts';
 import { SpaceAccount } from './space/account.ts';
@@ -81,7 +82,7 @@ export class VolumeStore {
   readonly #positions: Positions;
   readonly #queue: VolumeQueue;
   readonly #hostNames: StoreOptions['hostNames'];
-  readonly #onNotice: StoreOptions['onNotice'];
+  readonly #notices: LastingNames;
   /** What takes the pages of `fill` messages. */
   #filling: Filling | Reload = new Filling();
   /** Deletes and renames what earlier tenures have left. */
@@ -99,7 +100,10 @@ export class VolumeStore {
     this.ended = this.#scope.signal;
     this.#parts = { ...parts, tenure, signal: this.ended };
     this.#hostNames = hostNames;
-    this.#onNotice = onNotice;
+    this.#notices = new LastingNames(this.#scope, (notice) => {
+      this.activity.onNotice(notice);
+      onNotice(notice);
+    });
     this.metadata = new VolumeGroup(
       this.#parts,
       parts.operations.get(metadataDatabaseOf(name)).record.id,
@@ -207,10 +211,8 @@ export class VolumeStore {
     this.ended.throwIfAborted();
     if (request.kind === 'question') return await this.#queue.answer(request.question);
     if (request.kind === 'changes') this.account.onChanges(request.changes);
-    if (request.kind === 'notice') {
-      this.activity.onNotice(request);
-      this.#onNotice(request);
-    } else this.#queue.take(request);
+    if (request.kind === 'notice') this.#notices.take(request);
+    else this.#queue.take(request);
     if (this.#hasCore) this.durableCount.onTaken(this.#queue.newest);
     return await this.#queue.room();
   }
