@@ -80,6 +80,9 @@ export class FuseCalls {
 
   /** Returns null if the request has no reply. */
   *answer(request: FuseRequest): Steps<Answered | null> {
+    // The kernel asks for a file's capabilities at each `chown`. An exception would cost more.
+    if (request.opcode === OPCODE.getxattr && this.#volume.xattrs(request.ino).size === 0)
+      return { reply: this.#reply.finish(request, 'ENODATA'), mustWait: false };
     const outcome = yield* this.#volume.run(this.#call(request), request.thread);
     if (UNANSWERED.has(request.opcode)) return null;
     if (outcome.kind === 'refused')
