@@ -41,7 +41,7 @@ isolatedTest({
     await machine.until('quorlite volume status shop | grep "generated.lock has the host name"');
     await machine.sh('systemctl stop quorlite');
     await machine.until('test $(docker ps -qf status=exited | wc -l) = 3');
-    assert.match(await machine.sh("docker inspect -f '{{.State.Error}}' fixed"), /Driver.Mount/);
+    assert.match(await machine.sh("docker inspect -f '{{.State.Error}}' fixed"), /VolumeDriver/);
     await machine.sh('systemctl start quorlite');
     await machine.until('test $(docker exec fixed grep -cv stopped /data/starts) = 4');
     await machine.until(`test "$(${RUNNING})" = 'fixed generated'`);
