@@ -53,6 +53,10 @@ for (const way of ['root', 'a user namespace', 'fusermount3'])
 test('waiting calls cover earlier stores, and a failed flush lets no answer pass', async () => {
   await using machines = await Machines.make(1);
   await addUser(machines);
+  await sh(
+    machines.path(0),
+    'mkdir quorlite-data; mount -t tmpfs -o size=400m,mode=700 none quorlite-data',
+  );
   await using node = await startNode(machines, '');
   const prepare = `db = sqlite3.connect('db', isolation_level=None)
 db.executescript('PRAGMA journal_mode = WAL; PRAGMA synchronous = OFF; CREATE TABLE t (v)')
@@ -77,6 +81,15 @@ for file in many: last = mmap.mmap(file, 0); last[0] = 1; os.fsync(folder); resu
   const flusher = await sh('/', `pgrep -P ${node.pid} -f quorlite-flusher`);
   assert.equal(await ask(`one[0] += 1; os.kill(${flusher}, 9)`).catch(() => ''), '');
   await node.logs(/Cannot save the stores into memory-mapped files: the flusher has ended/);
+
+  await node.logs(/flusher has ended.*Started the application/s);
+  assert.equal(await ask(`one = mmap.mmap(create('one'), 0)`), 'done');
+  await sh(
+    machines.path(0),
+    'mount -o remount,size=$(($(du -sm quorlite-data | cut -f1) + 40))m quorlite-data',
+  );
+  await until('a refusal', async () => (await ask('one[0] ^= 1').catch(() => '')) === '' || null);
+  await node.logs(/memory-mapped files: writing one has failed with ENOSPC/);
 });
 
 test('a timer and copies at another node flush the stores of an attached volume', async () => {

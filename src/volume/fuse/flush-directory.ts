@@ -55,6 +55,10 @@ export class FlushDirectory {
     return this.#flusher !== null;
   }
 
+  isOfFlusher(request: FuseRequest): boolean {
+    return request.thread === this.#flusher;
+  }
+
   /** Returns the reply, or null if the request is for the volume. */
   answer(request: FuseRequest): Uint8Array | null {
     if (!this.#isOwn(request)) return null;
@@ -72,9 +76,7 @@ export class FlushDirectory {
     if (isFlushInode(ino)) return opcode !== OPCODE.forget;
     if (ino === ROOT) return opcode === OPCODE.lookup && request.text(0) === this.#parts.name;
     if (opcode === OPCODE.flush || opcode === OPCODE.release) return request.u64(0) === HANDLE;
-    return (
-      request.thread === this.#flusher && (opcode === OPCODE.open || opcode === OPCODE.getattr)
-    );
+    return this.isOfFlusher(request) && (opcode === OPCODE.open || opcode === OPCODE.getattr);
   }
 
   #call(request: FuseRequest): unknown {
@@ -82,7 +84,7 @@ export class FlushDirectory {
     if (request.opcode === OPCODE.release) return null;
     this.#flusher ??= request.thread;
     // Others can find the directory through /proc.
-    if (request.thread !== this.#flusher) throw new FileError('ENOENT');
+    if (!this.isOfFlusher(request)) throw new FileError('ENOENT');
     switch (request.opcode) {
       case OPCODE.lookup:
         return this.#lookUp(request);

@@ -19,7 +19,7 @@ export type FlushNeed = 'none' | 'start' | 'flush' | 'bypass';
 /** What is known about a call at its end. */
 export interface FlushFacts {
   readonly until: HoldKind | null;
-  readonly mappings: Mappings;
+  readonly mappings: Pick<Mappings, 'hasMapped' | 'isMappable' | 'hasOtherThan'>;
   readonly hasFlusher: boolean;
   /** See `closeLocksOn`. */
   readonly closeLocks: boolean;

@@ -116,8 +116,10 @@ function serve(request: FuseRequest): void {
   const isCommit = answered?.mustWait === true && lastMessage?.kind === 'commit';
   const call = isCommit ? 'commit' : callKindOf(request.opcode);
   const isHeld = answered !== null && deliver(request, answered, call);
-  figures.onCall(call, core.usage);
-  if (plan.logsCalls && answered !== null) {
+  // The kernel reads the ACL of each file that the flusher opens.
+  const isCounted = !flushDirectory.isOfFlusher(request);
+  if (isCounted) figures.onCall(call, core.usage);
+  if (isCounted && plan.logsCalls && answered !== null) {
     const ms = performance.now() - beganAt;
     const error = errorInReply(answered.reply);
     tellPath(request);
