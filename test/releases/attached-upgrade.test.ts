@@ -50,9 +50,12 @@ test(`an attached volume changes its holder while ${PREVIOUS.version} is upgrade
     await site.ready(holder);
     await sh(folder, WRITES);
   }
+  const addCache = (): Promise<void> => nodes.volumeCommand(site, 'set shop --cache cache');
+  await assert.rejects(addCache, /Cannot give a volume a cache.*Finish the upgrade/);
   await stop(must(oldNodes.get(WITNESS), () => 'No witness'));
   nodes.startMember(site, WITNESS, ROOT);
   await site.ready(WITNESS);
+  await site.eventually(addCache);
   await sh(folder, WRITES);
 
   await assertEqualCopies(site);

@@ -211,7 +211,10 @@ test('init --restore makes founders with the old CA and users, and a new secret'
 
 test('a witness founds no cluster, and gets nothing of the application', async (t) => {
   const { dir, init, read, files, options } = setUp(t);
-  fs.writeFileSync(`${dir}.toml`, 'exclude = ["/srv/a/cache"]\nmemory = "1GiB"');
+  fs.writeFileSync(
+    `${dir}.toml`,
+    'exclude = ["/srv/a/cache"]\ncache = ["/srv/a/b"]\nmemory = "1GiB"',
+  );
   fs.writeFileSync(`${dir}.env`, 'KEY=value');
   const given = ['--options', `${dir}.toml`, '--app-env', `${dir}.env`];
   await init(
@@ -225,6 +228,7 @@ test('a witness founds no cluster, and gets nothing of the application', async (
     join: founders,
     bootstrapExpect: 2,
     runAs: 'app',
+    cache: ['/srv/a/b'],
   });
   assert.partialDeepStrictEqual(options('n3'), {
     role: 'witness',

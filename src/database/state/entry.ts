@@ -60,6 +60,7 @@ export const FORMAT_OF = {
   xattrs: 6,
   blobs: 6,
   attachedVolumes: 6,
+  caches: 7,
   volumeVersions: 7,
 } as const;
 

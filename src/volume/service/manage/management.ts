@@ -3,9 +3,11 @@ import type { GroupId } from '../../../base/pure/ids.ts';
 import { metadataDatabaseOf } from '../../../cluster/catalog/names.ts';
 import type { DatabaseRecord } from '../../../cluster/catalog/records.ts';
 import { configure } from '../../../cluster/catalog/transitions.ts';
+import { awaitFormat } from '../../../cluster/control/await-format.ts';
 import { STEP_MS } from '../../../cluster/control/parts.ts';
 import { Pace } from '../../../database/history/pace.ts';
 import { noData } from '../../../database/requests/no-data.ts';
+import { FORMAT_OF } from '../../../database/state/entry.ts';
 import { parseAskedMoment } from '../../past/asked-moment.ts';
 import type { VolumeRestores } from '../../past/restores.ts';
 import { type ContentSize, NO_CONTENT } from '../../tables/content-size.ts';
@@ -138,6 +140,7 @@ export class VolumeManagement {
     const needsAttached = Object.keys(attached).length > 0;
     return this.#attempt('change', volume, async () => {
       if (typeof attached.appVersion === 'string') await checkVersionFormat(this.#parts);
+      await this.#checkCaches(attached);
       for (;;) {
         const folder = await this.#folderOf(volume);
         if (needsAttached && folder.settings.attached === undefined)
@@ -194,6 +197,7 @@ export class VolumeManagement {
       ...storedPatternsOf(defaults, request.settings),
     };
     if (typeof settings.appVersion === 'string') await checkVersionFormat(this.#parts);
+    await this.#checkCaches(settings);
     const entries = ownedBy(
       request.settings.owner ?? null,
       source ?? [emptyRoot(clock.calendar())],
@@ -202,6 +206,13 @@ export class VolumeManagement {
     const outcome = await createVolume(this.#parts, wanted);
     this.#parts.logger.info?.('Created a volume', { volume });
     return outcome;
+  }
+
+  /** A node of release 0.6 would mount the volume without emptying its caches. */
+  async #checkCaches({ cache = [] }: Partial<VolumeSettings>): Promise<void> {
+    if (cache.length === 0) return;
+    const attempt = 'give a volume a cache';
+    await awaitFormat(this.#parts, { format: FORMAT_OF.caches, attempt, code: 'membership' });
   }
 
   async #folderOf(volume: string): Promise<DatabaseRecord> {
