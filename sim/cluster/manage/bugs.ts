@@ -9,7 +9,7 @@ const DROP = 'volume/service/manage/drop.ts';
 export const MANAGE_BUGS: Readonly<Record<string, Bug>> = {
   'manage: a volume can be mounted before it has its files': {
     story: 'manage/races',
-    edits: [[CREATION, ', unfinished: true', '']],
+    edits: [[CREATION, 'unfinished: true,', '']],
   },
   'manage: an overtaken creation succeeds': {
     story: 'manage/races',
