@@ -111,3 +111,15 @@ test('bypassesIn() ignores a sandbox, a monitor, and the container of another mo
   const foreign = [...CONTAINER.map((line) => line.replace('ours', 'theirs')), local];
   for (const view of [sandbox, monitor, foreign]) assert.deepEqual(find(MACHINE, view), []);
 });
+
+test('bypassesIn() ignores a container until a process has entered its root', () => {
+  const runtime = [
+    `10 9 8:1 / / rw - ${DISK}`,
+    '11 10 0:11 / /merged rw - overlay overlay rw',
+    `12 11 0:3 / /merged/data rw - ${SHOP}`,
+    `13 12 0:13 / /merged/data/tmp rw - ${TMPFS}`,
+    `14 11 ${REDIS} /merged/scratch rw - ${DISK}`,
+  ];
+  assert.equal(find(MACHINE, runtime).length, 2);
+  assert.deepEqual(find(MACHINE, [...runtime, '15 11 0:15 / /merged/proc rw - proc proc rw']), []);
+});

@@ -56,7 +56,10 @@ export function bypassesIn(views: Iterable<MountView>, search: BypassSearch): By
 }
 
 function* sightingsIn(mounts: readonly MountEntry[], search: BypassSearch): Generator<Sighting> {
-  const ours = mounts.filter((one) => isVolumeMount(one) && search.marks.includes(markOf(one)));
+  const unentered = unenteredRootsIn(mounts, search);
+  const ours = mounts
+    .filter((one) => isVolumeMount(one) && search.marks.includes(markOf(one)))
+    .filter(({ point }) => !unentered.some((root) => point.startsWith(`${root}/`)));
   if (ours.length === 0) return;
   const resolve = resolverOf(mounts);
   const isMachine = isMachines(mounts, search);
@@ -75,6 +78,21 @@ function* sightingsIn(mounts: readonly MountEntry[], search: BypassSearch): Gene
     for (const volume of given)
       yield { volume: volumeNameOf(volume), path: mount.point, hidden: null, mount };
   }
+}
+
+/**
+ * Returns the root directories of containers that a runtime is still assembling. Their mounts count
+ * once a process has entered, and sees them at the paths that the user knows.
+ */
+function unenteredRootsIn(mounts: readonly MountEntry[], search: BypassSearch): string[] {
+  const isOutside = mounts.some((one) => one.point === '/' && isMachineRoot(one, search));
+  if (!isOutside || isMachines(mounts, search)) return [];
+  const nested = mounts.filter(({ type, point }) => type === 'proc' && /.\/proc$/.test(point));
+  return nested.map(({ point }) => posix.dirname(point));
+}
+
+function isMachineRoot({ device, root }: MountEntry, { machine }: BypassSearch): boolean {
+  return machine.some((one) => one.point === '/' && one.device === device && one.root === root);
 }
 
 /** Returns a function that lists the mounts on the way to a path. The last one has the path. */
@@ -107,11 +125,10 @@ function isMachines([first]: readonly MountEntry[], { machine }: BypassSearch): 
 function isGiven(
   volume: MountEntry,
   crossed: readonly MountEntry[],
-  { machine }: BypassSearch,
+  search: BypassSearch,
 ): boolean {
-  const top = machine.findLast(({ point }) => point === '/');
-  const roots = crossed.filter(({ device, root }) => device === top?.device && root === top.root);
-  const folders = machine.filter(({ source }) => source === volume.source);
+  const roots = crossed.filter((one) => isMachineRoot(one, search));
+  const folders = search.machine.filter(({ source }) => source === volume.source);
   return !roots.some((root) =>
     folders.some(({ point }) => posix.join(root.point, point) === volume.point),
   );
