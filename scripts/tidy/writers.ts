@@ -41,6 +41,7 @@ const EXEMPT: Readonly<Record<string, readonly string[]>> = {
     'volume/fuse/device',
     'volume/fuse/mount-process',
   ],
+  'they tell their callers what to sync': ['process/pinned-path'],
   'they promise nothing': ['cli/help/guide-files', 'cli/shell/history'],
 };
 

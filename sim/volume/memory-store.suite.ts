@@ -111,7 +111,7 @@ export class MemoryStore {
   #answer(question: Question): unknown {
     if (question.kind === 'room' || question.kind === 'space') return AMPLE[question.kind];
     if (question.kind === 'takes xattrs') return this.takesXattrs;
-    if (question.kind === 'extent') return null;
+    if (question.kind === 'extent' || question.kind === 'seek') return null;
     if (question.kind === 'list') {
       const prefix = `${question.ino}/`;
       const own = [...this.#entries].filter(([key]) => key.startsWith(prefix));

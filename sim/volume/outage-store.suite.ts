@@ -132,6 +132,7 @@ export class OutageStore {
     if (question.kind === 'room' || question.kind === 'space') return AMPLE[question.kind];
     if (question.kind === 'takes xattrs') return true;
     if (question.kind === 'extent') return null;
+    if (question.kind === 'seek') return await this.#table.seek(question);
     if (question.kind === 'list') return await this.#table.list(question);
     if (question.kind === 'bytes') return await this.#table.read(question);
     const content = this.#databases.get(question.token) as Content;

@@ -18,7 +18,7 @@ export const FOLDERS_MAX = 1000;
 const ENTRIES_MAX = 10_000;
 
 /** Linux follows this many symbolic links in one path. */
-const LINKS_MAX = 40;
+export const LINKS_MAX = 40;
 
 /** Folders that are large and hold no data of an application. */
 const SKIPPED = /^\/(?:proc|sys|dev|usr\/(?:lib|share))$|\/(?:node_modules|site-packages|\.git)$/;

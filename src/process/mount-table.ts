@@ -59,7 +59,8 @@ export function containerKeyOf(table: readonly MountEntry[]): string | null {
     : `${top.id} ${top.device} ${crc32(top.root)} ${crc32(top.options)}`;
 }
 
-function unescaped(field: string): string {
+/** Returns the text that a field of the table stands for. */
+export function unescaped(field: string): string {
   return field.replaceAll(/\\([0-7]{3})/g, (_, octal: string) =>
     String.fromCodePoint(Number.parseInt(octal, 8)),
   );

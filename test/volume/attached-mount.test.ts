@@ -92,7 +92,7 @@ test('the users of one machine share a mount, and each ends by itself', async ()
   await endsWith(mount(['shop', 'plain']), 0, /^Mounted the volume shop at/);
   await assert.rejects(
     sh(home, `exec 7>plain/open; ${QUORLITE} volume unmount plain; :`),
-    /plain\/open" open/,
+    /plain\/open open for writing/,
   );
   assert.equal(
     await sh(home, `cat plain/a; ${QUORLITE} volume unmount plain >&2; rmdir plain`),

@@ -7,6 +7,7 @@ import { isVersion, VERSION_FORM } from '../../base/pure/app-versions.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { isSystemError, nullIf } from '../../base/system/failures.ts';
 import { becoming } from '../../process/account.ts';
+import { pinPath } from '../../process/pinned-path.ts';
 import { relativeIn } from '../../volume/mount/folder-guard.ts';
 import { failureOf, isMounted } from '../../volume/mount/mounts.ts';
 import type { GivenVolume } from '../../volume/mount/volume-options.ts';
@@ -60,10 +61,11 @@ export async function checkPermitted(command: InstalledCommand): Promise<void> {
  */
 export async function readVersion(file: string): Promise<string> {
   try {
-    const stats = await fs.stat(file);
+    using pinned = pinPath(file);
+    const stats = await fs.stat(pinned.path);
     if (!stats.isFile() || stats.size > VERSION_FILE_BYTES_MAX)
       throw new Error('expected a file of at most 1 MiB');
-    const text = textIn(await fs.readFile(file)).trim();
+    const text = textIn(await fs.readFile(pinned.path)).trim();
     const version = text.startsWith('{') ? versionInJson(text) : text.split('\n', 1)[0]?.trim();
     if (typeof version === 'string' && isVersion(version)) return version;
     if (text.includes('\0')) throw new Error('it has zero bytes, as UTF-16 has. Save it in UTF-8');

@@ -62,11 +62,15 @@ export class Progress {
     this.#output.write(`\r\x1b[K${bar} ${percent} % ${what}`);
   }
 
-  /** Yields `pieces` unchanged, and shows the running byte count. */
-  async *count(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  /** Yields `pieces` unchanged, and shows the running count of the bytes that are not skipped. */
+  async *count(
+    pieces: AsyncIterable<Uint8Array>,
+    isSkipped: (piece: Uint8Array) => boolean = () => false,
+  ): AsyncGenerator<Uint8Array> {
     for await (const piece of pieces) {
       yield piece;
-      this.#bytes += piece.length;
+      if (!isSkipped(piece)) this.#bytes += piece.length;
+      else if (this.total !== null) this.total -= piece.length;
       this.update(this.#bytes, this.counted);
     }
   }

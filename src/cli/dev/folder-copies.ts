@@ -13,10 +13,12 @@ import { makeDurableDirectory, syncName, syncTree } from '../../base/disk/durabl
 import { must } from '../../base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { SYSTEM_ENVIRONMENT } from '../../base/system/system-programs.ts';
+import { makePinnedDirectory } from '../../process/pinned-path.ts';
 import { makeNamespaces, type MountSetup } from '../../volume/mount/mount-setup.ts';
 import { isMounted } from '../../volume/mount/mounts.ts';
 import { readNote } from '../../volume/mount/note.ts';
 import type { GivenVolume } from '../../volume/mount/volume-options.ts';
+import { ALL_HOLDS, findWriter } from '../../volume/mount/writers.ts';
 import type { NodeSpec } from '../processes.ts';
 
 /**
@@ -54,13 +56,18 @@ export async function copyFolder(
     if (isMounted(volume.path) || readNote(volume.path) !== null)
       throw new Error('its files are in a cluster. Use the result of quorlite volume export');
     // A mount needs a folder to cover.
-    fs.mkdirSync(volume.path, { recursive: true });
+    using folder = makePinnedDirectory(volume.path);
     for (const node of others) fs.mkdirSync(copyOf(node, volume), { recursive: true });
     if (fs.existsSync(copy)) return false;
     await removeTree(unfinished);
     makeDurableDirectory(path.dirname(copy));
-    const words = ['-a', volume.path, unfinished];
+    const search = { top: folder.real, files: [], holds: ALL_HOLDS, ignores: 'nothing' } as const;
+    const before = await findWriter(search);
+    const words = ['-a', `${folder.path}/.`, unfinished];
     await promisify(execFile)('cp', words, { env: SYSTEM_ENVIRONMENT, signal });
+    const writer = before.writer ?? (await findWriter(search)).writer;
+    // The original stays in use, so no write is lost.
+    if (writer !== null) console.error(`quorlite: the copy may be inconsistent: ${writer}`);
     await syncTree(unfinished);
     fs.renameSync(unfinished, copy);
     syncName(copy);

@@ -11,9 +11,12 @@ import { readKeepingLocks } from '../../base/system/read-keeping-locks.ts';
 import { placeholderText, readPlaceholder } from '../../cluster/databases/placeholder.ts';
 import type { UnixAccount } from '../../process/account.ts';
 import { FOLDERS_MAX, foldersUnder, isLink, withoutLinks } from '../../process/folders.ts';
+import { pinPath, resolveTrusted } from '../../process/pinned-path.ts';
 import { isAlwaysLocal, isLocal } from '../../sdk/driver/store/link.ts';
 import { isDatabase } from '../../sqlite/load/file-header.ts';
 import { readUserFile } from '../../sqlite/load/user-file.ts';
+import { attributesAt } from '../../volume/fuse/disk-files.ts';
+import { ALL_HOLDS, findWriter } from '../../volume/mount/writers.ts';
 
 /** What the user has said about files. */
 export interface FileChoices {
@@ -89,7 +92,7 @@ export class DiskFiles implements LocalFiles {
   }
 
   async entryAt(file: string): Promise<FileEntry> {
-    const real = this.locate(file);
+    const real = this.#owner === null ? this.locate(file) : resolveTrusted(this.#resolve(file));
     const found = fs.statSync(real, { throwIfNoEntry: false });
     if (found?.isFile() === false) return { kind: 'other' };
     if (found === undefined || found.size === 0) return { kind: 'missing' };
@@ -121,15 +124,18 @@ export class DiskFiles implements LocalFiles {
     return files;
   }
 
-  read(file: string): AsyncIterable<Uint8Array> {
-    return readUserFile(this.#resolve(file));
+  async *read(file: string): AsyncIterable<Uint8Array> {
+    await this.#checkUnused(file);
+    yield* this.#content(file);
+    const doubt = await this.#checkUnused(file);
+    if (doubt !== null) this.#logger.info?.(doubt, { path: file });
   }
 
   async hashOf(file: string): Promise<string> {
     const examined = await this.#examine(this.locate(file));
     if (examined.hash !== null) return examined.hash;
     const hash = createHash('sha256');
-    for await (const piece of this.read(file)) hash.update(piece);
+    for await (const piece of this.#content(file)) hash.update(piece);
     examined.hash = hash.digest('hex');
     return examined.hash;
   }
@@ -138,7 +144,11 @@ export class DiskFiles implements LocalFiles {
     using pinned = pinInMetadata(this.locate(file), this.#owner);
     const real = pinned.path;
     using temporary = temporaryBeside(real);
-    await fs.promises.writeFile(temporary.path, pieces, { flush: true, mode: modeOf(real) });
+    await fs.promises.writeFile(temporary.path, pieces, {
+      flag: 'wx',
+      flush: true,
+      mode: modeOf(real),
+    });
     this.#handOver(temporary.path);
     syncPath(temporary.path);
     fs.renameSync(temporary.path, real);
@@ -160,7 +170,7 @@ export class DiskFiles implements LocalFiles {
     if (replaces.kind !== 'sqlite' || replaces.stamp !== stampOf(real))
       throw new Error('another program is writing it');
     using temporary = temporaryBeside(real);
-    fs.writeFileSync(temporary.path, text, { mode: modeOf(real) });
+    fs.writeFileSync(temporary.path, text, { flag: 'wx', mode: modeOf(real) });
     this.#handOver(temporary.path);
     syncPath(temporary.path);
     if (setsAside) this.#setAside(real);
@@ -174,6 +184,24 @@ export class DiskFiles implements LocalFiles {
     if (readPlaceholder(real) === null) return;
     using pinned = pinInMetadata(real, this.#owner);
     fs.unlinkSync(pinned.path);
+  }
+
+  #content(file: string): AsyncIterable<Uint8Array> {
+    return readUserFile(this.#resolve(file), this.#owner === null ? undefined : pinPath);
+  }
+
+  /** Another program would go on writing to the file that is set aside. Returns any doubt. */
+  async #checkUnused(file: string): Promise<string | null> {
+    const top = this.locate(file);
+    const files = [{ file: Buffer.from(top), attributes: attributesAt(Buffer.from(top)) }];
+    const { writer, doubt } = await findWriter({
+      top,
+      files,
+      holds: ALL_HOLDS,
+      ignores: 'descendants',
+    });
+    if (writer === null) return doubt;
+    throw new QuorliteError('invalid-request', `Cannot move ${file} in: ${writer}`);
   }
 
   #handOver(file: string): void {
@@ -190,8 +218,9 @@ export class DiskFiles implements LocalFiles {
     try {
       fs.rmSync(`${aside}-wal`, { force: true });
       if (fs.existsSync(`${real}-wal`)) {
+        using wal = pinPath(`${real}-wal`);
         fs.copyFileSync(
-          `${real}-wal`,
+          wal.path,
           `${aside}-wal`,
           fs.constants.COPYFILE_FICLONE | fs.constants.COPYFILE_EXCL,
         );

@@ -89,7 +89,7 @@ export async function runOnVolumes(
       rehearse: () => rehearseMount(setup),
     });
   };
-  const usage = { words, hostname: options.hostname, logger };
+  const usage = { words, hostname: options.hostname, logger, use: 'mounted' } as const;
   const volumeFolders = new Map(given.map((one) => [one.name, new DiskFolder(one, usage)]));
   return await runApplication(
     { account, options, settings: { ...settings, volumeFolders }, words, volumes: given },

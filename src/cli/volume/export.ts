@@ -1,23 +1,27 @@
 import fs from 'node:fs';
 import path from 'node:path';
 
-import { makeDurableDirectory, syncPath } from '../../base/disk/durable.ts';
+import { syncPath } from '../../base/disk/durable.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { Input } from '../../base/system/input.ts';
 import { Progress } from '../../base/system/progress.ts';
 import { withMode } from '../../volume/core/acl.ts';
 import { AccessCopier } from '../../volume/fuse/copy-access.ts';
 import { pathUnder } from '../../volume/fuse/disk-files.ts';
-import { removeAcls } from '../../volume/fuse/disk-xattrs.ts';
 import { UNFINISHED_EXPORT } from '../../volume/mount/note.ts';
 import { bytesOfName } from '../../volume/tables/metadata-schema.ts';
 import { parseVolumePath } from '../../volume/tables/volume-path.ts';
 import { interruptible } from '../interruptible.ts';
 import { visible } from '../shell/cell.ts';
+import { ExportFolder } from './export-folder.ts';
 import type { ExportOptions } from './options.ts';
 import { ExportReceiver } from './receive.ts';
 import { archiveSource, clusterSource, type ExportSource, onlyVolume } from './sources.ts';
 import { type Unpacked, Unpacker, type UnpackTarget } from './unpack.ts';
+
+interface ExportTarget extends UnpackTarget {
+  readonly folder: ExportFolder;
+}
 
 /** A warning names at most so many links. */
 const LINKS_MAX = 10;
@@ -31,20 +35,19 @@ export function exportVolume(options: ExportOptions, directory: string): Promise
       ? clusterSource(options, signal)
       : archiveSource({ ...options, from, only }, signal));
     const volume = options.volume ?? onlyVolume(await source.volumes(), 'export');
-    return await write(source, volume, {
-      directory,
-      only,
-      signal,
-      access: new AccessCopier(reportLost),
-    });
+    using folder = await ExportFolder.take(directory);
+    const access = new AccessCopier((file, names) =>
+      reportLost(folder.shown(file.toString()), names),
+    );
+    return await write(source, volume, { folder, directory: folder.path, only, signal, access });
   });
 }
 
-async function write(source: ExportSource, volume: string, target: UnpackTarget): Promise<number> {
-  const { directory, access } = target;
+async function write(source: ExportSource, volume: string, target: ExportTarget): Promise<number> {
+  const { folder, directory, access } = target;
   const top = pathUnder(directory, '');
   const received = path.join(directory, UNFINISHED_EXPORT);
-  const mayHaveAcl = await prepare(directory);
+  const { mayHaveAcl } = folder;
   const progress = new Progress(process.stderr, null);
   try {
     const input = new Input(progress.count(await source.read(volume, received)));
@@ -59,22 +62,26 @@ async function write(source: ExportSource, volume: string, target: UnpackTarget)
     await access.flush();
     syncPath(directory);
     progress.finish(
-      `Exported ${files} ${files === 1 ? 'file' : 'files'} of the volume ${volume} to ${directory}`,
+      `Exported ${files} ${files === 1 ? 'file' : 'files'} of the volume ${volume} ` +
+        `to ${folder.given}`,
     );
     for (const { file, reason } of lacking)
       console.error(visible(`quorlite: ${file} is left out: ${reason}`));
-    for (const text of misnamed) console.error(visible(`quorlite: ${text}`));
+    for (const text of misnamed) console.error(visible(`quorlite: ${folder.shown(text)}`));
     reportLinks(outwardLinks);
-    reportAccess(target, mayHaveAcl);
+    reportAccess(target);
     return lacking.length + misnamed.length + access.incomplete === 0 ? 0 : 1;
   } catch (cause) {
     progress.clear();
-    for (const name of ownNames(directory))
-      fs.rmSync(pathUnder(directory, name), { recursive: true });
+    folder.abandon();
     if (cause instanceof QuorliteError) throw cause;
-    throw new QuorliteError('disk', `Cannot export to ${directory}: ${messageOf(cause)}`, {
-      cause,
-    });
+    throw new QuorliteError(
+      'disk',
+      `Cannot export to ${folder.given}: ${folder.shown(messageOf(cause))}`,
+      {
+        cause,
+      },
+    );
   }
 }
 
@@ -95,9 +102,9 @@ function restoreNames(directory: string, displaced: Unpacked['displaced']): stri
   return misnamed;
 }
 
-function reportLost(file: Buffer, names: readonly string[]): void {
+function reportLost(file: string, names: readonly string[]): void {
   const list = bytesOfName(names.join(', ')).toString();
-  console.error(visible(`quorlite: ${file.toString()} lacks ${list}`));
+  console.error(visible(`quorlite: ${file} lacks ${list}`));
 }
 
 function reportLinks(links: readonly string[]): void {
@@ -109,7 +116,7 @@ function reportLinks(links: readonly string[]): void {
   );
 }
 
-function reportAccess({ directory, access }: UnpackTarget, mayHaveAcl: boolean): void {
+function reportAccess({ folder, access }: ExportTarget): void {
   if (access.incomplete > 0)
     console.error(
       'quorlite: extended attributes are missing, and a file without its ACL has a narrower ' +
@@ -120,31 +127,11 @@ function reportAccess({ directory, access }: UnpackTarget, mayHaveAcl: boolean):
       'quorlite: some files have another owner or group. Another group gets no more rights than ' +
         'other users. To keep owners and modes, export as root',
     );
-  if (mayHaveAcl)
+  if (folder.mayHaveAcl)
     console.error(
-      `quorlite: only its owner can enter ${directory}, because its files may have inherited an ` +
-        'ACL there. To prevent that, install the package attr',
+      `quorlite: only its owner can enter ${folder.given}, because its files may have inherited ` +
+        'an ACL there. To prevent that, install the package attr',
     );
-}
-
-/**
- * Makes the target, which no other user can enter for now. Returns whether it may still have an ACL
- * of its own, which would open the exported files to further users.
- */
-async function prepare(directory: string): Promise<boolean> {
-  try {
-    makeDurableDirectory(directory);
-    if (ownNames(directory).length > 0) throw new Error('it is not empty. Name a new folder');
-    fs.chmodSync(directory, 0o700);
-    const hasNoAcl = await removeAcls(pathUnder(directory, ''));
-    fs.mkdirSync(path.join(directory, UNFINISHED_EXPORT));
-    syncPath(directory);
-    return !hasNoAcl;
-  } catch (cause) {
-    throw new QuorliteError('configuration', `Cannot export to ${directory}: ${messageOf(cause)}`, {
-      cause,
-    });
-  }
 }
 
 async function unpack(
@@ -155,8 +142,4 @@ async function unpack(
   await using receiver = given;
   using unpacker = new Unpacker(await receiver.databases(received), target);
   return await unpacker.run(receiver.contents());
-}
-
-function ownNames(directory: string): string[] {
-  return fs.readdirSync(directory, 'latin1').filter((name) => name !== 'lost+found');
 }

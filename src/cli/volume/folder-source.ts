@@ -4,6 +4,7 @@ import fs from 'node:fs';
 
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { loggerOfWarnings } from '../../base/pure/logger.ts';
+import { resolveTrusted } from '../../process/pinned-path.ts';
 import { DiskFolder } from '../../volume/mount/disk-folder.ts';
 import { isMounted } from '../../volume/mount/mounts.ts';
 import { NOTE } from '../../volume/mount/note.ts';
@@ -23,13 +24,13 @@ export async function openFolder(
   warn: (text: string) => void,
 ): Promise<{ readonly entries: AsyncIterable<SourceEntry>; readonly size: ContentSize }> {
   try {
-    const path = fs.realpathSync(given);
+    const path = resolveTrusted(given);
     if (!fs.statSync(path).isDirectory()) throw new Error('it is not a directory');
     if (isMounted(path)) throw new Error(`it is a mounted volume. ${FORK}`);
     // The folder is never set aside or mounted, so it needs no name and no places on a node.
     const volume = { path, given, excluded, name: '', isNamed: true, scratch: '', local: '' };
     const logger = loggerOfWarnings(warn);
-    const folder = new DiskFolder(volume, { words: [], hostname: null, logger });
+    const folder = new DiskFolder(volume, { words: [], hostname: null, logger, use: 'copied' });
     const ignored = new Set<string>();
     const state = await folder.state(ignored);
     // The note of an attached volume has no id.

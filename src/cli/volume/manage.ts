@@ -13,7 +13,7 @@ import {
   parseVolumeSettings,
   type VolumeSettings,
 } from '../../volume/service/manage/settings.ts';
-import { encodeUpload } from '../../volume/service/manage/upload.ts';
+import { encodeUpload, UPLOAD_VERSION } from '../../volume/service/manage/upload.ts';
 import type { ContentSize } from '../../volume/tables/content-size.ts';
 import { connectToAll } from '../connect.ts';
 import { interruptible } from '../interruptible.ts';
@@ -38,8 +38,8 @@ export async function runCreate(options: VolumeCreateOptions, volume: string): P
   else {
     const { exclude = [], cache = [] } = request;
     const { entries, size } = await openFolder(options.from, [...exclude, ...cache], warn);
-    const stated = await checkUpload(port, volume, size);
-    await send(port, 'upload', encodeUpload({ ...request, ...stated }, entries));
+    const { version, ...stated } = await checkUpload(port, volume, size);
+    await send(port, 'upload', encodeUpload({ ...request, ...stated }, entries, version));
   }
   return say(`Created the volume ${volume}.`);
 }
@@ -101,14 +101,18 @@ export async function runUndrop(options: VolumeUndropOptions, volume: string): P
  * An upload goes to one node only. This finds one that takes it, or the reason why none does.
  * Returns the further fields for that node: release 0.6 takes no size.
  */
-async function checkUpload(port: HttpPort, volume: string, size: ContentSize): Promise<object> {
+async function checkUpload(
+  port: HttpPort,
+  volume: string,
+  size: ContentSize,
+): Promise<{ readonly version: number; readonly size?: ContentSize }> {
   try {
-    await send(port, 'check', JSON.stringify({ volume, size }));
-    return { size };
+    const { uploadVersion = 1 } = await send(port, 'check', JSON.stringify({ volume, size }));
+    return { version: Math.min(uploadVersion, UPLOAD_VERSION), size };
   } catch (error) {
     if (!messageOf(error).includes('there is no field "size"')) throw error;
     await send(port, 'check', JSON.stringify({ volume }));
-    return {};
+    return { version: 1 };
   }
 }
 

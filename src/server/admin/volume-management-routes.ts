@@ -8,7 +8,7 @@ import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import { cancelled } from '../../cluster/control/staging.ts';
 import type { VolumeOutcome } from '../../volume/service/manage/creation.ts';
 import { isCount, parseVolumeSettings } from '../../volume/service/manage/settings.ts';
-import { UploadReader } from '../../volume/service/manage/upload.ts';
+import { UPLOAD_VERSION, UploadReader } from '../../volume/service/manage/upload.ts';
 import type { Volumes } from '../../volume/service/volumes.ts';
 import { type ContentSize, NO_CONTENT } from '../../volume/tables/content-size.ts';
 import { checkPermissions } from '../common/access-check.ts';
@@ -74,7 +74,7 @@ async function check({ management, volume, fields }: VolumeCall): Promise<Volume
   const { size, ...rest } = fields;
   checkNoMore(rest);
   await management.check(volume, parseSize(size));
-  return { warnings: [] };
+  return { warnings: [], uploadVersion: UPLOAD_VERSION };
 }
 
 function create({

@@ -33,22 +33,31 @@ interface Committed {
   readonly places: ReadonlyMap<number, number>;
 }
 
+/** Returns a path that leads to `file` until its disposal. It throws to refuse the file. */
+export type PinFile = (file: string) => Disposable & { readonly path: Buffer | string };
+
+const UNPINNED: PinFile = (path) => ({ path, [Symbol.dispose]: () => {} });
+
 /**
  * Yields the bytes of the file at `path`, and changes neither a file nor a lock.
  *
  * @throws {QuorliteError} `invalid-request` if a database is in the middle of a change
  */
-export async function* readUserFile(path: string): AsyncGenerator<Uint8Array> {
-  const found = await stat(path);
+export async function* readUserFile(
+  path: string,
+  pin: PinFile = UNPINNED,
+): AsyncGenerator<Uint8Array> {
+  using pinned = pin(path);
+  const found = await stat(pinned.path);
   // A pipe has no locks, and a file without a name can be opened only through this process.
   if (!found.isFile() || found.nlink === 0)
-    return yield* createReadStream(path, { highWaterMark: PIECE_BYTES });
-  const real = await realpath(path);
+    return yield* createReadStream(pinned.path, { highWaterMark: PIECE_BYTES });
+  const real = await realpath(pinned.path);
   const before = await stampOf(real);
-  const file = new Input(readKeepingLocks(real));
+  const file = new Input(readKeepingLocks(pin === UNPINNED ? real : pinned.path.toString()));
   try {
     if (isDatabase(await file.peek(FILE_HEADER_BYTES))) {
-      yield* withCommits(file, { path, real });
+      yield* withCommits(file, { path, real }, pin);
       if ((await stampOf(real)) !== before) throw changed(path);
     } else yield* file;
   } finally {
@@ -60,14 +69,15 @@ export async function* readUserFile(path: string): AsyncGenerator<Uint8Array> {
 async function* withCommits(
   file: Input,
   { path, real }: { readonly path: string; readonly real: string },
+  pin: PinFile,
 ): AsyncGenerator<Uint8Array> {
-  await using journal = await openIfPresent(`${real}-journal`);
+  await using journal = await openIfPresent(`${real}-journal`, pin);
   if (journal !== null && (await bytesAt(journal, 0, 8)).equals(JOURNAL_MAGIC))
     throw refused(
       `${real}-journal holds an unfinished transaction. Stop the application, and let SQLite ` +
         `roll it back: sqlite3 ${path} "PRAGMA quick_check"`,
     );
-  await using wal = await openIfPresent(`${real}-wal`);
+  await using wal = await openIfPresent(`${real}-wal`, pin);
   const header = wal && (await bytesAt(wal, 0, WAL_HEADER_BYTES));
   const committed = wal && header && (await lastCommit(wal, header));
   if (wal !== null && committed !== null) yield* merged(file, wal, committed);
@@ -153,11 +163,14 @@ async function stampOf(path: string): Promise<string> {
   return `${ino} ${size} ${mtimeNs}`;
 }
 
-function openIfPresent(path: string): Promise<FileHandle | null> {
-  return open(path).catch((error: unknown) => {
+async function openIfPresent(path: string, pin: PinFile): Promise<FileHandle | null> {
+  try {
+    using pinned = pin(path);
+    return await open(pinned.path);
+  } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
     throw error;
-  });
+  }
 }
 
 function changed(path: string): QuorliteError {

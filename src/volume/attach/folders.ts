@@ -5,6 +5,7 @@ import path from 'node:path';
 import { must } from '../../base/pure/assert.ts';
 import { SerialByKey } from '../../base/system/serial.ts';
 import { isLink, isServed, withoutLinks } from '../../process/folders.ts';
+import { resolveTrusted } from '../../process/pinned-path.ts';
 import {
   type FolderGuard,
   type FolderPlace,
@@ -46,7 +47,7 @@ export class MountFolders {
   resolve(directory: string): string {
     const parent = withoutLinks(path.dirname(directory), isMounted);
     if (parent === null) throw mountRefusal(`${directory} is in a volume. Choose another folder`);
-    const folder = path.join(parent, path.basename(directory));
+    const folder = path.join(resolveTrusted(path.dirname(directory)), path.basename(directory));
     if (!this.#claimed.has(folder) && isServed(folder))
       throw mountRefusal(`${folder} is a folder of quorlite run. Choose another folder`);
     if (!isServed(folder) && !isMounted(folder) && isLink(folder))

@@ -3,7 +3,7 @@ import { CommitFinder } from './commit-finder.ts';
 import type { VolumeContext } from './context.ts';
 import { FileError, type Inode } from './inode.ts';
 import type { ByteRange } from './ports.ts';
-import { ask, PAGE_BYTES, PIECE_BYTES, type Steps } from './protocol.ts';
+import { ask, PAGE_BYTES, PIECE_BYTES, type Seek, type Steps } from './protocol.ts';
 import { HEADER_BYTES, isZero } from './sqlite-format.ts';
 
 /** The first bytes of this many files stay in memory. Each write needs those of its file. */
@@ -162,4 +162,20 @@ export class Contents {
 /** Whether the store keeps an inode's content as plain bytes. */
 export function hasBlocks({ home, database }: Inode): boolean {
   return home === 'store' && database === null;
+}
+
+/**
+ * Returns the position of the next data or hole. A file whose holes are not known is all data. That
+ * includes one that may be mapped, because only the kernel knows of a store into a hole.
+ *
+ * @throws {FileError} `ENXIO` if there is none
+ */
+export function* seekIn(inode: Inode, seek: Seek, mayBeMapped: boolean): Steps<number> {
+  const { ino, size } = inode;
+  if (seek.position < 0 || seek.position >= size) throw new FileError('ENXIO');
+  const found =
+    hasBlocks(inode) && !mayBeMapped ? yield* ask({ kind: 'seek', ino, ...seek }) : null;
+  if (seek.finds === 'hole') return Math.min(found ?? size, size);
+  if (found !== null && found >= size) throw new FileError('ENXIO');
+  return found ?? seek.position;
 }

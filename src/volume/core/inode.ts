@@ -37,6 +37,7 @@ export type Errno =
   | 'ENOSPC'
   | 'ENOSYS'
   | 'ENOTEMPTY'
+  | 'ENXIO'
   | 'EOPNOTSUPP'
   | 'ERANGE'
   | 'EXDEV';

@@ -46,6 +46,11 @@ export class Mappings {
     return this.#mapped.size > 0;
   }
 
+  /** Whether a file is open with `O_RDWR`, even if its stores do not count. */
+  isOpen(ino: InodeNumber): boolean {
+    return this.#files.has(ino);
+  }
+
   isMappable(ino: InodeNumber): boolean {
     return this.#mappable.has(ino);
   }

@@ -184,6 +184,12 @@ export interface Quota {
   readonly quotaBytes: number | null;
 }
 
+/** A search for the next data or hole of a file, from `position` on. */
+export interface Seek {
+  readonly position: number;
+  readonly finds: 'data' | 'hole';
+}
+
 /** Something that the core asks its store. */
 export type Question =
   /** Some entries of a directory that follow the name `after`, in order. */
@@ -196,6 +202,7 @@ export type Question =
     }
   /** Where a blob on this machine has a byte. The core never asks this, only its mount. */
   | { readonly kind: 'extent'; readonly ino: InodeNumber; readonly position: number }
+  | ({ readonly kind: 'seek'; readonly ino: InodeNumber } & Seek)
   /** Whether all members run a release that knows extended attributes. A yes is final. */
   | { readonly kind: 'takes xattrs' }
   /** How much room there is. If less than `bytes`, the store first tries to make more. */
@@ -224,6 +231,8 @@ export interface Answers {
   readonly bytes: Uint8Array | null;
   /** Null if the byte is not in a blob, or is about to change. */
   readonly extent: LocalExtent | null;
+  /** A position, which may be past the file's end. Null if the bytes are about to change. */
+  readonly seek: number | null;
   readonly 'takes xattrs': boolean;
   /** `bytesMax` raises the limit on the sizes of files, when an upgrade ends during the tenure. */
   readonly room: Room & Quota & { readonly bytesMax: number };

@@ -13,7 +13,7 @@
 import { accessAfter, modeWithoutSetIds, setAccess, type XattrChange } from './access-changes.ts';
 import { withMode } from './acl.ts';
 import { Allowance } from './allowance.ts';
-import { Contents, hasBlocks } from './contents.ts';
+import { Contents, hasBlocks, seekIn } from './contents.ts';
 import type { VolumeContext } from './context.ts';
 import { Conversions } from './conversions.ts';
 import { HostNameWatch } from './host-name-watch.ts';
@@ -29,6 +29,7 @@ import {
   type Attributes,
   type InodeNumber,
   PAGE_BYTES,
+  type Seek,
   type Steps,
   type Usage,
   type VolumeStart,
@@ -291,6 +292,10 @@ export class Volume {
 
   read(ino: InodeNumber, range: ByteRange): Steps<Uint8Array> {
     return this.#ahead.read(this.#tree.get(ino), range);
+  }
+
+  seek(ino: InodeNumber, seek: Seek, mayBeMapped: boolean): Steps<number> {
+    return seekIn(this.#tree.get(ino), seek, mayBeMapped);
   }
 
   *write(handle: FileHandle, write: PlacedBytes): Steps {

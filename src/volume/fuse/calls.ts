@@ -52,6 +52,7 @@ const MKDIR_IN = { mode: 0, umask: 4 } as const;
 const MKNOD_IN = { mode: 0, umask: 8 } as const;
 
 const READ_IN = { offset: 8, size: 16 } as const;
+const LSEEK_IN = { offset: 8, whence: 16 } as const;
 const SETATTR_IN = { valid: 0, handle: 8 } as const;
 
 /** Where the other requests on an open file have its handle. */
@@ -62,6 +63,7 @@ const O_RDWR = 2;
 const O_TRUNC = 0o1000;
 const WRITE_FROM_CACHE = 1;
 const KEEP_SIZE = 1;
+const SEEK_DATA = 3;
 
 /** The calls on one mount. */
 export class FuseCalls {
@@ -132,6 +134,8 @@ export class FuseCalls {
         return yield* volume.release(request.u64(HANDLE_AT));
       case OPCODE.fallocate:
         return yield* this.#allocate(request);
+      case OPCODE.lseek:
+        return yield* this.#seek(request);
       case OPCODE.readlink:
         return reply.text(must(volume.attributes(ino).target, () => `Inode ${ino} is no link`));
       case OPCODE.statfs:
@@ -234,6 +238,14 @@ export class FuseCalls {
     if (isMapped) this.mappings.beforePages(request.ino);
     yield* this.#volume.write(request.u64(HANDLE_AT), { position: request.u64(8), data, isMapped });
     this.#reply.u64(data.length);
+  }
+
+  /** The kernel asks only for `SEEK_DATA` and `SEEK_HOLE`. */
+  *#seek(request: FuseRequest): Steps {
+    const position = request.u64(LSEEK_IN.offset);
+    const finds = request.u32(LSEEK_IN.whence) === SEEK_DATA ? 'data' : 'hole';
+    const mayBeMapped = this.mappings.isOpen(request.ino);
+    this.#reply.u64(yield* this.#volume.seek(request.ino, { position, finds }, mayBeMapped));
   }
 
   /** A volume reserves no blocks, so this only makes a file longer. */

@@ -6,8 +6,8 @@ import { MODE } from '../core/inode.ts';
 import { type Attributes, storableTime } from '../core/protocol.ts';
 
 /** Returns where a path of a volume is under `root`. Its bytes need not be UTF-8. */
-export function pathUnder(root: string, path: string): Buffer {
-  return Buffer.concat([Buffer.from(`${root}/`), Buffer.from(path, 'latin1')]);
+export function pathUnder(root: Buffer | string, path: string): Buffer {
+  return Buffer.concat([Buffer.from(root), Buffer.from(`/${path}`, 'latin1')]);
 }
 
 /** Returns the attributes of a file, or of a symbolic link itself. */

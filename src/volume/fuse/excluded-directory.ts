@@ -44,6 +44,8 @@ export class ExcludedDirectory implements ExcludedFiles {
   readonly #xattrs: ExcludedXattrs;
   /** The directories that have not changed since their last sync. The root is ".". */
   readonly #synced = new Set<string>();
+  /** The last path that was found to be a directory, with no link on the way. */
+  #plainDirectory = '.';
 
   constructor({ local, excluded }: MountedVolume, scratch: ScratchFiles) {
     this.matches = matcherOf(excluded);
@@ -80,12 +82,13 @@ export class ExcludedDirectory implements ExcludedFiles {
   }
 
   mirror(path: string, attributes: Attributes & FileAccess): void {
-    if (this.#find(path) === undefined) this.create(path, attributes);
+    if (this.#find(path)?.isDirectory() !== true) this.create(path, attributes);
     else this.update(path, attributes);
   }
 
   update(path: string, attributes: Attributes & FileAccess): void {
-    if (this.#find(path) === undefined) return;
+    const isLink = attributes.target !== null;
+    if (this.#find(path)?.isSymbolicLink() !== isLink) return;
     this.#synced.delete(path);
     applyAttributes(this.#at(path), { ...attributes, mode: modeWithoutAcls(attributes) });
     this.#xattrs.set(path, attributes);
@@ -133,13 +136,16 @@ export class ExcludedDirectory implements ExcludedFiles {
   #prepareParent(path: string): void {
     const parent = posix.dirname(path);
     this.#synced.delete(parent);
-    if (this.#find(parent) !== undefined) return;
+    if (this.#find(parent)?.isDirectory() === true) return;
+    for (let above = parent; above !== '.'; above = posix.dirname(above))
+      if (this.#find(above)?.isDirectory() === false) this.remove(above);
     makeDurableDirectory(this.#root);
     fs.mkdirSync(this.#at(parent), { recursive: true });
     this.#synced.clear();
   }
 
   #beforeLeaving(path: string, found: fs.Stats): void {
+    if (found.isDirectory()) this.#plainDirectory = '.';
     if (found.isDirectory()) this.#synced.clear();
     else this.#synced.delete(posix.dirname(path));
   }
@@ -149,8 +155,18 @@ export class ExcludedDirectory implements ExcludedFiles {
     return { ...attributes, ...this.#xattrs.get(path, attributes.mode) };
   }
 
+  /**
+   * Finds nothing behind a link, which the application may have left where the volume now has a
+   * directory. Only this object changes the files, so the result holds until its next change.
+   */
   #find(path: string): fs.Stats | undefined {
-    return this.#fits(path) ? fs.lstatSync(this.#at(path), { throwIfNoEntry: false }) : undefined;
+    if (!this.#fits(path)) return undefined;
+    const parent = posix.dirname(path);
+    if (parent !== '.' && parent !== this.#plainDirectory) {
+      if (this.#find(parent)?.isDirectory() !== true) return undefined;
+      this.#plainDirectory = parent;
+    }
+    return fs.lstatSync(this.#at(path), { throwIfNoEntry: false });
   }
 
   #fits(path: string): boolean {

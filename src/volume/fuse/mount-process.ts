@@ -9,6 +9,8 @@ import { inspect, promisify } from 'node:util';
 
 import { SYSTEM_ENVIRONMENT } from '../../base/system/system-programs.ts';
 import { startWorker } from '../../base/system/threads.ts';
+import { flagsForPinned } from '../../process/mount-target.ts';
+import { pinPath } from '../../process/pinned-path.ts';
 import { leaveNodeCgroup } from '../../process/watchdog-cgroup.ts';
 import { descriptorsOf, type MountedVolume, type MountTask, SEND_JOINED } from './channel.ts';
 import { mountArguments, writeReply } from './device.ts';
@@ -90,7 +92,9 @@ function serve(volume: MountedVolume, index: number): number {
 /** A user namespace accepts only a descriptor that was opened in it. */
 function mount(volume: MountedVolume): number {
   const device = fs.openSync('/dev/fuse', 'r+');
-  execFileSync('mount', mountArguments(`${volume.name}:${plan.mark}`, volume.path), {
+  using folder = pinPath(volume.path);
+  const words = mountArguments(`${volume.name}:${plan.mark}`, `${folder.path}/`);
+  execFileSync('mount', [...flagsForPinned(folder), ...words], {
     stdio: ['ignore', 'ignore', 'inherit', device],
     env: SYSTEM_ENVIRONMENT,
   });

@@ -35,6 +35,7 @@ export const OPCODE = {
   batchForget: 42,
   fallocate: 43,
   rename2: 45,
+  lseek: 46,
 } as const;
 
 /** Where each request on a name in a directory has that name. */

@@ -7,12 +7,14 @@ import { must } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { Progress } from '../../base/system/progress.ts';
+import { pinExactly } from '../../process/pinned-path.ts';
 import type { HostNames } from '../core/host-names.ts';
 import { companionOf } from '../core/sqlite-format.ts';
 import { pathUnder } from '../fuse/disk-files.ts';
 import { canReadXattrs } from '../fuse/disk-xattrs.ts';
 import { type ApplicationIdentity, digestsOfCommand } from '../tables/application-identity.ts';
 import type { ContentSize } from '../tables/content-size.ts';
+import { isHole } from '../tables/holes.ts';
 import type {
   FolderLayout,
   FolderState,
@@ -32,9 +34,15 @@ import {
 } from './note.ts';
 import { claimOwnFolder } from './own-folder.ts';
 import { layoutOf, readXattrsOf, withXattrs } from './source-access.ts';
-import { entriesOf, filesUnder, type FoundFile, readPieces, sizeOfFiles } from './source-files.ts';
+import {
+  entriesOf,
+  filesUnder,
+  type FoundFile,
+  readSparsely,
+  sizeOfFiles,
+} from './source-files.ts';
 import type { GivenVolume } from './volume-options.ts';
-import { findWriter } from './writers.ts';
+import { ALL_HOLDS, findWriter } from './writers.ts';
 
 /** The files of a folder at one time. The stamp changes with any of them. */
 interface Measured {
@@ -51,6 +59,8 @@ export interface DiskFolderOptions {
   /** The value of `--hostname`. */
   readonly hostname: string | null;
   readonly logger: Logger;
+  /** A `copied` folder stays as it is, and is not compared with that of another node. */
+  readonly use: 'mounted' | 'copied';
 }
 
 /** The folder of a volume on this machine's disk. */
@@ -61,15 +71,20 @@ export class DiskFolder implements LocalFolder {
   readonly #volume: GivenVolume;
   readonly #logger: Logger;
   readonly #isExcluded: (found: FoundFile) => boolean;
+  readonly #use: DiskFolderOptions['use'];
+  #hasDoubted = false;
+  /** The fingerprint of the files that were last loaded. */
+  #loaded: string | null = null;
   #hashed: { readonly stamp: string; readonly fingerprint: string } | null = null;
   #laidOut: { readonly stamp: string; readonly layout: FolderLayout | null } | null = null;
 
-  constructor(volume: GivenVolume, { words, hostname, logger }: DiskFolderOptions) {
+  constructor(volume: GivenVolume, { words, hostname, logger, use }: DiskFolderOptions) {
     this.path = volume.path;
     this.application = { path: volume.path, isNamed: volume.isNamed, ...digestsOfCommand(words) };
     this.hostNames = { machine: os.hostname(), given: hostname };
     this.#volume = volume;
     this.#logger = logger;
+    this.#use = use;
     const isLocal = exclusionUnder(volume.path, volume.excluded);
     // Directories below an excluded path move in, because the application may need them anywhere.
     this.#isExcluded = (found) => found.type !== 'directory' && isLocal(found);
@@ -81,9 +96,13 @@ export class DiskFolder implements LocalFolder {
   }
 
   async accessOf(name: string): ReturnType<LocalFolder['accessOf']> {
-    const found = fs.statSync(pathUnder(this.path, name), { throwIfNoEntry: false });
-    if (found?.isFile() !== true) return null;
-    const file = fs.realpathSync(pathUnder(this.path, name), 'buffer');
+    const named = pathUnder(this.path, name);
+    if (fs.statSync(named, { throwIfNoEntry: false })?.isFile() !== true) return null;
+    const file = fs.realpathSync(named, 'buffer');
+    // A link out of the folder could lend the new file root's ownership and set-user-ID bit.
+    if (relativeIn(this.#volume, file.toString()) === null) return null;
+    using pinned = pinExactly(file);
+    const found = fs.statSync(pinned.path);
     const [access] = await readXattrsOf([
       { file, path: name, mode: found.mode, uid: found.uid, gid: found.gid },
     ]);
@@ -99,8 +118,8 @@ export class DiskFolder implements LocalFolder {
     if (note !== null) return { kind: 'moved in', id: note.id };
     this.#checkComplete();
     const { stamp, count } = await this.#measure(ignored);
+    await this.#checkUnused(ignored, count > 0);
     if (count === 0) return { kind: 'own', fingerprint: null };
-    await this.#checkUnused();
     if (this.#hashed?.stamp !== stamp)
       this.#hashed = { stamp, fingerprint: await this.#hash(ignored) };
     return { kind: 'own', fingerprint: this.#hashed.fingerprint };
@@ -131,7 +150,8 @@ export class DiskFolder implements LocalFolder {
     const progress = new Progress(process.stderr, bytes);
     try {
       for await (const entry of entriesOf(withXattrs(this.#files(ignored))))
-        yield { ...entry, read: () => progress.count(entry.read()) };
+        yield { ...entry, read: () => progress.count(entry.read(), isHole) };
+      this.#loaded = this.#hashed?.fingerprint ?? null;
       if (count > 0)
         progress.finish(
           `Loaded ${this.path} (${count} ${count === 1 ? 'file' : 'files'}, ${progress.counted})`,
@@ -153,7 +173,26 @@ export class DiskFolder implements LocalFolder {
     }
     const aside = await finishNote(this.path);
     const text = 'The files of a folder are in its volume now. The originals are no longer used';
-    if (aside !== null) this.#logger.warn?.(text, { path: this.path, originals: aside });
+    if (aside === null) return;
+    this.#logger.warn?.(text, { path: this.path, originals: aside });
+    await this.#reportLateWriter(aside);
+  }
+
+  /** Once the volume exists, a writer can no longer stop the move. */
+  async #reportLateWriter(aside: string): Promise<void> {
+    const { writer } = await findWriter({
+      top: aside,
+      files: [],
+      holds: ALL_HOLDS,
+      ignores: 'nothing',
+    });
+    const hasChanged = this.#loaded !== null && this.#loaded !== this.#hashed?.fingerprint;
+    if (writer === null && !hasChanged) return;
+    this.#logger.error?.(
+      'A program has used a folder after it was loaded. Its changes are only in the originals, ' +
+        'so compare those with the volume',
+      { path: this.path, originals: aside, reason: writer ?? 'the files have changed' },
+    );
   }
 
   /** On its own mount, the node would wait for itself. */
@@ -172,11 +211,19 @@ export class DiskFolder implements LocalFolder {
   }
 
   /** Later writes of such a program would go to the files that are set aside. */
-  async #checkUnused(): Promise<void> {
-    const writer = await findWriter(this.path);
-    if (writer === null) return;
-    const reason = `process ${writer.pid} has ${writer.file} open for writing. Stop it first`;
-    throw new QuorliteError('configuration', `Cannot move ${this.path} in: ${reason}`);
+  async #checkUnused(ignored: ReadonlySet<string>, hasFiles: boolean): Promise<void> {
+    const mountsForAll = this.#use === 'mounted' && process.geteuid?.() === 0;
+    const { writer, doubt } = await findWriter({
+      top: this.path,
+      files: this.#files(ignored),
+      holds: hasFiles ? ALL_HOLDS : ['bind'],
+      ignores: mountsForAll ? 'propagated binds' : 'nothing',
+    });
+    if (writer !== null)
+      throw new QuorliteError('configuration', `Cannot move ${this.path} in: ${writer}`);
+    if (doubt === null || !hasFiles || this.#hasDoubted) return;
+    this.#hasDoubted = true;
+    this.#logger.warn?.(doubt, { path: this.path });
   }
 
   async #measure(ignored: ReadonlySet<string>): Promise<Measured> {
@@ -202,7 +249,10 @@ export class DiskFolder implements LocalFolder {
     for await (const found of this.#files(ignored)) {
       if (found.type === 'directory') continue;
       hash.update(`${found.path}\0${found.attributes.size} ${found.attributes.target}\0`, 'latin1');
-      if (found.type === 'file') for await (const piece of readPieces(found)) hash.update(piece);
+      if (found.type !== 'file') continue;
+      // Nodes compare fingerprints, and their copies of a file may have other holes.
+      for await (const piece of readSparsely(found))
+        hash.update(this.#use === 'copied' && isHole(piece) ? `hole ${piece.length}\0` : piece);
     }
     return hash.digest('hex');
   }

@@ -5,6 +5,7 @@ import path from 'node:path';
 
 import { makeDurableDirectory, syncTree } from '../../base/disk/durable.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import { pinExactly } from '../../process/pinned-path.ts';
 import { modeWithoutAcls } from '../core/acl.ts';
 import { companionOf } from '../core/sqlite-format.ts';
 import { isExcluded } from '../core/tree.ts';
@@ -57,7 +58,10 @@ export async function keepExcluded(
       recursive: true,
       mode: 0o700,
     });
-    if (type === 'file') await fs.promises.copyFile(file, copy, fs.constants.COPYFILE_FICLONE);
+    if (type === 'file') {
+      using original = pinExactly(file);
+      await fs.promises.copyFile(original.path, copy, fs.constants.COPYFILE_FICLONE);
+    }
     if (attributes.target !== null) fs.symlinkSync(Buffer.from(attributes.target, 'latin1'), copy);
     const mode = isDirectory ? attributes.mode | 0o700 : attributes.mode;
     const access = lost.carry(name, { mode, xattrs: found.xattrs }, true);

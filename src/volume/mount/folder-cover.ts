@@ -12,19 +12,26 @@ import { type Logger, LogLimit } from '../../base/pure/logger.ts';
 import { Serial } from '../../base/system/serial.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { COVER_SOURCE } from '../../process/mount-sources.ts';
+import { flagsForPinned } from '../../process/mount-target.ts';
+import { pinPath, withRealPath } from '../../process/pinned-path.ts';
 import { failureOf, isCovered, isMounted, removeCover } from './mounts.ts';
-import { NOTE, strayNames } from './note.ts';
+import { NOTE, readNoteText, strayNames } from './note.ts';
 
 const WRITE_BITS = 0o222;
 
-/** Covers the folder $0. The cover is filled elsewhere, so that the note $1 is never missing. */
+/**
+ * Covers the folder $0 of the user $2, with the further arguments as flags. The cover is filled
+ * elsewhere, so that the note with the text $1 is never missing. A user namespace may lack $2.
+ */
 const COVER = `set -e
 cover=$(mktemp -d)
 trap 'umount -l "$cover" || true; rmdir "$cover"' EXIT
 mount -n -t tmpfs -o size=64k,mode=555 ${COVER_SOURCE} "$cover"
-cp "$0/$1" "$cover"
+printf %s "$1" > "$cover/${NOTE}"
+chown "$2" "$cover" 2> /dev/null || true
+shift 2
 mount -n -o remount,ro "$cover"
-mount -n -o bind "$cover" "$0"`;
+mount "$@" -n -o bind "$cover" "$0/"`;
 
 /** The cover of one folder. Its methods take turns, and do nothing while the volume is mounted. */
 export class FolderCover {
@@ -81,28 +88,33 @@ export class FolderCover {
   }
 
   #hasNote(): Promise<boolean> {
-    return fs.promises.access(`${this.#path}/${NOTE}`).then(
-      () => true,
+    return fs.promises.lstat(`${this.#path}/${NOTE}`).then(
+      (found) => found.isFile(),
       () => false,
     );
   }
 
   async #changeMode(change: (mode: number) => number): Promise<void> {
-    const { mode } = await fs.promises.stat(this.#path);
+    using folder = pinPath(this.#path);
+    const { mode } = await fs.promises.stat(folder.path);
     if (change(mode) === mode) return;
     await fs.promises
-      .chmod(this.#path, change(mode))
-      .then(() => syncPathSoon(this.#path))
-      .catch((error: unknown) => this.#warn(messageOf(error)));
+      .chmod(folder.path, change(mode))
+      .then(() => syncPathSoon(folder.path))
+      .catch((error: unknown) => this.#warn(withRealPath(messageOf(error), folder)));
   }
 
   async #cover(): Promise<void> {
     await this.#uncover();
-    this.#covered = await fs.promises.open(this.#path);
-    const failure = await failureOf(['/bin/sh', '-c', COVER, this.#path, NOTE]);
+    using folder = pinPath(this.#path);
+    this.#covered = await fs.promises.open(folder.path, fs.constants.O_DIRECTORY);
+    const { uid } = await this.#covered.stat();
+    const text = readNoteText(folder.real, NOTE).replaceAll('\0', '');
+    const words = [folder.path, text, String(uid), ...flagsForPinned(folder)];
+    const failure = await failureOf(['/bin/sh', '-c', COVER, ...words]);
     if (failure === null) return;
     this.#mayCover = false;
-    this.#warn(failure);
+    this.#warn(withRealPath(failure, folder));
   }
 
   async #uncover(): Promise<void> {

@@ -6,11 +6,12 @@
 import fs from 'node:fs';
 import path from 'node:path';
 
-import { makeDurableDirectory, syncPathSoon } from '../../base/disk/durable.ts';
+import { syncPathSoon } from '../../base/disk/durable.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { OwnFile } from '../../base/pure/own-file.ts';
 import { markServed, withoutLinks } from '../../process/folders.ts';
+import { makePinnedDirectory, pinExactly, pinPath } from '../../process/pinned-path.ts';
 import { FolderCover } from './folder-cover.ts';
 import { isMounted, removeDeadMounts } from './mounts.ts';
 import { ATTACHED_NOTE_TEXT, isOwnName, NOTE, ownNames, readNote } from './note.ts';
@@ -86,7 +87,9 @@ export async function prepareFolder(folder: string, kind: FolderKind): Promise<s
   if (kind === 'run' || isMounted(folder)) await removeDeadMounts(folder);
   try {
     if (kind !== 'run') return await makeWithNote(folder, kind);
-    makeDurableDirectory(folder);
+    using made = makePinnedDirectory(folder);
+    if (!fs.statSync(made.path).isDirectory()) throw new Error('it is not a directory');
+    for (const directory of made.unsynced) await syncPathSoon(directory);
     // A folder whose files have moved in is covered.
     if (readNote(folder) === null) fs.accessSync(folder, fs.constants.R_OK | fs.constants.W_OK);
     return null;
@@ -117,8 +120,9 @@ export async function uncoverFolder(folder: string): Promise<void> {
   await removeDeadMounts(folder);
   if (!fs.existsSync(`${folder}/${NOTE}`) || readNote(folder) !== null) return;
   if (isOwnName(folder, NOTE)) return;
-  fs.chmodSync(folder, fs.statSync(folder).mode | fs.constants.S_IWUSR);
-  fs.rmSync(`${folder}/${NOTE}`);
+  using pinned = pinPath(folder);
+  fs.chmodSync(pinned.path, fs.statSync(pinned.path).mode | fs.constants.S_IWUSR);
+  fs.unlinkSync(`${pinned.path}/${NOTE}`);
 }
 
 /** Uncovers and deletes a folder. Rejects if it has files. */
@@ -135,14 +139,15 @@ export function relativeIn({ path: real, given }: FolderPlace, file: string): st
 
 /** A busy disk must not hold up a running node, so no sync blocks. */
 async function makeWithNote(folder: string, kind: FolderKind): Promise<string | null> {
-  const firstMade = await fs.promises.mkdir(folder, { recursive: true });
-  if ((await ownNames(folder)).length > 0) return HAS_FILES;
-  if (fs.existsSync(`${folder}/${NOTE}`)) return null;
-  await fs.promises.writeFile(`${folder}/${NOTE}`, ATTACHED_NOTE_TEXT);
+  using made = makePinnedDirectory(folder);
+  const note = `${made.path}/${NOTE}`;
+  if ((await ownNames(made.real)).length > 0) return HAS_FILES;
+  if (fs.existsSync(note)) return null;
+  await fs.promises.writeFile(note, ATTACHED_NOTE_TEXT, { flag: 'wx' });
   if (kind === 'temporary') return null;
-  const top = path.dirname(firstMade ?? folder);
-  for (let file = `${folder}/${NOTE}`; file.length > top.length; file = path.dirname(file))
-    await syncPathSoon(file);
-  await syncPathSoon(top);
+  using written = pinExactly(`${made.real}/${NOTE}`);
+  await syncPathSoon(written.path);
+  for (const directory of new Set([made.path, `${made.path}/..`, ...made.unsynced]))
+    await syncPathSoon(directory);
   return null;
 }

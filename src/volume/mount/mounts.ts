@@ -8,6 +8,8 @@ import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { SYSTEM_ENVIRONMENT } from '../../base/system/system-programs.ts';
 import { COVER_SOURCE, isSourceOf, isVolumeMount } from '../../process/mount-sources.ts';
 import { type MountEntry, readMountTable } from '../../process/mount-table.ts';
+import { flagsForPinned } from '../../process/mount-target.ts';
+import { pinPath, withRealPath } from '../../process/pinned-path.ts';
 
 /** The longest output is a table of mounts, of which Linux allows 100,000. */
 const OUTPUT_BYTES_MAX = 256 * 2 ** 20;
@@ -37,7 +39,7 @@ export async function removeDeadMounts(directory: string): Promise<void> {
 
 /** Shows the mount at `source` at `folder` too. Resolves with why that has failed, or null. */
 export function bind(source: string, folder: string, signal: AbortSignal): Promise<string | null> {
-  return failureOf(['mount', '-n', '-o', 'bind', source, folder], signal);
+  return bindPinned(source, folder, signal).catch(messageOf);
 }
 
 /** Removes the volume's mount at `directory`, if there is one. Its open files stay unusable. */
@@ -52,13 +54,32 @@ export function removeCover(directory: string): Promise<void> {
 
 async function detach(directory: string, isThere: (directory: string) => boolean): Promise<void> {
   if (!isThere(directory)) return;
-  const failure = await failureOf(['umount', '-l', directory]);
+  const failure = await detachPinned(directory).catch(messageOf);
   if (failure !== null && isThere(directory)) await failureOf(['fusermount3', '-uz', directory]);
   if (failure !== null && isThere(directory))
     throw new QuorliteError(
       'configuration',
       `Cannot remove a dead mount: ${failure}. As root, run: umount -l ${directory}`,
     );
+}
+
+async function bindPinned(
+  source: string,
+  folder: string,
+  signal: AbortSignal,
+): Promise<string | null> {
+  using from = pinPath(source);
+  using to = pinPath(folder);
+  const words = [...flagsForPinned(to), '-n', '-o', 'bind', `${from.path}/`, `${to.path}/`];
+  const failure = await failureOf(['mount', ...words], signal);
+  return failure && withRealPath(failure, to);
+}
+
+async function detachPinned(directory: string): Promise<string | null> {
+  using folder = pinPath(directory);
+  if (folder.real !== directory) return `${directory} has become a symbolic link`;
+  const failure = await failureOf(['umount', ...flagsForPinned(folder), '-l', folder.path]);
+  return failure && withRealPath(failure, folder);
 }
 
 /** Whether a volume is mounted at the absolute path `directory`. It does not touch that. */

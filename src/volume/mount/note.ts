@@ -5,6 +5,7 @@ import path from 'node:path';
 
 import { syncDirectory } from '../../base/disk/sync-directory.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { pinExactly, type PinnedPath, pinPath, resolveTrusted } from '../../process/pinned-path.ts';
 import { AccessCopier } from '../fuse/copy-access.ts';
 import { attributesAt, pathUnder } from '../fuse/disk-files.ts';
 import { readXattrs, removeAcls } from '../fuse/disk-xattrs.ts';
@@ -56,8 +57,8 @@ export function noteText({ volume, id, aside }: VolumeNote): string {
 
 /** Returns the note of a folder, or null if it has none. */
 export function readNote(folder: string): VolumeNote | null {
-  const file = [MOVING, NOTE].map((name) => path.join(folder, name)).find(fs.existsSync);
-  const text = file === undefined ? '' : textOf(file);
+  const name = [MOVING, NOTE].find((one) => fs.existsSync(path.join(folder, one)));
+  const text = name === undefined ? '' : readNoteText(folder, name);
   const [, volume, id] = PATTERN.exec(text) ?? [];
   if (volume === undefined || id === undefined) return null;
   return {
@@ -86,13 +87,16 @@ function hasForeignNote(folder: string): boolean {
   const found = fs.lstatSync(file, { throwIfNoEntry: false });
   // A crash can leave the note of an attached volume empty.
   if (found === undefined || (found.isFile() && found.size === 0)) return false;
-  return !/^quorlite (?:keeps the files|mounts an attached)/.test(textOf(file));
+  return !/^quorlite (?:keeps the files|mounts an attached)/.test(readNoteText(folder, NOTE));
 }
 
 /** Returns the content of a file, or nothing if it cannot be a note. */
-function textOf(file: string): string {
-  const found = fs.lstatSync(file);
-  return found.isFile() && found.size <= NOTE_BYTES_MAX ? fs.readFileSync(file, 'utf8') : '';
+export function readNoteText(folder: string, name: string): string {
+  const file = path.join(resolveTrusted(folder), name);
+  if (!fs.lstatSync(file).isFile()) return '';
+  using note = pinExactly(file);
+  const found = fs.statSync(note.path);
+  return found.isFile() && found.size <= NOTE_BYTES_MAX ? fs.readFileSync(note.path, 'utf8') : '';
 }
 
 /**
@@ -105,13 +109,14 @@ export async function strayNames(folder: string): Promise<string[] | null> {
 
 /** Notes, durably, that the files of a folder will be moved away, and where. */
 export async function beginNote(folder: string, of: Omit<VolumeNote, 'aside'>): Promise<void> {
-  const aside = (await ownNames(folder)).length === 0 ? null : await makeAside(folder);
-  const unfinished = path.join(folder, UNFINISHED);
+  using pinned = pinPath(folder);
+  const aside = (await ownNames(folder)).length === 0 ? null : await makeAside(pinned);
+  const unfinished = path.join(pinned.path, UNFINISHED);
   // The folder's owner may have left a link under that name.
   await fs.promises.rm(unfinished, { force: true });
   fs.writeFileSync(unfinished, noteText({ ...of, aside }), { flag: 'wx', flush: true });
-  fs.renameSync(unfinished, path.join(folder, MOVING));
-  syncDirectory(folder);
+  fs.renameSync(unfinished, path.join(pinned.path, MOVING));
+  syncDirectory(pinned.path);
 }
 
 /**
@@ -121,38 +126,44 @@ export async function beginNote(folder: string, of: Omit<VolumeNote, 'aside'>): 
 export async function finishNote(folder: string): Promise<string | null> {
   if (!fs.existsSync(path.join(folder, MOVING))) return null;
   const aside = readNote(folder)?.aside ?? null;
+  using from = pinPath(folder);
   if (aside !== null) {
-    checkAside(folder, aside);
+    using to = pinExactly(checkedAside(from, aside));
     for (const name of await ownNames(folder))
-      if (!fs.existsSync(pathUnder(aside, name)))
-        await fs.promises.rename(pathUnder(folder, name), pathUnder(aside, name));
-    syncDirectory(aside);
+      if (!hasName(pathUnder(to.path, name)))
+        await fs.promises.rename(pathUnder(from.path, name), pathUnder(to.path, name));
+    syncDirectory(to.path.toString());
   }
-  fs.renameSync(path.join(folder, MOVING), path.join(folder, NOTE));
-  syncDirectory(folder);
+  fs.renameSync(path.join(from.path, MOVING), path.join(from.path, NOTE));
+  syncDirectory(from.path);
   return aside;
 }
 
 /** The folder's owner can write any note, and the node may be root. */
-function checkAside(folder: string, aside: string): void {
-  const real = fs.realpathSync(folder);
-  const unnumbered = fs.realpathSync(aside).replace(/-\d+$/, '');
-  if ([real + ASIDE, path.join(real, ASIDE)].includes(unnumbered)) return;
+function checkedAside({ real }: PinnedPath, aside: string): string {
+  const target = fs.realpathSync(aside);
+  const unnumbered = target.replace(/-\d+$/, '');
+  if ([real + ASIDE, path.join(real, ASIDE)].includes(unnumbered)) return target;
   throw new QuorliteError(
     'configuration',
-    `Cannot set the files of ${folder} aside: ${MOVING} names another folder than ` +
+    `Cannot set the files of ${real} aside: ${MOVING} names another folder than ` +
       `${real}${ASIDE}. Move the files away, and rename the note to ${NOTE}`,
   );
 }
 
 /** Makes a directory beside the folder. It stays inside if nothing can be moved out of that. */
-async function makeAside(folder: string): Promise<string> {
-  const inside = freeName(path.join(folder, ASIDE));
-  const beside = freeName(folder + ASIDE);
-  fs.mkdirSync(inside, { mode: 0o700 });
-  await copyAccess(Buffer.from(folder), Buffer.from(inside));
+async function makeAside(folder: PinnedPath): Promise<string> {
+  const inside = freeName(path.join(folder.real, ASIDE));
+  const beside = freeName(folder.real + ASIDE);
+  const made = `${folder.path}/${path.basename(inside)}`;
+  fs.mkdirSync(made, { mode: 0o700 });
+  using aside = pinExactly(inside);
+  // The folder's owner must not get another directory by giving it this name.
+  if (fs.readdirSync(aside.path).length > 0)
+    throw new Error(`another program has changed ${inside}`);
+  await copyAccess(pathUnder(folder.path, ''), pathUnder(aside.path.toString(), ''));
   try {
-    fs.renameSync(inside, beside);
+    fs.renameSync(made, `${folder.path}/../${path.basename(beside)}`);
   } catch (error) {
     if (
       ['EXDEV', 'EACCES', 'EPERM', 'EROFS'].includes(String((error as NodeJS.ErrnoException).code))
@@ -160,7 +171,7 @@ async function makeAside(folder: string): Promise<string> {
       return inside;
     throw error;
   }
-  syncDirectory(path.dirname(folder));
+  syncDirectory(`${folder.path}/..`);
   return beside;
 }
 
@@ -177,8 +188,13 @@ async function copyAccess(folder: Buffer, aside: Buffer): Promise<void> {
 function freeName(wanted: string): string {
   for (let number = 1; ; number++) {
     const name = number === 1 ? wanted : `${wanted}-${number}`;
-    if (!fs.existsSync(name)) return name;
+    if (!hasName(name)) return name;
   }
+}
+
+/** Unlike `existsSync`, this finds a link without a target. */
+function hasName(file: fs.PathLike): boolean {
+  return fs.lstatSync(file, { throwIfNoEntry: false }) !== undefined;
 }
 
 /** Returns the names in a folder that are not reserved. */

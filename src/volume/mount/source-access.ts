@@ -5,9 +5,10 @@ import fs from 'node:fs';
 
 import { must } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { pinExactly, type PinnedFile } from '../../process/pinned-path.ts';
 import { MODE } from '../core/inode.ts';
 import { encodeXattrs, NO_XATTRS, xattrBytesOf, type Xattrs } from '../core/xattrs.ts';
-import { readXattrs, XATTR_BATCH_FILES } from '../fuse/disk-xattrs.ts';
+import { type FoundXattrs, readXattrs, XATTR_BATCH_FILES } from '../fuse/disk-xattrs.ts';
 import type { Owner } from '../fuse/messages.ts';
 import type { FolderLayout } from '../tables/local-folder.ts';
 import type { ExtendedFile, FoundFile } from './source-files.ts';
@@ -26,7 +27,7 @@ export async function* withXattrs(files: AsyncIterable<FoundFile>): AsyncGenerat
 export async function readXattrsOf<T extends Pick<FoundFile, 'file' | 'path'>>(
   files: readonly T[],
 ): Promise<(T & { readonly xattrs: Xattrs })[]> {
-  const found = await readXattrs(files.map(({ file }) => file));
+  const found = await readPinned(files.map(({ file }) => file));
   return files.map((one, at) => {
     const xattrs = must(found[at], () => `File ${at} was not read`);
     if (typeof xattrs !== 'string') return { ...one, xattrs };
@@ -59,6 +60,23 @@ export async function layoutOf(files: AsyncIterable<FoundFile>): Promise<FolderL
   }
   if (!isPrepared) return null;
   return { ...counts, rootDigest, digest: hash.digest('hex') };
+}
+
+/** `getfattr` follows no link at the end of a path, so only the directories are pinned. */
+async function readPinned(files: readonly Buffer[]): Promise<FoundXattrs[]> {
+  const parents = new Map<string, PinnedFile>();
+  try {
+    const paths = files.map((file) => {
+      const slash = file.lastIndexOf('/');
+      const key = file.toString('latin1', 0, slash);
+      const parent = parents.get(key) ?? pinExactly(file.subarray(0, slash));
+      parents.set(key, parent);
+      return Buffer.concat([parent.path, file.subarray(slash)]);
+    });
+    return await readXattrs(paths);
+  } finally {
+    for (const parent of parents.values()) parent[Symbol.dispose]();
+  }
 }
 
 /** Whether a directory has the owner and the mode that the node gives a new one. */

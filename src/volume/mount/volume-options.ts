@@ -1,15 +1,15 @@
 /** Turns `--volume` and its patterns into volumes, and refuses those that could not work. */
 
-import fs from 'node:fs';
 import path from 'node:path';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { OwnFile } from '../../base/pure/own-file.ts';
+import { withoutLinks } from '../../process/folders.ts';
+import { resolveTrusted } from '../../process/pinned-path.ts';
 import { defaultVolumeName, isVolumeName, VOLUME_NAME_RULE } from '../core/volume-name.ts';
 import type { MountedVolume } from '../fuse/channel.ts';
 import { type FolderPlace, prepareFolder, problemOfPlace, relativeIn } from './folder-guard.ts';
 import type { LocalRules } from './local/patterns.ts';
-import { isMounted } from './mounts.ts';
 
 /** A volume of the command line. */
 export interface GivenVolume extends MountedVolume, FolderPlace {
@@ -31,9 +31,6 @@ export interface VolumeOptions {
 /** Each volume has a thread in the mount's process. */
 export const TENURE_VOLUMES_MAX = 16;
 
-/** As in the kernel. */
-const LINKS_MAX = 40;
-
 /**
  * Returns the volumes, whose folders then exist and have no mount.
  *
@@ -45,6 +42,8 @@ export async function prepareVolumes(options: VolumeOptions): Promise<GivenVolum
   for (const { path: folder, given } of volumes) {
     const problem = await prepareFolder(folder, 'run');
     if (problem !== null) throw refusal(given, `it ${problem}`);
+    // A dead mount has hidden the folder's owner from the first check of its links.
+    resolveTrusted(given);
   }
   // This process may have started in a dead mount, which is gone now.
   process.chdir(workingDirectory);
@@ -82,7 +81,7 @@ export function parseVolumeOption(text: string): Pick<GivenVolume, 'name' | 'giv
 
 function volumeOf(text: string, { exclude, cache, data }: VolumeOptions): GivenVolume {
   const { name, given, isNamed } = parseVolumeOption(text);
-  const place = { path: resolved(given), given };
+  const place = { path: resolveTrusted(given), given };
   for (const [flag, patterns] of Object.entries({ exclude, cache }))
     if (patternsIn(place, patterns).some((pattern) => /^[*/]*$/.test(pattern)))
       throw refusal(given, `--${flag} leaves nothing of it`);
@@ -140,7 +139,8 @@ function checkApart(volume: GivenVolume, other: GivenVolume): void {
 }
 
 function checkOutside(volume: GivenVolume, { data, own }: VolumeOptions): void {
-  const problem = problemOfPlace(volume, 'run', { data: resolved(path.resolve(data)), own });
+  const realData = withoutLinks(path.resolve(data), () => false) ?? path.resolve(data);
+  const problem = problemOfPlace(volume, 'run', { data: realData, own });
   if (problem !== null) throw refusal(volume.given, `it ${problem}`);
   if (relativeIn(volume, process.cwd()))
     throw refusal(
@@ -148,15 +148,6 @@ function checkOutside(volume: GivenVolume, { data, own }: VolumeOptions): void {
       'the working directory is below it. Start quorlite outside, and let the command change ' +
         'its directory',
     );
-}
-
-/** Resolves the symbolic links of a path that need not exist, and may end at a dead mount. */
-export function resolved(file: string, links = 0): string {
-  if (file === path.dirname(file)) return file;
-  const direct = path.join(resolved(path.dirname(file), links), path.basename(file));
-  if (isMounted(direct) || links === LINKS_MAX) return direct;
-  if (fs.lstatSync(direct, { throwIfNoEntry: false })?.isSymbolicLink() !== true) return direct;
-  return resolved(path.resolve(path.dirname(direct), fs.readlinkSync(direct)), links + 1);
 }
 
 function refusal(folder: string, reason: string): QuorliteError {

@@ -1,33 +1,58 @@
-import fs from 'node:fs';
+/** Says who can still write to files that are about to be copied, set aside or unmounted. */
 
-import { isSystemError, nullIf } from '../../base/system/failures.ts';
+import type { Hold, HolderSearch } from '../../process/file-holders.ts';
+import { inspectProcesses } from '../../process/process-thread.ts';
+import type { FoundFile } from './source-files.ts';
 
-/** A process that has a file open for writing. */
-export interface Writer {
-  readonly pid: number;
-  readonly file: string;
+/** What to look for. `files` are those at `top`, to recognize them under other names. */
+export interface WriterSearch extends Omit<HolderSearch, 'inodes'> {
+  readonly files: AsyncIterable<FoundFile> | readonly Pick<FoundFile, 'file' | 'attributes'>[];
 }
 
-/** Returns another process that may write under `folder`, of those that this user can inspect. */
-export async function findWriter(folder: string): Promise<Writer | null> {
-  const pids = (await fs.promises.readdir('/proc'))
-    .map(Number)
-    .filter((pid) => pid > 0 && pid !== process.pid);
-  // A process may end, or close a file, at any time.
-  const ifGone = nullIf(isSystemError);
-  for (const pid of pids)
-    for (const descriptor of (await fs.promises.readdir(`/proc/${pid}/fd`).catch(ifGone)) ?? []) {
-      const link = `/proc/${pid}/fd/${descriptor}`;
-      const file = await fs.promises.readlink(link).catch(ifGone);
-      if (file?.startsWith(`${folder}/`) && (await writesTo(link, file).catch(ifGone)))
-        return { pid, file };
-    }
-  return null;
+/** Sentences for the user, each with its remedy. */
+export interface WriterReport {
+  /** Names a process and its file. Null if none was found. */
+  readonly writer: string | null;
+  /** Says which processes could not be checked. Null if all were. */
+  readonly doubt: string | null;
 }
 
-/** In another mount namespace, the same path may be another file. */
-async function writesTo(link: string, file: string): Promise<boolean> {
-  if (((await fs.promises.lstat(link)).mode & fs.constants.S_IWUSR) === 0) return false;
-  const [open, named] = await Promise.all([fs.promises.stat(link), fs.promises.stat(file)]);
-  return open.dev === named.dev && open.ino === named.ino;
+/** All ways to hold a file. */
+export const ALL_HOLDS: readonly Hold[] = ['descriptor', 'mapping', 'lock', 'bind'];
+
+const HOW: Readonly<Record<Hold, string>> = {
+  descriptor: 'open for writing. Stop it first',
+  mapping: 'mapped for writing. Stop it first',
+  lock: 'locked. Stop it first',
+  bind: 'mounted for writing, in a container or a service. Stop that first',
+};
+
+const DOUBTS = {
+  none: null,
+  'other users':
+    'This user lacks the rights to see the open files of some processes. Make sure that none ' +
+    'writes here, or run the command as root',
+  'outside the container':
+    'The processes outside this container cannot be seen. Make sure that none writes here, or ' +
+    'start the container with --pid host',
+} as const;
+
+/** Looks at all other processes, in any namespace. */
+export async function findWriter({ files, ...search }: WriterSearch): Promise<WriterReport> {
+  if (process.platform !== 'linux')
+    return {
+      writer: null,
+      doubt: 'Only Linux shows open files. Make sure that nothing writes here',
+    };
+  const inodes = new Map<number, string[]>();
+  for await (const { file, attributes } of files) {
+    const names = inodes.get(attributes.ino) ?? [];
+    names.push(file.toString());
+    inodes.set(attributes.ino, names);
+  }
+  const { holder, hidden } = await inspectProcesses('findHolder', { ...search, inodes });
+  if (holder === null) return { writer: null, doubt: DOUBTS[hidden] };
+  const who = holder.process && `process ${holder.process.pid} (${holder.process.name})`;
+  const file = holder.file.replaceAll(/\p{C}/gu, '?');
+  return { writer: `${who ?? 'a hidden process'} has ${file} ${HOW[holder.hold]}`, doubt: null };
 }

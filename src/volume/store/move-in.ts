@@ -16,6 +16,7 @@ import { NAMED_FILES_MAX } from '../past/lost-files.ts';
 import { type KnownApplication, storeApplication } from '../tables/application-identity.ts';
 import { DROP_BLOBS } from '../tables/extents.ts';
 import type { VolumeParts } from '../tables/group.ts';
+import { isHole } from '../tables/holes.ts';
 import { type LocalFolder, type SourceEntry, UnreadableFile } from '../tables/local-folder.ts';
 import { LostXattrs } from '../tables/lost-xattrs.ts';
 import { bytesOfName, METADATA_TABLES, PLAIN_METADATA_FORMAT } from '../tables/metadata-schema.ts';
@@ -227,7 +228,7 @@ export class MoveIn {
       throw this.#refusal(`${path} has more than ${fileBytes} bytes. Use --exclude`);
     this.#use('bytes', attributes.size);
     for await (const data of read()) {
-      if (!isZero(data))
+      if (!isHole(data) && !isZero(data))
         await this.#send({ kind: 'write', ino: inode.ino, position: inode.size, data });
       inode.size += data.length;
     }

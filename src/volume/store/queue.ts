@@ -253,9 +253,10 @@ export class VolumeQueue {
         this.#release(hold);
       await this.#shipper.durable((one) => changesPages(one, question));
     }
-    if (question.kind !== 'bytes' && question.kind !== 'extent') return await read(question);
+    if (question.kind !== 'bytes' && question.kind !== 'extent' && question.kind !== 'seek')
+      return await read(question);
     await this.#shipper.durable((one) => one.kind === 'folder' && one.changesBytesOf(question.ino));
-    if (question.kind === 'extent')
+    if (question.kind !== 'bytes')
       return hold?.updates.concerns(question.ino) === true ? null : await read(question);
     const bytes = (await read(question)) as Uint8Array | null;
     if (bytes === null) return null;

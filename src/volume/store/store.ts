@@ -269,6 +269,8 @@ export class VolumeStore {
         return this.databases.pageCountOf(question.token);
       case 'extent':
         return this.#table.extentAt(question).then((extent) => extent && this.#located(extent));
+      case 'seek':
+        return this.#table.seek(question);
       case 'bytes':
         return this.#table.read(question);
       case 'pages':

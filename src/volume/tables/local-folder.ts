@@ -40,7 +40,10 @@ export interface SourceEntry {
   readonly isDatabase: boolean;
   /** Whether it is a SQLite file, other than one that only waits for its journal's rollback. */
   readonly isSqlite: boolean;
-  /** Yields the content of a regular file, in pieces of `PIECE_BYTES` and a last one. */
+  /**
+   * Yields the content of a regular file, in pieces of at most `PIECE_BYTES`. Those of a database
+   * have whole pages. Others may come from `holeOf`.
+   */
   readonly read: () => AsyncIterable<Uint8Array>;
 }
 

@@ -5,6 +5,7 @@ import type { BlobRef } from '../../database/blobs/format.ts';
 import {
   type Answers,
   type Extent,
+  PAGE_BYTES,
   PIECE_BYTES,
   type Question,
   ROOT,
@@ -82,6 +83,15 @@ const LEFTOVER_EXTENTS: Change = [
 /** Selects the blocks from ?4 to ?5, in the columns of `EXTENTS`. `sum` has their data. */
 const BLOCKS = `SELECT id % (1 << ${BLOCK_BITS}) * ${BLOCK_BYTES} AS start, NULL, NULL, NULL AS id,
   NULL, data AS sum FROM block WHERE block.id BETWEEN ?4 AND ?5`;
+
+/** A search for a hole reads so many blocks and extents at a time. */
+const RANGES_MAX = 256;
+
+/** These select the first ranges with data. They have the parameters of `BLOCKS` and `EXTENTS`. */
+const BLOCK_RANGES = `SELECT start, start + ${BLOCK_BYTES} AS stop FROM (
+  SELECT id % (1 << ${BLOCK_BITS}) * ${BLOCK_BYTES} AS start FROM block
+  WHERE id BETWEEN ?4 AND ?5 ORDER BY id LIMIT ${RANGES_MAX})`;
+const EXTENT_RANGES = `SELECT start, stop FROM (${EXTENTS} ORDER BY start LIMIT ${RANGES_MAX})`;
 
 /** Some bytes of a file. */
 export type FileRange = Omit<Extract<Question, { kind: 'bytes' }>, 'kind'>;
@@ -218,6 +228,30 @@ export class MetadataTable {
     if (!this.hasBlobs) return null;
     const [row] = await this.#group.select(EXTENTS, ...[ino, position, position + 1].map(BigInt));
     return row === undefined ? null : extentOf(row);
+  }
+
+  /** Returns where the next data or hole begins. A page with any data counts as data. */
+  async seek({ ino, position, finds }: Extract<Question, { kind: 'seek' }>): Promise<number> {
+    const end = Number.MAX_SAFE_INTEGER;
+    for (let reached = position; ;) {
+      const { hasBlobs } = this;
+      const ranges = hasBlobs ? `${EXTENT_RANGES} UNION ALL ${BLOCK_RANGES}` : BLOCK_RANGES;
+      const rows = await this.#group.select(
+        `${ranges} ORDER BY start LIMIT ${RANGES_MAX}`,
+        ...[ino, reached, end].map(BigInt),
+        blockAt(ino, reached),
+        blockAt(ino + 1, 0) - 1n,
+      );
+      // As in `read`, the first blocks may have moved meanwhile.
+      if (hasBlobs !== this.hasBlobs) continue;
+      for (const row of rows) {
+        const start = Math.floor(Number(row['start']) / PAGE_BYTES) * PAGE_BYTES;
+        if (finds === 'data') return Math.max(start, position);
+        if (start > reached) return reached;
+        reached = Math.max(reached, Math.ceil(Number(row['stop']) / PAGE_BYTES) * PAGE_BYTES);
+      }
+      if (rows.length < RANGES_MAX) return finds === 'data' ? end : reached;
+    }
   }
 
   /** Returns null if a blob is unreadable. */

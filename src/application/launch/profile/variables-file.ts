@@ -4,6 +4,7 @@ import fs from 'node:fs/promises';
 
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { decodeTextFile } from '../../../base/pure/text-file.ts';
+import { pinPath } from '../../../process/pinned-path.ts';
 
 /** Linux refuses to start a program with a variable of 128 KiB. */
 const FILE_BYTES_MAX = 64 * 1024;
@@ -27,10 +28,11 @@ interface ParsedValue {
 /** @throws {QuorliteError} `configuration` */
 export async function readVariables(file: string): Promise<Record<string, string>> {
   try {
-    const stats = await fs.stat(file);
+    using pinned = pinPath(file);
+    const stats = await fs.stat(pinned.path);
     if (!stats.isFile() || stats.size > FILE_BYTES_MAX)
       throw new Error('expected a file of at most 64 KiB');
-    return parseVariables(decodeTextFile(await fs.readFile(file)));
+    return parseVariables(decodeTextFile(await fs.readFile(pinned.path)));
   } catch (cause) {
     const text = `Cannot read the application's variables from ${file}: ${messageOf(cause)}`;
     throw new QuorliteError('configuration', text, { cause });

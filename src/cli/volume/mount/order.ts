@@ -5,6 +5,7 @@ import path from 'node:path';
 import { socketPathsOf } from '../../../application/launch/health-probe.ts';
 import { COVER_SOURCE, isVolumeMount } from '../../../process/mount-sources.ts';
 import { readMountTable } from '../../../process/mount-table.ts';
+import { resolveTrusted } from '../../../process/pinned-path.ts';
 import {
   mountRefusal,
   type MountRequestOrder,
@@ -13,7 +14,7 @@ import {
   type ServingOrder,
 } from '../../../volume/attach/protocol.ts';
 import { relativeIn } from '../../../volume/mount/folder-guard.ts';
-import { parseVolumeOption, resolved } from '../../../volume/mount/volume-options.ts';
+import { parseVolumeOption } from '../../../volume/mount/volume-options.ts';
 import { conflictOfVersions } from '../../run-command/lifecycle-options.ts';
 import { flagWithoutProxy } from '../../run-command/proxy-options.ts';
 import type { MountOptions } from './options.ts';
@@ -66,7 +67,7 @@ function foldersOf({ pair, volume }: MountLine): OrderedFolder[] {
   const first = name === null || directory === null ? [] : [{ name, given: directory }];
   return [...first, ...volume.map(parseVolumeOption)].map((one) => ({
     volume: one.name,
-    directory: resolved(path.resolve(one.given)),
+    directory: resolveTrusted(path.resolve(one.given)),
   }));
 }
 
@@ -106,7 +107,7 @@ function checkOutsideVolumes(serving: ServingOrder, folders: readonly OrderedFol
   const roots = [...folders.map(({ directory }) => directory), ...mounted];
   const sockets = socketPathsOf(serving);
   for (const file of sockets.concat(serving.appVersionFile ?? [])) {
-    const real = resolved(file);
+    const real = resolveTrusted(file);
     const root = roots.find((one) => relativeIn({ path: one, given: one }, real) !== null);
     if (root !== undefined)
       throw mountRefusal(`the node uses ${file}, which must be outside the volume at ${root}`);

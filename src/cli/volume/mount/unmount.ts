@@ -2,13 +2,14 @@ import fs from 'node:fs';
 import path from 'node:path';
 
 import { QuorliteError } from '../../../base/pure/errors.ts';
+import { isSystemError, nullIf } from '../../../base/system/failures.ts';
 import { isVolumeMount, volumeNameOf } from '../../../process/mount-sources.ts';
-import { readMountTable } from '../../../process/mount-table.ts';
+import { type MountEntry, readMountTable } from '../../../process/mount-table.ts';
+import { resolveTrusted } from '../../../process/pinned-path.ts';
 import { uncoverFolder } from '../../../volume/mount/folder-guard.ts';
 import { isMounted } from '../../../volume/mount/mounts.ts';
 import { NOTE } from '../../../volume/mount/note.ts';
-import { resolved } from '../../../volume/mount/volume-options.ts';
-import { findWriter } from '../../../volume/mount/writers.ts';
+import { findWriter, type WriterReport } from '../../../volume/mount/writers.ts';
 import { MountLink } from './link.ts';
 import type { UnmountOptions } from './options.ts';
 
@@ -17,7 +18,7 @@ export async function unmountVolume(
   { data, force, volume }: UnmountOptions & { readonly volume: string | null },
   given: string,
 ): Promise<number> {
-  const directory = resolved(path.resolve(given));
+  const directory = resolveTrusted(path.resolve(given));
   const refusal = (reason: string): QuorliteError =>
     new QuorliteError('configuration', `Cannot unmount ${directory}: ${reason}`);
   if (!isMounted(directory) && !fs.existsSync(`${directory}/${NOTE}`))
@@ -27,14 +28,28 @@ export async function unmountVolume(
   );
   if (volume !== null && mount !== undefined && volumeNameOf(mount) !== volume)
     throw refusal(`it has the volume ${volumeNameOf(mount)}, not ${volume}. Check the folder`);
-  const writer = force ? null : await findWriter(directory);
-  if (writer !== null)
-    throw refusal(
-      `process ${writer.pid} has ${JSON.stringify(writer.file)} open. Stop it, or add --force`,
-    );
+  if (!force && mount !== undefined) {
+    const { writer, doubt } = await findWriterOn(mount);
+    if (writer !== null) throw refusal(`${writer}, or add --force`);
+    if (doubt !== null) console.error(`quorlite: ${doubt}`);
+  }
   using node = await MountLink.open(data, { kind: 'unmount', directory });
   if (node === null) await uncoverFolder(directory);
   else if ((await node.next()).kind !== 'done') throw refusal('the node has stopped. Try again');
   console.log(`Unmounted ${directory}`);
   return 0;
+}
+
+/** Nothing writes to a dead mount. While the volume has another folder, its other users go on. */
+async function findWriterOn({ point, device }: MountEntry): Promise<WriterReport> {
+  const stays = readMountTable('self').some((one) => one.device === device && one.point !== point);
+  const report = await findWriter({
+    top: point,
+    files: [],
+    holds: ['descriptor', 'mapping', 'bind'],
+    ignores: stays ? 'other paths' : 'nothing',
+  });
+  if (report.writer === null) return report;
+  const isAlive = (await fs.promises.statfs(point).catch(nullIf(isSystemError))) !== null;
+  return isAlive ? report : { writer: null, doubt: null };
 }

@@ -166,10 +166,14 @@ test('emptying and deleting follow no link', async (t) => {
 test('a takeover lists neither a cache nor an excluded directory', async (t) => {
   const machine = new Machine(t);
   machine.write('cache/a/b', 'logs/a/b');
-  const { mock } = t.mock.method(fs.promises, 'readdir');
+  const listed = new Set<string>();
+  const { readdir } = fs.promises;
+  t.mock.method(fs.promises, 'readdir', (directory: Buffer, encoding: 'latin1') => {
+    listed.add(path.basename(fs.realpathSync(directory)));
+    return readdir(directory, encoding);
+  });
   await setAsideUnexcluded(machine.volume);
   await machine.takeOver();
-  const listed = new Set(mock.calls.map((call) => path.basename(String(call.arguments[0]))));
   assert.deepEqual([...listed], ['excluded']);
 });
 

@@ -9,19 +9,29 @@ import { Input, type Pieces } from '../../../base/system/input.ts';
 import { MODE } from '../../core/inode.ts';
 import { PAGE_BYTES, PIECE_BYTES } from '../../core/protocol.ts';
 import { usablePageCount } from '../../core/sqlite-format.ts';
+import { holeOf, isHole } from '../../tables/holes.ts';
 import type { SourceEntry } from '../../tables/local-folder.ts';
 import { describeEntry, malformedUpload, parseEntry, type UploadedEntry } from './upload-entry.ts';
 
-const UPLOAD_VERSION = 1;
+/** The latest version. Version 1 has no frames for holes. */
+export const UPLOAD_VERSION = 2;
+
+/** Added to the length of a frame that stands for so many zeros, and has no bytes. */
+const HOLE_FLAG = 2 ** 31;
 
 /** Yields an upload. If `entries` fails, it lacks its end, and makes no volume. */
-export async function* encodeUpload(request: object, entries: AsyncIterable<SourceEntry>): Pieces {
+export async function* encodeUpload(
+  request: object,
+  entries: AsyncIterable<SourceEntry>,
+  version = 1,
+): Pieces {
   const linked = new Set<string>();
-  yield jsonFrame({ version: UPLOAD_VERSION, ...request });
+  yield jsonFrame({ version, ...request });
   for await (const entry of entries) {
     yield jsonFrame(describeEntry(entry));
     if (!hasContent(entry, linked)) continue;
-    for await (const piece of entry.read()) yield frame(piece);
+    for await (const piece of entry.read())
+      yield version > 1 && isHole(piece) ? holeFrame(piece) : frame(piece);
     yield frame(NO_BYTES);
   }
   yield frame(NO_BYTES);
@@ -33,6 +43,7 @@ export class UploadReader {
   /** The directories above the next entry, each with the last name in it. */
   readonly #open: { readonly prefix: string; last: string }[] = [];
   #leftBytes = Infinity;
+  #hasHoles = false;
 
   constructor(pieces: Pieces) {
     this.#input = new Input(pieces);
@@ -40,7 +51,8 @@ export class UploadReader {
 
   async request(): Promise<Record<string, unknown>> {
     const { version, ...request } = objectIn(await this.#frame());
-    if (version === UPLOAD_VERSION) return request;
+    this.#hasHoles = version === UPLOAD_VERSION;
+    if (version === 1 || version === UPLOAD_VERSION) return request;
     throw new QuorliteError('wrong-version', "the upload is of another release than the node's");
   }
 
@@ -88,13 +100,15 @@ export class UploadReader {
       if (piece.length > missing || (isDatabase && piece.length % PAGE_BYTES !== 0)) throw wrong();
       missing -= piece.length;
       // The store keeps the piece, which must not hold a larger buffer.
-      yield new Uint8Array(piece);
+      yield isHole(piece) && !isDatabase ? piece : new Uint8Array(piece);
     }
     if (missing > 0) throw wrong();
   }
 
-  async #frame(): Promise<Buffer> {
+  async #frame(): Promise<Uint8Array> {
     const length = (await this.#take(4)).readUInt32LE();
+    const holeBytes = this.#hasHoles ? length - HOLE_FLAG : 0;
+    if (holeBytes > 0 && holeBytes <= PIECE_BYTES) return holeOf(holeBytes);
     if (length > PIECE_BYTES) throw malformedUpload(`a frame has more than ${PIECE_BYTES} bytes`);
     return await this.#take(length);
   }
@@ -120,13 +134,17 @@ function frame(bytes: Uint8Array): Uint8Array {
   return new ByteWriter(4 + bytes.length).u32(bytes.length).raw(bytes).view();
 }
 
+function holeFrame({ length }: Uint8Array): Uint8Array {
+  return new ByteWriter(4).u32(HOLE_FLAG + length).view();
+}
+
 function jsonFrame(value: object): Uint8Array {
   return frame(encodeText(JSON.stringify(value)));
 }
 
-function objectIn(bytes: Buffer): Record<string, unknown> {
+function objectIn(bytes: Uint8Array): Record<string, unknown> {
   try {
-    return { ...(JSON.parse(bytes.toString()) as object) };
+    return { ...(JSON.parse(Buffer.from(bytes).toString()) as object) };
   } catch {
     throw malformedUpload('a frame is not JSON');
   }
