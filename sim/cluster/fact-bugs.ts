@@ -124,9 +124,15 @@ export const FACT_BUGS: Readonly<Record<string, Bug>> = {
     story: 'src/process/members.test.ts',
     edits: [['process/processes.ts', 'Threads:\\t1\\n', 'Threads:']],
   },
-  'facts: a container that only reads is a member': {
+  'facts: a container that only reads is no member': {
     story: 'src/process/members.test.ts',
-    edits: [['process/containers.ts', ' || !mount.isWritable', '']],
+    edits: [
+      [
+        'process/containers.ts',
+        '!isSourceOf(mount, mark)',
+        '!isSourceOf(mount, mark) || !mount.isWritable',
+      ],
+    ],
   },
   "facts: a backup's container is a member": {
     story: 'src/process/members.test.ts',
