@@ -1,12 +1,23 @@
 // npm run build:console: builds the web console into dist/console/, with a gzip copy of each file.
 
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 
-import { build } from 'vite';
+import { build, type Plugin } from 'vite';
 
 import { ROOT } from './root.ts';
+
+/** Vite would only warn, and leave a module that fails in the browser. */
+const refuseNodeModules: Plugin = {
+  name: 'refuse-node-modules',
+  enforce: 'pre',
+  resolveId(source, importer) {
+    if (isBuiltin(source))
+      this.error(`The console must not load ${importer}, because that imports ${source}`);
+  },
+};
 
 const outDir = join(ROOT, 'dist/console');
 await build({
@@ -14,6 +25,7 @@ await build({
   base: './',
   configFile: false,
   logLevel: 'warn',
+  plugins: [refuseNodeModules],
   // This build of the parser includes what it needs of Node's streams and buffers.
   resolve: { alias: { 'csv-parse': 'csv-parse/browser/esm' } },
   build: {

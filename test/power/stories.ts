@@ -1,4 +1,4 @@
-import { shellWord } from '../../src/cli/init/script-steps.ts';
+import { shellWord } from '../../src/base/pure/shell-word.ts';
 import { MAIN } from '../cluster/program.ts';
 import type { PowerCut } from './cuts.ts';
 import type { PowerMachine } from './machine.ts';

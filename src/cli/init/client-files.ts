@@ -3,8 +3,8 @@
 import path from 'node:path';
 
 import { formatAddress } from '../../base/pure/address.ts';
+import { shellWord } from '../../base/pure/shell-word.ts';
 import type { ClusterRecord, FolderFiles } from './folder.ts';
-import { shellWord } from './script-steps.ts';
 
 /** Returns the clients' files. Those of an update, with a null `password`, load the first ones. */
 export function clientFiles(

@@ -4,6 +4,7 @@ import path from 'node:path';
 
 import { RENEW_MS } from '../../base/net/certificate-renewal.ts';
 import { messageOf } from '../../base/pure/errors.ts';
+import { shellWord } from '../../base/pure/shell-word.ts';
 import { hashPassword } from '../../cluster/users/password.ts';
 import { kebabCase } from '../options/table.ts';
 import { certifyAuthority, DAY_MS, generateKey, type Signer } from './certificates.ts';
@@ -20,7 +21,6 @@ import {
   type PlannedMachine,
 } from './layout.ts';
 import { setUpFiles, type Signing, updateFiles } from './machine-files.ts';
-import { shellWord } from './script-steps.ts';
 
 const ONLY_AT_FIRST = [
   'httpPort',

@@ -2,6 +2,7 @@
 
 import { posix } from 'node:path';
 
+import { shellWord } from '../../base/pure/shell-word.ts';
 import { DATA_DIRECTORY, SERVICE, STATE_DIRECTORY } from '../machine/installed.ts';
 import type { ClusterRecord } from './folder.ts';
 import { folderOf, type MachineLayout, type PlannedMachine } from './layout.ts';
@@ -12,7 +13,6 @@ import {
   PUT_EXECUTABLE,
   RELEASE,
   scriptHead,
-  shellWord,
 } from './script-steps.ts';
 
 /** New directories and the links of `systemctl enable` must be durable before the source goes. */

@@ -1,5 +1,6 @@
 /** The steps that the scripts `install` are made of. Each can be repeated. */
 
+import { shellWord } from '../../base/pure/shell-word.ts';
 import { VERSION } from '../../base/pure/version.ts';
 import { CONFIG_DIRECTORY, SERVICE, STATE_DIRECTORY } from '../machine/installed.ts';
 import { COMMON_MARKS } from './configuration.ts';
@@ -43,11 +44,6 @@ commit "$program"`;
 
 /** An earlier release never tells systemd that it has started. */
 export const RELEASE: string = VERSION.split('.').slice(0, 2).join('.');
-
-/** Quotes a word for a POSIX shell. */
-export function shellWord(word: string): string {
-  return /^[\w/.:,@+-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
-}
 
 /** Returns the variables and functions that all steps use. */
 export function scriptHead({ name, layout }: ClusterRecord, { id, host }: PlannedMachine): string {

@@ -1,4 +1,4 @@
-import { shellWord } from '../init/script-steps.ts';
+import { shellWord } from '../../base/pure/shell-word.ts';
 
 /** Returns a command line for advice. A name that looks like a flag comes last, after `--`. */
 export function volumeCommandLine(

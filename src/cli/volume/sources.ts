@@ -5,6 +5,7 @@ import path from 'node:path';
 
 import { NodeDisk } from '../../base/disk/node-disk.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { shellWord } from '../../base/pure/shell-word.ts';
 import { momentBeforeDamage } from '../../cluster/archive/choose.ts';
 import { damageOf } from '../../cluster/archive/reader.ts';
 import { explained } from '../../cluster/archive/restore.ts';
@@ -18,7 +19,6 @@ import { piecesOfMoment } from '../../volume/past/snapshot-bytes.ts';
 import { volumeSettingsOf } from '../../volume/service/manage/listing.ts';
 import type { VolumePath } from '../../volume/tables/volume-path.ts';
 import { connectToAll } from '../connect.ts';
-import { shellWord } from '../init/script-steps.ts';
 import { openGivenArchive } from '../machine/archive.ts';
 import { sizeText } from '../options/value.ts';
 import { visible } from '../shell/cell.ts';
