@@ -2,6 +2,7 @@
 
 import type { Bug } from '../bug.ts';
 
+const ADMISSION = 'application/mount-commands/admission.ts';
 const ATTACHMENTS = 'volume/service/tenures/attachments.ts';
 const HELD = 'cluster/control/held-tenure.ts';
 const REFUSALS = 'volume/service/tenures/refusals.ts';
@@ -86,6 +87,22 @@ export const ATTACH_BUGS: Readonly<Record<string, Bug>> = {
         "volume_terms SELECT value, ${tenureOf('?1')} + 1",
       ],
     ],
+  },
+  'attach: the version is checked only before the claim': {
+    story: 'attach/versions',
+    edits: [[ADMISSION, 'obstacle !== null || ', '']],
+  },
+  'attach: the version of a deposed command counts': {
+    story: 'attach/versions',
+    edits: [['cluster/catalog/volume-versions.ts', 'term = ?3', 'term >= ?3']],
+  },
+  'attach: the version is stored with one volume only': {
+    story: 'attach/versions',
+    edits: [[ADMISSION, 'request.volumes.map(', 'request.volumes.slice(1).map(']],
+  },
+  'attach: a sick machine goes first': {
+    story: 'attach/versions',
+    edits: [[ADMISSION, 'this.#yielded.add(move);', '']],
   },
   'attach: run uses an attached volume': {
     story: 'attach/passing',

@@ -74,7 +74,14 @@ export async function guardVersions(scene: AttachScene): Promise<void> {
   await scene.pause(2000);
   valueOf(await commands.run(other, { ...old, force: true, runMs: 6000 }));
   scene.expectRefused(await stalled, 'is in use');
-  await restore(scene, VOLUMES, () => commands.run(one, current));
+  // The old standby gets the volumes right after the new version's first start.
+  await restore(scene, VOLUMES, async () => {
+    const deployed = commands.run(one, { ...current, stallMs: 2000 });
+    await scene.pause(1000);
+    const late = await commands.run(other, { ...old, wait: true, patienceMs: 5000 });
+    scene.expectRefused(late, 'the caller has gone');
+    valueOf(await deployed);
+  });
   await dropAndUndo(scene, 'db');
   await fork(scene, 'db', 'copy');
   for (const volume of [...VOLUMES, 'copy'])
