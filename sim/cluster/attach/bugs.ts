@@ -98,7 +98,7 @@ export const ATTACH_BUGS: Readonly<Record<string, Bug>> = {
   },
   'attach: the version is stored with one volume only': {
     story: 'attach/versions',
-    edits: [[ADMISSION, 'request.volumes.map(', 'request.volumes.slice(1).map(']],
+    edits: [[ADMISSION, 'request.volumes.map(', 'request.volumes.slice(-1).map(']],
   },
   'attach: a sick machine goes first': {
     story: 'attach/versions',

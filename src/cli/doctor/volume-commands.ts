@@ -1,7 +1,6 @@
 /** Checks the commands of `quorlite volume mount`, by the metrics of their nodes. */
 
 import type { CommandReport } from '../../volume/service/command-reports.ts';
-import { volumeCommandLine } from '../volume/command-line.ts';
 import { type Finding, judge } from './finding.ts';
 import { samplesOf } from './metrics.ts';
 import type { Observation } from './observe.ts';
@@ -28,7 +27,7 @@ export function judgeCommands(seen: readonly Pick<Observation, 'metrics' | 'stat
 function* judgeVolume(volume: string, commands: readonly CommandSighting[]): Generator<Finding> {
   const nodesIn = (wanted: CommandReport['state']): string[] =>
     commands.filter(({ state }) => state === wanted).map(({ node }) => node);
-  const advice = `For the reason, run: ${volumeCommandLine('status', [volume], [])}`;
+  const advice = 'For the reason, run: quorlite volume status';
   const subject = `The command on the volume ${volume}`;
   const ready = nodesIn('ready');
   // A worker without a version is blocked until the server beside it has started.
