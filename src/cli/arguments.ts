@@ -33,6 +33,7 @@ export function declareArguments(command: Command, expected: readonly Argument[]
 
 /** Returns how many words are arguments. An optional one takes no word of a command after `--`. */
 export function countArguments(command: Command, expected: readonly Argument[]): number {
+  if (expected.some(isList)) return command.args.length;
   const hasCommand = command.registeredArguments.length > expected.length;
   // Only the parent still has the separator.
   const line = command.parent?.args ?? [];
@@ -54,8 +55,8 @@ export function readArguments(
   const isFirstSkipped = canSkipFirst(expected) && given.length === 1;
   const words = isFirstSkipped ? [null, ...given] : given;
   return expected.map((argument, at) => {
-    const isList = argument.name.endsWith('...]') && words.length > at;
-    const word = isList ? words.slice(at).join(',') : (words[at] ?? null);
+    const takesRest = isList(argument) && words.length > at;
+    const word = takesRest ? words.slice(at).join(',') : (words[at] ?? null);
     if (word === null && !isOptional(argument))
       command.error(`missing required argument '${bareName(argument)}'`);
     if (word !== null && argument.option !== undefined) setOption(command, argument.option, word);
@@ -78,6 +79,10 @@ function canSkipFirst(expected: readonly Argument[]): expected is readonly [Argu
 
 function isOptional({ name }: Argument): boolean {
   return name.startsWith('[');
+}
+
+function isList({ name }: Argument): boolean {
+  return name.endsWith('...]');
 }
 
 function bareName({ name }: Argument): string {

@@ -14,7 +14,9 @@ async function parse(t: TestContext, line: string): Promise<unknown> {
   addVolumeCommands(program, () => {});
   let parsed: unknown;
   const run: VolumeSpec['run'] = (options, first, second) => {
-    parsed = ['volume' in options ? (options.volume?.toString() ?? null) : first, second];
+    // The `--volume` of `mount` adds further volumes.
+    const isOption = 'volume' in options && !line.startsWith('mount');
+    parsed = [isOption ? (options.volume?.toString() ?? null) : first, second];
     return Promise.resolve(0);
   };
   for (const command of program.commands.flatMap((group) => group.commands))
