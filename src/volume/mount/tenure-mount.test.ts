@@ -251,3 +251,14 @@ test('drain() ends with the mount, and warns of changes that may be lost', async
   await nextTurn();
   assert.match(machine.warnings.join('\n'), /last changes may be lost/);
 });
+
+test('drain() warns once of lost changes, however many users ask', async () => {
+  const machine = new Machine();
+  const mount = await machine.open();
+  const durable = machine.hold('durable');
+  const drains = [mount.drain(), mount.drain()];
+  durable.reject(new Error('deposed'));
+  await Promise.all(drains);
+  assert.equal(machine.warnings.length, 1);
+  await mount.close();
+});

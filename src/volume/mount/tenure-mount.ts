@@ -78,6 +78,7 @@ export class TenureMount {
   readonly #scope: Scope;
   readonly #folders: Set<string>;
   readonly #folderChanges = new Serial();
+  #hasReportedLoss = false;
   #users: Promise<MountUsers> | null = null;
 
   /** Mounts each volume at its path. After a rejection, the caller must close the stores. */
@@ -204,8 +205,11 @@ export class TenureMount {
 
   async #save(): Promise<void> {
     await this.durable()?.catch((error: unknown) => {
-      const text = 'The last changes may be lost. No answer that followed them has passed the gate';
-      this.#scope.logger.warn?.(text, { reason: messageOf(error) });
+      if (this.#hasReportedLoss) return;
+      this.#hasReportedLoss = true;
+      const text = 'The last changes may be lost. The proxy has passed no answer that awaited them';
+      const volumes = this.#options.plan.volumes.map(({ name }) => name).join();
+      this.#scope.logger.warn?.(text, { volumes, reason: messageOf(error) });
     });
     await Promise.allSettled([this.#mount.receiveCtimes()]);
     await Promise.allSettled(this.#options.stores.map((store) => store.settled()));

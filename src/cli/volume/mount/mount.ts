@@ -128,8 +128,9 @@ async function runOnMount(
   });
   if (loss === null) return await command.exited;
   command.kill();
-  const names = line.folders.map(({ volume }) => volume).join(' and ');
-  console.error(`quorlite: The command has lost the volume ${names}: ${loss}`);
+  const names = line.folders.map(({ volume }) => volume).join(', ');
+  const noun = line.folders.length === 1 ? 'volume' : 'volumes';
+  console.error(`quorlite: The command has lost the ${noun} ${names}: ${loss}`);
   await command.exited;
   return INTERRUPTED;
 }
