@@ -13,16 +13,19 @@ x-one-task: &one-task
 services:
   gitea:
     image: localhost/gitea:1
+    hostname: gitea
     ports: [{ published: 3000, target: 3000, mode: host }]
     volumes: ['gitea:/data']
     deploy: *one-task
   pocketbase:
     image: localhost/pocketbase:1
+    hostname: pocketbase
     ports: [{ published: 8090, target: 8090, mode: host }]
     volumes: ['pocketbase:/data']
     deploy: *one-task
   shop:
     image: localhost/shop:1
+    hostname: shop
     # Swarm cannot keep two services on one machine, so the web server and its worker share a
     # container. If either ends, or Docker stops the container, both get SIGTERM.
     command: [bash, -c, 'trap : TERM; web & worker & wait -n; kill $$(jobs -p); wait']

@@ -7,16 +7,23 @@ import { until } from '../../cluster/nodes.ts';
 import { isolatedTest } from '../../fault/isolated.ts';
 import { Network, NETWORK_NEEDS } from '../../fault/network.ts';
 import { installed } from '../volumes/application.ts';
-import { type ImageApplication, loadImage } from './images.ts';
+import { type ImageApplication, loadImage, SHOP } from './images.ts';
 import { type ContainerEngine, EngineMachine } from './machine.ts';
 
 const SERVING_MS = 300_000;
 const POLL_MS = 1000;
 
+/** Longer than a node's default, because all machines share one computer. */
+const ELECTION_TIMEOUT = process.env.ELECTION_TIMEOUT ?? '3s';
+
+const REPORT = 'report.txt';
+
 /** Three machines, set up by `quorlite init`. */
 export interface EngineClusterPlan {
   readonly engine: ContainerEngine;
   readonly hasWitness: boolean;
+  /** Whether every machine answers for each application, as under the shipped units. */
+  readonly hasProxies?: boolean;
   /** Each gets its image, and a volume with the file that probe.py writes. */
   readonly applications: readonly ImageApplication[];
 }
@@ -26,15 +33,17 @@ export function engineTest(
   test: EngineClusterPlan & { readonly file: string; readonly name: string },
   scenario: (cluster: EngineCluster) => Promise<void>,
 ): void {
+  const results = installed('docker', basename(test.file, '.test.ts'));
+  const report = `${results}/${REPORT}`;
+  fs.rmSync(report, { force: true });
+  // The scenario runs in another process, whose output appears only after a failure.
+  process.once('exit', () => fs.existsSync(report) && fs.writeSync(1, fs.readFileSync(report)));
   isolatedTest({
     ...test,
     own: 'processes',
     needs: `test -w /dev/fuse; test -x /lib/systemd/systemd; ${NETWORK_NEEDS}`,
     scenario: async () => {
-      await using cluster = new EngineCluster(
-        test,
-        installed('docker', basename(test.file, '.test.ts')),
-      );
+      await using cluster = new EngineCluster(test, results);
       await cluster.start();
       await scenario(cluster);
       const logs = cluster.machines.map((machine) => machine.logOf('quorlite'));
@@ -78,6 +87,12 @@ export class EngineCluster implements AsyncDisposable {
     fs.appendFileSync(`${this.#results}/trial.log`, `${new Date().toISOString()} ${line}\n`);
   }
 
+  /** Notes a line, which the test also prints at its end. */
+  report(line: string): void {
+    this.note(line);
+    fs.appendFileSync(`${this.#results}/${REPORT}`, `${line}\n`);
+  }
+
   /** Runs a script, notes its output, and checks that. */
   readonly shows = async (
     machine: EngineMachine,
@@ -91,12 +106,21 @@ export class EngineCluster implements AsyncDisposable {
 
   /** Waits until exactly one machine answers for the application, and that is not `excluded`. */
   serving(application: ImageApplication, excluded?: EngineMachine): Promise<EngineMachine> {
+    const probeOf = (machine: EngineMachine): string =>
+      this.plan.hasProxies === true
+        ? `http://${machine.host}:${activePortOf(application)}/active`
+        : urlOf(application, machine) + application.health;
     const find = async (): Promise<EngineMachine | null> => {
-      const answers = await Promise.all(this.hosts.map((host) => isHealthy(application, host)));
+      const answers = await Promise.all(this.hosts.map((host) => isHealthy(probeOf(host))));
       const found = this.hosts.filter((_, at) => answers[at]);
       return found.length === 1 && found[0] !== excluded ? found[0] : await delay(POLL_MS, null);
     };
     return until(application.name, find, SERVING_MS);
+  }
+
+  /** Like `serving`, for the ports of an unchanged shipped unit. */
+  active(excluded?: EngineMachine): Promise<EngineMachine> {
+    return this.serving(SHOP, excluded);
   }
 
   /** Drops all packets between a machine and the others. Clients still reach it. */
@@ -126,7 +150,7 @@ export class EngineCluster implements AsyncDisposable {
     const [first, , last] = this.machines;
     const hosts = this.hosts.map(({ host }) => host).join(' ');
     const witness = this.plan.hasWitness ? `--witness ${last.host}` : '';
-    first.write('/options.toml', 'election-timeout = "3s"\n');
+    first.write('/options.toml', `election-timeout = "${ELECTION_TIMEOUT}"\n`);
     await first.sh(
       `quorlite init ${hosts} ${witness} --containers --options /options.toml --dir /cluster`,
     );
@@ -142,9 +166,14 @@ export function urlOf({ port }: ImageApplication, { host }: EngineMachine): stri
   return `http://${host}:${port}`;
 }
 
-function isHealthy(application: ImageApplication, machine: EngineMachine): Promise<boolean> {
+/** The port of `--active-listen` in an application's unit. */
+export function activePortOf({ port }: ImageApplication): number {
+  return port + 1000;
+}
+
+function isHealthy(url: string): Promise<boolean> {
   const request = { headers: { connection: 'close' }, signal: AbortSignal.timeout(2 * POLL_MS) };
-  return fetch(urlOf(application, machine) + application.health, request).then(
+  return fetch(url, request).then(
     ({ ok }) => ok,
     () => false,
   );

@@ -9,9 +9,10 @@ needInstalled('docker', 'huey', 'pocketbase');
 engineTest(
   {
     file: import.meta.filename,
-    name: 'the Compose project loses nothing on two machines and a witness',
+    name: 'two Compose projects with SQLite lose nothing on two machines and a witness',
     engine: 'docker',
     hasWitness: true,
+    hasProxies: true,
     applications: [SHOP, POCKETBASE],
   },
   (cluster) => runUnitTrial(cluster, 'compose'),

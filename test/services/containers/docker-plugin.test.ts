@@ -79,7 +79,7 @@ async function crashEngine({ hosts: [first, second] }: EngineCluster): Promise<v
 async function removeVolumes({ hosts: [first, second], shows }: EngineCluster): Promise<void> {
   await second.sh('docker volume prune -f; docker volume rm shop');
   await first.sh('docker stop shop');
-  second.ship('compose.yaml', '/srv/shop');
+  second.copy(`${import.meta.dirname}/worker-project.yaml`, '/srv/shop/compose.yaml');
   const edit = (change: string): string => `cd /srv/shop; sed -i 's/${change}/' compose.yaml`;
   await shows(
     second,

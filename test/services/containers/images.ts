@@ -1,9 +1,10 @@
 /** The applications of deploy/containers, as images that are assembled from installed programs. */
 
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 
 import { type Application, formOf, HttpApi, installed, PORT } from '../volumes/application.ts';
 import { gitea } from '../volumes/gitea.ts';
@@ -18,6 +19,14 @@ export interface ImageApplication extends Pick<
   /** The port that the files of deploy/containers publish. */
   readonly port: number;
   readonly health: string;
+  readonly settings?: ImageRecipe['settings'];
+}
+
+/** An image. The script `make-image` gets its `name`, `port` and `command`. */
+export interface ImageRecipe extends Pick<ImageApplication, 'name' | 'port' | 'command'> {
+  readonly tag: string;
+  /** Lines of a Dockerfile. */
+  readonly settings: readonly string[];
 }
 
 const api = new HttpApi();
@@ -72,17 +81,29 @@ export function needInstalled(...names: readonly string[]): void {
 }
 
 /** Gives each machine the image `localhost/NAME:1`, which runs as the user 1000. */
-export async function loadImage(
-  { name, port, command }: ImageApplication,
+export function loadImage(
+  { name, port, command, settings = [] }: ImageApplication,
+  engine: ContainerEngine,
+  machines: readonly EngineMachine[],
+): Promise<void> {
+  const recipe = { name, port, command, tag: `localhost/${name}:1` };
+  return importImage({ ...recipe, settings: ['USER 1000:1000', ...settings] }, engine, machines);
+}
+
+/** Assembles an image, and gives it to each machine. */
+export async function importImage(
+  { name, port, command, tag, settings }: ImageRecipe,
   engine: ContainerEngine,
   machines: readonly EngineMachine[],
 ): Promise<void> {
   const words = [name, installed(''), String(port), command];
   const script = join(import.meta.dirname, 'make-image');
-  const archive = execFileSync(script, words, { maxBuffer: Infinity });
-  const settings = `-c 'CMD ["web"]' -c 'USER 1000:1000' -c 'ENV PATH=/usr/local/bin:/usr/bin'`;
+  const output = { maxBuffer: Infinity, encoding: 'buffer' } as const;
+  const { stdout: archive } = await promisify(execFile)(script, words, output);
+  const lines = ['CMD ["web"]', 'ENV PATH=/usr/local/bin:/usr/bin', ...settings];
+  const changes = lines.map((line) => `-c '${line}'`).join(' ');
   for (const machine of machines) {
     machine.write('/image.tar', archive);
-    await machine.sh(`${engine} import ${settings} /image.tar localhost/${name}:1; rm /image.tar`);
+    await machine.sh(`${engine} import ${changes} /image.tar ${tag}; rm /image.tar`);
   }
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 
-import type { EngineCluster } from './cluster.ts';
+import { activePortOf, type EngineCluster } from './cluster.ts';
 import { POCKETBASE, SHOP } from './images.ts';
 import { runTrial } from './trial.ts';
 
@@ -11,11 +11,15 @@ export async function runUnitTrial(
   kind: 'compose' | 'podman',
 ): Promise<void> {
   const units = `shop-${kind} pocketbase-${kind}`;
+  const unit = `/etc/systemd/system/shop-${kind}.service`;
   for (const host of cluster.hosts) {
+    const read = (path: string): string => readFileSync(host.pathOf(path), 'utf8');
     host.ship(`shop-${kind}.service`);
-    host.ship('compose.yaml', '/srv/shop');
-    for (const path of [`/etc/systemd/system/shop-${kind}.service`, '/srv/shop/compose.yaml'])
-      host.write(forPocketBase(path), forPocketBase(readFileSync(host.pathOf(path), 'utf8')));
+    host.write(unit, withOneVolume(read(unit)));
+    host.copy(`${import.meta.dirname}/worker-project.yaml`, '/srv/shop/compose.yaml');
+    host.write('/srv/shop/VERSION', '1\n');
+    for (const path of [unit, '/srv/shop/compose.yaml', '/srv/shop/VERSION'])
+      host.write(forPocketBase(path), forPocketBase(read(path)));
     await host.sh(`systemctl enable --now ${units}`);
   }
   await runTrial(cluster, {
@@ -28,9 +32,18 @@ export async function runUnitTrial(
     assert.doesNotMatch(await host.sh('touch /stops; cat /stops'), /Result=(?!success)/);
 }
 
+/** Fits the unit for Compose to worker-project.yaml. */
+function withOneVolume(unit: string): string {
+  return unit
+    .replaceAll(/.*(?:shop-db|shop-redis|:8001).*\n/g, '')
+    .replaceAll('shop-files', 'shop');
+}
+
 function forPocketBase(text: string): string {
   return text
     .replaceAll(SHOP.name, POCKETBASE.name)
     .replaceAll(String(SHOP.port), String(POCKETBASE.port))
+    .replace(String(activePortOf(SHOP)), String(activePortOf(POCKETBASE)))
+    .replace(SHOP.health, POCKETBASE.health)
     .replace(/^ +depends_on.*\n +worker:\n(?: {4}.*\n)+/m, '');
 }
