@@ -40,7 +40,7 @@ async function measure(application: MeasuredApplication): Promise<void> {
   if (values.litefs !== undefined && rows.some(([row]) => row === LITEFS_ROW))
     sites.push(await litefsSite(stack, values.litefs));
   if (values.against !== undefined) {
-    const script = `${await checkout(values.against)}/bin/quorlite.js`;
+    const script = `${await checkout(values.against)}/dist/cli/main.js`;
     const earlier = await volumeSite(stack, application.command, { script });
     sites.push({ ...earlier, name: values.against });
   }

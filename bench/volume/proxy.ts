@@ -61,7 +61,7 @@ async function startCluster(kind: 'proxy' | 'gate', commit: string | null) {
       `--proxy=${listens[node]}=127.0.0.1:${port}`,
       ...(kind === 'gate' ? ['--gate'] : []),
     ],
-    ...(commit !== null && { script: `${await checkout(commit)}/bin/quorlite.js` }),
+    ...(commit !== null && { script: `${await checkout(commit)}/dist/cli/main.js` }),
     advertise: async (port) => (await network?.portFor(port)) ?? port,
   });
   const id = await setUpPocketBase(site.url);

@@ -51,7 +51,7 @@ const roundMs = 1000 * Number(values.seconds);
 if (!wanted.every((row) => row in ROWS))
   throw new Error(`The rows are ${Object.keys(ROWS).join()}`);
 if (!(roundMs > 0)) throw new Error('--seconds must be above 0');
-const script = `${await checkout(values.against)}/bin/quorlite.js`;
+const script = `${await checkout(values.against)}/dist/cli/main.js`;
 await using stack = new AsyncDisposableStack();
 const earlier = await volumeSite(stack, PLAIN.command, { script });
 const present = await volumeSite(stack, PLAIN.command);
