@@ -8,7 +8,7 @@ import { logs, volumeTests } from './volume-test.ts';
 
 const test = volumeTests(import.meta.filename, 'command -v setfattr');
 
-/** A second run finds all these values in place. */
+/** A second run finds all these values in place. The truncation still sets the mtime. */
 const SET = `chown 7:7 owner; chmod 640 mode; touch -h -d @1000 times
   setfattr -n user.a -v 1 xattr; perl -e 'truncate "size", 3 or die'
   setfattr -n system.posix_acl_access \
@@ -29,13 +29,13 @@ test('a call that changes only the ctime does not wait, and the next mount has t
   };
   const before = await mounted(`touch ${FILES} setuid capable after; ${SET}; chmod 4755 setuid
     setfattr -n security.capability -v 0sAQAAAgAgAAAAAAAAAAAAAAAAAAA= capable; ${STAT}`);
-  const after = await mounted(`test ! -e BEGIN; chown 0 setuid capable
+  const after = await mounted(`touch -d @1 size; test ! -e BEGIN; chown 0 setuid capable
     perl -e 'open LOG, ">log"; syswrite LOG, "x"; chown 0, 0, "after"'
-    ${SET}; test ! -e END; ${STAT}`);
+    ${SET}; test ! -e END; test size -nt times; ${STAT}`);
   await logs(node, /"END"/);
   const calls = node.stderr.slice(node.stderr.indexOf('"BEGIN"'));
   const waited = calls.matchAll(/"path":"(\w+)".*"waited"/g).map(([, path]) => path);
-  assert.deepEqual(new Set(waited), new Set(['setuid', 'capable', 'after', 'log']));
+  assert.deepEqual(new Set(waited), new Set(['setuid', 'capable', 'after', 'log', 'size']));
   assert.deepEqual(
     after.filter((line) => before.includes(line)),
     [],

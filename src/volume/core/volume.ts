@@ -188,13 +188,8 @@ export class Volume {
     const { allowance } = this.#context;
     const shortens = size !== undefined && size <= inode.size;
     if (!staysLocal) yield* shortens ? allowance.takeDeletion(inode) : allowance.takeChange(inode);
-    // Unlike `truncate`, `ftruncate` sets the mtime even if the size stays.
-    const resizes =
-      size !== undefined &&
-      (size !== inode.size ||
-        handle !== null ||
-        !hasBlocks(inode) ||
-        this.#context.files.isBeingWritten(inode));
+    // As on ext4, a truncation sets the mtime even if the size stays.
+    const resizes = size !== undefined;
     if (resizes) {
       const file = handle === null ? null : this.#context.files.get(handle);
       yield* this.#resize(inode, size, file);
