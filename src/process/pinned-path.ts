@@ -35,6 +35,7 @@ export interface PinnedFile extends Disposable {
 interface ForeignLink {
   readonly link: string;
   readonly uid: number;
+  readonly forUid: number | undefined;
 }
 
 /** Such a descriptor only names its file. It opens no device, and closing it releases no lock. */
@@ -50,12 +51,13 @@ let descriptorDirectory: string | null | undefined;
 
 /**
  * Pins an existing path. Root follows an administrator's link anywhere. It follows another user's
- * link only to what that user owns, or to a name in a directory of that user.
+ * link only to what that user owns, or to a name in a directory of that user. If root opens the
+ * file on behalf of the user `forUid`, any link may also lead to what is that user's.
  *
  * @throws {QuorliteError} `configuration` for any other link; or the error of node:fs
  */
-export function pinPath(file: string): PinnedPath {
-  return new PathWalk('fail').to(file);
+export function pinPath(file: string, forUid?: number): PinnedPath {
+  return new PathWalk('fail', forUid).to(file);
 }
 
 /** Like `pinPath`, and makes the missing directories. */
@@ -64,8 +66,8 @@ export function makePinnedDirectory(directory: string): MadeDirectory {
 }
 
 /** Resolves the links that `pinPath` follows. The path need not exist, and may be a dead mount. */
-export function resolveTrusted(file: string): string {
-  using found = new PathWalk('assume').to(file);
+export function resolveTrusted(file: string, forUid?: number): string {
+  using found = new PathWalk('assume', forUid).to(file);
   return found.real;
 }
 
@@ -89,6 +91,43 @@ export function pinExactly(file: Buffer | string): PinnedFile {
   );
 }
 
+/**
+ * Calls `write` with a path of `file` whose directory is pinned. It must follow no link there.
+ *
+ * @throws {QuorliteError} `configuration` as `pinPath` does; `disk` if the directory is missing
+ */
+export async function inPinnedDirectory<T>(
+  file: string,
+  write: (pinned: string) => Promise<T>,
+): Promise<T> {
+  if (descriptors() === null) return await write(file);
+  const given = file.slice(0, file.lastIndexOf('/') + 1);
+  let directory: PinnedPath | null = null;
+  try {
+    directory = pinPath(given);
+    return await write(`${directory.path}/${file.slice(given.length)}`);
+  } catch (error) {
+    if (directory === null) throw QuorliteError.from(error, 'disk');
+    const prefix = `${directory.path}/`;
+    if (error instanceof Error && error.message.includes(prefix))
+      error.message = error.message.replaceAll(prefix, () => given);
+    throw error;
+  } finally {
+    directory?.[Symbol.dispose]();
+  }
+}
+
+/** Whether this process has a file open. Null if it pins nothing. */
+export function hasOpened(file: string): boolean | null {
+  const directory = descriptors();
+  if (directory === null) return null;
+  const { dev, ino } = fs.statSync(file, { bigint: true });
+  return fs.readdirSync(directory).some((name) => {
+    const open = fs.statSync(`${directory}/${name}`, { bigint: true, throwIfNoEntry: false });
+    return open?.dev === dev && open.ino === ino;
+  });
+}
+
 /** Returns a message with the real path in place of the pinned one. */
 export function withRealPath(text: string, pinned: PinnedPath): string {
   return text.replaceAll(pinned.path, () => pinned.real);
@@ -97,14 +136,16 @@ export function withRealPath(text: string, pinned: PinnedPath): string {
 /** The resolution of one path. It asks a directory for its owner only after a foreign link. */
 class PathWalk {
   readonly #ifMissing: 'fail' | 'make' | 'assume';
+  readonly #forUid: number | undefined;
   /** The names to come. Each foreign link follows the names of its target. */
   readonly #steps: (string | ForeignLink)[] = [];
   readonly #opened: PinnedPath[] = [];
   #links = 0;
   #made = 0;
 
-  constructor(ifMissing: 'fail' | 'make' | 'assume') {
+  constructor(ifMissing: 'fail' | 'make' | 'assume', forUid?: number) {
     this.#ifMissing = ifMissing;
+    this.#forUid = forUid;
   }
 
   to(file: string): MadeDirectory {
@@ -197,7 +238,8 @@ class PathWalk {
     if (after.ino !== link.ino || after.ctimeNs !== link.ctimeNs)
       return this.#follow(directory, name);
     const uid = Number(link.uid);
-    if (!isAdministrator(uid) && !isClosed(directory)) this.#steps.unshift({ link: real, uid });
+    if (!isAdministrator(uid) && !isClosed(directory))
+      this.#steps.unshift({ link: real, uid, forUid: this.#forUid });
     return this.#follow(directory, target);
   }
 
@@ -228,9 +270,9 @@ function checkMissing(link: ForeignLink, directory: PinnedPath, name: string): v
 }
 
 /** A dead mount has no owner, and nothing can be read or written there. */
-function belongsTo(file: PinnedPath, { uid }: ForeignLink): boolean {
+function belongsTo(file: PinnedPath, { uid, forUid }: ForeignLink): boolean {
   try {
-    return !isServed(file.real) && fs.statSync(file.path).uid === uid;
+    return !isServed(file.real) && [uid, forUid].includes(fs.statSync(file.path).uid);
   } catch (error) {
     if (codeOf(error) === 'ENOTCONN') return true;
     throw error;

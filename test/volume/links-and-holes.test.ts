@@ -2,13 +2,21 @@
 
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
+import { DatabaseSync } from 'node:sqlite';
+import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 
 import { readVersion } from '../../src/application/launch/inspection.ts';
 import { readVariables } from '../../src/application/launch/profile/variables-file.ts';
 import { loggerOfWarnings } from '../../src/base/pure/logger.ts';
+import { pagesBeside, saveAsPlainFile } from '../../src/cli/archive/plain-file.ts';
+import { save } from '../../src/cli/backup/save.ts';
+import { databasesOf } from '../../src/cli/drivers/databases.ts';
+import { DiskFiles } from '../../src/cli/drivers/local-files.ts';
 import { ExportFolder } from '../../src/cli/volume/export-folder.ts';
 import { openFolder } from '../../src/cli/volume/folder-source.ts';
+import { Unpacker } from '../../src/cli/volume/unpack.ts';
+import { AccessCopier } from '../../src/volume/fuse/copy-access.ts';
 import { attributesAt } from '../../src/volume/fuse/disk-files.ts';
 import { ExcludedDirectory } from '../../src/volume/fuse/excluded-directory.ts';
 import { FolderCover } from '../../src/volume/mount/folder-cover.ts';
@@ -34,6 +42,13 @@ const FOREIGN = /symbolic link .*belongs to the user 65534.*chown -h/;
 const RANGES = `perl -e 'open F, shift; while ($a = sysseek F, $b, 3) {
   $b = sysseek F, $a, 4; printf "%.0f-%.0f ", $a / 2**20, $b / 2**20 }'`;
 
+const ACCOUNT = { uid: 65_534, gid: 65_534, login: null };
+
+function makeDatabase(file: string): void {
+  using database = new DatabaseSync(file);
+  database.exec('CREATE TABLE t (a)');
+}
+
 test("root follows its own links, and a user's only to that user's files", async () => {
   await sh('/', `${FOLDERS}; ${NOBODY} ln -s good chained; ${NOBODY} ln -s own/../.. up`);
   for (const link of ['bad', 'chained', 'up/closed']) {
@@ -53,7 +68,8 @@ test("root follows its own links, and a user's only to that user's files", async
     openFolder('/mnt/user/detour', [], () => {}),
     /ENOENT/,
   );
-  await assert.rejects(readVersion('/proc/self/root/mnt/user/bad/version'), FOREIGN);
+  const root = '/proc/self/root';
+  await assert.rejects(readVersion(`${root}/mnt/user/bad/version`), FOREIGN);
   assert.equal(await readVersion('/mnt/user/good/version'), '1');
   assert.equal(await readVersion('/mnt/user/current/version'), '2');
 });
@@ -90,6 +106,65 @@ test('the owner of its target cannot redirect an export', async () => {
   await sh('/mnt/user', `${NOBODY} sh -c 'mv own old; mv bad own'`);
   folder.abandon();
   assert.equal(await sh('/mnt', 'cat closed/f; ls user/old; stat -c %u user/old'), 'A=1\n65534');
+});
+
+test("an export reads no other folder's metadata under the name of its target", async () => {
+  await sh('/', FOLDERS);
+  using folder = await ExportFolder.take('/mnt/user/out');
+  const databases = new Map([['', `${folder.path}/db`]]);
+  const { signal } = new AbortController();
+  const target = { directory: folder.path, only: [], signal, access: new AccessCopier(() => {}) };
+  makeDatabase('/mnt/user/out/db');
+  new Unpacker(databases, target)[Symbol.dispose]();
+  // This has the effect of a rename just after SQLite has resolved the path.
+  await sh('/mnt/user', 'cp out/db own; mount --bind own out');
+  assert.throws(() => new Unpacker(databases, target), /has replaced the folder/);
+});
+
+test('a backup replaces no file behind a foreign link', async () => {
+  await sh('/', `${FOLDERS}; touch own/old-wal`);
+  const port = {
+    backup: () => Promise.resolve({ index: 1, pieces: Readable.from([Buffer.from('new')]) }),
+  };
+  await assert.rejects(save(port, {}, '/mnt/user/bad/f'), FOREIGN);
+  await assert.rejects(save(port, {}, '/mnt/user/own/old'), /write \/mnt\/user\/own\/old:/);
+  await save(port, {}, '/mnt/user/current/f');
+  assert.equal(await sh('/mnt', 'cat closed/f user/own/f'), 'A=1\nnew');
+});
+
+test('a restore from an archive resizes no file behind a link', async () => {
+  await sh('/', FOLDERS);
+  makeDatabase('/mnt/db');
+  using pages = pagesBeside('/mnt/user/db');
+  pages.fill(1, fs.readFileSync('/mnt/db'));
+  await sh('/', `${NOBODY} ln -sf /mnt/closed/f ${pages.path}`);
+  await assert.rejects(saveAsPlainFile(pages, '/mnt/user/db'), /ELOOP/);
+  assert.equal(fs.readFileSync('/mnt/closed/f', 'utf8'), 'A=1\n');
+});
+
+test('a driver that only reads gets no file behind a foreign link', async () => {
+  await sh('/', FOLDERS);
+  for (const file of ['/mnt/closed/db', '/mnt/user/own/db']) makeDatabase(file);
+  const files = { parts: { node: {} }, open: () => Promise.resolve({ kind: 'local' }) };
+  const instance = { onMisled: () => Promise.resolve(), account: ACCOUNT };
+  const databases = databasesOf(files as never, null as never, instance);
+  const reader = databases.read('/mnt/user/own/db', () => {});
+  assert.equal((await reader.begin(0)).pageCount, 2);
+  await sh('/mnt/user', 'mv own old; mv bad own');
+  await assert.rejects(async () => await reader.begin(0), FOREIGN);
+});
+
+test("the drivers follow a third user's link to the application's own file", async () => {
+  await sh(
+    '/',
+    `${FOLDERS}; mkdir ../release; cd ../release
+    ln -s ../user/own/db ../closed/f .; chown -hR 1234 .`,
+  );
+  makeDatabase('/mnt/user/own/db');
+  const files = new DiskFiles('/mnt/release', {}, { names: [], excluded: [], owner: ACCOUNT });
+  assert.equal((await files.entryAt('db')).kind, 'sqlite');
+  assert.equal((await buffer(files.read('db'))).length, 8192);
+  await assert.rejects(files.entryAt('f'), /belongs to the user 1234/);
 });
 
 test('holes stay holes on the way in and out, and the commands refuse foreign links', async () => {

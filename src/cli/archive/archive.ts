@@ -33,6 +33,7 @@ import {
   timeText,
 } from '../../database/history/moment.ts';
 import { Pace } from '../../database/history/pace.ts';
+import { inPinnedDirectory } from '../../process/pinned-path.ts';
 import { metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
 import { inlineExtents } from '../../volume/past/inline.ts';
 import { interruptible } from '../interruptible.ts';
@@ -84,7 +85,9 @@ export function restore(
       if (isOfEarlierDatabase(reader, db, choice))
         process.stderr.write(`This is an earlier database named ${db}, not the newest.\n`);
       if (choice.warning !== null) process.stderr.write(`${choice.warning}.\n`);
-      const point = await writeFile(reader, choice, { file, allowsEarlier });
+      const point = await inPinnedDirectory(file, (pinned) =>
+        writeFile(reader, choice, { file: pinned, allowsEarlier }),
+      );
       process.stdout.write(`Restored ${db} as of ${momentText(point)} to ${file}.\n`);
       return 0;
     }),

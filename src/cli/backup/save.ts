@@ -1,6 +1,7 @@
 import { Readable, type Writable } from 'node:stream';
 
 import { Progress } from '../../base/system/progress.ts';
+import { inPinnedDirectory } from '../../process/pinned-path.ts';
 import { backupOf, type BackupOptions } from '../../sdk/api/backup.ts';
 import { DEFAULTS } from '../../sdk/api/options.ts';
 import type { Port } from '../../sdk/api/port.ts';
@@ -23,7 +24,7 @@ export async function save(
     return { index, pieces: Readable.from(progress.count(pieces)) };
   };
   try {
-    await saveBackup({ backup }, question, target);
+    await inPinnedDirectory(target, (file) => saveBackup({ backup }, question, file));
   } finally {
     progress.clear();
   }

@@ -61,6 +61,8 @@ export async function copyFolder(
     if (fs.existsSync(copy)) return false;
     await removeTree(unfinished);
     makeDurableDirectory(path.dirname(copy));
+    // The folder's owner must not reach what root copies, or put links into it.
+    fs.chmodSync(path.dirname(copy), 0o700);
     const search = { top: folder.real, files: [], holds: ALL_HOLDS, ignores: 'nothing' } as const;
     const before = await findWriter(search);
     const words = ['-a', `${folder.path}/.`, unfinished];

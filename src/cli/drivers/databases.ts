@@ -4,7 +4,10 @@ import path from 'node:path';
 import type { ApplicationFiles } from '../../application/supervisor/files.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Tenure } from '../../cluster/control/tenure.ts';
+import type { UnixAccount } from '../../process/account.ts';
+import { resolveTrusted } from '../../process/pinned-path.ts';
 import type { DriverDatabases } from '../../server/driver/client.ts';
+import { pinFor } from './local-files.ts';
 import { LocalReader } from './local-reader.ts';
 
 /**
@@ -14,8 +17,14 @@ import { LocalReader } from './local-reader.ts';
 export function databasesOf(
   files: ApplicationFiles,
   tenure: Tenure,
-  onMisled: () => Promise<void>,
+  {
+    onMisled,
+    account,
+  }: { readonly onMisled: () => Promise<void>; readonly account: UnixAccount | null },
 ): DriverDatabases {
+  const pin = pinFor(account);
+  const locate = (file: string): string =>
+    account === null ? fs.realpathSync(file) : resolveTrusted(file, account.uid);
   return {
     find: async (file, access) => {
       if (!fs.existsSync(path.dirname(file)))
@@ -27,7 +36,7 @@ export function databasesOf(
     },
     connect: (name, onOutdated) => tenure.connect(name, onOutdated),
     read: (file, onOutdated) =>
-      new LocalReader(fs.realpathSync(file), files.parts.node.uploads, async () => {
+      new LocalReader({ path: locate(file), pin }, files.parts.node.uploads, async () => {
         const opened = await files.open(file, 'read');
         return opened.kind === 'local' ? null : tenure.connect(opened.name, onOutdated);
       }),

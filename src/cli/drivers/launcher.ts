@@ -68,7 +68,7 @@ export class Launcher {
       await command.exited;
     };
     const account = profile?.account ?? null;
-    const all = databasesOf(files, tenure, restart);
+    const all = databasesOf(files, tenure, { onMisled: restart, account });
     const server = await DriverServer.listen(
       link,
       account === null ? all : withRightsOf(account, all),

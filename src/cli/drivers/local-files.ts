@@ -14,7 +14,7 @@ import { FOLDERS_MAX, foldersUnder, isLink, withoutLinks } from '../../process/f
 import { pinPath, resolveTrusted } from '../../process/pinned-path.ts';
 import { isAlwaysLocal, isLocal } from '../../sdk/driver/store/link.ts';
 import { isDatabase } from '../../sqlite/load/file-header.ts';
-import { readUserFile } from '../../sqlite/load/user-file.ts';
+import { type PinFile, readUserFile, UNPINNED } from '../../sqlite/load/user-file.ts';
 import { attributesAt } from '../../volume/fuse/disk-files.ts';
 import { ALL_HOLDS, findWriter } from '../../volume/mount/writers.ts';
 
@@ -92,11 +92,15 @@ export class DiskFiles implements LocalFiles {
   }
 
   async entryAt(file: string): Promise<FileEntry> {
-    const real = this.#owner === null ? this.locate(file) : resolveTrusted(this.#resolve(file));
+    const real =
+      this.#owner === null
+        ? this.locate(file)
+        : resolveTrusted(this.#resolve(file), this.#owner.uid);
     const found = fs.statSync(real, { throwIfNoEntry: false });
     if (found?.isFile() === false) return { kind: 'other' };
     if (found === undefined || found.size === 0) return { kind: 'missing' };
-    const placeholder = readPlaceholder(real);
+    using pinned = pinFor(this.#owner)(real);
+    const placeholder = readPlaceholder(pinned.path.toString());
     if (placeholder !== null) return { kind: 'placeholder', ...placeholder };
     const { isSqlite, stamp } = await this.#examine(real);
     return isSqlite ? { kind: 'sqlite', stamp } : { kind: 'other' };
@@ -187,7 +191,7 @@ export class DiskFiles implements LocalFiles {
   }
 
   #content(file: string): AsyncIterable<Uint8Array> {
-    return readUserFile(this.#resolve(file), this.#owner === null ? undefined : pinPath);
+    return readUserFile(this.#resolve(file), pinFor(this.#owner));
   }
 
   /** Another program would go on writing to the file that is set aside. Returns any doubt. */
@@ -250,6 +254,11 @@ export class DiskFiles implements LocalFiles {
   #resolve(file: string): string {
     return path.resolve(this.#directory, file);
   }
+}
+
+/** Returns how the node opens files for the user of `--run-as`, or else for its own user. */
+export function pinFor(account: UnixAccount | null): PinFile {
+  return account === null ? UNPINNED : (file) => pinPath(file, account.uid);
 }
 
 /** Returns a text that changes with a SQLite file and its WAL. Null if it is missing or empty. */

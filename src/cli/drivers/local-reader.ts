@@ -12,7 +12,7 @@ import { Upload, type UploadParts } from '../../database/load/upload.ts';
 import type { PageView } from '../../database/pages/page-connection.ts';
 import type { DriverConnection } from '../../server/driver/client.ts';
 import { FILE_HEADER_BYTES, readFileHeader } from '../../sqlite/load/file-header.ts';
-import { readUserFile } from '../../sqlite/load/user-file.ts';
+import { type PinFile, readUserFile } from '../../sqlite/load/user-file.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import type { ChecksumBlock, StalePages } from '../../sqlite/pages/direct-reader.ts';
 import { toPlain } from '../../sqlite/pages/first-page.ts';
@@ -34,6 +34,7 @@ const PAGE_COUNT_AT = 28;
 export class LocalReader implements DriverConnection {
   readonly isLockedOut = false;
   readonly #path: string;
+  readonly #pin: PinFile;
   readonly #uploads: UploadParts;
   readonly #findDatabase: () => Promise<DriverConnection | null>;
   #pages: Pages | null = null;
@@ -41,11 +42,12 @@ export class LocalReader implements DriverConnection {
 
   /** `findDatabase` connects to the database that the path has by now, if it has one. */
   constructor(
-    path: string,
+    { path, pin }: { readonly path: string; readonly pin: PinFile },
     uploads: UploadParts,
     findDatabase: () => Promise<DriverConnection | null>,
   ) {
     this.#path = path;
+    this.#pin = pin;
     this.#uploads = uploads;
     this.#findDatabase = findDatabase;
   }
@@ -116,18 +118,19 @@ export class LocalReader implements DriverConnection {
   async #open(stamp: string | null): Promise<Pages> {
     const path = this.#path;
     const hasJournal = ['-wal', '-journal'].some((ending) => stampOf(path + ending) !== null);
-    const own = hasJournal ? null : openPages(path, stamp);
+    using pinned = this.#pin(path);
+    const own = hasJournal ? null : openPages(pinned.path, stamp);
     if (own !== null) return own;
     const options = { maxBytes: 0, convertsFts: false, caller: new WaitingCaller() };
     using upload = new Upload(this.#uploads, options);
-    await upload.receive(readUserFile(path));
+    await upload.receive(readUserFile(path, this.#pin));
     await upload.stage();
     return must(openPages(upload.result, stamp), () => `${path} was not converted`);
   }
 }
 
 /** Returns null if a driver cannot use the pages as they are. */
-function openPages(path: string, stamp: string | null): Pages | null {
+function openPages(path: Buffer | string, stamp: string | null): Pages | null {
   const descriptor = fs.openSync(path, 'r');
   const { size, mtimeMs: writtenMs } = fs.fstatSync(descriptor);
   const head = Buffer.alloc(FILE_HEADER_BYTES);

@@ -45,7 +45,10 @@ async function start(): Promise<void> {
     throw new QuorliteError('no-leader', 'the other nodes of the cluster do not answer');
   const { files, tenure } = shared;
   await files.prepare();
-  const databases: DriverDatabases = databasesOf(files, tenure, () => Promise.resolve());
+  const databases: DriverDatabases = databasesOf(files, tenure, {
+    onMisled: () => Promise.resolve(),
+    account: null,
+  });
   const server = await DriverServer.listen(link, databases);
   void node.stopped.then(async (reason) => {
     logger.error?.('The node has stopped', { reason: messageOf(reason) });

@@ -6,11 +6,13 @@
 import { randomUUID } from 'node:crypto';
 import fs from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
+import { pathToFileURL } from 'node:url';
 
 import { syncTree } from '../../base/disk/durable.ts';
 import { must } from '../../base/pure/assert.ts';
 import { iterateRows } from '../../base/system/sqlite-rows.ts';
 import type { Row } from '../../cluster/catalog/records.ts';
+import { hasOpened } from '../../process/pinned-path.ts';
 import { MODE } from '../../volume/core/inode.ts';
 import {
   type DatabaseLink,
@@ -95,10 +97,7 @@ export class Unpacker implements Disposable {
     this.#only = only.map((name) => nameOfBytes(Buffer.from(name)));
     this.#signal = signal;
     this.#access = access;
-    this.#folder = new DatabaseSync(
-      must(databases.get(''), () => 'The folder is missing'),
-      { readOnly: true },
-    );
+    this.#folder = openMetadata(must(databases.get(''), () => 'The folder is missing'));
   }
 
   async run(contents: AsyncIterable<ReceivedContent> | [] = []): Promise<Unpacked> {
@@ -292,6 +291,18 @@ export class Unpacker implements Disposable {
     statement.setReadBigInts(true);
     yield* iterateRows(statement, values);
   }
+}
+
+/**
+ * SQLite turns a pinned path into names again. So the owner of a parent folder could supply another
+ * database or a WAL, and choose the files that root writes. An immutable database has no WAL.
+ */
+function openMetadata(file: string): DatabaseSync {
+  const name = process.platform === 'linux' ? `${pathToFileURL(file).href}?immutable=1` : file;
+  const database = new DatabaseSync(name, { readOnly: true });
+  if (hasOpened(file) !== false) return database;
+  database.close();
+  throw new Error('another program has replaced the folder. Stop that, or name another folder');
 }
 
 function originalOf(row: Row): StoredInode & OriginalFile {

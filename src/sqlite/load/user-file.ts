@@ -36,7 +36,8 @@ interface Committed {
 /** Returns a path that leads to `file` until its disposal. It throws to refuse the file. */
 export type PinFile = (file: string) => Disposable & { readonly path: Buffer | string };
 
-const UNPINNED: PinFile = (path) => ({ path, [Symbol.dispose]: () => {} });
+/** Uses a path as it is. */
+export const UNPINNED: PinFile = (path) => ({ path, [Symbol.dispose]: () => {} });
 
 /**
  * Yields the bytes of the file at `path`, and changes neither a file nor a lock.

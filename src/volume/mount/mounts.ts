@@ -55,7 +55,9 @@ export function removeCover(directory: string): Promise<void> {
 async function detach(directory: string, isThere: (directory: string) => boolean): Promise<void> {
   if (!isThere(directory)) return;
   const failure = await detachPinned(directory).catch(messageOf);
-  if (failure !== null && isThere(directory)) await failureOf(['fusermount3', '-uz', directory]);
+  // For root, it could do no more than `umount`, and would follow links.
+  if (failure !== null && isThere(directory) && process.geteuid?.() !== 0)
+    await failureOf(['fusermount3', '-uz', directory]);
   if (failure !== null && isThere(directory))
     throw new QuorliteError(
       'configuration',
