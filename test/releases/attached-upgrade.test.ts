@@ -32,6 +32,10 @@ test(`an attached volume changes its holder while ${PREVIOUS.version} is upgrade
   );
   await site.ready(...oldNodes.keys());
   await site.eventually(() => nodes.volumeCommand(site, 'create shop'));
+  await nodes.volumeCommand(site, 'create wiki');
+  const restoreBoth = (): Promise<void> =>
+    nodes.volumeCommand(site, `restore shop wiki --at ${new Date().toISOString()}`);
+  await assert.rejects(restoreBoth(), /older release\. Nothing has changed/);
 
   let folder = await nodes.mount(site, 'shop', 1);
   await sh(folder, WRITES);

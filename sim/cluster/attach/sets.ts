@@ -43,14 +43,18 @@ export async function moveTogether(scene: AttachScene): Promise<void> {
   ]);
   for (const volume of VOLUMES) await scene.expectState(volume, 'free');
 
-  const single = await scene.hold(one, 'files');
+  // Another node takes one of the volumes after the request has seen both free.
+  using _race = beforeChange(
+    ([sql]) => sql.startsWith('REPLACE INTO volume_terms'),
+    () => scene.hold(one, 'files'),
+  );
   scene.expectRefused(await scene.attachAll(other, ['db', 'files']), 'files is in use');
   scene.expectRefused(await scene.attachAll(one, ['db', 'files'], { force: true }), 'is in use');
   scene.expectRefused(await scene.attachAll(other, ['files', 'bd'], { force: true }), 'no volume');
   const waiting = holdAll(scene, { machine: other, volumes: ['db', 'files'], wait: true });
   await scene.pause(1000);
   await takeTurn(leader, ['db']);
-  await single.release();
+  await scene.holderOf('files')?.release();
   await waiting;
   await scene.pause(2000);
 
