@@ -3,7 +3,7 @@ import path from 'node:path';
 
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import { isSystemError, nullIf } from '../../../base/system/failures.ts';
-import { isVolumeMount, volumeNameOf } from '../../../process/mount-sources.ts';
+import { isSourceOf, isVolumeMount, markOf, volumeNameOf } from '../../../process/mount-sources.ts';
 import { type MountEntry, readMountTable } from '../../../process/mount-table.ts';
 import { resolveTrusted } from '../../../process/pinned-path.ts';
 import { uncoverFolder } from '../../../volume/mount/folder-guard.ts';
@@ -28,8 +28,9 @@ export async function unmountVolume(
   );
   if (volume !== null && mount !== undefined && volumeNameOf(mount) !== volume)
     throw refusal(`it has the volume ${volumeNameOf(mount)}, not ${volume}. Check the folder`);
-  if (!force && mount !== undefined) {
-    const { writer, doubt } = await findWriterOn(mount);
+  const endangered = force || mount === undefined ? [] : mountsEndingWith(mount);
+  for (const one of endangered) {
+    const { writer, doubt } = await findWriterOn(one);
     if (writer !== null) throw refusal(`${writer}, or add --force`);
     if (doubt !== null) console.error(`quorlite: ${doubt}`);
   }
@@ -38,6 +39,13 @@ export async function unmountVolume(
   else if ((await node.next()).kind !== 'done') throw refusal('the node has stopped. Try again');
   console.log(`Unmounted ${directory}`);
   return 0;
+}
+
+/** A volume's last folder goes only together with the other volumes of its tenure. */
+function mountsEndingWith(mount: MountEntry): MountEntry[] {
+  const all = readMountTable('self').filter((one) => isSourceOf(one, markOf(mount)));
+  const isLast = all.every((one) => one.device !== mount.device || one.point === mount.point);
+  return isLast ? all : [mount];
 }
 
 /** Nothing writes to a dead mount. While the volume has another folder, its other users go on. */
