@@ -15,7 +15,7 @@ import { promisify } from 'node:util';
 import { findSystemProgram, SYSTEM_ENVIRONMENT } from '../base/system/system-programs.ts';
 import { entering } from './entrance.ts';
 import { ANCHOR_TAG, markIn, tagIn } from './mark.ts';
-import { hasProcessTable, type ProcessStatus, readProcess } from './processes.ts';
+import { hasProcessTable, type ProcessStatus, readProcess, statusOf } from './processes.ts';
 import { unlessStuck } from './stuck.ts';
 
 /** A running anchor. The sweeper of its mark kills it last. */
@@ -32,7 +32,7 @@ const SCRIPT = 'echo; read -r _; exec sleep 2147483647';
 /** The kernel's PROC_TIME_INIT_INO. */
 const MACHINE_NAMESPACE = 'time:[4026531834]';
 
-/** Resolves with null without root, Linux 5.6 or util-linux 2.36. */
+/** Resolves with null without root, Linux 5.6 or util-linux 2.36, or if the system refuses. */
 export async function startAnchor(mark: string): Promise<Anchor | null> {
   if (process.geteuid?.() !== 0 || !hasProcessTable()) return null;
   const nsenter = findSystemProgram('nsenter');
@@ -41,7 +41,7 @@ export async function startAnchor(mark: string): Promise<Anchor | null> {
   const namespaces = [nsenter, '--time=/proc/self/ns/time_for_children', '--'];
   const idle = ['/bin/sh', '-c', SCRIPT, 'anchor'];
   const words = entering({ mark, namespaces, directory: null }, idle, {
-    awaitsKeeper: false,
+    awaitsWatchdog: false,
     tag: ANCHOR_TAG,
   });
   const child = spawn('unshare', ['--time', ...words], {
@@ -57,9 +57,15 @@ export async function startAnchor(mark: string): Promise<Anchor | null> {
   });
   if (!isReady || pid === undefined) return null;
   child.stdout.destroy();
+  const kill = (): void => void child.kill('SIGKILL');
+  // A hard limit can refuse the tag, and a security module can hide the namespace.
+  if (!isAnchorOf(statusOf(pid), mark) || (await namespaceOf(pid, 'time')) === null) {
+    kill();
+    return null;
+  }
   for (const handle of [child, child.stdin as Socket]) handle.unref();
   const entry = [nsenter, `--time=/proc/${pid}/ns/time`, '--'];
-  return { pid, entry, kill: () => void child.kill('SIGKILL') };
+  return { pid, entry, kill };
 }
 
 /** Whether a process is an anchor whose mark begins with `mark`. Any user could set the limits. */

@@ -80,7 +80,7 @@ export class Command {
   /** @throws {QuorliteError} `configuration` if no process can be started */
   static async start(line: CommandLine): Promise<Command> {
     const anchor = await startAnchor(line.site.mark);
-    const words = entering(line.site, line.words, { awaitsKeeper: true, tag: null });
+    const words = entering(line.site, line.words, { awaitsWatchdog: true, tag: null });
     const [program = '', ...rest] = [...(anchor?.entry ?? []), ...words];
     const child = spawn(program, rest, {
       detached: line.keepsTerminal !== true,

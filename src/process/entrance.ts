@@ -26,19 +26,19 @@ const SET_MARK = 'ulimit -S -x "$1" 2>/dev/null || ulimit -S -w "$1"';
 const AWAIT_WATCHDOG = 'read -r _ <&3 || exit; exec 3<&-';
 
 /**
- * Returns the words that run `words` inside an instance. With `awaitsKeeper`, the process first
+ * Returns the words that run `words` inside an instance. With `awaitsWatchdog`, the process first
  * reads a line from its descriptor 3. The shell looks for the program, because `spawn` would block
  * the node while the program is read from a volume.
  */
 export function entering(
   { mark, namespaces, directory }: Entrance,
   words: readonly string[],
-  { awaitsKeeper, tag }: { readonly awaitsKeeper: boolean; readonly tag: number | null },
+  { awaitsWatchdog, tag }: { readonly awaitsWatchdog: boolean; readonly tag: number | null },
 ): string[] {
   const steps = [];
   if (tag !== null && process.platform === 'linux') steps.push(`ulimit -S -m ${tag} 2>/dev/null`);
   if (mark !== null && process.platform === 'linux') steps.push(SET_MARK);
-  if (awaitsKeeper) steps.push(AWAIT_WATCHDOG);
+  if (awaitsWatchdog) steps.push(AWAIT_WATCHDOG);
   if (directory !== null) steps.push('cd -P "$2" || exit');
   steps.push('shift 2', 'exec "$@"');
   return [

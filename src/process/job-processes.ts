@@ -1,10 +1,21 @@
+import { SYSTEM_CLOCK } from '../base/system/system.ts';
+import { sleep } from '../base/system/waiting.ts';
 import { type Anchor, isAbandoned, isAnchorOf, namespaceOf, startAnchor } from './anchor.ts';
 import { newJobTag, tagIn } from './mark.ts';
-import { allProcesses, hasProcessTable, type ProcessStatus, readProcess } from './processes.ts';
+import {
+  allProcesses,
+  hasProcessTable,
+  type ProcessStatus,
+  readProcess,
+  statusOf,
+} from './processes.ts';
 import { send } from './sweep.ts';
 
 /** A process that forks and ends while /proc is read hides its child from that one reading. */
 const READINGS = 2;
+
+/** A helper such as the `tee` of `> >(tee log)` ends just after its job, and gets this time. */
+const HELPERS = { looks: 25, pauseMs: 20 };
 
 /** Tells the processes of one job from the others of its instance, which have the same mark. */
 export class JobProcesses {
@@ -34,6 +45,15 @@ export class JobProcesses {
   async close(): Promise<ProcessStatus[]> {
     const mark = this.#mark;
     if (mark === null || !hasProcessTable()) return [];
+    const left = await this.#search(mark);
+    if (left.length === 0) return [];
+    const hasAny = (): boolean => left.some(({ pid }) => isLiving(statusOf(pid)));
+    for (let look = 0; look < HELPERS.looks && hasAny(); look++)
+      await sleep(SYSTEM_CLOCK, HELPERS.pauseMs);
+    return await this.#search(mark);
+  }
+
+  async #search(mark: string): Promise<ProcessStatus[]> {
     const anchors = allProcesses().filter((one) => isAnchorOf(one, mark));
     const namespaces = await readNamespaces();
     const others = new Map(namespaces);
@@ -48,10 +68,13 @@ export class JobProcesses {
     const isOwn = (pid: number): boolean =>
       (own !== undefined && others.get(pid) === own) ||
       tagIn(readProcess(pid, 'limits')) === this.tag;
-    return allProcesses().filter(
-      ({ pid, isZombie, isKilled }) => !isZombie && !isKilled && isOwn(pid),
-    );
+    return allProcesses().filter((one) => isLiving(one) && isOwn(one.pid));
   }
+}
+
+/** The status of a process that has gone names no parent. */
+function isLiving({ parent, isZombie, isKilled }: ProcessStatus): boolean {
+  return !Number.isNaN(parent) && !isZombie && !isKilled;
 }
 
 /** Resolves with the time namespace of each process that this user may examine. */

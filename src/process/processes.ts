@@ -99,7 +99,7 @@ export function threadsInFuseCalls(pid: number): number[] {
 }
 
 /** Reads `status`, because `stat` would wait for any process that hangs in starting a program. */
-function statusOf(pid: number): ProcessStatus {
+export function statusOf(pid: number): ProcessStatus {
   const text = readProcess(pid, 'status');
   return {
     pid,

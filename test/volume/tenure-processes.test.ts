@@ -72,6 +72,7 @@ test('workers behind su end with the instance, and exec names those of its job',
   await sh('/', "kill $(pgrep -fx 'sleep 900')");
   await holds('/', "! pgrep -fx 'sleep 900'");
   assert.equal(await exec('true'), '');
+  assert.equal(await sh(machines.path(0), `ulimit -m 9000000; ${QUORLITE} exec -- true 2>&1`), '');
   await holds('/', "test $(pgrep -cfx 'sleep 2147483647') -le 1");
 
   await fetch(`${machines.url(0)}/application/restart`, { method: 'POST' });

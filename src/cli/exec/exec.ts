@@ -92,7 +92,7 @@ function start({ access, entrance, words: given }: JobPlan, { entry, tag }: JobP
   const directory = access.kind === 'drivers' ? null : process.cwd();
   const variables = access.kind === 'drivers' ? access.variables : {};
   const { words: profiled, environment } = profiledLine(entrance.profile, given, { variables });
-  const inside = entering({ ...entrance, directory }, profiled, { awaitsKeeper: false, tag });
+  const inside = entering({ ...entrance, directory }, profiled, { awaitsWatchdog: false, tag });
   const words = [...entry, ...inside];
   if (access.kind === 'drivers') {
     if (!existsSync(access.socket))
