@@ -14,11 +14,28 @@ import { unlessStuck } from './stuck.ts';
 /** A failover waits for the search, so only the first descriptors of a process are read. */
 const DESCRIPTORS_MAX = 64;
 
+/** The search ends after this much processor time, which a stall does not use up. */
+const CPU_MICROSECONDS_MAX = 500_000;
+
+/** So many processes are examined at a time, because each can be stuck. */
+const LANES = 16;
+
 /** Call this after the kill, while the volumes of `mark` are still mounted. */
 export async function findStaleReaders(mark: string): Promise<ProcessStatus[]> {
   const living = allProcesses().filter(({ isKilled, isZombie }) => !isKilled && !isZombie);
-  const reads = await Promise.all(living.map(({ pid }) => unlessStuck(hasOpenFile(pid, mark))));
-  return living.filter((_, at) => reads[at] === true);
+  // The kernel's threads and the system's services have the lowest ids.
+  const queue = living.toSorted((a, b) => b.pid - a.pid).values();
+  const readers = new Set<number>();
+  const start = process.cpuUsage();
+  const examine = async (): Promise<void> => {
+    for (const { pid } of queue) {
+      const { user, system } = process.cpuUsage(start);
+      if (user + system >= CPU_MICROSECONDS_MAX) return;
+      if ((await unlessStuck(hasOpenFile(pid, mark))) === true) readers.add(pid);
+    }
+  };
+  await Promise.all(Array.from({ length: LANES }, examine));
+  return living.filter(({ pid }) => readers.has(pid));
 }
 
 async function hasOpenFile(pid: number, mark: string): Promise<boolean> {
