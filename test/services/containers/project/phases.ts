@@ -95,11 +95,11 @@ async function deployImage(scene: ProjectScene): Promise<void> {
   await clients.written(1);
   await old.until(`grep -q 'app-version ${version - 1}' /var/log/shop-compose.log`);
   await cluster.shows(old, 'tail -n 1 /var/log/shop-compose.log', /version/);
-  await cluster.shows(old, 'quorlite doctor cluster || true', /version/);
+  await cluster.shows(old, 'quorlite doctor cluster || true', /takeover .* cannot start/);
 
   // The old image must not start even while the volumes are free.
   await standby.sh('systemctl stop shop-compose');
-  await cluster.shows(old, '! docker start shop-web-1', /version/);
+  await cluster.shows(old, '! docker start shop-web-1', /needs version/);
   await standby.sh('systemctl start shop-compose');
   assert.equal((await cluster.active()).id, standby.id);
   assert.equal(await startsOn(old), starts);
