@@ -123,3 +123,8 @@ test('bypassesIn() ignores a container until a process has entered its root', ()
   assert.equal(find(MACHINE, runtime).length, 2);
   assert.deepEqual(find(MACHINE, [...runtime, '15 11 0:15 / /merged/proc rw - proc proc rw']), []);
 });
+
+test("bypassesIn() ignores the node's own local volume beside a private mount", () => {
+  const node = ['1 1 0:10 / / rw - overlay overlay rw', `2 1 ${REDIS} /node rw - ${DISK}`];
+  assert.deepEqual(find(node, [...CONTAINER, `12 10 ${REDIS} /node rw - ${DISK}`]), []);
+});

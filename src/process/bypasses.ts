@@ -75,6 +75,8 @@ function* sightingsIn(mounts: readonly MountEntry[], search: BypassSearch): Gene
     const beneath = crossed.findLast(isVolumeMount);
     if (beneath !== undefined && ours.includes(beneath)) yield hiding(beneath, mount.point, mount);
     if (beneath !== undefined || !ENGINE_VOLUME.test(mount.root)) continue;
+    // A node in a container has a local volume for itself, which a private mount's users inherit.
+    if (machineHasAt(mount.point, mount, search)) continue;
     for (const volume of given)
       yield { volume: volumeNameOf(volume), path: mount.point, hidden: null, mount };
   }
@@ -85,14 +87,18 @@ function* sightingsIn(mounts: readonly MountEntry[], search: BypassSearch): Gene
  * once a process has entered, and sees them at the paths that the user knows.
  */
 function unenteredRootsIn(mounts: readonly MountEntry[], search: BypassSearch): string[] {
-  const isOutside = mounts.some((one) => one.point === '/' && isMachineRoot(one, search));
+  const isOutside = mounts.some((one) => one.point === '/' && machineHasAt('/', one, search));
   if (!isOutside || isMachines(mounts, search)) return [];
   const nested = mounts.filter(({ type, point }) => type === 'proc' && /.\/proc$/.test(point));
   return nested.map(({ point }) => posix.dirname(point));
 }
 
-function isMachineRoot({ device, root }: MountEntry, { machine }: BypassSearch): boolean {
-  return machine.some((one) => one.point === '/' && one.device === device && one.root === root);
+function machineHasAt(
+  point: string,
+  { device, root }: MountEntry,
+  { machine }: BypassSearch,
+): boolean {
+  return machine.some((one) => one.point === point && one.device === device && one.root === root);
 }
 
 /** Returns a function that lists the mounts on the way to a path. The last one has the path. */
@@ -127,7 +133,7 @@ function isGiven(
   crossed: readonly MountEntry[],
   search: BypassSearch,
 ): boolean {
-  const roots = crossed.filter((one) => isMachineRoot(one, search));
+  const roots = crossed.filter((one) => machineHasAt('/', one, search));
   const folders = search.machine.filter(({ source }) => source === volume.source);
   return !roots.some((root) =>
     folders.some(({ point }) => posix.join(root.point, point) === volume.point),

@@ -115,8 +115,10 @@ test('run reports a mount beneath its folder, and empties a cache after each res
   await reports(machines, 'warning data/logs/old');
   await sh(data, 'rm logs/old; touch logs/new');
   await reports(machines);
+  assert.equal(await cacheAfter(() => ask(machines, 'volume', 'restore', '--undo')), '');
+  const undone = new Date().toISOString();
   assert.equal(
-    await cacheAfter(() => ask(machines, 'database', 'restore', 'app', '--at', before)),
+    await cacheAfter(() => ask(machines, 'database', 'restore', 'app', '--at', undone)),
     '',
   );
   const recover = async (): Promise<void> => {

@@ -209,6 +209,7 @@ export class SharedMount {
     };
     this.#mountUses.set(mountUse, { ended, close: closed.resolve });
     for (const folder of useOptions.folders) this.#folders.add(folder);
+    this.#plan.localFiles.onNewUse();
     return mountUse;
   }
 

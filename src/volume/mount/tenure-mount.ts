@@ -29,7 +29,7 @@ export interface TenureMountOptions {
   readonly plan: MountOptions;
   /** One for each volume. The end of any store ends the mount, and the mount closes them all. */
   readonly stores: readonly VolumeStore[];
-  readonly localFiles: Pick<LocalFiles, keyof LocalFiles>;
+  readonly localFiles: Pick<LocalFiles, 'prepare' | 'watch' | 'onDrained'>;
   /** Ends the mounting. It means nothing once `open` has resolved. */
   readonly signal: AbortSignal;
   readonly ports: ScopePorts;

@@ -28,14 +28,15 @@ export function reportsOfBypasses(
 ): Map<string, UnprotectedFile[]> {
   const tests = new Map(volumes.entries().map(([name, one]) => [name, intentionOf(one)]));
   // In a container with several volumes, any of them can accept a mount.
-  const intended = new Set(all.filter((one) => tests.get(one.volume)?.(one)).map(keyOf));
-  const problems = all.filter((one) => !intended.has(keyOf(one)));
+  const placeOf = (one: Bypass): string => keyOf(one) + one.where;
+  const intended = new Set(all.filter((one) => tests.get(one.volume)?.(one)).map(placeOf));
+  const problems = all.filter((one) => !intended.has(placeOf(one)));
   const reportsOf = (name: string): UnprotectedFile[] =>
     problems.filter(({ volume }) => volume === name).map(reportOf);
   return new Map(volumes.keys().map((name) => [name, reportsOf(name)]));
 }
 
-/** Identifies a mount, whichever volume it was found for. */
+/** Identifies a mount, whichever volume and process it was found for. */
 export function keyOf({ path, what }: Bypass): string {
   return JSON.stringify([path, what]);
 }

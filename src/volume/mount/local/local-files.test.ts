@@ -13,7 +13,7 @@ import type { LastHolder, VolumeOrigin } from '../../store/last-holder.ts';
 import { setAsideUnexcluded } from '../exclusions.ts';
 import { reportsOfBypasses } from './bypass-reports.ts';
 import { deleteGently, heapsOf } from './caches.ts';
-import { LocalFiles } from './local-files.ts';
+import { LocalFiles, type LocalTenure } from './local-files.ts';
 import { OutdatedFiles } from './outdated.ts';
 
 const NEVER = new AbortController().signal;
@@ -57,6 +57,12 @@ class Machine {
     const scope = new Scope({ clock: new ManualClock(), logger });
     scope.stop();
     const files = new LocalFiles({ scope, report: new UnprotectedFiles(logger), rules: new Map() });
+    const { tenure } = this;
+    await files.prepare(tenure, NEVER);
+    return () => files.onDrained(tenure);
+  }
+
+  get tenure(): LocalTenure {
     const record = (): Promise<void> => {
       assert.deepEqual(
         this.folder.unsynced.filter((name) => !name.includes('discarded')),
@@ -67,9 +73,7 @@ class Machine {
     };
     const holder = { origin: this.origin, last: () => Promise.resolve(this.holder), record };
     const stores = [{ name: 'v', holder, attached: { cache: this.cache }, close: () => {} }];
-    const tenure = { plan: { volumes: [this.volume], mark: '', isGated: this.isGated }, stores };
-    await files.prepare(tenure, NEVER);
-    return () => files.onDrained(tenure);
+    return { plan: { volumes: [this.volume], mark: '', isGated: this.isGated }, stores };
   }
 
   async takeOver(): Promise<void> {
@@ -194,6 +198,28 @@ test('OutdatedFiles reports until the files or the marker are gone, or are accep
   assert.equal(await find(), '');
 });
 
+test('onNewUse() makes the looks frequent for 3 s, also on an old mount', async (t) => {
+  const clock = new ManualClock();
+  const scope = new Scope({ clock, logger });
+  t.after(() => scope.stop());
+  const spawn = t.mock.method(scope, 'spawn');
+  const looksIn = async (ms: number): Promise<number> => {
+    spawn.mock.resetCalls();
+    for (let passed = 0; passed < ms; passed += 50) {
+      clock.advance(50);
+      await spawn.mock.calls.at(-1)?.arguments[0];
+    }
+    return spawn.mock.callCount();
+  };
+  const files = new LocalFiles({ scope, report: new UnprotectedFiles(logger), rules: new Map() });
+  files.watch(new Machine(t).tenure, scope.signal);
+  await looksIn(10_000);
+  files.onNewUse();
+  assert.equal(await looksIn(3000), 30);
+  await looksIn(10_000);
+  assert.equal(await looksIn(10_000), 2);
+});
+
 test('reportsOfBypasses() leaves out what any volume of the container has declared', () => {
   const place = { volume: 'a', what: 'a tmpfs', where: 'here' };
   const beneath = ['db', 'tmp', 'tmp2', 'é/x'].map((hidden) => ({
@@ -211,5 +237,29 @@ test('reportsOfBypasses() leaves out what any volume of the container has declar
   assert.deepEqual(
     reports.map((one) => `${one.level ?? 'warning'} ${one.path}`),
     ['error /data/db', 'error /data/tmp2', 'warning /other'],
+  );
+});
+
+test('reportsOfBypasses() applies no declaration to the same path of another container', () => {
+  const tmpfs = { path: '/data/tmp', hidden: 'tmp', what: 'a tmpfs' };
+  const all = ['a', 'b'].map((volume) => ({ ...tmpfs, volume, where: `in ${volume}` }));
+  const declared = new Map([
+    ['a', { excluded: ['tmp'], accepted: [] }],
+    ['b', { excluded: [], accepted: [] }],
+  ]);
+  const counts = [...reportsOfBypasses(all, declared).values()].map(({ length }) => length);
+  assert.deepEqual(counts, [0, 1]);
+});
+
+test('prepare() keeps what an exclusion singles out from the wildcard of a cache', async (t) => {
+  const machine = new Machine(t);
+  machine.exclude = ['tmp-backups', 'audit.db', '*.log', 'views/**'];
+  machine.cache = ['tmp*', '*.db', 'debug.log', 'views'];
+  machine.write('tmp-backups/a', 'audit.db', 'audit.db-wal', 'tmp.log');
+  machine.write('tmp1/a', 'index.db', 'debug.log', 'views/a');
+  await machine.takeOver();
+  assert.equal(
+    machine.names.join(' '),
+    'audit.db audit.db-wal tmp-backups tmp-backups/a tmp.log tmp1 views',
   );
 });

@@ -55,6 +55,9 @@ const PAUSE_MS = { first: 250, usual: 5000, max: 30_000 };
 /** On a machine with many processes, the usual pause is this many times as long as a look. */
 const REST_FACTOR = 200;
 
+/** The looks after a new use, whose container may live only briefly. */
+const EARLY = { forMs: 3000, pauseMs: 100, restFactor: 10 };
+
 /** The local files of all volumes that an adapter mounts. Without a mount, it sets no timer. */
 export class LocalFiles {
   readonly #options: LocalFilesOptions;
@@ -66,6 +69,7 @@ export class LocalFiles {
   /** The bypasses of the last look. A container that is being set up has some for a moment. */
   #sighted: ReadonlySet<string> = new Set();
   #pauseMs = PAUSE_MS.first;
+  #earlyUntil = -Infinity;
 
   constructor(options: LocalFilesOptions) {
     const { scope } = options;
@@ -99,6 +103,15 @@ export class LocalFiles {
     }
     this.#pauseMs = PAUSE_MS.first;
     this.#nextLook.reset(this.#pauseMs);
+  }
+
+  /** Looks more often for a while, because a container may be about to start. */
+  onNewUse(): void {
+    const now = this.#options.scope.clock.now();
+    // A stream of uses must not put the look off.
+    if (now >= this.#earlyUntil) this.#nextLook.reset(EARLY.pauseMs);
+    this.#earlyUntil = now + EARLY.forMs;
+    this.#pauseMs = PAUSE_MS.first;
   }
 
   /** Records that the volumes have all commits from which their caches were derived. */
@@ -156,9 +169,13 @@ export class LocalFiles {
     if (this.#watched.size === 0) return;
     const beganAt = scope.clock.now();
     const hasNews = await this.#look().catch(scope.tolerate());
-    const restMs = Math.max(PAUSE_MS.usual, REST_FACTOR * (scope.clock.now() - beganAt));
+    const now = scope.clock.now();
+    const restMs =
+      now < this.#earlyUntil
+        ? Math.max(EARLY.pauseMs, EARLY.restFactor * (now - beganAt))
+        : Math.max(PAUSE_MS.usual, REST_FACTOR * (now - beganAt));
     this.#pauseMs = Math.min(2 * this.#pauseMs, restMs, PAUSE_MS.max);
-    this.#nextLook.set(hasNews === true ? PAUSE_MS.first : this.#pauseMs);
+    this.#nextLook.set(hasNews === true ? Math.min(PAUSE_MS.first, this.#pauseMs) : this.#pauseMs);
   }
 
   /** Resolves with whether a bypass waits for its second sighting. */

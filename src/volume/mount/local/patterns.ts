@@ -16,13 +16,20 @@ export class LocalPattern {
   /** The tests for its names before the first `**`. */
   readonly #leading: readonly ((name: string) => boolean)[];
   readonly #depthMax: number;
+  readonly #text: string;
 
   constructor(text: string) {
     const names = text.split('/');
     const open = names.findIndex((name) => name.includes('**'));
+    this.#text = Buffer.from(text).toString('latin1');
     this.matches = matcherOf([text]);
     this.#leading = (open < 0 ? names : names.slice(0, open)).map((name) => matcherOf([name]));
     this.#depthMax = open < 0 ? names.length : Infinity;
+  }
+
+  /** Whether it matches the text of another pattern, as "*.db" matches "index*.db". */
+  covers(other: LocalPattern): boolean {
+    return this.matches(`${other.#text}/`);
   }
 
   /** Returns how many names of a path the pattern needs to match, or 0 if it does not. */
@@ -40,7 +47,10 @@ export class LocalPattern {
   }
 }
 
-/** Tells caches from other excluded files. The innermost pattern decides, and a cache wins ties. */
+/**
+ * Tells caches from other excluded files. The innermost pattern decides. At the same depth, a cache
+ * wins only against an exclusion that covers it.
+ */
 export class CachePatterns {
   readonly #caches: readonly LocalPattern[];
   readonly #kept: readonly LocalPattern[];
@@ -53,8 +63,14 @@ export class CachePatterns {
   }
 
   isCache(path: string): boolean {
-    const depth = Math.max(0, ...this.#caches.map((one) => one.depthIn(path)));
-    return depth > 0 && this.#kept.every((one) => one.depthIn(path) <= depth);
+    return this.#caches.some((cache) => {
+      const depth = cache.depthIn(path);
+      const yields = (kept: LocalPattern): boolean => {
+        const keptDepth = kept.depthIn(path);
+        return keptDepth === depth ? kept.covers(cache) : keptDepth < depth;
+      };
+      return depth > 0 && this.#kept.every(yields);
+    });
   }
 
   /** Says how much of a directory's content can be a cache. */
