@@ -1,4 +1,4 @@
-/** The changes of the catalog that choose the holder of a volume. See `terms.ts`. */
+/** The changes of the catalog that choose the holder of a volume. See `tenures.ts`. */
 
 import { must } from '../../base/pure/assert.ts';
 import type { NodeId } from '../../base/pure/ids.ts';

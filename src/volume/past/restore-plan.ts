@@ -27,9 +27,10 @@ export async function planRestore(
 ): Promise<RestorePlan> {
   const { agent, table } = parts;
   for (const volume of volumes) checkVolume(agent, volume);
-  const last = (await readUndoable(table)).find((restored) =>
-    restored.volumes.some(({ volume }) => volumes.includes(volume)),
-  );
+  const restores = await readUndoable(table);
+  const lastOf = (names: readonly string[]): RestoredVolumes | undefined =>
+    restores.find((restored) => restored.volumes.some(({ volume }) => names.includes(volume)));
+  const last = lastOf(volumes);
   const attached = volumes.filter((volume) => holdingOf(agent.catalog, volume).isAttached);
   const targets = at === null ? targetsOfUndo(volumes, last) : targetsAt(parts, volumes, at);
   const names = targets.map(({ volume }) => volume);
@@ -41,10 +42,11 @@ export async function planRestore(
       `Cannot undo: the last restore of ${names.join(', ')} did not include ` +
         `${lacking.join(', ')}. Undo each restore by itself`,
     );
-  const related = [
-    ...(last?.volumes.map(({ volume }) => volume) ?? []),
-    ...(at === null ? [] : names.flatMap((volume) => volumesHeldWith(agent.catalog, volume))),
-  ];
+  const restoredWith = last?.volumes.map(({ volume }) => volume) ?? [];
+  // The client advises an undo of these, which must not take back a later restore or undo.
+  const undoable = restoredWith.filter((volume) => lastOf([volume]) === last);
+  const heldWith = names.flatMap((volume) => volumesHeldWith(agent.catalog, volume));
+  const related = at === null ? undoable : [...restoredWith, ...heldWith];
   const leftOut = [...new Set(related)].filter(
     (volume) => !names.includes(volume) && agent.named.has(metadataDatabaseOf(volume)),
   );
