@@ -18,6 +18,11 @@ export type ListeningSocket = TargetAddress & {
 const FIELD = { local: 1, state: 3, uid: 7, inode: 9 } as const;
 const LISTEN = '0A';
 
+const TCP_TABLES = ['/proc/net/tcp', '/proc/net/tcp6'];
+
+/** A line of those with the state SYN_SENT. */
+const CONNECTING = /^ *\d+: \S+ \S+ 02 /m;
+
 /** A line of /proc/net/unix with the flag of a listener, its inode and its path. */
 const UNIX_LISTENER = /^\S+ \S+ \S+ 00010000 \S+ \S+ +(\d+) (\/.*)$/gm;
 
@@ -26,6 +31,13 @@ export async function socketsAt(targets: readonly TargetAddress[]): Promise<List
   const tcp = targets.some((one) => 'port' in one) ? await tcpListeners() : [];
   const unix = targets.some((one) => 'path' in one) ? await unixListeners() : [];
   return [...tcp, ...unix].filter((one) => targets.some((target) => mayAccept(one, target)));
+}
+
+/** Whether any socket in this process's network waits for the answer to its `connect`. */
+export async function hasPendingConnect(): Promise<boolean> {
+  for (const table of TCP_TABLES.filter(fs.existsSync))
+    if (CONNECTING.test(await fs.promises.readFile(table, 'latin1'))) return true;
+  return false;
 }
 
 async function unixListeners(): Promise<ListeningSocket[]> {
@@ -40,7 +52,7 @@ async function unixListeners(): Promise<ListeningSocket[]> {
 
 async function tcpListeners(): Promise<ListeningSocket[]> {
   const sockets: ListeningSocket[] = [];
-  for (const table of ['/proc/net/tcp', '/proc/net/tcp6'].filter(fs.existsSync)) {
+  for (const table of TCP_TABLES.filter(fs.existsSync)) {
     await using file = await fs.promises.open(table);
     for await (const line of file.readLines({ highWaterMark: 4096 })) {
       const fields = line.trim().split(/ +/);

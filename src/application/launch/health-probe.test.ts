@@ -43,7 +43,7 @@ for (const scheme of ['http', 'https'])
   });
 
 test('probeHealth() can refuse a forwarder that has nothing behind it', async (t) => {
-  const answers = ['', 'greeting', ''];
+  const answers = ['', 'greeting'];
   await using server = createServer((socket) => {
     socket.on('error', () => {}).resume();
     const answer = answers.shift();
@@ -51,12 +51,11 @@ test('probeHealth() can refuse a forwarder that has nothing behind it', async (t
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const url = new URL(`tcp://127.0.0.1:${(server.address() as AddressInfo).port}`);
-  const probe = (staysOpenMs: number) =>
-    probeHealth(url, t.signal, { proxied: [], user: null, staysOpenMs });
-  await assert.rejects(probe(60_000), /closes each connection at once/);
-  await probe(60_000);
-  await probe(0);
-  await probe(1);
+  const probe = (wait: Promise<void>) =>
+    probeHealth(url, t.signal, { proxied: [], user: null, keepOpen: () => wait });
+  await assert.rejects(probe(new Promise(() => {})), /closes each connection at once/);
+  await probe(new Promise(() => {}));
+  await probe(Promise.resolve());
 });
 
 const skip = process.platform !== 'linux' && 'only Linux has volumes';

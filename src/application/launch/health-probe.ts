@@ -5,8 +5,6 @@ import tls from 'node:tls';
 
 import { messageOf } from '../../base/pure/errors.ts';
 import type { Address } from '../../base/pure/ids.ts';
-import { SYSTEM_CLOCK } from '../../base/system/system.ts';
-import { within } from '../../base/system/waiting.ts';
 import { parseTarget, placeOfTarget, type TargetAddress } from '../../process/target-address.ts';
 import type { ProxyRoute } from '../proxy/routes.ts';
 import { proxyHeaderOf } from '../proxy/sockets.ts';
@@ -17,8 +15,8 @@ export interface ProbeOptions {
   /** The ports of these addresses expect the PROXY protocol. */
   readonly proxied: readonly Address[];
   readonly user: TargetUser;
-  /** A check of `tcp:` fails if the port closes within this time, and has sent nothing. */
-  readonly staysOpenMs?: number;
+  /** A check of `tcp:` fails if the port closes before this resolves, and has sent nothing. */
+  readonly keepOpen?: (socket: net.Socket) => Promise<void>;
 }
 
 /** The options that say where an application listens. */
@@ -34,7 +32,7 @@ export interface TargetOptions {
 export async function probeHealth(
   url: URL,
   signal: AbortSignal,
-  { proxied, user, staysOpenMs = 0 }: ProbeOptions,
+  { proxied, user, keepOpen }: ProbeOptions,
 ): Promise<void> {
   const address = healthAddressOf(url);
   const page = pageOf(url);
@@ -44,8 +42,8 @@ export async function probeHealth(
   try {
     await once(socket, 'connect', { signal });
     if (places.includes(placeOfTarget(address))) await sendHeader(socket);
-    if (url.protocol === 'tcp:' && staysOpenMs > 0)
-      await within(SYSTEM_CLOCK, staysOpenMs, firstByte(socket, signal));
+    if (url.protocol === 'tcp:' && keepOpen !== undefined)
+      await Promise.race([firstByte(socket, signal), keepOpen(socket)]);
     if (page !== null)
       await getOnce(
         page,
