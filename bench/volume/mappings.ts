@@ -35,9 +35,14 @@ const APPEND = 'os.write(log, b"x")';
 const ROWS = [
   ['no-file-read', 'pass', 'pass'],
   ['no-file-append', 'pass', APPEND],
-  ['open-file-read', 'file = create("one")', 'pass'],
+  ['uncached-file-read', 'file = create("one")', 'pass'],
+  ['open-file-read', 'os.read(file, 1)', 'pass'],
   ['open-file-append', 'pass', APPEND],
-  ['300-open-files-read', 'files = list(map(create, range(299)))', 'pass'],
+  [
+    '300-open-files-read',
+    'files = list(map(create, range(299))); [os.read(f, 1) for f in files]',
+    'pass',
+  ],
   ['mapping-store', 'list(map(os.close, files)); page = mmap.mmap(file, 0)', 'page[0] ^= 1'],
 ] as const;
 

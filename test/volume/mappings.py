@@ -7,6 +7,7 @@ import os
 import socket
 import sqlite3
 import sys
+import threading
 import traceback
 
 libc = ctypes.CDLL(None)
@@ -26,6 +27,17 @@ def map_without_descriptor(name):
     os.close(file)
     assert libc.mprotect(ctypes.c_void_p(address), 1, mmap.PROT_READ | mmap.PROT_WRITE) == 0
     return (ctypes.c_char * 1).from_address(address)
+
+
+def rename_during_write():
+    """The rename locks the folder, and then waits for the lock that the write has."""
+    file = os.open('early', os.O_RDWR | os.O_CREAT)
+    writer = threading.Thread(target=os.write, args=[file, b'x'])
+    writer.start()
+    while writer.is_alive():
+        os.rename('early', 'moved')
+        os.rename('moved', 'early')
+    os.close(file)
 
 
 def is_locked(file):

@@ -58,6 +58,7 @@ test('waiting calls cover earlier stores, and a failed flush lets no answer pass
     'mkdir quorlite-data; mount -t tmpfs -o size=400m,mode=700 none quorlite-data',
   );
   await using node = await startNode(machines, '');
+  assert.equal(await ask('rename_during_write()'), 'done');
   const prepare = `db = sqlite3.connect('db', isolation_level=None)
 db.executescript('PRAGMA journal_mode = WAL; PRAGMA synchronous = OFF; CREATE TABLE t (v)')
 other = create('other'); one = mmap.mmap(create('one'), 0); folder = os.open('.', 0)`;
@@ -66,8 +67,15 @@ other = create('other'); one = mmap.mmap(create('one'), 0); folder = os.open('.'
   const locking = ['os.fsync(other)', 'os.rename("one", "two")', 'os.mkdir("new")'];
   for (const call of [...everywhere, ...(closeLocksOn(release()) ? [] : locking)])
     assert.equal(await ask(`one[0] += 1; ${call}; result = dirty_kb()`), '0', call);
+  // The kernel maps a page without a read if an earlier handle has written or read it.
+  for (const fill of ['file.write(bytes(4096))', 'file.truncate(1); file.read()']) {
+    const store = `with open(${JSON.stringify(fill)}, 'w+b') as file: ${fill}
+cached = mmap.mmap(os.open(file.name, os.O_RDWR), 0); cached[0] = 1`;
+    assert.equal(await ask(`${store}; os.fsync(folder); result = dirty_kb()`), '0', fill);
+  }
   // With many open files, /proc tells which are mapped. Each mapping here replaces the last.
   assert.equal(await ask('many = [create(str(at)) for at in range(20)]'), 'done');
+  assert.equal(await ask('for file in many: os.read(file, 1)'), 'done');
   const mapEach = `result = 0
 for file in many: last = mmap.mmap(file, 0); last[0] = 1; os.fsync(folder); result += dirty_kb()`;
   assert.equal(await ask(mapEach), '0');

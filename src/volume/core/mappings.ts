@@ -1,7 +1,8 @@
 /**
  * Knows which files may have stores that only the kernel has. FUSE is not told of `mmap`. But a
  * shared mapping can be written only if its file was opened with `O_RDWR`, and the kernel releases
- * that handle only when the mapping has ended and its pages are written.
+ * that handle only when the mapping has ended and its pages are written. A store also needs a page
+ * in the kernel's cache, which only a read or the write of a whole page puts there.
  */
 
 import { hasBlocks } from './contents.ts';
@@ -36,7 +37,9 @@ export class Mappings {
   /** The caller removes the events that it has passed on. */
   readonly events: MappingEvent[] = [];
   readonly #files = new Map<InodeNumber, WritableFile>();
-  /** Those of `#files` whose stores count. */
+  /** The files that may have pages in the kernel's cache. Pages outlast handles. */
+  readonly #cached = new WeakSet<Inode>();
+  /** Those of `#files` that can have stores which count. */
   readonly #mappable = new Set<InodeNumber>();
   /** Those of `#mappable` whose pages have come from a mapping. */
   readonly #mapped = new Set<InodeNumber>();
@@ -53,6 +56,12 @@ export class Mappings {
 
   isMappable(ino: InodeNumber): boolean {
     return this.#mappable.has(ino);
+  }
+
+  /** Whether a file is mappable, or a read would make it so. */
+  needsFlusher(ino: InodeNumber): boolean {
+    const file = this.#files.get(ino);
+    return file !== undefined && keepsStores(file.inode);
   }
 
   /** Whether any file but `ino` is mappable. */
@@ -80,6 +89,13 @@ export class Mappings {
     this.#mapped.delete(ino);
   }
 
+  /** Call it before each reply that may give the kernel a whole page of a file. */
+  onCached(inode: Inode): void {
+    if (this.#cached.has(inode)) return;
+    this.#cached.add(inode);
+    this.#classify(inode.ino);
+  }
+
   /** Call it before pages of a mapping are written. */
   beforePages(ino: InodeNumber): void {
     if (!this.#mappable.has(ino) || this.#mapped.has(ino)) return;
@@ -98,7 +114,9 @@ export class Mappings {
 
   #classify(ino: InodeNumber): void {
     const file = this.#files.get(ino);
-    if (file === undefined || keepsStores(file.inode) === this.#mappable.has(ino)) return;
+    if (file === undefined) return;
+    const isMappable = this.#cached.has(file.inode) && keepsStores(file.inode);
+    if (isMappable === this.#mappable.has(ino)) return;
     if (this.#mappable.delete(ino)) {
       this.#mapped.delete(ino);
       for (const handle of file.threads.keys()) this.events.push({ kind: 'unmappable', handle });

@@ -109,6 +109,7 @@ export class FuseCalls {
       case OPCODE.write:
         return yield* this.#write(request);
       case OPCODE.read:
+        this.mappings.onCached(volume.attributes(ino));
         return reply.raw(
           yield* volume.read(ino, {
             position: request.u64(READ_IN.offset),
@@ -235,6 +236,7 @@ export class FuseCalls {
   *#write(request: FuseRequest): Steps {
     const data = request.rest(40);
     const isMapped = !isWriteCall(request);
+    if (data.length >= PAGE_BYTES) this.mappings.onCached(this.#volume.attributes(request.ino));
     if (isMapped) this.mappings.beforePages(request.ino);
     yield* this.#volume.write(request.u64(HANDLE_AT), { position: request.u64(8), data, isMapped });
     this.#reply.u64(data.length);

@@ -45,6 +45,7 @@ export class FlushDirectory {
   readonly #parts: FlushDirectoryParts;
   #flusher: ThreadId | null = null;
   #flushed: InodeNumber[] = [];
+  #closing: InodeNumber | null = null;
 
   constructor(parts: FlushDirectoryParts) {
     this.#parts = parts;
@@ -53,6 +54,11 @@ export class FlushDirectory {
   /** Whether the flusher has found the directory, and so needs the root's lock no more. */
   get isEntered(): boolean {
     return this.#flusher !== null;
+  }
+
+  /** The file at which the flusher's round is. The flusher may wait for that file's lock. */
+  get closing(): InodeNumber | null {
+    return this.#closing;
   }
 
   isOfFlusher(request: FuseRequest): boolean {
@@ -106,7 +112,8 @@ export class FlushDirectory {
     if (request.ino === ROOT) return reply.entry(ownAttributes(DIRECTORY_INO, request));
     if (name === END_NAME) return reply.entry(ownAttributes(END_INO, request), 'name');
     const ino = Number(name);
-    if (mappings.isMappable(ino)) return reply.entry(volume.lookUpNumber(ino), 'attributes');
+    this.#closing = mappings.isMappable(ino) ? ino : null;
+    if (this.#closing !== null) return reply.entry(volume.lookUpNumber(ino), 'attributes');
     // The kernel now drops the name, which would keep the file's space after its deletion.
     this.#flushed.push(ino);
     throw new FileError('ENOENT');
@@ -118,6 +125,7 @@ export class FlushDirectory {
     if (ino === END_INO) {
       onRound({ kind: 'flushed', inos: this.#flushed });
       this.#flushed = [];
+      this.#closing = null;
     }
     if (isFlushInode(ino)) return reply.attributes(ownAttributes(ino, request), 'name');
     // The kernel asks before it refuses to open a file. Without root, the flusher owns all files.

@@ -5,12 +5,13 @@
 
 import type { HoldKind } from '../core/holds.ts';
 import type { Mappings } from '../core/mappings.ts';
+import type { InodeNumber } from '../core/protocol.ts';
 import { isTruncation, isWriteCall } from './calls.ts';
 import type { FuseRequest } from './messages.ts';
 import { OPCODE } from './opcodes.ts';
 
 /**
- * - `start`: the call makes the first file mappable, and returns when the flusher runs.
+ * - `start`: the call's file is the first that needs the flusher, so the call waits for its start.
  * - `flush`: the call returns after a flush.
  * - `bypass`: the call would block a flush, so the changes so far go without one.
  */
@@ -19,8 +20,10 @@ export type FlushNeed = 'none' | 'start' | 'flush' | 'bypass';
 /** What is known about a call at its end. */
 export interface FlushFacts {
   readonly until: HoldKind | null;
-  readonly mappings: Pick<Mappings, 'hasMapped' | 'isMappable' | 'hasOtherThan'>;
+  readonly mappings: Pick<Mappings, 'hasMapped' | 'isMappable' | 'hasOtherThan' | 'needsFlusher'>;
   readonly hasFlusher: boolean;
+  /** See `FlushDirectory.closing`. */
+  readonly closing: InodeNumber | null;
   /** See `closeLocksOn`. */
   readonly closeLocks: boolean;
 }
@@ -37,7 +40,7 @@ const STARTING: ReadonlySet<number> = new Set([
 export function flushNeedOf(request: FuseRequest, facts: FlushFacts): FlushNeed {
   const { until, mappings, hasFlusher } = facts;
   const { ino, opcode } = request;
-  if (!hasFlusher && mappings.isMappable(ino) && STARTING.has(opcode)) return 'start';
+  if (!hasFlusher && mappings.needsFlusher(ino) && STARTING.has(opcode)) return 'start';
   if (until === null) return 'none';
   if (until === 'pace' && !(mappings.hasMapped && isWriteCall(request))) return 'none';
   // The kernel has just written the pages of the call's own file, if there were any.
@@ -46,16 +49,19 @@ export function flushNeedOf(request: FuseRequest, facts: FlushFacts): FlushNeed 
   return hasFlusher && !blocksFlush(request, facts) ? 'flush' : 'bypass';
 }
 
-/** Whether `close` takes the lock of its file in this release of Linux. */
+/** Whether `close` takes the lock of its file in this release of Linux; see its commit 0c58a97f. */
 export function closeLocksOn(release: string): boolean {
   const [major, minor] = release.split(/\D/).map(Number);
   return Number(major) < 6 || (major === 6 && Number(minor) < 16);
 }
 
-function blocksFlush(request: FuseRequest, { until, mappings, closeLocks }: FlushFacts): boolean {
+function blocksFlush(request: FuseRequest, facts: FlushFacts): boolean {
+  const { until, mappings, closeLocks, closing } = facts;
   const { opcode, ino } = request;
-  // A commit locks a database or its journal, which are not mappable.
-  if (until === 'commit' && !mappings.isMappable(ino)) return false;
+  // A commit locks a database or its journal, which are not mappable. But the flusher may have
+  // opened one of them while it was still a plain file.
+  const isClosingFormer = closeLocks && closing !== null && !mappings.isMappable(closing);
+  if (until === 'commit' && !mappings.isMappable(ino)) return isClosingFormer;
   if (closeLocks) return opcode !== OPCODE.fsyncdir && opcode !== OPCODE.flush;
   // The kernel writes no pages of a file during its truncation.
   return isTruncation(request) || opcode === OPCODE.open;

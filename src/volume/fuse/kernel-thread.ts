@@ -195,12 +195,12 @@ function deliver(request: FuseRequest, { reply, mustWait }: Answered, call: Call
   awaitedCounts?.publish(channel.messages, waits || isCtime);
   const until = holdOf(waits, lastMessage);
   const isDurable = !hasNewChanges && (isCtime || !hasNewCtimes) && Atomics.load(held, 0) === 0;
-  const hasFlusher = flushDirectory.isEntered;
+  const { isEntered: hasFlusher, closing } = flushDirectory;
   // A flush of the mappings for each file would make `chown -R` slow.
   const flush =
     isCtime && isDurable
       ? 'none'
-      : flushNeedOf(request, { until, mappings, hasFlusher, closeLocks });
+      : flushNeedOf(request, { until, mappings, hasFlusher, closing, closeLocks });
   if (flush === 'none' && (until === null || isDurable)) {
     writeReply(device, reply);
     return false;

@@ -5,6 +5,7 @@ import { getSystemErrorName } from 'node:util';
 import { shareReads } from '../../base/net/shared-reads.ts';
 import { checkMemory } from '../../base/system/memory-watch.ts';
 import { Scope, type ScopePorts } from '../../base/system/scope.ts';
+import { within } from '../../base/system/waiting.ts';
 import type { MountFigures } from '../core/figures.ts';
 import type { Question } from '../core/protocol.ts';
 import { type MountStart, SEND_JOINED } from '../fuse/channel.ts';
@@ -30,6 +31,12 @@ export interface MountRelayParts {
   readonly site: Omit<FlusherSite, 'name'>;
   readonly ports: ScopePorts;
 }
+
+/**
+ * How long a call waits for the flusher's start, which needs the root's lock. A rename of the
+ * call's file can hold that lock until the call returns.
+ */
+const START_MS = 1000;
 
 /** Passes a mount's requests to its store. It reads no further while the store's queue is full. */
 export class MountRelay {
@@ -170,7 +177,8 @@ export class MountRelay {
     if (flush === 'none') return stored;
     if (flush === 'flush') return Promise.all([stored, flushes.flush()]);
     flushes.endUpdate();
-    return flush === 'start' ? Promise.all([stored, flushes.start()]) : stored;
+    if (flush === 'bypass') return stored;
+    return Promise.all([stored, within(this.#parts.ports.clock, START_MS, flushes.start())]);
   }
 
   async #ask(question: Question): Promise<void> {

@@ -15,12 +15,14 @@ export class ProcessMaps {
   #last: { readonly sizes: string; readonly inos: readonly InodeNumber[] } | null = null;
 
   constructor(thread: ThreadId) {
-    this.#thread = thread;
+    // A server's files outlast the thread of the connection that has opened them.
+    const leader = /^Tgid:\s+(\d+)$/m.exec(readProcess(thread, 'status'));
+    this.#thread = leader === null ? thread : Number(leader[1]);
   }
 
   /**
-   * Returns the mapped inodes that `matter`, or null if the thread has ended or is hidden from this
-   * process. A number may also belong to another file system.
+   * Returns the mapped inodes that `matter`, or null if the process has ended or is hidden from
+   * this one. A number may also belong to another file system.
    */
   async read(matters: (ino: InodeNumber) => boolean): Promise<readonly InodeNumber[] | null> {
     const sizes = this.#readSizes();
