@@ -7,13 +7,13 @@ import type { TestContext } from 'node:test';
 import type { InstanceScope } from './members.ts';
 
 export const NODE = '7111111111';
-export const MARK = `${NODE}000000001`;
-export const OTHER_MARK = `${NODE}000000002`;
+export const MARK: string = `${NODE}000000001`;
+export const OTHER_MARK: string = `${NODE}000000002`;
 export const SCOPE: InstanceScope = { mark: MARK, first: null, namespace: null, volumes: [] };
 
-export const VOLUME = `- fuse.quorlite quorlite:data:${MARK} rw`;
+export const VOLUME: string = `- fuse.quorlite quorlite:data:${MARK} rw`;
 export const DISK = '- ext4 /dev/sda1 rw';
-export const MACHINE = [`1 0 8:1 / / rw ${DISK}`, `2 1 0:50 / /srv/data rw ${VOLUME}`];
+export const MACHINE: string[] = [`1 0 8:1 / / rw ${DISK}`, `2 1 0:50 / /srv/data rw ${VOLUME}`];
 
 /** A process names its parent and its session's leader. `self` is the one that searches. */
 const ORDINARY = {
@@ -26,7 +26,7 @@ const ORDINARY = {
   uid: 0,
   uts: 'uts:[1]',
   time: 'time:[1]',
-  mounts: MACHINE,
+  mounts: MACHINE as readonly string[],
   hasOwnPids: false,
   isKilled: false,
   wchan: 'do_epoll_wait',

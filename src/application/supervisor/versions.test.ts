@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { obstacleOf } from './installation.ts';
 import { isOlder, isVersion } from '../../base/pure/app-versions.ts';
+import { obstacleOf } from './installation.ts';
 
 /** From old to new. The versions of one group are equal. */
 const ORDER = [

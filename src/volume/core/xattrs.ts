@@ -44,7 +44,7 @@ export function withXattr(xattrs: Xattrs, name: string, value: Uint8Array | null
 /** Whether both have the same names and values. */
 export function areSameXattrs(left: Xattrs, right: Xattrs): boolean {
   if (left.size !== right.size) return false;
-  return left.entries().every(([name, value]) => {
+  return [...left].every(([name, value]) => {
     const other = right.get(name);
     return other?.length === value.length && other.every((byte, at) => byte === value[at]);
   });
