@@ -20,8 +20,8 @@ const LISTEN = '0A';
 
 const TCP_TABLES = ['/proc/net/tcp', '/proc/net/tcp6'];
 
-/** A line of those with the state SYN_SENT. */
-const CONNECTING = /^ *\d+: \S+ \S+ 02 /m;
+/** A line of those with the state SYN_SENT, and its remote address. */
+const CONNECTING = /^ *\d+: \S+ (\S+) 02 /gm;
 
 /** A line of /proc/net/unix with the flag of a listener, its inode and its path. */
 const UNIX_LISTENER = /^\S+ \S+ \S+ 00010000 \S+ \S+ +(\d+) (\/.*)$/gm;
@@ -33,11 +33,14 @@ export async function socketsAt(targets: readonly TargetAddress[]): Promise<List
   return [...tcp, ...unix].filter((one) => targets.some((target) => mayAccept(one, target)));
 }
 
-/** Whether any socket in this process's network waits for the answer to its `connect`. */
-export async function hasPendingConnect(): Promise<boolean> {
-  for (const table of TCP_TABLES.filter(fs.existsSync))
-    if (CONNECTING.test(await fs.promises.readFile(table, 'latin1'))) return true;
-  return false;
+/** Returns the addresses to which a `connect` is pending in this process's network. */
+export async function pendingConnects(): Promise<ReadonlySet<string>> {
+  const addresses = new Set<string>();
+  for (const table of TCP_TABLES.filter(fs.existsSync)) {
+    const text = await fs.promises.readFile(table, 'latin1');
+    for (const [, address] of text.matchAll(CONNECTING)) addresses.add(String(address));
+  }
+  return addresses;
 }
 
 async function unixListeners(): Promise<ListeningSocket[]> {

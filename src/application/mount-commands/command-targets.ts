@@ -9,7 +9,7 @@ import type { Socket } from 'node:net';
 import type { Clock } from '../../base/pure/clock.ts';
 import type { Address } from '../../base/pure/ids.ts';
 import { sleep, withTimeout } from '../../base/system/waiting.ts';
-import { hasPendingConnect } from '../../process/listening-sockets.ts';
+import { pendingConnects } from '../../process/listening-sockets.ts';
 import type { ServingOrder } from '../../volume/attach/protocol.ts';
 import { probeHealth, type ProbeOptions } from '../launch/health-probe.ts';
 import type { Endpoint } from '../proxy/endpoint.ts';
@@ -58,10 +58,7 @@ export class CommandTargets {
   #whenReady(target: Address): Promise<void> {
     const known = this.#trials.get(target);
     if (known !== undefined) return known;
-    const url = new URL(`tcp://${target}`);
-    const options = this.#probeOptions((socket) => this.#outwaitForwarder(socket));
-    const limit = { clock: this.#clock, timeoutMs: CONNECT_MS + FORWARDING_MS };
-    const trial = withTimeout(limit, (signal) => probeHealth(url, signal, options));
+    const trial = this.#try(target);
     this.#trials.set(target, trial);
     return trial.catch((error: unknown) => {
       this.#trials.delete(target);
@@ -69,14 +66,24 @@ export class CommandTargets {
     });
   }
 
-  /** A pending `connect` of another program only delays the first clients. */
-  async #outwaitForwarder(socket: Socket): Promise<void> {
+  async #try(target: Address): Promise<void> {
+    const url = new URL(`tcp://${target}`);
+    // In a failover, the node itself keeps connecting to the lost machine.
+    const unrelated = await pendingConnects();
+    const options = this.#probeOptions((socket) => this.#outwaitForwarder(socket, unrelated));
+    const limit = { clock: this.#clock, timeoutMs: CONNECT_MS + FORWARDING_MS };
+    await withTimeout(limit, (signal) => probeHealth(url, signal, options));
+  }
+
+  /** A new `connect` of another program only delays the first clients. */
+  async #outwaitForwarder(socket: Socket, unrelated: ReadonlySet<string>): Promise<void> {
     const deadline = this.#clock.now() + FORWARDING_MS;
     let quietLooks = 0;
     while (quietLooks < 2 && this.#clock.now() < deadline) {
       await sleep(this.#clock, STAYS_OPEN_MS / 2);
       if (socket.destroyed) throw new Error('the port closes each connection at once');
-      quietLooks = (await hasPendingConnect()) ? 0 : quietLooks + 1;
+      const pending = await pendingConnects();
+      quietLooks = pending.isSubsetOf(unrelated) ? quietLooks + 1 : 0;
     }
   }
 
