@@ -103,7 +103,10 @@ test('a folder survives its upload, a drop, a fork and the loss of the cluster',
 test('a folder that is in use, changes or is too large makes no volume', async () => {
   await using machines = await startAlone();
   const home = machines.path(0);
-  await sh(home, 'mkdir from; echo 1 > from/a; head -c 40000000 /dev/zero > from/b');
+  await sh(home, 'mkdir sparse; truncate -s 40000000 sparse/a');
+  await says(machines, 'volume create shop --from sparse --max-size 1MiB', /^1: .*Raise --max/s);
+  await whenListed(machines, '');
+  await sh(home, 'mkdir from; echo 1 > from/a; head -c 40000000 /dev/urandom > from/b');
   await says(machines, 'volume create shop --from from --max-size 1MiB', /^1: .*Raise --max-size/);
   await whenListed(machines, '');
 
