@@ -1,4 +1,4 @@
-/** Deliberate bugs in the sidecar. `sidecar/one` and `all` are modes of `sim:sidecar --only`. */
+/** Deliberate bugs in the sidecar. `sidecar/all` is a mode of `sim:sidecar --only`. */
 
 import type { Bug } from '../cluster/bug.ts';
 
@@ -40,7 +40,7 @@ export const SIDECAR_BUGS: Readonly<Record<string, Bug>> = {
     edits: [[WITHDRAW, 'wasSent === 1n', 'true']],
   },
   'sidecar: a restored file continues its tenure': {
-    story: 'sidecar/one',
+    story: 'sidecar/restored-file',
     edits: [[SUCCESSION, 'reached >= sent.position', 'true']],
   },
   'sidecar: the counters of keys stay behind': {

@@ -125,6 +125,24 @@ export class Failover {
     return this.lines.checkEnd(this.hosts.map(({ site }) => site));
   }
 
+  /** Takes a backup of a file, or puts it back while the machine is off. */
+  backUpOrRestore(host: Host): void {
+    const { site, machine } = host;
+    if (host.backup === null || host.isStepping) {
+      host.backup = `${site.path}.backup`;
+      rmSync(host.backup, { force: true });
+      site.app.exec(`VACUUM INTO '${host.backup}'`);
+      return;
+    }
+    this.#world.count('restored files');
+    this.#world.note('fault', `restores ${site.node}`);
+    machine.crash('kill');
+    site.replace(host.backup);
+    host.backup = null;
+    this.lines.onRestore(site);
+    machine.start();
+  }
+
   async #tell(script: FailoverScript | undefined): Promise<void> {
     const [world, draw] = [this.#world, this.#draw];
     world.isWorking = false;
@@ -322,7 +340,7 @@ export class Failover {
     if (kind < 3 && has.skew) site.skewMs = draw.below(20_000) - 10_000;
     else if (kind < 6 && has.days) for (const one of this.hosts) one.site.skippedMs += KEPT_MS;
     else if (kind < 20 && has.strays && site.isStandby) this.#stray(site);
-    else if (kind < 25 && has.restores) this.#restore(host);
+    else if (kind < 25 && has.restores) this.backUpOrRestore(host);
     else if (kind < 40)
       void host.late
         .shift()?.()
@@ -363,24 +381,6 @@ export class Failover {
       if (isCut) for (const [from, to] of links) network.conditions.heal(from, to);
       else machine.start();
     });
-  }
-
-  /** Takes a backup of a file, or puts it back while the machine is off. */
-  #restore(host: Host): void {
-    const { site, machine } = host;
-    if (host.backup === null || host.isStepping) {
-      host.backup = `${site.path}.backup`;
-      rmSync(host.backup, { force: true });
-      site.app.exec(`VACUUM INTO '${host.backup}'`);
-      return;
-    }
-    this.#world.count('restored files');
-    this.#world.note('fault', `restores ${site.node}`);
-    machine.crash('kill');
-    site.replace(host.backup);
-    host.backup = null;
-    this.lines.onRestore(site);
-    machine.start();
   }
 
   /** Waits until one copy runs, and all other files have what its own has. */

@@ -28,6 +28,7 @@ export const SIDECAR_STORIES: readonly Story[] = [
   storyOf('sidecar/half-sent', killWithinTransaction),
   storyOf('sidecar/deposed', sendAfterTakeover),
   storyOf('sidecar/deleted-key', deleteNewestKey),
+  storyOf('sidecar/restored-file', restoreActiveFile),
 ];
 
 /** A handover waits for the last transaction. */
@@ -94,6 +95,20 @@ async function deleteNewestKey({ failover, world, active }: FailoverScene): Prom
   failover.lines.write(active.site, `${GENERATE} 'v1'); DELETE FROM auto`);
   await world.sleep(STEPS_MS);
   await failover.moveToNewNode();
+  assert.equal(await failover.countSaved(), 0);
+}
+
+/** The active node gets a backup that lacks sent rows, and then runs the application again. */
+async function restoreActiveFile({ failover, world, active }: FailoverScene): Promise<void> {
+  failover.backUpOrRestore(active);
+  failover.lines.write(active.site, `${GENERATE} 'v1')`);
+  await world.sleep(STEPS_MS);
+  for (const host of failover.hosts) host.skips = () => true;
+  await world.sleep(STEPS_MS);
+  while (active.isStepping) await world.sleep(1);
+  failover.backUpOrRestore(active);
+  active.skips = (step) => step === 'receive';
+  await world.sleep(2 * TAKE_OVER_MS);
   assert.equal(await failover.countSaved(), 0);
 }
 
