@@ -105,6 +105,8 @@ async function killOften(first: Server): Promise<Tally[]> {
   const { port } = server;
   for (const stores of Map.groupBy(killed, (store) => store.kind).values())
     await Promise.all(stores.map((store) => store.check(port)));
+  // Each sync flushes all mapped files, so many recoveries at once would seem to hang.
+  for (const store of killed) await store.countLost(port);
   return tallies;
 }
 
@@ -114,6 +116,7 @@ class TriedStore {
   readonly #folder: string;
   readonly #old = Array.from({ length: RECORDS }, (_, at) => `old${at}`);
   readonly #confirmed: string[] = [];
+  #firstRead: { lost: number; isDamaged: boolean } | null = null;
 
   constructor(tally: Tally, folder: string) {
     this.#tally = tally;
@@ -145,7 +148,11 @@ class TriedStore {
   }
 
   async check(port: number): Promise<void> {
-    const first = await this.#read(port, this.kind);
+    this.#firstRead = await this.#read(port, this.kind);
+  }
+
+  async countLost(port: number): Promise<void> {
+    const first = this.#firstRead ?? assert.fail('The store was not checked');
     const canRecover = first.isDamaged && this.kind.startsWith('berkeley');
     const { lost } = canRecover ? await this.#read(port, `${this.kind}_recovered`) : first;
     this.#tally.confirmed += this.#confirmed.length;
