@@ -15,7 +15,7 @@ export const FOLDERS: Readonly<Record<string, string>> = {
     'discovery objects targets clock local catalog control users history background past scrub ' +
     'redundancy placement databases sinks backups archive',
   process: '.',
-  volume: 'core fuse tables past store browse service mount attach',
+  volume: 'core fuse tables past store browse service mount attach kubernetes',
   application: 'proxy supervisor launch mount-commands',
   server: 'common metrics http rqlite admin hrana changes replicas grpc driver .',
   sdk: 'api remote libsql driver+better-sqlite3+node-sqlite',

@@ -1,0 +1,10 @@
+/** The names by which Kubernetes knows quorlite. Users' manifests have them, so none may change. */
+
+/** The name of the CSI driver, and the prefix of its labels, annotations and finalizers. */
+export const DRIVER = 'csi.quorlite';
+
+/** The StorageClass that the manifest creates. */
+export const STORAGE_CLASS = 'quorlite';
+
+/** The label of a machine whose node can mount volumes. Each PersistentVolume requires it. */
+export const READY_LABEL = `${DRIVER}/ready`;
