@@ -62,6 +62,7 @@ export const FORMAT_OF = {
   attachedVolumes: 6,
   caches: 7,
   volumeVersions: 7,
+  claims: 7,
 } as const;
 
 /** The newest format of releases 0.3 to 0.5. It has no blobs. */

@@ -98,6 +98,17 @@ export interface AttachedSettings {
   readonly unfinished?: true;
   /** No command with an older version of the application starts on the volume. */
   readonly appVersion?: string;
+  readonly claim?: StoredClaim;
+}
+
+/** The PersistentVolumeClaim of a volume, and what it takes to write its PersistentVolume again. */
+export interface StoredClaim {
+  readonly namespace: string;
+  readonly name: string;
+  readonly uid: string;
+  readonly storageClass: string;
+  readonly accessModes: readonly string[];
+  readonly reclaimPolicy: string;
 }
 
 /** The settings that affect how each request is executed. */

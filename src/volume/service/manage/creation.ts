@@ -178,6 +178,7 @@ function openRoom(
 async function createMetadata(parts: CreationParts, wanted: NewVolume): Promise<DatabaseRecord> {
   const { volume } = wanted;
   const { owner, exclude, cache, acceptLocal, maxBytes, appVersion = null } = wanted.settings;
+  const { claim = null } = wanted.settings;
   const settings = {
     ...VOLUME_SETTINGS,
     volume,
@@ -188,6 +189,7 @@ async function createMetadata(parts: CreationParts, wanted: NewVolume): Promise<
       cache,
       acceptLocal,
       ...(appVersion !== null && { appVersion }),
+      ...(claim !== null && { claim }),
       unfinished: true,
     },
     ...(maxBytes !== null && { volumeMaxBytes: maxBytes }),

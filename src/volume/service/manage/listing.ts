@@ -25,7 +25,7 @@ export interface VolumeEntry extends VolumeSettings {
 }
 
 /** A volume whose drop may still be undone. Times are in RFC 3339. */
-export interface DroppedVolume {
+export interface DroppedVolume extends Pick<VolumeSettings, 'claim'> {
   readonly volume: string;
   /** Tells it from other volumes that had the name. */
   readonly id: GroupId;
@@ -66,7 +66,13 @@ export function listDropped({ agent, node }: Parts): DroppedVolume[] {
     const { volume, historyMs, attached } = settings;
     if (volume === undefined || endedMs === null || attached?.unfinished === true) return [];
     if (historyMs === 0 || node.clock.isOlder(endedMs, historyMs)) return [];
-    return { volume, id, droppedAt: timeText(endedMs), keptUntil: timeText(endedMs + historyMs) };
+    return {
+      volume,
+      id,
+      droppedAt: timeText(endedMs),
+      keptUntil: timeText(endedMs + historyMs),
+      ...(attached?.claim !== undefined && { claim: attached.claim }),
+    };
   });
   return dropped.sort((a, b) => b.id - a.id);
 }
@@ -93,5 +99,6 @@ export function volumeSettingsOf({
     acceptLocal,
     maxBytes: volumeMaxBytes ?? null,
     ...(attached?.appVersion !== undefined && { appVersion: attached.appVersion }),
+    ...(attached?.claim !== undefined && { claim: attached.claim }),
   };
 }

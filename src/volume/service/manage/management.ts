@@ -46,7 +46,7 @@ export interface CreateRequest {
   readonly signal?: AbortSignal;
 }
 
-/** Asks for a copy, which has the original's settings unless `settings` has others. */
+/** Asks for a copy. By default, it has all of the original's settings except the claim. */
 export interface ForkRequest extends Omit<CreateRequest, 'source' | 'size'> {
   readonly copy: string;
   readonly moment:
@@ -113,7 +113,8 @@ export class VolumeManagement {
       const pace = new Pace(clock, signal);
       const size = await sizeOfImage(image, pace);
       const wanted = { ...request, volume: request.copy, source: entriesIn(image, pace), size };
-      return await this.#create({ ...wanted, origin, past }, volumeSettingsOf(settings));
+      const inherited = { ...volumeSettingsOf(settings), claim: null };
+      return await this.#create({ ...wanted, origin, past }, inherited);
     };
     return this.#attempt('fork', volume, async () => {
       if (moment.kind === 'now') {
@@ -139,8 +140,7 @@ export class VolumeManagement {
     const { agent, table } = this.#parts;
     const needsAttached = Object.keys(attached).length > 0;
     return this.#attempt('change', volume, async () => {
-      if (typeof attached.appVersion === 'string') await checkVersionFormat(this.#parts);
-      await this.#checkCaches(attached);
+      await this.#checkFormat(attached);
       for (;;) {
         const folder = await this.#folderOf(volume);
         if (needsAttached && folder.settings.attached === undefined)
@@ -196,8 +196,7 @@ export class VolumeManagement {
       ...request.settings,
       ...storedPatternsOf(defaults, request.settings),
     };
-    if (typeof settings.appVersion === 'string') await checkVersionFormat(this.#parts);
-    await this.#checkCaches(settings);
+    await this.#checkFormat(settings);
     const entries = ownedBy(
       request.settings.owner ?? null,
       source ?? [emptyRoot(clock.calendar())],
@@ -208,11 +207,14 @@ export class VolumeManagement {
     return outcome;
   }
 
-  /** A node of release 0.6 would mount the volume without emptying its caches. */
-  async #checkCaches({ cache = [] }: Partial<VolumeSettings>): Promise<void> {
-    if (cache.length === 0) return;
-    const attempt = 'give a volume a cache';
-    await awaitFormat(this.#parts, { format: FORMAT_OF.caches, attempt, code: 'membership' });
+  /** A node of release 0.6 would ignore these settings. */
+  async #checkFormat(settings: Partial<VolumeSettings>): Promise<void> {
+    const { appVersion = null, cache = [], claim = null } = settings;
+    const need = (format: number, attempt: string): Promise<void> =>
+      awaitFormat(this.#parts, { format, attempt, code: 'membership' });
+    if (appVersion !== null) await checkVersionFormat(this.#parts);
+    if (cache.length > 0) await need(FORMAT_OF.caches, 'give a volume a cache');
+    if (claim !== null) await need(FORMAT_OF.claims, 'give a volume a claim');
   }
 
   async #folderOf(volume: string): Promise<DatabaseRecord> {

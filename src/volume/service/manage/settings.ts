@@ -2,7 +2,7 @@
 
 import { isVersion, VERSION_FORM } from '../../../base/pure/app-versions.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
-import type { AttachedSettings } from '../../../sqlite/request/database-settings.ts';
+import type { AttachedSettings, StoredClaim } from '../../../sqlite/request/database-settings.ts';
 import { isVolumeName, VOLUME_NAME_RULE } from '../../core/volume-name.ts';
 
 /** What a volume stores. */
@@ -14,6 +14,8 @@ export interface VolumeSettings {
   readonly maxBytes: number | null;
   /** See `AttachedSettings`. A volume without one lacks the field, and null removes it. */
   readonly appVersion?: string | null;
+  /** Absent and removed in the same way. Only the driver for Kubernetes gives a volume one. */
+  readonly claim?: StoredClaim | null;
 }
 
 /** The settings of a volume that was given none. */
