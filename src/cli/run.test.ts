@@ -118,7 +118,7 @@ test('run() takes help, -h and version in place of the long flags', async () => 
 
 test('run() prints a page of the manual, and no other file', async () => {
   for (const topic of ['volumes', 'volumes.md.', 'docs/volumes.md', '../volumes.md#limits'])
-    assert.match((await runAndListen(['help', topic])).stdout, /^# .*volume(?![^]*<!--)/);
+    assert.match((await runAndListen(['help', topic])).stdout, /^# .*volume(?![^]*<(?:!--|a id))/);
   assert.match((await runAndListen(['help', 'docs/deploy-run.md'])).stdout, /## HAProxy/);
   assert.match((await runAndListen(['help', 'applications.md'])).stdout, /## Deploy a new version/);
   assert.match((await runAndListen(['help', 'QuorliteDiskFull'])).stdout, /^# QuorliteDiskFull/);

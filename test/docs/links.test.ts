@@ -1,7 +1,7 @@
 // Tier: long
 
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { test } from 'node:test';
 
@@ -15,7 +15,7 @@ const pages = new Map(readPages().map(({ path, prose }) => [path, prose]));
 /** The manual, without the folders that have their own index, and without forwarding files. */
 const manual = [...pages]
   .filter(([path]) => /^docs\/(?!internals\/|runbook\/)/.test(path))
-  .filter(([, prose]) => !prose.startsWith('This page has moved'))
+  .filter(([path]) => !hasMoved(path))
   .map(([path]) => path);
 
 test('each relative link leads to a file and a heading that exist', () => {
@@ -26,8 +26,23 @@ test('each relative link leads to a file and a heading that exist', () => {
     )) {
       const target = file === '' ? path : join(dirname(path), file);
       const hasAnchor = anchor === undefined || anchorsOf(target).includes(anchor);
-      if (!hasAnchor || !existsSync(join(ROOT, target))) broken.push(`${path} ${link}`);
+      const isPresent = existsSync(join(ROOT, target)) && !hasMoved(target);
+      if (!hasAnchor || !isPresent) broken.push(`${path} ${link}`);
     }
+  }
+  assert.deepEqual(broken, []);
+});
+
+test('each released page and anchor still exists, or its page forwards to another', () => {
+  const released = readFileSync(join(import.meta.dirname, 'released-links.txt'), 'utf8');
+  const broken: string[] = [];
+  for (const line of released.trim().split('\n')) {
+    const [path = '', ...anchors] = line.split(' ');
+    const isPrinted = [path, basename(path)].every((topic) => /^# /m.test(readPage(topic) ?? ''));
+    if (!pages.has(path) || !isPrinted) broken.push(path);
+    if (hasMoved(path)) continue;
+    const lost = anchors.filter((anchor) => !anchorsOf(path).includes(anchor));
+    broken.push(...lost.map((anchor) => `${path}#${anchor}`));
   }
   assert.deepEqual(broken, []);
 });
@@ -71,12 +86,19 @@ test('quorlite help finds each page by its file name, and by a link from another
   }
 });
 
-/** The anchors that GitHub creates for the headings of a page. */
+function hasMoved(path: string): boolean {
+  return pages.get(path)?.startsWith('This page has moved') === true;
+}
+
+/** The anchors that GitHub creates for a page's headings, and those that former headings left. */
 function anchorsOf(path: string): readonly string[] {
-  return [...(pages.get(path) ?? '').matchAll(/^#+ (.*)/gm)].map(([, title = '']) =>
+  const prose = pages.get(path) ?? '';
+  const former = [...prose.matchAll(/<a id="(.+?)"><\/a>/g)].map(([, id = '']) => id);
+  const present = [...prose.matchAll(/^#+ (.*)/gm)].map(([, title = '']) =>
     title
       .toLowerCase()
       .replaceAll(/[^\w -]/g, '')
       .replaceAll(' ', '-'),
   );
+  return [...present, ...former];
 }

@@ -7,6 +7,9 @@ import { packageFile } from '../../base/system/package-files.ts';
 /** The whole text of a file that remains where an earlier release had a page. */
 const MOVED = /^This page has moved to \[.*\]\((.*)\)\.\s*$/;
 
+/** A line that a browser does not show: a comment, or the anchors of former headings. */
+const HIDDEN = /^(?:<!--.*-->|<a id=.*<\/a>)\n\n?/gm;
+
 /**
  * Returns a page of the package's manual as Markdown, or null if there is no such page. `topic` is
  * the page's name with or without its folder, an alert's name, or a link as pages write it, such as
@@ -21,5 +24,5 @@ export function readPage(topic: string): string | null {
   if (page === undefined) return null;
   const text = readFileSync(join(folder, page), 'utf8');
   const movedTo = MOVED.exec(text)?.[1];
-  return movedTo === undefined ? text.replaceAll(/^<!--.*-->\n\n?/gm, '') : readPage(movedTo);
+  return movedTo === undefined ? text.replaceAll(HIDDEN, '') : readPage(movedTo);
 }
