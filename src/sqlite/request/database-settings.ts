@@ -109,6 +109,18 @@ export interface StoredClaim {
   readonly storageClass: string;
   readonly accessModes: readonly string[];
   readonly reclaimPolicy: string;
+  /** When the claim was created, in RFC 3339. */
+  readonly createdAt: string;
+  /** The name of the PersistentVolume. */
+  readonly persistentVolume: string;
+  readonly capacityBytes: number;
+  readonly isReadOnly: boolean;
+  /** Whether the claim belongs to one pod, and ends with it. */
+  readonly isEphemeral: boolean;
+  /** The settings that annotations have given. Each is reset when its annotation is removed. */
+  readonly annotated: readonly string[];
+  /** `unused`: no pod has mounted the volume. `released`: the volume is retained after its claim. */
+  readonly state: 'unused' | 'used' | 'released';
 }
 
 /** The settings that affect how each request is executed. */

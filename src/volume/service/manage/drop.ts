@@ -17,6 +17,7 @@ import { STEP_MS } from '../../../cluster/control/parts.ts';
 import type { LoadParts } from '../../../cluster/history/publish.ts';
 import { reserveUndos } from '../../past/undo-reserve.ts';
 import { recordsOf, whenSwitched } from '../../tables/databases.ts';
+import { mayHaveData } from './settings.ts';
 
 /** What to drop. */
 export interface VolumeDrop {
@@ -27,7 +28,7 @@ export interface VolumeDrop {
   readonly isForced: boolean;
 }
 
-/** Nobody can bring an unfinished volume back, so the nodes free its space at once. */
+/** Makes the nodes free the space of a volume without an undo at once. */
 const FORGET = 'DELETE FROM retired WHERE id IN (SELECT value FROM json_each(?))';
 
 /**
@@ -40,8 +41,8 @@ export async function dropVolume(parts: LoadParts, drop: VolumeDrop): Promise<st
   const { volume, metadata, isForced } = drop;
   const records = [metadata, ...recordsOf(agent.catalog, volume).values()];
   checkDroppable(parts, volume, records);
-  const isUnfinished = metadata.settings.attached?.unfinished === true;
-  const warnings = isUnfinished ? [] : await reserveUndos(parts, records, isForced);
+  const needsUndo = mayHaveData(metadata.settings.attached);
+  const warnings = needsUndo ? await reserveUndos(parts, records, isForced) : [];
   const drops = records.map((old) => ({ old, token: hexadecimal(random, 32) }));
   const changes = drops.flatMap((one) =>
     begin({ ...one, kind: 'drop', name: null, isForced: false, copy: null }),
@@ -55,7 +56,7 @@ export async function dropVolume(parts: LoadParts, drop: VolumeDrop): Promise<st
   try {
     await agent.catchUp(STEP_MS);
     await whenSwitched(parts, volume);
-    if (isUnfinished)
+    if (!needsUndo)
       await table.change([[FORGET, JSON.stringify(records.map(({ id }) => id))]], STEP_MS);
   } catch (cause) {
     const text = `the drop goes on, but this node cannot follow it (${messageOf(cause)})`;

@@ -2,6 +2,7 @@
 
 import type { GroupId, NodeId } from '../../../base/pure/ids.ts';
 import { holdingOf, volumesHeldWith } from '../../../cluster/catalog/holdings.ts';
+import { metadataDatabaseOf } from '../../../cluster/catalog/names.ts';
 import type { Catalog } from '../../../cluster/catalog/records.ts';
 import { droppedMetadataIn } from '../../../cluster/catalog/volume-rules.ts';
 import type { Parts } from '../../../cluster/control/parts.ts';
@@ -11,7 +12,7 @@ import {
   metadataVolumeOf,
 } from '../../../sqlite/request/database-settings.ts';
 import type { VolumeUndos } from '../../past/volume-undos.ts';
-import type { VolumeSettings } from './settings.ts';
+import { mayHaveData, type VolumeSettings } from './settings.ts';
 
 /** A volume of the cluster. */
 export interface VolumeEntry extends VolumeSettings {
@@ -22,6 +23,22 @@ export interface VolumeEntry extends VolumeSettings {
   readonly holder: NodeId | null;
   /** The other attached volumes of its latest tenure, if there are any. */
   readonly heldWith?: readonly string[];
+}
+
+/** A volume as it was read. A request can demand that it has not changed since. */
+export interface SeenVolume extends VolumeEntry {
+  /** The group of its metadata. A restore or an undone drop gives the volume another. */
+  readonly id: GroupId;
+  /** The text of its settings in the catalog. */
+  readonly stored: string;
+  readonly keepsHistory: boolean;
+}
+
+/** The volumes in one state of the catalog. */
+export interface VolumeInventory {
+  readonly volumes: readonly SeenVolume[];
+  /** False while the archive has yet to bring databases back. */
+  readonly isComplete: boolean;
 }
 
 /** A volume whose drop may still be undone. Times are in RFC 3339. */
@@ -60,11 +77,23 @@ export function listVolumes(catalog: Catalog): VolumeEntry[] {
   return entries.sort((a, b) => (a.volume < b.volume ? -1 : 1));
 }
 
+/** Like `listVolumes`, for a caller that decides what to change. */
+export function inventoryOf(catalog: Catalog): VolumeInventory {
+  const records = new Map([...catalog.volumes.values()].map((record) => [record.name, record]));
+  const volumes = listVolumes(catalog).flatMap((entry) => {
+    const record = records.get(metadataDatabaseOf(entry.volume));
+    if (record === undefined) return [];
+    const { id, stored, settings } = record;
+    return { ...entry, id, stored, keepsHistory: settings.historyMs > 0 };
+  });
+  return { volumes, isComplete: catalog.planned.size === 0 };
+}
+
 /** Returns the dropped volumes that are within their windows, the latest drop first. */
 export function listDropped({ agent, node }: Parts): DroppedVolume[] {
   const dropped = droppedMetadataIn(agent.catalog).flatMap(({ id, endedMs, settings }) => {
     const { volume, historyMs, attached } = settings;
-    if (volume === undefined || endedMs === null || attached?.unfinished === true) return [];
+    if (volume === undefined || endedMs === null || !mayHaveData(attached)) return [];
     if (historyMs === 0 || node.clock.isOlder(endedMs, historyMs)) return [];
     return {
       volume,

@@ -26,8 +26,21 @@ import {
 } from './creation.ts';
 import { dropVolume } from './drop.ts';
 import { entriesIn, imageOf, sizeOfImage, type VolumeImage } from './image.ts';
-import { listDropped, listVolumes, type VolumeEntry, volumeSettingsOf } from './listing.ts';
-import { NO_VOLUME_SETTINGS, storedPatternsOf, type VolumeSettings } from './settings.ts';
+import {
+  inventoryOf,
+  listDropped,
+  listVolumes,
+  type SeenVolume,
+  type VolumeEntry,
+  type VolumeInventory,
+  volumeSettingsOf,
+} from './listing.ts';
+import {
+  mayHaveData,
+  NO_VOLUME_SETTINGS,
+  storedPatternsOf,
+  type VolumeSettings,
+} from './settings.ts';
 
 /** The parts of a node that manage volumes. */
 export interface ManagementParts extends CreationParts {
@@ -61,12 +74,15 @@ export interface UndropRequest {
   readonly id: GroupId | null;
 }
 
-/** The outcome of a drop. `id` is null if the volume was unfinished, and so has no undo. */
+/** The outcome of a drop. `id` is null if the volume had no data yet, and so has no undo. */
 export interface DropOutcome extends VolumeOutcome {
   readonly id: GroupId | null;
 }
 
-/** Makes, changes and drops volumes. All methods throw a `QuorliteError`. */
+/**
+ * Makes, changes and drops volumes. All methods throw a `QuorliteError`. Those that are given the
+ * volume as it was `seen` fail with `moved` if it has changed since.
+ */
 export class VolumeManagement {
   readonly #parts: ManagementParts;
 
@@ -77,6 +93,17 @@ export class VolumeManagement {
   /** Reads this node's catalog, which may lag. */
   list(): VolumeEntry[] {
     return listVolumes(this.#parts.agent.catalog);
+  }
+
+  /** Reads this node's catalog, which may lag. */
+  inventory(): VolumeInventory {
+    return inventoryOf(this.#parts.agent.catalog);
+  }
+
+  /** Asks a majority. */
+  async currentInventory(): Promise<VolumeInventory> {
+    await this.#parts.agent.catchUp(STEP_MS);
+    return this.inventory();
   }
 
   /** Asks a majority. Rejects for a volume that the archive has yet to bring back. */
@@ -136,13 +163,18 @@ export class VolumeManagement {
   }
 
   /** A limit and `acceptLocal` hold at once, the other settings from the next mount on. */
-  set(volume: string, { maxBytes, ...attached }: Partial<VolumeSettings>): Promise<void> {
+  set(
+    volume: string,
+    { maxBytes, ...attached }: Partial<VolumeSettings>,
+    seen?: SeenVolume,
+  ): Promise<void> {
     const { agent, table } = this.#parts;
     const needsAttached = Object.keys(attached).length > 0;
     return this.#attempt('change', volume, async () => {
       await this.#checkFormat(attached);
       for (;;) {
         const folder = await this.#folderOf(volume);
+        checkUnchanged(folder, seen);
         if (needsAttached && folder.settings.attached === undefined)
           throw new QuorliteError(
             'invalid-request',
@@ -160,12 +192,13 @@ export class VolumeManagement {
   }
 
   /** `isForced` lets it do without an undo. It never takes the volume from its holder. */
-  drop(volume: string, isForced: boolean): Promise<DropOutcome> {
+  drop(volume: string, isForced: boolean, seen?: SeenVolume): Promise<DropOutcome> {
     return this.#attempt('drop', volume, async () => {
       const folder = await this.#folderOf(volume);
+      checkUnchanged(folder, seen);
       const warnings = await dropVolume(this.#parts, { volume, metadata: folder, isForced });
       this.#parts.logger.info?.('Dropped a volume', { volume, id: folder.id });
-      return { id: folder.settings.attached?.unfinished === true ? null : folder.id, warnings };
+      return { id: mayHaveData(folder.settings.attached) ? folder.id : null, warnings };
     });
   }
 
@@ -248,4 +281,9 @@ export class VolumeManagement {
       throw new QuorliteError(cause.code, `Cannot ${attempt}: ${cause.message}`, { cause });
     }
   }
+}
+
+function checkUnchanged({ id, stored }: DatabaseRecord, seen: SeenVolume | undefined): void {
+  if (seen === undefined || (seen.id === id && seen.stored === stored)) return;
+  throw new QuorliteError('moved', 'another request has changed it meanwhile. Try again');
 }

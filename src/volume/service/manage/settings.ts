@@ -28,14 +28,14 @@ export const NO_VOLUME_SETTINGS: VolumeSettings = {
 };
 
 /** The databases of an attached volume begin with its name, and the cluster's own with this. */
-const RESERVED_PREFIX = 'quorlite-';
+export const RESERVED_PREFIX = 'quorlite-';
 
 /** The mount matches each new name against all patterns. */
 const PATTERNS_MAX = 100;
 const PATTERN_LENGTH_MAX = 255;
 
 /** A smaller limit is most likely a size without its unit. */
-const SIZE_MIN = 1_048_576;
+export const VOLUME_BYTES_MIN = 1_048_576;
 
 /** The next number means "no change" to `chown`. */
 const ID_MAX = 2 ** 32 - 2;
@@ -82,6 +82,11 @@ export function storedPatternsOf(
   const exclude = change.exclude ?? former.exclude;
   const cache = change.cache ?? former.cache.filter((pattern) => !exclude.includes(pattern));
   return { exclude: [...new Set([...exclude, ...cache])], cache };
+}
+
+/** Whether a volume may have a user's writes. The drop of any other volume has no undo. */
+export function mayHaveData(attached: AttachedSettings | undefined): boolean {
+  return attached?.unfinished !== true && attached?.claim?.state !== 'unused';
 }
 
 /** Whether `value` is a whole number from 0 to `max`. */
@@ -137,8 +142,8 @@ function parsePattern(given: string): string {
 
 function parseLimit(given: unknown): number | null {
   if (given === null || given === 0) return null;
-  if (isCount(given, Number.MAX_SAFE_INTEGER) && given >= SIZE_MIN) return given;
-  throw refusal(`the size limit must be at least 1MiB (${SIZE_MIN} bytes), or 0 for none`);
+  if (isCount(given, Number.MAX_SAFE_INTEGER) && given >= VOLUME_BYTES_MIN) return given;
+  throw refusal(`the size limit must be at least 1MiB (${VOLUME_BYTES_MIN} bytes), or 0 for none`);
 }
 
 function parseVersion(given: unknown): string | null {
