@@ -10,7 +10,9 @@ import sys
 import time
 
 path, name = sys.argv[1:]
-db = sqlite3.connect(path)
+# A sidecar applies the writes of an outage in one transaction. On a busy machine, the outage and
+# that transaction both last longer, so the timeout is that of the test's other waits.
+db = sqlite3.connect(path, timeout=120)
 committed = []
 while not select.select([sys.stdin], [], [], 0.005)[0]:
     id = f"{name}-{len(committed)}"
