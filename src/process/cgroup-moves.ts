@@ -2,6 +2,7 @@
 
 import { posix } from 'node:path';
 
+import { isWithin } from './file-places.ts';
 import type { MountEntry } from './mount-table.ts';
 
 /** What the node knows about its cgroups. */
@@ -69,7 +70,7 @@ function pathsIn(text: string): ReadonlyMap<string, string> {
 
 function contains(outer: string, inner: string | undefined): boolean {
   if (inner === undefined || inner.split('/').includes('..')) return false;
-  return outer === '/' || `${inner}/`.startsWith(`${outer}/`);
+  return isWithin(inner, outer);
 }
 
 function commonPath(path: string, other: string | undefined): string {

@@ -10,6 +10,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 
 import { QuorliteError } from '../base/pure/errors.ts';
+import { O_PATH } from '../base/system/open-flags.ts';
 import { isServed, LINKS_MAX } from './folders.ts';
 
 /** A file or directory that stays the same until its disposal, whatever happens to its names. */
@@ -38,8 +39,6 @@ interface ForeignLink {
   readonly forUid: number | undefined;
 }
 
-/** Such a descriptor only names its file. It opens no device, and closing it releases no lock. */
-const O_PATH = 0o10_000_000;
 const { O_DIRECTORY, O_NOFOLLOW } = fs.constants;
 
 /** The text of such a link need not be a path, so only the kernel can follow it. */

@@ -6,12 +6,10 @@ import { connect, type Socket } from 'node:net';
 import { promisify } from 'node:util';
 
 import { isSystemError, nullIf } from '../../base/system/failures.ts';
+import { O_PATH } from '../../base/system/open-flags.ts';
 import type { TargetAddress } from '../../process/target-address.ts';
 import type { Owner } from '../../volume/fuse/messages.ts';
 import { SOCKET_OPTIONS } from './socket-endpoint.ts';
-
-/** Opens any kind of file on Linux, only to refer to it. */
-const O_PATH = 0o10000000;
 
 /** The user of an application. That is null for the node's own, and `unknown` in a container. */
 export type TargetUser = Owner | 'unknown' | null;

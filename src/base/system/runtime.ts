@@ -6,8 +6,7 @@
 
 import fs from 'node:fs';
 
-/** Linux's flag for a descriptor that needs no right to read. Node has no constant for it. */
-const O_PATH = 0o10_000_000;
+import { O_PATH } from './open-flags.ts';
 
 let descriptor: number | 'ignore' | null = null;
 
