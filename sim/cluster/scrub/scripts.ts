@@ -1,4 +1,4 @@
-/** The scripts that each aim at one promise of docs/production/scrub.md. */
+/** The scripts that each aim at one promise of docs/production/redundancy.md. */
 
 import { must } from '../../../src/base/pure/assert.ts';
 import { nullIf } from '../../../src/base/system/failures.ts';

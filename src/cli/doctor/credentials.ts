@@ -27,7 +27,7 @@ export function judgeCredentials(metrics: string): readonly Finding[] {
       judge('secret', `The node accepts ${value} cluster secrets`, [
         true,
         'warning',
-        'Remove the old secret once all nodes have the new one. See quorlite help rotation.md.',
+        'Remove the old secret once all nodes have the new one. See quorlite help tls.md.',
       ]),
     );
   return [...ends, ...changes];

@@ -151,7 +151,7 @@ function checkSecrets(options: ServeOptions): readonly Finding[] {
   const warnings: string[] = [];
   secretsOf(options, { ...silentLogger, warn: (text) => void warnings.push(text) });
   return warnings.map((text) =>
-    judge('secret', text, [true, 'warning', 'See quorlite help rotation.md.']),
+    judge('secret', text, [true, 'warning', 'See quorlite help tls.md.']),
   );
 }
 

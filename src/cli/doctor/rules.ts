@@ -208,7 +208,7 @@ function judgeProgress(isSick: boolean, waitedS: number): Finding {
 }
 
 function judgeProcessor(isStarved: boolean): Finding {
-  const advice = `${STARVED.remedy}. See quorlite help production/slow-machines.md.`;
+  const advice = `${STARVED.remedy}. See quorlite help slow-disks.md.`;
   return judge('processor', STARVED.message, [isStarved, 'warning', advice]);
 }
 

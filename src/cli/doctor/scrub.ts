@@ -12,7 +12,7 @@ import { type Finding, judge } from './finding.ts';
 import type { Observation } from './observe.ts';
 import { runbook } from './rules.ts';
 
-const PAGE = 'See quorlite help scrub.md.';
+const PAGE = 'See quorlite help redundancy.md.';
 
 /** Reports what the nodes could not repair or check. */
 export function judgeDamage(seen: readonly Observation[]): Finding[] {

@@ -101,7 +101,8 @@ export function remedyOf(state: RedundancyState, groups: readonly SurvivalGroup[
   const silent = new Set(causes.filter(({ kind }) => kind === 'silent').map(({ node }) => node));
   const start = `Start ${[...silent].join(', ')}`;
   if (state === 'damaged') {
-    const last = 'check the disks, and restore or delete what is damaged (quorlite help scrub.md)';
+    const last =
+      'check the disks, and restore or delete what is damaged (quorlite help redundancy.md)';
     return silent.size === 0 ? capitalized(last) : `${start}. If no repair follows, ${last}`;
   }
   if (state !== 'unavailable') {
