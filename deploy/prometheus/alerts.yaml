@@ -158,6 +158,13 @@ groups:
         annotations:
           summary: 'The application on {{ $labels.instance }} has {{ $value }} files that are not protected'
           runbook: docs/runbook/QuorliteFileUnprotected.md
+      - alert: QuorliteKubernetesProblem
+        expr: quorlite_kubernetes_problems > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The CSI driver on {{ $labels.instance }} cannot serve or move pods'
+          runbook: docs/runbook/QuorliteKubernetesProblem.md
       - alert: QuorliteVolumeFillsUp
         expr: max by (job, volume, resource) (max_over_time(quorlite_volume_used[5m]) / quorlite_volume_limit) >= 0.8
         for: 1m

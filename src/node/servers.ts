@@ -131,7 +131,7 @@ function reportsOf(
   settings: NodeSettings,
 ) {
   const { sidecar, clusterSecret, clusterSecrets } = settings;
-  const { unprotected } = application;
+  const { unprotected, kubernetes } = application;
   return {
     sections: (database?: {
       readonly group: number | null;
@@ -145,6 +145,7 @@ function reportsOf(
       ...(sinks.status === null ? {} : { sinks: sinks.status }),
       ...(application.status === null ? {} : { application: application.status }),
       ...(unprotected.all.length === 0 ? {} : { unprotected_files: unprotected.all }),
+      ...(kubernetes.problems.length > 0 && { kubernetes_problems: kubernetes.problems }),
       ...(users.volumes.volumes.size > 0 && { open_volumes: openVolumesOf(settings, users) }),
       ...sidecar?.sections(),
     }),
@@ -153,7 +154,7 @@ function reportsOf(
     volumes: async () => (await application.share()).volumes,
     volumeReports: () => application.volumeReports,
     backupCounts: (): BackupCounts | null => backups?.counts ?? null,
-    readiness: sidecar?.readiness.bind(sidecar),
+    readiness: () => [...(sidecar?.readiness() ?? []), ...kubernetes.readiness],
     writeMetrics: (out: Exposition): void => {
       writeSinks(out, sinks.reports);
       writeHistoryMetrics(out, databases.history, archive?.status ?? null);

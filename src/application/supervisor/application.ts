@@ -4,10 +4,12 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { whenAborted } from '../../base/system/waiting.ts';
+import { RollCall } from '../../cluster/control/roll-call.ts';
 import { Tenure } from '../../cluster/control/tenure.ts';
 import { Watch } from '../../cluster/control/watch.ts';
 import type { ClusterParts } from '../../cluster/databases/cluster-parts.ts';
 import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
+import { KubernetesHealth } from '../../volume/service/kubernetes-health.ts';
 import { UnprotectedFiles } from '../../volume/service/unprotected.ts';
 import { Volumes } from '../../volume/service/volumes.ts';
 import type { LocalFolder } from '../../volume/tables/local-folder.ts';
@@ -33,6 +35,7 @@ export interface ApplicationSettings {
 interface Entered {
   readonly parts: ClusterParts;
   readonly watch: Watch;
+  readonly rollCall: RollCall;
   readonly successors: Successors;
   readonly files: ApplicationFiles;
   readonly volumes: Volumes;
@@ -46,6 +49,7 @@ interface Entered {
  */
 export class Application {
   readonly unprotected: UnprotectedFiles;
+  readonly kubernetes: KubernetesHealth;
   /** Null until the node is a member. */
   volumeReports: Volumes['reports'] | null = null;
   readonly #proxy: ProxySettings | null;
@@ -62,6 +66,7 @@ export class Application {
     const local = applicationFiles ?? null;
     this.#folders = volumeFolders ?? (local && new Map());
     this.unprotected = new UnprotectedFiles(logger);
+    this.kubernetes = new KubernetesHealth(logger);
     this.#local = local;
     this.#proxy = proxy ?? null;
   }
@@ -133,6 +138,7 @@ export class Application {
   /** Called once the node is a member. */
   enter(parts: ClusterParts, databases: DatabaseRegistry): void {
     const watch = new Watch(parts);
+    const rollCall = new RollCall({ ...parts, watch });
     this.#parts = parts;
     const drivenFiles = async () =>
       (await new FileRecords(parts.table).all()).filter(({ state }) => state === 'ready');
@@ -153,7 +159,7 @@ export class Application {
     const proxy = new ApplicationProxy(proxyParts, this.#proxy);
     this.volumeReports = volumes.reports;
     this.#exchange = exchange;
-    this.#entered.resolve({ parts, proxy, exchange, successors, watch, files, volumes });
+    this.#entered.resolve({ parts, proxy, exchange, successors, watch, rollCall, files, volumes });
     parts.scope.spawn(watch.run());
   }
 
@@ -171,8 +177,8 @@ export class Application {
     return { files, volumes, proxy, tenure: new Tenure(parts, 0) };
   }
 
-  /** Resolves, once the node is a member, with what the commands of `volume mount` need. */
-  whenEntered(): Promise<Pick<Entered, 'parts' | 'exchange' | 'volumes'>> {
+  /** Resolves, once the node is a member, with what `volume mount` and the CSI driver need. */
+  whenEntered(): Promise<Pick<Entered, 'parts' | 'exchange' | 'rollCall' | 'volumes'>> {
     return this.#entered.promise;
   }
 

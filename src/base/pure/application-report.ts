@@ -134,3 +134,10 @@ export function copyNotes({ obstacle, health, failure, warnings = [] }: Instance
     ...(failure === null ? [] : [`At its last failure, the application ${failure.reason}`]),
   ];
 }
+
+/** Why a node cannot serve Kubernetes. Neither text ends with a period. */
+export interface KubernetesProblem {
+  /** Continues "The CSI driver has a problem: ". */
+  readonly reason: string;
+  readonly remedy: string;
+}

@@ -1,5 +1,5 @@
 import { isLoopback } from '../../base/pure/address.ts';
-import type { UnprotectedFile } from '../../base/pure/application-report.ts';
+import type { KubernetesProblem, UnprotectedFile } from '../../base/pure/application-report.ts';
 import type { RedundancyReport } from '../../base/pure/redundancy.ts';
 import type { ArchiveStatus } from '../../cluster/archive/archiver.ts';
 import type { ByWorkKind, WorkSummary } from '../../cluster/background/reports.ts';
@@ -17,6 +17,7 @@ interface Status {
   readonly http: { readonly auth: string };
   readonly store: { readonly node_id: string; readonly election_timeout: string };
   readonly unprotected_files?: readonly UnprotectedFile[];
+  readonly kubernetes_problems?: readonly KubernetesProblem[];
   readonly open_volumes?: readonly OpenVolume[];
   readonly application?: object;
   readonly background?: { readonly all: ByWorkKind<WorkSummary> };

@@ -1,4 +1,4 @@
-import type { UnprotectedFile } from '../../base/pure/application-report.ts';
+import type { KubernetesProblem, UnprotectedFile } from '../../base/pure/application-report.ts';
 import type { RedundancyReport } from '../../base/pure/redundancy.ts';
 import { STARVED } from '../../base/pure/starvation.ts';
 import { AGREED_MS } from '../../cluster/clock/agreement.ts';
@@ -257,7 +257,13 @@ export function runbook(alert: string): string {
 
 function judgeProtection(status: Observation['status']): readonly Finding[] {
   const { unprotected_files: files = [], open_volumes: volumes = [] } = status;
-  return [...files.map(judgeFile), ...volumes.map(judgeOpenVolume)];
+  const { kubernetes_problems: problems = [] } = status;
+  return [...files.map(judgeFile), ...volumes.map(judgeOpenVolume), ...problems.map(judgeDriver)];
+}
+
+function judgeDriver({ reason, remedy }: KubernetesProblem): Finding {
+  const advice = `${remedy}. ${runbook('KubernetesProblem')}`;
+  return judge('kubernetes', `The CSI driver has a problem: ${reason}`, [true, 'error', advice]);
 }
 
 function judgeOpenVolume({ volume, remedy }: OpenVolume): Finding {

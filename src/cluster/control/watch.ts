@@ -26,6 +26,8 @@ const AGAIN_MS = 20;
 export class Watch {
   /** What this process has claimed or is claiming, and has not given up. */
   readonly claimed: Set<TenureSubject> = new Set();
+  /** The nodes that `claimsOf` has last found down or silent. */
+  readonly silent: Set<NodeId> = new Set();
   readonly #parts: Parts;
   /** The question is the application's tenure, which only release 0.5 reads. */
   readonly #peers: Peers<number>;
@@ -70,6 +72,7 @@ export class Watch {
       await scope.sleep(AGAIN_MS);
       claims = await this.#ask(holder);
     }
+    if (claims === null) this.silent.add(holder);
     return claims ?? [];
   }
 
@@ -78,14 +81,18 @@ export class Watch {
     const { agent, node, clock, scope } = this.#parts;
     const patience = { timeoutMs: this.silenceMs };
     try {
-      return decodeClaims(await this.#peers.ask(holder, agent.catalog.active.term, patience));
+      const answer = await this.#peers.ask(holder, agent.catalog.active.term, patience);
+      this.silent.delete(holder);
+      return decodeClaims(answer);
     } catch (error) {
       scope.expect(error, isOperational);
       // A process that starts or stops answers with an error, and holds nothing.
       const hasRefused = !isExpected(error, ['unavailable', 'unknown-outcome']);
       const isMember = node.members.some(({ id }) => id === holder);
       const isGone = hasRefused || !isMember || node.opened.transport.isDown?.(holder) === true;
-      return isGone && clock.now() >= this.#connectedAt ? [] : null;
+      if (!isGone || clock.now() < this.#connectedAt) return null;
+      this.silent.add(holder);
+      return [];
     }
   }
 

@@ -64,6 +64,8 @@ export const TOPIC = {
   undo: 42,
   /** Asks a node whether it still runs the application, and which volumes it holds. */
   activeCopy: 40,
+  /** Asks the catalog's leader which nodes are present. Release 0.6 refuses it. */
+  rollCall: 220,
   /** Asks a node about the application's own SQLite files, or to load one. */
   applicationFiles: 41,
   /** Asks a node to restore volumes from its history. */

@@ -10,6 +10,7 @@ export function writeApplicationMetrics(out: Exposition, application: Applicatio
   out.write('quorlite_unprotected_files', unprotected.all.length);
   const hidden = unprotected.all.filter(({ level }) => level === 'error');
   out.write('quorlite_hidden_volume_paths', hidden.length);
+  out.write('quorlite_kubernetes_problems', application.kubernetes.problems.length);
   out.write(
     'quorlite_application_serving',
     sample(({ state }) => state === 'serving'),

@@ -216,6 +216,10 @@ export const METRICS = {
     'gauge',
     'Paths of volumes at which another mount takes the writes.',
   ],
+  quorlite_kubernetes_problems: [
+    'gauge',
+    'Problems that keep the CSI driver from serving or moving pods.',
+  ],
   quorlite_application_serving: ['gauge', '1 if the application serves on this node.'],
   quorlite_application_standby_ready: [
     'gauge',

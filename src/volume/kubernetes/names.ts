@@ -8,3 +8,9 @@ export const STORAGE_CLASS = 'quorlite';
 
 /** The label of a machine whose node can mount volumes. Each PersistentVolume requires it. */
 export const READY_LABEL = `${DRIVER}/ready`;
+
+/** The annotation of a pod that quorlite must never delete. Any value but `true` opts out. */
+export const FAILOVER_ANNOTATION: string = `${DRIVER}/failover`;
+
+/** The label in which Kubernetes numbers the versions of a DaemonSet's pods. */
+export const GENERATION_LABEL = 'pod-template-generation';

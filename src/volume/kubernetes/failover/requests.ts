@@ -1,0 +1,113 @@
+/** Turns the steps of failover into requests to Kubernetes. */
+
+import type { Logger } from '../../../base/pure/logger.ts';
+import { nullIf } from '../../../base/system/failures.ts';
+import { keyText } from '../api/objects.ts';
+import { failedWith, type KubernetesApi } from '../api/port.ts';
+import { READY_LABEL } from '../names.ts';
+import type { KubernetesView, PodFacts } from './facts.ts';
+import type { FailoverStep, MoveCause } from './rules.ts';
+
+type Deletion = Extract<FailoverStep, { kind: 'delete' }>;
+
+/**
+ * How often in a row a pod and its replacements are deleted from a machine without the label.
+ * A scheduler that is behind may send one back, but a pinned pod would return without end.
+ */
+const DELETIONS_MAX = 3;
+
+const CAUSES: Readonly<Record<MoveCause, (machine: string) => string>> = {
+  absent: (machine) => `The quorlite node on ${machine} is down or cut off`,
+  unfit: (machine) => `The quorlite node on ${machine} cannot hold volumes`,
+  stopping: (machine) => `The quorlite node on ${machine} is stopping`,
+  'dead mount': () =>
+    'The mount of a volume has ended, as after a restore or a failure of its node',
+};
+
+/** Sends one node's requests, and remembers its deletions. */
+export class FailoverRequests {
+  readonly #api: KubernetesApi;
+  readonly #logger: Logger;
+  /** The deletions that have succeeded, by uid, while the view still has their pods. */
+  readonly #deleted = new Map<string, Deletion>();
+  /** For each machine without the label, how often each lineage was deleted from it. */
+  readonly #counts = new Map<string, Map<string, number>>();
+
+  constructor(api: KubernetesApi, logger: Logger) {
+    this.#api = api;
+    this.#logger = logger;
+  }
+
+  /** Forgets the pods that are gone, and the machines that have the label again. */
+  follow({ machines, pods }: KubernetesView): void {
+    const uids = new Set(pods.map(({ key }) => key.uid));
+    for (const uid of this.#deleted.keys()) if (!uids.has(uid)) this.#deleted.delete(uid);
+    for (const { name, isLabelled } of machines) if (isLabelled) this.#counts.delete(name);
+  }
+
+  /** Whether deleting a pod would only bring another one to its machine. */
+  isPinned({ key, machine, lineage, mount }: PodFacts): boolean {
+    const count = this.#counts.get(machine)?.get(lineage) ?? 0;
+    return count >= DELETIONS_MAX && mount !== 'dead' && !this.#deleted.has(key.uid);
+  }
+
+  /** Sends the steps side by side, and returns the errors. */
+  async send(steps: readonly FailoverStep[]): Promise<unknown[]> {
+    const known = new Set(this.#deleted.keys());
+    const results = await Promise.allSettled(steps.map((step) => this.#send(step)));
+    const deleted = [...this.#deleted.values()].map(({ pod }) => pod);
+    this.#count(deleted.filter(({ key }) => !known.has(key.uid)));
+    return results.filter((one) => one.status === 'rejected').map((one): unknown => one.reason);
+  }
+
+  async #send(step: FailoverStep): Promise<void> {
+    switch (step.kind) {
+      case 'label':
+        return await this.#setLabel(step.machine, 'true');
+      case 'unlabel':
+        return await this.#setLabel(step.machine, null);
+      case 'delete':
+        return await this.#delete(step);
+      case 'spare': {
+        const { pod, cause, reason } = step;
+        const message =
+          `${CAUSES[cause](pod.machine)}. This pod needs a replacement to use its volume again, ` +
+          `but quorlite does not delete it: ${reason}`;
+        return this.#api.event('Pod', pod.key, { type: 'Warning', reason: 'NoFailover', message });
+      }
+      case 'stop':
+        return;
+    }
+  }
+
+  async #setLabel(machine: string, value: 'true' | null): Promise<void> {
+    const patch = { metadata: { labels: { [READY_LABEL]: value } } };
+    await this.#api.patch('Node', { name: machine }, patch).catch(nullIf(failedWith('not-found')));
+    const text = value === null ? 'Removed the label of a machine' : 'Labelled this machine';
+    this.#logger.info?.(text, { machine, label: READY_LABEL });
+  }
+
+  async #delete(deletion: Deletion): Promise<void> {
+    const { pod, cause, graceSeconds } = deletion;
+    const { uid } = pod.key;
+    if (this.#deleted.get(uid)?.graceSeconds === graceSeconds) return;
+    const options = graceSeconds === null ? { uid } : { uid, gracePeriodSeconds: graceSeconds };
+    // After a conflict, the name belongs to the replacement: another node was faster.
+    await this.#api.delete('Pod', pod.key, options).catch(nullIf(failedWith('conflict')));
+    this.#deleted.set(uid, deletion);
+    const reason = CAUSES[cause](pod.machine);
+    this.#logger.info?.('Deleted a pod', { pod: keyText(pod.key), reason });
+    const message = `${reason}. quorlite has deleted this pod, so that its controller replaces it`;
+    this.#api.event('Pod', pod.key, { type: 'Normal', reason: 'Failover', message });
+  }
+
+  /** Replicas that share a claim are deleted together, and count once. */
+  #count(deleted: readonly PodFacts[]): void {
+    for (const [machine, pods] of Map.groupBy(deleted, (pod) => pod.machine)) {
+      const counts = this.#counts.get(machine) ?? new Map<string, number>();
+      for (const lineage of new Set(pods.map((pod) => pod.lineage)))
+        counts.set(lineage, (counts.get(lineage) ?? 0) + 1);
+      this.#counts.set(machine, counts);
+    }
+  }
+}
