@@ -4,8 +4,8 @@ import type { Scope } from '../../../base/system/scope.ts';
 import type { KubeEvent, KubeKind, KubeObjects, ObjectKey, ObjectMeta } from './objects.ts';
 
 /**
- * Kubernetes' API. Each request ends within seconds, and rejects only with a `KubernetesError`.
- * No request is repeated: the caller decides again, from newer facts.
+ * Kubernetes' API. Each request has a time limit, and rejects only with a `KubernetesError`.
+ * Only a request that a busy server has put off is repeated. Otherwise the caller decides again.
  */
 export interface KubernetesApi {
   /** Reads the newest state of an object. Returns null if there is none. */
@@ -88,7 +88,7 @@ export type EventSubject = Pick<ObjectMeta, 'name' | 'namespace' | 'uid'>;
 /** What an event says. */
 export type EventNote = Pick<KubeEvent, 'type' | 'reason' | 'message'>;
 
-/** Why a request has failed. Only after `unavailable` may it have had an effect. */
+/** Why a request has failed. Only after the last two may it have had an effect. */
 export type KubernetesFailure =
   | 'not-found'
   | 'exists'
@@ -98,6 +98,8 @@ export type KubernetesFailure =
   | 'invalid'
   /** The server no longer has the version from which a list or a watch was to go on. */
   | 'expired'
+  /** The response exceeds the client's limit. */
+  | 'too-large'
   | 'unavailable';
 
 /** A failed request to Kubernetes' API. */
