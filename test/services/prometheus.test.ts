@@ -23,16 +23,18 @@ interface Rule {
   readonly state: string;
 }
 
-/** Returns the first block of a language in a page of the manual. */
-function blockOf(page: string, language: string): string {
+/** Returns the first block of a language that begins with `start` in a page of the manual. */
+function blockOf(page: string, language: string, start: string): string {
   const text = readFileSync(join(ROOT, 'docs/production', page), 'utf8');
-  return new RegExp(`\`\`\`${language}\n(.*?)\`\`\``, 's').exec(text)?.[1] ?? assert.fail(page);
+  return (
+    new RegExp(`\`\`\`${language}\n(${start}.*?)\`\`\``, 's').exec(text)?.[1] ?? assert.fail(page)
+  );
 }
 
 test("the manual's Prometheus scrapes a node with the manual's users, and alerts", async () => {
   using directory = mkdtempDisposableSync(join(tmpdir(), 'quorlite-prometheus-'));
   const cwd = directory.path;
-  execFileSync('sh', ['-c', blockOf('deploy.md', 'sh')], { cwd });
+  execFileSync('sh', ['-c', blockOf('deploy.md', 'sh', 'cat > users.json')], { cwd });
   const users = JSON.parse(readFileSync(join(cwd, 'users.json'), 'utf8')) as Record<
     string,
     string
@@ -52,7 +54,10 @@ test("the manual's Prometheus scrapes a node with the manual's users, and alerts
   const out = { url: 'http://127.0.0.1:1/' };
   await db.databases.configure('main', { sinks: { out, brief: { ...out, triesMax: 1 } } });
 
-  const job = blockOf('monitoring.md', 'yaml').replace(/targets: .*/, `targets: ['${http}']`);
+  const job = blockOf('monitoring.md', 'yaml', 'rule_files').replace(
+    /targets: .*/,
+    `targets: ['${http}']`,
+  );
   const pace = 'global: { scrape_interval: 1s, evaluation_interval: 1s }\n';
   writeFileSync(join(cwd, 'prometheus.yml'), pace + job);
   writeFileSync(join(cwd, 'quorlite-password'), `${passwordOf('prometheus')}\n`);
