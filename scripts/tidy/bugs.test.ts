@@ -10,7 +10,7 @@ import { makeRepository } from './repository.ts';
  */
 function findings(cited: string): string[] {
   const repository = makeRepository({
-    'docs/internals/regressions.md': '| | what |\n| --- | --- |\n| E1 | one |\n| L13 | another |\n',
+    'docs/internals/regressions.md': '| | what |\n| --- | --- |\n| E1, L13 | one source |\n',
     'src/a.test.ts': `import '';\ntest('${cited}: a node does this', () => {});\n`,
   });
   return checkBugs(repository).map(({ file, line, message }) => `${file}:${line} ${message}`);
@@ -23,6 +23,6 @@ test('checkBugs() passes when tests and regressions.md name the same bugs', () =
 test('checkBugs() reports bugs that are missing from regressions.md or from the tests', () => {
   assert.deepEqual(findings('E1, R2'), [
     'src/a.test.ts:2 describe bug R2 in docs/internals/regressions.md',
-    'docs/internals/regressions.md:4 no test title cites bug L13: cite it, or delete this row',
+    'docs/internals/regressions.md:3 no test title cites bug L13: cite it, or delete it here',
   ]);
 });

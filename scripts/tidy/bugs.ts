@@ -5,13 +5,14 @@ const FILE = 'docs/internals/regressions.md';
 /** Matches the bug numbers at the start of a test title: `E8: ` or `L13, R10: `. */
 const CITED = /['"`]((?:[A-Z]\d+, )*[A-Z]\d+): /g;
 
-const ROW = /^\| ([A-Z]\d+) \|/;
+/** Matches the bug numbers in the first cell of a row. */
+const ROW = /^\| ((?:[A-Z]\d+, )*[A-Z]\d+) \|/;
 
 /** Checks that docs/internals/regressions.md lists exactly the bugs that test titles cite. */
 export function checkBugs(repository: Repository): Finding[] {
   const rows = (fileAt(repository, FILE)?.lines ?? []).flatMap((text, i) => {
-    const bug = ROW.exec(text)?.[1];
-    return bug === undefined ? [] : [{ bug, file: FILE, line: i + 1 }];
+    const bugs = ROW.exec(text)?.[1]?.split(', ') ?? [];
+    return bugs.map((bug) => ({ bug, file: FILE, line: i + 1 }));
   });
   const cited = repository.sources
     .filter(({ path }) => isTest(path))
@@ -22,7 +23,7 @@ export function checkBugs(repository: Repository): Finding[] {
     );
   return [
     ...without(cited, rows, (bug) => `describe bug ${bug} in ${FILE}`),
-    ...without(rows, cited, (bug) => `no test title cites bug ${bug}: cite it, or delete this row`),
+    ...without(rows, cited, (bug) => `no test title cites bug ${bug}: cite it, or delete it here`),
   ];
 }
 

@@ -1,7 +1,7 @@
 // Tier: long
 
 /**
- * Simulator scenarios that check for the storage bugs described in docs/internals/regressions.md.
+ * Simulator scenarios that check for the storage bugs listed in docs/internals/regressions.md.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
