@@ -1,0 +1,100 @@
+/** Sorts Kubernetes' objects and the cluster's volumes by the claim that they belong to. */
+
+import type { SeenVolume, VolumeInventory } from '../../service/manage/listing.ts';
+import { keyText, type ObjectKey, type PersistentVolume, type PersistentVolumeClaim, type StorageClass } from '../api/objects.ts';
+import { DRIVER } from '../names.ts';
+import { handleOf } from './persistent-volume.ts';
+
+/** All that the controller knows. */
+export interface StorageState extends VolumeInventory {
+  readonly claims: readonly PersistentVolumeClaim[];
+  /** Only those of this driver. */
+  readonly persistentVolumes: readonly PersistentVolume[];
+  readonly classes: readonly StorageClass[];
+}
+
+/** A volume and its PersistentVolume. One of them can be missing. */
+export interface VolumePair {
+  readonly name: string;
+  readonly volume: SeenVolume | null;
+  readonly persistent: PersistentVolume | null;
+  /** Further PersistentVolumes that name the volume. */
+  readonly duplicates: readonly PersistentVolume[];
+}
+
+/** What belongs to one name of a claim. Earlier claims with that name may have left volumes. */
+export interface ClaimFacts {
+  /** Null for the PersistentVolumes that name no claim. */
+  readonly key: ObjectKey | null;
+  readonly claim: PersistentVolumeClaim | null;
+  readonly storageClass: StorageClass | null;
+  readonly pairs: readonly VolumePair[];
+  /** The PersistentVolume of the claim to clone, if that is bound. */
+  readonly source: PersistentVolume | null;
+  readonly isRestoring: boolean;
+}
+
+/** Kubernetes sets it when no PersistentVolume fits and, if the class waits, a pod has a machine. */
+const PROVISIONER = 'volume.kubernetes.io/storage-provisioner';
+
+/** Returns the facts of each claim that has or wants a volume of this driver. */
+export function claimFactsIn(state: StorageState): ClaimFacts[] {
+  const claims = new Map(state.claims.map((claim) => [keyText(claim.metadata), claim]));
+  const groups = new Map<string | null, { key: ObjectKey | null; pairs: VolumePair[] }>();
+  for (const { metadata } of state.claims.filter(asksDriver))
+    groups.set(keyText(metadata), { key: metadata, pairs: [] });
+  for (const pair of pairsIn(state)) {
+    const key = pair.persistent?.spec.claimRef ?? pair.volume?.claim ?? null;
+    const text = key && keyText(key);
+    const group = groups.get(text) ?? { key, pairs: [] };
+    group.pairs.push(pair);
+    groups.set(text, group);
+  }
+  return [...groups.values()].map(({ key, pairs }) => {
+    const claim = key && (claims.get(keyText(key)) ?? null);
+    const sourceKey = claim && sourceKeyOf(claim);
+    const original = sourceKey && claims.get(keyText(sourceKey));
+    const source = original && state.persistentVolumes.find((one) => areBound(one, original));
+    const className = claim?.spec.storageClassName;
+    const storageClass = state.classes.find(({ metadata }) => metadata.name === className) ?? null;
+    const isRestoring = !state.isComplete;
+    return { key, claim, pairs, storageClass, source: source ?? null, isRestoring };
+  });
+}
+
+/** Whether Kubernetes has asked this driver for the claim's volume. */
+export function asksDriver({ metadata }: PersistentVolumeClaim): boolean {
+  return metadata.annotations?.[PROVISIONER] === DRIVER;
+}
+
+/** Whether a claim exists, and can still get a new volume. */
+export function isWaiting(claim: PersistentVolumeClaim | null): boolean {
+  return claim !== null && claim.metadata.deletionTimestamp === undefined && !claim.spec.volumeName;
+}
+
+/** Whether both name each other. Any user can write a claim that names another's volume. */
+export function areBound(persistent: PersistentVolume, claim: PersistentVolumeClaim): boolean {
+  return (
+    persistent.spec.claimRef?.uid === claim.metadata.uid &&
+    claim.spec.volumeName === persistent.metadata.name
+  );
+}
+
+/** Returns the claim to clone, which is always in the clone's namespace. */
+export function sourceKeyOf({ metadata, spec }: PersistentVolumeClaim): ObjectKey | null {
+  const source = spec.dataSourceRef ?? spec.dataSource;
+  return source === undefined ? null : { namespace: metadata.namespace, name: source.name };
+}
+
+function pairsIn(state: StorageState): VolumePair[] {
+  const volumes = new Map(state.volumes.map((volume) => [volume.volume, volume]));
+  const byHandle = Map.groupBy(state.persistentVolumes, handleOf);
+  const claimed = state.volumes.filter(({ claim }) => claim).map(({ volume }) => volume);
+  return [...new Set([...claimed, ...byHandle.keys()])].map((name) => {
+    const volume = volumes.get(name) ?? null;
+    const all = byHandle.get(name) ?? [];
+    const stored = all.find(({ metadata }) => metadata.name === volume?.claim?.persistentVolume);
+    const persistent = stored ?? all[0] ?? null;
+    return { name, volume, persistent, duplicates: all.filter((one) => one !== persistent) };
+  });
+}

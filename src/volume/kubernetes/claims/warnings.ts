@@ -1,0 +1,91 @@
+/** Says which states of a claim only a person can resolve. */
+
+import type { PersistentVolumeClaim } from '../api/objects.ts';
+import type { EventSubject } from '../api/port.ts';
+import { areBound, type ClaimFacts, isWaiting, type VolumePair } from './facts.ts';
+import { isReserved, needsNewVolume, obstaclesOf } from './next-steps.ts';
+import { asksDeletion, PROVISIONED_BY } from './persistent-volume.ts';
+import { problemsOfClaim } from './unsupported.ts';
+
+/** An event that is due as long as its cause lasts. */
+export interface ClaimWarning {
+  readonly kind: 'PersistentVolumeClaim' | 'PersistentVolume';
+  readonly about: EventSubject;
+  readonly reason: string;
+  readonly message: string;
+}
+
+type WarningText = Pick<ClaimWarning, 'reason' | 'message'>;
+
+/** Returns the warnings for one claim's name. */
+export function warningsOfClaim(facts: ClaimFacts): ClaimWarning[] {
+  const { claim } = facts;
+  const warnings: ClaimWarning[] = [];
+  if (claim !== null && claim.metadata.deletionTimestamp === undefined)
+    for (const text of textsOfClaim(facts, claim))
+      warnings.push({ kind: 'PersistentVolumeClaim', about: claim.metadata, ...text });
+  if (facts.isRestoring) return warnings;
+  for (const pair of facts.pairs) {
+    if (pair.persistent === null) continue;
+    for (const { metadata } of [pair.persistent, ...pair.duplicates])
+      for (const text of textsOfPair(pair))
+        warnings.push({ kind: 'PersistentVolume', about: metadata, ...text });
+  }
+  return warnings;
+}
+
+function* textsOfClaim(facts: ClaimFacts, claim: PersistentVolumeClaim): Generator<WarningText> {
+  if (facts.isRestoring) {
+    const message = 'The claim waits until the archive is restored. See: quorlite status';
+    if (isWaiting(claim)) yield { reason: 'Restoring', message };
+    return;
+  }
+  if (needsNewVolume(facts, claim)) {
+    for (const message of obstaclesOf(facts, claim)) yield { reason: 'ProvisioningFailed', message };
+    return;
+  }
+  const bound = facts.pairs.find(({ persistent }) => persistent && areBound(persistent, claim));
+  const reserved = facts.pairs.find(isReserved);
+  if (bound !== undefined) yield* textsOfPair(bound);
+  if (bound !== undefined || (reserved !== undefined && isWaiting(claim)))
+    for (const message of problemsOfClaim(claim)) yield { reason: 'Unsupported', message };
+  const { volumeName } = claim.spec;
+  const reservation = reserved?.persistent?.metadata.name;
+  if (reserved?.volume && volumeName && volumeName !== reservation)
+    yield {
+      reason: 'OtherVolumeWaits',
+      message:
+        `The volume ${reserved.name} has the data of another claim with this name. To use that ` +
+        'data, delete this claim and its pods, and create the claim again. To keep the present ' +
+        `data, run: kubectl delete pv ${reservation}`,
+    };
+}
+
+function* textsOfPair({ name, volume, persistent, duplicates }: VolumePair): Generator<WarningText> {
+  if (persistent === null) return;
+  const { metadata, spec } = persistent;
+  if (volume === null && !asksDeletion(persistent)) {
+    const remedy = metadata.annotations?.[PROVISIONED_BY]
+      ? 'Bring it back with "quorlite volume undrop", or from the archive'
+      : 'Check the volumeHandle, or make the volume with "quorlite volume create"';
+    const quoted = JSON.stringify(name.slice(0, 128));
+    yield { reason: 'VolumeMissing', message: `quorlite has no volume ${quoted}. ${remedy}` };
+  }
+  if (volume?.kind === 'application')
+    yield {
+      reason: 'Unsupported',
+      message: `The volume belongs to "quorlite run". Run: quorlite volume set ${name} --mode attach`,
+    };
+  if (Object.keys(spec.csi?.volumeAttributes ?? {}).length > 0)
+    yield {
+      reason: 'Unsupported',
+      message: 'volumeAttributes have no effect. Give settings as annotations of the claim',
+    };
+  if (duplicates[0] !== undefined)
+    yield {
+      reason: 'DuplicateVolume',
+      message:
+        `The PersistentVolumes ${metadata.name} and ${duplicates[0].metadata.name} have the ` +
+        'same volume, so quorlite will not drop it. Give both the policy Retain, and delete one',
+    };
+}
