@@ -119,7 +119,7 @@ export interface StoredClaim {
   readonly isEphemeral: boolean;
   /** The settings that annotations have given. Each is reset when its annotation is removed. */
   readonly annotated: readonly string[];
-  /** `unused`: no pod has mounted the volume. `released`: the volume is retained after its claim. */
+  /** `unused`: no pod has mounted the volume. `released`: it is retained after its claim. */
   readonly state: 'unused' | 'used' | 'released';
 }
 

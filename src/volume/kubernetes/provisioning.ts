@@ -39,6 +39,11 @@ export class Provisioning {
     return this.#creations.run(volume, async () => {
       signal.throwIfAborted();
       const found = await this.#find(volume);
+      if (found !== null && found.claim?.uid !== request.settings.claim?.uid)
+        throw new QuorliteError(
+          'name-taken',
+          `Cannot create the volume ${volume}: another has that name. Create the claim again`,
+        );
       if (found !== null && found.state !== 'unfinished')
         return { maxBytes: found.maxBytes, warnings: [] };
       const warnings = await this.#make(request, signal);
@@ -83,14 +88,15 @@ export class Provisioning {
     const settings = { ...request.settings, ...(bytes !== null && { maxBytes: limitFor(bytes) }) };
     if (source === null)
       return (await this.#management.create({ volume, settings, source, signal })).warnings;
-    const { warnings } = await this.#management.fork({
+    const { warnings, omitted } = await this.#management.fork({
       volume: source.volume,
       copy: volume,
       moment: source.at === null ? { kind: 'now' } : { kind: 'time', at: source.at },
       settings,
       signal,
     });
-    return warnings;
+    if (omitted === undefined) return warnings;
+    return [`The clone lacks ${omitted} damaged files. See: quorlite doctor`, ...warnings];
   }
 
   async #get(volume: string): Promise<SeenVolume> {

@@ -119,6 +119,7 @@ export interface PersistentVolume {
     readonly csi?: {
       readonly driver: string;
       readonly volumeHandle: string;
+      readonly readOnly?: boolean;
       readonly fsType?: string;
       readonly volumeAttributes?: Strings;
     };

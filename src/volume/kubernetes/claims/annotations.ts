@@ -3,7 +3,11 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import { QuorliteError } from '../../../base/pure/errors.ts';
-import { NO_VOLUME_SETTINGS, parseVolumeSettings, type VolumeSettings } from '../../service/manage/settings.ts';
+import {
+  NO_VOLUME_SETTINGS,
+  parseVolumeSettings,
+  type VolumeSettings,
+} from '../../service/manage/settings.ts';
 import type { PersistentVolumeClaim } from '../api/objects.ts';
 import { DRIVER } from '../names.ts';
 
@@ -36,7 +40,10 @@ export function annotatedSettingsOf({ metadata }: PersistentVolumeClaim): Annota
   }
   // A volume lists a pattern that is in both lists only as a cache.
   const exclude = settings.exclude?.filter((pattern) => !settings.cache?.includes(pattern));
-  return { kind: 'valid', settings: { ...settings, ...(exclude && { exclude: [...new Set(exclude)] }) } };
+  return {
+    kind: 'valid',
+    settings: { ...settings, ...(exclude && { exclude: [...new Set(exclude)] }) },
+  };
 }
 
 /** Returns what must change on a volume. Settings that never had an annotation stay. */

@@ -1,7 +1,13 @@
 /** Sorts Kubernetes' objects and the cluster's volumes by the claim that they belong to. */
 
 import type { SeenVolume, VolumeInventory } from '../../service/manage/listing.ts';
-import { keyText, type ObjectKey, type PersistentVolume, type PersistentVolumeClaim, type StorageClass } from '../api/objects.ts';
+import {
+  keyText,
+  type ObjectKey,
+  type PersistentVolume,
+  type PersistentVolumeClaim,
+  type StorageClass,
+} from '../api/objects.ts';
 import { DRIVER } from '../names.ts';
 import { handleOf } from './persistent-volume.ts';
 
@@ -34,7 +40,7 @@ export interface ClaimFacts {
   readonly isRestoring: boolean;
 }
 
-/** Kubernetes sets it when no PersistentVolume fits and, if the class waits, a pod has a machine. */
+/** Set when no PersistentVolume fits and, with WaitForFirstConsumer, a pod has a machine. */
 const PROVISIONER = 'volume.kubernetes.io/storage-provisioner';
 
 /** Returns the facts of each claim that has or wants a volume of this driver. */

@@ -21,19 +21,57 @@ import { DRIVER } from '../names.ts';
 import type { ProvisionRequest } from '../provisioning.ts';
 import { annotatedSettingsOf, CLONE_AT } from './annotations.ts';
 import { areBound, asksDriver, type ClaimFacts, isWaiting, type VolumePair } from './facts.ts';
-import { asksDeletion, capacityOf, FINALIZER, handleOf, hasIdOf, NODE_AFFINITY, persistentVolumeOf, PROVISIONED_BY, VOLUME_ID } from './persistent-volume.ts';
+import {
+  asksDeletion,
+  capacityOf,
+  FINALIZER,
+  handleOf,
+  hasIdOf,
+  NODE_AFFINITY,
+  persistentVolumeOf,
+  PROVISIONED_BY,
+  VOLUME_ID,
+} from './persistent-volume.ts';
 import { firstStoredClaim, outdatedSettingsOf, volumeNameOf } from './stored-claim.ts';
-import { problemsOfClaim, problemsOfClass, problemsOfContent, requestedBytesOf } from './unsupported.ts';
+import {
+  problemsOfClaim,
+  problemsOfClass,
+  problemsOfContent,
+  requestedBytesOf,
+} from './unsupported.ts';
 
 /** One change of a volume, of its PersistentVolume, or of its claim. */
 export type ClaimStep =
-  | { readonly kind: 'create volume'; readonly claim: PersistentVolumeClaim; readonly request: ProvisionRequest }
-  | { readonly kind: 'change volume'; readonly volume: SeenVolume; readonly settings: Partial<VolumeSettings> }
+  | {
+      readonly kind: 'create volume';
+      readonly claim: PersistentVolumeClaim;
+      readonly request: ProvisionRequest;
+    }
+  | {
+      readonly kind: 'change volume';
+      readonly volume: SeenVolume;
+      readonly settings: Partial<VolumeSettings>;
+    }
   | { readonly kind: 'drop volume'; readonly volume: SeenVolume }
   | { readonly kind: 'create persistent'; readonly persistent: NewObject<'PersistentVolume'> }
-  | { readonly kind: 'patch persistent'; readonly persistent: PersistentVolume; readonly patch: Patch<'PersistentVolume'> }
+  | {
+      readonly kind: 'patch persistent';
+      readonly persistent: PersistentVolume;
+      readonly patch: Patch<'PersistentVolume'>;
+    }
   | { readonly kind: 'delete persistent'; readonly persistent: PersistentVolume }
-  | { readonly kind: 'report growth'; readonly claim: PersistentVolumeClaim; readonly storage: string };
+  | {
+      readonly kind: 'report growth';
+      readonly claim: PersistentVolumeClaim;
+      readonly storage: string;
+    };
+
+/** The next step of a volume, and the facts from which it follows. */
+export interface DueStep {
+  readonly volume: string;
+  readonly facts: ClaimFacts;
+  readonly step: ClaimStep;
+}
 
 /** Returns the next step of each volume that has one, by the volume's name. */
 export function nextSteps(facts: ClaimFacts): Map<string, ClaimStep> {
@@ -60,7 +98,10 @@ export function needsNewVolume({ pairs }: ClaimFacts, claim: PersistentVolumeCla
 }
 
 /** Returns the reasons for which a claim cannot get a new volume. */
-export function obstaclesOf({ storageClass, source }: ClaimFacts, claim: PersistentVolumeClaim): string[] {
+export function obstaclesOf(
+  { storageClass, source }: ClaimFacts,
+  claim: PersistentVolumeClaim,
+): string[] {
   const problems = [...problemsOfClaim(claim), ...problemsOfContent(claim, source)];
   if (storageClass?.provisioner === DRIVER) return [...problems, ...problemsOfClass(storageClass)];
   return [...problems, `Set storageClassName to a StorageClass with the provisioner ${DRIVER}`];
@@ -94,7 +135,11 @@ function creationOf(facts: ClaimFacts, claim: PersistentVolumeClaim): ClaimStep 
 
 function stepOfPair(facts: ClaimFacts, pair: VolumePair): ClaimStep | null {
   const { volume, persistent } = pair;
-  if (persistent === null) return withoutPersistent(facts, must(volume, () => 'An empty pair'));
+  if (persistent === null)
+    return withoutPersistent(
+      facts,
+      must(volume, () => 'An empty pair'),
+    );
   if (volume === null) return withoutVolume(persistent);
   const { claim } = facts;
   if (volume.kind !== 'attached' || volume.state === 'unfinished')
@@ -137,7 +182,11 @@ function withoutVolume(persistent: PersistentVolume): ClaimStep | null {
   return isObsolete || asksDeletion(persistent) || isEnding(persistent) ? remove(persistent) : null;
 }
 
-function reclaim(volume: SeenVolume, persistent: PersistentVolume, claim: PersistentVolumeClaim | null): ClaimStep | null {
+function reclaim(
+  volume: SeenVolume,
+  persistent: PersistentVolume,
+  claim: PersistentVolumeClaim | null,
+): ClaimStep | null {
   if (claim !== null && claim.metadata.uid === persistent.spec.claimRef?.uid) {
     // Kubernetes also releases a PersistentVolume whose claim has taken another one.
     const hasAnother = Boolean(claim.spec.volumeName) && !areBound(persistent, claim);
@@ -155,7 +204,11 @@ function retain(volume: SeenVolume, persistent: PersistentVolume): ClaimStep | n
   return { kind: 'change volume', volume, settings: { claim: null } };
 }
 
-function updateVolume(volume: SeenVolume, persistent: PersistentVolume, claim: PersistentVolumeClaim | null): ClaimStep | null {
+function updateVolume(
+  volume: SeenVolume,
+  persistent: PersistentVolume,
+  claim: PersistentVolumeClaim | null,
+): ClaimStep | null {
   const settings = outdatedSettingsOf(volume, persistent, claim);
   return Object.keys(settings).length === 0 ? null : { kind: 'change volume', volume, settings };
 }
@@ -192,7 +245,9 @@ function fitClaim(persistent: PersistentVolume, claim: PersistentVolumeClaim): C
   if (accessModes && !isDeepStrictEqual(accessModes, persistent.spec.accessModes))
     return patchOf(persistent, { spec: { accessModes } });
   // A claim from a backup counts as bound already, and is lost until its uid is here.
-  return spec.volumeName ? patchOf(persistent, { spec: { claimRef: { uid: metadata.uid } } }) : null;
+  return spec.volumeName
+    ? patchOf(persistent, { spec: { claimRef: { uid: metadata.uid } } })
+    : null;
 }
 
 function mayTake(claim: PersistentVolumeClaim, { metadata, spec }: PersistentVolume): boolean {
@@ -204,7 +259,9 @@ function mayTake(claim: PersistentVolumeClaim, { metadata, spec }: PersistentVol
 /** The finalizer goes first, so that the deletion does not look like an operator's. */
 function remove(persistent: PersistentVolume): ClaimStep | null {
   const isDeleted = persistent.metadata.deletionTimestamp !== undefined;
-  return withoutFinalizer(persistent) ?? (isDeleted ? null : { kind: 'delete persistent', persistent });
+  return (
+    withoutFinalizer(persistent) ?? (isDeleted ? null : { kind: 'delete persistent', persistent })
+  );
 }
 
 function withoutFinalizer(persistent: PersistentVolume): ClaimStep | null {

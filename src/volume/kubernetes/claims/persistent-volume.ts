@@ -44,7 +44,13 @@ export function persistentVolumeOf(
     spec: {
       accessModes: claim.accessModes,
       capacity: { storage: quantityOfBytes(claim.capacityBytes) },
-      claimRef: { apiVersion: 'v1', kind: 'PersistentVolumeClaim', namespace, name, ...(uid !== null && { uid }) },
+      claimRef: {
+        apiVersion: 'v1',
+        kind: 'PersistentVolumeClaim',
+        namespace,
+        name,
+        ...(uid !== null && { uid }),
+      },
       csi: { driver: DRIVER, volumeHandle: volume, ...(claim.isReadOnly && { readOnly: true }) },
       nodeAffinity: NODE_AFFINITY,
       persistentVolumeReclaimPolicy: claim.reclaimPolicy,

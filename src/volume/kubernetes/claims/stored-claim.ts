@@ -83,7 +83,10 @@ function whileBound(
   return { ...changedSettings(volume, given.settings), claim: { ...stored, annotated } };
 }
 
-function whileUnbound({ claim }: SeenVolume, persistent: PersistentVolume): Partial<VolumeSettings> {
+function whileUnbound(
+  { claim }: SeenVolume,
+  persistent: PersistentVolume,
+): Partial<VolumeSettings> {
   if (!claim || persistent.status?.phase === 'Pending') return {};
   const stored = { ...claim, ...fieldsOf(persistent) };
   const { claimRef } = persistent.spec;

@@ -17,21 +17,31 @@ export function requestedBytesOf({ spec }: PersistentVolumeClaim): number | null
 export function* problemsOfClaim(claim: PersistentVolumeClaim): Generator<string> {
   const { spec, metadata } = claim;
   if (spec.accessModes?.includes('ReadWriteMany'))
-    yield 'ReadWriteMany is not supported, because one machine holds a volume at a time. Create ' +
-      'the claim with ReadWriteOnce, which pods on the same machine can share';
+    yield (
+      'ReadWriteMany is not supported, because one machine holds a volume at a time. Create ' +
+        'the claim with ReadWriteOnce, which pods on the same machine can share'
+    );
   if (spec.accessModes?.includes('ReadOnlyMany'))
-    yield 'ReadOnlyMany is not supported, because one machine holds a volume at a time. Create ' +
-      'the claim with ReadWriteOnce and mount it with readOnly, or give each reader a clone';
+    yield (
+      'ReadOnlyMany is not supported, because one machine holds a volume at a time. Create ' +
+        'the claim with ReadWriteOnce and mount it with readOnly, or give each reader a clone'
+    );
   if (spec.volumeMode === 'Block')
-    yield 'The volumeMode Block is not supported, because quorlite replicates files. Create the ' +
-      'claim with the volumeMode Filesystem';
+    yield (
+      'The volumeMode Block is not supported, because quorlite replicates files. Create the ' +
+        'claim with the volumeMode Filesystem'
+    );
   if (spec.volumeAttributesClassName)
-    yield 'A VolumeAttributesClass is not supported. Remove volumeAttributesClassName, and give ' +
-      `settings as annotations, such as ${DRIVER}/cache`;
+    yield (
+      'A VolumeAttributesClass is not supported. Remove volumeAttributesClassName, and give ' +
+        `settings as annotations, such as ${DRIVER}/cache`
+    );
   if (requestedBytesOf(claim) === null) yield 'The size is too large. Request less than 8Pi';
   if (metadata.annotations?.[CLONE_AT] !== undefined && sourceKeyOf(claim) === null)
-    yield `The annotation ${CLONE_AT} needs a dataSource. Create a new claim with both. To take ` +
-      'an existing claim back in time, use "quorlite volume restore"';
+    yield (
+      `The annotation ${CLONE_AT} needs a dataSource. Create a new claim with both. To take ` +
+        'an existing claim back in time, use "quorlite volume restore"'
+    );
   const annotated = annotatedSettingsOf(claim);
   if (annotated.kind === 'invalid') yield annotated.problem;
 }
@@ -42,12 +52,16 @@ export function* problemsOfClass(storageClass: StorageClass): Generator<string> 
   const remedy = `Create the StorageClass ${metadata.name} without`;
   const [parameter] = Object.keys(parameters);
   if (parameter !== undefined)
-    yield `The parameter ${JSON.stringify(parameter.slice(0, 64))} is unknown. ${remedy} ` +
-      `parameters, and give settings as annotations of the claim, such as ${DRIVER}/cache`;
+    yield (
+      `The parameter ${JSON.stringify(parameter.slice(0, 64))} is unknown. ${remedy} ` +
+        `parameters, and give settings as annotations of the claim, such as ${DRIVER}/cache`
+    );
   if (mountOptions.length > 0) yield `Mount options are not supported. ${remedy} mountOptions`;
   if (allowedTopologies.length > 0)
-    yield 'A topology is not supported, because every machine of quorlite has every volume. ' +
-      `${remedy} allowedTopologies, and give the pods a node affinity`;
+    yield (
+      'A topology is not supported, because every machine of quorlite has every volume. ' +
+        `${remedy} allowedTopologies, and give the pods a node affinity`
+    );
 }
 
 /** Yields the reasons for which a new volume cannot have the content that its claim asks for. */
@@ -57,20 +71,30 @@ export function* problemsOfContent(
 ): Generator<string> {
   const { spec, metadata } = claim;
   if (spec.selector !== undefined)
-    yield 'A claim with a selector gets no new volume. Create the claim without the selector, or ' +
-      'create a PersistentVolume that matches it';
+    yield (
+      'A claim with a selector gets no new volume. Create the claim without the selector, or ' +
+        'create a PersistentVolume that matches it'
+    );
   const asked = spec.dataSourceRef ?? spec.dataSource;
   if (asked === undefined) return;
   if (asked.kind !== 'PersistentVolumeClaim' || asked.apiGroup)
-    yield `A ${asked.kind} is not supported as a dataSource. Name a PersistentVolumeClaim, and ` +
-      `choose an earlier moment with the annotation ${CLONE_AT}`;
+    yield (
+      `A ${asked.kind} is not supported as a dataSource. Name a PersistentVolumeClaim, and ` +
+        `choose an earlier moment with the annotation ${CLONE_AT}`
+    );
   else if (asked.namespace && asked.namespace !== metadata.namespace)
-    yield `A clone cannot cross namespaces. Create the claim in ${asked.namespace}, or use ` +
-      '"quorlite volume fork" and a static PersistentVolume';
+    yield (
+      `A clone cannot cross namespaces. Create the claim in ${asked.namespace}, or use ` +
+        '"quorlite volume fork" and a static PersistentVolume'
+    );
   else if (source === null)
-    yield `The dataSource ${asked.name} is no bound claim of quorlite in this namespace. Check ` +
-      'its name and its StorageClass. The clone begins when that claim is bound';
+    yield (
+      `The dataSource ${asked.name} is no bound claim of quorlite in this namespace. Check ` +
+        'its name and its StorageClass. The clone begins when that claim is bound'
+    );
   else if (limitFor(requestedBytesOf(claim) ?? Infinity) < capacityOf(source))
-    yield 'A clone cannot be smaller than its source. Create the claim with at least ' +
-      quantityOfBytes(capacityOf(source));
+    yield (
+      'A clone cannot be smaller than its source. Create the claim with at least ' +
+        quantityOfBytes(capacityOf(source))
+    );
 }

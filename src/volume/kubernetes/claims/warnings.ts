@@ -3,7 +3,7 @@
 import type { PersistentVolumeClaim } from '../api/objects.ts';
 import type { EventSubject } from '../api/port.ts';
 import { areBound, type ClaimFacts, isWaiting, type VolumePair } from './facts.ts';
-import { isReserved, needsNewVolume, obstaclesOf } from './next-steps.ts';
+import { type DueStep, isReserved, needsNewVolume, obstaclesOf } from './next-steps.ts';
 import { asksDeletion, PROVISIONED_BY } from './persistent-volume.ts';
 import { problemsOfClaim } from './unsupported.ts';
 
@@ -34,6 +34,17 @@ export function warningsOfClaim(facts: ClaimFacts): ClaimWarning[] {
   return warnings;
 }
 
+/** Returns the warning for a step that has failed, or null if no object can show it. */
+export function warningOfFailure(due: DueStep, message: string): ClaimWarning | null {
+  const { claim, pairs } = due.facts;
+  const persistent = pairs.find(({ name }) => name === due.volume)?.persistent;
+  let reason = persistent ? 'VolumeUpdateFailed' : 'ProvisioningFailed';
+  if (due.step.kind === 'drop volume') reason = 'VolumeFailedDelete';
+  if (persistent && (claim === null || !areBound(persistent, claim)))
+    return { kind: 'PersistentVolume', about: persistent.metadata, reason, message };
+  return claim && { kind: 'PersistentVolumeClaim', about: claim.metadata, reason, message };
+}
+
 function* textsOfClaim(facts: ClaimFacts, claim: PersistentVolumeClaim): Generator<WarningText> {
   if (facts.isRestoring) {
     const message = 'The claim waits until the archive is restored. See: quorlite status';
@@ -41,7 +52,8 @@ function* textsOfClaim(facts: ClaimFacts, claim: PersistentVolumeClaim): Generat
     return;
   }
   if (needsNewVolume(facts, claim)) {
-    for (const message of obstaclesOf(facts, claim)) yield { reason: 'ProvisioningFailed', message };
+    for (const message of obstaclesOf(facts, claim))
+      yield { reason: 'ProvisioningFailed', message };
     return;
   }
   const bound = facts.pairs.find(({ persistent }) => persistent && areBound(persistent, claim));
@@ -61,7 +73,12 @@ function* textsOfClaim(facts: ClaimFacts, claim: PersistentVolumeClaim): Generat
     };
 }
 
-function* textsOfPair({ name, volume, persistent, duplicates }: VolumePair): Generator<WarningText> {
+function* textsOfPair({
+  name,
+  volume,
+  persistent,
+  duplicates,
+}: VolumePair): Generator<WarningText> {
   if (persistent === null) return;
   const { metadata, spec } = persistent;
   if (volume === null && !asksDeletion(persistent)) {
@@ -74,7 +91,7 @@ function* textsOfPair({ name, volume, persistent, duplicates }: VolumePair): Gen
   if (volume?.kind === 'application')
     yield {
       reason: 'Unsupported',
-      message: `The volume belongs to "quorlite run". Run: quorlite volume set ${name} --mode attach`,
+      message: `"quorlite run" has the volume. Run: quorlite volume set ${name} --mode attach`,
     };
   if (Object.keys(spec.csi?.volumeAttributes ?? {}).length > 0)
     yield {
