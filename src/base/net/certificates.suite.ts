@@ -11,7 +11,7 @@ import path from 'node:path';
 /** The fields of a test certificate. */
 export interface CertificateOptions {
   readonly commonName: string;
-  /** The host names and IPv4 addresses for which the certificate is valid. */
+  /** The host names and IP addresses for which it is valid. An IPv6 address has all eight groups. */
   readonly names?: readonly string[];
   readonly from?: Date;
   readonly to?: Date;
@@ -130,6 +130,11 @@ function extension(oid: readonly number[], ...parts: readonly Buffer[]): Buffer 
 }
 
 function alternativeName(name: string): Buffer {
+  if (isIP(name) === 6)
+    return der(
+      'ipAddress',
+      ...name.split(':').map((group) => Buffer.from(group.padStart(4, '0'), 'hex')),
+    );
   return isIP(name) === 0
     ? der('dnsName', Buffer.from(name))
     : der('ipAddress', name.split('.').map(Number));
