@@ -15,7 +15,7 @@ import { addDoctorCommands } from './doctor/commands.ts';
 import { addExecCommand } from './exec/command.ts';
 import { addHelpCommands } from './help/commands.ts';
 import { addImportCommand } from './import/command.ts';
-import { addInitCommand } from './init/command.ts';
+import { addInitCommand, addInitPodCommand } from './init/command.ts';
 import {
   backupOptions,
   demoOptions,
@@ -55,6 +55,7 @@ export function addCommands(program: Command, onExit: (code: number) => void): v
   addNodes(program.commandsGroup('Run a node:'), onExit);
   addTrials(program.commandsGroup('Try it on this machine:'), onExit);
   addVolumeCommands(program.commandsGroup('Volumes and containers:'), onExit);
+  addInitPodCommand(program, onExit);
   addData(program.commandsGroup('Work with data:'), onExit);
   addOperations(program.commandsGroup('Operate a cluster:'), onExit);
   addBackups(program.commandsGroup('Back up and restore:'), onExit);

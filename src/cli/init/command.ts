@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 
+import { must } from '../../base/pure/assert.ts';
 import { addCommand } from '../command.ts';
 import { initOptions } from './options.ts';
 
@@ -15,11 +16,12 @@ export function addInitCommand(program: Command, onExit: (code: number) => void)
         'init db1 db2 --witness db3 --containers',
         'init db1 --archive s3://backups/shop --executable /usr/bin/quorlite',
         'init 10.0.0.1 10.0.0.2 10.0.0.3',
+        'init --kubernetes 10.0.0.1 10.0.0.2 10.0.0.3',
         'init --add 10.0.0.4',
       ],
       notes:
-        'Without machines, --options, --archive, --pass-env, --app-env and --executable change\n' +
-        'the cluster of --dir, as does --name with --renew.\n' +
+        'Without machines, --options, --archive, --pass-env, --app-env, --executable,\n' +
+        '--image and --kubelet-dir change the cluster of --dir, as does --name with --renew.\n' +
         'It contacts no machine, and overwrites no file. See quorlite help production.md.\n',
       argument: null,
       rest: {
@@ -42,4 +44,32 @@ export function addInitCommand(program: Command, onExit: (code: number) => void)
   );
   // Options may follow the machines.
   program.commands.at(-1)?.passThroughOptions(false);
+}
+
+/** Adds `quorlite init-pod`. Users keep their manifests, so its arguments must not change. */
+export function addInitPodCommand(program: Command, onExit: (code: number) => void): void {
+  addCommand(
+    program,
+    {
+      name: 'init-pod',
+      summary: 'Configure a pod; the manifest of init --kubernetes runs this.',
+      examples: ['init-pod "$NODE_NAME" "$NODE_IP"'],
+      notes:
+        'It writes /etc/quorlite. If the manifest lacks the address, it labels the machine\n' +
+        'instead, and Kubernetes removes the pod.\n',
+      argument: { name: '<name>', about: "the machine's name in Kubernetes" },
+      second: { name: '<address>', about: "the machine's IP address" },
+      options: {},
+      envPrefix: 'QUORLITE_INIT_POD_',
+      run: async (_options, name, address) => {
+        const { initPod } = await import('./kubernetes/init-pod.ts');
+        await initPod(
+          must(name, () => 'No name'),
+          must(address, () => 'No address'),
+        );
+        return 0;
+      },
+    },
+    onExit,
+  );
 }

@@ -17,7 +17,7 @@ import type { ClusterRecord } from './folder.ts';
 import { initError, type InitRequest } from './layout.ts';
 
 /** Only some machines have these options, or they contradict one that `init` writes. */
-const RESERVED = ['http-advertise', 'peer-advertise', 'cluster-secret'];
+const RESERVED = ['id', 'http-advertise', 'peer-advertise', 'cluster-secret'];
 
 const ARCHIVE_KEYS = ['archive', 'archive-key'];
 
@@ -63,7 +63,9 @@ function readOptions(record: ClusterRecord, path: string): ClusterRecord['option
   const own = ownKeysOf(record);
   const entries = Object.keys(table).flatMap((name) => file.get(kebabCase(name)) ?? []);
   for (const { key, place } of entries) {
-    const remedy = `Remove it from ${place}, and edit each machine's quorlite.toml`;
+    const edited =
+      record.kubernetes === undefined ? "each machine's quorlite.toml" : 'the manifest';
+    const remedy = `Remove it from ${place}, and edit ${edited}`;
     if (own.includes(key) || RESERVED.includes(key))
       throw initError(`init sets ${key} itself. ${remedy}`);
     if (key === 'restore-at')

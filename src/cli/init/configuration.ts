@@ -5,7 +5,7 @@ import { stringify } from 'smol-toml';
 import { formatAddress, isLoopback, isWildcard } from '../../base/pure/address.ts';
 import { CONFIG_DIRECTORY, DATA_DIRECTORY } from '../machine/installed.ts';
 import { NODE_NAME } from './certificates.ts';
-import type { ClusterRecord } from './folder.ts';
+import type { ClusterRecord, FirstStart } from './folder.ts';
 import { ACTIVE_PORT, type PlannedMachine } from './layout.ts';
 
 /** The lines around the options of `--options`. The script `install` uses them as patterns. */
@@ -22,17 +22,22 @@ export function commonSectionOf(options: ClusterRecord['options']): string {
   return `${COMMON_MARKS.begin}\n${stringify(options).trim()}\n${COMMON_MARKS.end}\n`;
 }
 
-/** What a machine does when it starts without data. */
-export interface FirstStart {
-  /** Only a founder may take part in forming a cluster. */
-  readonly isFounder: boolean;
-  /** It is written outside the marks, so that a later `--options` does not cancel the restore. */
-  readonly restoreFrom?: string;
-}
-
 /** Returns a machine's `quorlite.toml`. */
 export function configurationOf(
-  { layout, machines, options }: ClusterRecord,
+  record: ClusterRecord,
+  machine: PlannedMachine,
+  start: FirstStart,
+): string {
+  const command = record.layout.application === null ? 'serve' : 'run';
+  const head = `# \`quorlite ${command} --help\` lists all options.`;
+  return [head, ownSectionsOf(record, machine, start), commonSectionOf(record.options)].join(
+    '\n\n',
+  );
+}
+
+/** Returns the part of `quorlite.toml` that `init` sets itself. */
+export function ownSectionsOf(
+  { layout, machines, kubernetes }: ClusterRecord,
   { id, host, isWitness }: PlannedMachine,
   { isFounder, restoreFrom }: FirstStart,
 ): string {
@@ -45,7 +50,8 @@ export function configurationOf(
   const allowed = names.filter((name) => isIP(name) === 0);
   const pem = `${CONFIG_DIRECTORY}/node.pem`;
   const node = {
-    id,
+    // A pod takes the name of its Kubernetes node.
+    ...(kubernetes === undefined ? { id } : { csi: true, 'kubelet-dir': kubernetes.kubeletDir }),
     data: DATA_DIRECTORY,
     http: listen(httpPort),
     peer: listen(peerPort),
@@ -84,8 +90,7 @@ export function configurationOf(
   const sections = [node, security, run]
     .filter((one) => one !== null)
     .map((one) => stringify(one).trim());
-  const head = `# \`quorlite ${run === null ? 'serve' : 'run'} --help\` lists all options.`;
-  return [head, ...sections, commonSectionOf(options)].join('\n\n');
+  return sections.join('\n\n');
 }
 
 /** A port alone is on the machine's address, and on localhost. */

@@ -12,7 +12,9 @@ import { initError, type MachineLayout, type PlannedMachine } from './layout.ts'
 
 /** The content of `cluster.json`. */
 export interface ClusterRecord {
-  readonly format: 2;
+  /** Only a cluster on Kubernetes has format 3, so that release 0.6 still reads the others. */
+  readonly format: 2 | 3;
+  readonly kubernetes?: KubernetesPlan;
   /** A random name, which is also that of the CA. */
   readonly name: string;
   readonly layout: MachineLayout;
@@ -33,6 +35,26 @@ export interface ClusterRecord {
   readonly ca: string;
   /** The entries of `users.json`, with hashed passwords. */
   readonly users: readonly object[];
+}
+
+/** What a machine does when it starts without data. */
+export interface FirstStart {
+  /** Only a founder may take part in forming a cluster. */
+  readonly isFounder: boolean;
+  /** It is written outside the marks, so that a later `--options` does not cancel the restore. */
+  readonly restoreFrom?: string;
+}
+
+/** What the manifest needs beyond the rest of the record. */
+export interface KubernetesPlan {
+  /** Names this cluster in Kubernetes and on the machines' disks. A restore gets a new name. */
+  readonly instance: string;
+  readonly image: string;
+  readonly kubeletDir: string;
+  /** Each manifest is complete, so the record keeps what an installed machine would. */
+  readonly start: FirstStart;
+  /** Each machine's certificate and key, by its address. */
+  readonly certificates: Readonly<Record<string, string>>;
 }
 
 /** Contents by their relative paths. */
@@ -88,7 +110,7 @@ function readRecord(file: string): ClusterRecord {
     // The parser's message would quote the secrets.
     throw initError(`${file} is damaged. Restore it from your backup`);
   }
-  if (record?.format === 2) return { ...record, format: 2 };
+  if (record?.format === 2 || record?.format === 3) return { ...record, format: record.format };
   if (record?.format === 1) {
     const layout = { ...record.layout, appUser: null, hasContainers: false };
     return { ...record, format: 2, layout, keepsArchive: false, variables: {}, appEnv: null };

@@ -6,16 +6,20 @@ import { RENEW_MS } from '../../base/net/certificate-renewal.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import { shellWord } from '../../base/pure/shell-word.ts';
 import { hashPassword } from '../../cluster/users/password.ts';
+import { EXCLUDED_LABEL } from '../../volume/kubernetes/names.ts';
 import { kebabCase } from '../options/table.ts';
 import { certifyAuthority, DAY_MS, generateKey, type Signer } from './certificates.ts';
 import { clientFiles } from './client-files.ts';
 import { withCommonOptions } from './common-options.ts';
 import { executableFiles } from './executable.ts';
 import { type ClusterRecord, type FolderFiles, readFolder, writeFolder } from './folder.ts';
+import { MANIFEST, manifestFiles } from './kubernetes/manifest.ts';
+import { checkPlatform, foundedOnKubernetes, installedOf, withPods } from './kubernetes/plan.ts';
 import {
   hostOf,
   initError,
   type InitRequest,
+  isGiven,
   layoutOf,
   planMachines,
   type PlannedMachine,
@@ -36,7 +40,19 @@ const ONLY_AT_FIRST = [
 ] as const;
 
 /** Without machines, each of these makes an update. */
-const ALSO_LATER = ['options', 'archive', 'passEnv', 'appEnv', 'executable'] as const;
+const ALSO_LATER = [
+  'options',
+  'archive',
+  'passEnv',
+  'appEnv',
+  'executable',
+  'image',
+  'kubeletDir',
+] as const;
+
+const INCLUDE_MACHINES =
+  'Then, for each new machine that Kubernetes had before:\n' +
+  `  kubectl label node NAME ${EXCLUDED_LABEL}-`;
 
 const SHARED_USER =
   "Without --app-user, the application can read the node's secrets, and needs user namespaces.";
@@ -60,6 +76,7 @@ export async function init(request: InitRequest): Promise<readonly string[]> {
 async function create(request: InitRequest): Promise<readonly string[]> {
   const { dir, days } = request;
   const machines = planMachines(request, [], 0);
+  checkPlatform(request, { isKubernetes: request.kubernetes, machines });
   const layout = layoutOf(request);
   if (existsSync(dir))
     throw initError(
@@ -85,19 +102,22 @@ async function create(request: InitRequest): Promise<readonly string[]> {
       { username: 'prometheus', password: await hashPassword(prometheus), perms: ['status'] },
       { username: '*', perms: ['ready'] },
     ],
+    ...(request.kubernetes && foundedOnKubernetes(signer.name)),
   };
-  const record = withCommonOptions(bare, request);
+  const record = withPods(withCommonOptions(bare, request), request, () => signer);
   const how = { signer, days, isFounder: true, executable: executableFiles(request.executable) };
   const files = {
     '.gitignore': '*\n',
     'ca.key': signer.key,
     'prometheus-password': `${prometheus}\n`,
     ...clientFiles(record, dir, admin),
-    ...inFolders(machines, (one) => setUpFiles(record, one, how)),
+    ...manifestFiles(record),
+    ...inFolders(installedOf(record, machines), (one) => setUpFiles(record, one, how)),
   };
   writeFolder(dir, files, record);
   return [
-    ...instructions(dir, machines),
+    ...applyInstruction(dir, record),
+    ...instructions(dir, installedOf(record, machines)),
     checkInstruction(dir),
     `Keep ${shown(dir)} safe, and off the machines: it has the CA's key and the passwords.`,
     ...newKeyNote(bare, record, dir),
@@ -110,19 +130,22 @@ function restore(request: InitRequest): readonly string[] {
   const { dir, days } = request;
   checkUpdate(request);
   const { record: before, next } = readFolder(dir);
-  const machines = planMachines(request, [], before.idsUsed);
+  const isKubernetes = before.kubernetes !== undefined;
+  const machines = planMachines({ ...request, kubernetes: isKubernetes }, [], before.idsUsed);
+  checkPlatform(request, { isKubernetes, machines });
+  const signer = readSigner(dir, before);
   const idsUsed = before.idsUsed + machines.length;
   const layout = withNames(before, request.name.map(hostOf));
   // The new secret keeps out an old machine that returns.
   const changed = { ...before, layout, machines, idsUsed, secrets: [randomText(32)] };
-  const record = withCommonOptions(changed, request);
+  const record = withPods(withCommonOptions(changed, request), request, () => signer);
   const { archive } = record.options;
   if (archive === undefined)
     throw initError('init knows no archive. Add --options with a file that sets archive');
   const { 'restore-from': _earlier, ...options } = record.options;
   const restoring = { ...record, options };
   const how = {
-    signer: readSigner(dir, before),
+    signer,
     days,
     isFounder: true,
     restoreFrom: archive,
@@ -130,11 +153,13 @@ function restore(request: InitRequest): readonly string[] {
   };
   const files = {
     ...clientFiles(record, next, null),
-    ...inFolders(machines, (one) => setUpFiles(restoring, one, how)),
+    ...manifestFiles(record),
+    ...inFolders(installedOf(record, machines), (one) => setUpFiles(restoring, one, how)),
   };
   writeFolder(next, files, record);
   return [
-    ...instructions(next, machines),
+    ...applyInstruction(next, record),
+    ...instructions(next, installedOf(record, machines)),
     checkInstruction(next),
     ...droppedOptions(before, record),
     'These machines take the archive over. ' +
@@ -147,7 +172,9 @@ function update(request: InitRequest): readonly string[] {
   checkUpdate(request);
   const { record: before, number, next } = readFolder(dir);
   const kept = without(before.machines, request.forget);
-  const added = add ? planMachines(request, kept, before.idsUsed) : [];
+  const kubernetes = before.kubernetes !== undefined;
+  const added = add ? planMachines({ ...request, kubernetes }, kept, before.idsUsed) : [];
+  checkPlatform(request, { isKubernetes: kubernetes, machines: [...kept, ...added] });
   const signing = (): Signing => ({ signer: readSigner(dir, before), days });
   const caLeftMs = new X509Certificate(before.ca).validToDate.getTime() - Date.now();
   const extendsCa = renew && caLeftMs < days * DAY_MS + RENEW_MS.ca;
@@ -161,7 +188,7 @@ function update(request: InitRequest): readonly string[] {
     secrets: nextSecrets(before.secrets, request),
     ca: extendsCa ? certifyAuthority(signing().signer) : before.ca,
   };
-  const record = withCommonOptions(changed, request);
+  const record = withPods(withCommonOptions(changed, request), request, () => signing().signer);
   const executable = executableFiles(request.executable);
   const changes = {
     number,
@@ -177,8 +204,9 @@ function update(request: InitRequest): readonly string[] {
   const files = {
     ...(extendsCa && { 'ca.crt': record.ca }),
     ...(changesMachines && clientFiles(record, next, null)),
-    ...inFolders(kept, (one) => updateFiles(record, one, changes)),
-    ...inFolders(added, (one) =>
+    ...manifestFiles(record),
+    ...inFolders(installedOf(record, kept), (one) => updateFiles(record, one, changes)),
+    ...inFolders(installedOf(record, added), (one) =>
       setUpFiles(record, one, { ...signing(), executable, isFounder: false }),
     ),
   };
@@ -186,7 +214,9 @@ function update(request: InitRequest): readonly string[] {
   writeFolder(next, files, record);
   return [
     ...request.forget.map((id) => `Later updates leave ${id} out.`),
-    ...instructions(next, [...updated, ...added]),
+    ...applyInstruction(next, record),
+    ...(kubernetes && request.hosts.length > 0 ? [INCLUDE_MACHINES] : []),
+    ...instructions(next, [...updated, ...installedOf(record, added)]),
     ...(changesMachines ? [checkInstruction(next), ...shapeWarning(record)] : []),
     ...newKeyNote(before, record, next),
     ...droppedOptions(before, record),
@@ -207,10 +237,6 @@ function checkUpdate(request: InitRequest): void {
     throw initError('a new --name needs new certificates. Add --renew');
   if (request.newSecret && request.dropOldSecret)
     throw initError('install the new secret on all machines before you use --drop-old-secret');
-}
-
-function isGiven(value: InitRequest[keyof InitRequest]): boolean {
-  return value !== null && value !== false && String(value) !== '';
 }
 
 function withNames({ layout }: ClusterRecord, names: readonly string[]): ClusterRecord['layout'] {
@@ -267,6 +293,14 @@ function instructions(directory: string, machines: readonly PlannedMachine[]): r
       ({ id, host, isWitness }) =>
         `  ${shown(path.join(directory, id))}  ${host}${isWitness ? '  (witness)' : ''}`,
     ),
+  ];
+}
+
+function applyInstruction(directory: string, { kubernetes }: ClusterRecord): readonly string[] {
+  if (kubernetes === undefined) return [];
+  return [
+    `When the machines can get the image ${kubernetes.image}, run:`,
+    `  kubectl apply -f ${shown(path.join(directory, MANIFEST))}`,
   ];
 }
 

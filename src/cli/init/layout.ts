@@ -19,6 +19,7 @@ export interface InitRequest extends InitOptions {
 
 /** A machine. An IPv6 host has no brackets. */
 export interface PlannedMachine {
+  /** The node's id. For a machine of Kubernetes, whose name `init` cannot know, its address. */
   readonly id: string;
   readonly host: string;
   readonly isWitness?: true;
@@ -84,26 +85,32 @@ export function nodeUserOf({ user, appUser, hasContainers }: MachineLayout): str
 
 /** Gives new machines their ids. @throws {QuorliteError} `configuration` */
 export function planMachines(
-  { hosts, witness }: Pick<InitRequest, 'hosts' | 'witness'>,
+  { hosts, witness, kubernetes }: Pick<InitRequest, 'hosts' | 'witness' | 'kubernetes'>,
   known: readonly PlannedMachine[],
   idsUsed: number,
 ): readonly PlannedMachine[] {
   const given = hosts.flatMap((word) => word.split(',')).filter((word) => word !== '');
   if ((given.length === 0 && witness === null) || given.length > NODES_MAX)
     throw initError(`give the addresses of 1 to ${NODES_MAX} machines, as in 10.0.0.1 10.0.0.2`);
+  const idOf = (text: string, at: number): string => {
+    const number = idsUsed + at + 1;
+    if (!kubernetes) return `n${number}`;
+    return at === given.length ? `witness-${number}` : nodeAddressOf(text);
+  };
   const added = [...given, ...(witness === null ? [] : [witness])].map(
     (text, at): PlannedMachine => ({
-      id: `n${idsUsed + at + 1}`,
+      id: idOf(text, at),
       host: hostOf(text),
       ...(at === given.length && { isWitness: true }),
     }),
   );
   if (witness !== null) checkWitness(known, given.length);
-  for (const { id, host } of added) {
+  for (const { host } of added) {
     const old = known.find((one) => one.host === host);
+    if (old?.id === host && kubernetes) throw initError(`the manifest has ${host} already`);
     if (old !== undefined)
       throw initError(`${old.id} has the address ${host}. To replace it, add --forget ${old.id}`);
-    if (added.some((one) => one.host === host && one.id !== id))
+    if (added.filter((one) => one.host === host).length > 1)
       throw initError(`${host} is given twice. Each node needs its own machine`);
   }
   const kinds = [...known, ...added].map(({ host }) =>
@@ -119,9 +126,21 @@ export function folderOf(volume: string): string {
   return posix.normalize(volume.replace(/=[^/]*$/, ''));
 }
 
+/** Whether the command line has set an option that has this value. */
+export function isGiven(value: InitRequest[keyof InitRequest]): boolean {
+  return value !== null && value !== false && String(value) !== '';
+}
+
 /** Returns the error for a request that cannot be met. */
 export function initError(reason: string): QuorliteError {
   return new QuorliteError('configuration', `Cannot write the cluster's files: ${reason}`);
+}
+
+/** A pod finds its configuration by its machine's IP address, and needs no DNS to start. */
+function nodeAddressOf(text: string): string {
+  const host = hostOf(text);
+  if (isIP(host) !== 0 && !isLoopback(formatAddress({ host, port: 1 }))) return host;
+  throw initError(`in place of ${text}, give the INTERNAL-IP from kubectl get nodes -o wide`);
 }
 
 function checkWitness(known: readonly PlannedMachine[], addedCount: number): void {

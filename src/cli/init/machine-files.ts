@@ -6,8 +6,8 @@ import { formatAddress } from '../../base/pure/address.ts';
 import { kebabCase, SHARED_PREFIX } from '../options/table.ts';
 import { serveOptions } from '../serve/options.ts';
 import { certifyNode, type Signer } from './certificates.ts';
-import { commonSectionOf, configurationOf, type FirstStart } from './configuration.ts';
-import type { ClusterRecord, FolderFiles } from './folder.ts';
+import { commonSectionOf, configurationOf } from './configuration.ts';
+import type { ClusterRecord, FirstStart, FolderFiles } from './folder.ts';
 import { setUpScript, updateScript, type UpdateStep } from './install-script.ts';
 import type { PlannedMachine } from './layout.ts';
 import {
@@ -61,7 +61,7 @@ export function setUpFiles(
   const files = {
     'quorlite.toml': configurationOf(record, machine, start),
     'quorlite.service': unitOf(record.layout),
-    'users.json': `${JSON.stringify(record.users, null, 2)}\n`,
+    ...userFiles(record),
     ...(!machine.isWitness && { 'archive.conf': archiveUnitOf(record) }),
     ...(record.appEnv !== null && { 'app.env': record.appEnv }),
     ...(Object.keys(record.variables).length > 0 && variableFiles(record)),
@@ -131,8 +131,9 @@ function recordFor(record: ClusterRecord, { isWitness }: PlannedMachine): Cluste
   const variables = Object.entries(record.variables).filter(([name]) =>
     name.startsWith(SHARED_PREFIX),
   );
+  const { kubernetes: _outside, ...installed } = record;
   return {
-    ...record,
+    ...installed,
     variables: Object.fromEntries(variables),
     layout: { ...record.layout, application: null, appUser: null, hasContainers: false },
     options: Object.fromEntries(options),
@@ -147,7 +148,13 @@ function variableFiles({ variables }: ClusterRecord): FolderFiles {
   return { 'node.env': lines.join('') };
 }
 
-function secretFiles({ secrets }: ClusterRecord): FolderFiles {
+/** Returns the file of users. */
+export function userFiles({ users }: ClusterRecord): Readonly<Record<string, string>> {
+  return { 'users.json': `${JSON.stringify(users, null, 2)}\n` };
+}
+
+/** Returns the file of the cluster secret. */
+export function secretFiles({ secrets }: ClusterRecord): Readonly<Record<string, string>> {
   return { 'cluster-secret': `${secrets.join('\n')}\n` };
 }
 

@@ -2,6 +2,7 @@ import { option, optional, type OptionTable } from '../options/table.ts';
 import { count, filePath, flag, text, textList } from '../options/value.ts';
 import { lifecycleOptions } from '../run-command/lifecycle-options.ts';
 
+const KUBERNETES = 'Kubernetes:';
 const APPLICATION = 'Application:';
 const LATER = 'Later changes:';
 const PORT = count({ min: 1024, max: 65_535 });
@@ -30,6 +31,9 @@ export interface InitOptions {
   readonly proxy: readonly string[];
   readonly health: string | null;
   readonly workdir: string | null;
+  readonly kubernetes: boolean;
+  readonly image: string | null;
+  readonly kubeletDir: string | null;
   readonly add: boolean;
   readonly forget: readonly string[];
   readonly restore: boolean;
@@ -101,6 +105,19 @@ export const initOptions: OptionTable<InitOptions> = {
   workdir: optional(text('directory'), {
     group: APPLICATION,
     about: "absolute path of the application's working directory",
+  }),
+  kubernetes: option(flag(), {
+    group: KUBERNETES,
+    about: 'write one manifest with the StorageClass quorlite, for the nodes with these IPs',
+    default: 'false',
+  }),
+  image: optional(text('name:tag'), {
+    group: KUBERNETES,
+    about: "quorlite's container image, instead of localhost/quorlite:VERSION",
+  }),
+  kubeletDir: optional(text('directory'), {
+    group: KUBERNETES,
+    about: "the kubelet's folder on the machines, instead of /var/lib/kubelet",
   }),
   add: option(flag(), {
     group: LATER,

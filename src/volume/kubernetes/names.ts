@@ -6,6 +6,9 @@ export const DRIVER = 'csi.quorlite';
 /** The StorageClass that the manifest creates. */
 export const STORAGE_CLASS = 'quorlite';
 
+/** The label of a machine that gets no pod of quorlite. */
+export const EXCLUDED_LABEL: string = `${DRIVER}/excluded`;
+
 /** The label of a machine whose node can mount volumes. Each PersistentVolume requires it. */
 export const READY_LABEL = `${DRIVER}/ready`;
 
