@@ -11,10 +11,8 @@ import { parseArgs } from 'node:util';
 import { VERSION } from '../src/base/pure/version.ts';
 import { guideFiles } from './guide-files.ts';
 import { runTool, writeExecutable, writePayload } from './release/executable.ts';
+import { nodePackage, PROCESSORS, processorsOf } from './release/processors.ts';
 import { ROOT } from './root.ts';
-
-/** Debian's name for each of Node's. */
-const PROCESSORS: Readonly<Record<string, string>> = { x64: 'amd64', arm64: 'arm64' };
 
 const OUT = join(ROOT, 'build/packages');
 
@@ -35,8 +33,7 @@ const { values, positionals } = parseArgs({
   options: { fast: { type: 'boolean' } },
   allowPositionals: true,
 });
-const wanted = positionals.length === 0 ? Object.keys(PROCESSORS) : positionals;
-if (!wanted.every((one) => one in PROCESSORS)) throw new Error('The processors are x64 and arm64');
+const wanted = processorsOf(positionals);
 
 process.umask(0o022);
 using work = fs.mkdtempDisposableSync(join(tmpdir(), 'quorlite-packages-'));
@@ -44,7 +41,7 @@ const payload = await writePayload(work.path);
 fs.rmSync(OUT, { recursive: true, force: true });
 fs.mkdirSync(OUT, { recursive: true });
 for (const processor of wanted) {
-  const node = nodePackage(processor);
+  const node = nodePackage(processor, work.path);
   const folder = join(work.path, processor);
   writeExecutable(join(folder, 'quorlite'), { node: join(node, 'bin/node'), payload });
   fs.writeFileSync(join(folder, 'LICENSE'), fs.readFileSync(join(ROOT, 'LICENSE')));
@@ -59,26 +56,6 @@ const sums = fs.readdirSync(OUT).map((name) => {
   return `${createHash('sha256').update(content).digest('hex')}  ${name}\n`;
 });
 fs.writeFileSync(join(OUT, 'SHA256SUMS'), sums.join(''));
-
-/** Returns the folder of the Node that the lock file names. npm installs only this machine's. */
-function nodePackage(processor: string): string {
-  const name = `node-linux-${processor}`;
-  const { packages } = JSON.parse(fs.readFileSync(join(ROOT, 'package-lock.json'), 'utf8')) as {
-    readonly packages: Record<string, { readonly version: string; readonly integrity: string }>;
-  };
-  const locked = packages[`node_modules/${name}`];
-  if (locked?.version !== process.versions.node)
-    throw new Error(`This needs Node ${locked?.version}. Use \`npm run build:packages\``);
-  const installed = join(ROOT, 'node_modules', name);
-  if (fs.existsSync(installed)) return installed;
-  const folder = fs.mkdtempSync(join(work.path, name));
-  runTool('npm', 'pack', '--silent', '--pack-destination', folder, `${name}@${locked.version}`);
-  const tarball = join(folder, `${name}-${locked.version}.tgz`);
-  const hash = createHash('sha512').update(fs.readFileSync(tarball)).digest('base64');
-  if (`sha512-${hash}` !== locked.integrity) throw new Error(`${name} differs from the lock file`);
-  runTool('tar', '-xf', tarball, '-C', folder, 'package/bin/node', 'package/LICENSE');
-  return join(folder, 'package');
-}
 
 /** The modes do not depend on the umask of the checkout. */
 function writeGuides(folder: string): void {

@@ -23,14 +23,16 @@ export function runTool(program: string, ...args: readonly string[]): void {
 
 /**
  * Packs the built package into a file in the folder `work`, and returns its path. The file suits
- * this version of Node on any processor.
+ * this version of Node on any processor. The folder `cache` gets the files that the executable
+ * would unpack there at its first start.
  */
-export async function writePayload(work: string): Promise<string> {
+export async function writePayload(work: string, cache?: string): Promise<string> {
   const files = new Map(standaloneFiles().map((file) => [file, fs.readFileSync(join(ROOT, file))]));
   files.set('start.cjs', Buffer.from("import('./bin/quorlite.js');\n"));
   const params = { [constants.BROTLI_PARAM_QUALITY]: 6 };
   const packed = brotliCompressSync(Buffer.concat([...files.values()]), { params });
   const name = `${VERSION}-${createHash('sha256').update(packed).digest('hex').slice(0, 16)}`;
+  if (cache !== undefined) writeFiles(join(cache, name), files);
   const sizes = [...files].map(([file, { length }]) => [file, length]);
   const save = (file: string, content: string | Uint8Array): string => {
     fs.writeFileSync(join(work, file), content);
@@ -72,4 +74,11 @@ export function writeExecutable(
   const postject = 'node_modules/postject/dist/cli.js';
   runTool(process.execPath, postject, file, 'NODE_SEA_BLOB', payload, ...how);
   if (isMac) runTool('codesign', '--sign', '-', file);
+}
+
+function writeFiles(folder: string, files: ReadonlyMap<string, Uint8Array>): void {
+  for (const [file, content] of files) {
+    fs.mkdirSync(dirname(join(folder, file)), { recursive: true });
+    fs.writeFileSync(join(folder, file), content);
+  }
 }

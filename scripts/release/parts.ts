@@ -13,7 +13,7 @@ export interface ReleasePart {
 }
 
 /** The tests of services that need only emulators and the packages. */
-const EMULATED = /^test\/services\/(?:platforms|packages|virtual-machines)\.test\.ts$/;
+const EMULATED = /^test\/services\/(?:image|platforms|packages|virtual-machines)\.test\.ts$/;
 
 /** The search for the bugs of whole nodes has this many parts. */
 const BUG_SHARES = 5;
@@ -54,11 +54,12 @@ export function releaseParts(tests: readonly TestFile[]): ReleasePart[] {
     ),
     part('packages/npm', 'bash .ci/pack'),
     part('packages/executables', 'npm run build:packages'),
+    part('packages/oci', 'npm run build:image'),
     { name: 'packages/image', command: 'bash .ci/image', needs: [] },
     part('install/platforms', 'test/services/platforms-install'),
     ...emulated.map((path) =>
       part(`platforms/${shortNameOf(path)}`, `npm test -- --ci ${path}`, [
-        'packages/executables',
+        shortNameOf(path) === 'image' ? 'packages/oci' : 'packages/executables',
         'install/platforms',
       ]),
     ),
