@@ -10,7 +10,7 @@ export const STORAGE_CLASS = 'quorlite';
 export const EXCLUDED_LABEL: string = `${DRIVER}/excluded`;
 
 /** The label of a machine whose node can mount volumes. Each PersistentVolume requires it. */
-export const READY_LABEL = `${DRIVER}/ready`;
+export const READY_LABEL: string = `${DRIVER}/ready`;
 
 /** The annotation of a pod that quorlite must never delete. Any value but `true` opts out. */
 export const FAILOVER_ANNOTATION: string = `${DRIVER}/failover`;

@@ -1,6 +1,6 @@
 /** Cuts objects down to the fields of `objects.ts`. Of a pod, that is a few percent. */
 
-import { DRIVER } from '../names.ts';
+import { DRIVER, GENERATION_LABEL } from '../names.ts';
 import type { KubeKind, KubeObjects, ObjectMeta, PodVolume } from './objects.ts';
 
 /** What to keep of a value: all, the listed fields, or the result of a function. */
@@ -16,6 +16,7 @@ type Fields = Readonly<Record<string, unknown>>;
 /** Other annotations can be large: `kubectl apply` stores the whole manifest in one. */
 const KEPT_PREFIXES = [
   `${DRIVER}/`,
+  GENERATION_LABEL,
   'pv.kubernetes.io/',
   'volume.kubernetes.io/',
   'volume.beta.kubernetes.io/',
