@@ -20,7 +20,7 @@ jobs:
         include:
           - { name: tests, parts: check tests power }
           - { name: simulators, parts: bugs soak }
-          - { name: packages, parts: packages/npm packages/executables platforms }
+          - { name: packages, parts: packages/npm packages/executables packages/oci platforms }
           - { name: services, parts: services }
           - { name: long-run, parts: long-run }
     # The tests need Debian's packages, and root for namespaces and mounts.
@@ -60,3 +60,4 @@ jobs:
           path: |
             build/npm/quorlite*
             build/packages/quorlite*
+            build/oci/quorlite*

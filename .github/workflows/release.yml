@@ -64,7 +64,7 @@ jobs:
         with:
           pattern: files-*
           merge-multiple: true
-      - run: mv npm/* packages/* .
+      - run: mv npm/* packages/* oci/* .
       - uses: actions/setup-node@v5
         with:
           node-version: 24
