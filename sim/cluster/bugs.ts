@@ -7,6 +7,7 @@ import { BACKGROUND_BUGS } from './background/bugs.ts';
 import { BLOB_BUGS } from './blobs/bugs.ts';
 import { ROOM_BUGS } from './blobs/room-bugs.ts';
 import type { Bug } from './bug.ts';
+import { CLAIMS_BUGS } from './claims/bugs.ts';
 import { CLONE_BUGS } from './clones/bugs.ts';
 import { DISK_BUGS } from './disks/bugs.ts';
 import { ERA_BUGS } from './eras/bugs.ts';
@@ -80,6 +81,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   ...DISK_BUGS,
   ...LIFECYCLE_BUGS,
   ...MANAGE_BUGS,
+  ...CLAIMS_BUGS,
   ...LOSS_BUGS,
   ...RESCUE_BUGS,
   'reconciler: every node judges the maker': {

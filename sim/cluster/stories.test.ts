@@ -135,3 +135,7 @@ test('a witness repairs its blobs, and reports damage to its entries and bases',
 test('the report on redundancy is right, and a removal waits for the copies', async () => {
   assert.match(await countsOf('redundancy/'), /redundancy: reports/);
 });
+
+test('claims keep their files through deletions, faults and the loss of Kubernetes', async () => {
+  assert.match(await countsOf('claims,claims/'), /Kubernetes replaced.*deletions undone/s);
+});

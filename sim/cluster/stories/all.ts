@@ -3,6 +3,7 @@ import { ARCHIVE_STORIES } from '../archive/stories.ts';
 import { ATTACH_STORIES } from '../attach/stories.ts';
 import { BACKGROUND_STORIES } from '../background/story.ts';
 import { BLOB_STORIES } from '../blobs/stories.ts';
+import { CLAIMS_STORIES } from '../claims/stories.ts';
 import { CLONE_STORIES } from '../clones/story.ts';
 import { CROWDED_STORIES } from '../crowded/story.ts';
 import { DISK_STORIES } from '../disks/story.ts';
@@ -36,6 +37,7 @@ export const STORIES: readonly Story[] = [
   ...ARCHIVE_STORIES,
   BROWSE_STORY,
   ...MANAGE_STORIES,
+  ...CLAIMS_STORIES,
   ...RESCUE_STORIES,
   ...TEAM_STORIES,
   ...SCRIPTED_STORIES,
