@@ -128,3 +128,28 @@ test("bypassesIn() ignores the node's own local volume beside a private mount", 
   const node = ['1 1 0:10 / / rw - overlay overlay rw', `2 1 ${REDIS} /node rw - ${DISK}`];
   assert.deepEqual(find(node, [...CONTAINER, `12 10 ${REDIS} /node rw - ${DISK}`]), []);
 });
+
+test('bypassesIn() reports in a pod only what hides its volume and is no emptyDir', () => {
+  // With kind or k3d, kubelet's whole folder is in a volume of Docker.
+  const pod = '/var/lib/docker/volumes/kind/_data/lib/kubelet/pods/uid';
+  const emptyDir = `${pod}/volumes/kubernetes.io~empty-dir`;
+  const found = find(
+    [...MACHINE, `4 1 0:14 / ${emptyDir}/memory rw - ${TMPFS}`],
+    [
+      ...CONTAINER,
+      `12 10 8:1 ${pod}/containers/app/1 /dev/termination-log rw - ${DISK}`,
+      `13 11 8:1 ${emptyDir}/cache /data/cache rw - ${DISK}`,
+      `14 11 0:14 / /data/tmp rw - ${TMPFS}`,
+      `15 11 8:1 /var/lib/containerd/containers/${ID}/volumes/1 /data/db rw - ${DISK}`,
+    ],
+  );
+  assert.deepEqual(
+    found.map(({ path, where }) => `${path} ${where}`),
+    ['/data/db in the pod uid'],
+  );
+});
+
+test('bypassesIn() does not take kubelet for a user of the volume', () => {
+  const target = `12 11 0:3 / /var/pods/a/volumes/kubernetes.io~csi/pv/mount rw - ${SHOP}`;
+  assert.deepEqual(find(MACHINE, [ROOT, `11 10 ${REDIS} /var rw - ${DISK}`, target]), []);
+});

@@ -2,6 +2,7 @@
 
 import { posix } from 'node:path';
 
+import { isInEmptyDir, isKubeletMountPoint, podOfMounts } from './kubelet-paths.ts';
 import { isVolumeMount, markOf, volumeNameOf } from './mount-sources.ts';
 import type { MountEntry } from './mount-table.ts';
 
@@ -27,7 +28,7 @@ export interface Bypass {
 /** The volumes to look for. */
 export interface BypassSearch {
   readonly marks: readonly string[];
-  /** The node's own mounts. */
+  /** The mounts of the node, and those of the machine's first process. */
   readonly machine: readonly MountEntry[];
 }
 
@@ -59,6 +60,7 @@ function* sightingsIn(mounts: readonly MountEntry[], search: BypassSearch): Gene
   const unentered = unenteredRootsIn(mounts, search);
   const ours = mounts
     .filter((one) => isVolumeMount(one) && search.marks.includes(markOf(one)))
+    .filter(({ point }) => !isKubeletMountPoint(point))
     .filter(({ point }) => !unentered.some((root) => point.startsWith(`${root}/`)));
   if (ours.length === 0) return;
   const resolve = resolverOf(mounts);
@@ -69,12 +71,15 @@ function* sightingsIn(mounts: readonly MountEntry[], search: BypassSearch): Gene
     const mount = resolve(volume.point).at(-1);
     if (mount !== undefined && takesFiles(mount)) yield hiding(volume, volume.point, mount);
   }
+  const isPod = podOfMounts(mounts) !== null;
   for (const mount of mounts.filter(takesFiles)) {
+    if (isPod && isEmptyDir(mount, search)) continue;
     const crossed = resolve(mount.point);
     if (crossed.at(-1) !== mount) continue;
     const beneath = crossed.findLast(isVolumeMount);
     if (beneath !== undefined && ours.includes(beneath)) yield hiding(beneath, mount.point, mount);
-    if (beneath !== undefined || !ENGINE_VOLUME.test(mount.root)) continue;
+    // A pod has an engine's volume only where its whole machine is a container.
+    if (beneath !== undefined || isPod || !ENGINE_VOLUME.test(mount.root)) continue;
     // A node in a container has a local volume for itself, which a private mount's users inherit.
     if (machineHasAt(mount.point, mount, search)) continue;
     for (const volume of given)
@@ -147,6 +152,12 @@ function takesFiles(mount: MountEntry): boolean {
   return !isSpecialFile && !KERNEL_TYPE.test(type) && !ENGINE_FILE.test(point);
 }
 
+/** An `emptyDir` says that its files may be lost. One in memory is a file system of its own. */
+function isEmptyDir({ root, device }: MountEntry, { machine }: BypassSearch): boolean {
+  const isItsMount = (one: MountEntry): boolean => one.device === device && one.root === '/';
+  return isInEmptyDir(root) || machine.some((one) => isItsMount(one) && isInEmptyDir(one.point));
+}
+
 function hiding(volume: MountEntry, path: string, mount: MountEntry): Sighting {
   const hidden = posix.join(volume.root, posix.relative(volume.point, path)).slice(1);
   return { volume: volumeNameOf(volume), path, hidden, mount };
@@ -163,6 +174,8 @@ function describe({ root, type, source }: MountEntry): string {
 
 function placeOf({ pid, mounts }: MountView, search: BypassSearch): string {
   if (isMachines(mounts, search)) return 'on this machine';
+  const pod = podOfMounts(mounts);
+  if (pod !== null) return `in the pod ${pod}`;
   const files = mounts.filter(({ point }) => ENGINE_FILE.test(point));
   const [id] = files.flatMap(({ root }) => CONTAINER_ID.exec(root)?.[1] ?? []);
   return id === undefined ? `for the process ${pid}` : `in the container ${id}`;

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { isGivenVolume } from './containers.ts';
 import { DISK, MACHINE, MARK, VOLUME } from './fake-proc.suite.ts';
 import { COVER_SOURCE } from './mount-sources.ts';
-import { parseMountTable } from './mount-table.ts';
+import { containerKeyOf, parseMountTable } from './mount-table.ts';
 
 const COVER = `- tmpfs ${COVER_SOURCE} ro`;
 const PARENT = `11 10 8:1 /srv /in ro ${DISK}`;
@@ -38,7 +38,11 @@ const SPARED = {
   "the machine's root": [`11 10 8:1 / /host ro ${DISK}`, `12 11 0:50 / /host/any ro ${VOLUME}`],
 };
 
-function isGiven(binds: readonly string[], machine: readonly string[]): boolean {
+function isGiven(
+  binds: readonly string[],
+  machine: readonly string[],
+  hasWritten = false,
+): boolean {
   const mounts = parseMountTable(['10 9 0:60 / / rw - overlay overlay rw', ...binds].join('\n'));
   return isGivenVolume(
     { mounts, hasOwnPids: true },
@@ -46,7 +50,7 @@ function isGiven(binds: readonly string[], machine: readonly string[]): boolean 
       mark: MARK,
       paths: ['/srv/data'],
       machine: parseMountTable(machine.join('\n')),
-      writers: new Set(),
+      writers: new Set(hasWritten ? [String(containerKeyOf(mounts))] : []),
     },
   );
 }
@@ -64,3 +68,15 @@ for (const [name, binds] of Object.entries(SPARED))
 test('isGivenVolume() spares a reader of the parent folder after an umount of the volume', () => {
   assert.equal(isGiven(SPARED['a parent folder'], MACHINE.slice(0, 1)), false);
 });
+
+// kubelet writes when it makes a `subPath`. The machine's table may be older than such a bind.
+for (const point of [
+  'pods/a/volumes/kubernetes.io~csi/pv/mount',
+  'pods/a/volume-subpaths/pv/app/0',
+  'plugins/csi.quorlite/quorlite-csi-mounts/shop.0',
+])
+  test(`isGivenVolume() spares kubelet in a container, which sees ${point}`, () => {
+    const binds = [`11 10 8:1 /kubelet /k rw ${DISK}`, `12 11 0:50 / /k/${point} rw ${VOLUME}`];
+    assert.equal(isGiven(binds, MACHINE, true), false);
+    assert.equal(isGiven([...binds, `13 10 0:50 / /data rw ${VOLUME}`], MACHINE), true);
+  });

@@ -2,6 +2,7 @@
 
 import { posix } from 'node:path';
 
+import { isKubeletMountPoint } from './kubelet-paths.ts';
 import { COVER_SOURCE, isSourceOf } from './mount-sources.ts';
 import { containerKeyOf, type MountEntry } from './mount-table.ts';
 
@@ -28,6 +29,7 @@ export interface ProcessView {
  * | --- | --- |
  * | in the machine's mounts, or a copy of them | no |
  * | through a bind of the machine's root | no |
+ * | in kubelet's folder, as kubelet, its runtime and backup agents do | no |
  * | as a bind of its container, also a read-only one | yes |
  * | through a bind of a parent folder | once its container has changed the volume |
  */
@@ -44,7 +46,7 @@ export function isGivenVolume(
     paths.includes(point) ||
     machine.some((one) => one.point === point && [source, COVER_SOURCE].includes(one.source));
   return mounts.some((mount) => {
-    if (!isSourceOf(mount, mark)) return false;
+    if (!isSourceOf(mount, mark) || isKubeletMountPoint(mount.point)) return false;
     if (sharesRoot && isCopied(mount)) return false;
     if (mount.parent === top.id) return true;
     const above = mounts.filter(({ point }) => mount.point.startsWith(`${point}/`));

@@ -13,13 +13,15 @@ export interface MountEntry {
   readonly root: string;
   readonly point: string;
   readonly isWritable: boolean;
+  /** Mounts in one peer group pass new mounts on to each other. Null unless it is shared. */
+  readonly peerGroup: number | null;
   readonly type: string;
   readonly source: string;
   /** The options of the file system. Those of an overlay name its container. */
   readonly options: string;
 }
 
-const LINE = /^(\d+) (\d+) (\S+) (\S+) (\S+) (r[ow]).*? - (\S+) (\S*) (.*)/gm;
+const LINE = /^(\d+) (\d+) (\S+) (\S+) (\S+) (r[ow])\S*(?: shared:(\d+))?.*? - (\S+) (\S*) (.*)/gm;
 
 /**
  * Returns no mounts for a process that has ended or is hidden. The call never waits for a mount.
@@ -37,13 +39,14 @@ export function readMountTable(pid: number | 'self'): MountEntry[] {
 /** Returns the mounts in the text of a table. */
 export function parseMountTable(text: string): MountEntry[] {
   return [...text.matchAll(LINE)].map(
-    ([, id, parent, device, root, point, access, type, source, options]) => ({
+    ([, id, parent, device, root, point, access, peerGroup, type, source, options]) => ({
       id: Number(id),
       parent: Number(parent),
       device: String(device),
       root: unescaped(String(root)),
       point: unescaped(String(point)),
       isWritable: access === 'rw',
+      peerGroup: peerGroup === undefined ? null : Number(peerGroup),
       type: String(type),
       source: unescaped(String(source)),
       options: String(options),

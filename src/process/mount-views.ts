@@ -16,7 +16,8 @@ export interface BindSearch {
 
 /** Returns the bypasses, in any namespace, of the volumes whose mounts have one of `marks`. */
 export function findBypasses(marks: readonly string[]): Bypass[] {
-  return bypassesIn(distinctViews(), { marks, machine: readMountTable('self') });
+  const machine = [...readMountTable('self'), ...readMountTable(1)];
+  return bypassesIn(distinctViews(), { marks, machine });
 }
 
 /** Returns a process that has a file system at another path than the machine has, or null. */
