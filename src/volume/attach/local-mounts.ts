@@ -82,6 +82,8 @@ export interface MountUseRequest {
   /** Counts only for the request that makes the mount. */
   readonly cutOffMs?: number;
   readonly stopMs?: number;
+  /** Whether the users have their own host names, so that the machine's in a file is chance. */
+  readonly hasOwnHostName?: boolean;
   readonly onWait?: (reason: string) => void;
 }
 
@@ -295,7 +297,7 @@ export class LocalMounts {
     const attachment = await request.attachments.attachAll(request.volumes, {
       ...request,
       signal: AbortSignal.any([request.signal, attempt.overtaken]),
-      hostNames: { machine: hostname(), given: null },
+      hostNames: request.hasOwnHostName === true ? null : { machine: hostname(), given: null },
       onNotice: (notice, volume) => notices.onNotice(pathOf(request, volume), notice),
       onClaim: attempt.onClaim,
       onClaimFailed: attempt.onClaimFailed,

@@ -8,10 +8,7 @@
 import type { Scope } from '../../../base/system/scope.ts';
 import { SerialByKey } from '../../../base/system/serial.ts';
 import { whenAborted } from '../../../base/system/waiting.ts';
-import type { MountUse } from '../shared-mount.ts';
-
-/** An engine's use of one volume. */
-export type EngineMountUse = Pick<MountUse, 'ended' | 'release'> & { readonly path: string };
+import type { EngineMountUse } from '../engine-folders.ts';
 
 /** What `EngineMounts` works with. */
 export interface EngineMountPorts {

@@ -1,19 +1,17 @@
 /** `--volume-plugin`: connects the calls of Docker and Podman to this node's mounts. */
 
-import { randomBytes } from 'node:crypto';
-import fs from 'node:fs';
 import path from 'node:path';
 
-import { must } from '../../../base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { isTransient } from '../../../base/system/failures.ts';
 import { Scope } from '../../../base/system/scope.ts';
 import { retry, whenAborted, within } from '../../../base/system/waiting.ts';
 import { VolumeInUse } from '../../service/tenures/refusals.ts';
+import { EngineFolders } from '../engine-folders.ts';
 import type { LocalMounts, VolumeSource } from '../local-mounts.ts';
 import { watchBinds } from './bind-watch.ts';
 import { DockerApi } from './docker-api.ts';
-import { EngineMounts, type EngineMountUse } from './engine-mounts.ts';
+import { EngineMounts } from './engine-mounts.ts';
 import { FailedStarts } from './failed-starts.ts';
 import { listenAsPlugin } from './plugin-server.ts';
 import { VolumeDriver } from './volume-driver.ts';
@@ -59,10 +57,12 @@ const LAST_CALLS_MS = 3000;
 export async function startVolumePlugin(host: PluginHost): Promise<VolumePlugin> {
   const { socket, application, mounts } = host;
   const scope = new Scope(host.scope);
+  const folders = new EngineFolders(mounts, mountParentOf(socket));
   const engines = new EngineMounts({
     scope,
     watchBinds,
-    acquire: (volume, signal) => acquire(host, volume, signal),
+    // The engine has the mounts of the machine's first process.
+    acquire: (volume, signal) => folders.acquire(volume, { caller: 1, wait: false, signal }),
   });
   const driver = new VolumeDriver({
     clock: scope.clock,
@@ -89,7 +89,7 @@ export async function startVolumePlugin(host: PluginHost): Promise<VolumePlugin>
       }),
     );
     scope.onStop(() => server.close());
-    await prepareFolders(host);
+    await folders.prepare(scope.logger);
   } catch (cause) {
     scope.stop();
     host.scope.stop();
@@ -122,18 +122,6 @@ function failedStartsOf({ socket, scope, application }: PluginHost): FailedStart
   return docker && new FailedStarts({ scope, docker, findVolume });
 }
 
-/** Also deletes the folders that a killed node has left. */
-async function prepareFolders({ socket, mounts, scope }: PluginHost): Promise<void> {
-  const parent = mountParentOf(socket);
-  fs.mkdirSync(parent, { recursive: true, mode: 0o700 });
-  for (const name of fs.readdirSync(parent))
-    await mounts.discard(path.join(parent, name)).catch((error: unknown) => {
-      scope.logger.warn?.('Cannot delete the folder of an earlier mount', {
-        reason: messageOf(error),
-      });
-    });
-}
-
 /** Repeats `mount` while the cluster is not ready, or the holder may be about to let go. */
 function insistOnMount(
   scope: Scope,
@@ -148,22 +136,4 @@ function insistOnMount(
   return retry({ ...MOUNT_PAUSES, clock, signal, when, deadline: beganMs + MOUNT_MS }, () =>
     mount(signal),
   );
-}
-
-/** Each use has a new folder, so an engine that remembers an earlier one finds nothing there. */
-async function acquire(
-  { socket, mounts }: PluginHost,
-  volume: string,
-  signal: AbortSignal,
-): Promise<EngineMountUse> {
-  const directory = path.join(mountParentOf(socket), `${volume}.${randomBytes(4).toString('hex')}`);
-  const mountUse = await mounts.acquire([{ volume, directory }], {
-    user: 'engine',
-    // The engine has the mounts of the machine's first process.
-    caller: 1,
-    wait: false,
-    force: false,
-    signal,
-  });
-  return { ...mountUse, path: must(mountUse.folders[0], () => `${volume} has no folder`).path };
 }
