@@ -31,7 +31,8 @@ const EXEMPT: Readonly<Record<string, readonly string[]>> = {
     'process/writing-containers',
   ],
   'the next start makes their folders again': [
-    'volume/attach/plugin/volume-plugin',
+    'volume/attach/engine-folders',
+    'volume/kubernetes/csi/target-folders',
     'application/launch/profile/user-folders',
   ],
   'they write to pipes, sockets or devices': [

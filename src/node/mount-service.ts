@@ -5,12 +5,14 @@ import { answerMountClient } from '../application/mount-commands/mount-server.ts
 import { messageOf } from '../base/pure/errors.ts';
 import { abortable } from '../base/system/abortable.ts';
 import { isExternal } from '../base/system/failures.ts';
+import { loadOptional } from '../base/system/package-files.ts';
 import { Scope } from '../base/system/scope.ts';
 import { listenLocally } from '../process/local-socket.ts';
 import { attachedPrefixOf } from '../process/mark.ts';
 import type { LocalMounts } from '../volume/attach/local-mounts.ts';
 import type { VolumePlugin } from '../volume/attach/plugin/volume-plugin.ts';
 import { MOUNT_USES_MAX, mountSocketIn } from '../volume/attach/protocol.ts';
+import type { CsiDriver } from '../volume/kubernetes/driver.ts';
 import { foldersOf } from '../volume/mount/mounts.ts';
 import type { AssembledNode } from './assemble.ts';
 import { listenAddressesOf, type NodeSettings } from './node-settings.ts';
@@ -21,19 +23,17 @@ export interface MountService extends AsyncDisposable {
   readonly mounts: () => Promise<LocalMounts>;
 }
 
-/** Listens for `volume mount` and for engines. The users of volumes begin to end with `signal`. */
+/**
+ * Listens for `volume mount`, for engines and for kubelet. The users of volumes begin to end with
+ * `signal`. Pods move away first, while their volumes are still mounted.
+ */
 export async function startMounts(
-  { application, clock }: AssembledNode,
+  node: AssembledNode,
   settings: NodeSettings,
   signal: AbortSignal,
 ): Promise<MountService> {
-  const {
-    directory,
-    logger,
-    ownFiles = [],
-    logsFileCalls = false,
-    volumePlugin: socket,
-  } = settings;
+  const { application, clock } = node;
+  const { directory, logger, ownFiles = [], logsFileCalls = false } = settings;
   const scope = new Scope({ clock, logger });
   const prefix = attachedPrefixOf(directory);
   // A user with a proxy may join any mount, so each counts what answers must wait for.
@@ -47,20 +47,18 @@ export async function startMounts(
   let loadedCommands: Promise<MountCommands> | null = null;
   const commands = (): Promise<MountCommands> =>
     (loadedCommands ??= loadCommands(application, settings, scope));
-  const server = createServer((client) =>
-    scope.spawn(answerMountClient(client, { mounts, commands }, scope.signal)),
-  );
-  server.maxConnections = MOUNT_USES_MAX;
-  const warn = (error: unknown): void =>
-    logger.warn?.('quorlite volume mount may not work on this node', { reason: messageOf(error) });
-  if (process.platform === 'linux')
-    await listenLocally(server, mountSocketIn(directory)).catch(warn);
-  server.on('error', warn);
-  scope.onStop(() => server.close());
-  signal.addEventListener('abort', () => scope.stop());
+  await listenForCommands(directory, { mounts, commands }, scope);
+  let driver: CsiDriver | null = null;
+  let stopped: Promise<void> | null = null;
+  const stopUsers = async (): Promise<void> => {
+    if (driver !== null) await driver.evacuate();
+    scope.stop();
+  };
+  signal.addEventListener('abort', () => void (stopped ??= stopUsers()));
   // A node that was killed has left dead mounts.
   if (foldersOf(prefix).length > 0) void mounts().catch(scope.tolerate(isExternal));
   let plugin: VolumePlugin | null = null;
+  const { volumePlugin: socket, csi } = settings;
   if (socket !== undefined) {
     const { startVolumePlugin } = await import('../volume/attach/plugin/volume-plugin.ts');
     plugin = await startVolumePlugin({
@@ -70,15 +68,42 @@ export async function startMounts(
       mounts: await (loaded ??= load()),
     });
   }
+  if (csi !== undefined)
+    try {
+      const imported = import('../volume/kubernetes/driver.ts');
+      const { startCsiDriver } = await loadOptional('use --csi', imported);
+      const host = { id: node.id, databases: node.databases, application, clock, logger };
+      driver = await startCsiDriver({ ...host, ...csi, mounts: await (loaded ??= load()) });
+    } catch (error) {
+      scope.stop();
+      throw error;
+    }
   return {
     mounts,
     async [Symbol.asyncDispose](): Promise<void> {
-      scope.stop();
+      await (stopped ??= stopUsers());
       await (await loaded)?.idle();
+      driver?.close();
       await (await loadedCommands)?.close();
       await plugin?.closed;
     },
   };
+}
+
+async function listenForCommands(
+  directory: string,
+  services: Parameters<typeof answerMountClient>[1],
+  scope: Scope,
+): Promise<void> {
+  const { logger, signal } = scope;
+  const server = createServer((client) => scope.spawn(answerMountClient(client, services, signal)));
+  server.maxConnections = MOUNT_USES_MAX;
+  const warn = (error: unknown): void =>
+    logger.warn?.('quorlite volume mount may not work on this node', { reason: messageOf(error) });
+  if (process.platform === 'linux')
+    await listenLocally(server, mountSocketIn(directory)).catch(warn);
+  server.on('error', warn);
+  scope.onStop(() => server.close());
 }
 
 async function loadCommands(

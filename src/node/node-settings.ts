@@ -53,6 +53,8 @@ export interface NodeSettings
   readonly isInstalled?: boolean;
   /** Path of the socket at which the command line serves container engines. */
   readonly volumePlugin?: string | undefined;
+  /** Present if the command line makes the node a CSI driver for Kubernetes. */
+  readonly csi?: { readonly kubeletDirectory: string; readonly movesPods: boolean } | undefined;
   /** Whether the node logs each call on an attached volume. */
   readonly logsFileCalls?: boolean;
   /** The files over which the command line mounts no attached volume. */

@@ -29,7 +29,7 @@ export const PROGRAM_CHECKS: Readonly<Record<string, string>> = {
   mktemp: 'rmdir "$(mktemp -d)"',
   mount: `mount -n -t tmpfs -o size=64k,mode=555 named d; mount -n -o remount,ro d
     mkdir e; mount -n -o bind d e; grep -q "$PWD/e ro.* tmpfs named " /proc/self/mountinfo
-    umount -l d e`,
+    mount -n -o remount,bind,nosuid,nodev,noatime,ro,noexec e; umount -l d e`,
   mv: 'mv -f f g',
   nsenter: 'nsenter -t $$ -u -- true; nsenter --user --mount --preserve-credentials --version',
   perl: `perl -e 'use Socket'`,
@@ -44,7 +44,7 @@ export const PROGRAM_CHECKS: Readonly<Record<string, string>> = {
   sha256sum: 'sha256sum f > sums; sha256sum --status -c sums',
   sleep: 'sleep 0.01',
   sort: `printf '0.9\\n0.10\\n' | sort -CV`,
-  stat: 'stat --cached=never -c %Y d || stat -f d',
+  stat: `stat --cached=never -c %Y d || stat -f d; stat -f -c '%S %b %a %c %d' d`,
   sync: 'sync f; sync d; sync -f d',
   systemctl: 'systemctl --value --property=MainPID --now --quiet --version',
   'systemd-notify': 'systemd-notify --version',

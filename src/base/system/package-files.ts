@@ -14,6 +14,7 @@ const HERE = import.meta.url as string | undefined;
  */
 export const PROGRAMS = {
   'cli/main': 'cli/main',
+  'run/fs-group': 'volume/kubernetes/csi/fs-group-process',
   'run/hook': 'cli/drivers/hook',
   'run/mount': 'volume/fuse/mount-process',
   'run/sweeper': 'process/sweeper',

@@ -109,9 +109,10 @@ function checkOptions(options: ServeOptions): readonly Finding[] {
 async function checkMount({
   volume,
   volumePlugin,
+  csi,
   hostname,
 }: RunOptions): Promise<readonly Finding[]> {
-  if (volume.length === 0 && volumePlugin === null) return [];
+  if (volume.length === 0 && volumePlugin === null && !csi) return [];
   const { isPrivate, usesFusermount } = await findCommandMountSetup(hostname);
   const cgroup = judgeCgroup(await findCgroupMoves(), { isRoot: process.geteuid?.() === 0 });
   if (usesFusermount) return [judge('volume', 'A volume can be mounted with fusermount3'), cgroup];

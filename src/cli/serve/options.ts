@@ -86,6 +86,9 @@ export interface ServeOptions {
   readonly peerNoVerify: boolean;
   readonly functions: string | null;
   readonly volumePlugin: string | null;
+  readonly csi: boolean;
+  readonly csiNoFailover: boolean;
+  readonly kubeletDir: string;
   readonly logFileCalls: boolean;
   readonly scrubRate: number;
   readonly scrubPause: number;
@@ -339,6 +342,18 @@ export const serveOptions: OptionTable<ServeOptions> = {
       'offer volumes to Docker and Podman at this socket, usually ' +
       '/run/docker/plugins/quorlite.sock',
     ownFile: { what: 'the socket for container engines' },
+  }),
+  csi: option(flag(), {
+    about: 'offer volumes to Kubernetes as a CSI driver; --id must be the name of its node there',
+    default: 'false',
+  }),
+  csiNoFailover: option(flag(), {
+    about: 'with --csi, never delete a pod, even if its machine or its mount is dead',
+    default: 'false',
+  }),
+  kubeletDir: option(filePath('dir'), {
+    about: "with --csi, kubelet's root directory",
+    default: '/var/lib/kubelet',
   }),
   logFileCalls: option(flag(), {
     about: 'log each call on a volume, with its path and duration',

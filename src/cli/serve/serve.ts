@@ -176,7 +176,7 @@ async function startNode(
 export function settingsOf(options: ServeOptions, logger: Logger): NodeSettings {
   checkJoinOptions(options);
   if (options.memory !== null) setMemoryBytes(options.memory);
-  else if (options.volumePlugin !== null) setMemoryBytes(budgetBesideApplication());
+  else if (options.volumePlugin !== null || options.csi) setMemoryBytes(budgetBesideApplication());
   return {
     directory: options.data,
     id: options.id,
@@ -202,6 +202,7 @@ export function settingsOf(options: ServeOptions, logger: Logger): NodeSettings 
     tls: peerTlsOf(options),
     functions: options.functions === null ? null : pathToFileURL(options.functions).href,
     volumePlugin: options.volumePlugin ?? undefined,
+    csi: csiOf(options),
     logsFileCalls: options.logFileCalls,
     ownFiles: ownFilesOf(serveOptions, options),
     autoBackup: options.autoBackup,
@@ -235,6 +236,10 @@ export function settingsOf(options: ServeOptions, logger: Logger): NodeSettings 
     logger,
     ...serversOf(options),
   };
+}
+
+function csiOf({ csi, kubeletDir, csiNoFailover }: ServeOptions): NodeSettings['csi'] {
+  return csi ? { kubeletDirectory: kubeletDir, movesPods: !csiNoFailover } : undefined;
 }
 
 function serversOf(options: ServeOptions): Pick<NodeSettings, 'http' | 'grpc'> {

@@ -38,7 +38,7 @@ export async function removeDeadMounts(directory: string): Promise<void> {
 }
 
 /** Shows the mount at `source` at `folder` too. Resolves with why that has failed, or null. */
-export function bind(source: string, folder: string, signal: AbortSignal): Promise<string | null> {
+export function bind(source: string, folder: string, signal?: AbortSignal): Promise<string | null> {
   return bindPinned(source, folder, signal).catch(messageOf);
 }
 
@@ -68,7 +68,7 @@ async function detach(directory: string, isThere: (directory: string) => boolean
 async function bindPinned(
   source: string,
   folder: string,
-  signal: AbortSignal,
+  signal?: AbortSignal,
 ): Promise<string | null> {
   using from = pinPath(source);
   using to = pinPath(folder);

@@ -1,0 +1,88 @@
+/** Assembles the services of CSI on this node's mounts. */
+
+import { messageOf } from '../../../base/pure/errors.ts';
+import type { NodeId } from '../../../base/pure/ids.ts';
+import { abortable } from '../../../base/system/abortable.ts';
+import { isTransient } from '../../../base/system/failures.ts';
+import type { Scope } from '../../../base/system/scope.ts';
+import { retry } from '../../../base/system/waiting.ts';
+import { EngineFolders } from '../../attach/engine-folders.ts';
+import type { LocalMounts } from '../../attach/local-mounts.ts';
+import { findMountSetup, mayBind } from '../../mount/mount-setup.ts';
+import { type ClusterVolumes, controllerService } from './controller-service.ts';
+import { IDENTITY_SERVICE } from './identity-service.ts';
+import { KubeletFolder } from './kubelet-folder.ts';
+import { nodeService } from './node-service.ts';
+import type { PodTargets } from './pod-targets.ts';
+import type { PreparationWait } from './preparation.ts';
+import { Registration } from './registration.ts';
+import { serveAtSocket } from './socket.ts';
+import { obstacleIn, surroundingsOf } from './start-checks.ts';
+import { targetFoldersIn } from './target-folders.ts';
+import { Targets } from './targets.ts';
+
+/** What the services work with. They answer until `scope` stops. */
+export interface CsiHost {
+  readonly id: NodeId;
+  readonly kubeletDirectory: string;
+  readonly mounts: LocalMounts;
+  readonly volumes: ClusterVolumes;
+  readonly scope: Scope;
+}
+
+/** What failover reads. */
+export interface CsiServer {
+  readonly targets: PodTargets;
+  readonly isRegistered: () => boolean;
+}
+
+const PAUSES = { pauseMs: 50, pauseMsMax: 500 };
+
+/**
+ * Serves CSI at once, so that kubelet can remove pods while the cluster has no majority.
+ *
+ * @throws with a remedy if the node's pod or machine lacks something
+ */
+export async function startCsiServer(host: CsiHost): Promise<CsiServer> {
+  const { id, scope } = host;
+  const kubelet = new KubeletFolder(host.kubeletDirectory);
+  const obstacle = obstacleIn(surroundingsOf(kubelet));
+  if (obstacle !== null) throw new Error(obstacle);
+  if (!mayBind(await findMountSetup(null)))
+    throw new Error('the node may not mount for other processes. Set privileged: true');
+  const folders = new EngineFolders(host.mounts, kubelet.mounts);
+  await folders.prepare(scope.logger);
+  const request = { caller: process.pid, wait: true, hasOwnHostName: true };
+  const targets = new Targets({
+    scope,
+    folders: targetFoldersIn(kubelet.pods),
+    async acquire(volume, wait) {
+      await abortable(() => markUsed(host, volume, wait), wait.signal);
+      wait.onWait('it is being mounted');
+      return await folders.acquire(volume, { ...request, ...wait });
+    },
+  });
+  const services = [
+    IDENTITY_SERVICE,
+    controllerService(host.volumes, scope.signal),
+    nodeService({ id, clock: scope.clock, kubelet, targets }),
+  ];
+  await serveAtSocket(kubelet.csiSocket, services, scope);
+  const registration = new Registration(kubelet, scope);
+  return { targets, isRegistered: () => registration.isRegistered };
+}
+
+/** Waits through elections, because a refusal would lengthen kubelet's pauses. */
+async function markUsed(host: CsiHost, volume: string, wait: PreparationWait): Promise<void> {
+  const { signal, onWait } = wait;
+  onWait('this node has not reached a majority of its cluster. See: quorlite status');
+  const { provisioning } = await host.volumes();
+  signal.throwIfAborted();
+  const when = (error: unknown): boolean => {
+    onWait(messageOf(error));
+    return isTransient(error);
+  };
+  await retry({ ...PAUSES, clock: host.scope.clock, signal, when, deadline: Infinity }, () =>
+    provisioning.markUsed(volume),
+  );
+}
