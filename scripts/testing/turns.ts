@@ -55,6 +55,7 @@ export const TURNS: readonly Turn[] = [
   },
   {
     'test/docs/blocks.test.ts': ['docs', 'README.md', 'examples', 'src/cli'],
+    'test/docs/volumes.test.ts': ['docs/protect', 'src/cli/volume'],
     'test/fault/archive-damage.test.ts': [
       'src/cluster/archive',
       'src/cluster/objects',

@@ -5,7 +5,7 @@ import { describe, test } from 'node:test';
 
 import { parsePage, readPages } from './pages.ts';
 import { commandsOf, parseCommand } from './parse.ts';
-import { RECIPES, runPage } from './run.ts';
+import { RECIPES, runPage, VOLUME_PAGES } from './run.ts';
 
 const pages = readPages();
 const fence = (info: string, code: string): string => `~~~${info}\n${code}\n~~~\n`;
@@ -41,5 +41,5 @@ test('the test runner detects a broken example', async () => {
 
 describe('the examples run', { concurrency: 3 }, () => {
   for (const page of pages.filter(({ blocks }) => blocks.some(({ kind }) => kind !== 'marked')))
-    if (page.path !== RECIPES) test(page.path, async () => runPage(page));
+    if (![RECIPES, ...VOLUME_PAGES].includes(page.path)) test(page.path, async () => runPage(page));
 });

@@ -31,6 +31,9 @@ export interface Page {
 const BLOCK =
   /^( *)(`{3,}|~{3,})(\w*) ?(.*)\n([^]*?)^\1\2$(\s+(?:<!-- |<sub>)Not run by .+?: .{16,})?/gm;
 
+/** The attribute of a block that test/services/guides.test.ts runs on three machines. */
+const GUIDE_STEP = /^(?:step=(?:prepare|start|check|output|install|move|job)$|append=)/;
+
 /** Reads all Markdown files. */
 export function readPages(): readonly Page[] {
   return listFiles(ROOT)
@@ -47,7 +50,7 @@ export function parsePage(path: string, text: string): Page {
     const later = [...text.slice(match.index + all.length).matchAll(BLOCK)];
     const isUsed = later.some((use) => !use[6] && use[5]?.includes(attribute.slice(5)));
     let kind: Block['kind'] = 'untested';
-    if (mark !== undefined) kind = 'marked';
+    if (mark !== undefined || GUIDE_STEP.test(attribute)) kind = 'marked';
     else if (attribute.startsWith('file=')) kind = isUsed ? 'file' : 'untested';
     else if (language === 'sh' || language === 'js') kind = language;
     else if (language === 'text' && (previous === 'sh' || previous === 'js')) kind = 'output';

@@ -29,6 +29,15 @@ const TABLE = `CREATE TABLE city (id INTEGER PRIMARY KEY, name TEXT UNIQUE);
 /** This page needs other people's packages, so test/compat runs it. */
 export const RECIPES = 'docs/develop/recipes.md';
 
+/** These pages need a mount, so volumes.test.ts runs them, in this order and on one node. */
+export const VOLUME_PAGES: readonly string[] = [
+  'docs/protect/volumes.md',
+  'docs/protect/volume-space.md',
+  'docs/protect/volume-restore.md',
+  'docs/protect/volume-moves.md',
+  'docs/protect/attached-volumes.md',
+];
+
 /**
  * Runs the code blocks of a documentation page. Rejects if a block fails, or if its output differs
  * from the output that the page shows. `packages` is a `node_modules` for the examples.

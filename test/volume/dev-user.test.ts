@@ -13,6 +13,7 @@ import { must } from '../../src/base/pure/assert.ts';
 import { MAIN } from '../cluster/program.ts';
 import { Terminal } from '../cluster/terminal.ts';
 import { CHROMIUM, Visitor } from '../console/visitor.ts';
+import { readPages } from '../docs/pages.ts';
 import { describe, sh, volumeTests } from './volume-test.ts';
 
 /** Not `nobody`, whose id a user namespace also shows for all other users. */
@@ -24,11 +25,11 @@ test('without root, a key fails the example over while a browser shows it', asyn
   await using stack = new AsyncDisposableStack();
   const { home, quorlite } = await makeUser(stack);
   const [listen, target, base] = await findFreePorts(8);
-  const line = [
-    `dev --volume data --http-base ${base} --proxy 127.0.0.1:${listen}=127.0.0.1:${target}`,
-    `-- ../node ../package/examples/guestbook/server.mjs ${target}`,
-  ];
-  await using terminal = await Terminal.start(line.join(' ').split(' '), quorlite);
+  const line = tutorialCommand()
+    .replace('quorlite dev', `dev --http-base ${base}`)
+    .replace(':8080=127.0.0.1:3001', `:${listen}=127.0.0.1:${target}`)
+    .replace('node node_modules/quorlite', '../node ../package');
+  await using terminal = await Terminal.start(`${line} ${target}`.split(' '), quorlite);
   const { chromium } = await import('playwright-core');
   const executablePath = must(CHROMIUM, () => 'Chromium is not installed');
   await using browser = await chromium.launch({ executablePath, args: ['--disable-gpu'] });
@@ -101,6 +102,12 @@ test('dev starts no node for an application that cannot run, and says why', asyn
   await assert.rejects(dev('data -- true'), /Cannot mount a volume: .*as root.*quorlite sidecar/);
   assert.equal(await sh(home, 'ls -A; ls -A ../tmp'), 'closed');
 });
+
+function tutorialCommand(): string {
+  const tutorial = readPages().find(({ path }) => path === 'docs/start/getting-started.md');
+  const block = tutorial?.blocks.find(({ code }) => code.startsWith('quorlite dev --volume'));
+  return must(block, () => 'The tutorial starts no application').code.trim();
+}
 
 /**
  * Gives a user a folder, the package, and a FUSE device in this test's mount namespace. Returns the
