@@ -11,29 +11,28 @@ import { runPage, VOLUME_PAGES } from './run.ts';
 
 const APPLICATION = `
   export QUORLITE_ID=n1 QUORLITE_DATA=~/quorlite-data QUORLITE_ARCHIVE=file://$HOME/archive
-  mkdir -p srv data/uploads
+  mkdir -p archive srv data/uploads
   head -c 48000 /dev/urandom | tee original.png > data/uploads/logo.png
   sqlite3 data/app.db 'CREATE TABLE note (text); INSERT INTO note VALUES (1)'
   echo '#!/usr/bin/env node
     const server = require("node:http").createServer((_, response) => response.end());
     server.listen(3000, "127.0.0.1");' > server
   chmod +x server
-  serves() { until curl 127.0.0.1:8080; do kill -0 $node; sleep 0.1; done; }
+  poll() { end=$((SECONDS + 60)); until "$@"; do test $SECONDS -lt $end; sleep 0.2; done; }
+  serves() { poll curl 127.0.0.1:8080; }
+  choose_archived_moment() {
+    before=$(date -u +%FT%T.%3NZ)
+    quorlite volume export data $(mktemp -d -p .) --from $QUORLITE_ARCHIVE --at $before
+  }
   notes() { sqlite3 $1/app.db 'SELECT count(*) FROM note'; }`;
 
 const MISTAKE = `
   node=$!
   serves
-  before=$(date -u +%FT%T.%3NZ)
-  quorlite app status
+  poll choose_archived_moment
   sqlite3 data/app.db 'DELETE FROM note'
   rm data/uploads/logo.png
   echo hello > data/notes.txt`;
-
-const ARCHIVED = `
-  until quorlite volume export data $(mktemp -d -p .) --from $QUORLITE_ARCHIVE --at $before; do
-    kill -0 $node
-  done`;
 
 /** What the test does or checks after the block that has this text. */
 const AFTER: Readonly<Record<string, string>> = {
@@ -41,7 +40,7 @@ const AFTER: Readonly<Record<string, string>> = {
   'volume cat': 'cmp original.png logo.png',
   '--path uploads': 'cmp original.png before/uploads/logo.png',
   'restore --at': 'serves; cmp original.png data/uploads/logo.png; test $(notes data) = 1',
-  'restore --undo': `serves; test -e data/notes.txt; test $(notes data) = 0; ${ARCHIVED}`,
+  'restore --undo': 'serves; test -e data/notes.txt; test $(notes data) = 0',
   '--from s3:': 'test $(notes srv/old-shop) = 1',
   '/srv/monday': 'cmp data/notes.txt srv/monday/notes.txt',
   'volume fork': 'test $(quorlite volume cat shop-test greeting) = hello',

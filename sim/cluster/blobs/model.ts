@@ -1,5 +1,5 @@
 /**
- * The promises of docs/protect/volume-files.md, for each node by itself. A read would hide a node
+ * The promises of docs/reference/file-system.md, for each node by itself. A read would hide a node
  * that lacks content, because it fetches that from the others.
  *
  * The model has the blobs of every state that any node has reached. So it relies neither on the

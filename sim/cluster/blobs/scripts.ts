@@ -1,4 +1,4 @@
-/** The scripts that each aim at one promise of docs/protect/volume-files.md. */
+/** The scripts that each aim at one promise of docs/reference/file-system.md. */
 
 import { NodeBlobs, type SnapshotBlobs } from '../../../src/database/blobs/node-blobs.ts';
 import { intercept } from '../intercept.ts';

@@ -1,5 +1,5 @@
 /**
- * Large files leave the cluster by each way. The promises of docs/protect/volume-files.md: every
+ * Large files leave the cluster by each way. The promises of docs/reference/file-system.md: every
  * copy is whole. The archive never names a byte that it lacks, gets each byte once, replaces lost
  * objects, and deletes what no moment needs.
  */

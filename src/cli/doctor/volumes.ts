@@ -9,7 +9,7 @@ const PERCENT = { warning: 80, error: 99 };
 const ADVICE = 'Delete or exclude files. See quorlite help runbook/QuorliteVolumeFillsUp.md.';
 
 const ROOM_ADVICE = 'Delete files, or enlarge the disks. See quorlite help volume-space.md.';
-const DAMAGE_ADVICE = 'Check the disks, and see quorlite help volume-files.md.';
+const DAMAGE_ADVICE = 'Check the disks, and see quorlite help file-system.md.';
 
 /** With less room, writes are failing or about to. */
 const ROOM_BYTES_MIN = 16 * 1_048_576;

@@ -248,7 +248,7 @@ export class NodeBlobs implements EntryBlobs {
     if (lost.length === 0) return;
     const more = lost.length > NAMED_MAX ? ` and ${lost.length - NAMED_MAX} more` : '';
     const text = `these blobs are damaged on all nodes: ${lost.slice(0, NAMED_MAX).join(', ')}`;
-    throw new QuorliteError('corrupt', `${text}${more}. See: quorlite help volume-files.md`);
+    throw new QuorliteError('corrupt', `${text}${more}. See: quorlite help file-system.md`);
   }
 
   close(): void {

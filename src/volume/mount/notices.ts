@@ -17,7 +17,7 @@ const DAMAGED = {
   reason: 'a part of it is damaged on this node, and no other node has supplied that part',
   remedy:
     'Start any node that is down. Otherwise replace the file from the archive; see: ' +
-    'quorlite help volume-files.md',
+    'quorlite help file-system.md',
 };
 
 const WARNINGS = {

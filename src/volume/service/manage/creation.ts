@@ -206,7 +206,8 @@ async function fill(
   const warnings: string[] = [];
   const logger = loggerOfWarnings((text) => warnings.push(text));
   const onNotice = ({ path, subject }: Notice): void => {
-    warnings.push(`${bytesOfName(path).toString()} is ${subject}. See: quorlite help volumes.md`);
+    const name = bytesOfName(path).toString();
+    warnings.push(`${name} is ${subject}. See: quorlite help file-system.md`);
   };
   await using attachment = await attachments.attach(volume, { signal, onNotice, isCreating: true });
   const { store } = attachment;
