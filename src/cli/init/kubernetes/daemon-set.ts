@@ -74,6 +74,11 @@ function containerOf({ image, httpPort, memoryBytes, variablesSecret }: PodSetti
             - -ec
             - |
               quorlite init-pod "$NODE_NAME" "$NODE_IP"
+              # quorlite recover needs a pod without a running node.
+              while [ -e ${STATE_DIRECTORY}/paused ]; do
+                echo 'The node starts when you delete ${STATE_DIRECTORY}/paused'
+                sleep 5
+              done
               exec quorlite serve --config ${CONFIG_DIRECTORY}/quorlite.toml
           env:
             - { name: NODE_NAME, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }

@@ -1,0 +1,69 @@
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import { join } from 'node:path';
+
+import { ROOT } from '../../../../scripts/root.ts';
+import { shellWord } from '../../../../src/base/pure/shell-word.ts';
+import { parsePage } from '../../../docs/pages.ts';
+import { type Kubernetes, WAIT_SECONDS } from './kubernetes.ts';
+
+const GUIDE = 'docs/protect/kubernetes.md';
+
+/** Runs the guide's blocks of commands, with the addresses and the namespace of the test. */
+export class GuideReader {
+  /** The reader's working directory. */
+  readonly folder: string;
+  /** The archive's directory on the machines. */
+  readonly archive: string;
+  /** The blocks that have not run yet. */
+  readonly unread: string[];
+  readonly #kube: Kubernetes;
+
+  private constructor(kube: Kubernetes) {
+    const { blocks } = parsePage(GUIDE, fs.readFileSync(join(ROOT, GUIDE), 'utf8'));
+    this.unread = blocks.filter(({ language }) => language === 'sh').map(({ code }) => code);
+    this.folder = join(kube.folder, 'state', kube.namespace);
+    this.archive = `/srv/archive/${kube.namespace}`;
+    this.#kube = kube;
+  }
+
+  /** Makes the archive and the example's files. The nodes take `ELECTION_TIMEOUT`, if it is set. */
+  static async open(kube: Kubernetes): Promise<GuideReader> {
+    const reader = new GuideReader(kube);
+    const timeout = process.env.ELECTION_TIMEOUT;
+    fs.mkdirSync(reader.folder);
+    if (timeout) fs.writeFileSync(`${reader.folder}/slow.toml`, `election-timeout = "${timeout}"`);
+    await kube.on('m1', `mkdir ${reader.archive}`);
+    await reader.sh('for file in pocketbase{,-job}.yaml; do quorlite help $file > $file; done');
+    return reader;
+  }
+
+  /** Runs the next block, which must have the text `expected`. Prints and returns its output. */
+  async run(expected: string, changes: Readonly<Record<string, string>> = {}): Promise<string> {
+    let script = this.unread.shift();
+    assert.ok(script !== undefined && script.includes(expected), `The next block is: ${script}`);
+    const replacements = {
+      '10.0.0.': '10.77.0.',
+      '10.0.1.': '10.77.0.',
+      '/mnt/backups/shop': this.archive,
+      'default/': `${this.#kube.namespace}/`,
+      ...changes,
+    };
+    for (const [from, to] of Object.entries(replacements)) script = script.replaceAll(from, to);
+    const output = await this.sh(script);
+    console.log(`${script.replaceAll(/^(?=.)/gm, '$ ')}${output}`);
+    return output;
+  }
+
+  /** Runs a script in the reader's shell. */
+  sh(script: string): Promise<string> {
+    const program = [process.execPath, join(ROOT, 'bin/quorlite.js')].map(shellWord).join(' ');
+    const whole = `cd ${shellWord(this.folder)}
+      quorlite() { ${program} "$@"; }
+      kubectl() { command kubectl -n ${this.#kube.namespace} "$@"; }
+      [ ! -e slow.toml ] || export QUORLITE_INIT_OPTIONS=slow.toml
+      for file in quorlite-cluster/{,*/}client.env; do [ ! -e "$file" ] || . "$file"; done
+      ${script}`;
+    return this.#kube.control('in', 'timeout', String(2 * WAIT_SECONDS), 'bash', '-ec', whole);
+  }
+}
