@@ -34,6 +34,8 @@ export async function startMounts(
 ): Promise<MountService> {
   const { application, clock } = node;
   const { directory, logger, ownFiles = [], logsFileCalls = false } = settings;
+  const { volumePlugin: socket, csi } = settings;
+  if (csi !== undefined) application.kubernetes.unready = 'the CSI driver is starting';
   const scope = new Scope({ clock, logger });
   const prefix = attachedPrefixOf(directory);
   // A user with a proxy may join any mount, so each counts what answers must wait for.
@@ -58,7 +60,6 @@ export async function startMounts(
   // A node that was killed has left dead mounts.
   if (foldersOf(prefix).length > 0) void mounts().catch(scope.tolerate(isExternal));
   let plugin: VolumePlugin | null = null;
-  const { volumePlugin: socket, csi } = settings;
   if (socket !== undefined) {
     const { startVolumePlugin } = await import('../volume/attach/plugin/volume-plugin.ts');
     plugin = await startVolumePlugin({

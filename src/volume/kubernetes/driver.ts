@@ -43,7 +43,6 @@ export async function startCsiDriver(host: CsiDriverHost): Promise<CsiDriver> {
   const scope = new Scope(host);
   const close = (): void => scope.stop();
   const volumes = clusterVolumesOf(application, scope.signal);
-  health.unready = 'the CSI driver is starting';
   const server = await startCsiServer({ ...host, volumes, scope }).catch((cause: unknown) => {
     close();
     throw new QuorliteError('configuration', `Cannot use --csi: ${messageOf(cause)}`, { cause });
