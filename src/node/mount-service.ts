@@ -49,7 +49,7 @@ export async function startMounts(
   let loadedCommands: Promise<MountCommands> | null = null;
   const commands = (): Promise<MountCommands> =>
     (loadedCommands ??= loadCommands(application, settings, scope));
-  await listenForCommands(directory, { mounts, commands }, scope);
+  await listenForCommands(directory, { mounts, commands, application }, scope);
   let driver: CsiDriver | null = null;
   let stopped: Promise<void> | null = null;
   const stopUsers = async (): Promise<void> => {

@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 
+import { claimLabel } from '../../../src/volume/core/claim-name.ts';
 import type { VolumeStatus } from '../../../src/volume/service/reports.ts';
 import { volumeLink } from '../../route.ts';
 import { formatBytes, formatDate, formatNumber } from '../../ui/format.ts';
@@ -14,7 +15,7 @@ export function VolumeList({
   const rows = volumes.map((one) => [
     <a href={volumeLink({ volume: one.volume })}>{one.volume}</a>,
     <VolumeState status={one} />,
-    one.kind === 'attached' ? 'Attached' : 'Application',
+    kindText(one),
     sizeText(one),
     one.usage === null ? '–' : formatNumber(one.usage.inodes),
     one.historyFrom === null ? '–' : formatDate(one.historyFrom),
@@ -43,4 +44,9 @@ export function VolumeState({ status }: { readonly status: VolumeStatus }): JSX.
 export function sizeText({ sizeBytes, maxBytes }: VolumeStatus): string {
   const size = formatBytes(sizeBytes ?? undefined);
   return maxBytes === null ? size : `${size} of ${formatBytes(maxBytes)}`;
+}
+
+function kindText({ kind, claim }: VolumeStatus): string {
+  if (claim) return `Claim ${claimLabel(claim)}`;
+  return kind === 'attached' ? 'Attached' : 'Application';
 }

@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 
+import { claimLabel } from '../../../src/volume/core/claim-name.ts';
 import type { VolumeStatus } from '../../../src/volume/service/reports.ts';
 import { fetchFiles, fetchVolumes } from '../../api/volumes.ts';
 import { volumeLink, type VolumeRoute, volumeRouteOf } from '../../route.ts';
@@ -36,7 +37,7 @@ export function Volumes(props: PageProps): JSX.Element {
         {volumes.length > 0 && <VolumeList volumes={volumes} />}
       </>
     );
-  const { volume, usage, historyFrom, exclude, cache } = status;
+  const { volume, usage, historyFrom, exclude, cache, claim } = status;
   const siblings = volumes.filter((one) =>
     status.kind === 'application'
       ? one !== status && one.kind === 'application'
@@ -50,6 +51,7 @@ export function Volumes(props: PageProps): JSX.Element {
         <h2>{volume}</h2>
         <VolumeState status={status} />
         <span class="muted">
+          {claim && `Claim ${claimLabel(claim)}. `}
           {usage !== null && `${sizeText(status)} in ${formatCount(usage.inodes, 'file')}. `}
           {historyFrom !== null && `History from ${formatDate(historyFrom)}.`}
           {exclude.length > 0 && ` Excluded: ${exclude.join(', ')}.`}

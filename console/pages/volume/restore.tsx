@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import { useRef } from 'preact/hooks';
 
+import { claimName } from '../../../src/volume/core/claim-name.ts';
 import type { VolumeStatus } from '../../../src/volume/service/reports.ts';
 import { ApiError, fetchJson } from '../../api/http.ts';
 import { Dialog, TypeToConfirm } from '../../ui/dialog.tsx';
@@ -62,6 +63,11 @@ export function RestoreDialog({
       {status.kind === 'application' && <p>A running application is killed, and starts again.</p>}
       {status.kind === 'attached' && holder !== null && (
         <p>The mount on {holder} ends, and the programs that were given the volume are killed.</p>
+      )}
+      {status.claim && holder !== null && (
+        <p>
+          The pods of the claim {claimName(status.claim)} start again, if they have a controller.
+        </p>
       )}
       {siblings.length > 0 && (
         <label class="row">

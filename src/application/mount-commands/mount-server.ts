@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 
 import { messageOf } from '../../base/pure/errors.ts';
 import { lineReaderOf } from '../../process/local-socket.ts';
-import type { LocalMounts } from '../../volume/attach/local-mounts.ts';
+import type { LocalMounts, VolumeSource } from '../../volume/attach/local-mounts.ts';
 import {
   decodeMountMessage,
   encodeMountMessage,
@@ -13,6 +13,7 @@ import {
   type MountRequestOrder,
   ownPidNamespace,
 } from '../../volume/attach/protocol.ts';
+import { volumeNamed } from '../../volume/core/claim-name.ts';
 import type { CommandClient } from './mount-command.ts';
 import type { MountCommands } from './mount-commands.ts';
 
@@ -20,6 +21,7 @@ import type { MountCommands } from './mount-commands.ts';
 export interface MountServerParts {
   readonly mounts: () => Promise<LocalMounts>;
   readonly commands: () => Promise<MountCommands>;
+  readonly application: VolumeSource;
 }
 
 /** This is enough for the longest paths of all volumes of a request, and for its routes. */
@@ -43,6 +45,7 @@ export async function answerMountClient(
     if (line === null) return;
     const order = decodeMountMessage(line) as MountOrder;
     if (order.kind === 'unmount') await (await parts.mounts()).unmount(order.directory);
+    else if (order.kind === 'find') send({ kind: 'found', volume: await find(parts, order.claim) });
     else await lend(parts, order, { next, send, gone: gone.signal });
     send({ kind: 'done' });
   } catch (error) {
@@ -51,6 +54,11 @@ export async function answerMountClient(
   } finally {
     socket.end();
   }
+}
+
+async function find({ application }: MountServerParts, claim: string): Promise<string> {
+  const { management } = (await application.share()).volumes;
+  return volumeNamed(claim, (await management.currentInventory()).volumes);
 }
 
 async function lend(

@@ -2,6 +2,7 @@ import { applicationText } from '../../base/pure/application-report.ts';
 import type { PlacementCounts } from '../../cluster/placement/report.ts';
 import { isAlarming, redundancyProblemsOf, survivalText } from '../../cluster/redundancy/advice.ts';
 import { REPORTED_MAX } from '../../database/requests/report.ts';
+import { claimList } from '../../volume/core/claim-name.ts';
 import { withPassword } from '../connect.ts';
 import { standbysText } from '../doctor/application.ts';
 import type { Finding } from '../doctor/finding.ts';
@@ -50,6 +51,7 @@ export function statusLines(summary: Summary): readonly string[] {
     `Databases: ${countText(databases)}${covered}`,
     ...(placement === undefined ? [] : [`Placement: ${placementText(placement)}`]),
     ...volumeLines(summary),
+    ...claimLines(summary),
     ...redundancyLines(summary),
     ...checkLines(summary),
     `Archive:   ${archiveText(archive)}`,
@@ -106,6 +108,14 @@ function volumeLines({ volumes, application }: Summary): string[] {
   if (volumes === undefined || (volumes.length === 1 && application !== undefined)) return [];
   const mounted = volumes.filter(({ state }) => state === 'mounted').length;
   return [`Volumes:   ${volumes.length}, ${mounted} mounted`];
+}
+
+function claimLines({ volumes = [] }: Summary): string[] {
+  const claims = volumes.flatMap(({ claim, state }) => {
+    if (claim === undefined) return [];
+    return state === 'mounted' ? claim : `${claim} (${state})`;
+  });
+  return claims.length === 0 ? [] : [`Claims:    ${claimList(claims)}`];
 }
 
 /** The age is that of the node whose last whole pass is the oldest. */

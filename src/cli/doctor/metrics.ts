@@ -32,6 +32,7 @@ const CHECKED = [
 ] as const;
 
 const OF_VOLUMES = [
+  'volume_claim_info',
   'volume_holder_lost',
   'volume_tied_to_host',
   'volume_mounted',

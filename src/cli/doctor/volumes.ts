@@ -64,6 +64,8 @@ export function judgeVolumes(metrics: string): readonly Finding[] {
 /** A volume, by the metrics of the nodes that answer. */
 export interface VolumeSighting {
   readonly volume: string;
+  /** `NAMESPACE/CLAIM`, in Kubernetes. */
+  readonly claim?: string;
   readonly state: 'mounted' | 'unmounted' | 'lost';
 }
 
@@ -73,22 +75,26 @@ export function sightVolumes(seen: readonly Pick<Observation, 'metrics'>[]): Vol
   const mounts = samplesOf(metrics, 'volume_mounted').filter(({ value }) => value === 1);
   const losses = samplesOf(metrics, 'volume_holder_lost');
   const byVolume = Map.groupBy(losses, ({ labels }) => String(labels['volume']));
+  const claims = samplesOf(metrics, 'volume_claim_info');
   return [...byVolume].map(([volume, all]) => {
+    const claim = claims.find(({ labels }) => labels['volume'] === volume)?.labels['claim'];
+    const names = { volume, ...(claim !== undefined && { claim }) };
     if (2 * all.filter(({ value }) => value === 1).length > all.length)
-      return { volume, state: 'lost' };
+      return { ...names, state: 'lost' };
     const isMounted = mounts.some(({ labels }) => labels['volume'] === volume);
-    return { volume, state: isMounted ? 'mounted' : 'unmounted' };
+    return { ...names, state: isMounted ? 'mounted' : 'unmounted' };
   });
 }
 
 /** Reports the volumes whose applications have not failed over. */
 export function judgeHolders(seen: readonly Pick<Observation, 'metrics'>[]): Finding[] {
   const lost = sightVolumes(seen).filter(({ state }) => state === 'lost');
-  return lost.map(({ volume }) =>
+  return lost.map(({ volume, claim }) =>
     judge('volume', `The holder of the volume ${volume} was lost, and no node has taken over`, [
       true,
       'error',
-      'Start its application on any node. See quorlite help runbook/QuorliteVolumeHolderLost.md.',
+      (claim === undefined ? 'Start its application on any node' : `Check the pods of ${claim}`) +
+        '. See quorlite help runbook/QuorliteVolumeHolderLost.md.',
     ]),
   );
 }

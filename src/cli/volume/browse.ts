@@ -5,6 +5,7 @@ import { pipeline } from 'node:stream/promises';
 
 import { must } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
+import type { HttpPort } from '../../sdk/remote/http-port.ts';
 import {
   companionWarning,
   type FileChange,
@@ -12,10 +13,12 @@ import {
   type FileListing,
   type ListedFile,
 } from '../../volume/browse/answers.ts';
+import { claimName } from '../../volume/core/claim-name.ts';
 import { connectTo } from '../connect.ts';
 import { interruptible } from '../interruptible.ts';
 import { bytesText, type Format, jsonLine } from '../output.ts';
 import { visible } from '../shell/cell.ts';
+import { claimsIn, resolveVolume } from './claims.ts';
 import type { BrowseOptions } from './options.ts';
 import { onlyVolume, volumesIn } from './sources.ts';
 
@@ -64,7 +67,7 @@ async function printAll(
 ): Promise<number> {
   const { at } = options;
   await using port = await connectTo(options);
-  const volume = options.volume ?? defaultVolume(volumesIn(await port.databases.list()), path);
+  const volume = await resolveVolume(port, options.volume ?? (await defaultVolume(port, path)));
   const query = { path, limit: PAGE_FILES, ...(at !== null && { at }) };
   try {
     await interruptible((signal) => {
@@ -80,8 +83,11 @@ async function printAll(
 }
 
 /** Returns the volume of a command that names none. Warns if its path may be meant as a name. */
-function defaultVolume(volumes: readonly string[], path: string): string {
-  if (volumes.includes(path))
+async function defaultVolume(port: HttpPort, path: string): Promise<string> {
+  const databases = await port.databases.list();
+  const volumes = volumesIn(databases);
+  const claims = claimsIn(databases).map(({ claim }) => claim && claimName(claim));
+  if (volumes.includes(path) || claims.includes(path))
     console.error(
       `quorlite: a single argument is a path. For the volume ${path}, add a path, as in: ${path} /`,
     );

@@ -20,7 +20,8 @@ import type {
 
 const NOTES =
   "\nA volume's name is the first argument. For the containers of Docker or Podman,\n" +
-  'see: quorlite help containers.md';
+  'see: quorlite help containers.md\n' +
+  'In Kubernetes, NAMESPACE/CLAIM names a volume too.';
 
 const TIME_NOTES = 'A time is like 2026-01-31T23:59:59Z, or an age such as "10m ago".\n';
 

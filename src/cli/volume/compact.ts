@@ -5,13 +5,15 @@ import type { CompactionProgress } from '../../volume/store/space/compaction.ts'
 import { connectToAll } from '../connect.ts';
 import { interruptible } from '../interruptible.ts';
 import { bytesText } from '../output.ts';
+import { resolveVolumes } from './claims.ts';
 import type { VolumeCompactOptions } from './options.ts';
 import { volumesIn } from './sources.ts';
 
 /** `quorlite volume compact`: resolves with the exit code. */
 export async function compactVolumes(options: VolumeCompactOptions): Promise<number> {
   await using port = await connectToAll(options);
-  const volumes = options.volume ?? volumesIn(await port.databases.list());
+  const names = options.volume ?? volumesIn(await port.databases.list());
+  const volumes = await resolveVolumes(port, names);
   if (volumes.length === 0)
     throw new QuorliteError(
       'configuration',

@@ -34,7 +34,8 @@ export function exportVolume(options: ExportOptions, directory: string): Promise
     await using source = await (from === null
       ? clusterSource(options, signal)
       : archiveSource({ ...options, from, only }, signal));
-    const volume = options.volume ?? onlyVolume(await source.volumes(), 'export');
+    const name = options.volume ?? onlyVolume(await source.volumes(), 'export');
+    const volume = await source.resolve(name);
     using folder = await ExportFolder.take(directory);
     const access = new AccessCopier((file, names) =>
       reportLost(folder.shown(file.toString()), names),

@@ -1,3 +1,4 @@
+import { type ClaimCandidate, claimLabel } from '../../volume/core/claim-name.ts';
 import type { DroppedVolume } from '../../volume/service/manage/listing.ts';
 import type { VolumesStatus, VolumeStatus } from '../../volume/service/reports.ts';
 import { askAny } from '../cluster/members.ts';
@@ -16,8 +17,19 @@ export async function showVolumeList(options: VolumeListOptions): Promise<number
 }
 
 function summaryOf(status: VolumeStatus): object {
-  const { volume, kind, state, holder, sizeBytes, maxBytes, owner, exclude } = status;
-  return { volume, kind, state, holder, sizeBytes, maxBytes, owner, exclude, ...rulesOf(status) };
+  const { volume, kind, state, holder, sizeBytes, maxBytes, owner, exclude, claim } = status;
+  return {
+    volume,
+    kind,
+    state,
+    holder,
+    sizeBytes,
+    maxBytes,
+    owner,
+    exclude,
+    ...rulesOf(status),
+    claim,
+  };
 }
 
 /** A node of release 0.6 lacks these fields. */
@@ -42,7 +54,7 @@ function volumeLines(volumes: readonly VolumeStatus[]): string[] {
     rulesOf(one).cache.join(',') || '-',
   ]);
   const head = ['VOLUME', 'MODE', 'STATE', 'HOLDER', 'SIZE', 'LIMIT', 'OWNER', 'EXCLUDE', 'CACHE'];
-  return columnLines([head, ...rows]);
+  return columnLines(withClaims([head, ...rows], volumes));
 }
 
 function droppedLines(dropped: readonly DroppedVolume[]): string[] {
@@ -53,5 +65,12 @@ function droppedLines(dropped: readonly DroppedVolume[]): string[] {
     one.droppedAt,
     one.mayEndEarly === true ? `${one.keptUntil} at most` : one.keptUntil,
   ]);
-  return columnLines([['VOLUME', 'ID', 'DROPPED', 'KEPT UNTIL'], ...rows]);
+  return columnLines(withClaims([['VOLUME', 'ID', 'DROPPED', 'KEPT UNTIL'], ...rows], dropped));
+}
+
+/** Inserts the column CLAIM after the names, if any volume has a claim. */
+function withClaims(table: string[][], volumes: readonly ClaimCandidate[]): string[][] {
+  if (!volumes.some(({ claim }) => claim)) return table;
+  const column = ['CLAIM', ...volumes.map(({ claim }) => claim && claimLabel(claim))];
+  return table.map((row, at) => row.toSpliced(1, 0, column[at] ?? '-'));
 }

@@ -81,6 +81,10 @@ const SET: CommandSpec<VolumeSetOptions> = {
     mode: optional(oneOf(['attach', 'run']), {
       about: 'whether nodes mount it on request, or for "quorlite run"',
     }),
+    forgetClaim: option(flag(), {
+      about: 'remove its claim, after Kubernetes is gone',
+      default: 'false',
+    }),
     ...STORED,
   },
   envPrefix: 'QUORLITE_VOLUME_SET_',

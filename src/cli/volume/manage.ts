@@ -18,6 +18,7 @@ import type { ContentSize } from '../../volume/tables/content-size.ts';
 import { connectToAll } from '../connect.ts';
 import { interruptible } from '../interruptible.ts';
 import { visible } from '../shell/cell.ts';
+import { resolveDropped, resolveVolume } from './claims.ts';
 import { volumeCommandLine } from './command-line.ts';
 import { openFolder } from './folder-source.ts';
 import type {
@@ -45,9 +46,9 @@ export async function runCreate(options: VolumeCreateOptions, volume: string): P
 }
 
 /** Changes the settings that are given. */
-export async function runSet(options: VolumeSetOptions, volume: string): Promise<number> {
-  const { mode } = options;
-  const settings = await settingsOf(options);
+export async function runSet(options: VolumeSetOptions, name: string): Promise<number> {
+  const { mode, forgetClaim } = options;
+  const settings = { ...(await settingsOf(options)), ...(forgetClaim && { claim: null }) };
   if (mode === null && Object.keys(settings).length === 0)
     throw new QuorliteError(
       'configuration',
@@ -55,8 +56,10 @@ export async function runSet(options: VolumeSetOptions, volume: string): Promise
         'give --owner, --exclude, --cache, --accept-local, --max-size, --app-version or --mode',
     );
   await using port = await connectToAll(options);
+  const volume = await resolveVolume(port, name);
   await send(port, 'set', JSON.stringify({ volume, mode, ...settings }));
   say(`Changed the volume ${volume}.`);
+  if (forgetClaim) say('The claim returns if Kubernetes still binds it to the volume.');
   if (settings.owner)
     say('The next mount gives only the top directory this owner. For its files, use chown -R.');
   if (settings.exclude ?? settings.cache) say('The exclusions apply from the next mount.');
@@ -66,12 +69,13 @@ export async function runSet(options: VolumeSetOptions, volume: string): Promise
 /** Copies a volume within the cluster. */
 export async function runFork(
   options: VolumeForkOptions,
-  { volume, copy }: Readonly<Record<'volume' | 'copy', string>>,
+  { volume: name, copy }: Readonly<Record<'volume' | 'copy', string>>,
 ): Promise<number> {
   const { at } = options;
   checkVolumeName(copy);
   const settings = await settingsOf(options);
   await using port = await connectToAll(options);
+  const volume = await resolveVolume(port, name);
   const outcome = await send(port, 'fork', JSON.stringify({ volume, copy, at, ...settings }));
   return sayCopied(
     outcome,
@@ -80,8 +84,9 @@ export async function runFork(
 }
 
 /** Drops a volume, and prints its undo. */
-export async function runDrop(options: VolumeDropOptions, volume: string): Promise<number> {
+export async function runDrop(options: VolumeDropOptions, name: string): Promise<number> {
   await using port = await connectToAll(options);
+  const volume = await resolveVolume(port, name);
   const request = JSON.stringify({ volume, force: options.force });
   const { id, warnings } = (await send(port, 'drop', request)) as DropOutcome;
   say(`Dropped the volume ${volume}.`);
@@ -90,9 +95,10 @@ export async function runDrop(options: VolumeDropOptions, volume: string): Promi
 }
 
 /** Brings a volume back, under its name or another. */
-export async function runUndrop(options: VolumeUndropOptions, volume: string): Promise<number> {
+export async function runUndrop(options: VolumeUndropOptions, name: string): Promise<number> {
   const { id, as } = options;
   await using port = await connectToAll(options);
+  const volume = await resolveDropped(port, { volume: name, id });
   const outcome = await send(port, 'undrop', JSON.stringify({ volume, id, as }));
   return sayCopied(outcome, `Brought back the volume ${volume}${as === null ? '' : ` as ${as}`}.`);
 }

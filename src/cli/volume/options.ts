@@ -19,7 +19,10 @@ export type VolumeCreateOptions = StoredOptions & { readonly from: string | null
 export type VolumeListOptions = AccessOptions & Format & { readonly dropped: boolean };
 
 /** Options of `quorlite volume set`. */
-export type VolumeSetOptions = StoredOptions & { readonly mode: 'attach' | 'run' | null };
+export type VolumeSetOptions = StoredOptions & {
+  readonly mode: 'attach' | 'run' | null;
+  readonly forgetClaim: boolean;
+};
 
 /** Options of `quorlite volume fork`. */
 export type VolumeForkOptions = StoredOptions & { readonly at: string | null };

@@ -6,6 +6,7 @@ import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import { connectTo } from '../connect.ts';
 import { interruptible } from '../interruptible.ts';
 import { visible } from '../shell/cell.ts';
+import { resolveVolumes } from './claims.ts';
 import { volumeCommandLine } from './command-line.ts';
 import type { VolumeRestoreOptions } from './options.ts';
 import { volumesIn } from './sources.ts';
@@ -34,7 +35,7 @@ export async function restoreVolumes(options: VolumeRestoreOptions): Promise<num
   const databases = await port.databases.list();
   const attached = volumesIn(databases.filter(({ settings }) => settings.attached !== undefined));
   const ofApplication = volumesIn(databases).filter((one) => !attached.includes(one));
-  const volumes = volume ?? ofApplication;
+  const volumes = await resolveVolumes(port, volume ?? ofApplication);
   const [first] = volumes;
   if (first === undefined && attached.length > 0)
     throw new QuorliteError(

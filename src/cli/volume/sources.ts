@@ -13,6 +13,7 @@ import { isMetadataDatabase } from '../../cluster/catalog/names.ts';
 import { LATEST, momentText, timeText } from '../../database/history/moment.ts';
 import { PageFile } from '../../database/history/page-file.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
+import { volumeNamed } from '../../volume/core/claim-name.ts';
 import { metadataMomentOf, parseAskedMoment } from '../../volume/past/asked-moment.ts';
 import { momentFromArchive } from '../../volume/past/from-archive.ts';
 import { piecesOfMoment } from '../../volume/past/snapshot-bytes.ts';
@@ -22,12 +23,15 @@ import { connectToAll } from '../connect.ts';
 import { openGivenArchive } from '../machine/archive.ts';
 import { sizeText } from '../options/value.ts';
 import { visible } from '../shell/cell.ts';
+import { claimsIn, resolveVolume } from './claims.ts';
 import { volumeCommandLine } from './command-line.ts';
 import type { ExportOptions } from './options.ts';
 
 /** The volumes of a cluster or an archive. */
 export interface ExportSource extends AsyncDisposable {
   volumes(): Promise<readonly string[]>;
+  /** Returns the volume that a name or a claim means. */
+  resolve(name: string): Promise<string> | string;
   /** Returns the bytes of a snapshot. It may keep temporary files in `scratch`. */
   read(volume: string, scratch: string): Promise<AsyncIterable<Uint8Array>>;
 }
@@ -59,6 +63,7 @@ export async function clusterSource(
   const port = await connectToAll(options);
   return {
     volumes: async () => volumesIn(await port.databases.list()),
+    resolve: (name) => resolveVolume(port, name),
     read: (volume) => port.volumeSnapshot(volume, options, signal),
     [Symbol.asyncDispose]: () => port[Symbol.asyncDispose](),
   };
@@ -72,7 +77,8 @@ export async function archiveSource(
   const { from, at, archiveKey, only, allowEarlier } = options;
   const asked = at === null ? LATEST : metadataMomentOf(parseAskedMoment(at, Date.now()));
   const reader = await openGivenArchive({ url: from, key: archiveKey }, signal);
-  const volumes = volumesIn(Object.values(reader.manifest.databases));
+  const databases = Object.values(reader.manifest.databases);
+  const volumes = volumesIn(databases);
   async function* read(volume: string, scratch: string): AsyncIterable<Uint8Array> {
     const makePages = (): PageFile =>
       new PageFile(new NodeDisk(), path.join(scratch, randomUUID()));
@@ -115,6 +121,7 @@ export async function archiveSource(
   }
   return {
     volumes: () => Promise.resolve(volumes),
+    resolve: (name) => volumeNamed(name, claimsIn(databases), 'archived volume'),
     read: (volume, scratch) => Promise.resolve(read(volume, scratch)),
     [Symbol.asyncDispose]: () => Promise.resolve(),
   };

@@ -1,4 +1,5 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { claimLabel, volumeNamed } from '../../volume/core/claim-name.ts';
 import { CALL_KINDS, RESOURCE_KEYS, type ResourceAmounts } from '../../volume/core/figures.ts';
 import type { VolumesStatus, VolumeStatus } from '../../volume/service/reports.ts';
 import type { Waiting } from '../../volume/store/waiting-paths.ts';
@@ -28,10 +29,9 @@ const UNMOUNTED: Readonly<Partial<Record<VolumeStatus['state'], string>>> = {
 export async function showVolumes(options: VolumeStatusOptions): Promise<number> {
   await using port = await connectTo(options);
   const { volumes: all, unanswered } = (await askAny(port, '/volumes', REPORT_MS)) as VolumesStatus;
-  const volumes = all.filter(
-    ({ volume }) => options.volume === null || options.volume.includes(volume),
-  );
-  const unknown = options.volume?.find((name) => !all.some(({ volume }) => volume === name));
+  const names = options.volume?.map((name) => volumeNamed(name, all));
+  const volumes = all.filter(({ volume }) => names === undefined || names.includes(volume));
+  const unknown = names?.find((name) => !all.some(({ volume }) => volume === name));
   if (unknown !== undefined)
     throw new QuorliteError(
       'unknown-database',
@@ -49,6 +49,7 @@ function blocksOf(status: VolumeStatus): string[][] {
   const { volume, historyFrom, mount, room } = status;
   const history = historyFrom === null ? 'none known' : `back to ${historyFrom}`;
   const rows = [...limitRows(status), ...usageRows(status), ['History:', history]];
+  if (status.claim) rows.unshift(['Claim:', claimLabel(status.claim)]);
   if (typeof status.appVersion === 'string') rows.push(['Version:', status.appVersion]);
   if (room !== null) rows.push(['Room:', `${bytesText(room.bytes)}, on ${room.node}`]);
   if (mount === null)

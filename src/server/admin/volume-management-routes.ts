@@ -96,22 +96,27 @@ async function set({
   volume,
   fields,
 }: VolumeCall): Promise<VolumeOutcome> {
-  const { mode = null, ...rest } = fields;
+  const { mode = null, claim, ...rest } = fields;
   const settings = parseVolumeSettings(rest);
   if (mode !== null && mode !== 'attach' && mode !== 'run')
     throw malformed('"mode" must be "attach" or "run"');
   if (mode === 'run' && Object.keys(settings).some((field) => field !== 'maxBytes'))
     throw malformed('the options of "quorlite run" decide the owner and the exclusions');
+  if (claim !== undefined && claim !== null)
+    throw malformed('"claim" can only be null, because claims come from Kubernetes');
+  if (claim === null) await management.set(volume, { claim });
+  else await management.checkClaim(volume, mode === 'run' ? mode : Object.keys(settings));
   if (mode !== null) await attachments.pass(volume, mode);
   await management.set(volume, settings);
   return { warnings: [] };
 }
 
-function drop({ management, volume, fields }: VolumeCall): Promise<VolumeOutcome> {
+async function drop({ management, volume, fields }: VolumeCall): Promise<VolumeOutcome> {
   const { force = false, ...rest } = fields;
   checkNoMore(rest);
   if (typeof force !== 'boolean') throw malformed('"force" must be true or false');
-  return management.drop(volume, force);
+  await management.checkClaim(volume, 'drop');
+  return await management.drop(volume, force);
 }
 
 async function undrop(call: VolumeCall): Promise<VolumeOutcome> {

@@ -246,6 +246,10 @@ export const METRICS = {
     'gauge',
     'Commands of "volume mount" on this node, by state. A blocked one could not take over.',
   ],
+  quorlite_volume_claim_info: [
+    'gauge',
+    'Always 1. The label `claim` has the NAMESPACE/CLAIM of a volume in Kubernetes.',
+  ],
   quorlite_volume_holder_lost: [
     'gauge',
     '1 if the holder of an attached volume was lost, and no node has taken the volume since.',

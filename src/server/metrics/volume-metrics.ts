@@ -1,3 +1,4 @@
+import { claimName } from '../../volume/core/claim-name.ts';
 import { RESOURCE_KEYS, type ResourceAmounts, RESOURCES } from '../../volume/core/figures.ts';
 import type { NodeVolumeReport } from '../../volume/service/reports.ts';
 import type { ActivityReport } from '../../volume/store/activity.ts';
@@ -24,6 +25,9 @@ export function writeVolumeMetrics(
   const waits = (name: Name, of: (one: Waiting) => number): void =>
     mounted(name, ({ waiting }) => byKind(waiting, of));
   each('quorlite_volume_mounted', ({ activity }) => Number(activity !== null));
+  each('quorlite_volume_claim_info', ({ claim }) =>
+    claim ? [[{ claim: claimName(claim) }, 1]] : [],
+  );
   each('quorlite_volume_holder_lost', ({ state }) => Number(state === 'lost'));
   each('quorlite_volume_commands', commandsByState);
   each('quorlite_volume_tied_to_host', ({ kind, activity }) =>

@@ -17,7 +17,7 @@ import type { Address } from '../../base/pure/ids.ts';
  * Each message has the lowest version that can express it. A node ignores unknown fields, so a
  * request with a new one needs a new version, which older nodes refuse.
  */
-const PROTOCOL = { first: 1, serving: 2 };
+const PROTOCOL = { first: 1, serving: 2, claims: 2 };
 
 /** The clients that a node serves at a time, and the uses of one volume. */
 export const MOUNT_USES_MAX = 1000;
@@ -28,6 +28,8 @@ export const WATCHDOG_LOOK_SECONDS = 5;
 /** The client's first message. Paths are absolute, and times are in milliseconds. */
 export type MountOrder =
   | { readonly kind: 'unmount'; readonly directory: string }
+  /** Asks for the volume of a claim, and gets `found`. */
+  | { readonly kind: 'find'; readonly claim: string }
   | MountRequestOrder;
 
 /** Asks for volumes. Version 1 has the fields of a single folder, and no `serving`. */
@@ -84,6 +86,7 @@ export type MountNews =
   /** The command gets no more clients, and has had a moment to answer the last ones. */
   | { readonly kind: 'settled' }
   | { readonly kind: 'lost'; readonly reason: string }
+  | { readonly kind: 'found'; readonly volume: string }
   | { readonly kind: 'done' };
 
 /** Returns the path of the socket. */
@@ -120,6 +123,7 @@ export function mountRefusal(reason: string): QuorliteError {
 }
 
 function inLowestVersion(message: MountOrder | MountNews): object {
+  if (message.kind === 'find') return { protocol: PROTOCOL.claims, ...message };
   if (message.kind !== 'mount') return { protocol: PROTOCOL.first, ...message };
   const { kind, folders, serving, ...rest } = message;
   if (folders.length > 1 || serving !== null) return { protocol: PROTOCOL.serving, ...message };

@@ -2,6 +2,8 @@ import type { Socket } from 'node:net';
 import path from 'node:path';
 
 import { QuorliteError } from '../../../base/pure/errors.ts';
+import { SYSTEM_CLOCK } from '../../../base/system/system.ts';
+import { within } from '../../../base/system/waiting.ts';
 import { connectLocally, lineReaderOf } from '../../../process/local-socket.ts';
 import {
   decodeMountMessage,
@@ -11,6 +13,10 @@ import {
   mountRefusal,
   mountSocketIn,
 } from '../../../volume/attach/protocol.ts';
+import { isClaimName } from '../../../volume/core/claim-name.ts';
+
+/** A node that has not joined its cluster would never answer. */
+const FIND_MS = 30_000;
 
 /** The connection of `quorlite volume mount` or `unmount` to its node. */
 export class MountLink implements Disposable {
@@ -58,4 +64,17 @@ export class MountLink implements Disposable {
   [Symbol.dispose](): void {
     this.#socket.destroy();
   }
+}
+
+/** Like `resolveVolume`, through the node of this machine. @throws {QuorliteError} */
+export async function resolveLocally(data: string, name: string): Promise<string> {
+  if (!isClaimName(name)) return name;
+  using node = await MountLink.open(data, { kind: 'find', claim: name });
+  const news = node && (await within(SYSTEM_CLOCK, FIND_MS, node.next()));
+  if (news?.kind === 'found') return news.volume;
+  throw new QuorliteError(
+    'configuration',
+    `Cannot find the claim ${name}: no node in ${path.resolve(data)} is ready. ` +
+      "Check --data, or give the volume's own name",
+  );
 }

@@ -11,7 +11,7 @@ import {
   type MountUseEntrance,
   WATCHDOG_LOOK_SECONDS,
 } from '../../../volume/attach/protocol.ts';
-import { MountLink } from './link.ts';
+import { MountLink, resolveLocally } from './link.ts';
 import type { MountOptions } from './options.ts';
 import { lineOf, type MountLine, orderOf } from './order.ts';
 
@@ -38,7 +38,7 @@ export async function mountVolume(
 ): Promise<number> {
   if (process.platform !== 'linux') throw mountRefusal('volumes need Linux');
   const given = lineOf(options, pair, words);
-  const order = orderOf(given);
+  const order = await withClaimsResolved(orderOf(given), given.data);
   const line = { ...given, folders: order.folders };
   const data = path.resolve(line.data);
   const absent = `no node uses ${data}. Start it, or give its directory with --data`;
@@ -60,6 +60,17 @@ export async function mountVolume(
     tell(absent);
     await setTimeout(RETRY_MS);
   }
+}
+
+async function withClaimsResolved(
+  order: MountRequestOrder,
+  data: string,
+): Promise<MountRequestOrder> {
+  const folders = order.folders.map(async ({ volume, directory }) => ({
+    volume: await resolveLocally(data, volume),
+    directory,
+  }));
+  return { ...order, folders: await Promise.all(folders) };
 }
 
 /** Resolves with null if the node has stopped first. */

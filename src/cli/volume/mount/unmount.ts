@@ -10,12 +10,12 @@ import { uncoverFolder } from '../../../volume/mount/folder-guard.ts';
 import { isMounted } from '../../../volume/mount/mounts.ts';
 import { NOTE } from '../../../volume/mount/note.ts';
 import { findWriter, type WriterReport } from '../../../volume/mount/writers.ts';
-import { MountLink } from './link.ts';
+import { MountLink, resolveLocally } from './link.ts';
 import type { UnmountOptions } from './options.ts';
 
 /** `quorlite volume unmount`. It also cleans up after a node that is down. */
 export async function unmountVolume(
-  { data, force, volume }: UnmountOptions & { readonly volume: string | null },
+  { data, force, volume: name }: UnmountOptions & { readonly volume: string | null },
   given: string,
 ): Promise<number> {
   const directory = resolveTrusted(path.resolve(given));
@@ -23,6 +23,7 @@ export async function unmountVolume(
     new QuorliteError('configuration', `Cannot unmount ${directory}: ${reason}`);
   if (!isMounted(directory) && !fs.existsSync(`${directory}/${NOTE}`))
     throw refusal('it is not the folder of a volume');
+  const volume = name && (await resolveLocally(data, name));
   const mount = readMountTable('self').findLast(
     (one) => one.point === directory && isVolumeMount(one),
   );

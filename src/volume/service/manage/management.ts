@@ -14,6 +14,7 @@ import { type ContentSize, NO_CONTENT } from '../../tables/content-size.ts';
 import { checkVolume, whenSwitched } from '../../tables/databases.ts';
 import type { VolumeSnapshots } from '../snapshots.ts';
 import { checkVersionFormat } from '../tenures/app-version.ts';
+import { checkClaimAllows, type GuardedRequest } from './claim-guard.ts';
 import {
   checkCreatable,
   checkUploadFits,
@@ -119,6 +120,14 @@ export class VolumeManagement {
       // The creation first frees the space of an interrupted one.
       const leftover = await checkCreatable(this.#parts, volume);
       if (leftover === null) await checkUploadFits(this.#parts, size);
+    });
+  }
+
+  /** Refuses a client's request that only Kubernetes may make. Asks a majority. */
+  checkClaim(volume: string, request: GuardedRequest): Promise<void> {
+    return this.#attempt(request === 'drop' ? 'drop' : 'change', volume, async () => {
+      const claim = (await this.#folderOf(volume)).settings.attached?.claim;
+      if (claim !== undefined) checkClaimAllows(volume, claim, request);
     });
   }
 
