@@ -4,16 +4,11 @@ import { test } from 'node:test';
 
 import type { Command } from 'commander';
 
-import { makeProgram, run } from './run.ts';
+import { runAndListen } from './run.suite.ts';
+import { makeProgram } from './run.ts';
 
 /** `node --test --test-update-snapshots` regenerates the snapshot files. */
 const TESTDATA = path.join(import.meta.dirname, 'testdata');
-
-interface Ended {
-  readonly code: number;
-  readonly stdout: string;
-  readonly stderr: string;
-}
 
 function helpOf(command: Command): string {
   let text = '';
@@ -23,22 +18,6 @@ function helpOf(command: Command): string {
   });
   command.outputHelp();
   return text;
-}
-
-/** Runs an invalid command line or a help request, and captures the output. */
-async function runAndListen(args: readonly string[]): Promise<Ended> {
-  const written = { stdout: '', stderr: '' };
-  const original = { log: console.error, out: process.stdout.write, error: process.stderr.write };
-  process.stdout.write = (text) => (written.stdout += String(text)) !== '';
-  process.stderr.write = (text) => (written.stderr += String(text)) !== '';
-  console.error = (text: unknown) => (written.stderr += `${String(text)}\n`);
-  try {
-    return { code: await run(args), ...written };
-  } finally {
-    process.stdout.write = original.out;
-    process.stderr.write = original.error;
-    console.error = original.log;
-  }
 }
 
 /** Returns all subcommands recursively, each with its full name. */

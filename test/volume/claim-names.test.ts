@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { silentLogger } from '../../src/base/pure/logger.ts';
 import { resolveOptions } from '../../src/cli/options/table.ts';
+import { runAndListen } from '../../src/cli/run.suite.ts';
 import { serveOptions } from '../../src/cli/serve/options.ts';
 import { settingsOf } from '../../src/cli/serve/serve.ts';
 import { resolveLocally } from '../../src/cli/volume/mount/link.ts';
@@ -14,7 +15,6 @@ import { assembleNode } from '../../src/node/assemble.ts';
 import { startMounts } from '../../src/node/mount-service.ts';
 import type { StoredClaim } from '../../src/sqlite/request/database-settings.ts';
 import { until } from '../cluster/nodes.ts';
-import { Program } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';
 
 const CLAIM: StoredClaim = {
@@ -59,9 +59,7 @@ async function startNode(home: string, given: Readonly<Record<string, string>> =
     },
     /** Runs `quorlite`, and checks its exit code and output, as `0: text`. */
     async says(words: string, expected: RegExp): Promise<void> {
-      const env = { ...process.env, QUORLITE_URL: http };
-      await using program = new Program(words.split(' '), '', { cwd: home, env });
-      const { code, stdout, stderr } = await program.ended();
+      const { code, stdout, stderr } = await runAndListen([...words.split(' '), `--url=${http}`]);
       assert.match(`${code}: ${stdout}${stderr}`, expected);
     },
     async [Symbol.asyncDispose](): Promise<void> {
@@ -91,7 +89,7 @@ test('a claim names its volume after a restore, a drop and the loss of the clust
   }
   await using node = await startNode(home, { restoreFrom: archive, data: `${home}/new` });
   assert.deepEqual((await node.management.find('first'))?.claim, CLAIM);
-  await node.says(`volume export shop/data out --from ${archive}`, /^0: .*volume first /);
+  await node.says(`volume export shop/data ${home}/out --from ${archive}`, /^0: .*volume first /);
   const resolve = (name: string) => resolveLocally(`${home}/new`, name);
   assert.equal(await resolve('shop/data'), 'first');
   await assert.rejects(resolve('blog/data'), /no volume has it.*: shop\/data$/);

@@ -26,6 +26,14 @@ export function claimVolumes(seen: SeenTenures, node: NodeId): Change[] {
   return beginTenure({ subject, others, node, condition });
 }
 
+/** Records that the volume of a PersistentVolumeClaim may have data, so a drop needs an undo. */
+export function markClaimUsed(volume: string): Change[] {
+  const state = "'$.attached.claim.state'";
+  const sql = `UPDATE databases SET settings = json_set(settings, ${state}, 'used')
+    WHERE settings ->> 'volume' = ? AND settings ->> ${state} = 'unused'`;
+  return [[sql, volume]];
+}
+
 /** Ends the tenure of an attached volume, and forgets a lost holder. */
 export function freeVolume(volume: string): Change[] {
   return beginTenure({ subject: volume, node: null, condition: [isAttached('?1')] });

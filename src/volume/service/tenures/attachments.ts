@@ -23,6 +23,7 @@ import { metadataDatabaseOf } from '../../../cluster/catalog/names.ts';
 import type { Catalog } from '../../../cluster/catalog/records.ts';
 import {
   claimVolumes,
+  markClaimUsed,
   type SeenTenures,
   type VolumeMode,
 } from '../../../cluster/catalog/volume-tenures.ts';
@@ -306,6 +307,8 @@ export class Attachments {
         'it lacks its first files. Drop it, and create it again',
       );
     const { settings } = this.#parts.operations.get(metadataDatabaseOf(store.name)).record;
+    if (!isCreating && settings.attached?.claim?.state === 'unused')
+      await this.#parts.table.change(markClaimUsed(store.name), STEP_MS);
     const appVersion = settings.attached?.appVersion ?? null;
     return { store, appVersion, excluded: settings.attached?.exclude ?? [] };
   }
