@@ -172,7 +172,10 @@ export class ApiLink implements ApiTransport {
     while (clock.now() < endMs && !signal.aborted) {
       await this.#checkConnected();
       const changes = this.#server.changesAfter(version);
-      if (changes === null) return yield* bodyOf({ type: 'ERROR', object: statusOf(expired()) });
+      if (changes === null) {
+        yield* bodyOf({ type: 'ERROR', object: statusOf(expired()) });
+        return;
+      }
       version = this.#server.version;
       const events = changes
         .filter(({ kind }) => kind === request.kind)

@@ -46,7 +46,7 @@ for (const [name, check] of Object.entries(API_CONTRACT))
     await Promise.race([check(site), pass(10_000).then(() => assert.fail('The check hangs'))]);
   });
 
-test('watch() shows only states that the server had, in order, and ends with the last', async () => {
+test('watch() shows only states that the server had, in order, up to the last', async () => {
   const isKept = ({ metadata }: Pod): boolean => metadata.deletionTimestamp === undefined;
   const textOf = (pods: Pod[]): string =>
     pods

@@ -115,7 +115,7 @@ test("clients cannot change a claim's volume behind Kubernetes' back", async () 
   assert.match(await node.post('drop', { volume }), /^200 /);
 });
 
-test("the drop of a claim's volume has an undo once anything has held it, not only a pod", async () => {
+test("the drop of a claim's volume has an undo once anything has held it", async () => {
   await using machines = await Machines.make(1);
   await using node = await startNode(machines.path(0));
   await node.create('first', { ...CLAIM, state: 'unused' });

@@ -11,7 +11,7 @@ import path from 'node:path';
 /** The fields of a test certificate. */
 export interface CertificateOptions {
   readonly commonName: string;
-  /** The host names and IP addresses for which it is valid. An IPv6 address has all eight groups. */
+  /** The host names and IP addresses for which it is valid. An IPv6 address has eight groups. */
   readonly names?: readonly string[];
   readonly from?: Date;
   readonly to?: Date;

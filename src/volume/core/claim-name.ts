@@ -46,7 +46,8 @@ export function volumeNamed(
     const known = claimList([...new Set(claimed.map(({ claim }) => claimName(claim)))].sort());
     throw new QuorliteError(
       'unknown-database',
-      `Cannot find the claim ${name}: no ${noun} has it. The ${noun}s have these claims: ${known || 'none'}`,
+      `Cannot find the claim ${name}: no ${noun} has it. ` +
+        `The ${noun}s have these claims: ${known || 'none'}`,
     );
   }
   if (claims.size === 1) return first;

@@ -117,7 +117,7 @@ test('list() goes on after an empty page, and asks for less after a huge one', a
   assert.deepEqual(await asking, [POD]);
 });
 
-test('watch() resumes at a bookmark, also after a stuck watch, and lists again after 410', async () => {
+test('watch() resumes at a bookmark, also when stuck, and lists again after 410', async () => {
   const script = new ScriptedTransport();
   const cache = script.api.watch('Pod', script.scope, { onChange: () => {} });
   await script.answer(/limit/, LIST);

@@ -23,16 +23,16 @@ export function checkClaimAllows(
 }
 
 function remedyFor(claim: StoredClaim, request: GuardedRequest): string | null {
-  const kubectl = (verb: string): string =>
-    `kubectl -n ${claim.namespace} ${verb} pvc ${claim.name}`;
-  const deletePersistent = `Delete its PersistentVolume first (kubectl delete pv ${claim.persistentVolume})`;
+  const { namespace, name, persistentVolume } = claim;
+  const kubectl = (verb: string): string => `kubectl -n ${namespace} ${verb} pvc ${name}`;
+  const letGo = `Delete its PersistentVolume first (kubectl delete pv ${persistentVolume})`;
   const isReleased = claim.state === 'released';
   if (request === 'run') return 'Give "quorlite run" a copy instead (quorlite volume fork)';
   if (request === 'drop')
-    return isReleased ? deletePersistent : `Delete the claim instead (${kubectl('delete')})`;
+    return isReleased ? letGo : `Delete the claim instead (${kubectl('delete')})`;
   if (request.includes('maxBytes'))
     return isReleased
-      ? deletePersistent
+      ? letGo
       : `Raise the claim's request for storage instead (${kubectl('edit')})`;
   const isAnnotated = !isReleased && request.some((setting) => claim.annotated.includes(setting));
   return isAnnotated ? `Change the claim's annotation instead (${kubectl('edit')})` : null;
