@@ -202,7 +202,8 @@ function waitFor(condition: string, ...objects: string[]): Promise<string> {
 
 /** Returns the volumes of the claims whose names have this prefix. */
 async function volumesOf(prefix: string): Promise<VolumeEntry[]> {
-  const volumes = JSON.parse(await quorlite(kube, 'volume', 'list', '--json')) as VolumeEntry[];
+  const text = await quorlite(kube, 'volume', 'list', '--json');
+  const { volumes } = JSON.parse(text) as { volumes: VolumeEntry[] };
   return volumes.filter(
     (one) => one.claim?.namespace === namespace && one.claim.name.startsWith(prefix),
   );
