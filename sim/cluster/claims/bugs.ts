@@ -42,7 +42,7 @@ export const CLAIMS_BUGS: Readonly<Record<string, Bug>> = {
   },
   'claims: a mount leaves its volume unused': {
     story: 'claims/return',
-    edits: [[PROVISIONING, "seen.claim?.state !== 'unused'", 'true']],
+    edits: [['volume/service/tenures/attachments.ts', "=== 'unused'", "=== 'released'"]],
   },
   'claims: a new claim gets a retained volume': {
     story: 'claims/return',

@@ -96,9 +96,6 @@ export class ClaimsScene extends ManageScene {
     claim.volume ??= volume;
     if (claim.volume !== volume) throw new Error(`${volume} has replaced ${claim.volume}`);
     this.lives.set(volume, claim.files);
-    await this.get(`publish ${volume}`, ({ management }) =>
-      new Provisioning(management).markUsed(volume),
-    );
     const write = this.holding(volume, (programs) =>
       programs.perform((recording) => append('log', 20)(recording, this.draw)),
     );

@@ -47,14 +47,14 @@ export class Provisioning {
       if (found !== null && found.state !== 'unfinished')
         return { maxBytes: found.maxBytes, warnings: [] };
       const warnings = await this.#make(request, signal);
-      const { maxBytes } = await this.#get(volume);
+      const { maxBytes } = await this.get(volume);
       return { maxBytes, warnings };
     });
   }
 
   /** Raises the size limit to at least `bytes`, and returns the limit. */
   async grow(volume: string, bytes: number): Promise<number | null> {
-    const seen = await this.#get(volume);
+    const seen = await this.get(volume);
     const maxBytes = grownLimit(seen, bytes);
     if (maxBytes !== seen.maxBytes) await this.#management.set(volume, { maxBytes }, seen);
     return maxBytes;
@@ -75,11 +75,21 @@ export class Provisioning {
   /** Must precede each mount, because an unused volume is discarded when its claim is missing. */
   async markUsed(volume: string): Promise<void> {
     for (;;) {
-      const seen = await this.#get(volume);
+      const seen = await this.get(volume);
       if (seen.claim?.state !== 'unused' || seen.state === 'unfinished') return;
       const claim = { ...seen.claim, state: 'used' } as const;
       await this.#management.set(volume, { claim }, seen).catch(nullIf('moved'));
     }
+  }
+
+  /** Asks a majority. Fails with `unknown-database`, or with `not-ready` during a restore. */
+  async get(volume: string): Promise<SeenVolume> {
+    const seen = await this.#find(volume);
+    if (seen !== null) return seen;
+    throw new QuorliteError(
+      'unknown-database',
+      `there is no volume ${JSON.stringify(volume.slice(0, 128))}. See: quorlite volume list`,
+    );
   }
 
   /** Returns the warnings. */
@@ -97,15 +107,6 @@ export class Provisioning {
     });
     if (omitted === undefined) return warnings;
     return [`The clone lacks ${omitted} damaged files. See: quorlite doctor`, ...warnings];
-  }
-
-  async #get(volume: string): Promise<SeenVolume> {
-    const seen = await this.#find(volume);
-    if (seen !== null) return seen;
-    throw new QuorliteError(
-      'unknown-database',
-      `there is no volume ${JSON.stringify(volume.slice(0, 128))}. See: quorlite volume list`,
-    );
   }
 
   async #find(volume: string): Promise<SeenVolume | null> {
