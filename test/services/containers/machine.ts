@@ -37,9 +37,9 @@ export class EngineMachine extends System {
   readonly host: string;
 
   constructor({ id, http, prefix }: NodeSpec) {
-    super({ network: prefix[1].replace('--net=', '') });
+    super({ network: String(prefix[1]).replace('--net=', '') });
     this.id = id;
-    this.host = http.split(':')[0];
+    this.host = http.replace(/:.*/, '');
     this.write('/etc/passwd', 'root:x:0:0::/root:\n');
     this.write('/etc/group', 'root:x:0:\ndocker:x:99:\n');
     this.write('/etc/hostname', id);
@@ -69,7 +69,7 @@ export class EngineMachine extends System {
   }
 
   /** Adds a file of deploy/containers, unchanged. */
-  ship(name: string, folder = UNITS): void {
+  ship(name: string, folder: string = UNITS): void {
     this.copy(join(ROOT, 'deploy/containers', name), `${folder}/${name}`);
   }
 

@@ -12,6 +12,13 @@ import threading
 import time
 
 
+def volume_of(folder):
+    """Under kubelet, this is the name of the PersistentVolume."""
+    if folder.startswith("/var/lib/kubelet/"):
+        return folder.split("/")[-2]
+    return os.path.basename(folder).split(".")[0]
+
+
 def append(folder, writer):
     began = time.time() * 1000
     record = f"{writer} {began}\n"
@@ -22,13 +29,13 @@ def append(folder, writer):
             os.fsync(file.fileno())
     except OSError:
         return
-    volume = os.path.basename(folder).split(".")[0]
+    volume = volume_of(folder)
     times = {"beganMs": began, "endedMs": time.time() * 1000}
     line = json.dumps({"volume": volume, "writer": writer, "record": record, "offset": offset, **times})
     os.write(1, f"{line}\n".encode())
 
 
-MOUNT = r"(\d+:\d+) / (/(?:mnt|run/quorlite-mounts)/\S+) .* - fuse\S* (\S+)"
+MOUNT = r"(\d+:\d+) / (/(?:mnt|run/quorlite-mounts|var/lib/kubelet/pods)/\S+) .* - fuse\S* (\S+)"
 threads = {}
 writers = {}
 while True:

@@ -1,5 +1,5 @@
-// KUBE_DIR=FOLDER node test/services/kubernetes/deploy.ts [--reset]: installs this checkout's driver
-// in the running test cluster, or upgrades to it. With --reset, Kubernetes is emptied first.
+// KUBE_DIR=FOLDER node test/services/kubernetes/deploy.ts [--reset]: installs this checkout's
+// driver in the running test cluster, or upgrades to it. With --reset, Kubernetes is emptied first.
 
 import { parseArgs } from 'node:util';
 
@@ -13,6 +13,6 @@ await using kube = await Kubernetes.open();
 const image = await importDriverImage(kube);
 if (values.reset) await kube.reset();
 await applyDriver(kube, image);
-console.log(`Applied ${image} after ${Math.round(process.uptime())} s`);
+process.stdout.write(`Applied ${image} after ${Math.round(process.uptime())} s\n`);
 await driverReady(kube);
-console.log(`Ready after ${Math.round(process.uptime())} s`);
+process.stdout.write(`Ready after ${Math.round(process.uptime())} s\n`);

@@ -77,7 +77,8 @@ export const gitea: Application = {
     },
     setting: replacing({
       write: (url, location) => api.send('PATCH', `${url}/api/v1/user/settings`, { location }),
-      read: async (url) => (await api.json('GET', `${url}/api/v1/user/settings`)).location,
+      read: async (url) =>
+        (await api.json<{ location: string }>('GET', `${url}/api/v1/user/settings`)).location,
     }),
   },
 };

@@ -26,8 +26,11 @@ export const pocketbase: Application = {
   databases: { data: 'pb_data/data.db', auxiliary: 'pb_data/auxiliary.db' },
   setUp: async (url) => {
     const login = `${url}/api/collections/_superusers/auth-with-password`;
-    const { token } = await api.json('POST', login, { identity: EMAIL, password: PASSWORD });
-    api.headers.authorization = token;
+    const { token } = await api.json<{ token: string }>('POST', login, {
+      identity: EMAIL,
+      password: PASSWORD,
+    });
+    api.headers['authorization'] = token;
     const fields = ['text', 'file'].map((type) => ({ name: type, type }));
     await api.send('POST', `${url}/api/collections`, { name: 'notes', fields });
   },
@@ -45,7 +48,11 @@ export const pocketbase: Application = {
       const user = { email, password: PASSWORD, passwordConfirm: PASSWORD };
       const { id } = await api.json('POST', `${url}${USERS}/records`, user);
       const credentials = { identity: email, password: PASSWORD };
-      const { token } = await api.json('POST', `${url}${USERS}/auth-with-password`, credentials);
+      const { token } = await api.json<{ token: string }>(
+        'POST',
+        `${url}${USERS}/auth-with-password`,
+        credentials,
+      );
       return new HttpApi({ authorization: token }).shows(`${USERS}/records/${id}`, email);
     },
     setting: replacing({

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 import { ROOT } from '../../../../scripts/root.ts';
+import { must } from '../../../../src/base/pure/assert.ts';
 import { NAMESPACE } from '../../../../src/cli/init/kubernetes/daemon-set.ts';
 import { READY_LABEL } from '../../../../src/volume/kubernetes/names.ts';
 import { addressOf, eventually, type Kubernetes, MACHINES, type TestPod } from './kubernetes.ts';
@@ -22,8 +23,14 @@ export async function ensureDriver(kube: Kubernetes): Promise<void> {
 /** Builds the image, gives it to the machines under a new name, and returns that. */
 export async function importDriverImage(kube: Kubernetes): Promise<string> {
   const name = `localhost/quorlite:test-${Date.now()}`;
-  await runScript('scripts/build-image.ts', '--fast', '--name', name, process.arch);
-  await kube.control('import', join(ROOT, `build/oci/quorlite-image-${process.arch}.tar`));
+  const archive = join(kube.folder, `state/quorlite-${process.pid}.tar`);
+  const build = `"$0" scripts/build-image.ts --fast --name ${name} ${process.arch}
+    mv build/oci/quorlite-image-${process.arch}.tar "$1"`;
+  // Test files that run side by side share the folder of the build.
+  const locked = ['scripts/build-image.ts', 'sh', '-ec', build, process.execPath, archive];
+  await promisify(execFile)('flock', locked, { cwd: ROOT });
+  await kube.control('import', archive);
+  fs.rmSync(archive);
   return name;
 }
 
@@ -32,7 +39,7 @@ export async function applyDriver(kube: Kubernetes, image: string): Promise<void
   const folder = initFolderOf(kube);
   const init = ['init', '--dir', folder, '--image', image];
   if (!(await hasDriver(kube))) {
-    const timeout = process.env.ELECTION_TIMEOUT;
+    const timeout = process.env['ELECTION_TIMEOUT'];
     fs.rmSync(folder, { recursive: true, force: true });
     fs.writeFileSync(`${folder}.toml`, timeout ? `election-timeout = "${timeout}"\n` : '');
     init.push('--options', `${folder}.toml`, '--kubernetes', ...MACHINES.map(addressOf));
@@ -41,7 +48,12 @@ export async function applyDriver(kube: Kubernetes, image: string): Promise<void
   const [newest] = fs
     .globSync(`${folder}/**/quorlite.yaml`)
     .toSorted((one, other) => fs.statSync(other).mtimeMs - fs.statSync(one).mtimeMs);
-  await kube.control('kubectl', 'apply', '-f', newest);
+  await kube.control(
+    'kubectl',
+    'apply',
+    '-f',
+    must(newest, () => `${folder} has no manifest`),
+  );
 }
 
 /** Returns the folder in which `quorlite init` has written the installed manifest. */
@@ -65,7 +77,16 @@ export async function driverReady(kube: Kubernetes): Promise<void> {
 /** Returns the driver's pod on a machine. */
 export async function driverPodOn(kube: Kubernetes, machine: string): Promise<TestPod> {
   const [pod] = await kube.pods('-n', NAMESPACE, '--field-selector', `spec.nodeName=${machine}`);
-  return pod;
+  return must(pod, () => `${machine} has no pod of the driver`);
+}
+
+/** Returns the machine that leads the catalog, and so judges the others. Only the log names it. */
+export function leaderOf(kube: Kubernetes): Promise<string> {
+  return eventually("the catalog's leader", async () => {
+    const log = await kube.kubectl('logs', ...DAEMON_SET);
+    const change = log.match(/"group":0,.*"Leadership changed"/g)?.at(-1);
+    return change?.match(/"leader":"(.+?)"/)?.[1];
+  });
 }
 
 /** Runs a command of quorlite in one of the driver's pods. */

@@ -48,14 +48,14 @@ export class Kubernetes implements AsyncDisposable {
   readonly #env: NodeJS.ProcessEnv;
   readonly #resources = new AsyncDisposableStack();
 
-  private constructor(folder: string) {
+  constructor(folder: string) {
     this.folder = resolve(folder);
     this.#env = { ...process.env, KUBE_DIR: this.folder };
   }
 
   /** Uses the cluster that runs in `KUBE_DIR`. Without that variable, starts a new one. */
   static async open(): Promise<Kubernetes> {
-    const running = process.env.KUBE_DIR;
+    const running = process.env['KUBE_DIR'];
     const fresh = installed('kubernetes', 'runs', `${Date.now()}-${process.pid}`);
     await using undo = new AsyncDisposableStack();
     const kube = undo.use(new Kubernetes(running ?? fresh));

@@ -5,7 +5,7 @@
 
 import { connect, type Server } from 'node:net';
 
-/** A dead machine answers nothing. Without these limits, clients would wait long past a failover. */
+/** A dead machine answers nothing. Without these limits, clients would wait past a failover. */
 const CONNECT_MS = 1000;
 const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: 1000 };
 
