@@ -15,6 +15,9 @@ export interface ReleasePart {
 /** The tests of services that need only emulators and the packages. */
 const EMULATED = /^test\/services\/(?:image|platforms|packages|virtual-machines)\.test\.ts$/;
 
+/** The tests of services that start the test cluster of Kubernetes. */
+const ON_KUBERNETES = /^test\/services\/kubernetes\/(?!csi-sanity)/;
+
 /** The search for the bugs of whole nodes has this many parts. */
 const BUG_SHARES = 5;
 
@@ -23,6 +26,10 @@ const SOAK_SECONDS = 1800;
 /** Debian 12 has no Go that is recent enough for the long run's checker. */
 const NEED_GO = `go version | grep -E ' go1\\.(2[1-9]|[3-9][0-9])' && exit
 echo 'install Go 1.21 or newer'
+exit 77`;
+
+const NEED_CGROUP_V1 = `test -e /sys/fs/cgroup/memory/tasks && exit
+echo 'boot with systemd.unified_cgroup_hierarchy=0'
 exit 77`;
 
 const LONG_RUN = 'npm run long-run -- --duration 2h';
@@ -64,10 +71,12 @@ export function releaseParts(tests: readonly TestFile[]): ReleasePart[] {
       ]),
     ),
     part('install/services', 'bash .ci/services install'),
+    { name: 'install/cgroup-v1', command: NEED_CGROUP_V1, needs: [] },
     ...applications.map((path) =>
       part(`services/${shortNameOf(path)}`, `bash .ci/services npm test -- --ci ${path}`, [
         'packages/executables',
         'install/services',
+        ...(ON_KUBERNETES.test(path) ? ['install/cgroup-v1'] : []),
       ]),
     ),
     part('soak/core', `npm run sim -- --seconds ${SOAK_SECONDS}`),
