@@ -72,16 +72,6 @@ export class Provisioning {
     await this.#management.drop(seen.volume, isForced, seen).catch(nullIf('unknown-database'));
   }
 
-  /** Must precede each mount, because an unused volume is discarded when its claim is missing. */
-  async markUsed(volume: string): Promise<void> {
-    for (;;) {
-      const seen = await this.get(volume);
-      if (seen.claim?.state !== 'unused' || seen.state === 'unfinished') return;
-      const claim = { ...seen.claim, state: 'used' } as const;
-      await this.#management.set(volume, { claim }, seen).catch(nullIf('moved'));
-    }
-  }
-
   /** Asks a majority. Fails with `unknown-database`, or with `not-ready` during a restore. */
   async get(volume: string): Promise<SeenVolume> {
     const seen = await this.#find(volume);

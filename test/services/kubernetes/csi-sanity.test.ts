@@ -41,8 +41,7 @@ test('csi-sanity passes', async () => {
     `'${GOBIN}/csi-sanity' --ginkgo.no-color --csi.endpoint unix://${socket} \
        --csi.mountdir ${root}/pods/sanity --csi.stagingdir ${root}/staging 2>&1 || true`,
   );
-  console.log(output);
-  assert.match(output, /SUCCESS! -- 38 Passed \| 0 Failed/);
+  assert.match(output, /SUCCESS! -- 38 Passed \| 0 Failed/, output);
 });
 
 test('fsGroup reaches 10,000 files, also after an interruption', async () => {
@@ -60,12 +59,12 @@ test('fsGroup reaches 10,000 files, also after an interruption', async () => {
   await interrupted;
   assert.equal(await sh(folder, 'stat -c %g:%a .'), '0:775');
 
-  console.time('fsGroup');
   for (let isDone = false; !isDone;)
-    isDone = await kubelet.publish('pod', { volume_mount_group: '7' }).then(Boolean, (error) => {
-      assert.match(String(error), /UNAVAILABLE.*fsGroup 7/);
-      return false;
-    });
-  console.timeEnd('fsGroup');
+    isDone = await kubelet
+      .publish('pod', { volume_mount_group: '7' })
+      .then(Boolean, (error: unknown) => {
+        assert.match(String(error), /UNAVAILABLE.*fsGroup 7/);
+        return false;
+      });
   assert.equal(await sh(folder, 'find . -gid 7 -perm -660 | wc -l'), '10101');
 });

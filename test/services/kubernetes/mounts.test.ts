@@ -81,7 +81,7 @@ async function driverLog(): Promise<string> {
   return await kube.kubectl('logs', '-n', NAMESPACE, metadata.name);
 }
 
-test('pods share a claim with fsGroup, subPath and readOnly, through a restart of kubelet', async () => {
+test('pods share a claim with fsGroup, subPath and readOnly, as kubelet restarts', async () => {
   const claims = ['shared'];
   const securityContext = { runAsUser: 1000, runAsGroup: 1000, fsGroup: 2000 };
   const { length: logStart } = await driverLog();
@@ -114,7 +114,7 @@ test('pods share a claim with fsGroup, subPath and readOnly, through a restart o
   assert.doesNotMatch((await driverLog()).slice(logStart), /not protected|host name|has a problem/);
 });
 
-test('of two pods on two machines with the same two claims, one starts after the other', async () => {
+test('two pods on two machines with the same two claims start in turn', async () => {
   await kube.apply([
     claimOf('one'),
     claimOf('two'),

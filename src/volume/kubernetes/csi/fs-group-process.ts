@@ -7,6 +7,7 @@
 // - Another pod may replace any name by a link meanwhile. So each name is opened without following
 //   it, relative to its directory's descriptor, and is changed through its own descriptor.
 
+import { writeSync } from 'node:fs';
 import fs from 'node:fs/promises';
 
 import { messageOf } from '../../../base/pure/errors.ts';
@@ -79,7 +80,8 @@ function isDeleted(error: unknown): boolean {
   return (error as NodeJS.ErrnoException).code === 'ENOENT';
 }
 
-function fail(error: unknown): never {
-  process.stderr.write(`${messageOf(error)}\n`);
-  process.exit(1);
+/** A normal exit would wait for the threads, whose calls may hang. */
+function fail(error: unknown): void {
+  writeSync(2, `${messageOf(error)}\n`);
+  process.kill(process.pid, 'SIGKILL');
 }

@@ -1,11 +1,7 @@
 /** Assembles the services of CSI on this node's mounts. */
 
-import { messageOf } from '../../../base/pure/errors.ts';
 import type { NodeId } from '../../../base/pure/ids.ts';
-import { abortable } from '../../../base/system/abortable.ts';
-import { isTransient } from '../../../base/system/failures.ts';
 import type { Scope } from '../../../base/system/scope.ts';
-import { retry } from '../../../base/system/waiting.ts';
 import { EngineFolders } from '../../attach/engine-folders.ts';
 import type { LocalMounts } from '../../attach/local-mounts.ts';
 import { findMountSetup, mayBind } from '../../mount/mount-setup.ts';
@@ -14,7 +10,6 @@ import { IDENTITY_SERVICE } from './identity-service.ts';
 import { KubeletFolder } from './kubelet-folder.ts';
 import { nodeService } from './node-service.ts';
 import type { PodTargets } from './pod-targets.ts';
-import type { PreparationWait } from './preparation.ts';
 import { Registration } from './registration.ts';
 import { serveAtSocket } from './socket.ts';
 import { obstacleIn, surroundingsOf } from './start-checks.ts';
@@ -36,8 +31,6 @@ export interface CsiServer {
   readonly isRegistered: () => boolean;
 }
 
-const PAUSES = { pauseMs: 50, pauseMsMax: 500 };
-
 /**
  * Serves CSI at once, so that kubelet can remove pods while the cluster has no majority.
  *
@@ -56,11 +49,7 @@ export async function startCsiServer(host: CsiHost): Promise<CsiServer> {
   const targets = new Targets({
     scope,
     folders: targetFoldersIn(kubelet.pods),
-    async acquire(volume, wait) {
-      await abortable(() => markUsed(host, volume, wait), wait.signal);
-      wait.onWait('it is being mounted');
-      return await folders.acquire(volume, { ...request, ...wait });
-    },
+    acquire: (volume, wait) => folders.acquire(volume, { ...request, ...wait }),
   });
   const services = [
     IDENTITY_SERVICE,
@@ -70,19 +59,4 @@ export async function startCsiServer(host: CsiHost): Promise<CsiServer> {
   await serveAtSocket(kubelet.csiSocket, services, scope);
   const registration = new Registration(kubelet, scope);
   return { targets, isRegistered: () => registration.isRegistered };
-}
-
-/** Waits through elections, because a refusal would lengthen kubelet's pauses. */
-async function markUsed(host: CsiHost, volume: string, wait: PreparationWait): Promise<void> {
-  const { signal, onWait } = wait;
-  onWait('this node has not reached a majority of its cluster. See: quorlite status');
-  const { provisioning } = await host.volumes();
-  signal.throwIfAborted();
-  const when = (error: unknown): boolean => {
-    onWait(messageOf(error));
-    return isTransient(error);
-  };
-  await retry({ ...PAUSES, clock: host.scope.clock, signal, when, deadline: Infinity }, () =>
-    provisioning.markUsed(volume),
-  );
 }

@@ -9,7 +9,7 @@ import { silentLogger } from '../../../base/pure/logger.ts';
 import { ManualClock } from '../../../base/pure/manual-clock.ts';
 import { abortable } from '../../../base/system/abortable.ts';
 import { Scope } from '../../../base/system/scope.ts';
-import { sleep, whenAborted } from '../../../base/system/waiting.ts';
+import { whenAborted } from '../../../base/system/waiting.ts';
 import type { EngineMountUse } from '../../attach/engine-folders.ts';
 import { csiCodeOf } from './errors.ts';
 import type { PreparationWait } from './preparation.ts';
@@ -67,6 +67,10 @@ class World {
     }
   }
 
+  #steps(count: number): Promise<void> {
+    return new Promise((resolve) => void this.clock.after(count * STEP_MS, resolve));
+  }
+
   #start(pod: string): Targets {
     const { clock, binds } = this;
     return new Targets({
@@ -77,11 +81,11 @@ class World {
           const own = [...binds].filter(([path]) => path.startsWith(`/pods/${pod}/`));
           return new Map(own.map(([path, use]) => [path, use.path]));
         },
-        bind: (use, path) => sleep(clock, STEP_MS).then(() => void binds.set(path, use)),
-        remove: (path) => sleep(clock, STEP_MS).then(() => void binds.delete(path)),
+        bind: (use, path) => this.#steps(1).then(() => void binds.set(path, use)),
+        remove: (path) => this.#steps(1).then(() => void binds.delete(path)),
         giveToGroup: () => {
           this.groupChanges++;
-          return sleep(clock, 1.5 * WAIT_STEPS * STEP_MS);
+          return this.#steps(1.5 * WAIT_STEPS);
         },
       },
     });
@@ -96,7 +100,7 @@ class World {
     const tenure = new AbortController();
     this.tenures.set(volume, tenure);
     tenure.signal.addEventListener('abort', () => this.tenures.delete(volume));
-    await sleep(this.clock, STEP_MS);
+    await this.#steps(1);
     return { path: volume, ended: tenure.signal, release: async () => tenure.abort() };
   }
 }

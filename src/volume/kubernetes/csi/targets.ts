@@ -202,6 +202,7 @@ export class Targets implements PodTargets {
       wait.onWait(`the pod must first get the volume ${volume}`);
       await abortable(() => Promise.allSettled([preparation.ready]), wait.signal);
     }
+    wait.onWait('it is being mounted');
     return await this.#ports.acquire(request.volume, wait);
   }
 
