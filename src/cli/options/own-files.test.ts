@@ -16,6 +16,7 @@ const skip = process.platform !== 'linux' && 'volumes and --run-as need Linux';
 /** The options that accept a path, but name no file of the node. */
 const WITHOUT_OWN_FILE = {
   "the application's data": ['volume', 'file', 'exclude', 'cache', 'acceptLocal'],
+  "another program's folder": ['kubeletDir'],
   secrets: ['clusterSecret', 'archiveKey'],
   'names in certificates': ['httpVerifyCommonName', 'peerVerifyCommonName', 'peerVerifyName'],
   'other text': ['runAs', 'httpAllowOrigin', 'zone', 'discoveryKey', 'restoreAt'],

@@ -47,14 +47,14 @@ export class Provisioning {
       if (found !== null && found.state !== 'unfinished')
         return { maxBytes: found.maxBytes, warnings: [] };
       const warnings = await this.#make(request, signal);
-      const { maxBytes } = await this.get(volume);
+      const { maxBytes } = await this.#get(volume);
       return { maxBytes, warnings };
     });
   }
 
   /** Raises the size limit to at least `bytes`, and returns the limit. */
   async grow(volume: string, bytes: number): Promise<number | null> {
-    const seen = await this.get(volume);
+    const seen = await this.#get(volume);
     const maxBytes = grownLimit(seen, bytes);
     if (maxBytes !== seen.maxBytes) await this.#management.set(volume, { maxBytes }, seen);
     return maxBytes;
@@ -73,7 +73,7 @@ export class Provisioning {
   }
 
   /** Asks a majority. Fails with `unknown-database`, or with `not-ready` during a restore. */
-  async get(volume: string): Promise<SeenVolume> {
+  async #get(volume: string): Promise<SeenVolume> {
     const seen = await this.#find(volume);
     if (seen !== null) return seen;
     throw new QuorliteError(
