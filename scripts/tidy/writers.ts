@@ -36,6 +36,7 @@ const EXEMPT: Readonly<Record<string, readonly string[]>> = {
     'application/launch/profile/user-folders',
   ],
   'they write to pipes, sockets or devices': [
+    'volume/kubernetes/csi/fs-group-process',
     'cli/log-output',
     'sdk/driver/store/channel',
     'volume/fuse/channel',
