@@ -12,6 +12,7 @@ import { CLONE_BUGS } from './clones/bugs.ts';
 import { DISK_BUGS } from './disks/bugs.ts';
 import { ERA_BUGS } from './eras/bugs.ts';
 import { FACT_BUGS } from './fact-bugs.ts';
+import { FAILOVER_BUGS } from './failover/bugs.ts';
 import { HISTORY_BUGS } from './history-bugs.ts';
 import { LIFECYCLE_BUGS } from './lifecycle/bugs.ts';
 import { LOSS_BUGS } from './losses/bugs.ts';
@@ -80,6 +81,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   ...ATTACH_BUGS,
   ...DISK_BUGS,
   ...LIFECYCLE_BUGS,
+  ...FAILOVER_BUGS,
   ...MANAGE_BUGS,
   ...CLAIMS_BUGS,
   ...LOSS_BUGS,

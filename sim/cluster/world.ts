@@ -45,6 +45,7 @@ export type Invariant =
   | 'names'
   | 'past'
   | 'placement'
+  | 'pods'
   | 'recorded'
   | 'replica'
   | 'reports'

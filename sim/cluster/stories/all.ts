@@ -7,6 +7,7 @@ import { CLAIMS_STORIES } from '../claims/stories.ts';
 import { CLONE_STORIES } from '../clones/story.ts';
 import { CROWDED_STORIES } from '../crowded/story.ts';
 import { DISK_STORIES } from '../disks/story.ts';
+import { FAILOVER_STORIES } from '../failover/stories.ts';
 import { MANAGE_STORIES } from '../manage/stories.ts';
 import { RECOVERY_STORIES } from '../recovery/stories.ts';
 import { REDUNDANCY_STORIES } from '../redundancy/stories.ts';
@@ -32,6 +33,7 @@ export const STORIES: readonly Story[] = [
   ...VOLUME_STORIES,
   ...BLOB_STORIES,
   ...ATTACH_STORIES,
+  ...FAILOVER_STORIES,
   ...ERA_STORIES,
   ...RECOVERY_STORIES,
   ...ARCHIVE_STORIES,

@@ -1,0 +1,57 @@
+/** Deliberate bugs in the failover of pods. */
+
+import type { Bug } from '../bug.ts';
+
+const RULES = 'volume/kubernetes/failover/rules.ts';
+const ROUNDS = 'volume/kubernetes/failover/failover.ts';
+const REQUESTS = 'volume/kubernetes/failover/requests.ts';
+const WATCHES = 'volume/kubernetes/failover/watches.ts';
+const ROLL_CALL = 'cluster/control/roll-call.ts';
+
+/** The bugs, by name. */
+export const FAILOVER_BUGS: Readonly<Record<string, Bug>> = {
+  'failover: the pods go before the label': {
+    story: 'failover/dead',
+    edits: [[RULES, ' && !labelled.includes(pod.machine)', '']],
+  },
+  'failover: a deletion has no precondition': {
+    story: 'failover/dead',
+    edits: [[REQUESTS, '{ uid, gracePeriodSeconds', '{ gracePeriodSeconds']],
+  },
+  'failover: a node without a majority takes all others for absent': {
+    story: 'failover/dead',
+    edits: [[ROUNDS, 'roll?.present ?? null', 'roll?.present ?? []']],
+  },
+  'failover: a pinned pod is deleted without end': {
+    story: 'failover/dead',
+    edits: [[REQUESTS, 'DELETIONS_MAX = 3', 'DELETIONS_MAX = Infinity']],
+  },
+  'failover: the leader calls only holders': {
+    story: 'failover/idle',
+    edits: [[ROLL_CALL, 'await watch.claimsOf(id);', '']],
+  },
+  'failover: a node without the API serves the claims': {
+    story: 'failover/blind-leader',
+    edits: [[ROUNDS, 'rollCall.ask({ volunteers })', 'rollCall.ask({ volunteers: true })']],
+  },
+  'failover: pods move to outdated machines': {
+    story: 'failover/rollout',
+    edits: [[RULES, '!givesWay || isNeeded', 'true']],
+  },
+  'failover: a node stops before its pods': {
+    story: 'failover/rollout',
+    edits: [[RULES, 'ownPods.every(stays)', 'true']],
+  },
+  'failover: a dead mount keeps its pod': {
+    story: 'failover/dead-mounts',
+    edits: [[RULES, "if (pod.mount === 'dead')", 'if (false)']],
+  },
+  'failover: the mount of a removed pod keeps waiting': {
+    story: 'failover/waiting',
+    edits: [[WATCHES, 'this.#goneUids.includes(uid)', 'false']],
+  },
+  'failover: a node that is behind takes pods': {
+    story: 'failover/behind',
+    edits: [[ROUNDS, '!isCaughtUp && isSpare', 'false']],
+  },
+};
