@@ -67,6 +67,10 @@ test('an attached volume has one holder, and leaves its neighbors alone', async 
   assert.match(await countsOf('attach/'), /attach: ENOSPC.*attach: locked.*attach: undrop done/s);
 });
 
+test('pods leave a machine that fails or stops, and no other', async () => {
+  assert.match(await countsOf('failover/'), /failover: grace 0.*failover: grace 1/s);
+});
+
 test('each node has the blobs that it needs, and deletes the others', async () => {
   assert.match(await countsOf('blobs/'), /blobs: damage.*blobs: freed.*volume undo done/s);
 });

@@ -13,7 +13,7 @@ export const UNREGISTERED: KubernetesProblem = {
 export function unfitNode(cause: string): KubernetesProblem {
   return {
     reason: `no pod gets a volume on this machine: ${cause}`,
-    remedy: "Check this node's disk, and its connections to the other nodes",
+    remedy: 'If the node is still copying data, wait. Otherwise check its disk and its network',
   };
 }
 
