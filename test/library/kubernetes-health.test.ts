@@ -19,7 +19,7 @@ import { until } from '../cluster/nodes.ts';
 
 const NOBODY = { token: null, user: null, ca: null, cert: null, key: null, insecure: false };
 
-test('a problem of the CSI driver is in the log, status, doctor, a metric and /readyz', async () => {
+test('a problem of the driver is in the log, status, doctor, a metric and /readyz', async () => {
   using folder = mkdtempDisposableSync(`${tmpdir()}/quorlite-`);
   const flags = { data: folder.path, http: '127.0.0.1:0', peer: '127.0.0.1:0' };
   const options = resolveOptions(serveOptions, { flags, env: {}, envPrefix: 'NONE_', file: null });

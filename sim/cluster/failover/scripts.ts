@@ -16,8 +16,8 @@ export async function loseMachine(scene: FailoverScene): Promise<void> {
   const { plane, draw } = scene;
   const victim = draw.pick(scene.hosts);
   await scene.deploy(victim, 'bystander', 'bare', 'opted out', 'mixed', 'pinned', 'plain', 'plain');
-  // This node's deletions arrive when the replacements exist.
-  Object.assign(scene.kubeletOf(scene.otherThan(victim)).faults, { delayMsMax: 1500 });
+  // This node still sees the old pods when their replacements exist.
+  scene.kubeletOf(scene.otherThan(victim)).faults.watchLagMsMax = 2000;
   scene.promises.troubled = [victim.id];
   const outage = scene.inject(draw.pick(['power', 'kill', 'isolate'] as const), victim, 15_000);
   await scene.expectRunning(FAILOVER_MS, victim);

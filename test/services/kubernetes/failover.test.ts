@@ -1,0 +1,97 @@
+// Tier: service
+
+/** Which pods move, and how often. trial.test.ts checks the data of applications under load. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { FAILOVER_ANNOTATION } from '../../../src/volume/kubernetes/names.ts';
+import { DAEMON_SET, driverReady, ensureDriver, quorlite } from './harness/driver.ts';
+import { eventually, Kubernetes, MACHINES, type TestPod } from './harness/kubernetes.ts';
+import { claimOf, deploymentOf, statefulSetOf, volumesOf } from './harness/objects.ts';
+
+const SCRIPT =
+  'trap "echo stop >> /data/log; exit" TERM; echo start >> /data/log; touch /started; sleep 9999 & wait';
+
+test('a rollout restarts only one application twice, and a restore replaces a pod', async () => {
+  await using kube = await Kubernetes.open();
+  await ensureDriver(kube);
+  const logs = () => Promise.all(MACHINES.map((app) => logOf(kube, app)));
+  await kube.apply(MACHINES.map((machine) => statefulSetOf(machine, podOn(machine))));
+  assert.deepEqual(await logs(), ['start', 'start', 'start']);
+  const at = new Date().toISOString();
+
+  await kube.kubectl('rollout', 'restart', ...DAEMON_SET);
+  await driverReady(kube);
+  const once = 'start stop start';
+  assert.deepEqual((await logs()).sort(), [once, once, `${once} stop start`]);
+
+  const former = await running(kube, 'm1');
+  await quorlite(kube, 'volume', 'restore', '--volume', `${kube.namespace}/data-m1-0`, '--at', at);
+  await running(kube, 'm1', former);
+  assert.equal(await logOf(kube, 'm1'), 'start start');
+});
+
+for (const [fault, repair] of [
+  ['crash', 'boot'],
+  ['cut', 'heal'],
+])
+  test(`after a ${fault}, a pod moves unless it has opted out`, async (t) => {
+    await using kube = await Kubernetes.open();
+    await ensureDriver(kube);
+    const staying = { ...podOn('m2'), volumes: volumesOf('stays') };
+    await kube.apply([
+      statefulSetOf('moves', podOn('m2')),
+      claimOf('stays'),
+      deploymentOf('stays', staying, { [FAILOVER_ANNOTATION]: 'false' }),
+    ]);
+    await logOf(kube, 'moves');
+    const moves = await running(kube, 'moves');
+    const stays = await running(kube, 'stays');
+    assert.deepEqual([moves.spec.nodeName, stays.spec.nodeName], ['m2', 'm2']);
+
+    await kube.control(fault, 'm2');
+    const sinceMs = Date.now();
+    try {
+      assert.notEqual((await running(kube, 'moves', moves)).spec.nodeName, 'm2');
+      t.diagnostic(`The replacement ran after ${Date.now() - sinceMs} ms`);
+      assert.equal(await logOf(kube, 'moves'), 'start start');
+      const selector = `reason=NoFailover,involvedObject.uid=${stays.metadata.uid}`;
+      const events = () => kube.kubectl('get', 'events', '--field-selector', selector);
+      assert.match(await eventually('the warning', events), /on m2 is down.*has the annotation/);
+      const pods = await kube.pods('-l', 'app=stays');
+      assert.deepEqual(
+        pods.map(({ metadata }) => metadata.uid),
+        [stays.metadata.uid],
+      );
+    } finally {
+      await kube.control(repair, 'm2');
+      await driverReady(kube);
+    }
+  });
+
+/** A pod that prefers a machine, and notes its starts and its clean stops in its volume. */
+function podOn(machine: string): object {
+  const matchExpressions = [{ key: 'kubernetes.io/hostname', operator: 'In', values: [machine] }];
+  const preferred = [{ weight: 100, preference: { matchExpressions } }];
+  const volumeMounts = [{ name: 'data', mountPath: '/data' }];
+  return {
+    affinity: { nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: preferred } },
+    containers: [
+      { name: 'app', image: 'busybox:local', command: ['sh', '-c', SCRIPT], volumeMounts },
+    ],
+  };
+}
+
+function running(kube: Kubernetes, app: string, former?: TestPod): Promise<TestPod> {
+  const isWanted = ({ metadata, status }: TestPod): boolean =>
+    metadata.uid !== former?.metadata.uid && status.containerStatuses?.[0].ready === true;
+  return eventually(app, async () => (await kube.pods('-l', `app=${app}`)).find(isWanted));
+}
+
+/** Waits until the script has noted its start, and returns all notes. */
+async function logOf(kube: Kubernetes, app: string): Promise<string> {
+  const { metadata } = await running(kube, app);
+  const script = 'until test -e /started; do usleep 100000; done; xargs < /data/log';
+  return await kube.kubectl('exec', metadata.name, '--', 'sh', '-c', script);
+}
