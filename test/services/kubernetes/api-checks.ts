@@ -30,8 +30,9 @@ const CHECKS: typeof API_CONTRACT = {
     const fields = { 'metadata.namespace': namespace, reason: note.reason };
     const events = await eventually('all events', async () => {
       const listed = await api.list('Event', { fields });
-      return listed.length === 120 && listed;
+      return listed.length >= 120 && listed;
     });
+    assert.equal(events.length, 120);
     assert.equal(events[0].message, note.message);
     assert.equal((await api.patch('Event', events[0].metadata, { count: 2 })).count, 2);
   },

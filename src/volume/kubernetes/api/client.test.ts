@@ -117,6 +117,13 @@ test('list() goes on after an empty page, and asks for less after a huge one', a
   assert.deepEqual(await asking, [POD]);
 });
 
+test('list() puts a selected namespace in the path', async () => {
+  const script = new ScriptedTransport();
+  const asking = script.api.list('Pod', { fields: { 'metadata.namespace': 'shop' } });
+  await script.answer(/^\/api\/v1\/namespaces\/shop\/pods\?/, LIST);
+  assert.deepEqual(await asking, [POD]);
+});
+
 test('watch() resumes at a bookmark, also when stuck, and lists again after 410', async () => {
   const script = new ScriptedTransport();
   const cache = script.api.watch('Pod', script.scope, { onChange: () => {} });

@@ -76,8 +76,12 @@ const OBJECT_NAME = /^[a-z\d][a-z\d.-]{0,252}$/;
 export function httpFormOf(request: ApiRequest): HttpForm {
   const { apiVersion, plural, isNamespaced } = KUBE_RESOURCES[request.kind];
   const root = apiVersion === 'v1' ? '/api/v1' : `/apis/${apiVersion}`;
-  if ('selector' in request)
-    return { method: 'GET', path: `${root}/${plural}?${queryOf(request)}`, body: null };
+  if ('selector' in request) {
+    // With the namespace only in the selector, Kubernetes 1.34 begins page two at a wrong place.
+    const selected = request.selector.fields?.['metadata.namespace'];
+    const parent = selected === undefined ? root : `${root}/namespaces/${segment(selected)}`;
+    return { method: 'GET', path: `${parent}/${plural}?${queryOf(request)}`, body: null };
+  }
   const { namespace, name } = request.key;
   const collection = isNamespaced
     ? `${root}/namespaces/${segment(must(namespace, () => `${name} has no namespace`))}/${plural}`
