@@ -11,25 +11,36 @@ import { eventually, Kubernetes, MACHINES, type TestPod } from './harness/kubern
 import { claimOf, deploymentOf, statefulSetOf, volumesOf } from './harness/objects.ts';
 
 const SCRIPT =
-  'trap "echo stop >> /data/log; exit" TERM; echo start >> /data/log; touch /started; sleep 9999 & wait';
+  'trap "echo stop >> /data/log; exit" TERM; ' +
+  'echo start >> /data/log; touch /started; sleep 9999 & wait';
 
-test('a rollout restarts only one application twice, and a restore replaces a pod', async () => {
+test('a rollout restarts only one application twice, and stops all cleanly', async () => {
   await using kube = await Kubernetes.open();
   await ensureDriver(kube);
   const logs = () => Promise.all(MACHINES.map((app) => logOf(kube, app)));
   await kube.apply(MACHINES.map((machine) => statefulSetOf(machine, podOn(machine))));
   assert.deepEqual(await logs(), ['start', 'start', 'start']);
-  const at = new Date().toISOString();
 
   await kube.kubectl('rollout', 'restart', ...DAEMON_SET);
   await driverReady(kube);
   const once = 'start stop start';
   assert.deepEqual((await logs()).sort(), [once, once, `${once} stop start`]);
+});
 
-  const former = await running(kube, 'm1');
-  await quorlite(kube, 'volume', 'restore', '--volume', `${kube.namespace}/data-m1-0`, '--at', at);
-  await running(kube, 'm1', former);
-  assert.equal(await logOf(kube, 'm1'), 'start start');
+test('a restore replaces the pod of its volume', async () => {
+  await using kube = await Kubernetes.open();
+  await ensureDriver(kube);
+  await kube.apply([statefulSetOf('shop', podOn('m1'))]);
+  await logOf(kube, 'shop');
+  const former = await running(kube, 'shop');
+  const at = new Date().toISOString();
+  await kube.kubectl('exec', 'shop-0', '--', 'sh', '-c', 'echo mistake >> /data/log');
+  const name = await kube.kubectl('get', 'pvc/data-shop-0', '-o', 'jsonpath={.spec.volumeName}');
+  const volume = await kube.kubectl('get', 'pv', name, '-o', 'jsonpath={.spec.csi.volumeHandle}');
+
+  await quorlite(kube, 'volume', 'restore', '--volume', volume, '--at', at);
+  await running(kube, 'shop', former);
+  assert.equal(await logOf(kube, 'shop'), 'start start');
 });
 
 for (const [fault, repair] of [
