@@ -1,7 +1,7 @@
 // Tier: service
 
 import assert from 'node:assert/strict';
-import { after, test } from 'node:test';
+import { after, afterEach, test } from 'node:test';
 
 import type {
   KubeEvent,
@@ -15,6 +15,7 @@ import { eventually, Kubernetes, WAIT_SECONDS } from './harness/kubernetes.ts';
 const kube = await Kubernetes.open();
 const { namespace } = kube;
 after(() => kube[Symbol.asyncDispose]());
+afterEach(() => kube.kubectl('delete', 'statefulset,pod,pvc', '--all'));
 await ensureDriver(kube);
 
 test('a claim has its size and settings, grows, and is cloned as it is and as it was', async () => {
@@ -43,7 +44,6 @@ test('a claim has its size and settings, grows, and is cloned as it is and as it
   await untilWarning('small', /at least 16Mi/);
   await untilWarning('vague', /give a time with its zone/);
   await untilWarning('ancient', /2020-01-01/);
-  await kube.kubectl('delete', 'pod,pvc', '--all');
 });
 
 test('a claim that cannot be served gets an event with a remedy', async () => {
@@ -66,7 +66,6 @@ test('a claim that cannot be served gets an event with a remedy', async () => {
   await untilWarning('class', /without mountOptions/);
   await kube.apply([claim('typo')]);
   await waitFor('jsonpath={.status.phase}=Bound', 'pvc/typo');
-  await kube.kubectl('delete', 'pvc', '--all');
 });
 
 test('an ephemeral volume of a class that waits begins and ends with its pod', async () => {
@@ -123,8 +122,6 @@ test('the deletion of a namespace is undone, although a StatefulSet has a new cl
   await untilWarning('data-web-0', /delete this claim and its pods/);
   await kube.kubectl('delete', 'pvc/data-web-0', 'pod/web-0');
   assert.equal(await inPod('web-0', 'cat note'), 'precious');
-  await kube.kubectl('delete', 'statefulset,pvc', '--all');
-  await untilAllDropped();
 });
 
 test('a claim whose PersistentVolume was removed by force gets it back', async () => {
