@@ -165,6 +165,9 @@ export class VolumeManagement {
           : ({ kind: 'undo', volume, folder: await this.#dropped({ volume, ...moment }) } as const);
       return await snapshots.withMoment({ target, only: [], signal }, async (found) => {
         const { group } = found.metadata;
+        // The user of a claim may read only its source, and no predecessor with the same name.
+        if (request.settings.claim && group.lineage !== (await this.#folderOf(volume)).lineage)
+          throw new QuorliteError('not-kept', 'another volume had the name then. Use a later time');
         const past = { group: group.id, clockMs: found.clockMs, isUndo: moment.kind === 'drop' };
         return await copy(await imageOf(this.#parts, found), group, past);
       });
