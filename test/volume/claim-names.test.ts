@@ -28,6 +28,7 @@ const CLAIM: StoredClaim = {
   persistentVolume: 'pvc-71af09c2',
   capacityBytes: 2 ** 30,
   isReadOnly: false,
+  mountOptions: [],
   isEphemeral: false,
   annotated: ['cache'],
   state: 'used',
@@ -123,4 +124,19 @@ test("the drop of a claim's volume has an undo once anything has held it", async
   const { signal } = new AbortController();
   await (await node.attachments.attach('first', { signal, onNotice: () => {} })).release();
   assert.notEqual((await node.management.drop('first', false)).id, null);
+});
+
+test("a claim cannot clone an earlier volume that had its source's name", async () => {
+  await using machines = await Machines.make(1);
+  await using node = await startNode(machines.path(0));
+  await node.create('first', { ...CLAIM, namespace: 'other' });
+  await node.says('volume fork first copy', /^0: /);
+  const moment = { kind: 'time', at: new Date().toISOString() } as const;
+  const fork = (copy: string, claim: StoredClaim | null) =>
+    node.management.fork({ volume: 'first', copy, moment, settings: { claim } });
+  await fork('own', { ...CLAIM, namespace: 'other', name: 'clone' });
+  await node.management.drop('first', false);
+  await node.create('first', CLAIM);
+  await assert.rejects(fork('clone', { ...CLAIM, name: 'clone' }), /another volume had the name/);
+  await fork('operator', null);
 });

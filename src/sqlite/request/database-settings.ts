@@ -115,6 +115,7 @@ export interface StoredClaim {
   readonly persistentVolume: string;
   readonly capacityBytes: number;
   readonly isReadOnly: boolean;
+  readonly mountOptions: readonly string[];
   /** Whether the claim belongs to one pod, and ends with it. */
   readonly isEphemeral: boolean;
   /** The settings that annotations have given. Each is reset when its annotation is removed. */

@@ -18,6 +18,7 @@ const STORED = {
   reclaimPolicy: 'Delete',
   capacityBytes: 2 ** 30,
   isReadOnly: false,
+  mountOptions: [],
   isEphemeral: false,
   annotated: [],
   state: 'used',

@@ -9,7 +9,7 @@ import {
   type StorageClass,
 } from '../api/objects.ts';
 import { DRIVER } from '../names.ts';
-import { handleOf } from './persistent-volume.ts';
+import { claimKeyOf, handleOf } from './persistent-volume.ts';
 
 /** All that the controller knows. */
 export interface StorageState extends VolumeInventory {
@@ -50,7 +50,8 @@ export function claimFactsIn(state: StorageState): ClaimFacts[] {
   for (const { metadata } of state.claims.filter(asksDriver))
     groups.set(keyText(metadata), { key: metadata, pairs: [] });
   for (const pair of pairsIn(state)) {
-    const key = pair.persistent?.spec.claimRef ?? pair.volume?.claim ?? null;
+    const { persistent, volume } = pair;
+    const key = persistent?.spec.claimRef ? claimKeyOf(persistent) : (volume?.claim ?? null);
     const text = key && keyText(key);
     const group = groups.get(text) ?? { key, pairs: [] };
     group.pairs.push(pair);

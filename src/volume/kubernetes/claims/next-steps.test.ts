@@ -118,6 +118,10 @@ const CASES: Record<string, [readonly object[], ...RegExp[]]> = {
   'drops no volume with two PersistentVolumes': [
     [persistent(RELEASED), persistent({ metadata: { name: 'other' } }), volume()],
   ],
+  'lets either of the two be deleted': [
+    [persistent(), persistent({ metadata: { name: 'other' } }, RELEASED, DELETED), volume()],
+    LET_GO,
+  ],
   'follows a restore': [[bound(), persistent(), volume({ id: 8 })], /volume-id":"8"/],
   'gives a late PersistentVolume no new id': [
     [persistent({ status: { phase: 'Pending' } }), volume({ id: 8 })],
@@ -134,6 +138,12 @@ const CASES: Record<string, [readonly object[], ...RegExp[]]> = {
   'leaves the binding to Kubernetes': [[pending(AGAIN), persistent(RESERVED), volume()]],
   'reserves the volume of the latest claim': [[volume(OLDER), volume()], RESERVE],
   'makes no second reservation': [[volume(OLDER), volume(), persistent(RESERVED)]],
+  'also while the first is half bound': [[pending(), volume(OLDER), volume(), persistent()]],
+  'stores mount options': [
+    [bound(), persistent({ spec: { mountOptions: ['ro'] } }), volume()],
+    /^change volume .*"mountOptions":\["ro"\]/,
+  ],
+  'brings them back': [[volume({ claim: { mountOptions: ['ro'] } })], /"mountOptions":\["ro"\]/],
   'reserves no retained volume': [[volume({ claim: { state: 'released' } })], KEEP_RELEASED],
   'reserves no ephemeral volume': [[volume({ claim: { isEphemeral: true } })], KEEP_RELEASED],
   'fits a reservation to a larger claim': [
@@ -176,6 +186,17 @@ for (const [name, [objects, ...expected]] of Object.entries(CASES))
 test('nextSteps() does nothing while the archive is being restored', () => {
   for (const [objects] of Object.values(CASES))
     for (const facts of factsOf(objects, false)) assert.equal(nextSteps(facts).size, 0);
+});
+
+test('a claimRef without a namespace or a name means no claim', () => {
+  for (const claimRef of [{ namespace: null }, { name: null }]) {
+    const released = volume({ claim: { state: 'released' } });
+    const all = factsOf([persistent(RESERVED, { spec: { claimRef } }), released]);
+    assert.deepEqual(
+      all.map((facts) => [facts.key, nextSteps(facts).size]),
+      [[null, 0]],
+    );
+  }
 });
 
 test('volumeNameOf() gives a valid name to any claim', () => {

@@ -119,6 +119,15 @@ function isReturning({ volume, persistent }: VolumePair): boolean {
   return persistent === null || (asksDeletion(persistent) && !hasIdOf(persistent, volume));
 }
 
+/** Whether Kubernetes has begun to bind a volume with data. It chooses anew after a failure. */
+function isHalfBound(
+  { volume, persistent }: VolumePair,
+  claim: PersistentVolumeClaim | null,
+): boolean {
+  if (claim === null || !isWaiting(claim) || volume?.claim?.state !== 'used') return false;
+  return persistent?.spec.claimRef?.uid === claim.metadata.uid;
+}
+
 function creationOf(facts: ClaimFacts, claim: PersistentVolumeClaim): ClaimStep {
   const given = annotatedSettingsOf(claim);
   assert(given.kind === 'valid' && facts.storageClass !== null, () => 'The claim was not checked');
@@ -141,6 +150,9 @@ function stepOfPair(facts: ClaimFacts, pair: VolumePair): ClaimStep | null {
       must(volume, () => 'An empty pair'),
     );
   if (volume === null) return withoutVolume(persistent);
+  // Otherwise a deleted duplicate would stay, and keep the volume from ever being dropped.
+  const [letGo] = pair.duplicates.filter(isEnding).flatMap((one) => withoutFinalizer(one) ?? []);
+  if (letGo !== undefined) return letGo;
   const { claim } = facts;
   if (volume.kind !== 'attached' || volume.state === 'unfinished')
     return isEnding(persistent) ? withoutFinalizer(persistent) : null;
@@ -172,7 +184,9 @@ function withoutPersistent({ claim, pairs }: ClaimFacts, volume: SeenVolume): Cl
   if (stored.state === 'released' || stored.isEphemeral) return create({ reclaimPolicy: 'Retain' });
   // Kubernetes would choose between two reservations at random.
   const isAhead = (pair: VolumePair): boolean =>
-    isReserved(pair) || (pair.volume !== null && isReturning(pair) && isNewer(pair.volume, volume));
+    isReserved(pair) ||
+    isHalfBound(pair, claim) ||
+    (pair.volume !== null && isReturning(pair) && isNewer(pair.volume, volume));
   return pairs.some(isAhead) ? null : create({ uid: null });
 }
 
@@ -193,6 +207,8 @@ function reclaim(
     return hasAnother ? remove(persistent) : null;
   }
   if (!volume.claim || !hasIdOf(persistent, volume)) return remove(persistent);
+  // Objects that were exported and applied again have new uids, which looks like a deletion.
+  if (claim?.spec.volumeName === persistent.metadata.name) return null;
   // An undo brings the stored claim back as it is now.
   return updateVolume(volume, persistent, null) ?? { kind: 'drop volume', volume };
 }

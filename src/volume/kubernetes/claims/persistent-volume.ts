@@ -3,7 +3,7 @@
 import { must } from '../../../base/pure/assert.ts';
 import type { StoredClaim } from '../../../sqlite/request/database-settings.ts';
 import type { SeenVolume } from '../../service/manage/listing.ts';
-import type { PersistentVolume } from '../api/objects.ts';
+import type { ObjectKey, PersistentVolume } from '../api/objects.ts';
 import type { NewObject } from '../api/port.ts';
 import { bytesOfQuantity, quantityOfBytes } from '../api/quantity.ts';
 import { DRIVER, READY_LABEL } from '../names.ts';
@@ -52,6 +52,7 @@ export function persistentVolumeOf(
         ...(uid !== null && { uid }),
       },
       csi: { driver: DRIVER, volumeHandle: volume, ...(claim.isReadOnly && { readOnly: true }) },
+      mountOptions: claim.mountOptions,
       nodeAffinity: NODE_AFFINITY,
       persistentVolumeReclaimPolicy: claim.reclaimPolicy,
       storageClassName: claim.storageClass,
@@ -67,6 +68,12 @@ export function isOfDriver({ spec }: PersistentVolume): boolean {
 /** Returns the name of the volume. */
 export function handleOf({ metadata, spec }: PersistentVolume): string {
   return must(spec.csi, () => `${metadata.name} is of no CSI driver`).volumeHandle;
+}
+
+/** Returns the claim that it names. Kubernetes accepts half a name, but binds nothing to that. */
+export function claimKeyOf({ spec }: PersistentVolume): Required<ObjectKey> | null {
+  const { namespace, name } = spec.claimRef ?? {};
+  return namespace && name ? { namespace, name } : null;
 }
 
 /** Returns the capacity in bytes, cut to what a volume can have. */

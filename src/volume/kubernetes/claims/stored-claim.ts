@@ -11,7 +11,7 @@ import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../a
 import { grownLimit, limitFor } from '../provisioning.ts';
 import { annotatedSettingsOf, changedSettings } from './annotations.ts';
 import { areBound } from './facts.ts';
-import { asksDeletion, capacityOf, isReleased } from './persistent-volume.ts';
+import { asksDeletion, capacityOf, claimKeyOf, isReleased } from './persistent-volume.ts';
 import { requestedBytesOf } from './unsupported.ts';
 
 const UID_LENGTH = 8;
@@ -41,6 +41,7 @@ export function firstStoredClaim(
     reclaimPolicy: storageClass.reclaimPolicy ?? 'Delete',
     capacityBytes: limitFor(must(requestedBytesOf(claim), () => 'The size was not checked')),
     isReadOnly: false,
+    mountOptions: [],
     annotated: Object.keys(annotated).sort(),
     state: 'unused',
   };
@@ -89,11 +90,11 @@ function whileUnbound(
 ): Partial<VolumeSettings> {
   if (!claim || persistent.status?.phase === 'Pending') return {};
   const stored = { ...claim, ...fieldsOf(persistent) };
-  const { claimRef } = persistent.spec;
-  if (claimRef?.namespace === undefined) return { claim: { ...stored, state: 'released' } };
-  if (claimRef.uid && !isReleased(persistent)) return {};
+  const key = claimKeyOf(persistent);
+  if (key === null) return { claim: { ...stored, state: 'released' } };
+  if (persistent.spec.claimRef?.uid && !isReleased(persistent)) return {};
   // An operator may have reserved the PersistentVolume for another claim.
-  const { namespace, name } = claimRef;
+  const { namespace, name } = key;
   const isRetained = isReleased(persistent) && !asksDeletion(persistent);
   return { claim: { ...stored, namespace, name, state: isRetained ? 'released' : 'used' } };
 }
@@ -117,5 +118,6 @@ function fieldsOf(persistent: PersistentVolume) {
     reclaimPolicy: spec.persistentVolumeReclaimPolicy ?? 'Retain',
     capacityBytes: capacityOf(persistent),
     isReadOnly: spec.csi?.readOnly === true,
+    mountOptions: spec.mountOptions ?? [],
   };
 }

@@ -62,6 +62,11 @@ const CASES: Record<string, readonly object[]> = {
     volume(),
   ],
   'pvc-one and other have the same': [...SOURCE, persistent({ metadata: { name: 'other' } })],
+  'kubectl patch pv pvc-one': [
+    bound({ metadata: { uid: 'two' }, status: { phase: 'Lost' } }),
+    persistent({ status: { phase: 'Released' } }),
+    volume(),
+  ],
   'kubectl delete pv pvc-one': [
     bound({ spec: { volumeName: 'new' } }),
     persistent(RESERVED),

@@ -4,7 +4,7 @@ import type { PersistentVolumeClaim } from '../api/objects.ts';
 import type { EventSubject } from '../api/port.ts';
 import { areBound, type ClaimFacts, isWaiting, type VolumePair } from './facts.ts';
 import { type DueStep, isReserved, needsNewVolume, obstaclesOf } from './next-steps.ts';
-import { asksDeletion, PROVISIONED_BY } from './persistent-volume.ts';
+import { asksDeletion, isReleased, PROVISIONED_BY } from './persistent-volume.ts';
 import { problemsOfClaim } from './unsupported.ts';
 
 /** An event that is due as long as its cause lasts. */
@@ -62,6 +62,14 @@ function* textsOfClaim(facts: ClaimFacts, claim: PersistentVolumeClaim): Generat
   if (bound !== undefined || (reserved !== undefined && isWaiting(claim)))
     for (const message of problemsOfClaim(claim)) yield { reason: 'Unsupported', message };
   const { volumeName } = claim.spec;
+  const named = facts.pairs.find(({ persistent }) => persistent?.metadata.name === volumeName);
+  if (bound === undefined && named?.volume && named.persistent && isReleased(named.persistent))
+    yield {
+      reason: 'VolumeReleased',
+      message:
+        `The volume ${named.name} belongs to an earlier claim with this name. To use its data, ` +
+        `run: kubectl patch pv ${volumeName} -p '{"spec":{"claimRef":{"uid":null}}}'`,
+    };
   const reservation = reserved?.persistent?.metadata.name;
   if (reserved?.volume && volumeName && volumeName !== reservation)
     yield {
