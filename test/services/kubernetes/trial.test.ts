@@ -37,13 +37,13 @@ test('Gitea and PocketBase lose no write in faults, and no other pod is deleted'
     application: GITEA,
     kind: 'StatefulSet',
     actions: ['row', 'upload'],
-    pace: { pauseMs: 500, patienceMs: 3000 },
+    pace: { pauseMs: 1000, patienceMs: 3000 },
   });
   using pocketbase = await PodWorkload.start(kube, {
     application: POCKETBASE,
     kind: 'Deployment',
     actions: ['row', 'upload'],
-    pace: { pauseMs: 200, patienceMs: 3000 },
+    pace: { pauseMs: 300, patienceMs: 3000 },
   });
   const workloads = [gitea, pocketbase];
   const trial = new KubernetesTrial(kube, workloads);

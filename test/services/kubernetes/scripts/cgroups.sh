@@ -32,7 +32,7 @@ enter_cgroup() {
 remove_cgroup() {
   local parent
   for parent in $(own_cgroup_folders); do
-    [ ! -e "$parent/$1" ] || find "$parent/$1" -depth -type d -delete || return
+    [ ! -e "$parent/$1" ] || find "$parent/$1" -depth -type d -delete || return 1
   done
 }
 

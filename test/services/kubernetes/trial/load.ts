@@ -3,6 +3,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Action, Check } from '../../volumes/application.ts';
 import { eventually } from '../harness/kubernetes.ts';
 
+const READERS = 4;
+
 /** An action that the application has acknowledged. */
 export interface AcknowledgedAction {
   readonly name: string;
@@ -58,8 +60,12 @@ export class SteadyLoad implements Disposable {
   /** Describes each of the actions whose effect the application does not show. */
   async missing(actions: readonly AcknowledgedAction[]): Promise<string[]> {
     const missing: string[] = [];
-    for (const { name, check } of actions)
-      await check(this.#url).catch((error: unknown) => missing.push(`${name}: ${String(error)}`));
+    const queue = actions.values();
+    const read = async (): Promise<void> => {
+      for (const { name, check } of queue)
+        await check(this.#url).catch((error: unknown) => missing.push(`${name}: ${String(error)}`));
+    };
+    await Promise.all(Array.from({ length: READERS }, read));
     return missing;
   }
 

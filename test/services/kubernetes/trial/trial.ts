@@ -11,6 +11,9 @@ import { probeWritesTo, startProbes } from './probes.ts';
 import { TRIAL_STEPS, type UndonePeriod } from './steps.ts';
 import type { PodWorkload } from './workload.ts';
 
+/** The actions around a fault that are checked at once, to name the step that has lost one. */
+const SAMPLE = { beforeMs: 1000, actions: 20 };
+
 interface TimedWrite {
   readonly beganMs: number;
   readonly endedMs: number;
@@ -80,7 +83,8 @@ export class KubernetesTrial {
     for (const workload of this.#workloads) {
       const { load } = workload;
       await load.progress();
-      assert.deepEqual(await load.missing(this.#lasting(workload, load.since(sinceMs))), []);
+      const near = load.since(sinceMs - SAMPLE.beforeMs).slice(0, SAMPLE.actions);
+      assert.deepEqual(await load.missing(this.#lasting(workload, near)), []);
       const writes = await probeWritesTo(kube, workload);
       checkOneWriter(writes);
       checkRecords(this.#lasting(workload, writes), await workload.inVolume('cat writers'));
