@@ -85,13 +85,15 @@ test('init --kubernetes writes the golden manifest, which only its user can read
 test('a later manifest changes only what was asked, and restarts pods if needed', async (t) => {
   const { init, optionsFile } = setUp(t);
   const podsOf = (manifest: string): string => manifest.slice(manifest.indexOf('kind: DaemonSet'));
-  let before = await init('--kubernetes 10.0.0.1 --archive s3://backups/shop');
+  const options = `--options ${optionsFile('scrub-rate = "1MiB"')}`;
+  let before = await init(`--kubernetes 10.0.0.1 --archive s3://backups/shop ${options}`);
   for (const [line, expected] of [
+    [options, ''],
     ['--image q:2', 'pods'],
     ['--renew', '10.0.0.1.pem'],
     ['--renew --name db.example.com', '10.0.0.1.pem 10.0.0.1.toml pods'],
     ['--new-secret', 'cluster-secret'],
-    [`--options ${optionsFile('scrub-rate = "1MiB"')}`, 'options.toml pods'],
+    [`--options ${optionsFile('scrub-rate = "2MiB"')}`, 'options.toml pods'],
     ['--add 10.0.0.2', '10.0.0.1.toml 10.0.0.2.pem 10.0.0.2.toml'],
     ['--forget 10.0.0.2 --add 10.0.0.2', '10.0.0.2.pem'],
   ] as const) {

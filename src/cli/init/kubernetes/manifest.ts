@@ -86,7 +86,7 @@ export function manifestFiles(record: ClusterRecord): FolderFiles {
     FIXED_OBJECTS,
     configMapOf(record, plan),
     secretOf(plan.instance, {
-      [COMMON_FILE]: `${stringify(options).trim()}\n`,
+      [COMMON_FILE]: `${stringify(sorted(options)).trim()}\n`,
       ...secretFiles(record),
       ...userFiles(record),
       ...certificateFilesOf(record, plan),
@@ -150,6 +150,11 @@ ${yamlEntries(texts)}`;
  * The users' salted passwords keep a reader of the hash from guessing the rest.
  */
 function settingsHashOf({ options, variables, layout, users }: ClusterRecord): string {
-  const settings = JSON.stringify([options, variables, layout.names, users]);
+  const settings = JSON.stringify([sorted(options), sorted(variables), layout.names, users]);
   return createHash('sha256').update(settings).digest('hex').slice(0, 16);
+}
+
+/** The order in the record depends on the runs of `init`, and must not restart any pod. */
+function sorted(texts: Readonly<Record<string, string>>): Record<string, string> {
+  return Object.fromEntries(Object.entries(texts).toSorted(([a], [b]) => (a < b ? -1 : 1)));
 }

@@ -35,6 +35,7 @@ export class GuideReader {
     if (timeout) fs.writeFileSync(`${reader.folder}/slow.toml`, `election-timeout = "${timeout}"`);
     await kube.on('m1', `mkdir ${reader.archive}`);
     await reader.sh('for file in pocketbase{,-job}.yaml; do quorlite help $file > $file; done');
+    await reader.sh(`kubectl config set-context --current --namespace ${kube.namespace}`);
     return reader;
   }
 
@@ -60,7 +61,8 @@ export class GuideReader {
     const program = [process.execPath, join(ROOT, 'bin/quorlite.js')].map(shellWord).join(' ');
     const whole = `cd ${shellWord(this.folder)}
       quorlite() { ${program} "$@"; }
-      kubectl() { command kubectl -n ${this.#kube.namespace} "$@"; }
+      [ -e kubeconfig ] || kubectl config view --raw --flatten > kubeconfig
+      export KUBECONFIG=$PWD/kubeconfig
       [ ! -e slow.toml ] || export QUORLITE_INIT_OPTIONS=slow.toml
       for file in quorlite-cluster/{,*/}client.env; do [ ! -e "$file" ] || . "$file"; done
       ${script}`;
