@@ -121,11 +121,14 @@ async function replaceMachines(story: Story): Promise<void> {
   const { kube, guide } = story;
   await kube.control('wipe', 'm2');
   await kube.control('boot', 'm2');
+  // A node can be removed only after it has lost its volumes.
+  await served(story);
   await guide.run('remove m2');
   await driverReady(kube);
   await healthy(story);
   const before = await driverContainers(kube);
   await kube.control('wipe', 'm3');
+  await served(story);
   await guide.run('--forget', { m4: SPARE });
   await eventually('the new machine', async () =>
     (await kube.kubectl('get', 'nodes', '-l', `${READY_LABEL}=true`)).includes(SPARE),
