@@ -52,6 +52,10 @@ export const CLAIMS_BUGS: Readonly<Record<string, Bug>> = {
     story: 'claims/return',
     edits: [[STEPS, 'create({ uid: null })', 'create({})']],
   },
+  'claims: a claim is stored beside release 0.6': {
+    story: 'claims/upgrade',
+    edits: [['volume/service/manage/management.ts', 'FORMAT_OF.claims', 'FORMAT_OF.volumes']],
+  },
   'claims: steps trust the caches': {
     story: 'claims',
     edits: [[CONTROLLER, 'await watches.reread(due.facts)', 'due.facts']],

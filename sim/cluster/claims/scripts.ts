@@ -5,10 +5,12 @@ import { CatalogTable } from '../../../src/cluster/catalog/table.ts';
 import { plan } from '../../../src/cluster/catalog/transitions.ts';
 import { Undos } from '../../../src/cluster/history/undos.ts';
 import { timeText } from '../../../src/database/history/moment.ts';
+import { NodeHost } from '../../../src/replication/host/node-host.ts';
 import { KubernetesError } from '../../../src/volume/kubernetes/api/port.ts';
 import { VolumeManagement } from '../../../src/volume/service/manage/management.ts';
 import { restoreAll } from '../archived.ts';
 import { beforeChange, intercept } from '../intercept.ts';
+import { setUp } from '../work.ts';
 import { ModelClaim } from './model.ts';
 import type { ClaimsScene } from './scene.ts';
 
@@ -76,6 +78,19 @@ export async function loseKubernetes(scene: ClaimsScene): Promise<void> {
   scene.apply(new ModelClaim('old'));
   await scene.audit();
   await claimWhileRestoring(scene);
+}
+
+/** Sets up a cluster whose members seem to run release 0.6. A claim waits for their upgrade. */
+export async function upgradeUnderClaim(scene: ClaimsScene): Promise<void> {
+  {
+    using _older = intercept(NodeHost.prototype, 'formatOf', () => () => 6);
+    await setUp(scene.cluster);
+    scene.start();
+    scene.apply(new ModelClaim('data'));
+    await scene.untilEvent('ProvisioningFailed', 'Finish the upgrade');
+    scene.expect((await scene.volumes()).length === 0, 'a claim was stored before the upgrade');
+  }
+  await scene.audit();
 }
 
 /** The released PersistentVolume outlasts the undo, and is there when the claim returns. */
