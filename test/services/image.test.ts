@@ -32,7 +32,7 @@ ln -sfn /proc/self/fd/0 dev/stdin
 mount --bind '${QEMU}' qemu
 mount -t proc proc proc
 mkdir -p mnt srv
-mount --bind ../shared srv
+mount --bind ../common srv
 exec chroot . $2 /usr/bin/sh -ec "cd /srv; $1"`;
 
 const VOLUME = `quorlite run --data node --volume data --cut-off 5m -- \\
@@ -53,7 +53,7 @@ isolatedTest({
   scenario: () => {
     using work = mkdtempDisposableSync(join(tmpdir(), 'quorlite-image-'));
     run('ip', 'link', 'set', 'lo', 'up');
-    mkdirSync(join(work.path, 'shared'));
+    mkdirSync(join(work.path, 'common'));
     const inX64 = unpackImage(work.path, 'x64');
     const inArm64 = unpackImage(work.path, 'arm64');
     for (const [name, check] of Object.entries(PROGRAM_CHECKS)) {

@@ -42,7 +42,7 @@ test("the guide's commands protect PocketBase, and keep its data through each ch
   ]) {
     await step(story);
     await checkAndWrite(story);
-    console.log(`${step.name}: passed after ${Math.round(process.uptime())} s`);
+    process.stdout.write(`${step.name}: passed after ${Math.round(process.uptime())} s\n`);
   }
   assert.deepEqual(guide.unread, []);
   // Later tests of a shared cluster use this driver.

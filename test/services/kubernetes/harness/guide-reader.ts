@@ -19,7 +19,7 @@ export class GuideReader {
   readonly unread: string[];
   readonly #kube: Kubernetes;
 
-  private constructor(kube: Kubernetes) {
+  constructor(kube: Kubernetes) {
     const { blocks } = parsePage(GUIDE, fs.readFileSync(join(ROOT, GUIDE), 'utf8'));
     this.unread = blocks.filter(({ language }) => language === 'sh').map(({ code }) => code);
     this.folder = join(kube.folder, 'state', kube.namespace);
@@ -52,7 +52,7 @@ export class GuideReader {
     };
     for (const [from, to] of Object.entries(replacements)) script = script.replaceAll(from, to);
     const output = await this.sh(script);
-    console.log(`${script.replaceAll(/^(?=.)/gm, '$ ')}${output}`);
+    process.stdout.write(`${script.replaceAll(/^(?=.)/gm, '$ ')}${output}\n`);
     return output;
   }
 
