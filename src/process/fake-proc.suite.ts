@@ -65,6 +65,7 @@ export function fakeProc(t: TestContext, processes: Processes): (name: string) =
       `Threads:\t${one.threads}\nShdPnd:\t0000000000000${one.isKilled ? 1 : 0}00\n`
     );
   };
+  fakeDescriptors(t, read);
   const { closeSync, readdirSync, readFileSync } = fs;
   t.mock.method(fs, 'open', (path: string, _flags: string, done: (...result: unknown[]) => void) =>
     done(null, Number(path.split('/')[2])),
@@ -80,4 +81,18 @@ export function fakeProc(t: TestContext, processes: Processes): (name: string) =
   );
   t.mock.method(fs.promises, 'readlink', (path: string) => Promise.resolve(read(path)));
   return pidOf;
+}
+
+function fakeDescriptors(t: TestContext, read: (path: string) => string): void {
+  const { openSync, readSync } = fs;
+  const texts: string[] = [];
+  t.mock.method(fs, 'openSync', (...args: Parameters<typeof openSync>) => {
+    const path = String(args[0]);
+    return path.startsWith('/proc/') ? PID_MAX + texts.push(read(path)) : openSync(...args);
+  });
+  t.mock.method(fs, 'readSync', (descriptor: number, buffer: Buffer, ...rest: []) =>
+    descriptor > PID_MAX
+      ? buffer.write(String(texts[descriptor - PID_MAX - 1]))
+      : readSync(descriptor, buffer, ...rest),
+  );
 }

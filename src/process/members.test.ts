@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
-import { test } from 'node:test';
+import { type Mock, test } from 'node:test';
 
 import {
   DISK,
@@ -126,6 +126,22 @@ test("search() tells a sandbox's own bind from a copy of the machine's mounts", 
   });
   const volumes = [{ path: '/srv/data', scratch: scratch.path }];
   assert.deepEqual(await namesOf(new InstanceMembers({ ...SCOPE, volumes })), ['given']);
+});
+
+test("search() reads the machine's mounts once, and not for each of its processes", async (t) => {
+  using scratch = fs.mkdtempDisposableSync(`${tmpdir()}/quorlite-members-`);
+  const inPod = { mounts: ['20 9 0:61 / / rw - overlay overlay rw'] };
+  const app = {
+    mounts: ['10 9 0:60 / / rw - overlay overlay rw', `11 10 0:50 / /data rw ${VOLUME}`],
+  };
+  const pidOf = fakeProc(t, { self: inPod, mount: inPod, kubelet: {}, app });
+  const { mock } = fs.readFileSync as Mock<typeof fs.readFileSync>;
+  const volumes = [{ path: '/srv/data', scratch: scratch.path }];
+  assert.deepEqual(await namesOf(new InstanceMembers({ ...SCOPE, volumes })), ['app']);
+  assert.deepEqual(
+    mock.calls.map((call) => String(call.arguments[0])).filter((one) => one.endsWith('mountinfo')),
+    ['self', 1, pidOf('app')].map((pid) => `/proc/${pid}/mountinfo`),
+  );
 });
 
 test('remaining() searches again before it reports that no member is left', async (t) => {

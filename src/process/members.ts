@@ -13,7 +13,7 @@ import fs from 'node:fs';
 import { AnchoredNamespaces, isAnchorOf, namespaceOf } from './anchor.ts';
 import { isGivenVolume, type VolumeSighting } from './containers.ts';
 import { markIn } from './mark.ts';
-import { readMountTable } from './mount-table.ts';
+import { readFirstMountId, readMountTable } from './mount-table.ts';
 import { allProcesses, type ProcessStatus, readProcess, withDescendants } from './processes.ts';
 import { unlessStuck } from './stuck.ts';
 import { writingContainersFile } from './writing-containers.ts';
@@ -54,10 +54,8 @@ export class InstanceMembers {
       .filter((one) => isAnchorOf(one, this.#scope.mark))
       .map(({ pid }) => pid);
     const all = this.#withoutAnchors(candidates);
-    this.#extend(
-      all,
-      all.filter((one) => this.#isMarked(one) || isInContainer(one, sighting)),
-    );
+    const marked = all.filter((one) => this.#isMarked(one));
+    this.#extend(all, [...marked, ...inContainers(all, sighting)]);
     for (const anchor of this.#anchors) await this.#anchored.add(anchor);
     // Reading a namespace can wait for the process, so it is the last resort.
     const others = all.filter(({ pid }) => !this.#known.has(pid));
@@ -122,7 +120,13 @@ export class InstanceMembers {
   }
 }
 
-function isInContainer({ pid, hasOwnPids }: ProcessStatus, sighting: VolumeSighting): boolean {
-  if (sighting.paths.length === 0) return false;
-  return isGivenVolume({ mounts: readMountTable(pid), hasOwnPids }, sighting);
+/** Most processes have the mounts of the node or the machine, which are many under Kubernetes. */
+function inContainers(all: readonly ProcessStatus[], sighting: VolumeSighting): ProcessStatus[] {
+  if (sighting.paths.length === 0) return [];
+  const outside = [readFirstMountId('self'), readFirstMountId(1)];
+  return all
+    .filter(({ pid }) => !outside.includes(readFirstMountId(pid)))
+    .filter(({ pid, hasOwnPids }) =>
+      isGivenVolume({ mounts: readMountTable(pid), hasOwnPids }, sighting),
+    );
 }

@@ -23,6 +23,8 @@ export interface MountEntry {
 
 const LINE = /^(\d+) (\d+) (\S+) (\S+) (\S+) (r[ow])\S*(?: shared:(\d+))?.*? - (\S+) (\S*) (.*)/gm;
 
+const ID_BYTES_MAX = 16;
+
 /**
  * Returns no mounts for a process that has ended or is hidden. The call never waits for a mount.
  */
@@ -30,10 +32,32 @@ export function readMountTable(pid: number | 'self'): MountEntry[] {
   try {
     return parseMountTable(fs.readFileSync(`/proc/${pid}/mountinfo`, 'utf8'));
   } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    if (['ENOENT', 'ESRCH', 'EINVAL', 'EACCES', 'EPERM'].includes(String(code))) return [];
+    if (isEndedOrHidden(error)) return [];
     throw error;
   }
+}
+
+/**
+ * Returns the id of a process's first mount, or null. Processes with the same id share a namespace.
+ * Unlike the link to that namespace, this never waits for the process.
+ */
+export function readFirstMountId(pid: number | 'self'): number | null {
+  let descriptor: number | null = null;
+  try {
+    descriptor = fs.openSync(`/proc/${pid}/mountinfo`, 'r');
+    const start = Buffer.alloc(ID_BYTES_MAX);
+    return fs.readSync(descriptor, start) === 0 ? null : Number.parseInt(start.toString(), 10);
+  } catch (error) {
+    if (isEndedOrHidden(error)) return null;
+    throw error;
+  } finally {
+    if (descriptor !== null) fs.closeSync(descriptor);
+  }
+}
+
+function isEndedOrHidden(error: unknown): boolean {
+  const { code } = error as NodeJS.ErrnoException;
+  return ['ENOENT', 'ESRCH', 'EINVAL', 'EACCES', 'EPERM'].includes(String(code));
 }
 
 /** Returns the mounts in the text of a table. */
