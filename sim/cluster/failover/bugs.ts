@@ -50,6 +50,14 @@ export const FAILOVER_BUGS: Readonly<Record<string, Bug>> = {
     story: 'failover/waiting',
     edits: [[WATCHES, 'this.#goneUids.includes(uid)', 'false']],
   },
+  'failover: under a dead kubelet, a deleted pod keeps its volume': {
+    story: 'failover/dead-kubelet',
+    edits: [[WATCHES, 'targets.revoke(podUid);', '']],
+  },
+  'failover: under a dead kubelet, outdated machines give way for ever': {
+    story: 'failover/dead-kubelet',
+    edits: [[ROUNDS, ' && now < since + EVACUATION_MS', '']],
+  },
   'failover: a node that is behind takes pods': {
     story: 'failover/behind',
     edits: [[ROUNDS, '!isCaughtUp && isSpare', 'false']],

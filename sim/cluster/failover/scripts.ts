@@ -159,6 +159,33 @@ export async function hangDisk(scene: FailoverScene): Promise<void> {
   scene.expectRestarts(() => 1);
 }
 
+/** Only kubelet dies, in a rollout. The machine's pods are deleted, but none of them ends. */
+export async function loseKubelet(scene: FailoverScene): Promise<void> {
+  const { server } = scene.plane;
+  const { one, other } = scene.cast;
+  await scene.deploy(one, 'plain', 'plain');
+  scene.promises.troubled = [one.id, other.id];
+  await scene.kubeletOf(other).terminate();
+  scene.kubeletOf(other).upgrade();
+  await scene.expectHealthy();
+  const { targets } = must(scene.kubeletOf(one).driver, () => `${one.id} is down`);
+  const countLive = (): number => targets.list().filter(({ state }) => state === 'live').length;
+  scene.kubeletOf(one).isHanging = true;
+  server.delete('Pod', { namespace: NAMESPACE, name: `quorlite-${one.id}` });
+  await scene.expectSoon(`${one.id} gives no way`, () => !scene.plane.isLabelled(one.id));
+  server.delete('Pod', { namespace: NAMESPACE, name: 'app0-0' }, { gracePeriodSeconds: 0 });
+  server.delete('Pod', { namespace: NAMESPACE, name: 'app1-0' }, { gracePeriodSeconds: 30 });
+  for (const [pauseMs, live] of [
+    [55_000, 2],
+    [30_000, 1],
+    [15_000, 0],
+  ] as const) {
+    await scene.world.sleep(pauseMs);
+    scene.expect(countLive() === live, `${countLive()} deleted pods have volumes, not ${live}`);
+  }
+  await scene.expectHealthy();
+}
+
 /** A node that has missed writes gets no label until it has them. */
 export async function fallBehind(scene: FailoverScene): Promise<void> {
   const { leader, one } = scene.cast;

@@ -16,6 +16,7 @@ import {
   hangDisk,
   loseApi,
   loseIdleMachine,
+  loseKubelet,
   loseMachine,
   misconfigure,
   rollOut,
@@ -41,6 +42,7 @@ export const FAILOVER_STORIES: readonly Story[] = [
   storyOf('failover/dead-mounts', endMounts, sizes(1, 3)),
   storyOf('failover/waiting', deleteWaiting),
   storyOf('failover/hung-disk', hangDisk, { sync: 'background' }),
+  storyOf('failover/dead-kubelet', loseKubelet),
   storyOf('failover/behind', fallBehind),
   storyOf('failover/reports', misconfigure, sizes(1)),
 ];

@@ -36,6 +36,14 @@ export class SimulatedTargets implements PodTargets {
     if (this.stateOf(podUid) === 'waiting') this.unpublish(podUid);
   }
 
+  revoke(podUid: string): void {
+    const target = this.#targets.get(podUid);
+    if (target?.state !== 'live') return;
+    target.scope.stop();
+    this.#targets.set(podUid, { ...target, state: 'dead' });
+    this.#listener();
+  }
+
   /** Resolves when the target has died or is gone. */
   async publish(podUid: string, volume: string): Promise<void> {
     const scope = this.#scope.child();

@@ -23,4 +23,6 @@ export interface PodTargets {
   onChange(listener: () => void): void;
   /** Withdraws the waiting mounts of a deleted pod. kubelet itself never cancels a call. */
   cancel(podUid: string): void;
+  /** Makes a pod's live targets dead. The last target of a volume also ends its containers. */
+  revoke(podUid: string): void;
 }

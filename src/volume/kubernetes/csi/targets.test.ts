@@ -149,6 +149,18 @@ for (const [name, withdraw] of Object.entries(WITHDRAWALS))
     assert.deepEqual(world.machine('q').list(), []);
   });
 
+test("revoke() frees a pod's volume, and leaves its folder covered", async () => {
+  const world = await contested();
+  world.machine('p').revoke('other');
+  assert.equal(world.machine('p').list()[0].state, 'live');
+  world.machine('p').revoke('p');
+  world.publish('q/a');
+  await world.run(3);
+  assert.equal(world.answers.get('q/a'), 'ok');
+  assert.equal(world.machine('p').list()[0].state, 'dead');
+  assert.ok(world.binds.has(requestOf('p/a').path));
+});
+
 test('publish() gives two volumes to one of two pods that ask in opposite orders', async () => {
   const world = new World();
   for (const name of ['p/a', 'q/b', 'p/b', 'q/a']) world.publish(name);

@@ -85,6 +85,12 @@ export class Targets implements PodTargets {
       if (podOfTarget(target.path) === podUid) withdraw(target, 'the pod is being deleted');
   }
 
+  revoke(podUid: string): void {
+    for (const { path, state, preparation } of this.#active)
+      if (state === 'live' && podOfTarget(path) === podUid)
+        preparation.scope.stop(new Error('it was deleted, and has not ended in time'));
+  }
+
   /** Returns null unless the volume is published at the path. */
   conditionOf({ path, volume }: TargetPlace): TargetCondition | null {
     const target = this.#targets.get(path);

@@ -97,6 +97,8 @@ class FailoverRounds {
   #changed = new AbortController();
   /** Its scope stops when the node may stop. */
   #evacuation: { readonly since: number; readonly scope: Scope } | null = null;
+  /** For each machine whose pod of quorlite is stopping, when this node first saw that. */
+  #stoppingSince: ReadonlyMap<string, number> = new Map();
   /** When this node last saw any node stopping. */
   #stoppingSeenAt = -Infinity;
 
@@ -121,7 +123,7 @@ class FailoverRounds {
     const { agent } = this.#member.parts;
     while (!scope.isStopped) {
       this.#changed = new AbortController();
-      this.#watches.cancelDeleted();
+      this.#watches.endDeleted();
       const holders = holdersIn(agent.catalog);
       const { view, problem } = this.#watches;
       const present = await this.#askLeader();
@@ -174,15 +176,23 @@ class FailoverRounds {
   #complete(facts: RoundFacts): FailoverFacts {
     const { movesPods, scope } = this.#options;
     const now = scope.clock.now();
-    // The pod of a dead machine never finishes stopping.
-    const living = facts.machines.filter(({ name }) => facts.present?.includes(name) === true);
-    if (living.some(({ driver }) => driver?.isStopping === true)) this.#stoppingSeenAt = now;
+    this.#noteStopping(facts, now);
     const isEvacuating = now < this.#stoppingSeenAt + SCHEDULING_MS;
     const pinnedPods = facts.pods.filter((pod) => this.#requests.isPinned(pod));
     const pinned = new Set(pinnedPods.map(({ key }) => key.uid));
     const known = { ...facts, movesPods, isEvacuating, pinned };
     if (this.#evacuation === null) return { ...known, state: this.#judgeFitness(facts) };
     return { ...known, state: now < this.#evacuation.since + LEAVING_MS ? 'leaving' : 'stopping' };
+  }
+
+  /** On a dead machine, or under a dead kubelet, quorlite's pod never finishes stopping. */
+  #noteStopping({ machines, present }: RoundFacts, now: number): void {
+    const earlier = this.#stoppingSince;
+    const stopping = machines.filter(({ driver }) => driver?.isStopping === true);
+    this.#stoppingSince = new Map(stopping.map(({ name }) => [name, earlier.get(name) ?? now]));
+    for (const [name, since] of this.#stoppingSince)
+      if (present?.includes(name) === true && now < since + EVACUATION_MS)
+        this.#stoppingSeenAt = now;
   }
 
   #judgeFitness(facts: RoundFacts): NodeFitness {

@@ -17,6 +17,11 @@ export interface WatchSources {
 /** How many deleted pods are remembered. kubelet's last call for a pod comes within moments. */
 const GONE_MAX = 1000;
 
+/** How long a deleted pod keeps its volumes after its grace period, as when kubelet is down. */
+const OVERDUE_MS = 60_000;
+
+const OVERDUE = 'A deleted pod has not ended, so it loses its volume. Check that kubelet runs';
+
 /** Follows Kubernetes' objects and this machine's targets, and ends the mounts of deleted pods. */
 export class FailoverWatches {
   readonly #sources: WatchSources;
@@ -26,6 +31,8 @@ export class FailoverWatches {
   #view: KubernetesView | null = null;
   #livingUids: ReadonlySet<string> = new Set();
   #goneUids: readonly string[] = [];
+  /** When each deleted pod with a target loses its volumes. */
+  #deadlines: ReadonlyMap<string, number> = new Map();
 
   constructor(sources: WatchSources, listener: () => void) {
     const { api, targets, scope } = sources;
@@ -59,20 +66,35 @@ export class FailoverWatches {
     return this.#view;
   }
 
-  /**
-   * Cancels the waiting mounts of deleted pods, which would keep a volume from their replacements.
-   * A pod that was never seen is not deleted: kubelet can learn of it before this node does.
-   */
-  cancelDeleted(): void {
-    const { targets } = this.#sources;
-    const { pods } = this.view;
+  /** Ends the mounts of deleted pods, which would keep a volume from their replacements. */
+  endDeleted(): void {
+    const { targets, scope } = this.#sources;
+    const now = scope.clock.now();
     const uids = new Set(this.#pods.list().map(({ metadata }) => metadata.uid));
-    this.#goneUids = [...this.#goneUids, ...this.#livingUids.difference(uids)].slice(-GONE_MAX);
+    const gone = [...this.#goneUids, ...this.#livingUids].filter((uid) => !uids.has(uid));
+    this.#goneUids = gone.slice(-GONE_MAX);
     this.#livingUids = uids;
-    const isDeleted = (uid: string): boolean =>
-      this.#goneUids.includes(uid) ||
-      pods.some(({ key, graceSeconds }) => key.uid === uid && graceSeconds !== null);
-    for (const { podUid, state } of targets.list())
-      if (state === 'waiting' && podUid !== null && isDeleted(podUid)) targets.cancel(podUid);
+    const deadlines = new Map<string, number>();
+    for (const { podUid, volume, state } of targets.list()) {
+      if (podUid === null) continue;
+      const deadline = this.#deadlineOf(podUid, now);
+      if (deadline === null) continue;
+      deadlines.set(podUid, deadline);
+      if (state === 'waiting') targets.cancel(podUid);
+      if (state !== 'live' || now < deadline) continue;
+      scope.logger.warn?.(OVERDUE, { volume, pod: podUid });
+      targets.revoke(podUid);
+    }
+    this.#deadlines = deadlines;
+  }
+
+  /** Returns null unless the pod is deleted. kubelet can learn of a new pod before this node. */
+  #deadlineOf(uid: string, now: number): number | null {
+    const earlier = this.#deadlines.get(uid);
+    const pod = this.view.pods.find(({ key }) => key.uid === uid);
+    const isGone = pod === undefined && (earlier !== undefined || this.#goneUids.includes(uid));
+    const graceSeconds = isGone ? 0 : (pod?.graceSeconds ?? null);
+    if (graceSeconds === null) return null;
+    return Math.min(earlier ?? Infinity, now + 1000 * graceSeconds + OVERDUE_MS);
   }
 }
