@@ -10,6 +10,9 @@ import { Kubernetes } from './harness/kubernetes.ts';
 test('the client works with a real API server, which behaves like the fake', async (t) => {
   await using kube = await Kubernetes.open();
   await using cleanup = new AsyncDisposableStack();
+  // A server that has started on an empty etcd still has every version, so none would be too old.
+  await kube.control('stop-api');
+  await kube.control('start-api');
   const { namespace } = kube;
   const kubectl = (line: string) => kube.kubectl(...line.split(' '));
   const subject = `--serviceaccount=${namespace}:default`;
