@@ -108,7 +108,7 @@ async function checkGroup(kubelet: FakeKubelet, folder: string): Promise<void> {
   await sh(
     folder,
     `umask 77; chmod 755 .; mkdir /mnt/outside; ln -s /mnt/outside link; touch $'d/\\xff' done
-     chgrp 7 done; chmod 660 done`,
+     chgrp 7 done; chmod 660 done; touch setuid; chmod 4770 setuid`,
   );
   const doneBefore = await sh(folder, 'stat -c %z done');
   await kubelet.publish('group', { volume_mount_group: '7' });
@@ -117,6 +117,7 @@ async function checkGroup(kubelet: FakeKubelet, folder: string): Promise<void> {
     '7:2775 7:2770 7:760 7:660 7:777 0:700',
   );
   assert.equal(await sh(folder, 'stat -c %z done'), doneBefore);
+  assert.equal(await sh(folder, 'stat -c %g:%a setuid'), '7:4770');
   await sh(folder, 'umask 77; touch d/key');
   await kubelet.publish('same-group', { volume_mount_group: '7' });
   assert.equal(await sh(folder, 'stat -c %g:%a d/key'), '7:600');
@@ -144,6 +145,9 @@ test('the end of a node kills only its pods, and leaves them no bare folder', as
   await assert.rejects(sh(home, `touch ${first}/new`), /not connected/);
   const stats = await kubelet.ask<VolumeStats>('NodeGetVolumeStats', 'first');
   assert.equal(stats.volume_condition.abnormal, true);
+  // An operator may remove a dead mount by hand.
+  await sh(home, `umount -l ${first}`);
+  await assert.rejects(sh(home, `touch ${first}/new`), /Read-only file system/);
 
   // A reboot leaves an empty folder.
   await sh(home, `mkdir -p ${kubelet.targetOf('second')}`);

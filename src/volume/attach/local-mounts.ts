@@ -7,6 +7,7 @@ import type { OwnFile } from '../../base/pure/own-file.ts';
 import { abortable } from '../../base/system/abortable.ts';
 import type { Scope } from '../../base/system/scope.ts';
 import { within } from '../../base/system/waiting.ts';
+import { podOfTarget } from '../../process/kubelet-paths.ts';
 import { extendMark } from '../../process/mark.ts';
 import {
   COVER_SOURCE,
@@ -123,8 +124,10 @@ export class LocalMounts {
     const mounts = new LocalMounts(host);
     const tenures = Map.groupBy(dead, markOf);
     await Promise.all(tenures.entries().map(([mark, entries]) => mounts.#killUsers(mark, entries)));
+    // A pod's bind stays until kubelet removes it, since it shows that the pod has lost its volume.
+    const outsidePods = dead.filter(({ point }) => podOfTarget(point) === null);
     // The operator's own binds have no cover, and would become bare folders.
-    for (const { point: path } of dead)
+    for (const { point: path } of outsidePods)
       if (isCovered(path) || process.geteuid?.() !== 0) await unmount(path).catch(mounts.#warn);
     return mounts;
   }

@@ -15,6 +15,7 @@ import { nullIf } from '../../../base/system/failures.ts';
 import { O_PATH } from '../../../base/system/open-flags.ts';
 
 const SET_GROUP_ID = 0o2000;
+const SET_ID_BITS = 0o6000;
 const FILE_BITS = 0o660;
 const DIRECTORY_BITS = SET_GROUP_ID | 0o770;
 const MODE_BITS = 0o7777;
@@ -43,7 +44,10 @@ async function changeTree(file: fs.FileHandle, device: number): Promise<void> {
   // The path of a link's descriptor leads to the link itself.
   if (found.gid !== group) await fs.chown(pathOf(file), -1, group);
   const bits = found.isDirectory() ? DIRECTORY_BITS : FILE_BITS;
-  if (found.isSymbolicLink() || (found.mode & bits) === bits) return;
+  // A change of the group clears the set-ID bits, which kubelet keeps.
+  const hasLostBits = found.gid !== group && (found.mode & SET_ID_BITS) !== 0;
+  const isRight = (found.mode & bits) === bits && !hasLostBits;
+  if (found.isSymbolicLink() || isRight) return;
   await fs.chmod(pathOf(file), (found.mode & MODE_BITS) | bits);
 }
 

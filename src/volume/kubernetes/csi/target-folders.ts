@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import { messageOf } from '../../../base/pure/errors.ts';
 import { programFile } from '../../../base/system/package-files.ts';
 import { isSubPathBind } from '../../../process/kubelet-paths.ts';
-import { isVolumeMount, volumeNameOf } from '../../../process/mount-sources.ts';
+import { COVER_SOURCE, isVolumeMount, volumeNameOf } from '../../../process/mount-sources.ts';
 import { readMountTable } from '../../../process/mount-table.ts';
 import { pinPath } from '../../../process/pinned-path.ts';
 import type { EngineMountUse } from '../../attach/engine-folders.ts';
@@ -68,6 +68,8 @@ async function bindTarget(
 
 async function bindNewFolder({ path, ended }: EngineMountUse, folder: string): Promise<void> {
   fs.mkdirSync(folder, { mode: 0 });
+  // If an operator unmounts the volume, the cover keeps a restarted container off the local disk.
+  await runSystemProgram(['mount', '-n', '-t', 'tmpfs', '-o', 'ro,mode=0', COVER_SOURCE, folder]);
   // `bind` opens its source in this same turn, so it cannot get the folder beneath an ended mount.
   ended.throwIfAborted();
   // An interrupted bind could still appear after its caller has cleaned up.
