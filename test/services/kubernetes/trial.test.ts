@@ -12,20 +12,19 @@ import { PodWorkload } from './trial/workload.ts';
 
 /** The steps strike Gitea and PocketBase in turn. `STEPS=crash,restore` makes a short run. */
 const STEPS = process.env.STEPS?.split(',') ?? [
-  'crash',
-  'cut',
-  'crash-leader',
-  'restore',
-  'drain',
-  'crash',
   'kill',
-  'rollout',
-  'cut-leader',
-  'crash-leader',
-  'api',
+  'restore',
   'reboot',
+  'rollout',
+  'drain',
+  'api',
+  'crash-leader',
+  'cut',
   'crash',
   'crash-without-api',
+  'cut-leader',
+  'crash',
+  'crash-leader',
 ];
 
 test('Gitea and PocketBase lose no write in faults, and no other pod is deleted', async () => {

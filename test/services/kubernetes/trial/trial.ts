@@ -14,6 +14,9 @@ import type { PodWorkload } from './workload.ts';
 /** The actions around a fault that are checked at once, to name the step that has lost one. */
 const SAMPLE = { beforeMs: 1000, actions: 20 };
 
+/** A node must report that it is cut off, or that the API server is down. */
+const EXPECTED_ERROR = /the API server at \S+ is unavailable|has no majority/;
+
 interface TimedWrite {
   readonly beganMs: number;
   readonly endedMs: number;
@@ -25,6 +28,8 @@ export class KubernetesTrial {
   readonly #workloads: readonly PodWorkload[];
   readonly #undone: (UndonePeriod & { readonly victim: PodWorkload })[] = [];
   readonly #beganAt = new Date().toISOString();
+  /** Collected after each step, because kubelet deletes the log of a replaced pod. */
+  readonly #errors = new Set<string>();
   #bystanders: readonly string[] = [];
 
   constructor(kube: Kubernetes, workloads: readonly PodWorkload[]) {
@@ -74,6 +79,7 @@ export class KubernetesTrial {
     }
     const deletions = podsTouchedByDriver(this.#kube).length;
     this.#note(`${this.#bystanders.length} bystanders outlived ${deletions} deletions by quorlite`);
+    assert.deepEqual([...this.#errors], []);
   }
 
   async #check(sinceMs: number): Promise<void> {
@@ -93,7 +99,7 @@ export class KubernetesTrial {
       !this.#workloads.some(({ name }) => pod.startsWith(`${name}-`));
     assert.deepEqual(podsTouchedByDriver(kube).filter(isOther), []);
     assert.deepEqual(await livingBystanders(kube), this.#bystanders);
-    assert.deepEqual(this.#driverErrors(), []);
+    for (const line of this.#driverErrors()) this.#errors.add(line);
   }
 
   /** Leaves out the writes that a restore may have taken back. */
@@ -109,7 +115,8 @@ export class KubernetesTrial {
     return fs
       .globSync(join(this.#kube.folder, `logs/*/pods/${NAMESPACE}_*/*/*.log`))
       .flatMap((file) => fs.readFileSync(file, 'utf8').split('\n'))
-      .filter((line) => line > this.#beganAt && /"level":"error"|This is a bug/.test(line));
+      .filter((line) => line > this.#beganAt && /"level":"error"|This is a bug/.test(line))
+      .filter((line) => !EXPECTED_ERROR.test(line));
   }
 
   #note(line: string): void {
