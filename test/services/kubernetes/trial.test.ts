@@ -27,7 +27,7 @@ const STEPS = process.env.STEPS?.split(',') ?? [
   'crash-leader',
 ];
 
-test('Gitea and PocketBase lose no write in faults, and no other pod is deleted', async () => {
+test('Gitea and PocketBase lose no write, and no other pod is deleted', async (context) => {
   const known = Object.keys(TRIAL_STEPS);
   for (const step of STEPS) assert.ok(known.includes(step), `The steps are ${known.join()}`);
   await using kube = await Kubernetes.open();
@@ -48,6 +48,6 @@ test('Gitea and PocketBase lose no write in faults, and no other pod is deleted'
   const trial = new KubernetesTrial(kube, workloads);
   await trial.prepare();
   for (const [at, step] of STEPS.entries())
-    await trial.step(step, workloads[at % workloads.length]);
+    await context.test(step, () => trial.step(step, workloads[at % workloads.length]));
   await trial.finish();
 });
