@@ -42,7 +42,7 @@ export const RESCUE_BUGS: Readonly<Record<string, Bug>> = {
   ]),
   'rescue: a failed copy keeps its space': bugOf('midway', [
     'volume/service/manage/drop.ts',
-    'if (isUnfinished)',
+    'if (!needsUndo)',
     'if (false)',
   ]),
   'rescue: history gives way for pinned blobs': bugOf('readers', [
