@@ -24,7 +24,7 @@ export const FAILOVER_BUGS: Readonly<Record<string, Bug>> = {
   },
   'failover: a pinned pod is deleted without end': {
     story: 'failover/dead',
-    edits: [[REQUESTS, 'DELETIONS_MAX = 3', 'DELETIONS_MAX = Infinity']],
+    edits: [[REQUESTS, '[earlier.count] ?? Infinity', '[0]']],
   },
   'failover: the leader calls only holders': {
     story: 'failover/idle',

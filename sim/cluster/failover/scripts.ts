@@ -29,7 +29,7 @@ export async function loseMachine(scene: FailoverScene): Promise<void> {
     scene.expect(isWarned === isSpared, `the ${trait} pod has the wrong events`);
   }
   await scene.expectHealthy();
-  scene.expectRestarts(({ trait }) => (trait === 'pinned' ? 3 * scene.hosts.length : 1));
+  scene.expectRestarts(({ trait }) => (trait === 'pinned' ? 6 * scene.hosts.length : 1));
 }
 
 /** A machine without volumes dies just as it gets a pod. It may be removed before anybody acts. */

@@ -112,7 +112,7 @@ class FailoverRounds {
     this.#member = member;
     this.#watches = new FailoverWatches(options, onChange);
     this.#checks = new FitnessChecks({ attachments, databases, scope, onChange });
-    this.#requests = new FailoverRequests(api, scope.logger);
+    this.#requests = new FailoverRequests(api, scope.logger, scope.clock);
     this.#obstacles = new ProblemTimer(scope.clock, patienceMs);
     this.#failures = new ProblemTimer(scope.clock, patienceMs);
     scope.onStop(onChange);

@@ -10,11 +10,17 @@ import type { FailoverStep, MoveCause } from './rules.ts';
 
 type Deletion = Extract<FailoverStep, { kind: 'delete' }>;
 
+interface DeletionCount {
+  readonly count: number;
+  readonly lastAt: number;
+}
+
 /**
- * How often in a row a pod and its replacements are deleted from a machine without the label.
- * A scheduler that is behind may send one back, but a pinned pod would return without end.
+ * The pause before each deletion of a pod and its replacements from a machine without the label.
+ * After an outage of the API server, the scheduler can be a minute behind, and sends them back.
+ * The list ends, because a pinned pod would return without end.
  */
-const DELETIONS_MAX = 3;
+const DELETION_PAUSES_MS = [0, 0, 0, 15_000, 30_000, 60_000];
 
 const CAUSES: Readonly<Record<MoveCause, (machine: string) => string>> = {
   absent: (machine) => `The quorlite node on ${machine} is down or cut off`,
@@ -28,14 +34,16 @@ const CAUSES: Readonly<Record<MoveCause, (machine: string) => string>> = {
 export class FailoverRequests {
   readonly #api: KubernetesApi;
   readonly #logger: Logger;
+  readonly #clock: { now(): number };
   /** The deletions that have succeeded, by uid, while the view still has their pods. */
   readonly #deleted = new Map<string, Deletion>();
   /** For each machine without the label, how often each lineage was deleted from it. */
-  readonly #counts = new Map<string, Map<string, number>>();
+  readonly #counts = new Map<string, Map<string, DeletionCount>>();
 
-  constructor(api: KubernetesApi, logger: Logger) {
+  constructor(api: KubernetesApi, logger: Logger, clock: { now(): number }) {
     this.#api = api;
     this.#logger = logger;
+    this.#clock = clock;
   }
 
   /** Forgets the pods that are gone, and the machines that have the label again. */
@@ -45,10 +53,12 @@ export class FailoverRequests {
     for (const { name, isLabelled } of machines) if (isLabelled) this.#counts.delete(name);
   }
 
-  /** Whether deleting a pod would only bring another one to its machine. */
+  /** Whether deleting a pod now would only bring another one to its machine. */
   isPinned({ key, machine, lineage, mount }: PodFacts): boolean {
-    const count = this.#counts.get(machine)?.get(lineage) ?? 0;
-    return count >= DELETIONS_MAX && mount !== 'dead' && !this.#deleted.has(key.uid);
+    const earlier = this.#counts.get(machine)?.get(lineage);
+    if (earlier === undefined || mount === 'dead' || this.#deleted.has(key.uid)) return false;
+    const pauseMs = DELETION_PAUSES_MS[earlier.count] ?? Infinity;
+    return this.#clock.now() < earlier.lastAt + pauseMs;
   }
 
   /** Sends the steps side by side, and returns the errors. */
@@ -103,10 +113,11 @@ export class FailoverRequests {
 
   /** Replicas that share a claim are deleted together, and count once. */
   #count(deleted: readonly PodFacts[]): void {
+    const lastAt = this.#clock.now();
     for (const [machine, pods] of Map.groupBy(deleted, (pod) => pod.machine)) {
-      const counts = this.#counts.get(machine) ?? new Map<string, number>();
+      const counts = this.#counts.get(machine) ?? new Map<string, DeletionCount>();
       for (const lineage of new Set(pods.map((pod) => pod.lineage)))
-        counts.set(lineage, (counts.get(lineage) ?? 0) + 1);
+        counts.set(lineage, { count: (counts.get(lineage)?.count ?? 0) + 1, lastAt });
       this.#counts.set(machine, counts);
     }
   }
