@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -63,6 +64,8 @@ export const gitea: Application = {
     push,
     row: async (url, title) => {
       const { number } = await api.json('POST', `${url}${REPOSITORY}/issues`, { title });
+      // While Gitea stops, it can store an issue and answer with an empty one.
+      if (Number(number) === 0) return listsIssue(title);
       return api.shows(`${REPOSITORY}/issues/${number}`, title);
     },
     upload: async (url, name) => {
@@ -82,6 +85,18 @@ export const gitea: Application = {
     }),
   },
 };
+
+/** Checks that some issue has the title. */
+function listsIssue(title: string): Check {
+  return async (url) => {
+    for (let page = 1; ; page++) {
+      const address = `${url}${REPOSITORY}/issues?limit=50&page=${page}`;
+      const issues = await api.json<{ title: string }[]>('GET', address);
+      assert.ok(issues.length > 0, `No issue has the title ${title}`);
+      if (issues.some((issue) => issue.title === title)) return;
+    }
+  };
+}
 
 /** Pushes a new branch with one file. */
 async function push(url: string, name: string): Promise<Check> {

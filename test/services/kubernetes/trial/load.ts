@@ -63,7 +63,7 @@ export class SteadyLoad implements Disposable {
     const queue = actions.values();
     const read = async (): Promise<void> => {
       for (const { name, check } of queue)
-        await check(this.#url).catch((error: unknown) => missing.push(`${name}: ${String(error)}`));
+        await this.#run(check).catch((error: unknown) => missing.push(`${name}: ${String(error)}`));
     };
     await Promise.all(Array.from({ length: READERS }, read));
     return missing;
@@ -71,6 +71,16 @@ export class SteadyLoad implements Disposable {
 
   [Symbol.dispose](): void {
     this.#isStopped = true;
+  }
+
+  /** Asks once more after a broken connection, because the relay drops one that opens slowly. */
+  async #run(check: Check): Promise<void> {
+    try {
+      await check(this.#url);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ECONNRESET') throw error;
+      await check(this.#url);
+    }
   }
 
   async #repeat(kind: string, action: Action, pace: LoadPace): Promise<void> {

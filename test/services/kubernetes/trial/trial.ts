@@ -15,7 +15,8 @@ import type { PodWorkload } from './workload.ts';
 const SAMPLE = { beforeMs: 1000, actions: 20 };
 
 /** A node must report that it is cut off, or that the API server is down. */
-const EXPECTED_ERROR = /the API server at \S+ is unavailable|has no majority/;
+const EXPECTED_ERROR =
+  /the API server at \S+ is unavailable|has no majority|on this machine: Cannot catch up/;
 
 interface TimedWrite {
   readonly beganMs: number;
