@@ -1,5 +1,5 @@
-// Measures copies, long statements and small requests on a database of ordinary size. It runs the
-// built package, so `npm run build` comes first. Linux only.
+// Measures copies, long statements and small requests on a database of ordinary size, beside plain
+// SQLite. It runs the built package, so `npm run build` comes first. Linux only.
 //
 //   node bench/real-data.ts [--megabytes 300] [--rounds 3] [--rows add-node,scan,...]
 //     [--rqlited FILE] [--against COMMIT] [--memory SIZE] [--profile DIR] [--count]
@@ -16,10 +16,18 @@ import { checkout } from '../scripts/release/checkout.ts';
 import { ROOT } from '../scripts/root.ts';
 import { describeMachine, formatMachine } from './machine.ts';
 import type { ServerKind } from './real-data/growing-cluster.ts';
+import { runPlainRound } from './real-data/plain-round.ts';
 import { runRound, SHOP_ROWS, type ShopRound, type ShopSample } from './real-data/round.ts';
-import { createShop } from './real-data/shop.ts';
+import { createShop, type Shop } from './real-data/shop.ts';
 import { median } from './statistics.ts';
 import { nameOfRqlite } from './systems/rqlite.ts';
+
+/** One of the compared systems, with its results so far. */
+interface ShopSystem {
+  readonly name: string;
+  readonly run: (shop: Shop, rows: readonly string[]) => Promise<ShopRound>;
+  readonly rounds: ShopRound[];
+}
 
 const { values: options } = parseArgs({
   options: {
@@ -37,11 +45,11 @@ const rows = options.rows.split(',');
 for (const row of rows)
   assert(SHOP_ROWS.includes(row), `There is no row ${row}. The rows: ${SHOP_ROWS.join(', ')}`);
 
-const ours = { kind: quorlite('quorlite', ROOT), rounds: [] as ShopRound[] };
-const systems = [ours];
+const ours = systemOf(quorlite('quorlite', ROOT));
+const systems: ShopSystem[] = [ours, { name: 'plain SQLite', run: runPlainRound, rounds: [] }];
 if (options.against !== undefined)
-  systems.push({ kind: quorlite(options.against, await checkout(options.against)), rounds: [] });
-if (options.rqlited !== undefined) systems.push({ kind: rqlite(options.rqlited), rounds: [] });
+  systems.push(systemOf(quorlite(options.against, await checkout(options.against))));
+if (options.rqlited !== undefined) systems.push(systemOf(rqlite(options.rqlited)));
 
 using directory = mkdtempDisposableSync(path.join(tmpdir(), 'quorlite-bench-'));
 process.env['BENCH_COUNTS'] = directory.path;
@@ -49,16 +57,20 @@ console.log(formatMachine(describeMachine(directory.path)));
 const shop = createShop(path.join(directory.path, 'shop.db'), Number(options.megabytes));
 const shopBytes = statSync(shop.file).size;
 for (let round = 0; round < Number(options.rounds); round++) {
-  for (const { kind, rounds } of round % 2 === 0 ? systems : systems.toReversed()) {
-    rounds.push(await runRound(kind, shop, rows));
-    assert.deepEqual(rounds.at(-1)?.totals, ours.rounds[0]?.totals, `WRONG data in ${kind.name}`);
+  for (const { name, run, rounds } of round % 2 === 0 ? systems : systems.toReversed()) {
+    rounds.push(await run(shop, rows));
+    assert.deepEqual(rounds.at(-1)?.totals, ours.rounds[0]?.totals, `WRONG data in ${name}`);
   }
 }
 console.log(`Bytes are given as multiples of the file's ${shopBytes} bytes.`);
-for (const { kind, rounds } of systems) {
+for (const { name, rounds } of systems) {
   const measured = SHOP_ROWS.filter((row) => rounds[0]?.samples.has(row));
-  console.log(`\n${kind.name}`);
+  console.log(`\n${name}`);
   console.table(Object.fromEntries(measured.map((row) => [row, mediansOf(row, rounds)])));
+}
+
+function systemOf(kind: ServerKind): ShopSystem {
+  return { name: kind.name, run: (...given) => runRound(kind, ...given), rounds: [] };
 }
 
 function mediansOf(row: string, rounds: readonly ShopRound[]): Record<string, number> {
