@@ -3,6 +3,7 @@
 import { isIP } from 'node:net';
 import { posix } from 'node:path';
 
+import { isWithin } from '../../../process/file-places.ts';
 import { STATE_DIRECTORY } from '../../machine/installed.ts';
 import { directoryOfUrl } from '../../options/own-files.ts';
 import { kebabCase, optionEntries } from '../../options/table.ts';
@@ -187,7 +188,5 @@ function machineFolderOf(what: string, text: string): string {
 }
 
 function overlap(one: string, other: string): boolean {
-  const first = posix.join(one, '/');
-  const second = posix.join(other, '/');
-  return first.startsWith(second) || second.startsWith(first);
+  return isWithin(one, other) || isWithin(other, one);
 }

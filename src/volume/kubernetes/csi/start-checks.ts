@@ -3,6 +3,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 
+import { mountOf } from '../../../process/file-places.ts';
 import { type MountEntry, readMountTable } from '../../../process/mount-table.ts';
 import type { KubeletFolder } from './kubelet-folder.ts';
 
@@ -50,18 +51,10 @@ export function obstacleIn(surroundings: DriverSurroundings): string | null {
       ? "the node cannot see the machine's processes, so it could not end the pods of a lost " +
           'volume. Set hostPID: true'
       : null;
-  const peerGroup = mountOf(kubelet.pods, ownMounts)?.peerGroup ?? null;
+  const peerGroup = mountOf(ownMounts, kubelet.pods)?.peerGroup ?? null;
   if (peerGroup !== null && initMounts.some((one) => one.peerGroup === peerGroup)) return null;
   return (
     `mounts in ${kubelet.root} would not reach the machine, so pods would get empty folders. ` +
     'Set mountPropagation: Bidirectional for that folder, and hostPID: true'
   );
-}
-
-/** Returns the innermost mount that has `folder`. */
-function mountOf(folder: string, mounts: readonly MountEntry[]): MountEntry | undefined {
-  return mounts
-    .filter(({ point }) => `${folder}/`.startsWith(path.join(point, '/')))
-    .toSorted((a, b) => a.point.length - b.point.length)
-    .at(-1);
 }
