@@ -1,4 +1,4 @@
-/** Measures what placement needs to know of this node. docs/internals/wire.md has the message. */
+/** Measures what placement needs to know of this node. */
 
 import { fileBytes } from '../../base/disk/free-space.ts';
 import type { GroupId } from '../../base/pure/ids.ts';

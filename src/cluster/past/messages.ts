@@ -1,4 +1,4 @@
-/** What nodes ask each other about the past of a group. docs/internals/wire.md has the encoding. */
+/** What nodes ask each other about the past of a group. */
 
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
 import type { Undo } from '../../database/history/budget.ts';

@@ -1,6 +1,6 @@
 /**
  * What a node without a copy of a database sends to a node with one, and gets back. Each message is
- * a text with JSON, followed by bytes. docs/internals/wire.md describes them.
+ * a text with JSON, followed by bytes.
  */
 
 import { ByteReader, ByteWriter } from '../../base/pure/bytes.ts';
