@@ -40,7 +40,8 @@ is repeated, its last value counts, and the command warns. A command that takes 
 const CLIENTS = `## Client commands
 
 These commands connect to nodes. Their variables begin with the command's first word, as in
-\`QUORLITE_SHELL_DB\`. All have the following options, which they also read from
+\`QUORLITE_SHELL_DB\`, or for \`volume\` with both words, as in \`QUORLITE_VOLUME_LS_AT\`.
+All have the following options, which they also read from
 [shared variables](../develop/shell.md#users-and-certificates) such as \`QUORLITE_URL\`.
 `;
 
@@ -74,13 +75,20 @@ function sectionOf(leaf: Leaf, all: readonly Leaf[]): string {
   const links = [...owners]
     .filter(([owner]) => owner !== leaf)
     .map(([owner, taken]) => linksTo(owner, taken));
-  const usual = leaf.isClient ? `QUORLITE_${firstWordOf(leaf.name).toUpperCase()}_` : 'QUORLITE_';
+  const usual = usualPrefixOf(leaf);
   const sentences = [escaped(leaf.summary)];
   if (links.length > 0) sentences.push(`Takes ${links.join(', ')}.`);
   if (leaf.envPrefix !== usual) sentences.push(`Variables begin with \`${leaf.envPrefix}\`.`);
   const head = `### ${leaf.name}\n\n${sentences.join(' ')}\n`;
   const own = owners.get(leaf);
   return own === undefined ? head : `${head}\n${listOf(own)}`;
+}
+
+/** Returns the prefix of a command's variables by the rule that the page states. */
+function usualPrefixOf({ name, isClient }: Leaf): string {
+  if (!isClient) return 'QUORLITE_';
+  const words = firstWordOf(name) === 'volume' ? name : firstWordOf(name);
+  return `QUORLITE_${words.toUpperCase().replaceAll(' ', '_')}_`;
 }
 
 /** Links to options of `owner`: to each one, or to all at once if few of many are left out. */
