@@ -18,6 +18,9 @@ const EMULATED = /^test\/services\/(?:image|platforms|packages|virtual-machines)
 /** The tests of services that start the test cluster of Kubernetes. */
 const ON_KUBERNETES = /^test\/services\/kubernetes\/(?!csi-sanity)/;
 
+/** The tests of services that install the executable. The others need only `dist`. */
+const FROM_PACKAGES = /^test\/services\/(?:deploy\/\w+-machines|containers\/upgrade)\./;
+
 /** The search for the bugs of whole nodes has this many parts. */
 const BUG_SHARES = 5;
 
@@ -59,6 +62,7 @@ export function releaseParts(tests: readonly TestFile[]): ReleasePart[] {
     ...shares.map((n) =>
       part(`bugs/cluster-${n}`, `npm run sim:cluster -- --bugs --turn ${n}/${BUG_SHARES}`),
     ),
+    part('packages/build', 'npm run build'),
     part('packages/npm', 'bash .ci/pack'),
     part('packages/executables', 'npm run build:packages'),
     part('packages/oci', 'npm run build:image'),
@@ -74,7 +78,7 @@ export function releaseParts(tests: readonly TestFile[]): ReleasePart[] {
     { name: 'install/cgroup-v1', command: NEED_CGROUP_V1, needs: [] },
     ...applications.map((path) =>
       part(`services/${shortNameOf(path)}`, `bash .ci/services npm test -- --ci ${path}`, [
-        'packages/executables',
+        FROM_PACKAGES.test(path) ? 'packages/executables' : 'packages/build',
         'install/services',
         ...(ON_KUBERNETES.test(path) ? ['install/cgroup-v1'] : []),
       ]),
