@@ -9,6 +9,7 @@ import { Network, NETWORK_NEEDS } from '../../fault/network.ts';
 import { installed } from '../volumes/application.ts';
 import { type ImageApplication, loadImage, SHOP } from './images.ts';
 import { type ContainerEngine, EngineMachine } from './machine.ts';
+import type { ProbeWrite } from './writers.ts';
 
 const SERVING_MS = 300_000;
 const POLL_MS = 1000;
@@ -24,6 +25,8 @@ export interface EngineClusterPlan {
   readonly hasWitness: boolean;
   /** Whether every machine answers for each application, as under the shipped units. */
   readonly hasProxies?: boolean;
+  /** The path of an executable that the machines have instead of the built package. */
+  readonly executable?: string;
   /** Each gets its image, and a volume with the file that probe.py writes. */
   readonly applications: readonly ImageApplication[];
 }
@@ -123,6 +126,25 @@ export class EngineCluster implements AsyncDisposable {
     return this.serving(SHOP, excluded);
   }
 
+  /** Returns the records that probe.py has written to a volume, in order. */
+  writesTo(name: string): ProbeWrite[] {
+    return this.machines
+      .flatMap((machine) => machine.logOf('probe').match(/.+\n/g) ?? [])
+      .map((line) => JSON.parse(line) as ProbeWrite)
+      .filter(({ volume }) => volume === name)
+      .toSorted((one, other) => one.beganMs - other.beganMs);
+  }
+
+  /** Returns the next machine, other than `excluded`, on which probe.py writes to the volume. */
+  holderOf(volume: string, excluded?: EngineMachine): Promise<EngineMachine> {
+    const nowMs = Date.now();
+    const hasWritten = ({ id }: EngineMachine): boolean =>
+      this.writesTo(volume).some((one) => one.beganMs > nowMs && one.writer.startsWith(`${id} `));
+    const find = (): EngineMachine | Promise<null> =>
+      this.hosts.find((host) => host !== excluded && hasWritten(host)) ?? delay(POLL_MS, null);
+    return until(`a write to ${volume}`, find, SERVING_MS);
+  }
+
   /** Drops all packets between a machine and the others. Clients still reach it. */
   cutOff(machine: EngineMachine): void {
     const at = this.machines.indexOf(machine);
@@ -148,6 +170,9 @@ export class EngineCluster implements AsyncDisposable {
 
   async #installNodes(): Promise<void> {
     const [first, , last] = this.machines;
+    const { executable } = this.plan;
+    if (executable !== undefined)
+      for (const machine of this.machines) machine.copy(executable, '/local/bin/quorlite');
     const hosts = this.hosts.map(({ host }) => host).join(' ');
     const witness = this.plan.hasWitness ? `--witness ${last.host}` : '';
     first.write('/options.toml', `election-timeout = "${ELECTION_TIMEOUT}"\n`);

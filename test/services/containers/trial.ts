@@ -3,12 +3,11 @@
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
 
-import { until } from '../../cluster/nodes.ts';
 import { ApplicationClients } from '../volumes/clients.ts';
 import { type EngineCluster, urlOf } from './cluster.ts';
 import { type ImageApplication, SHOP } from './images.ts';
 import type { EngineMachine } from './machine.ts';
-import { checkOneWriter, checkRecords, type ProbeWrite } from './writers.ts';
+import { checkOneWriter, checkRecords } from './writers.ts';
 
 const FAULTS =
   process.env.FAULTS ?? 'move,cut,lose,restore,drain,lose,lose,kill,lose,roll,cut,lose,reboot';
@@ -52,6 +51,30 @@ export async function runTrial(
   for (const [at, fault] of FAULTS.split(',').entries())
     await trial.inflict(fault, deployments[at % deployments.length].machine);
   for (const deployment of deployments) await trial.inspect(deployment);
+}
+
+/** Checks an application's files, and the records of probe.py that no restore has `undone`. */
+export async function inspectVolume(
+  cluster: EngineCluster,
+  { name, databases, inspect = 'true' }: ImageApplication,
+  undone: ReadonlySet<string>,
+): Promise<void> {
+  const machine = await cluster.holderOf(name);
+  const inVolume = (command: string): Promise<string> =>
+    machine.sh(`cd /run/quorlite-mounts/${name}.* || cd /mnt/${name}; SUDO_UID=1000 ${command}`);
+  for (const path of Object.values(databases)) {
+    const command = `sqlite3 -readonly -cmd '.timeout 60000' ${path} 'PRAGMA integrity_check'`;
+    assert.equal(await inVolume(command), 'ok');
+  }
+  await inVolume(inspect);
+  const writes = cluster.writesTo(name);
+  checkOneWriter(writes);
+  checkRecords(
+    writes.filter(({ record }) => !undone.has(record)),
+    await inVolume('cat writers'),
+  );
+  const mounts = new Set(writes.map(({ writer }) => writer)).size;
+  cluster.report(`${name} has ${writes.length} records of ${mounts} mounts`);
 }
 
 class ContainerTrial {
@@ -123,26 +146,9 @@ class ContainerTrial {
 
   /** Checks all that was ever acknowledged, the files, and the records of probe.py. */
   async inspect({ application, clients, machine }: Deployment): Promise<void> {
-    const { name, databases, inspect = 'true' } = application;
     assert.deepEqual(await clients.lost(urlOf(application, machine), 0), []);
-    const inVolume = (command: string): Promise<string> =>
-      machine.sh(`cd /run/quorlite-mounts/${name}.* || cd /mnt/${name}; SUDO_UID=1000 ${command}`);
-    for (const path of Object.values(databases)) {
-      const command = `sqlite3 -readonly -cmd '.timeout 60000' ${path} 'PRAGMA integrity_check'`;
-      assert.equal(await inVolume(command), 'ok');
-    }
-    await inVolume(inspect);
-    const writes = this.#writesTo(name);
-    checkOneWriter(writes);
-    checkRecords(
-      writes.filter(({ record }) => !this.#undone.has(record)),
-      await inVolume('cat writers'),
-    );
-    const mounts = new Set(writes.map(({ writer }) => writer)).size;
-    this.#cluster.note(
-      `${name} has all ${clients.acknowledged.length} actions, ` +
-        `and ${writes.length} records of ${mounts} mounts`,
-    );
+    this.#cluster.note(`${application.name} has all ${clients.acknowledged.length} actions`);
+    await inspectVolume(this.#cluster, application, this.#undone);
   }
 
   async #restartNode(machine: EngineMachine): Promise<void> {
@@ -215,16 +221,16 @@ class ContainerTrial {
     const at = new Date();
     await delay(1000);
     const hasMistake = await SHOP.actions.row(urlOf(SHOP, machine), 'mistake');
-    const writer = this.#writesTo(SHOP.name).at(-1)?.writer;
+    const writer = this.#cluster.writesTo(SHOP.name).at(-1)?.writer;
     this.#cluster.note('restore [shop]');
     const failures = await this.#amongNeighbours(struck, NEIGHBOUR_PAUSE_MS.restore, async () => {
       await machine.sh(`quorlite volume restore --volume shop --at ${at.toISOString()}`);
-      await this.#written(SHOP.name);
+      await this.#cluster.holderOf(SHOP.name);
       await this.#locate();
     });
     assert.deepEqual(failures, []);
     await assert.rejects(hasMistake(urlOf(SHOP, struck[0].machine)), /lacks mistake/);
-    for (const write of this.#writesTo(SHOP.name))
+    for (const write of this.#cluster.writesTo(SHOP.name))
       if (write.writer === writer && write.endedMs >= at.getTime()) this.#undone.add(write.record);
   }
 
@@ -240,28 +246,15 @@ class ContainerTrial {
   async #settle(): Promise<void> {
     await this.#cluster.ready();
     for (const host of this.#cluster.hosts) await host.until(this.#orchestration.ready);
-    await Promise.all(this.#deployments.map(({ application }) => this.#written(application.name)));
+    // This wait lets probe.py write on each holder.
+    await Promise.all(
+      this.#deployments.map(({ application }) => this.#cluster.holderOf(application.name)),
+    );
     await this.#locate();
     for (const deployment of this.#deployments) {
       const { application, clients, machine, checked } = deployment;
       assert.deepEqual(await clients.lost(urlOf(application, machine), checked), []);
       deployment.checked = clients.acknowledged.length;
     }
-  }
-
-  /** Waits for a new record of probe.py, which therefore misses no holder. */
-  async #written(volume: string): Promise<void> {
-    const nowMs = Date.now();
-    const find = (): ProbeWrite | Promise<null> =>
-      this.#writesTo(volume).find(({ beganMs }) => beganMs > nowMs) ?? delay(500, null);
-    await until(`a write to ${volume}`, find, 300_000);
-  }
-
-  #writesTo(name: string): ProbeWrite[] {
-    return this.#cluster.machines
-      .flatMap((machine) => machine.logOf('probe').match(/.+\n/g) ?? [])
-      .map((line) => JSON.parse(line) as ProbeWrite)
-      .filter(({ volume }) => volume === name)
-      .toSorted((one, other) => one.beganMs - other.beganMs);
   }
 }

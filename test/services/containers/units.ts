@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 
 import { activePortOf, type EngineCluster } from './cluster.ts';
 import { POCKETBASE, SHOP } from './images.ts';
+import type { EngineMachine } from './machine.ts';
 import { runTrial } from './trial.ts';
 
 /** Runs the trial with a unit of deploy/containers, and a copy of it for PocketBase. */
@@ -11,14 +12,9 @@ export async function runUnitTrial(
   kind: 'compose' | 'podman',
 ): Promise<void> {
   const units = `shop-${kind} pocketbase-${kind}`;
-  const unit = `/etc/systemd/system/shop-${kind}.service`;
   for (const host of cluster.hosts) {
     const read = (path: string): string => readFileSync(host.pathOf(path), 'utf8');
-    host.ship(`shop-${kind}.service`);
-    host.write(unit, withOneVolume(read(unit)));
-    host.copy(`${import.meta.dirname}/worker-project.yaml`, '/srv/shop/compose.yaml');
-    host.write('/srv/shop/VERSION', '1\n');
-    for (const path of [unit, '/srv/shop/compose.yaml', '/srv/shop/VERSION'])
+    for (const path of writeShopFiles(host, kind))
       host.write(forPocketBase(path), forPocketBase(read(path)));
     await host.sh(`systemctl enable --now ${units}`);
   }
@@ -30,6 +26,16 @@ export async function runUnitTrial(
   });
   for (const host of cluster.hosts)
     assert.doesNotMatch(await host.sh('touch /stops; cat /stops'), /Result=(?!success)/);
+}
+
+/** Gives a machine the shipped unit and the shop's project, and returns the files' paths. */
+export function writeShopFiles(host: EngineMachine, kind: 'compose' | 'podman'): string[] {
+  const unit = `/etc/systemd/system/shop-${kind}.service`;
+  host.ship(`shop-${kind}.service`);
+  host.write(unit, withOneVolume(readFileSync(host.pathOf(unit), 'utf8')));
+  host.copy(`${import.meta.dirname}/worker-project.yaml`, '/srv/shop/compose.yaml');
+  host.write('/srv/shop/VERSION', '1\n');
+  return [unit, '/srv/shop/compose.yaml', '/srv/shop/VERSION'];
 }
 
 /** Fits the unit for Compose to worker-project.yaml. */

@@ -1,0 +1,162 @@
+// Tier: service
+
+// Follows docs/production/upgrading.md, and "Upgrade quorlite" in docs/protect/containers.md. The
+// shop runs under the unit for Compose. PocketBase is a single container, which Docker restarts.
+
+import assert from 'node:assert/strict';
+
+import { checkout } from '../../../scripts/release/checkout.ts';
+import { VERSION } from '../../../src/base/pure/version.ts';
+import { PREVIOUS } from '../../releases/releases.ts';
+import { type EngineCluster, engineTest, urlOf } from './cluster.ts';
+import { currentArchive, previousExecutable } from './executables.ts';
+import { needInstalled, POCKETBASE, SHOP } from './images.ts';
+import type { EngineMachine } from './machine.ts';
+import { SteadyWriters } from './steady-writers.ts';
+import { inspectVolume } from './trial.ts';
+import { writeShopFiles } from './units.ts';
+
+needInstalled('docker', 'huey', 'pocketbase');
+
+const ARCHIVE = currentArchive();
+const OLD_FILES = `${await checkout(PREVIOUS.commit)}/deploy/containers`;
+
+const RUN_POCKETBASE = `docker run -d --restart unless-stopped -p 8090:8090 \
+  --mount volume-driver=quorlite,source=pocketbase,target=/data localhost/pocketbase:1`;
+
+const BACK_UP = `names=$(quorlite database list)
+  for name in $names; do quorlite backup "/backup-$name.db" --db "$name"; done; ls /backup-*`;
+
+const RESTART = 'systemctl restart quorlite';
+
+/** This needs the new format. */
+const ADD_CACHE = 'quorlite volume set shop --cache cache';
+
+/** Runs `work` under load, and waits until all nodes and applications have recovered. */
+type Step = (name: string, work: () => Promise<unknown>) => Promise<void>;
+
+engineTest(
+  {
+    file: import.meta.filename,
+    name: `two machines and a witness of ${PREVIOUS.version} are upgraded while containers write`,
+    engine: 'docker',
+    hasWitness: true,
+    executable: await previousExecutable(),
+    applications: [SHOP, POCKETBASE],
+  },
+  async (cluster) => {
+    await startApplications(cluster);
+    await using running = new AsyncDisposableStack();
+    const loads = cluster.plan.applications.map((application) =>
+      running.use(new SteadyWriters(application, cluster.hosts)),
+    );
+    const step = stepsUnder(cluster, loads);
+    await upgradeNodes(cluster, step);
+    await useNewRelease(cluster, step);
+    await running.disposeAsync();
+    for (const load of loads) {
+      const { name } = load.application;
+      cluster.report(`${name} has all ${await load.checkAll(await cluster.holderOf(name))}`);
+      await inspectVolume(cluster, load.application, new Set());
+    }
+  },
+);
+
+/** Starts the shop on n1, and PocketBase on n2. */
+async function startApplications(cluster: EngineCluster): Promise<void> {
+  const [n1, n2] = cluster.hosts;
+  for (const host of cluster.hosts) {
+    host.copy(`${OLD_FILES}/compose.yaml`, '/srv/shop/compose.yaml');
+    host.copy(`${OLD_FILES}/shop-compose.service`, '/etc/systemd/system/shop-compose.service');
+    await host.sh('systemctl enable --now shop-compose');
+    assert.equal(await cluster.serving(SHOP), n1);
+  }
+  await n2.sh(RUN_POCKETBASE);
+  await POCKETBASE.setUp?.(urlOf(POCKETBASE, await cluster.serving(POCKETBASE)));
+}
+
+function stepsUnder(cluster: EngineCluster, loads: readonly SteadyWriters[]): Step {
+  return async (name, work) => {
+    cluster.note(name);
+    const beganMs = Date.now();
+    await work();
+    await cluster.ready();
+    // Only a standby that has caught up can take over.
+    await cluster.hosts[0].until('quorlite status');
+    for (const load of loads) await load.written();
+    const pauses = loads.map((one) => `${one.application.name} ${one.longestPauseMs(beganMs)} ms`);
+    cluster.report(`${name}; longest pauses: ${pauses.join(', ')}`);
+  };
+}
+
+async function upgradeNodes(cluster: EngineCluster, step: Step): Promise<void> {
+  const [n1, n2, witness] = cluster.machines;
+  await step('back up', () => cluster.shows(n1, BACK_UP, /backup-shop\.shop\.db/));
+  await step('install the executable', () => installExecutable(cluster));
+  await checkUpgraded(cluster, []);
+  await step('restart the standby', () => n2.sh(RESTART));
+  // A lost machine would come back with the new release.
+  await step('cut off the old node', async () => {
+    assert.equal(await cluster.holderOf(SHOP.name), n1);
+    cluster.cutOff(n1);
+    await cluster.serving(SHOP, n1);
+    cluster.heal();
+  });
+  await step('lose the new node', () => loseHolder(cluster, n2));
+  await checkUpgraded(cluster, [n2]);
+  await step('restart the witness', () => witness.sh(RESTART));
+  await assert.rejects(n2.sh(ADD_CACHE), /Finish the upgrade/);
+  await step('restart the active node', () => n1.sh(RESTART));
+  await checkUpgraded(cluster, cluster.machines);
+  cluster.note(await n1.until('quorlite doctor cluster'));
+}
+
+async function useNewRelease(cluster: EngineCluster, step: Step): Promise<void> {
+  const first = await cluster.holderOf(SHOP.name);
+  const [second] = cluster.hosts.filter((host) => host !== first);
+  await step('add a cache', () => first.until(ADD_CACHE));
+  await step('lose a node in the new format', () => loseHolder(cluster, first));
+  for (const host of [first, second]) {
+    writeShopFiles(host, 'compose');
+    await step(`replace the unit of ${host.id}`, () =>
+      host.sh('systemctl daemon-reload; systemctl restart shop-compose'),
+    );
+  }
+  const holder = await cluster.holderOf(SHOP.name);
+  await step('lose a node behind the proxy', () => loseHolder(cluster, holder));
+  for (const host of cluster.hosts) await host.until(`curl -sf ${urlOf(SHOP, host)}${SHOP.health}`);
+}
+
+async function installExecutable({ machines }: EngineCluster): Promise<void> {
+  const [first] = machines;
+  first.copy(ARCHIVE, '/new/archive.tar.gz');
+  await first.sh(`cd /new; tar -xf archive.tar.gz quorlite
+    ./quorlite init --dir /cluster --executable quorlite`);
+  for (const machine of machines) {
+    machine.copy(first.pathOf(`/cluster/update-1/${machine.id}`), '/update');
+    await machine.sh('sh /update/install; rm -r /update');
+  }
+}
+
+/** Ends the shop's machine, and boots it again when the other machine has the volume. */
+async function loseHolder(cluster: EngineCluster, machine: EngineMachine): Promise<void> {
+  assert.equal(await cluster.holderOf(SHOP.name), machine);
+  // A machine without power closes no connection.
+  cluster.cutOff(machine);
+  await machine.kill();
+  await cluster.holderOf(SHOP.name, machine);
+  cluster.heal();
+  await machine.boot();
+}
+
+/** Checks which executable each node runs. */
+async function checkUpgraded(
+  cluster: EngineCluster,
+  upgraded: readonly EngineMachine[],
+): Promise<void> {
+  for (const machine of cluster.machines) {
+    const version = await machine.sh('/proc/$(systemctl show -P MainPID quorlite)/exe --version');
+    const expected = upgraded.includes(machine) ? VERSION : PREVIOUS.version;
+    assert(version.includes(expected), `${machine.id} runs ${version}, and not ${expected}`);
+  }
+}
