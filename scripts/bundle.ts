@@ -13,12 +13,7 @@ import { type Manifest, exportedSources } from './tidy/manifest.ts';
  */
 const LEAN_HTTP: Plugin = {
   name: 'lean-http',
-  resolveId: {
-    filter: { id: /^node:http$/ },
-    // The client keeps its import, for the bundlers of applications.
-    handler: (id, importer) =>
-      /[\\/]src[\\/]sdk[\\/]/.test(importer ?? '') ? { id, external: true } : 'lean-http',
-  },
+  resolveId: { filter: { id: /^node:http$/ }, handler: () => 'lean-http' },
   load: {
     filter: { id: /^lean-http$/ },
     handler: () =>

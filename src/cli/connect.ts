@@ -1,9 +1,9 @@
 import { messageOf, QuorliteError } from '../base/pure/errors.ts';
 import { isOperational, nullIf } from '../base/system/failures.ts';
 import { readPemFile } from '../base/system/settings-file.ts';
-import { portTo } from '../sdk/remote/connect.ts';
 import type { TlsOptions } from '../sdk/remote/credentials.ts';
 import type { HttpPort } from '../sdk/remote/http-port.ts';
+import { portTo } from '../sdk/remote/port-to.ts';
 import { installedDirectory, SERVICE } from './machine/installed.ts';
 import type { AccessOptions } from './options/access.ts';
 import { askPassword } from './password.ts';

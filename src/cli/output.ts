@@ -37,9 +37,11 @@ export function bytesText(bytes: number): string {
   return `${number} ${BYTE_UNITS[unit]}`;
 }
 
-/** Formats a count for people. Null is a dash. */
+/** Formats a whole number for people, such as `12,345`. Null is a dash. */
 export function countText(count: number | null): string {
-  return count === null ? '-' : count.toLocaleString('en-US');
+  if (count === null) return '-';
+  // The first `toLocaleString` loads the locales, which takes a tenth of a short command's time.
+  return String(count).replaceAll(/\B(?=(?:\d{3})+$)/g, ',');
 }
 
 /** Formats an age roughly, in the largest unit of which it has at least two. */

@@ -12,7 +12,8 @@ import { test } from 'node:test';
 import { findFreePorts } from '../../src/base/net/free-ports.ts';
 import { must } from '../../src/base/pure/assert.ts';
 import { open, type Quorlite } from '../../src/index.ts';
-import { loadTransport, TRANSPORT_NAMES } from '../../src/replication/peer/transports.ts';
+import { TRANSPORT_NAMES } from '../../src/replication/peer/transport-names.ts';
+import { loadTransport } from '../../src/replication/peer/transports.ts';
 import { ELECTION_TIMEOUT_MS } from './nodes.ts';
 
 const DATABASES = ['main', 'chained'];

@@ -8,7 +8,7 @@ import { Outages } from '../../src/cli/demo/outages.ts';
 import { setUp } from '../../src/cli/demo/traffic.ts';
 import { runWriter } from '../../src/cli/demo/writer.ts';
 import { judge } from '../../src/cli/verify/verify.ts';
-import { portTo } from '../../src/sdk/remote/connect.ts';
+import { portTo } from '../../src/sdk/remote/port-to.ts';
 import { until } from '../cluster/nodes.ts';
 import { isAcknowledged, write as sendWrite } from './sql.ts';
 

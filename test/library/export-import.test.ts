@@ -18,7 +18,7 @@ import { Output } from '../../src/cli/shell/output.ts';
 import { PLAIN } from '../../src/cli/shell/row-format.ts';
 import { formatRows } from '../../src/cli/shell/rows.ts';
 import { Session } from '../../src/cli/shell/session.ts';
-import { portTo } from '../../src/sdk/remote/connect.ts';
+import { portTo } from '../../src/sdk/remote/port-to.ts';
 import { LibraryCluster } from './nodes.ts';
 
 const seed = Number(process.env['PROPERTY_SEED'] ?? 1);

@@ -6,8 +6,8 @@ import { after, test } from 'node:test';
 import { Client } from '../../src/cli/shell/client.ts';
 import { open } from '../../src/index.ts';
 import { toLibsql } from '../../src/sdk/libsql/index.ts';
-import { portTo } from '../../src/sdk/remote/connect.ts';
 import { connect } from '../../src/sdk/remote/index.ts';
+import { portTo } from '../../src/sdk/remote/port-to.ts';
 import { LibraryCluster } from './nodes.ts';
 
 const SCHEMA = `

@@ -10,8 +10,8 @@ import { WebSocket } from 'ws';
 
 import { Client } from '../../src/cli/shell/client.ts';
 import { toLibsql } from '../../src/sdk/libsql/index.ts';
-import { portTo } from '../../src/sdk/remote/connect.ts';
 import { connect } from '../../src/sdk/remote/index.ts';
+import { portTo } from '../../src/sdk/remote/port-to.ts';
 import { until } from '../cluster/nodes.ts';
 import { dialog, METHOD, one } from '../grpc/calls.ts';
 import { ReflectionClient } from '../grpc/reflection-client.ts';

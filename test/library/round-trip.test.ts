@@ -19,7 +19,7 @@ import { Output } from '../../src/cli/shell/output.ts';
 import { PLAIN } from '../../src/cli/shell/row-format.ts';
 import { Session } from '../../src/cli/shell/session.ts';
 import { type BackupOptions, open, type Quorlite } from '../../src/index.ts';
-import { portTo } from '../../src/sdk/remote/connect.ts';
+import { portTo } from '../../src/sdk/remote/port-to.ts';
 import { LibraryCluster } from './nodes.ts';
 
 const PAGE_SIZES = [512, 1024, 2048, 4096, 8192, 16_384, 32_768, 65_536];

@@ -7,7 +7,7 @@ import { SYSTEM_CLOCK } from '../../src/base/system/system.ts';
 import { sleep } from '../../src/base/system/waiting.ts';
 import { describeExit } from '../../src/cli/processes.ts';
 import { judge } from '../../src/cli/verify/verify.ts';
-import { portTo } from '../../src/sdk/remote/connect.ts';
+import { portTo } from '../../src/sdk/remote/port-to.ts';
 import { Clients } from './clients.ts';
 import { FAULTS } from './faults/all.ts';
 import { Findings } from './findings.ts';

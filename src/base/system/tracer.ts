@@ -31,18 +31,25 @@ export interface Span {
 /** The API's own provider has this method, which finds nothing until another is registered. */
 type Provider = Api.TracerProvider & { getDelegateTracer?: (name: string) => unknown };
 
-/** Creates spans with the tracer provider that the application has registered. */
-export class Tracer {
-  readonly #api: typeof Api;
-  readonly #tracer: Api.Tracer;
+/** All copies of version 1 of the API share this global, which the first registration creates. */
+const REGISTRATIONS = Symbol.for('opentelemetry.js.api.1');
 
-  constructor(api: typeof Api) {
-    this.#api = api;
-    this.#tracer = api.trace.getTracer('quorlite', VERSION);
+/**
+ * Creates spans with the tracer provider that the application has registered. The API has dozens of
+ * files, so it is loaded only for a span, or after the application has registered something.
+ */
+export class Tracer {
+  readonly #loadApi: () => typeof Api;
+  #loadedApi: typeof Api | null = null;
+  #tracer: Api.Tracer | null = null;
+
+  constructor(loadApi: () => typeof Api) {
+    this.#loadApi = loadApi;
   }
 
   /** Whether the application has registered a tracer provider. Other spans are not recorded. */
   get isOn(): boolean {
+    if (!(REGISTRATIONS in globalThis)) return false;
     const provider: Provider = this.#api.trace.getTracerProvider();
     return provider.getDelegateTracer === undefined || !!provider.getDelegateTracer('quorlite');
   }
@@ -63,12 +70,19 @@ export class Tracer {
   /** The headers that propagate the active span to another process. */
   get fields(): Readonly<Record<string, string>> {
     const fields = {};
+    if (!(REGISTRATIONS in globalThis)) return fields;
     this.#api.propagation.inject(this.#api.context.active(), fields);
     return fields;
   }
 
+  get #api(): typeof Api {
+    this.#loadedApi ??= this.#loadApi();
+    return this.#loadedApi;
+  }
+
   #begin(name: string, options: Api.SpanOptions, parent: Api.Context): Span {
     const { context, trace, SpanStatusCode } = this.#api;
+    this.#tracer ??= trace.getTracer('quorlite', VERSION);
     const span = this.#tracer.startSpan(name, options, parent);
     const inside = trace.setSpan(parent, span);
     return {
@@ -97,7 +111,8 @@ function load(): Tracer | null {
   // A CommonJS bundle has no `import.meta.url`.
   const from = (import.meta.url as string | undefined) ?? __filename;
   try {
-    return new Tracer(createRequire(from)('@opentelemetry/api') as typeof Api);
+    createRequire(from).resolve('@opentelemetry/api');
+    return new Tracer(() => createRequire(from)('@opentelemetry/api') as typeof Api);
   } catch (error) {
     if (isError(error) && 'code' in error && error.code === 'MODULE_NOT_FOUND') return null;
     throw error;

@@ -1,7 +1,8 @@
 import { isOutcomeUnknown } from '../../base/pure/error-table.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Quorlite } from '../../sdk/api/quorlite.ts';
-import { connect, portTo } from '../../sdk/remote/connect.ts';
+import { connect } from '../../sdk/remote/connect.ts';
+import { portTo } from '../../sdk/remote/port-to.ts';
 import { SLOW_CLUSTER_MS } from '../local-cluster.ts';
 import type { Outcome } from './ledger.ts';
 import { SETUP } from './schema.ts';

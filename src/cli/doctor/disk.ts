@@ -1,4 +1,5 @@
 import { formatMs } from '../bench/table.ts';
+import { countText } from '../output.ts';
 import { type Finding, judge } from './finding.ts';
 
 const MIB = 2 ** 20;
@@ -22,7 +23,7 @@ export function judgeSpace(freeBytes: number): Finding {
   const advice = 'Enlarge the disk or remove other files. A node with a full disk rejects writes.';
   return judge(
     'space',
-    `${Math.floor(freeBytes / MIB).toLocaleString('en-US')} MiB are free`,
+    `${countText(Math.floor(freeBytes / MIB))} MiB are free`,
     [freeBytes < FREE_BYTES_MIN, 'error', advice],
     [freeBytes < FREE_BYTES_LOW, 'warning', advice],
   );

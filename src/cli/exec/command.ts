@@ -1,7 +1,6 @@
 import type { Command } from 'commander';
 
 import { addCommand } from '../command.ts';
-import { isRootFor, runAsOwner } from '../machine/as-owner.ts';
 import { machineAt, nodeDataOption } from '../machine/installed.ts';
 import { option, type OptionTable, shared } from '../options/table.ts';
 import { duration, flag } from '../options/value.ts';
@@ -36,6 +35,7 @@ export function addExecCommand(program: Command, onExit: (code: number) => void)
       options: execOptions,
       envPrefix: 'QUORLITE_EXEC_',
       run: async (options, _first, _second, words) => {
+        const { isRootFor, runAsOwner } = await import('../machine/as-owner.ts');
         const machine = machineAt(options.data);
         if (machine !== null && isRootFor(machine)) return await runAsOwner(machine, program.args);
         return await (await import('./exec.ts')).exec(options, words);

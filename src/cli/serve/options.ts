@@ -4,7 +4,7 @@ import { type Role, ROLES } from '../../base/pure/role.ts';
 import { MEMORY_BYTES_MIN } from '../../base/system/memory.ts';
 import { REPLACE_AFTER_MS, SCRUB_DEFAULTS } from '../../cluster/local/node-options.ts';
 import { NODE_DEFAULTS } from '../../node/defaults.ts';
-import { TRANSPORT_NAMES, type TransportName } from '../../replication/peer/transports.ts';
+import { TRANSPORT_NAMES, type TransportName } from '../../replication/peer/transport-names.ts';
 import { atOption } from '../database/history-commands.ts';
 import { copyCount } from '../database/protocol-options.ts';
 import { LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel, NODES_MAX } from '../options.ts';

@@ -1,10 +1,10 @@
-import { portTo } from '../../sdk/remote/connect.ts';
 import {
   type FakeAnswer,
   FakeServer,
   type Script,
   type Seen,
 } from '../../sdk/remote/fake-server.suite.ts';
+import { portTo } from '../../sdk/remote/port-to.ts';
 import { Client } from './client.ts';
 import { ABSENT, COMMANDS } from './commands/all.ts';
 import { type DotCommand, runDotCommand, type Shell } from './commands/command.ts';

@@ -19,8 +19,9 @@ import { encodePreamble, PROTOCOL_VERSION } from './handshake.ts';
 import type { PeerLimits } from './limits.ts';
 import { proxied } from './proxy.suite.ts';
 import type { TcpOptions } from './tcp.ts';
+import { TRANSPORT_NAMES } from './transport-names.ts';
 import { describeTransport, loopbackArena, numbered, numberOf, Stage } from './transport.suite.ts';
-import { loadTransport, TRANSPORT_NAMES, type TransportName } from './transports.ts';
+import { loadTransport, type TransportName } from './transports.ts';
 import { CHUNK_BYTES_MAX } from './tunnel.ts';
 
 const MAKE = {

@@ -2,14 +2,11 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Address } from '../../base/pure/ids.ts';
 import { checkPackageFiles, loadOptional } from '../../base/system/package-files.ts';
 import { type TcpOptions, TcpTransport } from './tcp.ts';
+import { TRANSPORT_NAMES, type TransportName } from './transport-names.ts';
 import type { Transport } from './transport.ts';
 import type { Tunnel } from './tunnel.ts';
 
-/** The transports that are built in. */
-export const TRANSPORT_NAMES = ['tcp', 'websocket', 'grpc'] as const;
-
-/** One of `TRANSPORT_NAMES`. */
-export type TransportName = (typeof TRANSPORT_NAMES)[number];
+export type { TransportName };
 
 /**
  * Creates a node's transport. After `start()`, the transport may expose the address that it listens

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { portTo } from './connect.ts';
 import { FakeServer } from './fake-server.suite.ts';
+import { portTo } from './port-to.ts';
 
 test('nodes(), status() and verify() parse the server responses', async () => {
   const node =

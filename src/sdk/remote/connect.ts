@@ -1,6 +1,4 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
-import { SystemRandom } from '../../base/system/system.ts';
-import { KeysByDatabase } from '../api/idempotency-keys.ts';
 import { checkOptions, type NamesOf } from '../api/known-options.ts';
 import {
   DEFAULT_OPTIONS,
@@ -12,8 +10,8 @@ import {
 import { Quorlite } from '../api/quorlite.ts';
 import { checkNumber, FLAG, NAME_LIST, OPTIONAL_NAME, TIMEOUT } from '../api/rules.ts';
 import { traced } from '../api/traced-port.ts';
-import { HttpPort } from './http-port.ts';
-import { Sender, type SenderOptions } from './sender.ts';
+import { portTo } from './port-to.ts';
+import type { SenderOptions } from './sender.ts';
 
 /** The addresses of the cluster, and default options for calls. */
 export interface ConnectOptions
@@ -46,10 +44,6 @@ const CONNECT_OPTIONS: NamesOf<ConnectOptions> = {
   ...DEFAULT_OPTIONS,
 };
 
-/** The default options of the connections. */
-export const SENDER_DEFAULTS: Pick<SenderOptions, 'discover' | 'connectTimeoutMs' | 'socketsMax'> =
-  { discover: true, connectTimeoutMs: 2_000, socketsMax: 64 };
-
 /**
  * Connects to a remote cluster. Nothing is sent before the first call. Calls go to the leader and
  * are retried on another node if there is no response. A retried write is executed only once.
@@ -74,14 +68,4 @@ export function connect(given: ConnectOptions): Quorlite {
   const { timeoutMs, integers, level } = { ...DEFAULTS, ...options };
   const port = traced(portTo(options), options.database ?? 'main');
   return new Quorlite(port, { timeoutMs, integers, level: readLevelOf(level) });
-}
-
-/** Creates the low-level HTTP client that `connect` wraps. */
-export function portTo(options: ConnectOptions): HttpPort {
-  const sender = new Sender({ ...SENDER_DEFAULTS, ...options });
-  const close = (): void => {
-    sender.close();
-  };
-  const keys = new KeysByDatabase(new SystemRandom());
-  return new HttpPort(sender, { name: options.database ?? null, close }, keys);
 }

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 
-import { connect, type ConnectOptions, portTo } from './connect.ts';
+import { connect, type ConnectOptions } from './connect.ts';
 import {
   DEAD_ADDRESS,
   type FakeAnswer,
@@ -12,6 +12,7 @@ import {
   refusal,
   type Seen,
 } from './fake-server.suite.ts';
+import { portTo } from './port-to.ts';
 
 const [authority, node] = ['authority', 'node'].map((name) =>
   readFileSync(path.join(import.meta.dirname, 'testdata', `${name}.pem`), 'utf8'),

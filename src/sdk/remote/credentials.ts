@@ -1,5 +1,4 @@
 import { X509Certificate } from 'node:crypto';
-import { createSecureContext } from 'node:tls';
 
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 
@@ -53,7 +52,8 @@ export function checkTls({ ca, cert, key }: TlsOptions): void {
   try {
     // Parse the CA explicitly, because `createSecureContext` silently accepts an invalid one.
     const authority = ca === undefined ? undefined : new X509Certificate(ca).toString();
-    createSecureContext({ ca: authority, cert, key });
+    // An `import` would make each command read Node's root certificates.
+    process.getBuiltinModule('node:tls').createSecureContext({ ca: authority, cert, key });
   } catch (cause) {
     const text = `Cannot use the certificates: ${messageOf(cause)}`;
     throw new QuorliteError('configuration', text, { cause });

@@ -1,9 +1,4 @@
-import {
-  Agent as HttpAgent,
-  type ClientRequest,
-  type IncomingMessage,
-  request as httpRequest,
-} from 'node:http';
+import type { Agent as HttpAgent, ClientRequest, IncomingMessage } from 'node:http';
 import https, { type AgentOptions } from 'node:https';
 import { pipeline } from 'node:stream/promises';
 
@@ -12,6 +7,9 @@ import { hasCode } from '../../base/pure/errors.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { loadTracer } from '../../base/system/tracer.ts';
 import type { TlsOptions } from './credentials.ts';
+
+/** An `import` would read all exports, which loads Node's `fetch` and slows each command. */
+const http = process.getBuiltinModule('node:http');
 
 /** A request body: JSON text, a byte stream that can be sent only once, or null for no body. */
 export type Body = string | AsyncIterable<Uint8Array> | null;
@@ -164,7 +162,7 @@ export class Connections {
 
   #request(url: URL, asked: ExchangeRequest): ClientRequest {
     const { method, target, body, headers, connectTimeoutMs } = asked;
-    const send = url.protocol === 'https:' ? https.request : httpRequest;
+    const send = url.protocol === 'https:' ? https.request : http.request;
     const { agent, isProxied } = this.#routeTo(url, asked.lasts);
     return send({
       agent,
@@ -193,7 +191,7 @@ export class Connections {
     const known = this.#routes.get(key);
     if (known !== undefined) return known;
     const proxy = proxyFor(url, https.globalAgent.options.proxyEnv ?? {});
-    const Agent = url.protocol === 'https:' ? https.Agent : HttpAgent;
+    const Agent = url.protocol === 'https:' ? https.Agent : http.Agent;
     const maxSockets = lasts ? Infinity : this.#options.maxSockets;
     const agent = new Agent({ ...this.#options, maxSockets, proxyEnv: proxy?.proxyEnv });
     const route = { agent, isProxied: proxy !== null };

@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 
 import { SystemClock } from '../../base/system/system.ts';
 import type { Quorlite } from '../api/quorlite.ts';
-import { connect, type ConnectOptions, portTo } from './connect.ts';
+import { connect, type ConnectOptions } from './connect.ts';
 import {
   answerOf,
   DEAD_ADDRESS,
@@ -13,6 +13,7 @@ import {
   refusal,
   type Script,
 } from './fake-server.suite.ts';
+import { portTo } from './port-to.ts';
 
 function clientOf(
   servers: readonly (FakeServer | string)[],

@@ -7,9 +7,9 @@ import { nextTurn } from '../../../base/system/waiting.ts';
 import { membersIn } from '../../../replication/host/groups/hosted-group.ts';
 import { CLUSTER_GROUP, FIRST_GROUP } from '../../../replication/host/node-ports.ts';
 import { type OpenedNode, openNode } from '../../../replication/host/open-node.ts';
+import { TRANSPORT_NAMES } from '../../../replication/peer/transport-names.ts';
 import {
   loadTunnel,
-  TRANSPORT_NAMES,
   type TransportFactory,
   type TransportName,
 } from '../../../replication/peer/transports.ts';

@@ -8,7 +8,7 @@ import {
   toNode,
   type Verification,
 } from '../administration.ts';
-import { SENDER_DEFAULTS } from '../connect.ts';
+import { SENDER_DEFAULTS } from '../port-to.ts';
 import { type Send, Sender } from '../sender.ts';
 import { encodeStatements, errorOf, parseJson, type ResultDocument, toResult } from './json.ts';
 import type {
