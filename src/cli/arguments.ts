@@ -14,6 +14,8 @@ export interface Argument {
   readonly about: string;
   /** The option that the argument sets, as its flag would. `[name...]` sets a list. */
   readonly option?: string;
+  /** The words that completion offers. */
+  readonly choices?: readonly string[];
 }
 
 /** Adds arguments to a command and its help. */

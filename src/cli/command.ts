@@ -45,10 +45,13 @@ export interface CommandSpec<V> {
   ) => Promise<number>;
 }
 
-/** The declaration of each command that was added, for the manual's reference. */
+/** The declaration of each command that was added, for the reference, man page and completion. */
 export const SPECS: WeakMap<Command, GoCommandSpec | Declared> = new WeakMap();
 
-type Declared = Pick<CommandSpec<Record<string, unknown>>, 'options' | 'envPrefix'>;
+type Declared = Pick<
+  CommandSpec<Record<string, unknown>>,
+  'argument' | 'second' | 'notes' | 'options' | 'envPrefix'
+>;
 
 /** Adds a command that only groups subcommands. */
 export function addGroup(program: Command, name: string, summary: string): Command {

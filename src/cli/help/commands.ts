@@ -2,10 +2,11 @@ import type { Command } from 'commander';
 
 import { VERSION } from '../../base/pure/version.ts';
 import { addCommand } from '../command.ts';
-import { optional } from '../options/table.ts';
-import { filePath } from '../options/value.ts';
+import { option, optional } from '../options/table.ts';
+import { filePath, flag } from '../options/value.ts';
+import { COMPLETION_SCRIPTS } from './completion-scripts.ts';
 
-/** Adds `help` and `version`. */
+/** Adds `help`, `completion` and `version`. */
 export function addHelpCommands(program: Command, onExit: (code: number) => void): void {
   const common = { argument: null, options: {}, envPrefix: 'QUORLITE_', notes: '' };
   addCommand(
@@ -22,13 +23,19 @@ export function addHelpCommands(program: Command, onExit: (code: number) => void
         'help --copy-to quorlite-doc',
       ],
       options: {
+        man: option(flag(), { about: 'print the man page, in roff', default: 'false' }),
         copyTo: optional(filePath('directory'), {
           about: 'copy the manual, with its deployment files and examples, to this new folder',
         }),
       },
       envPrefix: 'QUORLITE_HELP_',
       rest: { name: '[topic...]', about: 'a command, or the name of a page or file' },
-      run: async ({ copyTo }, _first, _second, words) => {
+      run: async ({ man, copyTo }, _first, _second, words) => {
+        if (man) {
+          if (words.length > 0 || copyTo !== null) program.error('--man takes nothing else');
+          process.stdout.write((await import('./man-page.ts')).manPage(program));
+          return 0;
+        }
         if (copyTo === null) return await showHelp(program, words);
         if (words.length > 0) program.error('--copy-to copies all files, and takes no topic');
         (await import('./guide-files.ts')).copyGuideFiles(copyTo);
@@ -37,6 +44,7 @@ export function addHelpCommands(program: Command, onExit: (code: number) => void
     },
     onExit,
   );
+  addCompletionCommand(program, onExit);
   addCommand(
     program,
     {
@@ -45,6 +53,36 @@ export function addHelpCommands(program: Command, onExit: (code: number) => void
       summary: 'Print the version.',
       run: async () => {
         process.stdout.write(`${VERSION}\n`);
+        return 0;
+      },
+    },
+    onExit,
+  );
+}
+
+function addCompletionCommand(program: Command, onExit: (code: number) => void): void {
+  const choices = [...COMPLETION_SCRIPTS.keys()];
+  const about = `one of ${choices.join(', ')}`;
+  addCommand(
+    program,
+    {
+      name: 'completion',
+      summary: 'Print the script with which a shell completes commands.',
+      notes:
+        'The .deb installs these scripts. Otherwise add one line to the start-up file:\n' +
+        '  ~/.bashrc                   source <(quorlite completion bash)\n' +
+        '  ~/.zshrc, after compinit    source <(quorlite completion zsh)\n' +
+        '  ~/.config/fish/config.fish  quorlite completion fish | source\n',
+      argument: { name: '<shell>', about, choices },
+      rest: { name: '[word...]', about: 'after --, a line to complete; the script passes it' },
+      options: {},
+      envPrefix: 'QUORLITE_',
+      run: async (_options, shell, _second, words) => {
+        const script = COMPLETION_SCRIPTS.get(String(shell));
+        if (script === undefined) program.error(`the shell must be ${about}`);
+        const { complete, formatCompletion } = await import('./completion.ts');
+        const text = words.length === 0 ? script : formatCompletion(complete(program, words));
+        process.stdout.write(text);
         return 0;
       },
     },

@@ -26,3 +26,12 @@ export function readPage(topic: string): string | null {
   const movedTo = MOVED.exec(text)?.[1];
   return movedTo === undefined ? text.replaceAll(HIDDEN, '') : readPage(movedTo);
 }
+
+/** Returns the file names of the manual's pages, without those that have moved. */
+export function listPages(): string[] {
+  const folder = fileURLToPath(packageFile('docs'));
+  const pages = readdirSync(folder, { recursive: true, withFileTypes: true })
+    .filter(({ name }) => name.endsWith('.md'))
+    .filter(({ parentPath, name }) => !MOVED.test(readFileSync(join(parentPath, name), 'utf8')));
+  return [...new Set(pages.map(({ name }) => name))];
+}

@@ -19,6 +19,8 @@ export interface OptionSpec<V> {
   /** The heading under which `--help` lists the option. */
   readonly group: string;
   readonly placeholder: string;
+  /** The words that completion offers. */
+  readonly choices: readonly string[];
   readonly limit: string;
   readonly isSecret: boolean;
   /** The default as a user would write it; empty when there is none. */
@@ -78,6 +80,7 @@ export function option<V>(
     short: settings.short ?? '',
     group: settings.group ?? 'Options:',
     placeholder: type.placeholder,
+    choices: type.choices ?? [],
     limit: type.limit,
     isSecret: type.isSecret ?? false,
     defaultText: settings.default,
@@ -107,6 +110,7 @@ export function optional<V>(type: ValueType<V>, settings: OptionRow<V>): OptionS
     short: settings.short ?? '',
     group: settings.group ?? 'Options:',
     placeholder: type.placeholder,
+    choices: type.choices ?? [],
     limit: type.limit,
     isSecret: type.isSecret ?? false,
     defaultText: '',

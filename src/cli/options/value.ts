@@ -10,6 +10,8 @@ export interface ValueType<T> {
   readonly placeholder: string;
   /** The allowed range as the help shows it, such as `1 to 9`. Empty if there is no range. */
   readonly limit: string;
+  /** All valid values, if they are a few words. */
+  readonly choices?: readonly string[];
   /** If set, the value is never shown in error messages. */
   readonly isSecret?: true;
   /** Parses a value. @throws {ValueError} if it is invalid; the message says what is expected */
@@ -91,6 +93,7 @@ export function flag(): ValueType<boolean> {
 export function oneOf<T extends string>(words: readonly T[]): ValueType<T> {
   return {
     placeholder: words.join('|'),
+    choices: words,
     limit: '',
     parse(value) {
       const word = words.find((candidate) => candidate === value);
