@@ -28,16 +28,20 @@ test('checkPackages() requires every bin file to exist', () => {
   assert.deepEqual(findings(manifest, { 'bin/quorlite.js': '' }), []);
 });
 
-test('checkPackages() requires exact versions', () => {
-  assert.deepEqual(findings({ dependencies: { pino: '10.4.0' } }), []);
-  assert.deepEqual(findings({ dependencies: { pino: '1.0.0-rc.1' } }), []);
-  for (const kind of ['dependencies', 'devDependencies', 'optionalDependencies']) {
-    assert.match(findings({ [kind]: { pino: '^10.4.0' } }).join(), /pino: pin one exact version/);
+test('checkPackages() requires ranges for users, and exact versions of tools and SQLite', () => {
+  for (const kind of ['dependencies', 'optionalDependencies']) {
+    assert.deepEqual(findings({ [kind]: { pino: '^10.4.0' } }), []);
+    for (const pino of ['10.4.0', '~10.4.0', '*'])
+      assert.match(findings({ [kind]: { pino } }).join(), /pino: write a range with \^/);
   }
+  assert.deepEqual(findings({ devDependencies: { vite: '1.0.0-rc.1' } }), []);
+  assert.match(findings({ devDependencies: { vite: '^8.0.0' } }).join(), /pin one exact version/);
+  const dependencies = { '@sqlite.org/sqlite-wasm': '^3.54.1', '@grpc/grpc-js': '^1.14.7' };
+  assert.match(findings({ dependencies }).join(), /pin one exact version.*range with ~/);
 });
 
 test('checkPackages() rejects imports in src/ that are not dependencies', () => {
-  const manifest = { dependencies: { '@a/b': '1.0.0' }, devDependencies: { c: '1.0.0' } };
+  const manifest = { dependencies: { '@a/b': '^1.0.0' }, devDependencies: { c: '1.0.0' } };
   const text = "import '@a/b/sub';\nimport 'c';\nimport 'node:fs';\nimport './d.ts';";
   assert.deepEqual(findings(manifest, { 'src/cli/x.ts': text }), [
     'src/cli/x.ts:2: c is not in the dependencies: npm would not install it for users',
@@ -54,21 +58,4 @@ test('checkPackages() refuses a lockfile that names a registry', () => {
     /^package-lock.json:2:/,
   );
   assert.deepEqual(findings({}, lock('packages/a')), []);
-});
-
-test('checkPackages() requires a pin for each package that shares a pinned one', () => {
-  const needsCore = { version: '2.0.0', dependencies: { core: '^1.0.0' } };
-  const packages = {
-    '': needsCore,
-    'node_modules/core': { version: '1.0.0' },
-    'node_modules/plugin': needsCore,
-    'node_modules/tool': { ...needsCore, dev: true },
-    'node_modules/apart': needsCore,
-    'node_modules/apart/node_modules/core': { version: '1.1.0' },
-  };
-  const files = { 'package-lock.json': JSON.stringify({ packages }) };
-  assert.deepEqual(findings({ optionalDependencies: { core: '1.0.0' } }, files), [
-    'package.json:3: core: pin plugin 2.0.0 too, which depends on it',
-  ]);
-  assert.deepEqual(findings({ dependencies: { core: '1.0.0', plugin: '2.0.0' } }, files), []);
 });

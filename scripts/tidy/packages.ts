@@ -1,19 +1,21 @@
 import { exportedSources, readManifest } from './manifest.ts';
 import { type Finding, type Repository, fileAt, isTest } from './repository.ts';
 
-/** A package in the lockfile, which lists it under its path. */
-interface LockedPackage {
-  readonly version: string;
-  readonly dev?: boolean;
-  readonly dependencies?: Readonly<Record<string, string>>;
-}
+/** The sign before the version of each package whose internals we read. Others have `^`. */
+const NARROW_RANGES: Readonly<Record<string, string>> = {
+  // `src/sqlite/wasm` knows the memory layout of one build.
+  '@sqlite.org/sqlite-wasm': '',
+  // `src/server/grpc` reads private fields of a call.
+  '@grpc/grpc-js': '~',
+};
+
+const VERSION = /^(?:npm:.+@)?([~^]?)\d+\.\d+\.\d+(?:-[\w.]+)?$/;
 
 /** Checks that the exports of package.json exist, and that it declares all imports of src/. */
 export function checkPackages(repository: Repository): Finding[] {
   return [
     ...checkEntries(repository),
     ...checkVersions(repository),
-    ...checkDependents(repository),
     ...checkDeclared(repository),
     ...checkLockfile(repository),
   ];
@@ -30,34 +32,18 @@ function checkEntries(repository: Repository): Finding[] {
   return unique([...missingExports, ...missingPrograms]);
 }
 
+/**
+ * Users install without the lockfile. An exact version would keep security fixes from them, and
+ * give them a second copy as soon as another package needs a newer one.
+ */
 function checkVersions(repository: Repository): Finding[] {
   const { dependencies, devDependencies, optionalDependencies } = readManifest(repository);
-  return Object.entries({ ...dependencies, ...devDependencies, ...optionalDependencies })
-    .filter(([, version]) => !version.startsWith('file:'))
-    .filter(([, version]) => !/^(?:npm:.+@)?\d+\.\d+\.\d+(?:-[\w.]+)?$/.test(version))
-    .map(([name, version]) =>
-      inManifest(repository, name, `pin one exact version instead of ${version}`),
-    );
-}
-
-/**
- * Reports a package that shares a pinned dependency with quorlite, but is not pinned itself. Users
- * install without the lockfile, so they get that package's newest release. If the release needs a
- * newer version of the dependency, npm installs another copy for each such package.
- */
-function checkDependents(repository: Repository): Finding[] {
-  const lockfile = fileAt(repository, 'package-lock.json');
-  if (lockfile === undefined) return [];
-  const { packages } = JSON.parse(lockfile.text) as { packages: Record<string, LockedPackage> };
-  const { dependencies, optionalDependencies } = readManifest(repository);
-  const pinned = { ...dependencies, ...optionalDependencies };
-  return Object.entries(packages).flatMap(([path, locked]) => {
-    const name = path.replace(/^node_modules\//, '');
-    if (path === '' || locked.dev === true || name in pinned) return [];
-    const instruction = `pin ${name} ${locked.version} too, which depends on it`;
-    return Object.keys(locked.dependencies ?? {})
-      .filter((needed) => needed in pinned && !(`${path}/node_modules/${needed}` in packages))
-      .map((needed) => inManifest(repository, needed, instruction));
+  const published = { ...dependencies, ...optionalDependencies };
+  return Object.entries({ ...devDependencies, ...published }).flatMap(([name, version]) => {
+    const sign = name in published ? (NARROW_RANGES[name] ?? '^') : '';
+    if (version.startsWith('file:') || VERSION.exec(version)?.[1] === sign) return [];
+    const wanted = sign === '' ? 'pin one exact version' : `write a range with ${sign}`;
+    return [inManifest(repository, name, `${wanted} instead of ${version}`)];
   });
 }
 

@@ -1,8 +1,8 @@
 /**
  * Limits the number of gRPC calls and their total memory. grpc-js itself limits only the size of
  * each message. Its interceptors see only complete messages, so this module reads private fields of
- * the call to count incomplete ones. The version of grpc-js is pinned, and `limits.test.ts` fails
- * if those fields change.
+ * the call to count incomplete ones. We accept only patches of grpc-js, and `limits.test.ts`
+ * fails if those fields change.
  */
 
 import type { ServerHttp2Stream } from 'node:http2';
