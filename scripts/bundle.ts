@@ -48,6 +48,8 @@ export async function bundle(directory = 'dist'): Promise<void> {
       dir: directory,
       chunkFileNames: 'chunks/[name].js',
       sourcemap: true,
+      // Stack traces need only the positions. The sources would be a sixth of an installation.
+      sourcemapExcludeSources: true,
       comments: false,
     },
   });
