@@ -13,6 +13,7 @@ import { must } from '../src/base/pure/assert.ts';
 import { VERSION } from '../src/base/pure/version.ts';
 import { DEFAULT_IMAGE, isImageName } from '../src/cli/init/kubernetes/image-name.ts';
 import { bundle } from './bundle.ts';
+import { executableNotices, NOTICES } from './notices/notices.ts';
 import { runTool, writeExecutable, writePayload } from './release/executable.ts';
 import { type ContainerImage, layerOf, tarOf, writeImageArchive } from './release/oci.ts';
 import { nodePackage, PROCESSORS, processorsOf } from './release/processors.ts';
@@ -68,7 +69,7 @@ function imageFor(processor: string): ContainerImage {
   const documents = join(top, 'usr/share/doc/quorlite');
   fs.mkdirSync(documents, { recursive: true });
   fs.writeFileSync(join(documents, 'copyright'), fs.readFileSync(join(ROOT, 'LICENSE')));
-  fs.writeFileSync(join(documents, 'LICENSE.node'), fs.readFileSync(join(node, 'LICENSE')));
+  fs.writeFileSync(join(documents, NOTICES), executableNotices());
   const layers = [baseTar(architecture), tarOf(top)].map((tar) => layerOf(tar, !values.fast));
   return { architecture, config: CONFIG, layers };
 }

@@ -8,26 +8,23 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
 
-import { VERSION } from '../src/base/pure/version.ts';
+import { must } from '../src/base/pure/assert.ts';
+import { COMPLETION_SCRIPTS } from '../src/cli/help/completion-scripts.ts';
 import { guideFiles } from './guide-files.ts';
-import { runTool, writeExecutable, writePayload } from './release/executable.ts';
-import { nodePackage, PROCESSORS, processorsOf } from './release/processors.ts';
+import { executableNotices, NOTICES } from './notices/notices.ts';
+import { GUIDES, MAN_PAGE, writeDeb } from './release/deb.ts';
+import { runTool, writeExecutable, writeFiles, writePayload } from './release/executable.ts';
+import { nodePackage, processorsOf } from './release/processors.ts';
 import { ROOT } from './root.ts';
 
 const OUT = join(ROOT, 'build/packages');
 
-/** The archive's folder with the manual and its files. */
-const GUIDES = 'quorlite-doc';
-
-/** It restarts nothing, because the machines of a cluster may all be upgraded at once. */
-const POSTINST = `#!/bin/sh
-set -e
-[ "$1" = configure ] || exit 0
-[ ! -e /usr/local/bin/quorlite ] ||
-  echo 'Warning: /usr/local/bin/quorlite hides this version. Link it to /usr/bin/quorlite.' >&2
-[ ! -e /etc/quorlite/machine ] ||
-  echo 'A running node keeps its version. On one machine at a time, run: systemctl restart quorlite'
-`;
+/** The shells look here in both /usr and /usr/local. Only Debian's zsh differs, in /usr. */
+const COMPLETION_PATHS: Readonly<Record<string, string>> = {
+  bash: 'share/bash-completion/completions/quorlite',
+  zsh: 'share/zsh/site-functions/_quorlite',
+  fish: 'share/fish/vendor_completions.d/quorlite.fish',
+};
 
 const { values, positionals } = parseArgs({
   options: { fast: { type: 'boolean' } },
@@ -38,17 +35,25 @@ const wanted = processorsOf(positionals);
 process.umask(0o022);
 using work = fs.mkdtempDisposableSync(join(tmpdir(), 'quorlite-packages-'));
 const payload = await writePayload(work.path);
+const companions = new Map<string, string | Uint8Array>([
+  ['LICENSE', fs.readFileSync(join(ROOT, 'LICENSE'))],
+  [NOTICES, executableNotices()],
+  [MAN_PAGE, fs.readFileSync(join(ROOT, 'dist/quorlite.1'))],
+]);
+for (const [shell, script] of COMPLETION_SCRIPTS) {
+  const path = must(COMPLETION_PATHS[shell], () => `The completion for ${shell} has no path`);
+  companions.set(path, script);
+}
 fs.rmSync(OUT, { recursive: true, force: true });
 fs.mkdirSync(OUT, { recursive: true });
 for (const processor of wanted) {
   const node = nodePackage(processor, work.path);
   const folder = join(work.path, processor);
   writeExecutable(join(folder, 'quorlite'), { node: join(node, 'bin/node'), payload });
-  fs.writeFileSync(join(folder, 'LICENSE'), fs.readFileSync(join(ROOT, 'LICENSE')));
-  fs.writeFileSync(join(folder, 'LICENSE.node'), fs.readFileSync(join(node, 'LICENSE')));
+  writeFiles(folder, companions);
   writeGuides(join(folder, GUIDES));
   writeArchive(folder, processor);
-  writeDeb(folder, processor);
+  writeDeb(folder, { processor, out: OUT, isFast: values.fast === true });
 }
 const sums = fs.readdirSync(OUT).map((name) => {
   const content = fs.readFileSync(join(OUT, name));
@@ -71,36 +76,4 @@ function writeArchive(folder: string, processor: string): void {
   const file = join(OUT, `quorlite-linux-${processor}.tar.gz`);
   const how = ['--owner=0', '--group=0', '-I', values.fast ? 'gzip -1' : 'gzip'];
   runTool('tar', ...how, '-cf', file, '-C', folder, ...fs.readdirSync(folder));
-}
-
-/** Moves the files of the archive to their places in a system. */
-function writeDeb(folder: string, processor: string): void {
-  const version = VERSION.replace('-', '~');
-  const sizeKiB = fs
-    .readdirSync(folder, { recursive: true, encoding: 'utf8' })
-    .reduce((sum, name) => sum + Math.ceil(fs.statSync(join(folder, name)).size / 1024), 0);
-  const control = `Package: quorlite
-Version: ${version}
-Architecture: ${PROCESSORS[processor]}
-Maintainer: The quorlite authors
-Installed-Size: ${sizeKiB}
-Depends: libc6 (>= 2.28), libgcc-s1, libstdc++6, mount, passwd
-Recommends: attr
-Section: database
-Priority: optional
-Description: SQLite that survives the loss of machines
- Keeps SQLite databases and an application's files alive on several machines.
- The package starts no service. See "quorlite help production.md".
-`;
-  const documents = 'usr/share/doc/quorlite';
-  for (const name of ['DEBIAN', 'usr/bin', dirname(documents)])
-    fs.mkdirSync(join(folder, name), { recursive: true });
-  fs.renameSync(join(folder, GUIDES), join(folder, documents));
-  fs.renameSync(join(folder, 'quorlite'), join(folder, 'usr/bin/quorlite'));
-  fs.renameSync(join(folder, 'LICENSE'), join(folder, documents, 'copyright'));
-  fs.renameSync(join(folder, 'LICENSE.node'), join(folder, documents, 'LICENSE.node'));
-  fs.writeFileSync(join(folder, 'DEBIAN/control'), control);
-  fs.writeFileSync(join(folder, 'DEBIAN/postinst'), POSTINST, { mode: 0o755 });
-  const file = join(OUT, `quorlite_${version}_${PROCESSORS[processor]}.deb`);
-  runTool('dpkg-deb', '--root-owner-group', values.fast ? '-Znone' : '-Zxz', '-b', folder, file);
 }

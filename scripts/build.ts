@@ -1,18 +1,21 @@
-// npm run build: compiles src/ to dist/, which is deleted first so that no stale file remains.
+// npm run build: compiles src/ to dist/, which is deleted first so that no stale file remains. It
+// also writes the man page, and the third-party notices of the npm package.
 
-import { spawnSync } from 'node:child_process';
-import { rmSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { bundle } from './bundle.ts';
+import { NOTICES, npmNotices } from './notices/notices.ts';
+import { pruneTypes } from './prune-types.ts';
 import { ROOT } from './root.ts';
 
 rmSync(join(ROOT, 'dist'), { recursive: true, force: true });
 await bundle();
 const tsc = join(ROOT, 'node_modules/typescript/bin/tsc');
-const { status } = spawnSync(process.execPath, [tsc, '-p', 'tsconfig.build.json'], {
-  cwd: ROOT,
-  stdio: 'inherit',
-});
+execFileSync(process.execPath, [tsc, '-p', 'tsconfig.build.json'], { cwd: ROOT, stdio: 'inherit' });
+pruneTypes();
 await import('./build-console.ts');
-process.exitCode = status ?? 1;
+const page = execFileSync(process.execPath, [join(ROOT, 'dist/cli/main.js'), 'help', '--man']);
+writeFileSync(join(ROOT, 'dist/quorlite.1'), page);
+writeFileSync(join(ROOT, NOTICES), npmNotices());

@@ -3,8 +3,8 @@ import { join, sep } from 'node:path';
 
 import { ROOT } from './root.ts';
 
-/** The entries of `files` in package.json that are the program. */
-const PROGRAM = new Set(['bin', 'dist']);
+/** The entries of `files` in package.json that are the program, or are built with it. */
+const PROGRAM = new Set(['bin', 'dist', 'THIRD-PARTY-NOTICES']);
 
 /**
  * Lists the manual and the files that it needs, relative to the repository. All packages take them

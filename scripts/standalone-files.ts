@@ -20,26 +20,32 @@ type Manifest = Partial<
  */
 export function standaloneFiles(): string[] {
   if (!existsSync(join(ROOT, 'dist/console'))) throw new Error('Run `npm run build` first');
-  const packages = new Set([ROOT]);
-  for (const directory of packages) {
-    const manifest = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')) as Manifest;
-    const optional =
-      directory === ROOT ? { ...manifest.optionalDependencies, ...manifest.peerDependencies } : {};
-    for (const name of Object.keys({ ...manifest.dependencies, ...optional }))
-      if (name !== NATIVE && !name.startsWith('@types/')) packages.add(find(name, directory));
-  }
-  packages.delete(ROOT);
-  const files = [...['bin', 'dist'].map((name) => join(ROOT, name)), ...packages]
+  const files = [...['bin', 'dist'].map((name) => join(ROOT, name)), ...standalonePackages()]
     .flatMap((directory) => readdirSync(directory, { recursive: true, withFileTypes: true }))
     .filter((entry) => entry.isFile() && !UNUSED.test(entry.name))
     .map(({ parentPath, name }) => relative(ROOT, join(parentPath, name)).replaceAll(sep, '/'));
   return [...new Set(['package.json', ...guideFiles(), ...files])].toSorted();
 }
 
+/** Lists the folders of those dependencies and optional packages. */
+export function standalonePackages(): string[] {
+  const packages = new Set([ROOT]);
+  for (const directory of packages) {
+    const manifest = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')) as Manifest;
+    const optional =
+      directory === ROOT ? { ...manifest.optionalDependencies, ...manifest.peerDependencies } : {};
+    for (const name of Object.keys({ ...manifest.dependencies, ...optional }))
+      if (name !== NATIVE && !name.startsWith('@types/'))
+        packages.add(findPackage(name, directory));
+  }
+  packages.delete(ROOT);
+  return [...packages].toSorted();
+}
+
 /** Finds the package `name` as Node does for code in `directory`. */
-function find(name: string, directory: string): string {
+export function findPackage(name: string, directory: string): string {
   const path = join(directory, 'node_modules', name);
   if (existsSync(path)) return path;
   if (directory === dirname(directory)) throw new Error(`${name} is missing: run \`npm ci\``);
-  return find(name, dirname(directory));
+  return findPackage(name, dirname(directory));
 }

@@ -11,6 +11,7 @@ RUN npm run build && node scripts/standalone.ts /build/package
 FROM node:24-bookworm-slim
 COPY --from=build /build/package /opt/quorlite
 RUN ln -s /opt/quorlite/bin/quorlite.js /usr/local/bin/quorlite \
+  && install -D -m 644 -t /usr/share/doc/quorlite /opt/quorlite/THIRD-PARTY-NOTICES \
   && install -d -o 1000 -g 1000 /data
 # Use a numeric user id, because Kubernetes cannot enforce runAsNonRoot for a user name.
 USER 1000:1000

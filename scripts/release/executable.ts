@@ -10,6 +10,7 @@ import { brotliCompressSync, constants } from 'node:zlib';
 import { build } from 'rolldown';
 
 import { VERSION } from '../../src/base/pure/version.ts';
+import { executableNotices, NOTICES } from '../notices/notices.ts';
 import { ROOT } from '../root.ts';
 import { standaloneFiles } from '../standalone-files.ts';
 
@@ -29,6 +30,7 @@ export function runTool(program: string, ...args: readonly string[]): void {
 export async function writePayload(work: string, cache?: string): Promise<string> {
   const files = new Map(standaloneFiles().map((file) => [file, fs.readFileSync(join(ROOT, file))]));
   files.set('start.cjs', Buffer.from("import('./bin/quorlite.js');\n"));
+  files.set(NOTICES, Buffer.from(executableNotices()));
   const params = { [constants.BROTLI_PARAM_QUALITY]: 6 };
   const packed = brotliCompressSync(Buffer.concat([...files.values()]), { params });
   const name = `${VERSION}-${createHash('sha256').update(packed).digest('hex').slice(0, 16)}`;
@@ -76,7 +78,8 @@ export function writeExecutable(
   if (isMac) runTool('codesign', '--sign', '-', file);
 }
 
-function writeFiles(folder: string, files: ReadonlyMap<string, Uint8Array>): void {
+/** Writes files by their paths in `folder`, and creates their parents. */
+export function writeFiles(folder: string, files: ReadonlyMap<string, string | Uint8Array>): void {
   for (const [file, content] of files) {
     fs.mkdirSync(dirname(join(folder, file)), { recursive: true });
     fs.writeFileSync(join(folder, file), content);

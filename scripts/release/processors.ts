@@ -32,6 +32,6 @@ export function nodePackage(processor: string, work: string): string {
   const tarball = join(folder, `${name}-${locked.version}.tgz`);
   const hash = createHash('sha512').update(fs.readFileSync(tarball)).digest('base64');
   if (`sha512-${hash}` !== locked.integrity) throw new Error(`${name} differs from the lock file`);
-  runTool('tar', '-xf', tarball, '-C', folder, 'package/bin/node', 'package/LICENSE');
+  runTool('tar', '-xf', tarball, '-C', folder, 'package/bin/node');
   return join(folder, 'package');
 }

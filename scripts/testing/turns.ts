@@ -111,7 +111,9 @@ export const TURNS: readonly Turn[] = [
       'bin',
       'scripts/build.ts',
       'scripts/bundle.ts',
+      'scripts/notices',
       'scripts/prepare.js',
+      'scripts/prune-types.ts',
       'src/base/system/package-files.ts',
     ],
     'test/fault/sleep.test.ts': [

@@ -11,6 +11,7 @@ import { after, test } from 'node:test';
 import { build } from 'rolldown';
 
 import { guideFiles } from '../../scripts/guide-files.ts';
+import { NOTICES } from '../../scripts/notices/notices.ts';
 import { ROOT } from '../../scripts/root.ts';
 import { VERSION } from '../../src/base/pure/version.ts';
 import { LibraryCluster } from '../library/nodes.ts';
@@ -38,6 +39,8 @@ const OPENS = `import { open } from 'quorlite';
     console.log(n);
   }, (error) => console.log(error.code, error.message));`;
 
+const BLOCK_BYTES = 4096;
+
 const REMEDY = /^configuration .*bundle.*--external:quorlite/;
 
 /** The folders whose types an application must not load. */
@@ -58,11 +61,21 @@ test('An installation from Git has the same files as the tarball', async () => {
 test('An installation has the manual and its files, as the other packages do', () => {
   const files = filesIn(join(modules, 'quorlite'));
   const guides = files.filter((file) => !/^(?:bin\/|dist\/|package\.json$)/.test(file));
-  assert.deepEqual(guides.toSorted(), guideFiles());
+  assert.deepEqual(guides.toSorted(), [...guideFiles(), NOTICES].toSorted());
+});
+
+test('An installation has the man page, and the notices of the bundled code', () => {
+  const read = (file: string): string => readFileSync(join(modules, 'quorlite', file), 'utf8');
+  const { man } = JSON.parse(read('package.json')) as { man: string };
+  assert.match(read(man), /^\.TH QUORLITE 1 [^]*^\.SH SEE ALSO/m);
+  assert.match(read(NOTICES), /^preact .*\(MIT\)$[^]*Permission is hereby granted/m);
 });
 
 test('An installation is smaller than 60 MB, and has no Node binary', () => {
-  const bytes = filesIn(modules).reduce((sum, file) => sum + statSync(join(modules, file)).size, 0);
+  // As `du` on a usual disk, count whole blocks for each file and folder.
+  const bytes = readdirSync(modules, { recursive: true, encoding: 'utf8' })
+    .map((path) => Math.ceil(statSync(join(modules, path)).size / BLOCK_BYTES))
+    .reduce((sum, blocks) => sum + blocks * BLOCK_BYTES, 0);
   assert.ok(bytes < 60e6, `${bytes} bytes`);
   assert.equal(existsSync(join(modules, '.bin/node')), false);
 });
@@ -80,6 +93,20 @@ test('The installed command and library run', async () => {
   assert.ok(version.includes(VERSION), version);
   writeFileSync(join(application, 'opens.js'), OPENS);
   assert.equal(await run(application, process.execPath, ['opens.js', 'data']), '500000\n');
+});
+
+test("The installed status loads neither Node's fetch nor the library's API", async () => {
+  const spy = `const urls = [];
+    require('node:module').registerHooks({ load: (url, _, next) => (urls.push(url), next(url)) });
+    process.on('exit', () => {
+      require('node:fs').writeFileSync('loaded', [...urls, ...process.moduleLoadList].join(' '));
+    });`;
+  writeFileSync(join(application, 'spy.cjs'), spy);
+  const args = ['--require=./spy.cjs', 'node_modules/.bin/quorlite', 'status', '--key=missing'];
+  await assert.rejects(run(application, process.execPath, args), /--key without --cert/);
+  const loaded = readFileSync(join(application, 'loaded'), 'utf8');
+  assert.match(loaded, /chunks\/status/);
+  assert.deepEqual(loaded.match(/undici|chunks\/(?:quorlite|transports)\.js/g), null);
 });
 
 test('The installed command prints the pages that its messages name', async () => {

@@ -9,7 +9,7 @@ import { isSystemError } from '../../base/system/failures.ts';
 import { packageFile } from '../../base/system/package-files.ts';
 
 /** Matches their paths in the package, and those of the manual. */
-const GUIDE_PATH = /^(?:(?:deploy|docs|examples|proto)(?:\/|$)|[A-Z]+(?:\.md)?$)/;
+const GUIDE_PATH = /^(?:(?:deploy|docs|examples|proto)(?:\/|$)|[A-Z-]+(?:\.md)?$)/;
 
 /**
  * Returns the paths of the files outside `docs` that `topic` can mean. `topic` is the name of a

@@ -18,6 +18,7 @@ const GLYPHS: Readonly<Record<string, string>> = {
 };
 
 const HEAD = `.TH QUORLITE 1 "" "quorlite ${VERSION}" "User Commands"
+.nr HY 0
 .nh
 .ad l
 .SH NAME
@@ -67,9 +68,9 @@ function introductionOf(command: Command): string[] {
   return [
     `.SS "${roff(`${nameOf(command)} ${command.usage()}`)}"`,
     ...descriptionOf(command),
+    ...command.registeredArguments.flatMap((one) => item(one.name(), one.description)),
     ...(spec?.notes ? ['.PP', roff(spec.notes.trim())] : []),
     ...(hasVariables ? ['.PP', `Its variables begin with ${spec.envPrefix}.`] : []),
-    ...command.registeredArguments.flatMap((one) => item(one.name(), one.description)),
   ];
 }
 
