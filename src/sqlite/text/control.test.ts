@@ -21,6 +21,16 @@ test('keywords inside a statement neither begin nor end a transaction', () => {
     assert.deepEqual([mayBegin({ sql }), mayEnd({ sql })], [false, false], sql);
 });
 
+test('controlsIn() does not split a text whose keywords are only in its values', () => {
+  assert.deepEqual(controlsIn("INSERT INTO t VALUES ('a friend; the end'); SELECT 'begin';"), []);
+});
+
+test('controlsIn() finds a keyword after whatever can precede a statement', () => {
+  for (const before of ['', ';', "SELECT ';';"])
+    for (const gap of ['', ' \v\r\n', '\uFEFF', '-- a\n', ' /* a; b */'])
+      assert.deepEqual(controlsIn(`${before}${gap}End`).at(-1), { kind: 'commit' });
+});
+
 test('levelsAfter() ends a transaction where SQLite does', () => {
   const endsOf = (sql: string): number[] => {
     let levels: Levels = [];

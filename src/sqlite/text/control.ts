@@ -25,6 +25,9 @@ export const BEGUN: Levels = [null];
 /** Most texts have none of these words, and need not be split. */
 const MAY_CONTROL = /begin|commit|end|rollback|savepoint|release/i;
 
+/** The start of a statement that is such a word, or that may hide one, as a comment does. */
+const CONTROL_START = new RegExp(String.raw`\s*(?:[^a-z\s]|${MAY_CONTROL.source})`, 'iy');
+
 /** Clients repeat their texts, so this many of them, up to this length, are classified once. */
 const CLASSIFIED_MAX = 500;
 const CLASSIFIED_LENGTH_MAX = 1000;
@@ -32,7 +35,7 @@ const classified = new Map<string, readonly (Control | null)[]>();
 
 /** Classifies each statement of `sql` by its first words. Returns no item if all would be null. */
 export function controlsIn(sql: string): readonly (Control | null)[] {
-  if (!MAY_CONTROL.test(sql)) return [];
+  if (!hasControlStart(sql) || !MAY_CONTROL.test(sql)) return [];
   const known = classified.get(sql);
   if (known !== undefined) return known;
   const controls = splitScript(sql).map(({ text }) => controlOf(text));
@@ -111,6 +114,17 @@ export function insideOf(statements: readonly Statement[]): readonly Statement[]
     ({ condition }, at) => ends[at] && (condition === undefined || ends[unlessStep(condition)]),
   );
   return kinds.lastIndexOf('begin') === 0 && isEnded ? inside : null;
+}
+
+/** Looks only where a statement can start, because the values of a long INSERT have any word. */
+function hasControlStart(sql: string): boolean {
+  let start = 0;
+  do {
+    CONTROL_START.lastIndex = start;
+    if (CONTROL_START.test(sql)) return true;
+    start = sql.indexOf(';', start) + 1;
+  } while (start > 0);
+  return false;
 }
 
 /** Returns N if `condition` means "unless step N succeeded", and otherwise -1. */
