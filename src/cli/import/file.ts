@@ -16,6 +16,9 @@ import { visible } from '../shell/cell.ts';
 import type { Connection, StatementOutcome } from '../shell/connection.ts';
 import { firstFailure } from '../shell/runner.ts';
 
+/** Each read wakes another thread, so fewer reads take less CPU time. */
+const READ_BYTES = 2 ** 19;
+
 /** An import, and the database that gets it. */
 export interface Job {
   /** A path, or `-` for standard input. */
@@ -64,7 +67,7 @@ async function importFrom(file: string, job: Job): Promise<{ plan: ImportPlan; c
   const progress = await Progress.of(file);
   let step = 'checking';
   async function* bytes(): AsyncGenerator<Uint8Array> {
-    const stream = createReadStream(file);
+    const stream = createReadStream(file, { highWaterMark: READ_BYTES });
     for await (const piece of decompressed(stream)) {
       signal?.throwIfAborted();
       progress.update(stream.bytesRead, step);

@@ -2,7 +2,7 @@
 
 import { textLiteral } from '../../sqlite/text/quote.ts';
 import { isInert, Quoting } from './csv-quotes.ts';
-import type { CsvRecord } from './csv-records.ts';
+import type { CsvRecord } from './csv-scanner.ts';
 import { decimalMarkOf, type Habits, Profile } from './csv-types.ts';
 import { affinityOf, VectorColumn, type Wanted, wantedBy } from './declared.ts';
 import { isBlob, literalKindOf } from './spelling.ts';

@@ -1,7 +1,7 @@
 /** Finds out whether the quotes of a CSV file mark text, as they do in our exports. */
 
 import { isFormula } from '../../base/pure/csv-field.ts';
-import type { CsvRecord } from './csv-records.ts';
+import type { CsvRecord } from './csv-scanner.ts';
 import { isWord, type LiteralKind, literalKindOf } from './spelling.ts';
 import { type Example, exampleOf } from './terms.ts';
 
@@ -44,6 +44,8 @@ export class Quoting {
       else this.kinds.add(kind);
       if (kind === 'blob') this.#found('blob', cell, line);
       if (kind === 'real' && cell.endsWith('Infinity')) this.#found('infinity', cell, line);
+      // A number or a blob is no formula.
+      if (kind !== null) return;
     }
     this.hasFormula ||= isFormula(cell) && cell !== '-Infinity';
   }
@@ -67,6 +69,8 @@ export class Quoting {
     if (this.first.quotedWord !== null && this.first.quotedLiteral !== null) return null;
     const kind = literalKindOf(cell);
     if (kind === 'integer' || (kind === 'real' && !cell.endsWith('y'))) return 'quotedLiteral';
+    // After a quoted word, other quoted text proves nothing more.
+    if (this.first.quotedWord !== null) return null;
     return isWord(cell) ? 'quotedWord' : 'quotedOther';
   }
 

@@ -1,101 +1,32 @@
-import { type CsvError, parse } from 'csv-parse';
+import { type CsvRecord, CsvScanner, type Dialect } from './csv-scanner.ts';
+import { RECORD_LENGTH_MAX, refused } from './terms.ts';
 
-import { lineEndsIn, RECORD_LENGTH_MAX, refused } from './terms.ts';
-
-/** A record of a CSV file, and the line that it begins on, counted from 1. */
-export interface CsvRecord {
-  readonly line: number;
-  readonly cells: readonly string[];
-  /** True at the positions of the fields that are in quotes. */
-  readonly quoted: readonly (boolean | undefined)[];
-}
-
-/** How the fields of a file are written. */
-export interface Dialect {
-  readonly separator: string;
-  /** `loose` allows quotes inside an unquoted field. With `none`, a quote is always data. */
-  readonly quotes: 'strict' | 'loose' | 'none';
-  /** Whether the spaces after a separator belong to it. */
-  readonly isSpaced: boolean;
-  /** The usual number of fields. It only makes the parser faster. */
-  readonly width: number;
-}
-
-/** A record that the parser cannot read. */
-export class QuoteError extends Error {
-  /** Whether the only fault is a quote inside an unquoted field. */
-  readonly isInside: boolean;
-
-  constructor(line: number, isInside: boolean) {
-    super(
-      `line ${line} has a quote that is not closed, or text after a closing quote. ` +
-        'Inside quotes, write a quote twice',
-    );
-    this.isInside = isInside;
-  }
-}
-
-/** The private parts of the parser that we use. */
-interface Internals {
-  readonly state: { readonly wasQuoting: boolean; readonly record: readonly string[] };
-  __onField: () => unknown;
-}
-
-/** Yields the records of `text` in groups. An empty line has one empty field. */
+/**
+ * Yields the records of `text` in groups. An empty line has one empty field.
+ *
+ * @throws {QuoteError} for a malformed record, after it has yielded all records before that one
+ */
 export async function* csvRecords(
   text: AsyncIterable<string>,
-  { separator, quotes, isSpaced, width }: Dialect,
+  dialect: Dialect,
 ): AsyncGenerator<readonly CsvRecord[]> {
-  const parser = parse({
-    delimiter: separator,
-    record_delimiter: ['\r\n', '\n', '\r'],
-    quote: quotes === 'none' ? null : '"',
-    relax_quotes: quotes === 'loose',
-    relax_column_count: true,
-    ltrim: isSpaced,
-  });
-  let [line, pending] = [0, 0];
-  let records: CsvRecord[] = [];
-  // The parser tells its option `cast` whether a field was quoted, but that is much slower.
-  const { api } = parser as unknown as { readonly api: Internals };
-  const onField = api.__onField.bind(api);
-  let quoted: boolean[] = [];
-  api.__onField = () => {
-    if (api.state.wasQuoting) quoted[api.state.record.length] = true;
-    return onField();
-  };
-  // Take each record at once: a stream drops those in its buffer when an error follows them.
-  parser.push = (cells: string[] | null): boolean => {
-    if (cells === null) return true;
-    if (line > 0) records.push({ line, cells, quoted });
-    quoted = [];
-    line++;
-    for (const cell of cells) line += lineEndsIn(cell);
-    return true;
-  };
-  let failure: unknown = null;
-  parser.on('error', (error) => {
-    failure = error;
-  });
-  const feed = async function* (piece: string | null): AsyncGenerator<readonly CsvRecord[]> {
-    // `write` parses at once. Its callback would need a timer, which is slow in a hidden tab.
-    if (piece !== null) parser.write(piece);
-    else
-      await new Promise((resolve) => parser.once('error', resolve).once('finish', resolve).end());
-    const error = parser.errored ?? failure;
-    pending = records.length > 0 ? 0 : pending + (piece?.length ?? 0);
-    if (records.length > 0) yield records;
-    records = [];
-    if (error !== null)
-      throw new QuoteError(line, (error as CsvError).code === 'INVALID_OPENING_QUOTE');
-    if (pending > RECORD_LENGTH_MAX)
-      throw refused(`the record on line ${line} has more than 15 MiB. Is a quote not closed?`);
-  };
-  // The parser builds an error for each record that is not as wide as its first one, even where it
-  // accepts them. So begin with an empty record of the usual width, as line 0.
-  yield* feed(`${separator.repeat(width - 1)}\n`);
-  for await (const piece of text) if (piece !== '') yield* feed(piece);
-  yield* feed(null);
+  const scanner = new CsvScanner(dialect);
+  // The length of the pieces since a record last ended. The start of the file counts as one.
+  let pending = 1;
+  try {
+    for await (const piece of text) {
+      scanner.push(piece);
+      const records = scanner.take();
+      pending = records.length > 0 ? 0 : pending + piece.length;
+      if (pending > RECORD_LENGTH_MAX) throw tooLong(scanner.line);
+      yield records;
+    }
+    scanner.finish();
+  } catch (error) {
+    yield scanner.take();
+    throw error;
+  }
+  yield scanner.take();
 }
 
 /** Returns the number of fields up to the last one that has more than spaces. */
@@ -111,4 +42,8 @@ export function isEmptyLine({ cells }: CsvRecord): boolean {
 /** Whether the record begins with `#`, and cannot be a row of `width` fields. */
 export function isComment({ cells, quoted }: CsvRecord, width: number): boolean {
   return cells.length !== width && quoted[0] !== true && cells[0]?.startsWith('#') === true;
+}
+
+function tooLong(line: number): Error {
+  return refused(`the record on line ${line} has more than 15 MiB. Is a quote not closed?`);
 }

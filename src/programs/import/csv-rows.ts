@@ -1,14 +1,7 @@
 /** Tells the rows of a CSV file from its comments and empty lines. */
 
-import {
-  type CsvRecord,
-  csvRecords,
-  type Dialect,
-  filledOf,
-  isComment,
-  isEmptyLine,
-  QuoteError,
-} from './csv-records.ts';
+import { csvRecords, filledOf, isComment, isEmptyLine } from './csv-records.ts';
+import { type CsvRecord, type Dialect, QuoteError } from './csv-scanner.ts';
 import { type ImportOptions, refused, shown, type Source } from './terms.ts';
 
 /** Where the rows of a file are, and how they are written. */
@@ -63,7 +56,7 @@ class RowFilter {
     const { fieldCount: width, firstLine, options, quotes, separator } = this.#layout;
     const { cells, line } = record;
     if (line < firstLine) return false;
-    // Here the parser keeps the quotes of a field that has text after its closing quote.
+    // Here the scanner keeps the quotes of a field that has text after its closing quote.
     if (quotes === 'loose' && cells.some((cell) => /^".*"[^"]/s.test(cell)))
       throw new QuoteError(line, false);
     if (width > 1 && isEmptyLine(record)) return false;
@@ -80,7 +73,8 @@ class RowFilter {
     }
     if (!this.#fits(record)) throw this.#misfit(record, '');
     if (cells[0]?.startsWith('#') === true) this.#mark(record, this.#marked.rows);
-    if (separator === '\t' && cells.some((cell) => cell.includes('\t') && /[\r\n]/.test(cell)))
+    const mayJoin = separator === '\t' && record.quoted.length > 0;
+    if (mayJoin && cells.some((cell) => cell.includes('\t') && /[\r\n]/.test(cell)))
       this.#joined ??= record;
     return true;
   }
@@ -111,7 +105,8 @@ class RowFilter {
   }
 
   #isEmptyRow(record: CsvRecord): boolean {
-    return filledOf(record) === 0 && (this.#layout.isQuotedAnyway || !record.quoted.includes(true));
+    if (record.cells.some((cell) => cell.trim() !== '')) return false;
+    return this.#layout.isQuotedAnyway || !record.quoted.includes(true);
   }
 
   #fits(record: CsvRecord): boolean {

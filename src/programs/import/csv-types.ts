@@ -2,7 +2,7 @@
 
 import { textLiteral } from '../../sqlite/text/quote.ts';
 import { affinityOf, type Wanted, wantedBy } from './declared.ts';
-import { isRounded, numberOf, storageOf } from './numbers.ts';
+import { isRounded, numberOf, SHORT_FRACTION, SHORT_INTEGER, storageOf } from './numbers.ts';
 import { isBlob, MISSING } from './spelling.ts';
 import {
   type Column,
@@ -65,6 +65,10 @@ export class Profile {
   #decisiveMisfit: Example | null = null;
   /** The first whole number with a plus sign, which may be a dialling code. */
   #withPlus: Example | null = null;
+  /** The decimal mark that a short fraction has proved. More such fractions change no `Fit`. */
+  #provenMark: DecimalMark | null = null;
+  /** Whether the column is text, and no further value can change its notes. */
+  #isSettledText = false;
   #hasNegative = false;
   #isNoList = false;
   #missing: Example | null = null;
@@ -79,33 +83,30 @@ export class Profile {
 
   /** Takes the next value of the column. */
   see(cell: string, line: number): void {
+    if (this.#isSettledText) return;
     const text = cell.trim();
     if (text === '') return;
     const { '.': point, ',': comma } = this.#fits;
     const counts = this.#counts;
-    const example = (): Example => exampleOf(text, line);
     if (++counts.values <= NOTED_VALUES) {
       if (text.length < 40 && AMOUNT.test(text)) counts.amounts++;
-      if (LOCAL_DATE.test(text) && counts.dates++ === 0) this.#date = example();
+      if (LOCAL_DATE.test(text) && counts.dates++ === 0) this.#date = exampleOf(text, line);
     }
     if (counts.blobs === counts.values - 1 && isBlob(text)) counts.blobs++;
-    if (this.#wants === 'text' || (point.misfit !== null && comma.misfit !== null)) return;
+    if (this.#wants === 'text' || (point.misfit !== null && comma.misfit !== null)) {
+      this.#isSettledText = counts.values >= NOTED_VALUES && counts.blobs < counts.values;
+      return;
+    }
     this.#hasNegative ||= text.startsWith('-') || text.startsWith('−');
-    if (/^-?[1-9]\d{0,14}$/.test(text)) {
+    if (SHORT_INTEGER.test(text)) {
       point.storages.add('integer');
       comma.storages.add('integer');
-    } else if (MISSING.test(text)) this.#missing ??= example();
-    else {
-      const withPoint = numberOf(text, '.');
-      const withComma = numberOf(text, ',');
-      this.#fit('.', { text, own: withPoint, other: withComma }, example);
-      this.#fit(',', { text, own: withComma, other: withPoint }, example);
-      if (withPoint !== null && withComma !== null && withPoint !== withComma)
-        this.#twofold ??= example();
-      if (point.misfit !== null && comma.misfit !== null) this.#decisiveMisfit = example();
-      if (/^\+\d+$/.test(text)) this.#withPlus ??= example();
-      this.#isNoList ||= NO_LIST.test(text);
+      return;
     }
+    if (comma.misfit === null) this.#isNoList ||= NO_LIST.test(text);
+    if (this.#provenMark !== null && SHORT_FRACTION[this.#provenMark].test(text)) return;
+    if (MISSING.test(text)) this.#missing ??= exampleOf(text, line);
+    else this.#fitBothMarks(text, line);
   }
 
   /** Returns a value that shows that the file has this decimal mark. */
@@ -196,6 +197,19 @@ export class Profile {
     };
   }
 
+  #fitBothMarks(text: string, line: number): void {
+    const { '.': point, ',': comma } = this.#fits;
+    const example = (): Example => exampleOf(text, line);
+    const withPoint = numberOf(text, '.');
+    const withComma = numberOf(text, ',');
+    this.#fit('.', { text, own: withPoint, other: withComma }, example);
+    this.#fit(',', { text, own: withComma, other: withPoint }, example);
+    if (withPoint !== null && withComma !== null && withPoint !== withComma)
+      this.#twofold ??= example();
+    if (point.misfit !== null && comma.misfit !== null) this.#decisiveMisfit = example();
+    if (/^\+\d+$/.test(text)) this.#withPlus ??= example();
+  }
+
   #fit(mark: DecimalMark, { text, own, other }: Readings, example: () => Example): void {
     const fit = this.#fits[mark];
     const storage = own === null ? 'text' : storageOf(own);
@@ -206,6 +220,7 @@ export class Profile {
       return;
     }
     if (other === null) fit.proof ??= example();
+    if (other === null && SHORT_FRACTION[mark].test(text)) this.#provenMark = mark;
     if (GROUPED[mark].test(text)) fit.grouped ??= { example: example(), number: own };
     else if (text.includes(',')) fit.comma ??= { example: example(), number: own };
     if (storage === 'long' || storage === 'text') {

@@ -1,7 +1,8 @@
 import { CsvColumns, type Target } from './csv-columns.ts';
 import { isQuotedAnyway } from './csv-quotes.ts';
-import { type CsvRecord, filledOf, QuoteError } from './csv-records.ts';
+import { filledOf } from './csv-records.ts';
 import { type Layout, rowsOf } from './csv-rows.ts';
+import { type CsvRecord, QuoteError } from './csv-scanner.ts';
 import { headerOf, matchesOf } from './header.ts';
 import { columnNamed, columnsOf, uniqueNames } from './names.ts';
 import { type Sample, sampleOf, sampleWith } from './separator.ts';
@@ -97,7 +98,7 @@ async function readAs(text: Source<string>, { layout, columns, notes }: Attempt)
   for await (const rows of rowsOf(text, layout, notes)) {
     for (const row of rows) {
       seen.see(row);
-      for (let at = 0; at < width; at++) if (row.cells[at]) isUsed[at] = true;
+      for (let at = 0; at < width; at++) isUsed[at] ||= Boolean(row.cells[at]);
     }
     rowCount += rows.length;
     last = rows.at(-1) ?? last;

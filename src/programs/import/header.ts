@@ -1,6 +1,7 @@
 /** Finds the header of a CSV file, below any title. */
 
-import { type CsvRecord, filledOf, isComment, isEmptyLine } from './csv-records.ts';
+import { filledOf, isComment, isEmptyLine } from './csv-records.ts';
+import type { CsvRecord } from './csv-scanner.ts';
 import { columnNamed, uniqueNames } from './names.ts';
 import type { Sample } from './separator.ts';
 import { type Column, type ImportOptions, refused, shown } from './terms.ts';

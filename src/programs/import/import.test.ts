@@ -121,6 +121,20 @@ test('a type is inferred only if it holds every value', async () => {
   assert.equal((await read(`a\n${'1\n'.repeat(5000)}01`)).all('SELECT a FROM t')[5000]?.[0], '01');
 });
 
+test('the last of many values still decides the type of its column', async () => {
+  for (const [usual, last, type] of [
+    ['1.5', '2.25', 'REAL'],
+    ['1.5', '01.5', 'TEXT'],
+    ['1.5', '9007199254740993', 'TEXT'],
+    ['1,5', '2.5', 'TEXT'],
+    ["x'00'", "x'01'", 'BLOB'],
+    ["x'00'", 'word', 'TEXT'],
+  ]) {
+    const importer = await read(`a;b\n${`${usual};x\n`.repeat(1100)}${last};x\n`);
+    assert.deepEqual(importer.all("SELECT type FROM pragma_table_info('t')")[0], [type], last);
+  }
+});
+
 test('every guess and everything that is skipped has a note', async () => {
   const notes: readonly (readonly [string | Buffer, RegExp])[] = [
     ['a,b\n1,x\n', /^$/],

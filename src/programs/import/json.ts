@@ -1,9 +1,9 @@
 import { textLiteral } from '../../sqlite/text/quote.ts';
 import { affinityOf, VectorColumn, wantedBy } from './declared.ts';
 import { type KeyGroup, Keys } from './json-keys.ts';
-import { jsonObjects } from './json-objects.ts';
+import { jsonObjects, textOfJson } from './json-objects.ts';
 import { columnNamed, columnsOf, uniqueNames } from './names.ts';
-import { isRounded, storageOf } from './numbers.ts';
+import { isRounded, SHORT_FRACTION, SHORT_INTEGER, storageOf } from './numbers.ts';
 import { isBlob } from './spelling.ts';
 import {
   type Column,
@@ -70,14 +70,17 @@ export async function readJson(
 }
 
 function see(json: string, line: number, kinds: Kinds): void {
-  if (json.startsWith('"') && json.includes('\\u') && !textOf(json).isWellFormed())
+  if (json.startsWith('"') && json.includes('\\u') && !textOfJson(json).isWellFormed())
     throw refused(`on line ${line}, ${shown(json)} has half of a UTF-16 surrogate pair`);
   const storage = storageOfJson(json);
-  if (!kinds.has(storage)) kinds.set(storage, exampleOf(textOf(json), line));
+  if (!kinds.has(storage)) kinds.set(storage, exampleOf(textOfJson(json), line));
 }
 
 function rowOf(line: number, all: Row['cells'], groups: readonly KeyGroup[]): Row {
-  const cells = groups.map(({ places }) => places.map((at) => all[at]).find(Boolean));
+  const cells = groups.map(({ places }) => {
+    const at = places.find((place) => all[place] !== undefined);
+    return at === undefined ? undefined : all[at];
+  });
   return { line, cells, quoted: [] };
 }
 
@@ -88,13 +91,16 @@ async function checkVectors(
   for await (const group of rows())
     for (const { cells, line } of group)
       cells.forEach((json = 'null', at) => {
-        if (json !== 'null') vectors[at]?.check(textOf(json), storageOfJson(json) === 'text', line);
+        if (json !== 'null')
+          vectors[at]?.check(textOfJson(json), storageOfJson(json) === 'text', line);
       });
 }
 
 function storageOfJson(json: string): Storage {
   if (json === 'true' || json === 'false') return 'integer';
   if (json.startsWith('"')) return isBlob(json.slice(1, -1)) ? 'blob' : 'text';
+  if (SHORT_INTEGER.test(json)) return 'integer';
+  if (SHORT_FRACTION['.'].test(json)) return 'real';
   if (/^[[{]/.test(json)) return 'text';
   // Our exports spell infinity so.
   if (/^-?9e999$/.test(json)) return 'real';
@@ -130,14 +136,9 @@ function notesOf(name: string, kinds: Kinds, column: Column | null): readonly st
 /** A column of text gets a number as it is written, where SQLite would round it. */
 function literalOf(json: string, isText: boolean, vector: VectorColumn | null): string {
   if (json === 'null') return 'NULL';
-  if (vector !== null) return vector.literalOf(textOf(json)) ?? 'NULL';
+  if (vector !== null) return vector.literalOf(textOfJson(json)) ?? 'NULL';
   if (json === 'true' || json === 'false') return json === 'true' ? '1' : '0';
   const storage = storageOfJson(json);
-  if (storage === 'blob') return textOf(json);
-  return isText || storage === 'text' || storage === 'huge' ? textLiteral(textOf(json)) : json;
-}
-
-/** Returns the content of a string, and any other value as it is written. */
-function textOf(json: string): string {
-  return json.startsWith('"') ? (JSON.parse(json) as string) : json;
+  if (storage === 'blob') return textOfJson(json);
+  return isText || storage === 'text' || storage === 'huge' ? textLiteral(textOfJson(json)) : json;
 }

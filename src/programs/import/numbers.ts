@@ -7,11 +7,27 @@ const FORMS: Readonly<Record<DecimalMark, RegExp>> = {
   ',': formOf(',', '.'),
 };
 
+/** Most numbers have no plus sign, groups or exponent. */
+const PLAIN: Readonly<Record<DecimalMark, RegExp>> = {
+  '.': /^-?\d+(?:\.\d+)?$/,
+  ',': /^-?\d+(?:,\d+)?$/,
+};
+
+/** An integer with too few digits to be rounded, which reads the same with both decimal marks. */
+export const SHORT_INTEGER: RegExp = /^(?:0|-?[1-9]\d{0,14})$/;
+
+/** A plain number with a fraction, and with few enough digits for a REAL. */
+export const SHORT_FRACTION: Readonly<Record<DecimalMark, RegExp>> = {
+  '.': /^-?(?:0|[1-9]\d{0,8})\.\d{1,8}$/,
+  ',': /^-?(?:0|[1-9]\d{0,8}),\d{1,8}$/,
+};
+
 /** An international telephone number. Domain registries write a point after the country. */
 const TELEPHONE = /^\+(?:\d{1,3}\.)?\d{7,}$/;
 
 /** Returns the number in `text` as SQL writes it, or null if it is none with this decimal mark. */
 export function numberOf(text: string, mark: DecimalMark): string | null {
+  if (PLAIN[mark].test(text)) return mark === '.' ? text : text.replace(',', '.');
   const found = FORMS[mark].exec(text);
   if (found === null) return null;
   const [, sign = '', whole = '', group, fraction, exponent = ''] = found;

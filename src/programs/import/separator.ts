@@ -1,17 +1,13 @@
 /** Detects the separator of a CSV file from its first records. */
 
-import {
-  type CsvRecord,
-  csvRecords,
-  type Dialect,
-  isComment,
-  isEmptyLine,
-  QuoteError,
-} from './csv-records.ts';
+import { csvRecords, isComment, isEmptyLine } from './csv-records.ts';
+import { type CsvRecord, type Dialect, QuoteError } from './csv-scanner.ts';
 import { type ImportOptions, RECORD_LENGTH_MAX, refused, shown, type Source } from './terms.ts';
 
 /** The first records of a file, as one separator divides them. */
 export interface Sample extends Dialect {
+  /** The usual number of fields. */
+  readonly width: number;
   readonly records: readonly CsvRecord[];
 }
 
@@ -70,7 +66,7 @@ export async function sampleWith(
   separator: string,
   skip: number,
 ): Promise<Sample> {
-  const dialect: Dialect = { separator, quotes: 'loose', isSpaced: false, width: 1 };
+  const dialect: Dialect = { separator, quotes: 'loose', isSpaced: false };
   const records = await firstRecords(text, dialect, skip);
   const lines = records.filter((record) => !isEmptyLine(record));
   const counts = new Map<number, number>();

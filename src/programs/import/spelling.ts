@@ -9,7 +9,7 @@
  */
 
 import { csvField, quotedCsvField } from '../../base/pure/csv-field.ts';
-import { numberOf, realText, storageOf } from './numbers.ts';
+import { numberOf, realText, SHORT_INTEGER, storageOf } from './numbers.ts';
 
 /** The storage class of a value that is written without quotes. */
 export type LiteralKind = 'integer' | 'real' | 'blob';
@@ -18,6 +18,12 @@ export type LiteralKind = 'integer' | 'real' | 'blob';
 export const MISSING: RegExp = /^(?:NA|#?N\/A|NaN|NULL|None|\\N)$/i;
 
 const BLOB = /^x'[\da-f]*'$/i;
+
+/** Matches whatever `realText` returns for a number, and all integers. */
+const NUMERIC = /^-?(?:[\d.]+(?:e[-+]\d+)?|Infinity)$/;
+
+/** `realText` spells these numbers just so, because a REAL keeps 15 digits. */
+const SHORT_REAL = /^-?(?:0|[1-9]\d{0,8})\.\d{0,5}[1-9]$/;
 
 /** Quotes the text of one exported column where an import would take it for another type. */
 export class TextWriter {
@@ -56,10 +62,11 @@ export function jsonText(text: string): string {
 
 /** Returns the kind of the value that an export spells exactly so, or null if there is none. */
 export function literalKindOf(text: string): LiteralKind | null {
-  if (/^(?:0|-?[1-9]\d{0,14})$/.test(text)) return 'integer';
+  if (SHORT_INTEGER.test(text)) return 'integer';
+  if (!NUMERIC.test(text)) return isBlob(text) ? 'blob' : null;
+  if (SHORT_REAL.test(text)) return 'real';
   if (/^-?[1-9]\d*$/.test(text)) return storageOf(text) === 'text' ? null : 'integer';
-  if (isBlob(text)) return 'blob';
-  return text !== 'NaN' && realText(Number(text)) === text ? 'real' : null;
+  return realText(Number(text)) === text ? 'real' : null;
 }
 
 /** Whether the text is a blob: `x'00ff'`. */

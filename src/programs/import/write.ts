@@ -66,7 +66,9 @@ export async function write(plan: ImportPlan, writer: Writer): Promise<number> {
   };
   try {
     const queue = new Queue();
-    let limit = WHOLE;
+    // Rows that cannot fit in one request need not wait in memory until that shows.
+    const bytesMin = (plan.rowCount - plan.fromRow + 1) * ROW_BYTES_MIN;
+    let limit = bytesMin > WHOLE.bytes ? PART : WHOLE;
     for await (const tuples of tuplesOf(plan))
       for (const tuple of tuples) {
         queue.add(tuple);
