@@ -137,7 +137,8 @@ export class CsvScanner {
     while (quote < end && text.charCodeAt(quote + 1) === QUOTE)
       quote = this.#quotes.next(quote + 2);
     const part = text.slice(from, quote);
-    this.#field += quote === first ? part : part.replace(/""/g, '"');
+    // `replaceAll` would return a tree of strings, with about 64 bytes for each quote.
+    this.#field += quote === first ? part : part.split('""').join('"');
     this.#spansLines ||= this.#nextLineEnd(from) < quote;
     if (quote >= end) return quote;
     this.#closeQuote(text, quote + 1);
