@@ -19,7 +19,7 @@ const EMULATED = /^test\/services\/(?:image|platforms|packages|virtual-machines)
 const ON_KUBERNETES = /^test\/services\/kubernetes\/(?!csi-sanity)/;
 
 /** The tests of services that install the executable. The others need only `dist`. */
-const FROM_PACKAGES = /^test\/services\/(?:deploy\/\w+-machines|containers\/upgrade)\./;
+const FROM_PACKAGES = /^test\/services\/(?:deb|deploy\/\w+-machines|containers\/upgrade)\./;
 
 /** The search for the bugs of whole nodes has this many parts. */
 const BUG_SHARES = 5;

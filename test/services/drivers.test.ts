@@ -34,8 +34,8 @@ test('random programs log what they log with better-sqlite3', () => {
 
 test('programs that are typed for the originals compile with the built types', () => {
   const tsc = join(ROOT, 'node_modules/typescript/bin/tsc');
-  for (const project of [join(ROOT, 'tsconfig.build.json'), FOLDER]) {
-    const { status, stdout } = spawnSync(process.execPath, [tsc, '-p', project]);
+  for (const words of [[join(ROOT, 'scripts/build.ts')], [tsc, '-p', FOLDER]]) {
+    const { status, stdout } = spawnSync(process.execPath, words);
     assert.equal(status, 0, String(stdout));
   }
 });

@@ -49,7 +49,7 @@ isolatedTest({
       `x64/quorlite help --copy-to copied
       x64/quorlite help shop-compose.service | cmp - copied/deploy/containers/shop-compose.service
       for folder in copied */quorlite-doc */usr/share/doc/quorlite; do
-        diff -r -x copyright -x LICENSE.node copied $folder
+        diff -r -x copyright -x THIRD-PARTY-NOTICES -x changelog.gz copied $folder
         test -x $folder/deploy/run/as-app
       done`,
     );
