@@ -16,7 +16,7 @@ export async function runPlainRound(shop: Shop, rows: readonly string[]): Promis
   const measure = async (row: string, work: () => void): Promise<void> => {
     const usage = await usageOf(
       () => [process.pid],
-      () => Promise.try(work),
+      () => Promise.resolve().then(work),
     );
     samples.set(row, { ...usage, diskBytes: diskBytesOf(directory.path) });
   };
