@@ -21,8 +21,8 @@ import { formatNumber, formatTable } from '../src/cli/bench/table.ts';
 import { readCpuMicroseconds } from './cpu.ts';
 import { median } from './statistics.ts';
 
-const ROUNDS = 5;
-const COMMANDS_PER_ROUND = 3;
+const ROUNDS = 7;
+const COMMANDS_PER_ROUND = 2;
 const POLL_MS = 50;
 const START_TIMEOUT_MS = 60_000;
 

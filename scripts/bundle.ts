@@ -23,6 +23,19 @@ const LEAN_HTTP: Plugin = {
 };
 
 /**
+ * Node resolves each import of each file, which costs more than parsing a few unused functions. So
+ * small modules that many entry points share are merged. They are pure, and load nothing else.
+ */
+const COMMON_CHUNKS = [
+  { name: 'base-pure', test: /src[\\/]base[\\/]pure[\\/]/, minShareCount: 2 },
+  {
+    name: 'sqlite-pure',
+    test: /src[\\/]sqlite[\\/](?:request|result|text)[\\/]/,
+    minShareCount: 8,
+  },
+];
+
+/**
  * Writes the package's JavaScript to `directory`. Modules that are always loaded together are
  * merged into one file, because loading hundreds of small files slows the start of every process
  * and worker thread. Dependencies are not bundled.
@@ -47,6 +60,7 @@ export async function bundle(directory = 'dist'): Promise<void> {
     output: {
       dir: directory,
       chunkFileNames: 'chunks/[name].js',
+      codeSplitting: { groups: COMMON_CHUNKS },
       sourcemap: true,
       // Stack traces need only the positions. The sources would be a sixth of an installation.
       sourcemapExcludeSources: true,
