@@ -26,8 +26,6 @@ await build({
   configFile: false,
   logLevel: 'warn',
   plugins: [refuseNodeModules],
-  // This build of the parser includes what it needs of Node's streams and buffers.
-  resolve: { alias: { 'csv-parse': 'csv-parse/browser/esm' } },
   build: {
     outDir,
     emptyOutDir: true,
