@@ -14,7 +14,7 @@ import type { ImportOptions } from '../../programs/import/terms.ts';
 import { type Failure, write } from '../../programs/import/write.ts';
 import { visible } from '../shell/cell.ts';
 import type { Connection, StatementOutcome } from '../shell/connection.ts';
-import { firstFailure } from '../shell/runner.ts';
+import { firstFailure } from '../shell/first-failure.ts';
 
 /** Each read wakes another thread, so fewer reads take less CPU time. */
 const READ_BYTES = 2 ** 19;

@@ -64,7 +64,7 @@ async function hold(session: Session, plan: ImportPlan): Promise<number> {
   let count = 0;
   for await (const tuples of tuplesOf(plan)) {
     for (const tuple of tuples)
-      await session.add({ sql: insertOf(table, [tuple]), line: tuple.line });
+      await session.add({ sql: insertOf(table, tuple), line: tuple.line });
     count += tuples.length;
   }
   return count;

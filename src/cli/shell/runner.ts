@@ -1,9 +1,9 @@
 import { must } from '../../base/pure/assert.ts';
 import { isOutcomeUnknown } from '../../base/pure/error-table.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
-import type { SqlPlace } from '../../base/pure/sql-place.ts';
 import type { RowSet } from './cell.ts';
 import type { Connection, RequestSettings, RunSettings, StatementOutcome } from './connection.ts';
+import { type Failure, firstFailure } from './first-failure.ts';
 import type { HeldStatements } from './held-statements.ts';
 import { markPlace } from './mark.ts';
 import type { PlacedStatement, PlainRequest, PlannedRequest } from './plan.ts';
@@ -170,24 +170,6 @@ export class Runner {
     this.statements += outcomes.length;
     for (const outcome of outcomes) this.#settings.onOutcome(outcome);
   }
-}
-
-interface Failure {
-  readonly at: number;
-  readonly message: string;
-  readonly place?: SqlPlace | undefined;
-}
-
-/** Finds the first statement that failed or has no outcome. */
-export function firstFailure(
-  outcomes: readonly StatementOutcome[],
-  expected: number,
-): Failure | null {
-  for (const [at, outcome] of outcomes.entries()) {
-    if (outcome.kind === 'error') return { at, message: outcome.message, place: outcome.place };
-  }
-  if (outcomes.length >= expected) return null;
-  return { at: outcomes.length, message: 'the cluster gave no result for this statement' };
 }
 
 /** Converts the failure of a whole request to an error at the line of its first statement. */

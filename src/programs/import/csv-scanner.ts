@@ -115,20 +115,31 @@ export class CsvScanner {
     return at;
   }
 
+  /** Reads all fields up to the end of the line, or to the next one that needs `#beginField`. */
   #readUnquoted(text: string, from: number, end: number): number {
-    const { separator, quotes } = this.#dialect;
+    const { separator, quotes, isSpaced } = this.#dialect;
     const lineEnd = this.#nextLineEnd(from);
-    const stop = Math.min(this.#separators.next(from), lineEnd, end);
-    if (quotes === 'strict' && this.#quotes.next(from) < stop)
-      throw new QuoteError(this.#line, true);
-    if (stop === end) {
-      this.#field += text.slice(from, stop);
-      return stop;
+    const limit = Math.min(lineEnd, end);
+    const quote = quotes === 'none' ? text.length : this.#quotes.next(from);
+    let at = from;
+    let stop = this.#separators.next(at);
+    for (;;) {
+      if (quote < stop && quote < limit && quotes === 'strict')
+        throw new QuoteError(this.#line, true);
+      if (stop >= limit) break;
+      this.#endField(text.slice(at, stop));
+      at = stop + separator.length;
+      if (at >= quote || at >= end || isSpaced) return at;
+      stop = this.#separators.next(at);
     }
-    this.#endField(text.slice(from, stop));
-    if (stop < lineEnd) return stop + separator.length;
+    if (limit === end) {
+      this.#mode = 'unquoted';
+      this.#field += text.slice(at, end);
+      return end;
+    }
+    this.#endField(text.slice(at, lineEnd));
     this.#endRecord();
-    return text.startsWith('\r\n', stop) ? stop + 2 : stop + 1;
+    return text.startsWith('\r\n', lineEnd) ? lineEnd + 2 : lineEnd + 1;
   }
 
   #readQuoted(text: string, from: number, end: number): number {
@@ -163,7 +174,7 @@ export class CsvScanner {
   }
 
   #endField(lastPart: string): void {
-    this.#cells.push(this.#field + lastPart);
+    this.#cells[this.#cells.length] = this.#field === '' ? lastPart : this.#field + lastPart;
     this.#field = '';
     this.#mode = 'field-start';
   }

@@ -2,7 +2,7 @@
 
 import { textLiteral } from '../../sqlite/text/quote.ts';
 import { affinityOf, type Wanted, wantedBy } from './declared.ts';
-import { isRounded, numberOf, SHORT_FRACTION, SHORT_INTEGER, storageOf } from './numbers.ts';
+import { isRounded, isShortInteger, numberOf, SHORT_FRACTION, storageOf } from './numbers.ts';
 import { isBlob, MISSING } from './spelling.ts';
 import {
   type Column,
@@ -98,7 +98,9 @@ export class Profile {
       return;
     }
     this.#hasNegative ||= text.startsWith('-') || text.startsWith('−');
-    if (SHORT_INTEGER.test(text)) {
+    if (isShortInteger(text)) {
+      // Only `real` and `long` matter by name, so one integer stands for all.
+      if (point.storages.size > 0) return;
       point.storages.add('integer');
       comma.storages.add('integer');
       return;
@@ -170,7 +172,7 @@ export class Profile {
     if (this.#missing !== null)
       notes.push(`${place} ${this.#missing} means ${empty ?? 'the default'}.`);
     const type = column?.type ?? (storages.has('real') ? 'REAL' : 'INTEGER');
-    return { type, literalOf: (cell) => numberLiteral(cell.trim(), mark) ?? empty };
+    return { type, literalOf: (cell) => numberLiteral(cell, mark) ?? empty };
   }
 
   #asText(name: string, { mark, hasEmptyText, notes }: Habits): Storing {
@@ -289,6 +291,8 @@ function emptyFit(): Fit {
 }
 
 /** Returns null for a missing number. */
-function numberLiteral(text: string, mark: DecimalMark): string | null {
+function numberLiteral(cell: string, mark: DecimalMark): string | null {
+  if (isShortInteger(cell)) return cell;
+  const text = cell.trim();
   return numberOf(text, mark) ?? (text === '' || MISSING.test(text) ? null : textLiteral(text));
 }

@@ -3,7 +3,7 @@ import { affinityOf, VectorColumn, wantedBy } from './declared.ts';
 import { type KeyGroup, Keys } from './json-keys.ts';
 import { jsonObjects, textOfJson } from './json-objects.ts';
 import { columnNamed, columnsOf, uniqueNames } from './names.ts';
-import { isRounded, SHORT_FRACTION, SHORT_INTEGER, storageOf } from './numbers.ts';
+import { isRounded, isShortInteger, SHORT_FRACTION, storageOf } from './numbers.ts';
 import { isBlob } from './spelling.ts';
 import {
   type Column,
@@ -99,7 +99,7 @@ async function checkVectors(
 function storageOfJson(json: string): Storage {
   if (json === 'true' || json === 'false') return 'integer';
   if (json.startsWith('"')) return isBlob(json.slice(1, -1)) ? 'blob' : 'text';
-  if (SHORT_INTEGER.test(json)) return 'integer';
+  if (isShortInteger(json)) return 'integer';
   if (SHORT_FRACTION['.'].test(json)) return 'real';
   if (/^[[{]/.test(json)) return 'text';
   // Our exports spell infinity so.

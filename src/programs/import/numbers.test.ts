@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import fc from 'fast-check';
 
-import { numberOf, realText, SHORT_FRACTION, SHORT_INTEGER, storageOf } from './numbers.ts';
+import { isShortInteger, numberOf, realText, SHORT_FRACTION, storageOf } from './numbers.ts';
 import { literalKindOf } from './spelling.ts';
 
 const RUNS = { seed: 1, numRuns: 2000 };
@@ -22,7 +22,7 @@ test('the patterns of short numbers match only what storageOf() stores without l
     const withComma = text.replace('.', ',');
     assert.deepEqual([numberOf(text, '.'), numberOf(withComma, ',')], [text, text]);
     assert.equal(SHORT_FRACTION[','].test(withComma), SHORT_FRACTION['.'].test(text));
-    if (SHORT_INTEGER.test(text)) assert.equal(storageOf(text), 'integer');
+    if (isShortInteger(text)) assert.equal(storageOf(text), 'integer');
     if (SHORT_FRACTION['.'].test(text)) assert.equal(storageOf(text), 'real');
   };
   fc.assert(fc.property(fc.oneof(wholes, fractions), check), RUNS);

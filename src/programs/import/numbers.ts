@@ -1,5 +1,6 @@
 /** Reads numbers as people and spreadsheets write them. */
 
+import { isDigit } from '../../sqlite/text/characters.ts';
 import type { DecimalMark } from './terms.ts';
 
 const FORMS: Readonly<Record<DecimalMark, RegExp>> = {
@@ -13,9 +14,6 @@ const PLAIN: Readonly<Record<DecimalMark, RegExp>> = {
   ',': /^-?\d+(?:,\d+)?$/,
 };
 
-/** An integer with too few digits to be rounded, which reads the same with both decimal marks. */
-export const SHORT_INTEGER: RegExp = /^(?:0|-?[1-9]\d{0,14})$/;
-
 /** A plain number with a fraction, and with few enough digits for a REAL. */
 export const SHORT_FRACTION: Readonly<Record<DecimalMark, RegExp>> = {
   '.': /^-?(?:0|[1-9]\d{0,8})\.\d{1,8}$/,
@@ -24,6 +22,16 @@ export const SHORT_FRACTION: Readonly<Record<DecimalMark, RegExp>> = {
 
 /** An international telephone number. Domain registries write a point after the country. */
 const TELEPHONE = /^\+(?:\d{1,3}\.)?\d{7,}$/;
+
+/** Whether the text is an integer of up to 15 digits, without a plus sign or leading zeros. */
+export function isShortInteger(text: string): boolean {
+  const start = text.startsWith('-') ? 1 : 0;
+  const digits = text.length - start;
+  if (digits === 0 || digits > 15) return false;
+  // For so few characters, a loop is faster than a regular expression.
+  for (let at = start; at < text.length; at++) if (!isDigit(text.charCodeAt(at))) return false;
+  return text.length === 1 || text.charAt(start) !== '0';
+}
 
 /** Returns the number in `text` as SQL writes it, or null if it is none with this decimal mark. */
 export function numberOf(text: string, mark: DecimalMark): string | null {

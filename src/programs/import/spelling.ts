@@ -9,7 +9,7 @@
  */
 
 import { csvField, quotedCsvField } from '../../base/pure/csv-field.ts';
-import { numberOf, realText, SHORT_INTEGER, storageOf } from './numbers.ts';
+import { isShortInteger, numberOf, realText, storageOf } from './numbers.ts';
 
 /** The storage class of a value that is written without quotes. */
 export type LiteralKind = 'integer' | 'real' | 'blob';
@@ -62,7 +62,7 @@ export function jsonText(text: string): string {
 
 /** Returns the kind of the value that an export spells exactly so, or null if there is none. */
 export function literalKindOf(text: string): LiteralKind | null {
-  if (SHORT_INTEGER.test(text)) return 'integer';
+  if (isShortInteger(text)) return 'integer';
   if (!NUMERIC.test(text)) return isBlob(text) ? 'blob' : null;
   if (SHORT_REAL.test(text)) return 'real';
   if (/^-?[1-9]\d*$/.test(text)) return storageOf(text) === 'text' ? null : 'integer';

@@ -35,8 +35,17 @@ export interface Tuple {
   readonly values: string;
 }
 
+/** The rows of one INSERT. A string for each waiting row would keep the garbage collector busy. */
+interface Insert {
+  readonly columns: string;
+  /** The values of all rows, joined by `BETWEEN_ROWS`. */
+  readonly values: string;
+  readonly lines: readonly number[];
+  readonly lengths: readonly number[];
+}
+
 /** A statement that defines a table, or the rows of one INSERT. */
-type Step = string | readonly Tuple[];
+type Step = string | Insert;
 
 /** A request may have 16 MiB and 100,000 statements. */
 const WHOLE = { bytes: 12 * 2 ** 20, steps: 50_000 };
@@ -46,6 +55,7 @@ const PART = { bytes: 2 ** 20, steps: 5000 };
 const ROW_BYTES_MIN = 100;
 const INSERT_ROWS_MAX = 500;
 const INSERT_BYTES_MAX = 2 ** 18;
+const BETWEEN_ROWS = '),(';
 
 /**
  * Inserts the rows of a checked file, and resolves with their number.
@@ -56,13 +66,13 @@ export async function write(plan: ImportPlan, writer: Writer): Promise<number> {
   const suffix = crypto.getRandomValues(new Uint16Array(1)).join('');
   const unfinished = `${plan.table} (unfinished import ${suffix})`;
   let [table, written, requests] = [plan.table, 0, 0];
-  const send = async (inserts: readonly (readonly Tuple[])[], isLast: boolean): Promise<void> => {
+  const send = async (inserts: readonly Insert[], isLast: boolean): Promise<void> => {
     writer.signal?.throwIfAborted();
     if (plan.isNew && !isLast) table = unfinished;
     const create = plan.isNew && requests++ === 0 ? [createOf(table, plan.fields)] : [];
     const rename = isLast && table === unfinished ? renameOf(table, plan.table) : [];
     await run(writer, table, [...create, ...inserts, ...rename]);
-    written += inserts.reduce((sum, rows) => sum + rows.length, 0);
+    written += inserts.reduce((sum, { lines }) => sum + lines.length, 0);
   };
   try {
     const queue = new Queue();
@@ -128,50 +138,63 @@ export function createOf(table: string, fields: readonly Field[]): string {
 }
 
 /** Returns the statement for rows that set the same columns. */
-export function insertOf(table: string, tuples: readonly Tuple[]): string {
-  const columns = tuples[0]?.columns ?? '';
+export function insertOf(table: string, { columns, values }: Tuple | Insert): string {
   if (columns === '') return `INSERT INTO ${quoted(table)} DEFAULT VALUES`;
-  const rows = tuples.map(({ values }) => values).join('),(');
-  return `INSERT INTO ${quoted(table)} (${columns}) VALUES (${rows})`;
+  return `INSERT INTO ${quoted(table)} (${columns}) VALUES (${values})`;
 }
 
 /** The rows that are not sent yet, grouped into statements. */
 class Queue {
-  readonly #inserts: { readonly tuples: Tuple[]; bytes: number }[] = [];
-  #bytes = 0;
+  readonly #closed: { readonly insert: Insert; readonly bytes: number }[] = [];
+  /** The rows of the last statement, which can take more. */
+  #open: Tuple[] = [];
+  #openBytes = 0;
+  #closedBytes = 0;
 
   add(tuple: Tuple): void {
-    let last = this.#inserts.at(-1);
-    let bytes = Math.max(ROW_BYTES_MIN, bytesOf(tuple.values) + 3);
-    const isFull = (last?.bytes ?? 0) + bytes > INSERT_BYTES_MAX || tuple.columns === '';
-    if (
-      last?.tuples[0]?.columns !== tuple.columns ||
-      isFull ||
-      last.tuples.length === INSERT_ROWS_MAX
-    ) {
-      last = { tuples: [], bytes: 0 };
-      this.#inserts.push(last);
-      bytes += bytesOf(tuple.columns) + 100;
+    const { columns, values } = tuple;
+    const bytes = Math.max(ROW_BYTES_MIN, bytesOf(values) + BETWEEN_ROWS.length);
+    const isFull =
+      this.#openBytes + bytes > INSERT_BYTES_MAX || this.#open.length === INSERT_ROWS_MAX;
+    if (isFull || columns === '' || this.#open[0]?.columns !== columns) {
+      this.#close();
+      this.#openBytes = bytesOf(columns) + 100;
     }
-    last.tuples.push(tuple);
-    last.bytes += bytes;
-    this.#bytes += bytes;
+    this.#open.push(tuple);
+    this.#openBytes += bytes;
   }
 
   exceeds({ bytes, steps }: typeof PART): boolean {
-    return this.#bytes > bytes || this.#inserts.length > steps;
+    const count = this.#closed.length + Number(this.#open.length > 0);
+    return this.#closedBytes + this.#openBytes > bytes || count > steps;
   }
 
   /** Removes the first statements that stay within the limits, but at least one. */
-  take({ bytes, steps }: typeof PART): readonly (readonly Tuple[])[] {
+  take(limit: typeof PART): readonly Insert[] {
+    if (this.#closed.length === 0 || !this.exceeds(limit)) this.#close();
     let sum = 0;
-    const over = this.#inserts.findIndex((insert, at) => {
-      sum += insert.bytes;
-      return at > 0 && (sum > bytes || at === steps);
+    const over = this.#closed.findIndex(({ bytes }, at) => {
+      sum += bytes;
+      return at > 0 && (sum > limit.bytes || at === limit.steps);
     });
-    const taken = this.#inserts.splice(0, over < 0 ? Infinity : over);
-    for (const insert of taken) this.#bytes -= insert.bytes;
-    return taken.map(({ tuples }) => tuples);
+    const taken = this.#closed.splice(0, over < 0 ? Infinity : over);
+    for (const { bytes } of taken) this.#closedBytes -= bytes;
+    return taken.map(({ insert }) => insert);
+  }
+
+  #close(): void {
+    const tuples = this.#open;
+    if (tuples[0] === undefined) return;
+    const insert = {
+      columns: tuples[0].columns,
+      values: tuples.map(({ values }) => values).join(BETWEEN_ROWS),
+      lines: tuples.map(({ line }) => line),
+      lengths: tuples.map(({ values }) => values.length),
+    };
+    this.#closed.push({ insert, bytes: this.#openBytes });
+    this.#closedBytes += this.#openBytes;
+    this.#open = [];
+    this.#openBytes = 0;
   }
 }
 
@@ -188,9 +211,18 @@ async function run(writer: Writer, table: string, steps: readonly Step[]): Promi
   if (failure === null) return;
   const step = steps[failure.at];
   if (typeof step !== 'object') throw new Error(failure.message);
-  if (step.length === 1) throw new Error(`line ${step[0]?.line}: ${failure.message}`);
+  if (step.lines.length === 1) throw new Error(`line ${step.lines[0]}: ${failure.message}`);
   // Nothing was applied. Repeat it with a statement for each of those rows, to find the line.
-  await run(writer, table, steps.toSpliced(failure.at, 1, ...step.map((tuple) => [tuple])));
+  await run(writer, table, steps.toSpliced(failure.at, 1, ...singleRowsOf(step)));
+}
+
+function* singleRowsOf({ columns, values, lines, lengths }: Insert): Generator<Insert> {
+  let start = 0;
+  for (const [at, length] of lengths.entries()) {
+    const row = values.slice(start, start + length);
+    yield { columns, values: row, lines: lines.slice(at, at + 1), lengths: [length] };
+    start += length + BETWEEN_ROWS.length;
+  }
 }
 
 /** The legacy rule keeps an unrelated, invalid view from failing the rename. */
