@@ -34,10 +34,9 @@ test('random programs log what they log with better-sqlite3', () => {
 
 test('programs that are typed for the originals compile with the built types', () => {
   const tsc = join(ROOT, 'node_modules/typescript/bin/tsc');
-  for (const words of [[join(ROOT, 'scripts/build.ts')], [tsc, '-p', FOLDER]]) {
-    const { status, stdout } = spawnSync(process.execPath, words);
-    assert.equal(status, 0, String(stdout));
-  }
+  assert.ok(existsSync(join(ROOT, 'dist/index.d.ts')), 'This test needs: npm run build');
+  const { status, stdout } = spawnSync(process.execPath, [tsc, '-p', FOLDER]);
+  assert.equal(status, 0, String(stdout));
 });
 
 for (const orm of ['prisma', 'typeorm'])
