@@ -70,6 +70,17 @@ export async function applyLog(
   return machine.apply(normal, through) ? null : 'a page of the database file is damaged';
 }
 
+/** Like `applyLog`, but it installs no snapshot. Such a snapshot would replace all pages anyway. */
+export async function tryLog(
+  machine: Machine,
+  stored: StoredNode,
+  group: GroupId,
+): Promise<string | null> {
+  const { storage, snapshots } = stored;
+  const { unfinished } = reconcile(storage.restored(group), machine.applied, snapshots.list(group));
+  return unfinished === null ? await applyLog(machine, stored, group) : null;
+}
+
 function incomplete(reason: string): QuorliteError {
   return new QuorliteError(
     'corrupt',

@@ -14,7 +14,7 @@ import { configIn, membersIn } from './groups/hosted-group.ts';
 import { CLUSTER_GROUP } from './node-ports.ts';
 import type { MachinePlace } from './open-node.ts';
 import { openStorage } from './open-storage.ts';
-import { readCatalog, type StoredNode } from './read-catalog.ts';
+import { readCatalog, type StoredNode, tryLog } from './read-catalog.ts';
 import {
   examineListed,
   type KeptGroup,
@@ -99,11 +99,14 @@ async function open<M extends Machine>(options: SurvivorOptions<M>, undo: Undo):
   const databases: KeptDatabase[] = [];
   for (const group of new Set([CLUSTER_GROUP, ...names.keys(), ...withState])) {
     const machine = withState.has(group) ? await openMachine(directory.databasePath(group)) : null;
-    await machine?.close();
     const applied = machine?.applied ?? 0;
     const kept = examineListed({ group, applied, listed: names.get(group) }, stored);
     const lastWriteMs = options.lastWriteMsOf(machine, storage.restored(group)?.entries ?? []);
-    databases.push({ ...kept, lastWriteMs });
+    // A lone member stops at an entry that it cannot apply, and with it all other databases.
+    const needsTrial = machine !== null && !kept.isUnusable && group !== CLUSTER_GROUP;
+    const damage = needsTrial ? await tryLog(machine, stored, group) : null;
+    await machine?.close();
+    databases.push({ ...kept, lastWriteMs, ...(damage !== null && { damage, isUnusable: true }) });
   }
   return {
     id: directory.node,
