@@ -12,6 +12,7 @@ import type {
 import { Programs } from '../../volume/programs.ts';
 import type { Recording } from '../../volume/recording.ts';
 import { insertOf } from '../../volume/sqlite-program.ts';
+import type { Program } from '../blobs/programs.ts';
 import type { Machine } from '../machine.ts';
 import type { World } from '../world.ts';
 import type { AttachModel, Held } from './model.ts';
@@ -84,6 +85,11 @@ export class Holder implements Held {
   /** Commits a row to a volume that has had no `step`. */
   commit(bytes = 10): Promise<boolean> {
     return this.#use((programs) => programs.perform((recording) => addRow(recording, bytes)));
+  }
+
+  perform(program: Program): Promise<boolean> {
+    const draw = this.#parts.world.drawFor(`program ${this.#parts.world.now}`);
+    return this.#use((programs) => programs.perform((recording) => program(recording, draw)));
   }
 
   /** Call it inside the process. */

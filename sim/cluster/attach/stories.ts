@@ -5,9 +5,11 @@ import { drawHabits } from '../../volume/programs.ts';
 import { CLUSTERS, drawFaults, drawQuiet, MILD_FAULTS, voters } from '../draw-plan.ts';
 import { Faults } from '../faults.ts';
 import type { Plan } from '../plan.ts';
-import { recoverMixed } from '../recovery/attached.ts';
+import { recoverDamaged, recoverMixed } from '../recovery/attached.ts';
+import { recoverFirstUse, recoverInRestore } from '../recovery/operations.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
 import { setUp } from '../work.ts';
+import { restoreWithoutNode } from './absent-node.ts';
 import { holdWithoutVote } from './non-voters.ts';
 import { compete } from './random.ts';
 import { AttachScene } from './scene.ts';
@@ -33,6 +35,7 @@ const SCRIPTED: Partial<Plan> = {
   isScripted: true,
 };
 
+const UNARCHIVED: Partial<Plan> = { hasArchive: false, skipsViews: true };
 const WITH_RUN: Partial<Plan> = { application: 'one' };
 const WITNESSED: Partial<Plan> = { roles: ['voter', 'voter', 'witness'] };
 const USUAL_TIMEOUT: Partial<Plan> = { electionTimeoutMs: 1000, skipsViews: true };
@@ -71,6 +74,7 @@ export const ATTACH_STORIES: readonly Story[] = [
   })),
   storyOf('attach/versions', guardVersions),
   storyOf('attach/deployments', deployAtRandom, busy, underFaults),
+  storyOf('attach/absent-restore', restoreWithoutNode, WITNESSED),
   storyOf('attach/upgrade', upgrade),
   storyOf('attach/recover', recoverBehind),
   storyOf('recovery/attached', recoverMixed, {
@@ -78,6 +82,17 @@ export const ATTACH_STORIES: readonly Story[] = [
     hasArchive: true,
     retentionMs: 3_600_000,
   }),
+  storyOf('recovery/damaged-file', recoverDamaged, UNARCHIVED, { trailingBytes: 0 }),
+  storyOf('recovery/first-use', recoverFirstUse, UNARCHIVED),
+  ...(['metadata', 'file'] as const).flatMap((lacks) =>
+    [true, false].map((hasEnded) =>
+      storyOf(
+        `recovery/${hasEnded ? 'ended' : 'decided'}-restore-${lacks}`,
+        (scene) => recoverInRestore(scene, { lacks, hasEnded }),
+        UNARCHIVED,
+      ),
+    ),
+  ),
   storyOf('attach/archive', restoreCluster, { roles: voters(1), hasArchive: true }),
 ];
 

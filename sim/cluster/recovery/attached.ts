@@ -1,8 +1,11 @@
 import { volumeOf } from '../../../src/cluster/catalog/volume-rules.ts';
 import { type AttachScene, valueOf } from '../attach/scene.ts';
+import { upload } from '../blobs/programs.ts';
+import { DATA } from '../machine.ts';
 import { interruptStart, recover } from '../recover.ts';
 import { firstFolder, localFolder } from '../volume/folders.ts';
 import { starve } from './starve.ts';
+import { commit } from './volume.ts';
 
 /** Some volumes are newer on the survivor, and some in the archive. None may lose a commit. */
 export async function recoverMixed(scene: AttachScene): Promise<void> {
@@ -42,4 +45,29 @@ export async function recoverMixed(scene: AttachScene): Promise<void> {
   await scene.expectState('dropped', 'undefined');
   for (const volume of ['ahead', 'behind', 'idle', 'new', 'early', 'late'])
     await scene.hold(survivor, volume, { wait: true });
+}
+
+/** One SQLite file is damaged on the survivor. The files that were written after it must stay. */
+export async function recoverDamaged(scene: AttachScene): Promise<void> {
+  const { cluster, world } = scene;
+  await scene.create('shop');
+  const { leader, one: survivor } = scene.cast;
+  const holder = await scene.hold(leader, 'shop');
+  for (let commits = 0; commits < 30; commits++) await holder.perform(commit('b.db'));
+  await holder.perform(upload('large'));
+  await scene.expectCommit(holder);
+  await holder.release();
+  await scene.pause(70_000);
+  const { newestId: damaged } = scene.partsOf(leader).agent.catalog;
+  world.hasLostEntries = true;
+  survivor.crash('power');
+  const directory = `${DATA}/databases/${damaged}`;
+  for (const path of survivor.disk.files())
+    if (path.startsWith(`${directory}/`)) survivor.disk.unlink(path, world.now);
+  survivor.disk.keepNames(directory, world.now);
+  await recover(cluster, survivor);
+  await scene.pause(30_000);
+  const { databases } = scene.partsOf(survivor).agent.catalog;
+  scene.expect(databases.has(holder.metadata), 'one damaged file has taken its volume back');
+  scene.expect(databases.get(damaged)?.jumps.length === 0, 'the log has repaired the damage');
 }

@@ -36,4 +36,20 @@ export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
     story: 'recovery/volume',
     edits: [['node/recovery/volumes.ts', '(state) => surviving.isCurrent(state)', '() => true']],
   },
+  'recovery: a damaged file takes its volume back': {
+    story: 'recovery/damaged-file',
+    edits: [['node/recovery/surviving-volume.ts', ' || isDamaged', '']],
+  },
+  'recovery: a restore stays although a copy is lost': {
+    story: 'recovery/ended-restore-file',
+    edits: [['node/recovery/surviving-volume.ts', 'end < position', 'false']],
+  },
+  'recovery: only the metadata of a restore is taken back': {
+    story: 'recovery/decided-restore-metadata',
+    edits: [['cluster/databases/recovery.ts', '...lostCopies, ...files', '...lostCopies']],
+  },
+  'recovery: a volume with commits stays unused': {
+    story: 'recovery/first-use',
+    edits: [['node/recovery/volumes.ts', ', ...markClaimUsed(volume)', '']],
+  },
 };

@@ -1,7 +1,7 @@
 /** The changes of the catalog that choose the holder of a volume. See `tenures.ts`. */
 
 import { must } from '../../base/pure/assert.ts';
-import type { NodeId } from '../../base/pure/ids.ts';
+import type { GroupId, NodeId } from '../../base/pure/ids.ts';
 import type { Change } from './ask.ts';
 import { metadataDatabaseOf } from './names.ts';
 import { beginTenure, isAttached, TENURE_TABLES, tenureOf } from './tenures.ts';
@@ -24,6 +24,13 @@ export function claimVolumes(seen: SeenTenures, node: NodeId): Change[] {
   const holds = `SELECT min(${isUnchanged}) FROM json_each(?3) AS seen`;
   const condition = [holds, JSON.stringify(Object.fromEntries(seen))] as const;
   return beginTenure({ subject, others, node, condition });
+}
+
+/** Lets a new volume be mounted. Returns a row, unless its metadata is being dropped. */
+export function finishCreation(metadata: GroupId): Change[] {
+  const sql = `UPDATE databases SET settings = json_remove(settings, '$.attached.unfinished')
+    WHERE id = ? AND NOT sealed RETURNING id`;
+  return [[sql, BigInt(metadata)]];
 }
 
 /** Records that the volume of a PersistentVolumeClaim may have data, so a drop needs an undo. */

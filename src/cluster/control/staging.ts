@@ -53,6 +53,8 @@ export interface Content {
   readonly room?: StagingRoom | undefined;
   /** For a copy of a database that is still in use: throws if that has changed since. */
   readonly confirm?: () => Promise<void>;
+  /** Whether another copy of the same request follows. Only the last waits for absent nodes. */
+  readonly isFollowed?: boolean;
   /** Signals that the client disconnected, which aborts the operation. */
   readonly caller?: Caller | undefined;
 }
@@ -94,7 +96,12 @@ export async function stage(parts: Parts, id: GroupId, content: Content): Promis
     await whenReplicated(
       parts,
       id,
-      { isConversion: kind === 'convert', blobBytes: pin?.bytes ?? 0, guest },
+      {
+        isConversion: kind === 'convert',
+        blobBytes: pin?.bytes ?? 0,
+        guest,
+        othersMs: othersMsOf(parts, content),
+      },
       current,
     );
   } finally {
@@ -125,7 +132,14 @@ function pinOriginal({ agent, node }: Parts, id: GroupId): PinnedBlobs | null {
   return { blobs, pin: blobs.pins.pin() };
 }
 
+function othersMsOf({ node }: Parts, { isFollowed }: Content): number {
+  const others = node.members.filter(({ id }) => id !== node.id);
+  const isAnyAbsent = others.some(({ incarnation }) => !node.isConnected(incarnation));
+  return isFollowed === true && isAnyAbsent ? 0 : OTHERS_MS;
+}
+
 interface Replication {
+  readonly othersMs: number;
   readonly isConversion: boolean;
   readonly blobBytes: number;
   readonly guest: GuestVote | null;
@@ -135,7 +149,7 @@ interface Replication {
 async function whenReplicated(
   { clock, node, scope }: Parts,
   id: GroupId,
-  { isConversion, blobBytes, guest }: Replication,
+  { isConversion, blobBytes, guest, othersMs }: Replication,
   current: () => HeldDatabase,
 ): Promise<void> {
   await current().use((database) => {
@@ -160,7 +174,7 @@ async function whenReplicated(
     // A conversion deletes the old copies, so it must not leave the data on one disk.
     const share = node.replicated(id, isConversion, guest?.voter);
     since = share > 0.5 ? (since ?? clock.now()) : null;
-    if (share === 1 || (since !== null && clock.now() - since > OTHERS_MS)) {
+    if (share === 1 || (since !== null && clock.now() - since > othersMs)) {
       if (guest === null) return;
       guest.giveUp();
     }

@@ -20,10 +20,11 @@ import { noted, notedStart } from '../catalog/archive-notes.ts';
 import type { Change } from '../catalog/ask.ts';
 import { separatedFrom } from '../catalog/origin.ts';
 import { placeRecovered } from '../catalog/placement/transitions.ts';
-import type { Jump } from '../catalog/records.ts';
+import type { Catalog, Jump } from '../catalog/records.ts';
 import type { Survived } from '../catalog/survived.ts';
 import { skipLostTenures } from '../catalog/tenures.ts';
 import { abandon } from '../catalog/transitions.ts';
+import { volumeOfOperation } from '../catalog/volume-rules.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import type { Reconciler } from '../control/reconciler.ts';
 import { farAbove } from '../local/log-indexes.ts';
@@ -139,7 +140,8 @@ export async function noteRecovery(
       const since = notedStart(clock.calendar());
       const kept = Object.keys(recovery.jumps).map(Number);
       const placed = columns.has('placement') ? placeRecovered(node.incarnation, kept) : [];
-      const changes = changesFor(recovery, columns.has('jumps'));
+      const lostCopies = withRestoredFiles(agent.catalog, recovery.lostCopies);
+      const changes = changesFor({ ...recovery, lostCopies }, columns.has('jumps'));
       const tenures = agent.catalog.volumes.size > 0 ? skipLostTenures(clock.calendar()) : [];
       await table.change([...changes, ...placed, ...tenures, ...since], STEP_MS);
       await agent.catchUp(STEP_MS);
@@ -168,6 +170,16 @@ export function recoveryPathIn(directory: string): string {
 function saveRecovery(disk: Disk, directory: string, recovery: Recovery): void {
   const text = JSON.stringify({ format: 1, ...recovery });
   replaceFile(disk, recoveryPathIn(directory), encodeText(text));
+}
+
+/** Adds the copies of SQLite files that belong to a lost copy of their volume's metadata. */
+function withRestoredFiles(catalog: Catalog, lostCopies: readonly GroupId[]): GroupId[] {
+  const lost = new Set(lostCopies.map((id) => catalog.databases.get(id)?.settings.volume));
+  const files = catalog.operations.flatMap((operation) => {
+    const volume = volumeOfOperation(catalog, operation);
+    return volume !== null && lost.has(volume) ? (operation.made ?? []) : [];
+  });
+  return [...new Set([...lostCopies, ...files])];
 }
 
 function changesFor(

@@ -24,7 +24,7 @@ import {
   takeCatalog,
   takeDatabases,
 } from './take-archive.ts';
-import { settleVolumes } from './volumes.ts';
+import { markVolumesUsed, settleVolumes } from './volumes.ts';
 
 const BACKOFF = { pauseMs: 200, pauseMsMax: 2000 };
 
@@ -43,6 +43,7 @@ export async function finishRecovery(
   try {
     const archive = await compare(parts, recovery, access);
     await scope.retry(BACKOFF, waits, () => attempt(parts, recovery, archive));
+    await scope.retry(BACKOFF, waits, () => markVolumesUsed({ ...parts, recovery }));
   } catch (cause) {
     if (!(cause instanceof QuorliteError)) throw cause;
     const text =

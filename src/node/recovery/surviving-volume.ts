@@ -1,6 +1,7 @@
 /**
  * Finds the last whole moment of a volume on a recovered node. Each of its databases has a log of
- * its own, so a follower can have a commit and lack an earlier file.
+ * its own, so a follower can have a commit and lack an earlier file. It can also know of a restore
+ * and lack one of its copies. The last whole moment is then from before that restore.
  *
  * `recover` has saved each database at the end of its log. Where the history is off or has a gap,
  * that state counts as whole, unless its last commit shows that the metadata is behind.
@@ -21,6 +22,7 @@ import type { Scanned } from '../../volume/past/cut.ts';
 import { groupsOf, type PastRecord } from '../../volume/past/from-history.ts';
 import { lastIndexWhere } from '../../volume/past/index-search.ts';
 import { LabelScan, type ScanBounds } from '../../volume/past/label-scan.ts';
+import { filesIn } from '../../volume/past/metadata-files.ts';
 import {
   type FileState,
   findMoment,
@@ -49,17 +51,41 @@ export class SurvivingVolume {
     this.#volume = volume;
   }
 
-  /** Returns null if no moment is whole. */
+  /**
+   * Returns null if no moment is whole, or if a database is damaged. The last moment without that
+   * database would be the one before its creation, however long ago.
+   */
   async lastMoment(): Promise<VolumeMoment<PastRecord> | null> {
     const parts = this.#parts;
     const groups = (await groupsOf(parts, this.#volume)).filter((one) => !isMadeAnew(parts, one));
     const id = parts.agent.named.get(metadataDatabaseOf(this.#volume))?.record.id;
-    const metadata = groups.find((one) => one.id === id);
-    const end = metadata && this.#endOf(metadata);
-    if (metadata === undefined || end === undefined) return null;
-    this.#currentFrom.set(metadata.id, end);
+    const current = groups.find((one) => one.id === id);
+    const isDamaged = groups.some((one) => one.endedMs === null && this.#endOf(one) === undefined);
+    if (current === undefined || isDamaged) return null;
+    this.#currentFrom.set(current.id, await this.#lastIndexOf(current));
+    const lineage = groups.filter((one) => one.lineage === current.lineage);
+    for (const metadata of lineage.toSorted((a, b) => b.id - a.id)) {
+      const moment = await this.#lastMomentIn(metadata, groups);
+      if (moment !== null || !(await this.#lacksCopy(metadata, groups))) return moment;
+    }
+    return null;
+  }
+
+  /** Whether a database has this state now. */
+  isCurrent({ group, index }: FileState<PastRecord>): boolean {
+    return group.endedMs === null && index >= (this.#currentFrom.get(group.id) ?? Infinity);
+  }
+
+  async #lastMomentIn(
+    metadata: PastRecord,
+    groups: readonly PastRecord[],
+  ): Promise<VolumeMoment<PastRecord> | null> {
+    const parts = this.#parts;
+    const end = await this.#lastIndexOf(metadata);
+    if (end < metadata.begins) return null;
     const past: PastFiles<PastRecord> = {
-      groups,
+      // An operator's load of one file does not count if its copy has not arrived.
+      groups: groups.filter((one) => (this.#endOf(one) ?? Infinity) >= one.begins),
       blobs: parts.node.blobs.ofVolume(this.#volume),
       scan: (group, position, bounds) => this.#scan(group, position, bounds),
       rebuild: (group, index) => this.#rebuild(group, index),
@@ -81,9 +107,27 @@ export class SurvivingVolume {
     return index === null ? null : await momentAt(index);
   }
 
-  /** Whether a database has this state now. */
-  isCurrent({ group, index }: FileState<PastRecord>): boolean {
-    return group.endedMs === null && index >= (this.#currentFrom.get(group.id) ?? Infinity);
+  /** Whether the node has never got one of the copies of the restore that has made `metadata`. */
+  async #lacksCopy(metadata: PastRecord, groups: readonly PastRecord[]): Promise<boolean> {
+    if ((await this.#lastIndexOf(metadata)) < metadata.begins) return true;
+    const first = await this.#rebuild(metadata, metadata.begins).catch(unlessLost);
+    if (first === null) return false;
+    using pages = first.pages;
+    const byFile = Map.groupBy(groups, ({ settings }) => settings.volume);
+    for (const { token, position } of filesIn(pages, []) ?? []) {
+      const own = byFile.get(`${this.#volume}/${token}`) ?? [];
+      const ends = await Promise.all(own.map((group) => this.#lastIndexOf(group)));
+      if (position !== null && ends.every((end) => end < position)) return true;
+    }
+    return false;
+  }
+
+  /** Returns the last entry that the node has got of a group, or 0 if it has nothing intact. */
+  async #lastIndexOf(group: PastRecord): Promise<Index> {
+    const end = this.#endOf(group);
+    if (end !== undefined) return end;
+    const last = await withSource(this.#parts, group, lastKeptIn).catch(unlessLost);
+    return last?.index ?? 0;
   }
 
   /** Returns where the log ended. Undefined if the group was gone, or cannot be used. */
@@ -92,11 +136,13 @@ export class SurvivingVolume {
   }
 
   #rebuild(group: PastRecord, index: Index): Promise<RebuiltPages> {
-    return withSource(this.#parts, group, (source) => {
-      if (index < (this.#currentFrom.get(group.id) ?? Infinity))
-        return rebuildIn(this.#parts, source, { ...LATEST, index });
+    return withSource(this.#parts, group, async (source) => {
+      if (index < (this.#currentFrom.get(group.id) ?? Infinity)) {
+        const end = source.end ?? (await lastKeptIn(source));
+        return await rebuildIn(this.#parts, { ...source, end }, { ...LATEST, index });
+      }
       const end = checkpointOf(source.saved);
-      return rebuildIn(this.#parts, { ...source, end }, { ...LATEST, index: end.index });
+      return await rebuildIn(this.#parts, { ...source, end }, { ...LATEST, index: end.index });
     });
   }
 
@@ -139,9 +185,14 @@ export async function noteLostPeriod(
 }
 
 /** The node may have heard of the end of a group without getting its last entries. */
-async function scanRetired(source: Source, position: Index, bounds: ScanBounds): Promise<Scanned> {
+async function lastKeptIn(source: Source): Promise<NonNullable<Source['end']>> {
   let end: NonNullable<Source['end']> = checkpointOf(source.saved);
   for (const { to } of await blocksOf(source)) if (to.index > end.index) end = to;
+  return end;
+}
+
+async function scanRetired(source: Source, position: Index, bounds: ScanBounds): Promise<Scanned> {
+  const end = await lastKeptIn(source);
   if (position > end.index) return MISSING;
   return (await scanHistory({ ...source, end }, position, bounds)) ?? MISSING;
 }

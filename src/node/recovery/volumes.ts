@@ -13,6 +13,8 @@ import { damageOf } from '../../cluster/archive/reader.ts';
 import { reportRestoreLoss } from '../../cluster/archive/restore-losses.ts';
 import type { Change } from '../../cluster/catalog/ask.ts';
 import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
+import { finishCreation, markClaimUsed } from '../../cluster/catalog/volume-tenures.ts';
+import { STEP_MS } from '../../cluster/control/parts.ts';
 import { settingsAnew } from '../../cluster/history/publish.ts';
 import { LATEST, timeText } from '../../database/history/moment.ts';
 import { type DatabaseSettings, metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
@@ -21,6 +23,7 @@ import { choiceOf, momentFromArchive } from '../../volume/past/from-archive.ts';
 import { withMetadataSql } from '../../volume/past/metadata-sql.ts';
 import type { FileState, RebuiltPages, VolumeMoment } from '../../volume/past/moment.ts';
 import { KEEP_JOURNALS } from '../../volume/past/restore-attempt.ts';
+import { mayHaveData } from '../../volume/service/manage/settings.ts';
 import { interimName, recordsOf } from '../../volume/tables/databases.ts';
 import { storePositions } from '../../volume/tables/positions.ts';
 import { drop, isMadeAnew, type RecoveryParts, replace } from './replace.ts';
@@ -41,6 +44,9 @@ interface InstalledMoment<G> extends Pick<VolumeMoment<G>, 'metadata' | 'files'>
   rebuild(file: FileState<G>): Promise<RebuiltPages | null>;
 }
 
+/** Whether the archive's last moment is better than what the node has. */
+type IsWanted = (archived: VolumeMoment<Keyed>) => boolean;
+
 /** Settles the node's volumes, and those that only the archive has. */
 export async function settleVolumes(
   parts: RecoveryParts,
@@ -53,26 +59,46 @@ export async function settleVolumes(
     if (volume === null) continue;
     if (isMadeAnew(parts, agent.named.get(metadataDatabaseOf(volume))?.record)) continue;
     using _pin = node.blobs.ofVolume(volume).pins.pin();
-    const takes = async (when: 'if newer' | 'always'): Promise<boolean> =>
-      archive !== null && (await takeArchived(parts, archive, { volume, when }));
-    if (newer.has(volume)) {
-      if (await takes('if newer')) continue;
+    const takes = (isWanted: IsWanted): Promise<boolean> =>
+      takeArchived(parts, archive, { volume, isWanted });
+    if (archive !== null && newer.has(volume)) {
+      if (await takes((moment) => isNewer(archive, moment))) continue;
       logger.warn?.("The archive's later changes of a volume are incomplete, and are left out", {
         volume,
       });
     }
-    if ((await takeOwn(parts, volume, archive)) || (await takes('always'))) continue;
+    if ((await takeOwn(parts, volume, archive)) || (await takes(() => true))) continue;
     const text = 'No whole moment of a volume is left. Its files may be of different times';
     logger.warn?.(text, { volume });
+  }
+}
+
+/**
+ * Marks the attached volumes that may have data, so that none is dropped without an undo. The
+ * catalog may have missed the end of a creation, or the first use of a claim. Call it last.
+ */
+export async function markVolumesUsed(parts: RecoveryParts): Promise<void> {
+  const { agent, table } = parts;
+  for (const record of [...agent.catalog.attached.values()]) {
+    const { volume, attached } = record.settings;
+    if (volume === undefined || mayHaveData(attached)) continue;
+    const isFilled =
+      attached?.unfinished !== true ||
+      isMadeAnew(parts, record) ||
+      (await lastWholeMs(parts, volume)) > 0;
+    if (!isFilled) continue;
+    await table.change([...finishCreation(record.id), ...markClaimUsed(volume)], STEP_MS);
+    await agent.catchUp(STEP_MS);
   }
 }
 
 /** Returns whether the volume now has the archive's last moment. */
 async function takeArchived(
   parts: RecoveryParts,
-  archive: ComparedArchive,
-  { volume, when }: { readonly volume: string; readonly when: 'if newer' | 'always' },
+  archive: ComparedArchive | null,
+  { volume, isWanted }: { readonly volume: string; readonly isWanted: IsWanted },
 ): Promise<boolean> {
+  if (archive === null) return false;
   const found = await momentFromArchive(archive, { volume, moment: LATEST, only: [] })
     .catch(nullIf('not-kept', 'unknown-database'))
     .catch(damageOf);
@@ -80,7 +106,7 @@ async function takeArchived(
   if (typeof found === 'string') await reportRestoreLoss(parts, `${loss}, because ${found}`);
   using moment = typeof found === 'string' ? null : found;
   if (moment?.isDamaged === true) await reportRestoreLoss(parts, `${loss}, because ${moment.lack}`);
-  if (moment === null || (when === 'if newer' && !isNewer(archive, moment))) return false;
+  if (moment === null || !isWanted(moment)) return false;
   // The search may have gone back to a dropped volume of the same name.
   const { lineage: wanted } =
     parts.agent.named.get(metadataDatabaseOf(volume))?.record ??
@@ -132,6 +158,11 @@ async function takeOwn(
   }
   using moment = await searching;
   if (moment === null) return false;
+  // The comparison of the logs has left out the groups that a restore or a load has replaced.
+  const states = [moment.metadata, ...moment.files.values()];
+  const hasReplaced = states.some(({ group }) => group.endedMs !== null);
+  const isWanted: IsWanted = ({ clockMs }) => clockMs > moment.clockMs;
+  if (hasReplaced && (await takeArchived(parts, archive, { volume, isWanted }))) return true;
   // The node has the volume. If the store fails now, the check in the background repairs it later.
   if (archive !== null)
     await fetchBlobs(parts, archive.reader, { volume, pages: moment.metadata.pages }).catch(

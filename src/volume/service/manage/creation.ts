@@ -11,6 +11,7 @@ import { isOperational } from '../../../base/system/failures.ts';
 import { holdingOf } from '../../../cluster/catalog/holdings.ts';
 import { metadataDatabaseOf } from '../../../cluster/catalog/names.ts';
 import type { DatabaseRecord } from '../../../cluster/catalog/records.ts';
+import { finishCreation } from '../../../cluster/catalog/volume-tenures.ts';
 import type { CopyRoom } from '../../../cluster/control/copy-room.ts';
 import { STEP_MS } from '../../../cluster/control/parts.ts';
 import { createDatabase } from '../../../cluster/databases/create.ts';
@@ -66,9 +67,6 @@ const AHEAD_BYTES = 16_777_216;
 /** Every report and every scrape of the metrics visits all volumes. */
 const VOLUMES_MAX = 256;
 
-const FINISH = `UPDATE databases SET settings = json_remove(settings, '$.attached.unfinished')
-  WHERE id = ? AND NOT sealed RETURNING id`;
-
 /** Makes the volume, or leaves nothing of it. @throws {QuorliteError} */
 export async function createVolume(
   parts: CreationParts,
@@ -85,7 +83,7 @@ export async function createVolume(
     const signal = AbortSignal.any([wanted.signal, room.signal]);
     const outcome = await fill(parts, { metadata, room }, { ...wanted, signal });
     await room.confirm();
-    const { rows } = await table.change([[FINISH, BigInt(metadata.id)]], STEP_MS);
+    const { rows } = await table.change(finishCreation(metadata.id), STEP_MS);
     if (rows.length === 0) throw overtaken();
     await agent.tryCatchUp(STEP_MS);
     return outcome;
