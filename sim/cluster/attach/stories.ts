@@ -93,6 +93,11 @@ export const ATTACH_STORIES: readonly Story[] = [
       ),
     ),
   ),
+  storyOf(
+    'recovery/unarchived-restore',
+    (scene) => recoverInRestore(scene, { lacks: 'file', hasEnded: true }),
+    { skipsViews: true, hasArchive: true, retentionMs: 3_600_000 },
+  ),
   storyOf('attach/archive', restoreCluster, { roles: voters(1), hasArchive: true }),
 ];
 

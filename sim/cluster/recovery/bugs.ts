@@ -52,4 +52,8 @@ export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
     story: 'recovery/first-use',
     edits: [['node/recovery/volumes.ts', ', ...markClaimUsed(volume)', '']],
   },
+  'recovery: a restore is taken back beyond the archive': {
+    story: 'recovery/unarchived-restore',
+    edits: [['node/recovery/volumes.ts', 'if (hasReplaced &&', 'if (false &&']],
+  },
 };

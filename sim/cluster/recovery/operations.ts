@@ -20,7 +20,10 @@ export interface MissedCopy {
   readonly hasEnded: boolean;
 }
 
-/** A restore of which the survivor lacks a copy is taken back as a whole. */
+/**
+ * A restore of which the survivor lacks a copy is taken back as a whole. With an archive, the
+ * survivor also misses the last writes before the restore, and the archive misses the restore.
+ */
 export async function recoverInRestore(scene: AttachScene, missed: MissedCopy): Promise<void> {
   const { cluster, world, model } = scene;
   await scene.create('shop');
@@ -28,24 +31,29 @@ export async function recoverInRestore(scene: AttachScene, missed: MissedCopy): 
   const holder = await scene.hold(leader, 'shop');
   await scene.pause(1000);
   const at = timeText(world.clock.calendar() - 500);
+  const { hasArchive } = world.plan;
+  world.hasLostEntries = true;
+  using lag = new CleanupStack();
+  if (hasArchive) lag.use(starve(survivor, (group) => group === holder.metadata));
   for (const program of [upload('large'), commit('b.db')]) await holder.perform(program);
   await scene.expectCommit(holder);
   await holder.release();
-  await scene.pause(3000);
+  await scene.pause(hasArchive ? 30_000 : 3000);
+  cluster.bucket.isReadOnly = true;
   using last = model.contentsOf('shop').observe();
   model.contentsOf('shop').expect(last.folders);
-  world.hasLostEntries = true;
-  {
-    // The restore copies `a.db` first, and then the metadata.
-    const { newestId } = scene.partsOf(leader).agent.catalog;
-    const lost = newestId + (missed.lacks === 'file' ? 1 : 2);
-    using _copy = starve(survivor, (group) => group === lost);
-    using _catalog = missed.hasEnded ? null : stopCatalogAt(scene, survivor, "phase = 'ending'");
-    const request = { token: 'restore', volumes: ['shop'], at, isForced: false };
-    valueOf(await scene.ask(leader, 'restore', ({ restores }) => restores.restore(request)));
-    await scene.pause(1000);
-  }
+  // The restore copies `a.db` first, and then the metadata.
+  const { newestId } = scene.partsOf(leader).agent.catalog;
+  const lost = newestId + (missed.lacks === 'file' ? 1 : 2);
+  lag.use(starve(survivor, (group) => group === lost));
+  if (!missed.hasEnded) lag.use(stopCatalogAt(scene, survivor, "phase = 'ending'"));
+  const request = { token: 'restore', volumes: ['shop'], at, isForced: false };
+  valueOf(await scene.ask(leader, 'restore', ({ restores }) => restores.restore(request)));
+  // With more time, the survivor would fetch the history that it lacks.
+  await world.sleep(20);
+  lag.dispose();
   await recover(cluster, survivor);
+  cluster.bucket.isReadOnly = false;
   await interruptStart(world, survivor);
   await scene.expectState('shop', 'free');
   await scene.hold(survivor, 'shop', { wait: true });
@@ -76,7 +84,7 @@ export async function recoverFirstUse(scene: AttachScene): Promise<void> {
   await scene.hold(survivor, 'shop', { wait: true });
 }
 
-/** Keeps from a machine the first change of the catalog whose SQL has `text`, and all later ones. */
+/** Stops a machine's catalog before the first change whose SQL has `text`. */
 function stopCatalogAt({ world }: AttachScene, machine: Machine, text: string): Disposable {
   const stack = new CleanupStack();
   const stop = (): Promise<void> => {

@@ -79,7 +79,7 @@ export async function settleVolumes(
  */
 export async function markVolumesUsed(parts: RecoveryParts): Promise<void> {
   const { agent, table } = parts;
-  for (const record of [...agent.catalog.attached.values()]) {
+  for (const record of agent.catalog.attached.values().toArray()) {
     const { volume, attached } = record.settings;
     if (volume === undefined || mayHaveData(attached)) continue;
     const isFilled =
