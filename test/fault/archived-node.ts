@@ -27,10 +27,11 @@ export class ArchivedNode implements AsyncDisposable {
     this.archive = archive;
   }
 
-  async start(): Promise<void> {
+  async start({ hasArchive } = { hasArchive: true }): Promise<void> {
     const [http, peer] = await findFreePorts(2);
     const place = ['--data', this.data, '--http', `127.0.0.1:${http}`];
-    const args = [...place, '--peer', `127.0.0.1:${peer}`, '--archive', this.archive, ...this.args];
+    const ofArchive = hasArchive ? ['--archive', this.archive, ...this.args] : [];
+    const args = [...place, '--peer', `127.0.0.1:${peer}`, ...ofArchive];
     this.url = `http://127.0.0.1:${http}`;
     this.program = new Program(['serve', ...args], '', { env: this.env });
     const isReady = (): Promise<boolean> => fetch(`${this.url}/readyz`).then(({ ok }) => ok);

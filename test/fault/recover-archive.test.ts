@@ -44,3 +44,27 @@ test('a recovered node takes what only the archive has, before it serves', async
   await node.insert(3);
   await node.untilRestored('1,2,3', KEY);
 });
+
+test('a recovered node takes an archive that its cluster began while it was away', async () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'quorlite-recover-'));
+  await using node = new ArchivedNode(`file://${folder.path}`);
+  const recover = () =>
+    runProgram(['recover', '--data', node.data, '--archive', node.archive, '--yes']);
+  const earlier = join(node.folder, 'earlier');
+  node.args.push('--archive-retention=1h');
+  await node.start({ hasArchive: false });
+  await node.insert(1);
+  await node.kill();
+  cpSync(node.data, earlier, { recursive: true });
+  await node.start();
+  await node.insert(2);
+  await node.untilRestored('1,2');
+  await node.kill();
+
+  rmSync(node.data, { recursive: true });
+  renameSync(earlier, node.data);
+  assert.match((await recover()).stdout, /^main +writes /m);
+  await node.start();
+  await node.insert(3);
+  await node.untilRestored('1,2,3');
+});

@@ -31,7 +31,8 @@ async function recentArchive(t: TestContext) {
   });
   const check = async (cluster: string): Promise<string> => {
     const survived = { cluster, logs: {}, newestId: 0, catalogMs: 0, usersHash: hashOfUsers([]) };
-    const survivor = { archivePlace: `file://${folder}`, survived } as Survivor;
+    const survivedFor = (_writer: string | null) => survived;
+    const survivor = { archivePlace: `file://${folder}`, survivedFor } as Survivor;
     const found = await checkArchive(survivor, {
       archive: null,
       archiveKey: null,

@@ -4,6 +4,7 @@ import { setTimeout } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import type { ClusterId } from '../../base/pure/ids.ts';
 import { parseKeys } from '../../cluster/archive/encrypted-store.ts';
 import { type NewerInArchive, newerInArchive } from '../../cluster/archive/newer.ts';
 import { openStore } from '../../cluster/archive/open-store.ts';
@@ -18,6 +19,7 @@ export type ArchiveCheck =
   | {
       readonly kind: 'compared';
       readonly url: string;
+      readonly writer: ClusterId;
       readonly writtenMs: number;
       /** Whether a node has written to it during the check. */
       readonly isGrowing: boolean;
@@ -32,9 +34,10 @@ const WATCH_MS = 2000;
 
 /** Reads the archive that is given, or else the directory that the node's catalog names. */
 export async function checkArchive(
-  { archivePlace, survived }: Survivor,
+  survivor: Survivor,
   { archive, archiveKey }: RecoverOptions,
 ): Promise<ArchiveCheck> {
+  const { archivePlace } = survivor;
   const isDirectory = archivePlace?.startsWith(FILE) === true;
   const given =
     archive ?? (isDirectory ? pathToFileURL(archivePlace.slice(FILE.length)).href : null);
@@ -51,6 +54,7 @@ export async function checkArchive(
   const { place: url } = store;
   try {
     const { manifest, damage } = await openArchive({ store, keys });
+    const survived = survivor.survivedFor(manifest.cluster);
     if (survived === null || manifest.cluster !== survived.cluster) {
       const reason = `The node does not know its writer, the cluster ${manifest.cluster}`;
       return { kind: 'unchecked', url, reason };
@@ -61,7 +65,8 @@ export async function checkArchive(
     if (isRecent) await setTimeout(WATCH_MS);
     const later = isRecent ? (await openArchive({ store, keys })).manifest : manifest;
     const isGrowing = later.number > manifest.number;
-    return { kind: 'compared', url, writtenMs: manifest.timeMs, isGrowing, newer };
+    const writer = survived.cluster;
+    return { kind: 'compared', url, writer, writtenMs: manifest.timeMs, isGrowing, newer };
   } catch (error) {
     if (!(error instanceof QuorliteError)) throw error;
     return { kind: 'unchecked', url, reason: messageOf(error) };

@@ -1,4 +1,5 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
+import type { ClusterId } from '../../base/pure/ids.ts';
 import { openSurvivor, type Survivor } from '../../cluster/databases/survivor.ts';
 import { decideRecovery, livingCluster } from '../../node/recovery/decision.ts';
 import { confirm } from '../confirm.ts';
@@ -8,7 +9,7 @@ import { isRootFor, runAsOwner } from '../machine/as-owner.ts';
 import { type InstalledMachine, machineAt } from '../machine/installed.ts';
 import { withMachineLogin } from '../machine/login.ts';
 import type { AccessOptions } from '../options/access.ts';
-import { checkArchive } from './archive-check.ts';
+import { type ArchiveCheck, checkArchive } from './archive-check.ts';
 import type { RecoverOptions } from './options.ts';
 import { askLogs, askOthers } from './others.ts';
 import { keepOwner } from './owner.ts';
@@ -74,7 +75,7 @@ async function recoverStopped(options: Options, isInstalled: boolean): Promise<n
     const onlyShows = dryRun || (json && !yes);
     if (decision.kind === 'refuse' && !onlyShows) throw refusal(decision.text);
     const isWanted = !onlyShows && (yes || (await confirm('Create the new cluster?')));
-    if (decision.kind === 'recover') survivor.useArchive(decision.archive);
+    if (decision.kind === 'recover') survivor.useArchive(decision.archive, writerOf(found.archive));
     const cluster = isWanted ? await survivor.makeCluster(purpose) : null;
     const outcome = { cluster, purpose, isInstalled } as const;
     process.stdout.write(json ? toJson(found, cluster) : nextSteps(found, outcome));
@@ -87,13 +88,14 @@ async function recoverStopped(options: Options, isInstalled: boolean): Promise<n
 async function examine(survivor: Survivor, options: Options, isInstalled: boolean): Promise<Found> {
   if (options.separate) {
     const decision = { kind: 'recover', archive: 'given up' } as const;
-    return { ...survivor, others: [], archive: { kind: 'none' }, decision };
+    return { ...survivor, others: [], archive: { kind: 'none' }, knowsArchive: false, decision };
   }
-  const { own, isBareWitness, survived } = survivor;
+  const { own, isBareWitness } = survivor;
   const [others, archive] = await Promise.all([
     askOthers(own, await withPassword(options)),
     checkArchive(survivor, options),
   ]);
+  const survived = survivor.survivedFor(writerOf(archive));
   const decision = decideRecovery({
     own,
     // The configuration of an installed witness lets it be nothing else.
@@ -105,7 +107,11 @@ async function examine(survivor: Survivor, options: Options, isInstalled: boolea
     earlier: survived?.archive ?? 'optional',
     acceptsLoss: options.acceptLoss,
   });
-  return { ...survivor, others, archive, decision };
+  return { ...survivor, others, archive, knowsArchive: survived !== null, decision };
+}
+
+function writerOf(archive: ArchiveCheck): ClusterId | null {
+  return archive.kind === 'compared' ? archive.writer : null;
 }
 
 const IS_CLONE =

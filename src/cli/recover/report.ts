@@ -20,6 +20,8 @@ export type Found = Pick<Survivor, 'id' | 'cluster' | 'members' | 'databases' | 
   readonly others: readonly OtherMember[];
   readonly decision: RecoveryDecision;
   readonly archive: ArchiveCheck;
+  /** Whether the node knows that its cluster has written an archive. */
+  readonly knowsArchive: boolean;
 };
 
 /** What the command has done. `cluster` is the new cluster, or null if nothing has changed. */
@@ -164,11 +166,12 @@ To compare them now, give the node's --archive and --archive-key.`;
   return `\n\n${columnLines([['of', 'only the archive has', 'until'], ...rows]).join('\n')}`;
 }
 
-function lossLines({ archive, databases, own, others }: Found, use: ArchiveUse): string[] {
+function lossLines(found: Found, use: ArchiveUse): string[] {
+  const { archive, databases, own, others } = found;
   const lines: string[] = [];
   if (use === 'required')
     lines.push('The node takes these changes before it serves. Its own data stays in the history.');
-  else if (use === 'optional' && archive.kind === 'unchecked')
+  else if (use === 'optional' && archive.kind === 'unchecked' && found.knowsArchive)
     lines.push('If the node can read the archive at its start, it takes what is newer there.');
   else if (use === 'given up' && archive.kind !== 'none')
     lines.push('Changes that only the archive has will be lost.');

@@ -16,7 +16,7 @@ import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import type { Random } from '../../base/pure/prng.ts';
 import { isOperational } from '../../base/system/failures.ts';
 import type { Index } from '../../replication/raft/entry.ts';
-import { noted, notedStart } from '../catalog/archive-notes.ts';
+import { noted, notedOwner, notedStart } from '../catalog/archive-notes.ts';
 import type { Change } from '../catalog/ask.ts';
 import { separatedFrom } from '../catalog/origin.ts';
 import { placeRecovered } from '../catalog/placement/transitions.ts';
@@ -194,6 +194,7 @@ function changesFor(
     ...(hasColumn ? [] : COLUMNS),
     [append, JSON.stringify(jumps)],
     ...lostCopies.flatMap(abandon),
+    ...(survived === null ? [] : notedOwner(survived.cluster)),
     ...(survived === null ? [] : noted({ survived: JSON.stringify({ ...survived, archive }) })),
     ...(origins.length > 0 ? separatedFrom(origins) : []),
     [`UPDATE sqlite_sequence SET seq = seq + ${LOST_GROUPS_MAX} WHERE name = 'databases'`],

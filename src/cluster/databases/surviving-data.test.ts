@@ -5,7 +5,8 @@ import type { KeptDatabase } from '../../replication/host/survivor.ts';
 import { EMPTY_CONFIG } from '../../replication/raft/config-codec.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import { catalogOf } from '../catalog/contents.ts';
-import { remainsOf, survivedOf } from './surviving-data.ts';
+import type { Recovery } from './recovery.ts';
+import { asArchiveOwner, remainsOf, survivedOf } from './surviving-data.ts';
 
 /** A catalog with the group 1, whose first state is at the index 5. */
 function catalogWith(settings: object) {
@@ -60,4 +61,15 @@ test('survivedOf() keeps the ends from before a recovery until the archive is ta
     survivedOf({ catalog, notes: { cluster, survived } }, kept(1000), null)?.logs[1]?.index;
   assert.equal(indexUnder('c'), 5);
   assert.equal(indexUnder('recovered'), 1000);
+});
+
+test('survivedOf() describes a node that missed the first upload of its cluster', () => {
+  const survived = JSON.stringify(survivedOf({ catalog, notes: { cluster: 'b' } }, kept(5), null));
+  for (const notes of [{}, { cluster: 'b', number: '7' }, { cluster: 'b', survived }]) {
+    const first = survivedOf(asArchiveOwner({ catalog, notes }, 'c'), kept(9), null);
+    assert.equal(first?.cluster, 'c');
+    assert.equal(first.logs[1]?.index, 9);
+    const interrupted = { survived: first } as Recovery;
+    assert.equal(survivedOf({ catalog, notes }, kept(1000), interrupted), first);
+  }
 });

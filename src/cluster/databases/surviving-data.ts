@@ -2,7 +2,7 @@
 
 import { must } from '../../base/pure/assert.ts';
 import type { QuorliteError } from '../../base/pure/errors.ts';
-import type { GroupId } from '../../base/pure/ids.ts';
+import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import type { DatabaseMachine } from '../../database/machine/machine.ts';
 import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import type { KeptDatabase } from '../../replication/host/survivor.ts';
@@ -63,6 +63,8 @@ export function survivedOf(
   databases: readonly KeptDatabase[],
   unfinished: Recovery | null,
 ): Survived | null {
+  // The catalog does not yet have the owner that an interrupted recovery has found.
+  if (unfinished?.survived && !unfinished.isNoted) return unfinished.survived;
   const { cluster, number: restoredAt = '' } = notes;
   if (cluster === undefined || restoredAt !== '') return null;
   // An earlier recovery has moved the ends of the logs.
@@ -86,6 +88,14 @@ export function survivedOf(
     archive: 'optional',
     takenThrough: null,
   };
+}
+
+/**
+ * Returns the catalog as it was after `cluster` began to write its archive. A survivor that was
+ * away then has no note of the archive, or that of an earlier cluster.
+ */
+export function asArchiveOwner(found: SurvivingCatalog, cluster: ClusterId): SurvivingCatalog {
+  return { ...found, notes: { ...found.notes, cluster, number: '' } };
 }
 
 function logCopyOf({ name, last, damage, isUnusable }: KeptDatabase): LogCopy {

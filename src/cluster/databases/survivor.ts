@@ -36,6 +36,7 @@ import type { ArchiveUse, Survived } from '../catalog/survived.ts';
 import { READ_MS } from '../catalog/table.ts';
 import { loadRecovery, planRecovery, type SurvivingLog } from './recovery.ts';
 import {
+  asArchiveOwner,
   remainsOf,
   readSurvivingCatalog,
   survivedOf,
@@ -49,12 +50,13 @@ import { lastWriteMsOf, type NodeLogs } from '../local/node-logs.ts';
 export interface Survivor extends HostSurvivor {
   /** The URL of the archive that its cluster last wrote, without parameters. */
   readonly archivePlace: string | null;
-  readonly survived: Survived | null;
+  /** Describes the node's data. `writer` is the cluster that last wrote the archive, if known. */
+  survivedFor(writer: ClusterId | null): Survived | null;
   readonly own: NodeLogs;
   /** Whether the node has only logs, and these do not give all the data. */
   readonly isBareWitness: boolean;
   /** Says what the node does with a newer archive. Call it before `makeCluster`. */
-  useArchive(use: ArchiveUse): void;
+  useArchive(use: ArchiveUse, writer: ClusterId | null): void;
 }
 
 /** The node's own limits are not known here. With these, nothing that it has kept is deleted. */
@@ -94,7 +96,6 @@ export async function openSurvivor(directory: string, logger: Logger): Promise<S
   };
   const options = optionsOf(ports);
   let found = null as SurvivingCatalog | null;
-  let archive = null as ArchiveUse | null;
   const unfinished = loadRecovery(ports.disk, directory);
   const survivor: HostSurvivor = await openOver({
     directory,
@@ -111,19 +112,27 @@ export async function openSurvivor(directory: string, logger: Logger): Promise<S
         groups,
         origins,
         records: read.catalog.databases,
-        survived: survived && { ...survived, archive: archive ?? survived.archive },
+        survived,
         newestId: read.catalog.newestId,
       }),
   });
   const read = must(found, () => 'No catalog was read');
-  const survived = survivedOf(read, survivor.databases, unfinished);
+  const survivedFor = (writer: ClusterId | null): Survived | null => {
+    const isOwn = writer !== null && writer === survivor.cluster;
+    const known = isOwn ? asArchiveOwner(read, writer) : read;
+    return survivedOf(known, survivor.databases, unfinished);
+  };
+  let survived = survivedFor(null);
   const archivePlace = keysIn(read.notes)?.place ?? null;
   return {
     ...survivor,
-    survived,
+    survivedFor,
     ...remainsOf(survivor, read.catalog, survivor.databases),
     archivePlace,
-    useArchive: (use) => void (archive = use),
+    useArchive: (archive, writer) => {
+      const own = survivedFor(writer);
+      survived = own && { ...own, archive };
+    },
   };
 }
 
