@@ -4,12 +4,16 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 
 import { must } from '../../src/base/pure/assert.ts';
 import { run } from '../../test/fault/isolated.ts';
 import { readCpuMicroseconds } from '../cpu.ts';
 
 const INSIDE = 'QUORLITE_BENCH_ISOLATED';
+
+/** Three idle nodes use less CPU time than this in a second. */
+const QUIET = { cpuSeconds: 0.1, secondsMax: 60 };
 
 /**
  * Runs this program again with its own mounts, network, process ids and temporary folder, which all
@@ -39,6 +43,32 @@ export function cpuOf(pid: number): number {
   return must(readCpuMicroseconds(pid), () => `The process ${pid} has ended`);
 }
 
+/** After `isolate`: returns the CPU seconds of all other processes, ended ones included. */
+export function cpuOfNamespace(): number {
+  let ticks = 0;
+  for (const pid of fs.readdirSync('/proc').map(Number).filter(Number.isInteger)) {
+    const stat = readStat(pid);
+    // utime, stime, cutime and cstime; see proc_pid_stat(5).
+    const times = stat
+      .slice(stat.lastIndexOf(')') + 2)
+      .split(' ')
+      .slice(11, 15)
+      .map(Number);
+    ticks += sum(pid === process.pid ? times.slice(2) : times);
+  }
+  return ticks / 100;
+}
+
+/** After `isolate`: waits until all processes have finished their work in the background. */
+export async function untilQuiet(): Promise<void> {
+  for (let seconds = 0; seconds < QUIET.secondsMax; seconds++) {
+    const before = cpuOfNamespace();
+    await delay(1000);
+    if (cpuOfNamespace() - before < QUIET.cpuSeconds) return;
+  }
+  console.error(`The processes are still busy after ${QUIET.secondsMax} s`);
+}
+
 /** Returns how many bytes a process has caused to be written to disks. */
 export function writtenBytesOf(pid: number): number {
   return Number(/^write_bytes: (\d+)/m.exec(fs.readFileSync(`/proc/${pid}/io`, 'latin1'))?.[1]);
@@ -60,4 +90,14 @@ export function mountProcessOf(node: number): number {
 /** Adds numbers up. */
 export function sum(values: readonly number[]): number {
   return values.reduce((total, value) => total + value, 0);
+}
+
+/** Returns nothing for a process that has just ended. */
+function readStat(pid: number): string {
+  try {
+    return fs.readFileSync(`/proc/${pid}/stat`, 'latin1');
+  } catch (error) {
+    if (['ENOENT', 'ESRCH'].includes(String((error as NodeJS.ErrnoException).code))) return '';
+    throw error;
+  }
 }
