@@ -136,6 +136,19 @@ test('the node warns of host names, of SQLite files as bytes, and of patterns', 
   assert.match(node.stderr, /c\[12\]\.db.*Brackets and braces match themselves/);
 });
 
+test('an attribute that is set between two walks of a large folder is found', async () => {
+  using root = mkdtempDisposableSync(`${tmpdir()}/quorlite-carry-`);
+  await sh(root.path, 'touch $(seq 1000 2100)');
+  const bare = new Set<string>();
+  const files = () => filesUnder(root.path, () => false);
+  const count = async () => (await layoutOf(files(), bare))?.xattrs;
+  assert.equal(await count(), 0);
+  assert.equal(bare.size, 2);
+  await sh(root.path, 'setfattr -n user.late -v 1 1001');
+  assert.equal(await count(), 1);
+  assert.equal(await count(), 1);
+});
+
 test('if no program shows ACLs, only an empty folder moves in', async () => {
   using root = mkdtempDisposableSync(`${tmpdir()}/quorlite-carry-`);
   await sh(root.path, `mkdir data; ${HIDE_TOOLS}; mount --bind /dev/null /bin/ls`);

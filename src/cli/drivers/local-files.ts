@@ -197,7 +197,7 @@ export class DiskFiles implements LocalFiles {
   /** Another program would go on writing to the file that is set aside. Returns any doubt. */
   async #checkUnused(file: string): Promise<string | null> {
     const top = this.locate(file);
-    const files = [{ file: Buffer.from(top), attributes: attributesAt(Buffer.from(top)) }];
+    const files = [{ file: top, ino: attributesAt(Buffer.from(top)).ino }];
     const { writer, doubt } = await findWriter({
       top,
       files,

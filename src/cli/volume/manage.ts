@@ -13,7 +13,7 @@ import {
   parseVolumeSettings,
   type VolumeSettings,
 } from '../../volume/service/manage/settings.ts';
-import { encodeUpload, UPLOAD_VERSION } from '../../volume/service/manage/upload.ts';
+import { encodeUpload, inChunks, UPLOAD_VERSION } from '../../volume/service/manage/upload.ts';
 import type { ContentSize } from '../../volume/tables/content-size.ts';
 import { connectToAll } from '../connect.ts';
 import { interruptible } from '../interruptible.ts';
@@ -40,7 +40,8 @@ export async function runCreate(options: VolumeCreateOptions, volume: string): P
     const { exclude = [], cache = [] } = request;
     const { entries, size } = await openFolder(options.from, [...exclude, ...cache], warn);
     const { version, ...stated } = await checkUpload(port, volume, size);
-    await send(port, 'upload', encodeUpload({ ...request, ...stated }, entries, version));
+    const frames = encodeUpload({ ...request, ...stated }, entries, version);
+    await send(port, 'upload', inChunks(frames));
   }
   return say(`Created the volume ${volume}.`);
 }

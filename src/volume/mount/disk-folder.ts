@@ -33,16 +33,16 @@ import {
   type VolumeNote,
 } from './note.ts';
 import { claimOwnFolder } from './own-folder.ts';
-import { layoutOf, readXattrsOf, withXattrs } from './source-access.ts';
+import { type BareBatches, layoutOf, readXattrsOf, withXattrs } from './source-access.ts';
 import {
   entriesOf,
   filesUnder,
+  fingerprintOf,
   type FoundFile,
-  readSparsely,
   sizeOfFiles,
 } from './source-files.ts';
 import type { GivenVolume } from './volume-options.ts';
-import { ALL_HOLDS, findWriter } from './writers.ts';
+import { ALL_HOLDS, findWriter, type NumberedFile } from './writers.ts';
 
 /** The files of a folder at one time. The stamp changes with any of them. */
 interface Measured {
@@ -72,9 +72,12 @@ export class DiskFolder implements LocalFolder {
   readonly #logger: Logger;
   readonly #isExcluded: (found: FoundFile) => boolean;
   readonly #use: DiskFolderOptions['use'];
+  readonly #bareBatches: BareBatches = new Set();
   #hasDoubted = false;
   /** The fingerprint of the files that were last loaded. */
   #loaded: string | null = null;
+  /** What the last `state` has found. */
+  #measured: Measured | null = null;
   #hashed: { readonly stamp: string; readonly fingerprint: string } | null = null;
   #laidOut: { readonly stamp: string; readonly layout: FolderLayout | null } | null = null;
 
@@ -117,8 +120,10 @@ export class DiskFolder implements LocalFolder {
     const note = this.#readNote();
     if (note !== null) return { kind: 'moved in', id: note.id };
     this.#checkComplete();
-    const { stamp, count } = await this.#measure(ignored);
-    await this.#checkUnused(ignored, count > 0);
+    const { files, ...measured } = await this.#measure(ignored);
+    const { stamp, count } = measured;
+    this.#measured = measured;
+    await this.#checkUnused(files, count > 0);
     if (count === 0) return { kind: 'own', fingerprint: null };
     if (this.#hashed?.stamp !== stamp)
       this.#hashed = { stamp, fingerprint: await this.#hash(ignored) };
@@ -126,15 +131,15 @@ export class DiskFolder implements LocalFolder {
   }
 
   async layout(ignored: ReadonlySet<string>): Promise<FolderLayout | null> {
-    const measured = await this.#measure(ignored);
+    const measured = this.#lastMeasured;
     const stamp = measured.stamp + measured.directoryStamp;
     if (this.#laidOut?.stamp !== stamp)
-      this.#laidOut = { stamp, layout: await layoutOf(this.#files(ignored)) };
+      this.#laidOut = { stamp, layout: await layoutOf(this.#files(ignored), this.#bareBatches) };
     return this.#laidOut.layout;
   }
 
   async *walk(ignored: ReadonlySet<string>): AsyncGenerator<SourceEntry> {
-    const { bytes, count } = await this.#measure(ignored);
+    const { bytes, count } = this.#lastMeasured;
     if (!(await canReadXattrs()) && (await this.layout(ignored)) !== null)
       this.#logger.warn?.(
         'A folder has no ACLs. Any other extended attributes stay on its originals, because ' +
@@ -149,7 +154,7 @@ export class DiskFolder implements LocalFolder {
         );
     const progress = new Progress(process.stderr, bytes);
     try {
-      for await (const entry of entriesOf(withXattrs(this.#files(ignored))))
+      for await (const entry of entriesOf(withXattrs(this.#files(ignored), this.#bareBatches)))
         yield { ...entry, read: () => progress.count(entry.read(), isHole) };
       this.#loaded = this.#hashed?.fingerprint ?? null;
       if (count > 0)
@@ -176,6 +181,10 @@ export class DiskFolder implements LocalFolder {
     if (aside === null) return;
     this.#logger.warn?.(text, { path: this.path, originals: aside });
     await this.#reportLateWriter(aside);
+  }
+
+  get #lastMeasured(): Measured {
+    return must(this.#measured, () => `The state of ${this.path} was not read`);
   }
 
   /** Once the volume exists, a writer can no longer stop the move. */
@@ -211,11 +220,11 @@ export class DiskFolder implements LocalFolder {
   }
 
   /** Later writes of such a program would go to the files that are set aside. */
-  async #checkUnused(ignored: ReadonlySet<string>, hasFiles: boolean): Promise<void> {
+  async #checkUnused(files: readonly NumberedFile[], hasFiles: boolean): Promise<void> {
     const mountsForAll = this.#use === 'mounted' && process.geteuid?.() === 0;
     const { writer, doubt } = await findWriter({
       top: this.path,
-      files: this.#files(ignored),
+      files,
       holds: hasFiles ? ALL_HOLDS : ['bind'],
       ignores: mountsForAll ? 'propagated binds' : 'nothing',
     });
@@ -226,12 +235,14 @@ export class DiskFolder implements LocalFolder {
     this.#logger.warn?.(doubt, { path: this.path });
   }
 
-  async #measure(ignored: ReadonlySet<string>): Promise<Measured> {
+  async #measure(ignored: ReadonlySet<string>): Promise<Measured & { files: NumberedFile[] }> {
+    const files: NumberedFile[] = [];
     const hash = createHash('sha256');
     const directories = createHash('sha256');
     let bytes = 0;
     let count = 0;
-    for await (const { path: name, attributes, type } of this.#files(ignored)) {
+    for await (const { path: name, file, attributes, type } of this.#files(ignored)) {
+      files.push({ file: file.toString(), ino: attributes.ino });
       if (type === 'directory') {
         directories.update(`${name}\0${attributes.ctimeNs}\0`);
         continue;
@@ -240,21 +251,12 @@ export class DiskFolder implements LocalFolder {
       bytes += attributes.size;
       count++;
     }
-    return { stamp: hash.digest('hex'), directoryStamp: directories.digest('hex'), bytes, count };
+    const directoryStamp = directories.digest('hex');
+    return { stamp: hash.digest('hex'), directoryStamp, bytes, count, files };
   }
 
-  /** Times, owners and empty directories do not count, because a copy of the folder may differ. */
-  async #hash(ignored: ReadonlySet<string>): Promise<string> {
-    const hash = createHash('sha256');
-    for await (const found of this.#files(ignored)) {
-      if (found.type === 'directory') continue;
-      hash.update(`${found.path}\0${found.attributes.size} ${found.attributes.target}\0`, 'latin1');
-      if (found.type !== 'file') continue;
-      // Nodes compare fingerprints, and their copies of a file may have other holes.
-      for await (const piece of readSparsely(found))
-        hash.update(this.#use === 'copied' && isHole(piece) ? `hole ${piece.length}\0` : piece);
-    }
-    return hash.digest('hex');
+  #hash(ignored: ReadonlySet<string>): Promise<string> {
+    return fingerprintOf(this.#files(ignored), this.#use === 'copied' ? 'lengths' : 'zeros');
   }
 
   #files(ignored: ReadonlySet<string>): AsyncIterable<FoundFile> {

@@ -13,12 +13,24 @@ import type { Owner } from '../fuse/messages.ts';
 import type { FolderLayout } from '../tables/local-folder.ts';
 import type { ExtendedFile, FoundFile } from './source-files.ts';
 
+/**
+ * The stamps of the batches in which no file has an extended attribute. Reading a batch takes two
+ * processes, which a later walk spares. A new attribute changes its file's ctime, and so the stamp.
+ */
+export type BareBatches = Set<string>;
+
+/** Enough for the files of the largest volume, twice. */
+const BARE_BATCHES_MAX = 4000;
+
 /** Adds their extended attributes to files. @throws {QuorliteError} `configuration` */
-export async function* withXattrs(files: AsyncIterable<FoundFile>): AsyncGenerator<ExtendedFile> {
+export async function* withXattrs(
+  files: AsyncIterable<FoundFile>,
+  bare: BareBatches = new Set(),
+): AsyncGenerator<ExtendedFile> {
   const batch: FoundFile[] = [];
   for await (const found of files) {
     batch.push(found);
-    if (batch.length === XATTR_BATCH_FILES) yield* await readXattrsOf(batch.splice(0));
+    if (batch.length === XATTR_BATCH_FILES) yield* await readBatch(batch.splice(0), bare);
   }
   yield* await readXattrsOf(batch);
 }
@@ -42,15 +54,18 @@ export async function readXattrsOf<T extends Pick<FoundFile, 'file' | 'path'>>(
 }
 
 /** Returns the layout of a folder's files, or null if the folder is as the node would make it. */
-export async function layoutOf(files: AsyncIterable<FoundFile>): Promise<FolderLayout | null> {
+export async function layoutOf(
+  files: AsyncIterable<FoundFile>,
+  bare?: BareBatches,
+): Promise<FolderLayout | null> {
   const hash = createHash('sha256');
   const counts = { xattrs: 0, directories: 0, otherOwners: 0, deniedRights: 0 };
   let rootDigest = '';
   let isPrepared = false;
-  for await (const { path, type, attributes, xattrs } of withXattrs(files)) {
+  for await (const { path, type, attributes, xattrs } of withXattrs(files, bare)) {
     const { mode, uid, gid } = attributes;
     hash.update(`${path}\0${mode} ${uid} ${gid} ${xattrBytesOf(xattrs)}\0`);
-    hash.update(encodeXattrs(xattrs));
+    if (xattrs.size > 0) hash.update(encodeXattrs(xattrs));
     if (path === '') rootDigest = hash.copy().digest('hex');
     counts.xattrs += xattrs.size;
     if (type === 'directory') counts.directories++;
@@ -60,6 +75,16 @@ export async function layoutOf(files: AsyncIterable<FoundFile>): Promise<FolderL
   }
   if (!isPrepared) return null;
   return { ...counts, rootDigest, digest: hash.digest('hex') };
+}
+
+async function readBatch(batch: readonly FoundFile[], bare: BareBatches): Promise<ExtendedFile[]> {
+  const versions = batch.map(({ attributes }) => `${attributes.ino} ${attributes.ctimeNs}`);
+  const stamp = createHash('sha256').update(versions.join()).digest('hex');
+  if (bare.has(stamp)) return batch.map((found) => ({ xattrs: NO_XATTRS, ...found }));
+  const extended = await readXattrsOf(batch);
+  if (bare.size === BARE_BATCHES_MAX) bare.clear();
+  if (extended.every(({ xattrs }) => xattrs.size === 0)) bare.add(stamp);
+  return extended;
 }
 
 /** `getfattr` follows no link at the end of a path, so only the directories are pinned. */

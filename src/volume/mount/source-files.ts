@@ -1,13 +1,14 @@
 /** Reads a folder that is to be moved in. Nothing here changes it. */
 
+import { createHash } from 'node:crypto';
 import fs from 'node:fs';
-import { posix } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { Input } from '../../base/system/input.ts';
+import { noteBufferGarbage } from '../../base/system/memory-watch.ts';
 import { parsePlaceholder } from '../../cluster/databases/placeholder.ts';
-import { pinExactly, resolveTrusted } from '../../process/pinned-path.ts';
+import { pinExactly, type PinnedFile, resolveTrusted } from '../../process/pinned-path.ts';
 import { readUserFile } from '../../sqlite/load/user-file.ts';
 import { MODE } from '../core/inode.ts';
 import { type Attributes, PAGE_BYTES, PIECE_BYTES } from '../core/protocol.ts';
@@ -19,12 +20,14 @@ import {
   usablePageCount,
 } from '../core/sqlite-format.ts';
 import type { Xattrs } from '../core/xattrs.ts';
-import { attributesAt, pathUnder } from '../fuse/disk-files.ts';
+import { attributesAt } from '../fuse/disk-files.ts';
 import { STREAM_BYTES_MIN } from '../tables/blob-writer.ts';
 import { type ContentSize, INODE_BYTES } from '../tables/content-size.ts';
-import { holeOf } from '../tables/holes.ts';
+import { holeOf, isHole } from '../tables/holes.ts';
 import type { SourceEntry } from '../tables/local-folder.ts';
+import { bytesOfName, nameOfBytes } from '../tables/metadata-schema.ts';
 import { holesOf } from './source-holes.ts';
+import { StartReader } from './source-starts.ts';
 
 /** A name in a folder. */
 export interface FoundFile {
@@ -40,65 +43,125 @@ export interface ExtendedFile extends FoundFile {
   readonly xattrs: Xattrs;
 }
 
+/** A directory that is being walked. Its texts have a character for each byte. */
+interface OpenDirectory {
+  readonly pinned: PinnedFile;
+  /** What precedes a name on the way through `pinned`, and in the folder. */
+  readonly pinnedPrefix: string;
+  readonly prefix: string;
+  /** The names that are left, the next one last. */
+  names: string[];
+}
+
 /** Reading blocks the node for at most about this long at a time. */
 const TURN_MS = 5;
 
 /** Enough for the header of a SQLite file, and for a placeholder. */
 const HEAD_BYTES = 512;
 
+/** A file up to this size is read together with its head, so that it is opened only once. */
+const SMALL_BYTES_MAX = 65_536;
+
 const CHANGED = 'it has changed while it was read. Stop the programs that use it';
 
 let turnEndsAt = 0;
 
-/** Yields `path` and all below it, in the order of their names. It enters no skipped directory. */
+/** Yields `root` and all below it, in the order of their names. It enters no skipped directory. */
 export async function* filesUnder(
   root: string,
   isSkipped: (found: FoundFile) => boolean,
-  path = '',
 ): AsyncGenerator<FoundFile> {
-  const real = resolveTrusted(root);
-  using parent = pinExactly(pathUnder(real, posix.dirname(path)));
-  yield* walk({ root: real, isSkipped }, parent.path, path);
+  const top = nameOfBytes(Buffer.from(`${resolveTrusted(root)}/`));
+  const open = [{ ...openDirectory(bytesOfName(`${top}.`), ''), names: [''] }];
+  try {
+    for (let parent = open.at(-1); parent !== undefined; parent = open.at(-1)) {
+      const name = parent.names.pop();
+      if (name === undefined) {
+        open.pop()?.pinned[Symbol.dispose]();
+        continue;
+      }
+      if (isTurnOver()) await nextTurn();
+      const path = parent.prefix + name;
+      const attributes = attributesAt(bytesOfName(parent.pinnedPrefix + name));
+      const found = { path, file: bytesOfName(top + path), attributes, type: typeOf(attributes) };
+      if (path !== '' && isSkipped(found)) continue;
+      yield found;
+      if (found.type !== 'directory') continue;
+      const directory = openDirectory(found.file, path);
+      open.push(directory);
+      const names = await fs.promises.readdir(directory.pinned.path, 'latin1');
+      directory.names = names.sort().reverse();
+    }
+  } finally {
+    for (const { pinned } of open) pinned[Symbol.dispose]();
+  }
 }
 
-async function* walk(
-  tree: { readonly root: string; readonly isSkipped: (found: FoundFile) => boolean },
-  parent: Buffer,
-  path: string,
-): AsyncGenerator<FoundFile> {
-  const file = pathUnder(tree.root, path);
-  const attributes = attributesAt(pathUnder(parent, posix.basename(path)));
-  const bits = attributes.mode & MODE.type;
-  const type = bits === MODE.file ? 'file' : bits === MODE.directory ? 'directory' : 'other';
-  const found = { path, file, attributes, type } as const;
-  if (path !== '' && tree.isSkipped(found)) return;
-  await takeTurns();
-  yield found;
-  if (type !== 'directory') return;
-  using directory = pinExactly(file);
-  for (const name of (await fs.promises.readdir(directory.path, 'latin1')).sort())
-    yield* walk(tree, directory.path, path === '' ? name : `${path}/${name}`);
+function openDirectory(file: Buffer, path: string): OpenDirectory {
+  const pinned = pinExactly(file);
+  const prefix = path === '' ? '' : `${path}/`;
+  return { pinned, pinnedPrefix: `${nameOfBytes(pinned.path)}/`, prefix, names: [] };
+}
+
+function typeOf({ mode }: Attributes): FoundFile['type'] {
+  const bits = mode & MODE.type;
+  return bits === MODE.file ? 'file' : bits === MODE.directory ? 'directory' : 'other';
+}
+
+/**
+ * Hashes names and contents. Times, owners and empty directories do not count, because a copy of
+ * the folder may differ in those. A copy may also have other holes, so nodes hash those as `zeros`.
+ */
+export async function fingerprintOf(
+  files: AsyncIterable<FoundFile>,
+  holes: 'zeros' | 'lengths',
+): Promise<string> {
+  const hash = createHash('sha256');
+  using reader = new StartReader();
+  for await (const found of files) {
+    const { path, attributes, type } = found;
+    if (type === 'directory') continue;
+    hash.update(`${path}\0${attributes.size} ${attributes.target}\0`, 'latin1');
+    if (type !== 'file') continue;
+    for await (const piece of readAfter(found, readStart(reader, found)))
+      hash.update(holes === 'lengths' && isHole(piece) ? `hole ${piece.length}\0` : piece);
+  }
+  return hash.digest('hex');
+}
+
+/** Returns all of a small file, or the head of a larger one. */
+function readStart(reader: StartReader, { file, attributes: { size } }: FoundFile): Buffer {
+  const start = reader.read(file, size <= SMALL_BYTES_MAX ? size : HEAD_BYTES);
+  if (start === null) throw refusal(file, CHANGED);
+  return start;
 }
 
 /** Yields the content of a regular file. Its holes are not read, and come from `holeOf`. */
-export async function* readSparsely({
+async function* readSparsely({
   file,
   attributes: { size },
 }: FoundFile): AsyncGenerator<Uint8Array, void> {
-  using pinned = pinExactly(file);
-  const holes = (await holesOf(pinned.path)).filter(({ stop }) => stop <= size);
   let position = 0;
-  for (const { start, stop } of [...holes, { start: size, stop: size }]) {
-    for await (const piece of readPieces(file, { start: position, stop: start })) {
-      const hole = holeOf(piece.length);
-      yield Buffer.compare(piece, hole) === 0 ? hole : piece;
-    }
+  for (const { start, stop } of [...(await holesOf(file, size)), { start: size, stop: size }]) {
+    for await (const piece of readPieces(file, { start: position, stop: start }))
+      yield holeIfZero(piece);
     for (let at = start; at < stop; at += PIECE_BYTES) {
       yield holeOf(Math.min(PIECE_BYTES, stop - at));
-      await takeTurns();
+      if (isTurnOver()) await nextTurn();
     }
     position = stop;
   }
+}
+
+/** Like `readSparsely`, for a file whose first bytes are known. They may be all of it. */
+async function* readAfter(found: FoundFile, start: Buffer): AsyncGenerator<Uint8Array, void> {
+  if (start.length < found.attributes.size) yield* readSparsely(found);
+  else if (start.length > 0) yield holeIfZero(start);
+}
+
+function holeIfZero(piece: Uint8Array): Uint8Array {
+  const hole = holeOf(piece.length);
+  return Buffer.compare(piece, hole) === 0 ? hole : piece;
 }
 
 /** Yields a part of a regular file, in pieces of `PIECE_BYTES` and a last one. */
@@ -113,7 +176,8 @@ async function* readPieces(
       if (fs.readSync(descriptor, piece, 0, piece.length, position) < piece.length)
         throw refusal(file, CHANGED);
       yield piece;
-      await takeTurns();
+      noteBufferGarbage(piece.length);
+      if (isTurnOver()) await nextTurn();
     }
   } finally {
     fs.closeSync(descriptor);
@@ -132,10 +196,13 @@ function openRegular(file: Buffer | string): number {
  */
 export async function* entriesOf(files: AsyncIterable<ExtendedFile>): AsyncGenerator<SourceEntry> {
   const databases = new Set<string | undefined>();
+  using reader = new StartReader();
   for await (const found of files) {
     const { path, file, attributes, xattrs, type } = found;
     if (type === 'file' && databases.has(companionOf(path)?.main)) continue;
-    const head = type === 'file' ? readHead(file) : Buffer.alloc(0);
+    if (isTurnOver()) await nextTurn();
+    const start = type === 'file' ? readStart(reader, found) : Buffer.alloc(0);
+    const head = start.subarray(0, HEAD_BYTES);
     if (parsePlaceholder(head.toString()) !== null)
       throw refusal(
         file,
@@ -151,7 +218,7 @@ export async function* entriesOf(files: AsyncIterable<ExtendedFile>): AsyncGener
       identity: type !== 'directory' && attributes.links > 1 ? identityOf(file) : null,
       isDatabase,
       isSqlite: isSqlite(head) && !isHot(headOf(`${file.toString()}-journal`)),
-      read: () => (isDatabase ? readWithWal(found) : readSparsely(found)),
+      read: () => (isDatabase ? readWithWal(found) : readAfter(found, start)),
     };
   }
 }
@@ -227,8 +294,11 @@ function identityOf(file: Buffer): string {
   return `${dev}:${ino}`;
 }
 
-async function takeTurns(): Promise<void> {
-  if (performance.now() < turnEndsAt) return;
+function isTurnOver(): boolean {
+  return performance.now() >= turnEndsAt;
+}
+
+async function nextTurn(): Promise<void> {
   await setImmediate();
   turnEndsAt = performance.now() + TURN_MS;
 }

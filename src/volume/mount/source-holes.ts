@@ -3,6 +3,7 @@
 import fs from 'node:fs';
 
 import { findSystemProgram } from '../../base/system/system-programs.ts';
+import { pinExactly } from '../../process/pinned-path.ts';
 import { runSystemProgram } from './mounts.ts';
 
 /** The bytes of a file from `start` up to `stop`. */
@@ -30,8 +31,14 @@ while ($count < ${HOLES_MAX} and $start = sysseek(F, $stop, 4) and $start < $siz
   $count++;
 }`;
 
-/** Returns the large holes of a file in their order, or none if this system cannot tell. */
-export async function holesOf(file: Buffer): Promise<Hole[]> {
+/** Returns the large holes in the first `size` bytes, in order. None if this system cannot tell. */
+export async function holesOf(file: Buffer, size: number): Promise<Hole[]> {
+  if (size < SPARSE_BYTES_MIN) return [];
+  using pinned = pinExactly(file);
+  return (await listHoles(pinned.path)).filter(({ stop }) => stop <= size);
+}
+
+async function listHoles(file: Buffer): Promise<Hole[]> {
   const { size, blocks } = fs.statSync(file);
   if (size - blocks * 512 < SPARSE_BYTES_MIN || process.platform !== 'linux') return [];
   const name = file.toString();

@@ -2,11 +2,16 @@
 
 import type { Hold, HolderSearch } from '../../process/file-holders.ts';
 import { inspectProcesses } from '../../process/process-thread.ts';
-import type { FoundFile } from './source-files.ts';
 
 /** What to look for. `files` are those at `top`, to recognize them under other names. */
 export interface WriterSearch extends Omit<HolderSearch, 'inodes'> {
-  readonly files: AsyncIterable<FoundFile> | readonly Pick<FoundFile, 'file' | 'attributes'>[];
+  readonly files: readonly NumberedFile[];
+}
+
+/** The path of a file, and its inode's number. */
+export interface NumberedFile {
+  readonly file: string;
+  readonly ino: number;
 }
 
 /** Sentences for the user, each with its remedy. */
@@ -45,10 +50,10 @@ export async function findWriter({ files, ...search }: WriterSearch): Promise<Wr
       doubt: 'Only Linux shows open files. Make sure that nothing writes here',
     };
   const inodes = new Map<number, string[]>();
-  for await (const { file, attributes } of files) {
-    const names = inodes.get(attributes.ino) ?? [];
-    names.push(file.toString());
-    inodes.set(attributes.ino, names);
+  for (const { file, ino } of files) {
+    const names = inodes.get(ino);
+    if (names === undefined) inodes.set(ino, [file]);
+    else names.push(file);
   }
   const { holder, hidden } = await inspectProcesses('findHolder', { ...search, inodes });
   if (holder === null) return { writer: null, doubt: DOUBTS[hidden] };

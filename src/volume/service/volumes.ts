@@ -46,6 +46,7 @@ import { readVolumeRow, type VolumeRow } from '../tables/metadata-schema.ts';
 import { MetadataTable } from '../tables/metadata-table.ts';
 import { VolumeCompactions } from './compactions.ts';
 import { VolumeManagement } from './manage/management.ts';
+import { RecentAnswers } from './recent-answers.ts';
 import { VolumeReports } from './reports.ts';
 import { VolumeSnapshots } from './snapshots.ts';
 import { Attachments } from './tenures/attachments.ts';
@@ -99,11 +100,13 @@ export class Volumes {
   /** The id in each folder's note, once that is known to be its volume's. */
   readonly #settled = new Map<string, string>();
   readonly #folderUses = new Serial();
+  readonly #answers: RecentAnswers<FolderAnswer>;
 
   constructor(parts: VolumeParts & { readonly watch: Watch }, sources: VolumeSources) {
     this.#parts = parts;
     const undos = new VolumeUndos(parts);
     this.#sources = sources;
+    this.#answers = new RecentAnswers(parts.clock);
     this.attachments = new Attachments({
       ...parts,
       openStore: (options) => this.#openStore(options),
@@ -280,7 +283,9 @@ export class Volumes {
           'folders. The volume gets those of this node',
         { ...fields, nodes: source.preparedOtherwise },
       );
-    return await new MoveIn(store, source, this.#parts).run();
+    const moving = new MoveIn(store, source, this.#parts).run();
+    // An outdated answer may be the reason for a failure.
+    return await moving.finally(() => this.#answers.forget(store.name));
   }
 
   /** Asks all nodes for their folders. Rejects unless this node's is the one to move in. */
@@ -355,11 +360,15 @@ export class Volumes {
     return await this.#folderUses.run(async () => {
       const id = this.#settled.get(name);
       if (id !== undefined) return { kind: 'moved in', id };
-      const state = await this.#stateOf(folder);
-      if (state.kind === 'moved in') return state;
-      const layout = await folder.layout(new Set((await this.#driven(folder)).keys()));
-      return { ...state, layout, application: folder.application };
+      return await this.#answers.get(name, () => this.#describe(folder));
     });
+  }
+
+  async #describe(folder: LocalFolder): Promise<FolderAnswer> {
+    const state = await this.#stateOf(folder);
+    if (state.kind === 'moved in') return state;
+    const layout = await folder.layout(new Set((await this.#driven(folder)).keys()));
+    return { ...state, layout, application: folder.application };
   }
 
   async #stateOf(folder: LocalFolder): Promise<FolderState> {

@@ -52,7 +52,7 @@ export class UnreadableFile extends Error {}
 
 /**
  * The folder that is, or becomes, a volume. No method but `relativeOf` is called while it is
- * mounted.
+ * mounted. Each `state` looks at all files anew. `layout` and `walk` must follow a `state`.
  */
 export interface LocalFolder {
   /** Where it is, for messages. */

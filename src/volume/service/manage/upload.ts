@@ -6,6 +6,7 @@
 import { ByteWriter, encodeText, NO_BYTES } from '../../../base/pure/bytes.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import { Input, type Pieces } from '../../../base/system/input.ts';
+import { noteBufferGarbage } from '../../../base/system/memory-watch.ts';
 import { MODE } from '../../core/inode.ts';
 import { PAGE_BYTES, PIECE_BYTES } from '../../core/protocol.ts';
 import { usablePageCount } from '../../core/sqlite-format.ts';
@@ -18,6 +19,9 @@ export const UPLOAD_VERSION = 2;
 
 /** Added to the length of a frame that stands for so many zeros, and has no bytes. */
 const HOLE_FLAG = 2 ** 31;
+
+/** A chunk is sent at this size. The frames of holes are tiny, but may come slowly. */
+const CHUNK = { bytes: 65_536, frames: 256 };
 
 /** Yields an upload. If `entries` fails, it lacks its end, and makes no volume. */
 export async function* encodeUpload(
@@ -35,6 +39,21 @@ export async function* encodeUpload(
     yield frame(NO_BYTES);
   }
   yield frame(NO_BYTES);
+}
+
+/** Joins small frames, because each chunk of a request has its cost on both sides. */
+export async function* inChunks(frames: Pieces): Pieces {
+  const waiting: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const next of frames) {
+    waiting.push(next);
+    bytes += next.length;
+    if (bytes < CHUNK.bytes && waiting.length < CHUNK.frames) continue;
+    yield waiting.length === 1 ? next : Buffer.concat(waiting);
+    waiting.length = 0;
+    bytes = 0;
+  }
+  if (bytes > 0) yield Buffer.concat(waiting);
 }
 
 /** Call `request`, and then `entries`. Both throw `invalid-request` for a malformed upload. */
@@ -110,6 +129,7 @@ export class UploadReader {
     const holeBytes = this.#hasHoles ? length - HOLE_FLAG : 0;
     if (holeBytes > 0 && holeBytes <= PIECE_BYTES) return holeOf(holeBytes);
     if (length > PIECE_BYTES) throw malformedUpload(`a frame has more than ${PIECE_BYTES} bytes`);
+    noteBufferGarbage(length);
     return await this.#take(length);
   }
 
