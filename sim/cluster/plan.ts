@@ -117,6 +117,8 @@ export interface Plan {
   readonly historyBytesMax?: number;
   /** How much of a log outlasts a checkpoint. With little, an absent node needs a snapshot. */
   readonly trailingBytes?: number;
+  /** From this size on, a SQLite file moves into a volume as one copy. Default: none does. */
+  readonly copiedFileBytes?: number;
   /** The pace of the background check. Default: that of production. */
   readonly scrub?: { readonly scrubBytesPerSecond: number; readonly scrubPauseMs: number };
   /** The size at which a log is compacted. */

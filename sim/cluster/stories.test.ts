@@ -111,7 +111,9 @@ test('copies and readers on a tight disk destroy no history', async () => {
 });
 
 test('volumes are made, forked, dropped and brought back whole', async () => {
-  const counts = await countsOf('manage,manage/races,manage/guards');
+  const counts = await countsOf(
+    'manage,manage/races,manage/guards,manage/copied-files,manage/witness',
+  );
   assert.match(counts, /fault .*guards met.*restores side by side/s);
 });
 

@@ -33,7 +33,9 @@ export function planOf(story: Story, seed: number): Plan {
   const draw = randomness.stream(STREAM.plan, 1);
   const losses = draw.pick([0, LOSSES]);
   // A story of little weight has one subject, and its checks rely on its limits and its faults.
-  return { losses, ...plan, ...(story.weight >= BROAD_WEIGHT && drawHardships(draw, plan)) };
+  const hardships = story.weight >= BROAD_WEIGHT ? drawHardships(draw, plan) : {};
+  const copiedFileBytes = randomness.stream(STREAM.plan, 2).pick([16_384, 16_777_216]);
+  return { losses, copiedFileBytes, ...plan, ...hardships };
 }
 
 /** Returns a story of weight 1 that differs from `base` in parts of its plan. */

@@ -46,6 +46,8 @@ export interface SqlPort {
   startThread(functions: FunctionsFile | null, events: ThreadEvents): WorkerThread;
   /** A smaller script is never run on a copy of its database. */
   readonly copiedScriptBytes: number;
+  /** A smaller SQLite file always moves into a volume through the log. */
+  readonly copiedFileBytes: number;
 }
 
 /** Runs long statements on worker threads. */
@@ -64,6 +66,7 @@ export const THREADED_SQL: SqlPort = {
   },
   startThread,
   copiedScriptBytes: 16_777_216,
+  copiedFileBytes: 16_777_216,
 };
 
 /** Returns the worker threads of a node. */

@@ -3,6 +3,8 @@
 import type { Bug } from '../bug.ts';
 
 const CREATION = 'volume/service/manage/creation.ts';
+const MOVE_IN = 'volume/store/move-in.ts';
+const STORE = 'volume/store/store.ts';
 const DROP = 'volume/service/manage/drop.ts';
 
 /** The bugs, by name. */
@@ -46,6 +48,22 @@ export const MANAGE_BUGS: Readonly<Record<string, Bug>> = {
   'manage: the collector forgets a dropped volume': {
     story: 'manage/calm',
     edits: [['volume/store/blobs/collector.ts', ', ...catalog.retired.values()', '']],
+  },
+  'manage: moving in forgets its last changes': {
+    story: 'manage/calm',
+    edits: [[MOVE_IN, 'this.#lost.finish();', 'this.#unsent.length = 0;']],
+  },
+  'manage: moving in leaves the copy of a cancelled creation': {
+    story: 'manage/copied-files',
+    edits: [[CREATION, 'await table.change(abort(made, true), STEP_MS);', ';']],
+  },
+  'manage: moving in copies a file onto full disks': {
+    story: 'manage/copied-files',
+    edits: [[MOVE_IN, 'isCopied ? inode.size :', 'isCopied ? 0 :']],
+  },
+  'manage: moving in bypasses the log of a witness': {
+    story: 'manage/witness',
+    edits: [[STORE, "role === 'witness'", 'false']],
   },
   'manage: a fork splits hard links': {
     story: 'manage/calm',

@@ -54,7 +54,8 @@ export async function race(scene: ManageScene): Promise<void> {
   await restoreBeside(scene);
 }
 
-async function forkEarlier(scene: ManageScene, volume: string, copy: string): Promise<void> {
+/** Writes to a volume, and forks the moment before that. */
+export async function forkEarlier(scene: ManageScene, volume: string, copy: string): Promise<void> {
   await scene.compare(volume);
   await scene.pause(100);
   const life = scene.lifeOf(volume).fork();

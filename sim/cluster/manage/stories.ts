@@ -7,16 +7,22 @@ import { Faults } from '../faults.ts';
 import { PHASES, type Plan } from '../plan.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
 import { setUp } from '../work.ts';
+import { copyBesideWitness, interruptCopies } from './copied-files.ts';
 import { meetGuards } from './guards.ts';
 import { ManageScene } from './scene.ts';
 import { liveThrough, liveThroughFaults, race } from './scripts.ts';
 
-/** One story with random faults, and three without. */
+/** One story with random faults, and others without. */
 export const MANAGE_STORIES: readonly Story[] = [
   { ...storyOf('manage', liveThroughFaults, anyCluster), weight: 20 },
   storyOf('manage/calm', liveThrough, { roles: ['voter'], isCalm: true }),
   storyOf('manage/races', race, {}),
   storyOf('manage/guards', meetGuards, { roles: ['voter'], isCalm: true }),
+  storyOf('manage/copied-files', interruptCopies, { copiedFileBytes: 0 }),
+  storyOf('manage/witness', copyBesideWitness, {
+    roles: ['voter', 'voter', 'witness'],
+    copiedFileBytes: 0,
+  }),
 ];
 
 function storyOf(

@@ -133,7 +133,8 @@ class Load implements Disposable {
   async #wantsCopy(): Promise<boolean> {
     const { node, operations } = this.#parts;
     const { bytes } = this.#upload;
-    if (bytes < node.copiedScriptBytes || node.isWitness || node.keepsChanges) return false;
+    if (bytes < node.thresholds.copiedScriptBytes || node.isWitness || node.keepsChanges)
+      return false;
     const { held, record } = operations.get(this.#name);
     // A copy would end the streams of the database, and its sinks would miss the script.
     if (record.header.limits.changes) return false;

@@ -75,8 +75,7 @@ export class DatabaseNode {
   readonly clock: ClusterClock;
   readonly uploads: UploadParts;
   readonly wholeCopies: WholeCopies;
-  /** See `SqlPort.copiedScriptBytes`. */
-  readonly copiedScriptBytes: number;
+  readonly thresholds: Pick<typeof THREADED_SQL, 'copiedScriptBytes' | 'copiedFileBytes'>;
   readonly history: HistoryStore;
   readonly blobs: NodeBlobs;
   readonly rules: DatabaseRules;
@@ -123,7 +122,7 @@ export class DatabaseNode {
     const place = { disk, clock, directory: storage.directory.snapshotsPath };
     this.uploads = { ...place, random, work: fileWorkOf(pool, place.directory) };
     this.wholeCopies = new WholeCopies(this.uploads, options.inlineExtents);
-    this.copiedScriptBytes = (options.ports?.sql ?? THREADED_SQL).copiedScriptBytes;
+    this.thresholds = options.ports?.sql ?? THREADED_SQL;
     const { logger, historyBytesMax: bytesMax = 0 } = options;
     const paths = { path: `${storage.directory.path}/history`, temporaryPath: place.directory };
     this.history = new HistoryStore({ disk, clock, logger, bytesMax, ...paths });

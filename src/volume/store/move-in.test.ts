@@ -5,6 +5,7 @@ import type { Clock } from '../../base/pure/clock.ts';
 import { loggerOfWarnings } from '../../base/pure/logger.ts';
 import { emptyRoot, ownedBy } from '../service/manage/creation.ts';
 import { volumeLimits } from '../tables/limits.ts';
+import type { SourceEntry } from '../tables/local-folder.ts';
 import { MoveIn } from './move-in.ts';
 import type { VolumeStore } from './store.ts';
 
@@ -25,10 +26,16 @@ test('MoveIn lets heartbeats pass while neither the source nor the store waits',
     settled: () => null,
     durable: () => null,
     newToken: () => 'id',
-    handle: () => assert.ok(++nowMs - turnStartMs < 50, 'The event loop is blocked'),
+    handle: () => null,
   } as unknown as VolumeStore;
   const root = emptyRoot(0);
   const directories = Array.from({ length: 100 }, (_, at) => ({ ...root, path: `d${at}` }));
+  function* slowly(): Iterable<SourceEntry> {
+    for (const entry of [root, ...directories]) {
+      assert.ok(++nowMs - turnStartMs < 50, 'The event loop is blocked');
+      yield entry;
+    }
+  }
   const source = {
     folder: {
       path: 'data',
@@ -36,7 +43,7 @@ test('MoveIn lets heartbeats pass while neither the source nor the store waits',
       accessOf: () => Promise.resolve(null),
       relativeOf: () => null,
     },
-    entries: ownedBy(null, [root, ...directories]),
+    entries: ownedBy(null, slowly()),
     fingerprint: null,
     driven: new Map<string, string>(),
     applications: [],

@@ -21,6 +21,8 @@ import { type LocalFolder, type SourceEntry, UnreadableFile } from '../tables/lo
 import { LostXattrs } from '../tables/lost-xattrs.ts';
 import { bytesOfName, METADATA_TABLES, PLAIN_METADATA_FORMAT } from '../tables/metadata-schema.ts';
 import { outwardTargetOf } from '../tables/volume-path.ts';
+import { bytesOfChange } from './held-updates.ts';
+import { JOINED_MAX } from './queue.ts';
 import type { VolumeStore } from './store.ts';
 
 /** What is moved in. */
@@ -65,6 +67,9 @@ export class MoveIn {
   readonly #directories = new Map<string, Inode>();
   /** The files with several names, by their identity. */
   readonly #linked = new Map<string | null, Inode>();
+  /** The changes of the next message, which needs only one check of the disks. */
+  readonly #unsent: MetadataChange[] = [];
+  #unsentBytes = 0;
   #writtenBytes = 0;
   #keptAsBytes = 0;
   #outwardLinks = 0;
@@ -94,6 +99,7 @@ export class MoveIn {
     }
     for (const [path, name] of driven) await this.#adopt(path, name);
     this.#lost.finish();
+    await this.#flush();
     await this.#store.durable();
     const id = this.#store.newToken();
     await this.#store.metadata.change([
@@ -237,15 +243,20 @@ export class MoveIn {
   async #fill(inode: Inode, { path, read }: SourceEntry): Promise<void> {
     const token = this.#store.newToken();
     let filled = 0;
+    let isCopied = false;
     for await (const data of read()) {
       if (filled === 0) {
         this.#usage.databases++;
-        await this.#store.handle({ kind: 'create', token, path });
         inode.database = { token, header: unstoredHeaderOf(data) };
         inode.size = statedBytes(data);
+        await this.#flush();
+        isCopied = this.#store.prefersCopy(inode.size);
+        await this.#store.handle({ kind: isCopied ? 'reload' : 'create', token, path });
       }
       filled += data.length;
-      await this.#checkRoom('sqliteFiles', data.length);
+      this.#writtenBytes += data.length;
+      // A copy takes its whole size on each node after the last piece.
+      await this.#checkRoom('sqliteFiles', isCopied ? inode.size : data.length);
       await this.#store.handle({ kind: 'fill', token, data, isLast: filled === inode.size });
     }
     if (filled !== inode.size) throw this.#refusal(`${path} is not as long as its header states`);
@@ -253,7 +264,6 @@ export class MoveIn {
 
   async #checkRoom(usualUse: RoomUse, bytes: number): Promise<void> {
     const { account } = this.#store;
-    this.#writtenBytes += bytes;
     const isClaimed = await this.#source.claim?.(this.#writtenBytes);
     // History gives way only after a claimed copy, which borrows from the reserve until then.
     const use = isClaimed === true ? 'conversions' : usualUse;
@@ -262,8 +272,22 @@ export class MoveIn {
   }
 
   async #send(change: MetadataChange): Promise<void> {
-    if (change.kind === 'write') await this.#checkRoom('files', change.data.length);
-    await this.#store.handle({ kind: 'changes', changes: [change] });
+    const bytes = bytesOfChange(change);
+    if (this.#unsentBytes + bytes > JOINED_MAX.bytes) await this.#flush();
+    this.#unsent.push(change);
+    this.#unsentBytes += bytes;
+    if (this.#unsent.length === JOINED_MAX.changes || this.#unsentBytes >= JOINED_MAX.bytes)
+      await this.#flush();
+  }
+
+  async #flush(): Promise<void> {
+    const changes = this.#unsent.splice(0);
+    this.#unsentBytes = 0;
+    const writes = changes.filter((change) => change.kind === 'write');
+    const bytes = writes.reduce((sum, { data }) => sum + data.length, 0);
+    this.#writtenBytes += bytes;
+    if (bytes > 0) await this.#checkRoom('files', bytes);
+    if (changes.length > 0) await this.#store.handle({ kind: 'changes', changes });
   }
 
   #use(what: keyof typeof UNITS, amount: number): void {

@@ -66,8 +66,10 @@ const STAMPS_MS = 1000;
 const TICK_MS = 5;
 
 /** More changes, or more bytes, could make a batch too large by joining it. */
-const JOINED_CHANGES_MAX = 64;
-const JOINED_BYTES_MAX = PIECE_BYTES;
+export const JOINED_MAX: Readonly<Record<'changes' | 'bytes', number>> = {
+  changes: 64,
+  bytes: PIECE_BYTES,
+};
 
 /** The transactions of one volume that no majority has yet. */
 export class VolumeQueue {
@@ -321,7 +323,7 @@ function newHold(): Hold {
 
 function isSmall(changes: readonly MetadataChange[]): boolean {
   const bytes = changes.reduce((sum, one) => sum + bytesOfChange(one), 0);
-  return changes.length <= JOINED_CHANGES_MAX && bytes <= JOINED_BYTES_MAX;
+  return changes.length <= JOINED_MAX.changes && bytes <= JOINED_MAX.bytes;
 }
 
 function changesPages(

@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 
+import { FREE_BYTES } from '../../base/disk/free-space.ts';
 import { unreachable } from '../../base/pure/assert.ts';
 import { ROOT_INODE } from '../../base/pure/ids.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
@@ -172,6 +173,20 @@ export class VolumeStore {
 
   get limits(): VolumeStart['limits'] {
     return volumeLimits(this.#parts.agent.catalog.format);
+  }
+
+  /** Whether a new database of this size should travel as one copy, and not through the log. */
+  prefersCopy(bytes: number): boolean {
+    const { node } = this.#parts;
+    const { members, voters } = node.host.config;
+    if (bytes < node.thresholds.copiedFileBytes || bytes > this.limits.fileBytes) return false;
+    // Only the log lets a witness stand in for a standby at any moment.
+    if (members.some(({ role }) => role === 'witness')) return false;
+    // Each copy would wait for an absent voter for some seconds.
+    const others = members.filter(({ id }) => id !== node.id && voters.includes(id));
+    if (!others.every(({ incarnation }) => node.isConnected(incarnation))) return false;
+    // The temporary files of a copy must cause neither a refusal nor a loss of history.
+    return this.account.room.sqliteFiles >= 3 * bytes + FREE_BYTES.history;
   }
 
   /** Deletes what earlier tenures have left unfinished. */

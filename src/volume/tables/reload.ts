@@ -1,7 +1,7 @@
 /**
- * Gives a file's database all of its pages anew: for a commit that is too large for the log, or
- * when the file was bytes for a while. That is a load, so the database keeps its name and its
- * history, and no reader sees a part of the pages.
+ * Gives a file's database all of its pages anew: for a commit that is too large for the log, when
+ * the file was bytes for a while, or when a large file moves in. That is a load, so the database
+ * keeps its name and its history, and no reader sees a part of the pages.
  */
 
 import { checkFreeSpace } from '../../base/disk/free-space.ts';
@@ -59,12 +59,18 @@ export class Reload implements Disposable {
     checkFreeSpace(disk, directory, file.pageCount * PAGE_BYTES);
     const decideWithOthers = (staged: StagedOperation): Promise<void> =>
       this.#decide(metadata, staged);
+    const read: PageFile['read'] = (page, into, at) => {
+      // The end of the tenure closes the file.
+      this.#parts.signal.throwIfAborted();
+      file.read(page, into, at);
+    };
+    const source = { pageCount: file.pageCount, read };
     await publish(this.#parts, {
       ...to,
       // A copy, because another attempt needs the file again.
       pages: {
         pageCount: file.pageCount,
-        publish: async (place, mark) => void (await finished(writeCopy(place, file, mark))),
+        publish: async (place, mark) => void (await finished(writeCopy(place, source, mark))),
       },
       point: { settings: 0, replies: new KeptReplies() },
       operation: { ...to.operation, decideWithOthers },

@@ -11,6 +11,8 @@ import { isOperational } from '../../../base/system/failures.ts';
 import { holdingOf } from '../../../cluster/catalog/holdings.ts';
 import { metadataDatabaseOf } from '../../../cluster/catalog/names.ts';
 import type { DatabaseRecord } from '../../../cluster/catalog/records.ts';
+import { abort } from '../../../cluster/catalog/transitions.ts';
+import { volumeOfOperation } from '../../../cluster/catalog/volume-rules.ts';
 import { finishCreation } from '../../../cluster/catalog/volume-tenures.ts';
 import type { CopyRoom } from '../../../cluster/control/copy-room.ts';
 import { STEP_MS } from '../../../cluster/control/parts.ts';
@@ -75,7 +77,7 @@ export async function createVolume(
   const { agent, scope, table } = parts;
   const { volume } = wanted;
   const leftover = await checkCreatable(parts, volume);
-  if (leftover !== null) await dropVolume(parts, { volume, metadata: leftover, isForced: true });
+  if (leftover !== null) await dropUnfinished(parts, volume, leftover);
   using room = openRoom(parts, wanted);
   await room.require(copySizeOf(wanted.size));
   const metadata = await createMetadata(parts, wanted);
@@ -88,10 +90,7 @@ export async function createVolume(
     await agent.tryCatchUp(STEP_MS);
     return outcome;
   } catch (error) {
-    await agent
-      .catchUp(STEP_MS)
-      .then(() => dropVolume(parts, { volume, metadata, isForced: true }))
-      .catch(scope.tolerate(isOperational));
+    await dropUnfinished(parts, volume, metadata).catch(scope.tolerate(isOperational));
     throw error;
   }
 }
@@ -163,6 +162,26 @@ export async function* ownedBy(
     if (owner !== null && (mode & MODE.type) === MODE.file) mode &= ~(MODE.setUser | MODE.setGroup);
     yield { ...entry, attributes: { ...entry.attributes, ...owner, mode } };
   }
+}
+
+/** First ends the copies of SQLite files that are on their way, which would prevent the drop. */
+async function dropUnfinished(
+  parts: CreationParts,
+  volume: string,
+  metadata: DatabaseRecord,
+): Promise<void> {
+  const { agent, table } = parts;
+  await agent.catchUp(STEP_MS);
+  const { catalog } = agent;
+  const copies = catalog.operations.filter((one) => volumeOfOperation(catalog, one) === volume);
+  // Without this metadata, the copies are those of a later attempt.
+  if (copies.length > 0 && catalog.databases.has(metadata.id)) {
+    for (const { made } of copies)
+      if (made !== null) await table.change(abort(made, true), STEP_MS);
+    await agent.catchUp(STEP_MS);
+    await whenSwitched(parts, volume);
+  }
+  await dropVolume(parts, { volume, metadata, isForced: true });
 }
 
 function openRoom(

@@ -1,0 +1,126 @@
+/** A SQLite file moves into a volume as one copy, while faults meet each step. */
+
+import { FREE_BYTES } from '../../../src/base/disk/free-space.ts';
+import { QuorliteError } from '../../../src/base/pure/errors.ts';
+import type { Change } from '../../../src/cluster/catalog/ask.ts';
+import type { SourceEntry } from '../../../src/volume/tables/local-folder.ts';
+import type { Answer } from '../cluster.ts';
+import { beforeChange } from '../intercept.ts';
+import type { Machine } from '../machine.ts';
+import { firstFolder, localFolder } from '../volume/folders.ts';
+import { VolumeLife } from './model.ts';
+import type { ManageScene } from './scene.ts';
+import { forkEarlier } from './scripts.ts';
+
+/** What happens during a creation. */
+interface Interference {
+  readonly signal?: AbortSignal;
+  /** Runs after the first piece of the SQLite file. */
+  readonly inFile?: () => Promise<void> | void;
+}
+
+/** Within this time, all nodes notice a fault or its end. */
+const SETTLE_MS = 8000;
+
+/** A fault of this length outlasts the steps that must succeed in spite of it. */
+const OUTAGE_MS = 60_000;
+
+/** Three voters with data. */
+export async function interruptCopies(scene: ManageScene): Promise<void> {
+  await scene.create('shop');
+  await forkEarlier(scene, 'shop', 'first');
+  await cancelBeforeDecision(scene);
+  await dieBeforeDecision(scene);
+  await fillDisks(scene);
+  await scene.checkNoLeftovers();
+}
+
+/** The standby stops while the file is read. The maker stops as soon as it has succeeded. */
+export async function copyBesideWitness(scene: ManageScene): Promise<void> {
+  const [maker, standby] = scene.cluster.members as [Machine, Machine];
+  await scene.create('early');
+  let outage = Promise.resolve();
+  const inFile = (): void => {
+    outage = scene.inject(scene.draw.pick(['power', 'pause']), standby, OUTAGE_MS);
+  };
+  const beganAt = scene.world.now;
+  const { kind } = await create(scene, 'shop', { inFile });
+  scene.expect(scene.world.now - beganAt < OUTAGE_MS, 'a creation has waited for the standby');
+  // The standby may have led the catalog.
+  if (kind !== 'done') return await outage;
+  const loss = scene.inject('power', maker, 2 * OUTAGE_MS);
+  await outage;
+  await scene.pause(2 * SETTLE_MS);
+  scene.lives.set('shop', new VolumeLife([firstFolder()]));
+  const compare = scene.holding('shop', () => Promise.resolve());
+  const answer = await Promise.race([scene.ask('compare', compare, standby), loss]);
+  scene.expect(answer?.kind === 'done', 'a new volume has not survived the loss of its maker');
+  scene.world.count('manage: survived through a witness');
+  await loss;
+}
+
+async function cancelBeforeDecision(scene: ManageScene): Promise<void> {
+  const client = new AbortController();
+  using _before = beforeChange(isDecision, () => {
+    client.abort(new QuorliteError('moved', 'the client has left'));
+    return scene.world.sleep(SETTLE_MS);
+  });
+  await create(scene, 'cancelled', client);
+  await scene.pause(2 * SETTLE_MS);
+  await expectNothingOf(scene, 'cancelled');
+}
+
+async function dieBeforeDecision(scene: ManageScene): Promise<void> {
+  {
+    using _before = beforeChange(isDecision, async () => {
+      await scene.inject('power', scene.first, 100);
+      await Promise.withResolvers().promise;
+    });
+    const { kind } = await create(scene, 'half', {});
+    scene.expect(kind !== 'done', 'the file has not travelled as a copy');
+  }
+  await scene.create('half');
+  await scene.pause(SETTLE_MS);
+}
+
+/** The disks of the other nodes fill while the file is read. */
+async function fillDisks(scene: ManageScene): Promise<void> {
+  const others = scene.cluster.members.filter((one) => one !== scene.first);
+  const leaveFree = (bytes: number): Promise<void> => {
+    for (const { disk } of others) disk.capacity = { bytes, counts: () => false };
+    return scene.pause(SETTLE_MS);
+  };
+  scene.world.space.wasShort = true;
+  await create(scene, 'full', { inFile: () => leaveFree(FREE_BYTES.sqliteFiles) });
+  await expectNothingOf(scene, 'full');
+  await leaveFree(2 ** 40);
+}
+
+function create(
+  scene: ManageScene,
+  volume: string,
+  { signal, inFile }: Interference,
+): Promise<Answer<unknown>> {
+  async function* interrupt(entry: SourceEntry): AsyncIterable<Uint8Array> {
+    let pieces = 0;
+    for await (const piece of entry.read()) {
+      if (pieces++ === 1) await inFile?.();
+      yield piece;
+    }
+  }
+  async function* entries(): AsyncIterable<SourceEntry> {
+    for await (const entry of localFolder(true).walk(new Set()))
+      yield entry.isDatabase ? { ...entry, read: () => interrupt(entry) } : entry;
+  }
+  const request = { volume, settings: {}, source: entries(), ...(signal && { signal }) };
+  return scene.ask(`create ${volume}`, ({ management }) => management.create(request), scene.first);
+}
+
+async function expectNothingOf(scene: ManageScene, volume: string): Promise<void> {
+  const left = await scene.get(`find ${volume}`, ({ management }) => management.find(volume));
+  scene.expect(left === null, `a creation that had to fail has left the volume ${volume}`);
+}
+
+function isDecision([sql]: Change): boolean {
+  return sql.includes("json_set(settings, '$.volumeLoad'");
+}
