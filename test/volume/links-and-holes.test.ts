@@ -82,12 +82,17 @@ test('a cover does not show the target of a link in place of the note', async ()
 });
 
 test('a directory that becomes a link during a move-in is not read', async () => {
-  await sh('/', `${FOLDERS}; rm bad good current`);
+  await sh('/', `${FOLDERS}; rm bad good current; seq 100000 > own/version`);
   const { entries } = await openFolder('/mnt/user', [], () => {});
+  // The start of a file is read with its entry, and the rest of a large one later.
+  const listed = (await openFolder('/mnt/user', [], () => {})).entries[Symbol.asyncIterator]();
+  await listed.next();
+  await listed.next();
   const file = (await Array.fromAsync(entries)).find(({ path }) => path === 'own/version');
   assert.ok(file);
   await sh('/mnt/user', `mv own old; ${NOBODY} ln -s ../closed own`);
   await assert.rejects(buffer(file.read()), /a symbolic link is in its place/);
+  await assert.rejects(listed.next(), /a symbolic link is in its place/);
 });
 
 test('excluded files are not written or removed behind a link', async () => {
