@@ -53,6 +53,16 @@ type Declared = Pick<
   'argument' | 'second' | 'notes' | 'options' | 'envPrefix'
 >;
 
+const ONLY_COMMAND = new WeakMap<Command, string>();
+
+/**
+ * Gives arguments and flags only to the command `name` of `program`, and to its subcommands.
+ * Declaring the flags of all commands takes a tenth of a short command's time.
+ */
+export function declareOnly(program: Command, name: string): void {
+  ONLY_COMMAND.set(program, name);
+}
+
 /** Adds a command that only groups subcommands. */
 export function addGroup(program: Command, name: string, summary: string): Command {
   const group = program.command(name).summary(summary).description(summary);
@@ -67,6 +77,7 @@ export function addCommand<V>(
 ): void {
   const command = program.command(spec.name).summary(spec.summary).description(describe(spec));
   SPECS.set(command, spec);
+  if (!isDeclared(command)) return;
   const expected = [spec.argument, spec.second ?? null].filter((argument) => argument !== null);
   declareArguments(command, expected);
   if (spec.rest)
@@ -148,6 +159,12 @@ export function optionsOf<V>(
     ...sources,
     file: file === null ? null : readConfigFile(file),
   });
+}
+
+function isDeclared(command: Command): boolean {
+  if (command.parent === null) return true;
+  const only = ONLY_COMMAND.get(command.parent);
+  return only === undefined ? isDeclared(command.parent) : only === command.name();
 }
 
 /** Returns the path of the configuration file, from `--config` or the environment. */

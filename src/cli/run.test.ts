@@ -86,6 +86,8 @@ test('run() takes help, -h and version in place of the long flags', async () => 
     ['version', '--version'],
     ['help', '--help'],
     ['-h', '--help'],
+    ['unknown -h', '--help'],
+    ['-- version', 'version'],
     ['help run', 'run --help'],
     ['run -h', 'run --help'],
     ['help volume restore', 'volume restore --help'],

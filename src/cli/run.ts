@@ -4,7 +4,7 @@ import { Command, CommanderError } from 'commander';
 
 import { QuorliteError } from '../base/pure/errors.ts';
 import { VERSION } from '../base/pure/version.ts';
-import { describe } from './command.ts';
+import { declareOnly, describe } from './command.ts';
 import { addCommands } from './commands.ts';
 import { describeFailure } from './failure.ts';
 import { markOf } from './shell/script-error.ts';
@@ -12,6 +12,9 @@ import { markOf } from './shell/script-error.ts';
 /** The conventional exit code for an invalid command line. */
 const USAGE = 2;
 const HELP_WIDTH = 100;
+
+/** A line with one of these words may show other commands than its first word. */
+const HELP_WORDS = new Set(['help', 'completion', '-h', '--help']);
 
 const DESCRIPTION = describe({
   summary: "Keeps SQLite databases and an application's files alive on several machines.",
@@ -28,7 +31,7 @@ const DESCRIPTION = describe({
  */
 export async function run(args: readonly string[]): Promise<number> {
   let code = 0;
-  const program = makeProgram((exit) => (code = exit));
+  const program = makeProgram((exit) => (code = exit), onlyCommandOf(args));
   try {
     await program.parseAsync(args[0] === 'rqlite' ? args.flatMap(splitFlag) : args, {
       from: 'user',
@@ -41,13 +44,23 @@ export async function run(args: readonly string[]): Promise<number> {
   }
 }
 
+/** Returns the one command whose flags the line needs, or null if it may need all. */
+function onlyCommandOf(args: readonly string[]): string | null {
+  const [first] = args;
+  if (first === undefined || first.startsWith('-')) return null;
+  return args.some((word) => HELP_WORDS.has(word)) ? null : first;
+}
+
 /** Splits `-p=4001` into `-p 4001`, because rqlite's shell accepts both forms. */
 function splitFlag(argument: string): readonly string[] {
   return /^-[A-Za-z]=/.test(argument) ? [argument.slice(0, 2), argument.slice(3)] : [argument];
 }
 
-/** Builds the command-line program. `onExit` receives the exit code of the command that ran. */
-export function makeProgram(onExit: (code: number) => void): Command {
+/**
+ * Builds the command-line program. `onExit` receives the exit code of the command that ran. With
+ * `only`, the program can run only the command of that name.
+ */
+export function makeProgram(onExit: (code: number) => void, only: string | null = null): Command {
   const width = (stream: NodeJS.WriteStream): number =>
     stream.isTTY ? Math.min(stream.columns, HELP_WIDTH) : HELP_WIDTH;
   const program: Command = new Command('quorlite')
@@ -64,6 +77,7 @@ export function makeProgram(onExit: (code: number) => void): Command {
       outputError: (text, write) => write(usageError(text, program)),
     })
     .addHelpText('after', '\nFor a tutorial, run: quorlite help getting-started.md');
+  if (only !== null) declareOnly(program, only);
   addCommands(program, onExit);
   return program;
 }

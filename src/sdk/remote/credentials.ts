@@ -49,6 +49,7 @@ export function authorizationOf({ user = '', password = '', token }: Credentials
 
 /** Validates TLS options. @throws {QuorliteError} `configuration` for a bad certificate or key */
 export function checkTls({ ca, cert, key }: TlsOptions): void {
+  if (ca === undefined && cert === undefined && key === undefined) return;
   try {
     // Parse the CA explicitly, because `createSecureContext` silently accepts an invalid one.
     const authority = ca === undefined ? undefined : new X509Certificate(ca).toString();
