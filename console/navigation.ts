@@ -1,9 +1,7 @@
 import type { FunctionComponent } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 
-import { Changes } from './pages/changes.tsx';
 import { Overview } from './pages/overview.tsx';
-import { Replication } from './pages/replication.tsx';
 import { Schema } from './pages/schema.tsx';
 import { Sql } from './pages/sql.tsx';
 import type { Need } from './rights.ts';
@@ -54,8 +52,20 @@ export const PAGES: readonly [Page, ...Page[]] = [
     needs: null,
     View: lazy(() => import('./pages/databases.tsx').then(({ Databases }) => Databases)),
   },
-  { path: 'changes', keys: '6', title: 'Changes', needs: 'whole database', View: Changes },
-  { path: 'replication', keys: '7', title: 'Replication', needs: 'status', View: Replication },
+  {
+    path: 'changes',
+    keys: '6',
+    title: 'Changes',
+    needs: 'whole database',
+    View: lazy(() => import('./pages/changes.tsx').then(({ Changes }) => Changes)),
+  },
+  {
+    path: 'replication',
+    keys: '7',
+    title: 'Replication',
+    needs: 'status',
+    View: lazy(() => import('./pages/replication.tsx').then(({ Replication }) => Replication)),
+  },
   {
     path: 'users',
     keys: '8',
