@@ -24,6 +24,7 @@ import { RESCUE_BUGS } from './rescue/bugs.ts';
 import { SCRUB_BUGS } from './scrub/bugs.ts';
 import { SPACE_BUGS } from './space/bugs.ts';
 import { WITNESS_BUGS } from './survival/witness-bugs.ts';
+import { SURVIVOR_BUGS } from './survivor/bugs.ts';
 import { TEAM_BUGS } from './teams/bugs.ts';
 import { VOLUME_BUGS } from './volume/bugs.ts';
 import { VOLUME_PAST_BUGS } from './volume/past-bugs.ts';
@@ -64,6 +65,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   ...BACKGROUND_BUGS,
   ...ERA_BUGS,
   ...RECOVERY_BUGS,
+  ...SURVIVOR_BUGS,
   ...DAMAGED_ARCHIVE_BUGS,
   ...SPACE_BUGS,
   ...REDUNDANCY_BUGS,

@@ -1,4 +1,4 @@
-import { must } from '../../src/base/pure/assert.ts';
+import { assert, must } from '../../src/base/pure/assert.ts';
 import { silentLogger } from '../../src/base/pure/logger.ts';
 import { VERSION } from '../../src/base/pure/version.ts';
 import { isOperational, nullIf } from '../../src/base/system/failures.ts';
@@ -8,7 +8,7 @@ import { loadRecovery } from '../../src/cluster/databases/recovery.ts';
 import {
   remainsOf,
   readSurvivingCatalog,
-  survivedOf,
+  survivedForWriter,
 } from '../../src/cluster/databases/surviving-data.ts';
 import { listedIn, moveLogEnds, optionsOf } from '../../src/cluster/databases/survivor.ts';
 import { lastWriteMsOf } from '../../src/cluster/local/node-logs.ts';
@@ -18,12 +18,8 @@ import { configIn } from '../../src/replication/host/groups/hosted-group.ts';
 import { CLUSTER_GROUP } from '../../src/replication/host/node-ports.ts';
 import { openStorage } from '../../src/replication/host/open-storage.ts';
 import { applyLog } from '../../src/replication/host/read-catalog.ts';
-import {
-  examineListed,
-  type Listed,
-  makeClusterAlone,
-  type RecoveryPurpose,
-} from '../../src/replication/host/recover.ts';
+import { makeClusterAlone, type RecoveryPurpose } from '../../src/replication/host/recover.ts';
+import { examineDatabases } from '../../src/replication/host/survivor.ts';
 import { SnapshotStore } from '../../src/replication/journal/snapshots.ts';
 import type { Lifetime } from '../common/lifetime.ts';
 import type { Cluster } from './cluster.ts';
@@ -119,27 +115,26 @@ async function command(
     snapshots: SnapshotStore.open({ disk, clock, directory: directory.snapshotsPath }),
   };
   const options = optionsOf(ports);
-  const open = (group: number) =>
-    openDatabase({ ...options, directory: directory.databasePath(group) });
-  const catalog = await open(CLUSTER_GROUP);
-  const examine = (group: number, database: typeof catalog | null, listed?: Listed) => ({
-    ...examineListed({ group, applied: database?.applied ?? 0, listed }, stored),
-    lastWriteMs: lastWriteMsOf(database, storage.restored(group)?.entries ?? []),
-  });
-  const groups = [examine(CLUSTER_GROUP, catalog)];
+  const open = (path: string) => openDatabase({ ...options, directory: path });
+  const catalog = await open(directory.databasePath(CLUSTER_GROUP));
   await applyLog(catalog, stored, CLUSTER_GROUP);
   const found = await readSurvivingCatalog(catalog);
   const records = found.catalog.databases;
   const listed = listedIn(records);
   await catalog.close();
-  const withState = new Set(directory.groups);
-  for (const group of new Set([...records.keys(), ...withState])) {
-    if (group === CLUSTER_GROUP) continue;
-    const database = withState.has(group) ? await open(group) : null;
-    await database?.close();
-    groups.push(examine(group, database, listed.get(group)));
-  }
-  const own = survivedOf(found, groups, loadRecovery(disk, DATA));
+  const opened = new Map<typeof catalog, number | undefined>();
+  const openMachine = async (path: string) => {
+    const database = await open(path);
+    opened.set(database, database.main.mark?.index);
+    return database;
+  };
+  const groups = await examineDatabases(stored, listed, { openMachine, lastWriteMsOf });
+  // The command may still refuse, and the log may have entries that never commit.
+  for (const [{ main }, index] of opened)
+    assert(main.mark?.index === index, () => `The examination has changed ${main.place.path}`);
+  const unfinished = loadRecovery(disk, DATA);
+  const data = { cluster: directory.clusterOfData, found, databases: groups, unfinished };
+  const own = survivedForWriter(data, archive?.cluster ?? null);
   const config = configIn(must(storage.restored(CLUSTER_GROUP), () => 'No catalog'));
   const { node: id, incarnation, cluster } = directory;
   const decision = decideRecovery({

@@ -30,6 +30,10 @@ test('a database whose log cannot be applied is named, and the others go on', as
   // As after a crash, the update is only in the log.
   rmSync(files, { recursive: true });
   renameSync(checkpoint, files);
+  // A mere examination must not save entries, because they may never commit.
+  const state = readFileSync(`${files}/main.state`);
+  await (await openSurvivor(cluster.directory(0), silentLogger)).close();
+  assert.deepEqual(readFileSync(`${files}/main.state`), state);
   writeFileSync(`${files}/main.db`, readFileSync(`${files}/main.db`).fill(0xff, PAGE_BYTES));
 
   const survivor = await openSurvivor(cluster.directory(0), silentLogger);

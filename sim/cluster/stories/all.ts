@@ -15,6 +15,7 @@ import { LAST_COPY_STORIES } from '../renewal/last-copy.ts';
 import { RENEWAL_STORIES } from '../renewal/story.ts';
 import { RESCUE_STORIES } from '../rescue/stories.ts';
 import { SCRUB_STORIES } from '../scrub/stories.ts';
+import { SURVIVOR_STORIES } from '../survivor/stories.ts';
 import { SPACE_STORIES } from '../space/story.ts';
 import type { Story } from '../story.ts';
 import { SURVIVAL_STORIES } from '../survival/stories.ts';
@@ -36,6 +37,7 @@ export const STORIES: readonly Story[] = [
   ...FAILOVER_STORIES,
   ...ERA_STORIES,
   ...RECOVERY_STORIES,
+  ...SURVIVOR_STORIES,
   ...ARCHIVE_STORIES,
   BROWSE_STORY,
   ...MANAGE_STORIES,

@@ -7,7 +7,8 @@ import { createHash } from 'node:crypto';
 
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import type { Index } from '../../replication/raft/entry.ts';
-import type { Notes } from './archive-notes.ts';
+import { noted, notedOwner, type Notes } from './archive-notes.ts';
+import type { Change } from './ask.ts';
 
 /** The end of a database on the survivor. Both numbers are 0 if the node cannot use its copy. */
 export interface SurvivedLog {
@@ -34,6 +35,8 @@ export type ArchiveUse = 'required' | 'optional' | 'too late' | 'given up';
 export interface Survived {
   /** The cluster that last wrote the archive, as far as the survivor knows. */
   readonly cluster: ClusterId;
+  /** Whether `cluster` is the survivor's own, of which nobody has seen an archive yet. */
+  readonly isPresumed?: boolean;
   readonly logs: Readonly<Record<GroupId, SurvivedLog>>;
   /** The newest group that the survivor has heard of. */
   readonly newestId: GroupId;
@@ -48,6 +51,12 @@ export interface Survived {
 /** Returns the record in the catalog, if there is one. */
 export function survivedIn({ survived }: Notes): Survived | null {
   return survived === undefined ? null : (JSON.parse(survived) as Survived);
+}
+
+/** Returns the statements that store the record, once its cluster is known to have an archive. */
+export function notedSurvived(survived: Survived): Change[] {
+  const text = JSON.stringify({ ...survived, isPresumed: false });
+  return [...notedOwner(survived.cluster), ...noted({ survived: text })];
 }
 
 /** Returns the `usersHash` of users that are sorted by name. */

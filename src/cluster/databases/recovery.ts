@@ -16,12 +16,12 @@ import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import type { Random } from '../../base/pure/prng.ts';
 import { isOperational } from '../../base/system/failures.ts';
 import type { Index } from '../../replication/raft/entry.ts';
-import { noted, notedOwner, notedStart } from '../catalog/archive-notes.ts';
+import { notedStart } from '../catalog/archive-notes.ts';
 import type { Change } from '../catalog/ask.ts';
 import { separatedFrom } from '../catalog/origin.ts';
 import { placeRecovered } from '../catalog/placement/transitions.ts';
 import type { Catalog, Jump } from '../catalog/records.ts';
-import type { Survived } from '../catalog/survived.ts';
+import { notedSurvived, type Survived } from '../catalog/survived.ts';
 import { skipLostTenures } from '../catalog/tenures.ts';
 import { abandon } from '../catalog/transitions.ts';
 import { volumeOfOperation } from '../catalog/volume-rules.ts';
@@ -190,12 +190,12 @@ function changesFor(
     FROM json_each(?) AS one WHERE databases.id = CAST(one.key AS INTEGER)`;
   // The catalog's record counts only once the file is gone.
   const archive = survived?.archive === 'given up' ? 'given up' : 'too late';
+  const hasArchive = survived !== null && survived.isPresumed !== true;
   return [
     ...(hasColumn ? [] : COLUMNS),
     [append, JSON.stringify(jumps)],
     ...lostCopies.flatMap(abandon),
-    ...(survived === null ? [] : notedOwner(survived.cluster)),
-    ...(survived === null ? [] : noted({ survived: JSON.stringify({ ...survived, archive }) })),
+    ...(hasArchive ? notedSurvived({ ...survived, archive }) : []),
     ...(origins.length > 0 ? separatedFrom(origins) : []),
     [`UPDATE sqlite_sequence SET seq = seq + ${LOST_GROUPS_MAX} WHERE name = 'databases'`],
   ];

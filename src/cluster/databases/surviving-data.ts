@@ -57,6 +57,27 @@ export function remainsOf(
   };
 }
 
+/** What a stopped node has. `cluster` is the one that has written its data. */
+export interface SurvivingData {
+  readonly cluster: ClusterId | null;
+  readonly found: SurvivingCatalog;
+  readonly databases: readonly KeptDatabase[];
+  readonly unfinished: Recovery | null;
+}
+
+/**
+ * Returns what an archive is compared with. `writer` is the cluster that last wrote the archive, or
+ * null if the command has read none. The node may still find one at its start.
+ */
+export function survivedForWriter(data: SurvivingData, writer: ClusterId | null): Survived | null {
+  const { cluster, found, databases, unfinished } = data;
+  const noted = survivedOf(found, databases, unfinished);
+  if (noted?.cluster === writer) return { ...noted, isPresumed: false };
+  if (cluster === null || (noted !== null && writer !== cluster)) return noted;
+  const own = survivedOf(asArchiveOwner(found, cluster), databases, unfinished);
+  return own && { ...own, isPresumed: writer !== cluster };
+}
+
 /** Returns null if the node knows of no archive that its cluster has written. */
 export function survivedOf(
   { catalog, notes }: SurvivingCatalog,
@@ -64,7 +85,8 @@ export function survivedOf(
   unfinished: Recovery | null,
 ): Survived | null {
   // The catalog does not yet have the owner that an interrupted recovery has found.
-  if (unfinished?.survived && !unfinished.isNoted) return unfinished.survived;
+  if (unfinished?.survived && (!unfinished.isNoted || unfinished.survived.isPresumed === true))
+    return unfinished.survived;
   const { cluster, number: restoredAt = '' } = notes;
   if (cluster === undefined || restoredAt !== '') return null;
   // An earlier recovery has moved the ends of the logs.

@@ -36,10 +36,9 @@ import type { ArchiveUse, Survived } from '../catalog/survived.ts';
 import { READ_MS } from '../catalog/table.ts';
 import { loadRecovery, planRecovery, type SurvivingLog } from './recovery.ts';
 import {
-  asArchiveOwner,
   remainsOf,
   readSurvivingCatalog,
-  survivedOf,
+  survivedForWriter,
   type SurvivingCatalog,
 } from './surviving-data.ts';
 
@@ -117,11 +116,9 @@ export async function openSurvivor(directory: string, logger: Logger): Promise<S
       }),
   });
   const read = must(found, () => 'No catalog was read');
-  const survivedFor = (writer: ClusterId | null): Survived | null => {
-    const isOwn = writer !== null && writer === survivor.cluster;
-    const known = isOwn ? asArchiveOwner(read, writer) : read;
-    return survivedOf(known, survivor.databases, unfinished);
-  };
+  const { clusterOfData: cluster, databases } = survivor;
+  const survivedFor = (writer: ClusterId | null): Survived | null =>
+    survivedForWriter({ cluster, found: read, databases, unfinished }, writer);
   let survived = survivedFor(null);
   const archivePlace = keysIn(read.notes)?.place ?? null;
   return {
@@ -173,6 +170,7 @@ export async function moveLogEnds(
   const { disk, clock, logger } = ports;
   const { directory } = stored.storage;
   const jumps = planRecovery(ports, directory.path, { ...surviving, ...sortOut(surviving) });
+  directory.forgetLostCluster();
   const history = new HistoryStore({
     disk,
     clock,

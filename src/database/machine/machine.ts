@@ -43,7 +43,7 @@ import {
   type Written,
 } from '../state/long-work.ts';
 import { factsOf, stateOf } from '../state/metadata.ts';
-import { type Fields, Sequence, type State } from '../state/sequence.ts';
+import { type Fields, Sequence, type State, type Step } from '../state/sequence.ts';
 import { closedBy, packSettings, withCloser } from '../state/settings.ts';
 import type { SqliteFacts } from '../state/shared-sqlite.ts';
 import { TimeLimitedBase } from '../state/time-limited-base.ts';
@@ -351,6 +351,17 @@ export class DatabaseMachine implements Machine {
     return true;
   }
 
+  tryEntries(entries: readonly Entry[]): boolean {
+    this.#isBroken = true;
+    try {
+      for (const entry of entries) this.#takePages(entry);
+      return true;
+    } catch (error) {
+      if (this.#isDamage(error)) return false;
+      throw failureOf(error);
+    }
+  }
+
   persist(done: (durable: Index) => void): void {
     this.#copies.persist(done);
   }
@@ -566,13 +577,18 @@ export class DatabaseMachine implements Machine {
     this.#readingAhead(() => this.#versions.apply(index, body));
   }
 
+  #takePages(entry: Entry): Step {
+    const step = this.#sequence.take(entry);
+    if (step.drops) this.#versions.dropAfter(this.#versions.committed);
+    if (step.body !== null) this.#change(entry.index, step.body);
+    if (step.ends) this.#versions.commit(entry.index);
+    return step;
+  }
+
   #take(entry: Entry): void {
     const { index } = entry;
-    const step = this.#sequence.take(entry);
-    const { body, drops, ends, holds, replies } = step;
-    if (drops) this.#versions.dropAfter(this.#versions.committed);
-    if (body !== null) this.#change(index, body);
-    if (ends) this.#versions.commit(index);
+    const step = this.#takePages(entry);
+    const { body, holds, replies } = step;
     this.#replies.commit(index, replies);
     this.changes.take(index, step);
     this.recorder?.take(entry, this.#sequence.last);

@@ -11,8 +11,9 @@ import { newerInArchive } from '../../cluster/archive/newer.ts';
 import { isPassing } from '../../cluster/archive/restore-cluster.ts';
 import { reportRestoreLoss } from '../../cluster/archive/restore-losses.ts';
 import { openArchive } from '../../cluster/archive/restore.ts';
-import { noted, notedStart } from '../../cluster/catalog/archive-notes.ts';
+import { notedStart } from '../../cluster/catalog/archive-notes.ts';
 import { endLostPeriods } from '../../cluster/catalog/lost-periods.ts';
+import { notedSurvived } from '../../cluster/catalog/survived.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
 import type { ClusterParts } from '../../cluster/databases/cluster-parts.ts';
 import { endRecovery, type Recovery } from '../../cluster/databases/recovery.ts';
@@ -61,6 +62,7 @@ async function compare(
 ): Promise<ComparedArchive | null> {
   const { survived } = recovery;
   if (survived?.archive !== 'required' && survived?.archive !== 'optional') return null;
+  if (access === null && survived.isPresumed === true) return null;
   try {
     if (access === null) throw new QuorliteError('configuration', 'the node lacks --archive');
     const reader = await openArchive(access);
@@ -108,9 +110,9 @@ async function attempt(
     await reportRestoreLoss(parts, `${loss}, because ${damage}`);
   }
   const takenThrough = lastWritten(manifest);
-  const survived = JSON.stringify({ ...archive.survived, archive: 'too late', takenThrough });
+  const survived = notedSurvived({ ...archive.survived, archive: 'too late', takenThrough });
   const nowMs = clock.calendar();
-  const changes = [...noted({ survived }), ...notedStart(nowMs), ...endLostPeriods(nowMs)];
+  const changes = [...survived, ...notedStart(nowMs), ...endLostPeriods(nowMs)];
   await table.change(changes, STEP_MS);
   await agent.catchUp(STEP_MS);
 }

@@ -10,6 +10,8 @@ import { reconcile } from './groups/make-replica.ts';
 import { CLUSTER_GROUP } from './node-ports.ts';
 import type { NodeStorage } from './open-storage.ts';
 
+const DAMAGED_PAGE = 'a page of the database file is damaged';
+
 /** The opened data directory of a stopped node. */
 export interface StoredNode {
   readonly storage: NodeStorage;
@@ -67,18 +69,22 @@ export async function applyLog(
   const entries = restored.entries.filter(({ index }) => index > machine.applied);
   const through = entries.at(-1)?.index ?? machine.applied;
   const normal = entries.filter(({ kind }) => kind === 'normal');
-  return machine.apply(normal, through) ? null : 'a page of the database file is damaged';
+  return machine.apply(normal, through) ? null : DAMAGED_PAGE;
 }
 
-/** Like `applyLog`, but it installs no snapshot. Such a snapshot would replace all pages anyway. */
-export async function tryLog(
+/** Returns the damage that `applyLog` would meet, or null. The machine must then be closed. */
+export function tryLog(
   machine: Machine,
-  stored: StoredNode,
+  { storage, snapshots }: StoredNode,
   group: GroupId,
-): Promise<string | null> {
-  const { storage, snapshots } = stored;
-  const { unfinished } = reconcile(storage.restored(group), machine.applied, snapshots.list(group));
-  return unfinished === null ? await applyLog(machine, stored, group) : null;
+): string | null {
+  const start = reconcile(storage.restored(group), machine.applied, snapshots.list(group));
+  // A snapshot will replace all pages.
+  if (start.unfinished !== null) return null;
+  const entries = start.restored.entries.filter(
+    ({ index, kind }) => index > machine.applied && kind === 'normal',
+  );
+  return machine.tryEntries?.(entries) === false ? DAMAGED_PAGE : null;
 }
 
 function incomplete(reason: string): QuorliteError {

@@ -94,6 +94,7 @@ export async function makeClusterAlone(
   const { directory, journal } = storage;
   const cluster = hexadecimal(random, 32);
   const self = memberOf(storage);
+  directory.rememberLostCluster();
   directory.changeCluster(cluster);
   journal.setCluster(cluster);
   const groups = await prepare();

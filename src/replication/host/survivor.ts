@@ -57,6 +57,8 @@ export interface KeptDatabase extends KeptGroup {
 export interface Survivor {
   readonly id: NodeId;
   readonly cluster: ClusterId | null;
+  /** See `DataDirectory.clusterOfData`. */
+  readonly clusterOfData: ClusterId | null;
   readonly incarnation: Incarnation;
   readonly config: Config;
   /** The cluster members known to this node. */
@@ -81,6 +83,42 @@ export function openSurvivor<M extends Machine>(options: SurvivorOptions<M>): Pr
   return Undo.onFailure((undo) => open(options, undo));
 }
 
+/** Examines the catalog, the databases in `names`, and any other one that has files. */
+export async function examineDatabases<M extends Machine>(
+  stored: StoredNode,
+  names: ReadonlyMap<GroupId, Listed>,
+  {
+    openMachine,
+    lastWriteMsOf,
+  }: Pick<SurvivorOptions<M>, 'lastWriteMsOf'> & {
+    readonly openMachine: (directory: string) => Promise<M>;
+  },
+): Promise<KeptDatabase[]> {
+  const { storage } = stored;
+  const { directory } = storage;
+  const withState = new Set(directory.groups);
+  const databases: KeptDatabase[] = [];
+  for (const group of new Set([CLUSTER_GROUP, ...names.keys(), ...withState])) {
+    const machine = withState.has(group) ? await openMachine(directory.databasePath(group)) : null;
+    const applied = machine?.applied ?? 0;
+    const kept = examineListed({ group, applied, listed: names.get(group) }, stored);
+    const lastWriteMs = lastWriteMsOf(machine, storage.restored(group)?.entries ?? []);
+    // A lone member stops at an entry that it cannot apply, and with it all other databases.
+    const needsTrial = machine !== null && !kept.isUnusable && group !== CLUSTER_GROUP;
+    try {
+      const damage = needsTrial ? tryLog(machine, stored, group) : null;
+      databases.push({
+        ...kept,
+        lastWriteMs,
+        ...(damage !== null && { damage, isUnusable: true }),
+      });
+    } finally {
+      await machine?.close();
+    }
+  }
+  return databases;
+}
+
 async function open<M extends Machine>(options: SurvivorOptions<M>, undo: Undo): Promise<Survivor> {
   const disk = new NodeDisk();
   const failed = Promise.withResolvers<never>();
@@ -95,22 +133,11 @@ async function open<M extends Machine>(options: SurvivorOptions<M>, undo: Undo):
   const openMachine = (path: string): Promise<M> =>
     options.openMachine({ directory: path, isSettled: false, disk, clock: TIME.clock });
   const names = await readCatalog(stored, openMachine, options.readNames);
-  const withState = new Set(directory.groups);
-  const databases: KeptDatabase[] = [];
-  for (const group of new Set([CLUSTER_GROUP, ...names.keys(), ...withState])) {
-    const machine = withState.has(group) ? await openMachine(directory.databasePath(group)) : null;
-    const applied = machine?.applied ?? 0;
-    const kept = examineListed({ group, applied, listed: names.get(group) }, stored);
-    const lastWriteMs = options.lastWriteMsOf(machine, storage.restored(group)?.entries ?? []);
-    // A lone member stops at an entry that it cannot apply, and with it all other databases.
-    const needsTrial = machine !== null && !kept.isUnusable && group !== CLUSTER_GROUP;
-    const damage = needsTrial ? await tryLog(machine, stored, group) : null;
-    await machine?.close();
-    databases.push({ ...kept, lastWriteMs, ...(damage !== null && { damage, isUnusable: true }) });
-  }
+  const databases = await examineDatabases(stored, names, { ...options, openMachine });
   return {
     id: directory.node,
     cluster: directory.cluster,
+    clusterOfData: directory.clusterOfData,
     incarnation: directory.incarnation,
     config: configIn(log),
     members,

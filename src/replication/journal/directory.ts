@@ -40,6 +40,8 @@ interface Identification extends Partial<StartNotes> {
   readonly rejoin: readonly Address[];
   /** The clusters from which `quorlite recover --separate` has separated the directory. */
   readonly origins?: readonly ClusterId[];
+  /** The `clusterId` from before `quorlite recover`, until that command has saved its plan. */
+  readonly lostCluster?: ClusterId | undefined;
 }
 
 /** Options for opening a data directory. */
@@ -251,6 +253,20 @@ export class DataDirectory {
     this.#update({ clusterId: cluster, rejoin: [], clone: null, formerCluster: null });
   }
 
+  /** The cluster of the stored data. An interrupted recovery may have changed `cluster` already. */
+  get clusterOfData(): ClusterId | null {
+    return this.#identification.lostCluster ?? this.cluster;
+  }
+
+  /** Keeps `clusterOfData` as it is until `forgetLostCluster`, even after a restart. */
+  rememberLostCluster(): void {
+    this.#update({ lostCluster: this.clusterOfData ?? undefined });
+  }
+
+  forgetLostCluster(): void {
+    this.#update({ lostCluster: undefined });
+  }
+
   /** Durably changes some notes. It writes nothing if they are the same. */
   note(notes: Partial<StartNotes>): void {
     const changed = { ...this.notes, ...notes };
@@ -431,6 +447,7 @@ function parseIdentification(bytes: Uint8Array, file: string): Identification {
     ...(Array.isArray(fields['join']) && { join: textsIn(fields['join']) }),
     ...('clone' in fields && { clone: cloneIn(fields['clone']) }),
     ...(typeof fields['formerCluster'] === 'string' && { formerCluster: fields['formerCluster'] }),
+    ...(typeof fields['lostCluster'] === 'string' && { lostCluster: fields['lostCluster'] }),
     ...('origins' in fields && { origins: textsIn(fields['origins']) }),
   };
 }

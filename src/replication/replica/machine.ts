@@ -60,6 +60,12 @@ export interface Machine {
    */
   restore(path: string, done: (applied: Index) => void): void;
 
+  /**
+   * Whether `apply` would succeed. No file changes, so the entries need not be committed.
+   * Afterwards, only `close` may be called.
+   */
+  tryEntries?(entries: readonly Entry[]): boolean;
+
   /** Called on a fatal error. The replica sets it before using the machine. */
   onFatal: (error: Error) => void;
 

@@ -1,0 +1,21 @@
+import type { Bug } from '../bug.ts';
+
+/** Deliberate bugs in the examination of a survivor, by name. */
+export const SURVIVOR_BUGS: Readonly<Record<string, Bug>> = {
+  'survivor: a late archive counts only if the catalog knows it': {
+    story: 'survivor/late-archive',
+    edits: [['cluster/databases/surviving-data.ts', 'asArchiveOwner(found, cluster)', 'found']],
+  },
+  'survivor: a late archive counts only if the command reads it': {
+    story: 'survivor/late-archive',
+    edits: [['node/recovery/finish.ts', 'access === null && survived', 'survived']],
+  },
+  'survivor: a late archive is foreign after an interruption': {
+    story: 'survivor/late-archive',
+    edits: [['replication/host/recover.ts', 'directory.rememberLostCluster();', '']],
+  },
+  'survivor: the examination saves entries that may not be committed': {
+    story: 'recovery/databases',
+    edits: [['database/machine/machine.ts', 'this.#isBroken = true;\n    try {', 'try {']],
+  },
+};
