@@ -14,6 +14,20 @@ export const SCRUB_BUGS: Readonly<Record<string, Bug>> = {
     story: 'scrub/lost',
     edits: [[`${FOLDER}/named-blobs.ts`, 'isNamedBy(row, states)', 'false']],
   },
+  'scrub: a repaired database still waits for a snapshot': {
+    story: 'scrub/resume',
+    edits: [[`${FOLDER}/page-repair.ts`, 'custody.machine.resume()', 'false']],
+  },
+  'scrub: a repaired database lacks the entry that met the damage': {
+    story: 'scrub/resume',
+    edits: [
+      [
+        'database/machine/machine.ts',
+        '{ entry, step };',
+        '{ entry, step: { ...step, body: null } };',
+      ],
+    ],
+  },
   'scrub: a restart forgets a loss': {
     story: 'scrub/lost',
     edits: [[`${FOLDER}/scrubber.ts`, 'stored?.suspicions ?? []', '[]']],

@@ -76,9 +76,18 @@ export class PageRepair {
     const lacking = await this.#damagedAmong(state, runs);
     if (lacking.length > 0) await this.#patchFromArchive(state, lacking);
     const left = await this.#damagedAmong(state, lacking);
+    if (left.length === 0 && lacking.length > 0) this.#resume();
     if (left.length === 0) return null;
     if (this.#hasOtherVersion && (await this.#takeOtherVersion())) return null;
     return this.#damageOf('main.db', left.map(String));
+  }
+
+  /** No other node had the pages, so the snapshot for which a replica waits may never come. */
+  #resume(): void {
+    const { group, custody } = this.#files;
+    if (custody.kind !== 'open') return;
+    const replica = this.#parts.node.host.groups.replica(group);
+    replica?.repair.onRepaired(() => custody.machine.resume());
   }
 
   async #damagedAmong(state: StoredState, runs: readonly number[]): Promise<number[]> {

@@ -15,7 +15,7 @@ import {
   type SnapshotView,
 } from '../../replication/replica/machine.ts';
 import { onConnection } from '../../sqlite/execute/work.ts';
-import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
+import { DamagedPage, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { DirectAccess } from '../../sqlite/pages/direct-access.ts';
 import type { MainFile } from '../../sqlite/pages/main-file.ts';
 import type { KeptState } from '../../sqlite/pages/readers.ts';
@@ -87,6 +87,8 @@ export class DatabaseMachine implements Machine {
   #holdsNext = false;
   /** If true, no checkpoint is written, because the database has failed or is being replaced. */
   #isBroken = false;
+  /** The entry that has met a damaged page. `#sequence` has taken it, but no page has changed. */
+  #interrupted: { readonly entry: Entry; readonly step: Step } | null = null;
   /** Settings such as PRAGMA values, packed into one number. They may not be committed yet. */
   #settings: number;
   /** The newest header, which may not be committed yet. */
@@ -351,6 +353,13 @@ export class DatabaseMachine implements Machine {
     return true;
   }
 
+  /** Goes on after pages of `main.db` were repaired. Returns false if only a snapshot helps. */
+  resume(): boolean {
+    const entry = this.#interrupted?.entry;
+    if (entry !== undefined && this.apply([entry], entry.index)) this.#isBroken = false;
+    return !this.#isBroken;
+  }
+
   tryEntries(entries: readonly Entry[]): boolean {
     this.#isBroken = true;
     try {
@@ -397,6 +406,7 @@ export class DatabaseMachine implements Machine {
 
   restore(path: string, done: (applied: Index) => void): void {
     this.#isBroken = true;
+    this.#interrupted = null;
     this.#sqlite.reset();
     this.#copies.forget();
     this.#options.main.installCopy(path, this.#versions, ({ error, result: mark }) => {
@@ -578,9 +588,15 @@ export class DatabaseMachine implements Machine {
   }
 
   #takePages(entry: Entry): Step {
-    const step = this.#sequence.take(entry);
+    const step = this.#interrupted?.step ?? this.#sequence.take(entry);
+    this.#interrupted = null;
     if (step.drops) this.#versions.dropAfter(this.#versions.committed);
-    if (step.body !== null) this.#change(entry.index, step.body);
+    try {
+      if (step.body !== null) this.#change(entry.index, step.body);
+    } catch (error) {
+      if (error instanceof DamagedPage) this.#interrupted = { entry, step };
+      throw error;
+    }
     if (step.ends) this.#versions.commit(entry.index);
     return step;
   }

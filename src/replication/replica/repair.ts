@@ -12,7 +12,7 @@ export interface RepairParts extends Pick<ReplicaOptions, 'group' | 'core' | 'ma
   readonly isClosed: () => boolean;
   /** Tells the consensus core whether this node can lead. */
   readonly updateFitness: () => void;
-  /** Continues after the database was replaced by a snapshot as of the entry `applied`. */
+  /** Continues after the database was replaced or repaired, as of the entry `applied`. */
   readonly onReplaced: (applied: Index) => void;
 }
 
@@ -26,7 +26,7 @@ export class Repair {
     this.#parts = parts;
   }
 
-  /** Whether the database is damaged. If so, it is neither read nor updated until replaced. */
+  /** Whether the database is damaged. If so, it is neither read nor updated until repaired. */
   get damaged(): boolean {
     return this.#damaged;
   }
@@ -84,12 +84,24 @@ export class Repair {
     this.#parts.compaction.paused = true;
     this.#parts.machine.restore(path, (applied) => {
       if (this.#parts.isClosed()) return;
-      this.#damaged = false;
-      this.#parts.compaction.paused = false;
-      this.#parts.onReplaced(applied);
+      this.#continueAt(applied);
       done(applied);
       this.#parts.port.schedule();
     });
+  }
+
+  /**
+   * Uses a damaged database again after a repair in place. `resume` returns whether its machine can
+   * go on. A member of a chain always waits for a snapshot.
+   */
+  onRepaired(resume: () => boolean): void {
+    const { core, machine, applier } = this.#parts;
+    if (!this.#damaged || this.#installed !== null || this.#parts.isClosed()) return;
+    // The files may have changed while the machine was closed.
+    const fitsLog = machine.applied === applier.applied && machine.applied >= core.first - 1;
+    if (core.protocol !== 'raft' || !fitsLog || !resume()) return;
+    this.#continueAt(machine.applied);
+    this.#parts.port.schedule();
   }
 
   /** Stops using the damaged database, and requests a snapshot to replace it. */
@@ -123,6 +135,12 @@ export class Repair {
     if (installed === null || installed.ticket === null || installed.ticket > ticket) return;
     this.#installed = null;
     installed.done(true);
+  }
+
+  #continueAt(applied: Index): void {
+    this.#damaged = false;
+    this.#parts.compaction.paused = false;
+    this.#parts.onReplaced(applied);
   }
 
   #failOnDamage(): void {
