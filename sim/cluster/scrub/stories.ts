@@ -30,7 +30,7 @@ export const SCRUB_STORIES: readonly Story[] = [
   scripted('scrub/everywhere', decayEverywhere, WITNESSED),
   scripted('scrub/alone', decayAlone, ARCHIVED, { roles: voters(1), isScripted: true }),
   scripted('scrub/read', readFromArchive, ARCHIVED, WITNESSED, NO_PASSES),
-  scripted('scrub/resume', resumeAfterRepair, ARCHIVED, WITNESSED, NO_PASSES),
+  scripted('scrub/resume', resumeAfterRepair, ARCHIVED, WITNESSED, NO_PASSES, { isScripted: true }),
   scripted('scrub/removal', removeIntact, WITNESSED, NO_PASSES),
   scripted('scrub/leave', leaveDuringPass, { roles: voters(3) }, NO_PASSES),
   scripted('scrub/lost', loseForGood, WITNESSED),

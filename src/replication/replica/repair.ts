@@ -106,22 +106,18 @@ export class Repair {
 
   /** Stops using the damaged database, and requests a snapshot to replace it. */
   onDamaged(): void {
-    if (this.#damaged || this.#parts.isClosed()) return;
     // A single-node group has no other copy to repair from. Keep running, because only the
     // statements that need the damaged page will fail.
-    if (this.#parts.core.config.members.length === 1) return;
-    this.#damaged = true;
-    this.#parts.applier.pause();
-    this.#parts.compaction.paused = true;
-    this.#parts.updateFitness();
-    this.#parts.port.onDamaged();
-    this.#parts.port.schedule();
+    if (this.#parts.core.config.members.length !== 1) this.#awaitRepair();
   }
 
   /** Handles damage that was found while applying an entry, which a lone member cannot skip. */
   onDamagedEntry(): void {
-    if (this.#parts.core.config.members.length === 1) this.#failOnDamage();
-    else this.onDamaged();
+    const { core, group } = this.#parts;
+    // Group 0 lists the others, and the archive lacks its pages.
+    const mayResume = core.protocol === 'raft' && group !== 0;
+    if (core.config.members.length === 1 && !mayResume) this.#failOnDamage();
+    else this.#awaitRepair();
   }
 
   /** Call with each write to the journal. */
@@ -135,6 +131,16 @@ export class Repair {
     if (installed === null || installed.ticket === null || installed.ticket > ticket) return;
     this.#installed = null;
     installed.done(true);
+  }
+
+  #awaitRepair(): void {
+    if (this.#damaged || this.#parts.isClosed()) return;
+    this.#damaged = true;
+    this.#parts.applier.pause();
+    this.#parts.compaction.paused = true;
+    this.#parts.updateFitness();
+    this.#parts.port.onDamaged();
+    this.#parts.port.schedule();
   }
 
   #continueAt(applied: Index): void {

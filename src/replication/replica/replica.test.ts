@@ -263,7 +263,7 @@ test('all commands of a batch get their results even if the first callback calls
   assert.deepEqual(outcomes.flat(), ['applied 2', 'applied 3']);
 });
 
-test('a single node stops if damage prevents it from applying its log', () => {
+test('a single node waits for a repair if damage prevents it from applying its log', () => {
   const group = new TestGroup(['a']);
   const node = group.lead('a');
   node.machine.isDamaged = true;
@@ -271,5 +271,14 @@ test('a single node stops if damage prevents it from applying its log', () => {
   group.clock.settle();
   const next = node.count('x');
   group.clock.settle();
-  assert.deepEqual(next, ['refused stopping']);
+  assert.deepEqual(next, ['refused not-leader']);
+  node.replica.repair.onRepaired(() => false);
+  group.clock.advance(60_000);
+  assert.equal(node.replica.damaged, true);
+  node.machine.isDamaged = false;
+  node.replica.repair.onRepaired(() => true);
+  group.clock.advance(5000);
+  const repaired = node.count('x');
+  group.clock.settle();
+  assert.deepEqual(repaired, ['applied 2']);
 });
