@@ -11,7 +11,7 @@ export const SURVIVOR_BUGS: Readonly<Record<string, Bug>> = {
     edits: [['node/recovery/finish.ts', 'access === null && survived', 'survived']],
   },
   'survivor: a late archive is foreign after an interruption': {
-    story: 'survivor/late-archive',
+    story: 'src/replication/host/recover.test.ts',
     edits: [['replication/host/recover.ts', 'directory.rememberLostCluster();', '']],
   },
   'survivor: the examination saves entries that may not be committed': {

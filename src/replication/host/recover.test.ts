@@ -130,6 +130,7 @@ test('makeClusterAlone() can be repeated after a crash at any disk operation', a
       disk.kill();
       await recover(disk);
       const after = openDisk(disk);
+      assert.equal(after.storage.directory.clusterOfData, OLD_CLUSTER);
       for (const group of GROUPS) {
         assert.equal(votersOf(after, group), 'a');
         const entries = after.storage.restored(group)?.entries.slice(1, ENTRIES);
