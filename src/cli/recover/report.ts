@@ -177,6 +177,8 @@ function lossLines(found: Found, use: ArchiveUse): string[] {
     lines.push('Changes that only the archive has will be lost.');
   if (databases.some(({ name }) => name !== null && isMetadataDatabase(name)))
     lines.push('Each volume continues from the last moment of which all its files are left.');
+  if (databases.some(({ last, isUnusable }) => last.index === 0 && !isUnusable))
+    lines.push('A database without a copy will be empty, unless it is in a volume or the archive.');
   const givenUp = givenUpBy(own, others).join(', ');
   if (givenUp !== '') {
     const unless =
@@ -214,5 +216,5 @@ function nameOf({ group, name }: KeptDatabase): string {
 function remarkOn({ last, damage, isUnusable }: KeptDatabase): string {
   if (isUnusable) return `CANNOT BE USED: ${damage}`;
   if (damage !== null) return `log entries may be missing: ${damage}`;
-  return last.index === 0 ? 'this node has no copy: the database will be empty' : '';
+  return last.index === 0 ? 'this node has no copy' : '';
 }
