@@ -27,6 +27,12 @@ export class VolumeContents {
     this.#expected = folders;
   }
 
+  /** After a recovery, also a group that goes on may have gone back to one of `folders`. */
+  expectRecovered(folders: ReadonlySet<Folder>): void {
+    this.#models.clear();
+    this.expect(folders);
+  }
+
   observe(): Observed {
     const folders = new Set(this.#latest.folders);
     this.#observed.add(folders);

@@ -6,6 +6,13 @@ import { CLUSTERS, drawFaults, drawQuiet, MILD_FAULTS, voters } from '../draw-pl
 import { Faults } from '../faults.ts';
 import type { Plan } from '../plan.ts';
 import { recoverDamaged, recoverMixed } from '../recovery/attached.ts';
+import {
+  recoverAfterGap,
+  recoverAfterMoveIn,
+  recoverAfterSnapshot,
+  recoverInReload,
+  recoverInUndrop,
+} from '../recovery/missed.ts';
 import { recoverFirstUse, recoverInRestore } from '../recovery/operations.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
 import { setUp } from '../work.ts';
@@ -84,6 +91,14 @@ export const ATTACH_STORIES: readonly Story[] = [
   }),
   storyOf('recovery/damaged-file', recoverDamaged, UNARCHIVED, { trailingBytes: 0 }),
   storyOf('recovery/first-use', recoverFirstUse, UNARCHIVED),
+  storyOf('recovery/after-move-in', recoverAfterMoveIn, UNARCHIVED),
+  storyOf('recovery/after-gap', recoverAfterGap, UNARCHIVED),
+  storyOf('recovery/after-snapshot', recoverAfterSnapshot, UNARCHIVED, {
+    trailingBytes: 0,
+    compactBytes: 4096,
+  }),
+  storyOf('recovery/reload', recoverInReload, UNARCHIVED),
+  storyOf('recovery/undrop', recoverInUndrop, UNARCHIVED),
   ...(['metadata', 'file'] as const).flatMap((lacks) =>
     [true, false].map((hasEnded) =>
       storyOf(

@@ -42,7 +42,7 @@ export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'recovery: a restore stays although a copy is lost': {
     story: 'recovery/ended-restore-file',
-    edits: [['node/recovery/surviving-volume.ts', 'end < position', 'false']],
+    edits: [['node/recovery/surviving-volume.ts', '=> end < position', '=> false']],
   },
   'recovery: only the metadata of a restore is taken back': {
     story: 'recovery/decided-restore-metadata',
@@ -55,5 +55,13 @@ export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
   'recovery: a restore is taken back beyond the archive': {
     story: 'recovery/unarchived-restore',
     edits: [['node/recovery/volumes.ts', 'if (hasReplaced &&', 'if (false &&']],
+  },
+  'recovery: one bisection looks for the last whole moment': {
+    story: 'recovery/after-move-in',
+    edits: [['node/recovery/surviving-volume.ts', 'error instanceof MissingState', 'false']],
+  },
+  'recovery: the state before a gap does not count': {
+    story: 'recovery/after-snapshot',
+    edits: [['node/recovery/surviving-volume.ts', 'isBeyond ? scanned', 'isBeyond ? null']],
   },
 };

@@ -18,6 +18,7 @@ import { blocksOf, forward, type Source, startsOf } from '../../database/history
 import { checkpointOf } from '../../database/history/recorder.ts';
 import { stateOf } from '../../database/state/metadata.ts';
 import type { Index } from '../../replication/raft/entry.ts';
+import type { DatabaseToken } from '../../volume/core/protocol.ts';
 import type { Scanned } from '../../volume/past/cut.ts';
 import { groupsOf, type PastRecord } from '../../volume/past/from-history.ts';
 import { lastIndexWhere } from '../../volume/past/index-search.ts';
@@ -26,12 +27,15 @@ import { filesIn } from '../../volume/past/metadata-files.ts';
 import {
   type FileState,
   findMoment,
+  MissingState,
   type PastFiles,
   type RebuiltPages,
   type VolumeMoment,
 } from '../../volume/past/moment.ts';
 import { labelOf } from '../../volume/tables/positions.ts';
 import { isMadeAnew, type RecoveryParts } from './replace.ts';
+
+type IndexTest = (index: Index) => Promise<boolean>;
 
 const MISSING: Scanned = { index: null, startsLate: false, commits: [], lack: 'the node lacks it' };
 
@@ -90,21 +94,59 @@ export class SurvivingVolume {
       scan: (group, position, bounds) => this.#scan(group, position, bounds),
       rebuild: (group, index) => this.#rebuild(group, index),
     };
-    const momentAt = (index: Index): Promise<VolumeMoment<PastRecord> | null> =>
-      this.#rebuild(metadata, index)
-        .then(({ pages, point }) =>
-          findMoment({ pages, point: { ...point, index }, group: metadata }, past, GOAL),
-        )
-        .catch(unlessLost);
-    const last = await momentAt(end);
-    if (last !== null) return last;
-    const [oldest] = await withSource(parts, metadata, startsOf);
-    const first = oldest?.index ?? end;
-    const index = await lastIndexWhere({ from: first, below: end }, async (one) => {
-      using found = await momentAt(one);
+    const momentAt = async (index: Index): Promise<VolumeMoment<PastRecord>> => {
+      const { pages, point } = await this.#rebuild(metadata, index);
+      return await findMoment({ pages, point: { ...point, index }, group: metadata }, past, GOAL);
+    };
+    const isWhole: IndexTest = async (index) => {
+      using found = await momentAt(index).catch(unlessLost);
       return found !== null;
-    });
-    return index === null ? null : await momentAt(index);
+    };
+    // Whole moments lie between others, such as those of the move-in, so one bisection can miss
+    // them. Each step goes back only to the beginning of one gap.
+    for (let index: Index | null = end; index !== null;) {
+      try {
+        return await momentAt(index);
+      } catch (error) {
+        unlessLost(error);
+        const isBefore =
+          error instanceof MissingState ? await this.#beforeGap(error, metadata, groups) : isWhole;
+        const [oldest] = await withSource(parts, metadata, startsOf);
+        index = await lastIndexWhere({ from: oldest?.index ?? end, below: index }, isBefore);
+      }
+    }
+    return null;
+  }
+
+  /** Returns a test of whether the metadata is from before a file's position has entered a gap. */
+  async #beforeGap(
+    { token, position }: MissingState,
+    metadata: PastRecord,
+    groups: readonly PastRecord[],
+  ): Promise<IndexTest> {
+    let gapAfter = -1;
+    for (const group of this.#groupsOfFile(token, groups))
+      gapAfter = Math.max(gapAfter, await this.#lastIndexBelow(group, position));
+    return async (index) => {
+      const rebuilt = await this.#rebuild(metadata, index).catch(unlessLost);
+      if (rebuilt === null) return true;
+      using pages = rebuilt.pages;
+      const file = filesIn(pages, [])?.find((one) => one.token === token);
+      return (file?.position ?? -1) <= gapAfter;
+    };
+  }
+
+  #groupsOfFile(token: DatabaseToken, groups: readonly PastRecord[]): PastRecord[] {
+    const file = `${this.#volume}/${token}`;
+    return groups.filter(({ settings }) => settings.volume === file);
+  }
+
+  /** Returns the last entry below `position` that the node keeps of a group, or -1. */
+  async #lastIndexBelow(group: PastRecord, position: Index): Promise<Index> {
+    const end = await this.#lastIndexOf(group);
+    if (end < position) return end;
+    const searching = withSource(this.#parts, group, (source) => lastKeptBelow(source, position));
+    return (await searching.catch(unlessLost)) ?? -1;
   }
 
   /** Whether the node has never got one of the copies of the restore that has made `metadata`. */
@@ -113,9 +155,8 @@ export class SurvivingVolume {
     const first = await this.#rebuild(metadata, metadata.begins).catch(unlessLost);
     if (first === null) return false;
     using pages = first.pages;
-    const byFile = Map.groupBy(groups, ({ settings }) => settings.volume);
     for (const { token, position } of filesIn(pages, []) ?? []) {
-      const own = byFile.get(`${this.#volume}/${token}`) ?? [];
+      const own = this.#groupsOfFile(token, groups);
       const ends = await Promise.all(own.map((group) => this.#lastIndexOf(group)));
       if (position !== null && ends.every((end) => end < position)) return true;
     }
@@ -149,7 +190,7 @@ export class SurvivingVolume {
   async #scan(group: PastRecord, position: Index, bounds: ScanBounds): Promise<Scanned> {
     const end = this.#endOf(group);
     if (end === undefined ? group.endedMs === null : position > end) return MISSING;
-    return await withSource(this.#parts, group, async (source) => {
+    const found = await withSource(this.#parts, group, async (source): Promise<Scanned | null> => {
       if (end === undefined) return await scanRetired(source, position, bounds);
       // Every commit of a volume has an idempotency key, and so leaves a reply.
       const { last, lastIndex } = stateOf(source.saved.mark).replies;
@@ -157,10 +198,17 @@ export class SurvivingVolume {
       const saved = { index: checkpointOf(source.saved).index, commits: [], lack: null };
       if (lastIndex <= position) return { ...saved, startsLate: false };
       const scanned = await scanHistory(source, position, bounds).catch(unlessLost);
+      if (scanned?.lack === null) return scanned;
       const label = last && labelOf(last);
       const isBeyond = label !== null && label.metadataIndex > bounds.metadataIndex;
-      return scanned ?? (isBeyond ? MISSING : { ...saved, startsLate: true });
+      return isBeyond ? scanned : { ...saved, startsLate: true };
     });
+    if (found === null || found.index === null) return MISSING;
+    if (found.lack === null) return found;
+    // A gap follows the commits that were found, and the position itself may be in that gap.
+    const rebuilt = await this.#rebuild(group, found.index).catch(unlessLost);
+    using pages = rebuilt?.pages;
+    return pages === undefined ? MISSING : found;
   }
 }
 
@@ -191,6 +239,16 @@ async function lastKeptIn(source: Source): Promise<NonNullable<Source['end']>> {
   return end;
 }
 
+/** A node that has caught up by a snapshot lacks the entries before that snapshot. */
+async function lastKeptBelow(source: Source, position: Index): Promise<Index> {
+  const [oldest] = await startsOf(source);
+  if (oldest === undefined || position <= oldest.index) return -1;
+  let last = oldest.index;
+  for (const { from, to } of source.store.entries(source.group, oldest.index))
+    if (from.index < position) last = Math.max(last, to.index);
+  return Math.min(last, position - 1);
+}
+
 async function scanRetired(source: Source, position: Index, bounds: ScanBounds): Promise<Scanned> {
   const end = await lastKeptIn(source);
   if (position > end.index) return MISSING;
@@ -207,9 +265,9 @@ async function scanHistory(
   if (oldest === undefined) return null;
   const index = Math.max(position, oldest.index);
   const labels = new LabelScan(index, bounds);
-  await forward(source, labels);
+  const hasGap = (await forward(source, labels).catch(nullIf('not-kept'))) === null;
   const { commits } = labels;
   const startsLate = index > position;
   if (startsLate && commits[0]?.isBeyond !== false) return null;
-  return { index, startsLate, commits, lack: null };
+  return { index, startsLate, commits, lack: hasGap ? 'its history has a gap' : null };
 }
