@@ -16,6 +16,7 @@ const OWN = {
 };
 const FOUND: Found = {
   own: OWN,
+  withoutCopy: [2],
   others: [
     { id: 'n2', kind: 'silent' },
     { id: 'n3', kind: 'survivor', logs: { ...OWN, ends: { 1: { term: 12, index: 1235 } } } },
@@ -29,7 +30,7 @@ const FOUND: Found = {
   databases: [
     { group: 0, name: null, last: { index: 7, term: 2 }, ...WHOLE },
     { group: 1, name: 'main', last: { index: 1234, term: 12 }, ...WHOLE },
-    { group: 2, name: 'new', last: { index: 0, term: 0 }, ...WHOLE },
+    { group: 2, name: 'new', last: { index: 1, term: 1 }, ...WHOLE },
     { group: 3, name: 'shop', last: { index: 9, term: 3 }, damage: 'a hole', isUnusable: false },
     { group: 4, name: null, last: { index: 5, term: 3 }, damage: 'no copy', isUnusable: true },
   ].map((database) => ({ ...database, lastWriteMs: database.group === 1 ? 1500 : 0 })),
@@ -40,7 +41,7 @@ test('describe() lists each database with its last entry and what is wrong with 
   assert.match(text, /^Node n1 of cluster c0 \(n1, n2, n3\) has:\n\n/);
   assert.match(text, /^\(list of databases\) +2 +7 +-$/m);
   assert.match(text, /^main +12 +1234 +1970-01-01T00:00:01.500Z$/m);
-  assert.match(text, /^new +0 +0 +- +this node has no copy$/m);
+  assert.match(text, /^new +1 +1 +- +this node has no copy$/m);
   assert.match(text, /^A database without a copy will be empty, unless it is in a volume/m);
   assert.match(text, /^shop +3 +9 +- +log entries may be missing: a hole$/m);
   assert.match(text, /^\(number 4\) +3 +5 +- +CANNOT BE USED: no copy$/m);

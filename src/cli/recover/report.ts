@@ -16,7 +16,10 @@ import { visible } from '../shell/cell.ts';
 import type { ArchiveCheck } from './archive-check.ts';
 
 /** What is left of the cluster, and what a recovery would do. */
-export type Found = Pick<Survivor, 'id' | 'cluster' | 'members' | 'databases' | 'own'> & {
+export type Found = Pick<
+  Survivor,
+  'id' | 'cluster' | 'members' | 'databases' | 'own' | 'withoutCopy'
+> & {
   readonly others: readonly OtherMember[];
   readonly decision: RecoveryDecision;
   readonly archive: ArchiveCheck;
@@ -43,7 +46,7 @@ export function describe(found: Found, purpose: RecoveryPurpose = 'replace'): st
       String(term),
       String(index),
       lastWriteOf(database) ?? '-',
-      remarkOn(database),
+      remarkOn(database, found),
     ] as const;
   });
   const table = [['database', 'term', 'last entry', 'last write', ''] as const, ...rows];
@@ -177,7 +180,7 @@ function lossLines(found: Found, use: ArchiveUse): string[] {
     lines.push('Changes that only the archive has will be lost.');
   if (databases.some(({ name }) => name !== null && isMetadataDatabase(name)))
     lines.push('Each volume continues from the last moment of which all its files are left.');
-  if (databases.some(({ last, isUnusable }) => last.index === 0 && !isUnusable))
+  if (databases.some(({ group, name }) => name !== null && found.withoutCopy.includes(group)))
     lines.push('A database without a copy will be empty, unless it is in a volume or the archive.');
   const givenUp = givenUpBy(own, others).join(', ');
   if (givenUp !== '') {
@@ -213,8 +216,8 @@ function nameOf({ group, name }: KeptDatabase): string {
   return name ?? (group === 0 ? CATALOG_NAME : `(number ${group})`);
 }
 
-function remarkOn({ last, damage, isUnusable }: KeptDatabase): string {
+function remarkOn({ group, damage, isUnusable }: KeptDatabase, { withoutCopy }: Found): string {
   if (isUnusable) return `CANNOT BE USED: ${damage}`;
   if (damage !== null) return `log entries may be missing: ${damage}`;
-  return last.index === 0 ? 'this node has no copy' : '';
+  return withoutCopy.includes(group) ? 'this node has no copy' : '';
 }

@@ -52,6 +52,8 @@ export interface Survivor extends HostSurvivor {
   /** Describes the node's data. `writer` is the cluster that last wrote the archive, if known. */
   survivedFor(writer: ClusterId | null): Survived | null;
   readonly own: NodeLogs;
+  /** The groups whose first state the node lacks. It may still have a log entry of each. */
+  readonly withoutCopy: readonly GroupId[];
   /** Whether the node has only logs, and these do not give all the data. */
   readonly isBareWitness: boolean;
   /** Says what the node does with a newer archive. Call it before `makeCluster`. */
@@ -121,8 +123,11 @@ export async function openSurvivor(directory: string, logger: Logger): Promise<S
     survivedForWriter({ cluster, found: read, databases, unfinished }, writer);
   let survived = survivedFor(null);
   const archivePlace = keysIn(read.notes)?.place ?? null;
+  const lacksCopy = ({ group, last, isUnusable }: KeptGroup): boolean =>
+    !isUnusable && last.index < Math.max(1, read.catalog.databases.get(group)?.begins ?? 0);
   return {
     ...survivor,
+    withoutCopy: survivor.databases.filter(lacksCopy).map(({ group }) => group),
     survivedFor,
     ...remainsOf(survivor, read.catalog, survivor.databases),
     archivePlace,
