@@ -88,7 +88,7 @@ async function recoverStopped(options: Options, isInstalled: boolean): Promise<n
 async function examine(survivor: Survivor, options: Options, isInstalled: boolean): Promise<Found> {
   if (options.separate) {
     const decision = { kind: 'recover', archive: 'given up' } as const;
-    return { ...survivor, others: [], archive: { kind: 'none' }, knowsArchive: false, decision };
+    return { ...survivor, others: [], archive: { kind: 'none' }, decision };
   }
   const { own, isBareWitness } = survivor;
   const [others, archive] = await Promise.all([
@@ -107,7 +107,7 @@ async function examine(survivor: Survivor, options: Options, isInstalled: boolea
     earlier: survived?.archive ?? 'optional',
     acceptsLoss: options.acceptLoss,
   });
-  return { ...survivor, others, archive, knowsArchive: survived !== null, decision };
+  return { ...survivor, others, archive, decision };
 }
 
 function writerOf(archive: ArchiveCheck): ClusterId | null {

@@ -23,7 +23,6 @@ const FOUND: Found = {
   ],
   decision: { kind: 'recover', archive: 'optional' },
   archive: { kind: 'none' },
-  knowsArchive: false,
   id: 'n1',
   cluster: 'c0',
   members: ['n1', 'n2', 'n3'],
@@ -49,10 +48,10 @@ test('describe() lists each database with its last entry and what is wrong with 
   assert.match(text, /^It rejects the other nodes \(n2, n3\)/m);
 });
 
-test('describe() promises a later comparison only if the node knows of an archive', () => {
+test('describe() promises a later comparison of an archive that it cannot read', () => {
   const archive = { kind: 'unchecked', url: 's3://b', reason: 'It does not answer' } as const;
-  assert.match(describe({ ...FOUND, archive, knowsArchive: true }), /takes what is newer/);
-  assert.doesNotMatch(describe({ ...FOUND, archive }), /takes what is newer/);
+  assert.match(describe({ ...FOUND, archive }), /takes what is newer/);
+  assert.doesNotMatch(describe(FOUND), /takes what is newer/);
 });
 
 test('toJson() includes the databases and the id of the new cluster', () => {

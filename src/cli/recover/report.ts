@@ -23,8 +23,6 @@ export type Found = Pick<
   readonly others: readonly OtherMember[];
   readonly decision: RecoveryDecision;
   readonly archive: ArchiveCheck;
-  /** Whether the node knows that its cluster has written an archive. */
-  readonly knowsArchive: boolean;
 };
 
 /** What the command has done. `cluster` is the new cluster, or null if nothing has changed. */
@@ -174,7 +172,7 @@ function lossLines(found: Found, use: ArchiveUse): string[] {
   const lines: string[] = [];
   if (use === 'required')
     lines.push('The node takes these changes before it serves. Its own data stays in the history.');
-  else if (use === 'optional' && archive.kind === 'unchecked' && found.knowsArchive)
+  else if (use === 'optional' && archive.kind === 'unchecked')
     lines.push('If the node can read the archive at its start, it takes what is newer there.');
   else if (use === 'given up' && archive.kind !== 'none')
     lines.push('Changes that only the archive has will be lost.');

@@ -103,7 +103,7 @@ export async function examineDatabases<M extends Machine>(
     const applied = machine?.applied ?? 0;
     const kept = examineListed({ group, applied, listed: names.get(group) }, stored);
     const lastWriteMs = lastWriteMsOf(machine, storage.restored(group)?.entries ?? []);
-    // A lone member stops at an entry that it cannot apply, and with it all other databases.
+    // A lone member cannot skip an entry that needs a damaged page.
     const needsTrial = machine !== null && !kept.isUnusable && group !== CLUSTER_GROUP;
     try {
       const damage = needsTrial ? tryLog(machine, stored, group) : null;
