@@ -1,5 +1,5 @@
 // npm run build && node bench/placement.ts [CAP] [rate|repair]: measures nine nodes whose databases
-// have three copies each. It fails if a guarantee is broken. See docs/BENCHMARKS.md.
+// have three copies each. It fails if a guarantee is broken.
 
 import { loadavg } from 'node:os';
 

@@ -1,4 +1,4 @@
-// node bench/replicas.ts: measures what replicas in clients cost one node. See docs/BENCHMARKS.md.
+// node bench/replicas.ts: measures what replicas in clients cost one node.
 
 import { setTimeout as pause } from 'node:timers/promises';
 
