@@ -21,6 +21,7 @@ import { describeMachine, formatMachine } from './machine.ts';
 import { GrowingCluster, type NodePlace } from './real-data/growing-cluster.ts';
 import { untilAtRest, usageOf } from './real-data/usage.ts';
 import { medianOf } from './statistics.ts';
+import { inTurn } from './volume/rounds.ts';
 
 interface Cost {
   readonly seconds: number;
@@ -67,7 +68,7 @@ async function measure(row: string): Promise<void> {
   await writeSales(input, form, records);
   const sides = importers.map((importer) => ({ ...importer, samples: [] as ImportSample[] }));
   for (let round = 0; round < Number(options.rounds); round++)
-    for (const { run, samples } of round % 2 === 0 ? sides : sides.toReversed()) {
+    for (const { run, samples } of inTurn(sides, round)) {
       using folder = mkdtempDisposableSync(path.join(directory.path, 'round-'));
       const database = path.join(folder.path, 'result.db');
       samples.push(await run(form, database));

@@ -21,6 +21,7 @@ import { runRound, SHOP_ROWS, type ShopRound, type ShopSample } from './real-dat
 import { createShop, type Shop } from './real-data/shop.ts';
 import { median } from './statistics.ts';
 import { nameOfRqlite } from './systems/rqlite.ts';
+import { inTurn } from './volume/rounds.ts';
 
 /** One of the compared systems, with its results so far. */
 interface ShopSystem {
@@ -57,7 +58,7 @@ console.log(formatMachine(describeMachine(directory.path)));
 const shop = createShop(path.join(directory.path, 'shop.db'), Number(options.megabytes));
 const shopBytes = statSync(shop.file).size;
 for (let round = 0; round < Number(options.rounds); round++) {
-  for (const { name, run, rounds } of round % 2 === 0 ? systems : systems.toReversed()) {
+  for (const { name, run, rounds } of inTurn(systems, round)) {
     rounds.push(await run(shop, rows));
     assert.deepEqual(rounds.at(-1)?.totals, ours.rounds[0]?.totals, `WRONG data in ${name}`);
   }

@@ -7,7 +7,6 @@ import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempDisposableSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -16,10 +15,12 @@ import { parseArgs, promisify } from 'node:util';
 import { bundle } from '../scripts/bundle.ts';
 import { checkout } from '../scripts/release/checkout.ts';
 import { ROOT } from '../scripts/root.ts';
+import { findFreePorts } from '../src/base/net/free-ports.ts';
 import { must } from '../src/base/pure/assert.ts';
 import { formatNumber, formatTable } from '../src/cli/bench/table.ts';
 import { readCpuMicroseconds } from './cpu.ts';
 import { median } from './statistics.ts';
+import { inTurn } from './volume/rounds.ts';
 
 const ROUNDS = 7;
 const COMMANDS_PER_ROUND = 2;
@@ -44,8 +45,7 @@ await bundle();
 const versions = [await prepare('this tree', ROOT)];
 if (against !== undefined) versions.push(await prepare(against, await checkout(against)));
 const bareMs: number[] = [];
-for (let round = 0; round < ROUNDS; round++)
-  await measureRound(round % 2 === 0 ? versions : versions.toReversed());
+for (let round = 0; round < ROUNDS; round++) await measureRound(inTurn(versions, round));
 const head = ['CPU ms, median', 'bare Node', ...versions.map(({ name }) => name)];
 if (against !== undefined) head.push(`work per CPU second, times ${against}`);
 const rows = [rowOf('quorlite status', 'status'), rowOf('restart until ready', 'restart')];
@@ -53,7 +53,9 @@ console.log(formatTable(head, rows));
 
 /** Starts the version's node once, which creates its data. */
 async function prepare(name: string, root: string): Promise<Version> {
-  const [http, peer] = await Promise.all([freeAddress(), freeAddress()]);
+  const [httpPort, peerPort] = await findFreePorts(2);
+  const http = `127.0.0.1:${httpPort}`;
+  const peer = `127.0.0.1:${peerPort}`;
   const program = join(root, 'dist/cli/main.js');
   const data = join(work.path, encodeURIComponent(name));
   const version = { name, program, data, http, peer, cpuMs: { status: [], restart: [] } };
@@ -105,12 +107,6 @@ async function timeNode(args: readonly string[], expected: RegExp): Promise<numb
   const { stdout, stderr } = await promisify(execFile)('bash', line, { env: ENVIRONMENT });
   assert.match(stdout, expected);
   return stderr.split(' ').reduce((sum, seconds) => sum + 1000 * Number(seconds), 0);
-}
-
-async function freeAddress(): Promise<string> {
-  await using server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
 function rowOf(title: string, kind: keyof Version['cpuMs']): string[] {

@@ -26,6 +26,7 @@ import { createShop, seeded, textOf } from '../real-data/shop.ts';
 import { median } from '../statistics.ts';
 import { VolumeCluster } from './cluster.ts';
 import { cpuOfNamespace, isolate, untilQuiet } from './processes.ts';
+import { inTurn } from './rounds.ts';
 
 interface Cost {
   readonly seconds: number;
@@ -94,7 +95,7 @@ async function compare(row: string, source: string, way: Way): Promise<void> {
   const copies: Cost[] = [];
   const sides = builds.map((build) => ({ ...build, costs: [] as Cost[] }));
   for (let round = 0; round < Number(options.rounds); round++)
-    for (const { name, root, costs } of round % 2 === 0 ? sides : sides.toReversed()) {
+    for (const { name, root, costs } of inTurn(sides, round)) {
       await using machines = await makeMachines(root, `${row}-${name}`);
       const copy = await copyFolder(machines, source);
       if (root === ROOT) copies.push(copy);
