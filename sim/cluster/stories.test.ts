@@ -145,3 +145,7 @@ test('the report on redundancy is right, and a removal waits for the copies', as
 test('claims keep their files through deletions, faults and the loss of Kubernetes', async () => {
   assert.match(await countsOf('claims,claims/'), /Kubernetes replaced.*deletions undone/s);
 });
+
+test('the archive serves a survivor that missed its start, or has damaged pages', async () => {
+  assert.match(await countsOf('survivor/,scrub/resume'), /recoveries/);
+});
