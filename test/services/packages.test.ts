@@ -4,22 +4,22 @@
 
 import assert from 'node:assert/strict';
 import { mkdtempDisposableSync } from 'node:fs';
-import { homedir, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { ROOT } from '../../scripts/root.ts';
 import { isolatedTest, run } from '../fault/isolated.ts';
+import { DOWNLOADS } from '../platforms/platform.ts';
 import { MOUNTS, sh } from '../volume/volume-test.ts';
 
 const PACKAGES = join(ROOT, 'build/packages');
-const EMULATOR = join(homedir(), '.cache/quorlite/platforms/emulator/usr');
+const EMULATOR = join(DOWNLOADS, 'arm64/emulate');
 
 /** The kernel cannot start the arm64 file, so `process.execPath` must name the emulating script. */
 const EMULATE = `echo "process.execPath = '$PWD/emulated'" > exec-path.cjs
 cat > emulated <<END
 #!/bin/sh
-NODE_OPTIONS='--require $PWD/exec-path.cjs' exec '${EMULATOR}/bin/qemu-aarch64-static' \\\\
-  -cpu neoverse-n1 -L '${EMULATOR}/aarch64-linux-gnu' '$PWD/arm64/quorlite' "\\$@"
+NODE_OPTIONS='--require $PWD/exec-path.cjs' exec '${EMULATOR}' '$PWD/arm64/quorlite' "\\$@"
 END
 chmod +x emulated`;
 
@@ -56,7 +56,8 @@ isolatedTest({
     await sh(root.path, `ip link set lo up; ${EMULATE}`);
     assert.equal(await sh(root.path, `x64/quorlite ${START}`), '1');
     // On a busy machine, the emulator needs more time than `sh` allows.
-    assert.equal(run('sh', '-ec', `cd "$0"; ./emulated ${START}`, root.path), '1 2\n');
+    const emulated = `cd "$0"; timeout -s KILL 10m ./emulated ${START}`;
+    assert.equal(run('sh', '-ec', emulated, root.path), '1 2\n');
     assert.equal(await sh(root.path, `x64/quorlite ${START}`), '1 2 3');
   },
 });
