@@ -7,6 +7,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 
+import { must } from '../base/pure/assert.ts';
 import { isSystemError } from '../base/system/failures.ts';
 import { type FilePlace, isWithin, mountKeyOf, mountOf, placesIn } from './file-places.ts';
 import { type MountEntry, readMountTable } from './mount-table.ts';
@@ -19,8 +20,9 @@ export type Hold = 'descriptor' | 'mapping' | 'lock' | 'bind';
 export interface HolderSearch {
   /** A folder or a file, without links. */
   readonly top: string;
-  /** The files there, by their inode numbers. */
-  readonly inodes: ReadonlyMap<number, readonly string[]>;
+  /** The files there, and the inode number of each. A map would take long to reach the thread. */
+  readonly paths: readonly string[];
+  readonly inodes: Float64Array;
   readonly holds: readonly Hold[];
   /**
    * - `propagated binds`: those that will show what the caller mounts at `top`
@@ -66,6 +68,7 @@ export function findHolder(search: HolderSearch): HolderFinding {
 
 class HolderScan {
   readonly #search: HolderSearch;
+  readonly #inodes: ReadonlySet<number>;
   readonly #own = readMountTable('self');
   readonly #mount: MountEntry | null;
   /** The places of `top` and of the mounts below it, each with the caller's path. */
@@ -80,6 +83,7 @@ class HolderScan {
   constructor(search: HolderSearch) {
     const { top } = search;
     this.#search = search;
+    this.#inodes = new Set(search.inodes);
     this.#mount = mountOf(this.#own, top);
     const below = this.#own.map(({ point }) => point).filter((point) => isWithin(point, top));
     for (const file of new Set([top, ...below])) {
@@ -154,15 +158,14 @@ class HolderScan {
     all: readonly ProcessStatus[],
     ignored: ReadonlySet<number>,
   ): HolderFinding['holder'] {
-    const { holds, inodes } = this.#search;
-    if (!holds.includes('lock')) return null;
+    if (!this.#search.holds.includes('lock')) return null;
     for (const lock of this.#text(0, '/proc/locks').matchAll(LOCK)) {
       const [, pid, major, minor, ino] = lock;
       if (ignored.has(Number(pid)) || this.#seenLocks.has(lock.slice(1).join(' '))) continue;
       const device = `${Number(`0x${major}`)}:${Number(`0x${minor}`)}`;
-      const file = inodes
-        .get(Number(ino))
-        ?.find((one) => mountOf(this.#own, one)?.device === device);
+      const file = this.#pathsOf(Number(ino)).find(
+        (one) => mountOf(this.#own, one)?.device === device,
+      );
       const process = all.find((one) => one.pid === Number(pid)) ?? null;
       if (file !== undefined) return { hold: 'lock', file, process };
     }
@@ -203,7 +206,14 @@ class HolderScan {
       const named = fs.lstatSync(file, { bigint: true });
       return held.dev === named.dev && held.ino === named.ino;
     };
-    return this.#search.inodes.get(ino)?.find((one) => this.#read(0, () => isSame(one))) ?? null;
+    return this.#pathsOf(ino).find((one) => this.#read(0, () => isSame(one))) ?? null;
+  }
+
+  *#pathsOf(ino: number): Generator<string> {
+    if (!this.#inodes.has(ino)) return;
+    const { paths, inodes } = this.#search;
+    for (let at = inodes.indexOf(ino); at >= 0; at = inodes.indexOf(ino, at + 1))
+      yield must(paths[at], () => `Inode ${ino} has no path`);
   }
 
   /** Returns the caller's path for a path of another process, or null if it is not wanted. */

@@ -138,7 +138,7 @@ test('the node warns of host names, of SQLite files as bytes, and of patterns', 
 
 test('an attribute that is set between two walks of a large folder is found', async () => {
   using root = mkdtempDisposableSync(`${tmpdir()}/quorlite-carry-`);
-  await sh(root.path, 'touch $(seq 1000 2100)');
+  await sh(root.path, 'touch $(seq 1000 5100)');
   const bare = new Set<string>();
   const files = () => filesUnder(root.path, () => false);
   const count = async () => (await layoutOf(files(), bare))?.xattrs;

@@ -45,7 +45,8 @@ export function localFolder(hasFiles: boolean): LocalFolder {
     },
     hostNames: null,
     accessOf: () => Promise.resolve(null),
-    layout: () => Promise.resolve(null),
+    survey: () =>
+      Promise.resolve(noted === null ? { ...own, layout: null } : { kind: 'moved in', id: noted }),
     notedId: () => noted,
     state: () => Promise.resolve(noted === null ? own : { kind: 'moved in', id: noted }),
     setAside: (id) => {

@@ -71,7 +71,7 @@ export class Progress {
       yield piece;
       if (!isSkipped(piece)) this.#bytes += piece.length;
       else if (this.total !== null) this.total -= piece.length;
-      this.update(this.#bytes, this.counted);
+      if (this.#output.isTTY) this.update(this.#bytes, this.counted);
     }
   }
 

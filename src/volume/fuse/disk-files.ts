@@ -11,7 +11,7 @@ export function pathUnder(root: Buffer | string, path: string): Buffer {
 }
 
 /** Returns the attributes of a file, or of a symbolic link itself. */
-export function attributesAt(file: Buffer): Attributes {
+export function attributesAt(file: Buffer | string): Attributes {
   const found = fs.lstatSync(file, { bigint: true });
   return {
     ino: Number(found.ino),
@@ -26,6 +26,11 @@ export function attributesAt(file: Buffer): Attributes {
     ctimeNs: storableTime(found.ctimeNs),
     target: found.isSymbolicLink() ? fs.readlinkSync(file, 'latin1') : null,
   };
+}
+
+/** Converts a path with a character for each byte. ASCII stays text, which node:fs takes faster. */
+export function systemPathOf(file: string): Buffer | string {
+  return /[\u0080-\u00ff]/.test(file) ? Buffer.from(file, 'latin1') : file;
 }
 
 /** Gives a file its mode and times, and as root its owner. It follows no symbolic link. */

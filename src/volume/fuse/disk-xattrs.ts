@@ -17,7 +17,7 @@ import {
   type Xattrs,
 } from '../core/xattrs.ts';
 
-/** How many files a caller passes at once. Their attributes are in memory together. */
+/** How many files get their attributes at once. Those are in memory together. */
 export const XATTR_BATCH_FILES = 500;
 
 /** What a file has. Without `getfattr`, `ls` may still tell whether it has an ACL. */
@@ -28,6 +28,8 @@ interface ToolResult {
   readonly output: string;
   readonly errors: string;
 }
+
+const NUL = Buffer.of(0);
 
 const DUMP = ['getfattr', '-h', '-d', '-m', '-', '-e', 'hex', '--absolute-names', '--'];
 
@@ -120,7 +122,7 @@ function unquote(text: string): string {
 }
 
 function runOnFiles(words: readonly string[], files: readonly Buffer[]): Promise<ToolResult> {
-  const names = Buffer.concat(files.flatMap((file) => [file, Buffer.of(0)]));
+  const names = Buffer.concat(files.flatMap((file) => [file, NUL]));
   return runTool('xargs', ['-0', ...words], names);
 }
 

@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
@@ -18,6 +17,7 @@ import { isHole } from '../tables/holes.ts';
 import type {
   FolderLayout,
   FolderState,
+  FolderSurvey,
   LocalFolder,
   SourceEntry,
 } from '../tables/local-folder.ts';
@@ -37,21 +37,15 @@ import { type BareBatches, layoutOf, readXattrsOf, withXattrs } from './source-a
 import {
   entriesOf,
   filesUnder,
+  Fingerprint,
   fingerprintOf,
   type FoundFile,
+  type HashedHoles,
   sizeOfFiles,
 } from './source-files.ts';
+import { FolderTally, type Measured } from './source-tally.ts';
 import type { GivenVolume } from './volume-options.ts';
 import { ALL_HOLDS, findWriter, type NumberedFile } from './writers.ts';
-
-/** The files of a folder at one time. The stamp changes with any of them. */
-interface Measured {
-  readonly stamp: string;
-  /** Changes with any directory. */
-  readonly directoryStamp: string;
-  readonly bytes: number;
-  readonly count: number;
-}
 
 /** The application that uses a folder. */
 export interface DiskFolderOptions {
@@ -74,9 +68,10 @@ export class DiskFolder implements LocalFolder {
   readonly #use: DiskFolderOptions['use'];
   readonly #bareBatches: BareBatches = new Set();
   #hasDoubted = false;
+  #wasSurveyed = false;
   /** The fingerprint of the files that were last loaded. */
   #loaded: string | null = null;
-  /** What the last `state` has found. */
+  /** What the last `state` or `survey` has found. */
   #measured: Measured | null = null;
   #hashed: { readonly stamp: string; readonly fingerprint: string } | null = null;
   #laidOut: { readonly stamp: string; readonly layout: FolderLayout | null } | null = null;
@@ -120,27 +115,26 @@ export class DiskFolder implements LocalFolder {
     const note = this.#readNote();
     if (note !== null) return { kind: 'moved in', id: note.id };
     this.#checkComplete();
-    const { files, ...measured } = await this.#measure(ignored);
-    const { stamp, count } = measured;
-    this.#measured = measured;
-    await this.#checkUnused(files, count > 0);
+    const tally = new FolderTally();
+    for await (const found of this.#files(ignored)) tally.add(found);
+    const { stamp, count } = await this.#finishTally(tally);
     if (count === 0) return { kind: 'own', fingerprint: null };
     if (this.#hashed?.stamp !== stamp)
-      this.#hashed = { stamp, fingerprint: await this.#hash(ignored) };
+      this.#hashed = { stamp, fingerprint: await fingerprintOf(this.#files(ignored), this.#holes) };
     return { kind: 'own', fingerprint: this.#hashed.fingerprint };
   }
 
-  async layout(ignored: ReadonlySet<string>): Promise<FolderLayout | null> {
-    const measured = this.#lastMeasured;
-    const stamp = measured.stamp + measured.directoryStamp;
-    if (this.#laidOut?.stamp !== stamp)
-      this.#laidOut = { stamp, layout: await layoutOf(this.#files(ignored), this.#bareBatches) };
-    return this.#laidOut.layout;
+  async survey(ignored: ReadonlySet<string>): Promise<FolderSurvey> {
+    const isFirst = !this.#wasSurveyed && this.#readNote() === null;
+    this.#wasSurveyed = true;
+    if (isFirst) return await this.#surveyInOneWalk(ignored);
+    const state = await this.state(ignored);
+    return state.kind === 'own' ? { ...state, layout: await this.#layout(ignored) } : state;
   }
 
   async *walk(ignored: ReadonlySet<string>): AsyncGenerator<SourceEntry> {
     const { bytes, count } = this.#lastMeasured;
-    if (!(await canReadXattrs()) && (await this.layout(ignored)) !== null)
+    if (!(await canReadXattrs()) && (await this.#layout(ignored)) !== null)
       this.#logger.warn?.(
         'A folder has no ACLs. Any other extended attributes stay on its originals, because ' +
           'getfattr of the package attr is not installed',
@@ -185,6 +179,52 @@ export class DiskFolder implements LocalFolder {
 
   get #lastMeasured(): Measured {
     return must(this.#measured, () => `The state of ${this.path} was not read`);
+  }
+
+  get #holes(): HashedHoles {
+    return this.#use === 'copied' ? 'lengths' : 'zeros';
+  }
+
+  /** Measures, hashes and lays out together, because no earlier result can spare any of that. */
+  async #surveyInOneWalk(ignored: ReadonlySet<string>): Promise<FolderSurvey> {
+    this.#checkComplete();
+    const tally = new FolderTally();
+    using hash = new Fingerprint(this.#holes);
+    const layout = await layoutOf(this.#readInto(ignored, tally, hash), this.#bareBatches);
+    const { stamp, layoutStamp, count } = await this.#finishTally(tally);
+    this.#laidOut = { stamp: layoutStamp, layout };
+    if (count === 0) return { kind: 'own', fingerprint: null, layout };
+    this.#hashed = { stamp, fingerprint: hash.finish() };
+    return { kind: 'own', fingerprint: this.#hashed.fingerprint, layout };
+  }
+
+  async *#readInto(
+    ignored: ReadonlySet<string>,
+    tally: FolderTally,
+    hash: Fingerprint,
+  ): AsyncGenerator<FoundFile> {
+    for await (const found of this.#files(ignored)) {
+      // A running application is named before the long reading, which its changes could fail.
+      if (found.type !== 'directory' && !tally.hasFiles) await this.#checkUnused([], true);
+      tally.add(found);
+      await hash.add(found);
+      yield found;
+    }
+  }
+
+  /** @throws {QuorliteError} `configuration` if a program can still write to the files */
+  async #finishTally(tally: FolderTally): Promise<Measured> {
+    const measured = tally.finish();
+    this.#measured = measured;
+    await this.#checkUnused(tally.files, tally.hasFiles);
+    return measured;
+  }
+
+  async #layout(ignored: ReadonlySet<string>): Promise<FolderLayout | null> {
+    const stamp = this.#lastMeasured.layoutStamp;
+    if (this.#laidOut?.stamp !== stamp)
+      this.#laidOut = { stamp, layout: await layoutOf(this.#files(ignored), this.#bareBatches) };
+    return this.#laidOut.layout;
   }
 
   /** Once the volume exists, a writer can no longer stop the move. */
@@ -235,30 +275,6 @@ export class DiskFolder implements LocalFolder {
     this.#logger.warn?.(doubt, { path: this.path });
   }
 
-  async #measure(ignored: ReadonlySet<string>): Promise<Measured & { files: NumberedFile[] }> {
-    const files: NumberedFile[] = [];
-    const hash = createHash('sha256');
-    const directories = createHash('sha256');
-    let bytes = 0;
-    let count = 0;
-    for await (const { path: name, file, attributes, type } of this.#files(ignored)) {
-      files.push({ file: file.toString(), ino: attributes.ino });
-      if (type === 'directory') {
-        directories.update(`${name}\0${attributes.ctimeNs}\0`);
-        continue;
-      }
-      hash.update(`${name}\0${attributes.size} ${attributes.ctimeNs}\0`);
-      bytes += attributes.size;
-      count++;
-    }
-    const directoryStamp = directories.digest('hex');
-    return { stamp: hash.digest('hex'), directoryStamp, bytes, count, files };
-  }
-
-  #hash(ignored: ReadonlySet<string>): Promise<string> {
-    return fingerprintOf(this.#files(ignored), this.#use === 'copied' ? 'lengths' : 'zeros');
-  }
-
   #files(ignored: ReadonlySet<string>): AsyncIterable<FoundFile> {
     // The drivers have set aside the original of such a file, on the machines that had one.
     const isIgnored = (name: string): boolean =>
@@ -267,7 +283,9 @@ export class DiskFolder implements LocalFolder {
     return filesUnder(
       this.path,
       (found) =>
-        !isOwnName(this.path, found.path) || isIgnored(found.path) || this.#isExcluded(found),
+        !isOwnName(this.path, found.path) ||
+        (ignored.size > 0 && isIgnored(found.path)) ||
+        this.#isExcluded(found),
     );
   }
 }

@@ -8,7 +8,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import { pinExactly, type PinnedFile } from '../../process/pinned-path.ts';
 import { MODE } from '../core/inode.ts';
 import { encodeXattrs, NO_XATTRS, xattrBytesOf, type Xattrs } from '../core/xattrs.ts';
-import { type FoundXattrs, readXattrs, XATTR_BATCH_FILES } from '../fuse/disk-xattrs.ts';
+import { type FoundXattrs, readXattrs } from '../fuse/disk-xattrs.ts';
 import type { Owner } from '../fuse/messages.ts';
 import type { FolderLayout } from '../tables/local-folder.ts';
 import type { ExtendedFile, FoundFile } from './source-files.ts';
@@ -19,8 +19,11 @@ import type { ExtendedFile, FoundFile } from './source-files.ts';
  */
 export type BareBatches = Set<string>;
 
+/** The attributes of a batch are in memory together, and each directory takes a descriptor. */
+const BATCH_MAX = { files: 2000, directories: 400 };
+
 /** Enough for the files of the largest volume, twice. */
-const BARE_BATCHES_MAX = 4000;
+const BARE_BATCHES_MAX = 5000;
 
 /** Adds their extended attributes to files. @throws {QuorliteError} `configuration` */
 export async function* withXattrs(
@@ -28,9 +31,13 @@ export async function* withXattrs(
   bare: BareBatches = new Set(),
 ): AsyncGenerator<ExtendedFile> {
   const batch: FoundFile[] = [];
+  let directories = 0;
   for await (const found of files) {
     batch.push(found);
-    if (batch.length === XATTR_BATCH_FILES) yield* await readBatch(batch.splice(0), bare);
+    if (found.type === 'directory') directories++;
+    if (batch.length < BATCH_MAX.files && directories < BATCH_MAX.directories) continue;
+    directories = 0;
+    yield* await readBatch(batch.splice(0), bare);
   }
   yield* await readXattrsOf(batch);
 }
@@ -42,7 +49,7 @@ export async function readXattrsOf<T extends Pick<FoundFile, 'file' | 'path'>>(
   const found = await readPinned(files.map(({ file }) => file));
   return files.map((one, at) => {
     const xattrs = must(found[at], () => `File ${at} was not read`);
-    if (typeof xattrs !== 'string') return { ...one, xattrs };
+    if (typeof xattrs !== 'string') return { xattrs, ...one };
     const isBare = files.length === 1 && one.path === '' && looksUnprepared(fs.statSync(one.file));
     if (xattrs === 'may have an ACL' && isBare) return { ...one, xattrs: NO_XATTRS };
     throw new QuorliteError(

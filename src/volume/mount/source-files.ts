@@ -20,7 +20,7 @@ import {
   usablePageCount,
 } from '../core/sqlite-format.ts';
 import type { Xattrs } from '../core/xattrs.ts';
-import { attributesAt } from '../fuse/disk-files.ts';
+import { attributesAt, systemPathOf } from '../fuse/disk-files.ts';
 import { STREAM_BYTES_MIN } from '../tables/blob-writer.ts';
 import { type ContentSize, INODE_BYTES } from '../tables/content-size.ts';
 import { holeOf, isHole } from '../tables/holes.ts';
@@ -42,6 +42,9 @@ export interface FoundFile {
 export interface ExtendedFile extends FoundFile {
   readonly xattrs: Xattrs;
 }
+
+/** What a fingerprint takes of the holes in files. */
+export type HashedHoles = 'zeros' | 'lengths';
 
 /** A directory that is being walked. Its texts have a character for each byte. */
 interface OpenDirectory {
@@ -82,7 +85,7 @@ export async function* filesUnder(
       }
       if (isTurnOver()) await nextTurn();
       const path = parent.prefix + name;
-      const attributes = attributesAt(bytesOfName(parent.pinnedPrefix + name));
+      const attributes = attributesAt(systemPathOf(parent.pinnedPrefix + name));
       const found = { path, file: bytesOfName(top + path), attributes, type: typeOf(attributes) };
       if (path !== '' && isSkipped(found)) continue;
       yield found;
@@ -112,21 +115,47 @@ function typeOf({ mode }: Attributes): FoundFile['type'] {
  * Hashes names and contents. Times, owners and empty directories do not count, because a copy of
  * the folder may differ in those. A copy may also have other holes, so nodes hash those as `zeros`.
  */
+export class Fingerprint implements Disposable {
+  readonly #hash = createHash('sha256');
+  readonly #reader = new StartReader();
+  readonly #holes: HashedHoles;
+
+  constructor(holes: HashedHoles) {
+    this.#holes = holes;
+  }
+
+  async add(found: FoundFile): Promise<void> {
+    const { path, attributes, type } = found;
+    if (type === 'directory') return;
+    this.#hash.update(`${path}\0${attributes.size} ${attributes.target}\0`, 'latin1');
+    if (type !== 'file') return;
+    const start = readStart(this.#reader, found);
+    if (start.length === attributes.size) return this.#addPiece(start);
+    for await (const piece of readSparsely(found)) this.#addPiece(piece);
+  }
+
+  finish(): string {
+    return this.#hash.digest('hex');
+  }
+
+  [Symbol.dispose](): void {
+    this.#reader[Symbol.dispose]();
+  }
+
+  #addPiece(piece: Uint8Array): void {
+    const isLength = this.#holes === 'lengths' && isHole(piece);
+    this.#hash.update(isLength ? `hole ${piece.length}\0` : piece);
+  }
+}
+
+/** Returns the `Fingerprint` of files. */
 export async function fingerprintOf(
   files: AsyncIterable<FoundFile>,
-  holes: 'zeros' | 'lengths',
+  holes: HashedHoles,
 ): Promise<string> {
-  const hash = createHash('sha256');
-  using reader = new StartReader();
-  for await (const found of files) {
-    const { path, attributes, type } = found;
-    if (type === 'directory') continue;
-    hash.update(`${path}\0${attributes.size} ${attributes.target}\0`, 'latin1');
-    if (type !== 'file') continue;
-    for await (const piece of readAfter(found, readStart(reader, found)))
-      hash.update(holes === 'lengths' && isHole(piece) ? `hole ${piece.length}\0` : piece);
-  }
-  return hash.digest('hex');
+  using hash = new Fingerprint(holes);
+  for await (const found of files) await hash.add(found);
+  return hash.finish();
 }
 
 /** Returns all of a small file, or the head of a larger one. */

@@ -3,17 +3,23 @@
 import fs from 'node:fs';
 
 import { pinExactly, type PinnedFile } from '../../process/pinned-path.ts';
+import { systemPathOf } from '../fuse/disk-files.ts';
 
 const { O_NOATIME, O_NOCTTY, O_NOFOLLOW, O_NONBLOCK, O_RDONLY } = fs.constants;
 
 /** A link or a pipe may have taken a file's place. Opening must neither follow nor wait. */
 const FLAGS = O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY;
 
-const SLASH = 0x2f;
+/** A directory. Its texts have a character for each byte. */
+interface PinnedParent {
+  readonly name: string;
+  readonly pinned: PinnedFile;
+  readonly pinnedName: string;
+}
 
 /** Pins a directory once for all its files, instead of each file. */
 export class StartReader implements Disposable {
-  #parent: { readonly name: string; readonly pinned: PinnedFile } | null = null;
+  #parent: PinnedParent | null = null;
   /** A new access time would cost a write for each file. Only root and the owner may spare it. */
   #keepsTimes = true;
 
@@ -35,17 +41,19 @@ export class StartReader implements Disposable {
     this.#parent = null;
   }
 
-  #pinnedPathOf(file: Buffer): Buffer {
-    const slash = file.lastIndexOf(SLASH);
-    const name = file.toString('latin1', 0, slash);
+  #pinnedPathOf(file: Buffer): Buffer | string {
+    const text = file.toString('latin1');
+    const slash = text.lastIndexOf('/');
+    const name = text.slice(0, slash);
     if (this.#parent?.name !== name) {
       this[Symbol.dispose]();
-      this.#parent = { name, pinned: pinExactly(file.subarray(0, slash)) };
+      const pinned = pinExactly(file.subarray(0, slash));
+      this.#parent = { name, pinned, pinnedName: pinned.path.toString('latin1') };
     }
-    return Buffer.concat([this.#parent.pinned.path, file.subarray(slash)]);
+    return systemPathOf(this.#parent.pinnedName + text.slice(slash));
   }
 
-  #open(path: Buffer): number | null {
+  #open(path: Buffer | string): number | null {
     try {
       return fs.openSync(path, this.#keepsTimes ? FLAGS | O_NOATIME : FLAGS);
     } catch (error) {

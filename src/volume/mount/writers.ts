@@ -4,7 +4,7 @@ import type { Hold, HolderSearch } from '../../process/file-holders.ts';
 import { inspectProcesses } from '../../process/process-thread.ts';
 
 /** What to look for. `files` are those at `top`, to recognize them under other names. */
-export interface WriterSearch extends Omit<HolderSearch, 'inodes'> {
+export interface WriterSearch extends Omit<HolderSearch, 'paths' | 'inodes'> {
   readonly files: readonly NumberedFile[];
 }
 
@@ -49,13 +49,9 @@ export async function findWriter({ files, ...search }: WriterSearch): Promise<Wr
       writer: null,
       doubt: 'Only Linux shows open files. Make sure that nothing writes here',
     };
-  const inodes = new Map<number, string[]>();
-  for (const { file, ino } of files) {
-    const names = inodes.get(ino);
-    if (names === undefined) inodes.set(ino, [file]);
-    else names.push(file);
-  }
-  const { holder, hidden } = await inspectProcesses('findHolder', { ...search, inodes });
+  const paths = files.map(({ file }) => file);
+  const inodes = new Float64Array(files.map(({ ino }) => ino));
+  const { holder, hidden } = await inspectProcesses('findHolder', { ...search, paths, inodes });
   if (holder === null) return { writer: null, doubt: DOUBTS[hidden] };
   const who = holder.process && `process ${holder.process.pid} (${holder.process.name})`;
   const file = holder.file.replaceAll(/\p{C}/gu, '?');

@@ -242,7 +242,7 @@ export class Volumes {
     this.#checkNotAttached(name);
     if ((folder.notedId() ?? id) !== id) throw refusal(elsewhere(folder.path));
     if (id === null) return false;
-    const state = await this.#stateOf(folder);
+    const state = await folder.state(await this.#ignoredIn(folder));
     if (state.kind === 'own' && (fingerprint === null || state.fingerprint !== fingerprint)) {
       const { node, logger } = this.#parts;
       const known = await readApplications((sql) => this.#select(name, sql, STEP_MS));
@@ -365,15 +365,13 @@ export class Volumes {
   }
 
   async #describe(folder: LocalFolder): Promise<FolderAnswer> {
-    const state = await this.#stateOf(folder);
-    if (state.kind === 'moved in') return state;
-    const layout = await folder.layout(new Set((await this.#driven(folder)).keys()));
-    return { ...state, layout, application: folder.application };
+    const found = await folder.survey(await this.#ignoredIn(folder));
+    return found.kind === 'moved in' ? found : { ...found, application: folder.application };
   }
 
-  async #stateOf(folder: LocalFolder): Promise<FolderState> {
+  async #ignoredIn(folder: LocalFolder): Promise<Set<string>> {
     await this.#parts.agent.catchUp(STEP_MS);
-    return await folder.state(new Set((await this.#driven(folder)).keys()));
+    return new Set((await this.#driven(folder)).keys());
   }
 
   async #driven(folder: LocalFolder): Promise<Map<string, string>> {

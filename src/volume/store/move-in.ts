@@ -6,12 +6,11 @@ import type { Logger } from '../../base/pure/logger.ts';
 import type { Change } from '../../cluster/catalog/ask.ts';
 import { Pace } from '../../database/history/pace.ts';
 import { emptyFirstPage } from '../../sqlite/pages/first-page.ts';
-import type { FileAccess } from '../core/acl.ts';
 import { HostNameCheck } from '../core/host-names.ts';
 import { Inode, MODE } from '../core/inode.ts';
 import { type Attributes, type MetadataChange, type RoomUse, ROOT } from '../core/protocol.ts';
 import { isZero, statedBytes, unstoredHeaderOf } from '../core/sqlite-format.ts';
-import { NO_XATTRS, xattrBytesOf } from '../core/xattrs.ts';
+import { NO_XATTRS, xattrBytesOf, type Xattrs } from '../core/xattrs.ts';
 import { NAMED_FILES_MAX } from '../past/lost-files.ts';
 import { type KnownApplication, storeApplication } from '../tables/application-identity.ts';
 import { DROP_BLOBS } from '../tables/extents.ts';
@@ -137,7 +136,7 @@ export class MoveIn {
     this.#warnOfLink(entry);
     const known = this.#linked.get(identity);
     if (known !== undefined) return await this.#link(path, known);
-    const inode = await this.#create(path, { ...attributes, xattrs });
+    const inode = await this.#create(path, attributes, xattrs);
     if (identity !== null) this.#linked.set(identity, inode);
     if (entry.isDatabase && this.#usage.databases < this.#limits.databases)
       await this.#fill(inode, entry);
@@ -180,7 +179,7 @@ export class MoveIn {
       mode: MODE.file | 0o600,
       xattrs: NO_XATTRS,
     };
-    const inode = await this.#create(path, { ...parent, ...access });
+    const inode = await this.#create(path, { ...parent, ...access }, access.xattrs);
     const token = this.#store.newToken();
     await databases.adopt(name, token);
     inode.database = { token, header: unstoredHeaderOf(emptyFirstPage()) };
@@ -190,16 +189,14 @@ export class MoveIn {
   async #directory(path: string): Promise<Inode> {
     if (!this.#directories.has(path)) {
       const parent = await this.#directory(posix.dirname(path));
-      await this.#link(
-        path,
-        await this.#create(path, { ...parent.snapshot(), xattrs: parent.xattrs }),
-      );
+      await this.#link(path, await this.#create(path, parent.snapshot(), parent.xattrs));
     }
     return must(this.#directories.get(path), () => `${path} was not made`);
   }
 
-  async #create(path: string, attributes: Attributes & FileAccess): Promise<Inode> {
-    const { mode, xattrs } = this.#lost.carry(path, attributes, this.#source.takesXattrs);
+  async #create(path: string, attributes: Attributes, given: Xattrs): Promise<Inode> {
+    const access = { mode: attributes.mode, xattrs: given };
+    const { mode, xattrs } = this.#lost.carry(path, access, this.#source.takesXattrs);
     const ino = ROOT + this.#usage.inodes;
     this.#use('inodes', 1);
     this.#use('xattrBytes', xattrBytesOf(xattrs));

@@ -60,6 +60,9 @@ const SYNCS_MAX = 3;
 /** So many files can be written at a time. Any further one begins a new stream and a new blob. */
 const FILES_MAX = 4096;
 
+/** So many files are forgotten together, because a map is slow to find its first key again. */
+const SPARE_FILES = 64;
+
 /** The plans must be committed in their order, and none may be left out. */
 export class BlobWriter {
   /** Inodes from this number on were made in this tenure. */
@@ -159,8 +162,8 @@ export class BlobWriter {
   #fileOf(ino: InodeNumber): WrittenFile {
     const file = this.#files.get(ino) ?? { streamStart: 0, streamEnd: 0, syncs: 0, open: null };
     this.#files.delete(ino);
-    const [oldest = ino] = this.#files.keys();
-    if (this.#files.size === FILES_MAX) this.#files.delete(oldest);
+    if (this.#files.size === FILES_MAX + SPARE_FILES)
+      for (const oldest of this.#files.keys().take(SPARE_FILES)) this.#files.delete(oldest);
     this.#files.set(ino, file);
     return file;
   }

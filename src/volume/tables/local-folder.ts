@@ -16,6 +16,11 @@ export type FolderState =
   /** Its own content. Equal files give equal fingerprints, and none give null. */
   | { readonly kind: 'own'; readonly fingerprint: string | null };
 
+/** The same with the layout. That is null for an empty folder, as the node itself would make it. */
+export type FolderSurvey =
+  | Extract<FolderState, { kind: 'moved in' }>
+  | (Extract<FolderState, { kind: 'own' }> & { readonly layout: FolderLayout | null });
+
 /** What a fingerprint leaves out: directories, owners, modes and extended attributes. */
 export interface FolderLayout {
   readonly digest: string;
@@ -52,7 +57,7 @@ export class UnreadableFile extends Error {}
 
 /**
  * The folder that is, or becomes, a volume. No method but `relativeOf` is called while it is
- * mounted. Each `state` looks at all files anew. `layout` and `walk` must follow a `state`.
+ * mounted. Each `state` and `survey` looks at all files anew. `walk` must follow one of them.
  */
 export interface LocalFolder {
   /** Where it is, for messages. */
@@ -67,8 +72,8 @@ export interface LocalFolder {
   notedId(): string | null;
   /** `ignored` are the paths whose content the cluster has already. */
   state(ignored: ReadonlySet<string>): Promise<FolderState>;
-  /** For a folder without a note. Null if it is empty, and as the node itself would make it. */
-  layout(ignored: ReadonlySet<string>): Promise<FolderLayout | null>;
+  /** Like `state`, and adds what the nodes compare before a move-in. */
+  survey(ignored: ReadonlySet<string>): Promise<FolderSurvey>;
   /** Yields the folder itself, with an empty path, and each directory before its entries. */
   walk(ignored: ReadonlySet<string>): AsyncIterable<SourceEntry>;
   /** Moves the content away, whole, and leaves the note. It continues after an interruption. */
