@@ -61,6 +61,14 @@ export const MANAGE_BUGS: Readonly<Record<string, Bug>> = {
     story: 'manage/copied-files',
     edits: [[MOVE_IN, 'isCopied ? inode.size :', 'isCopied ? 0 :']],
   },
+  'manage: moving in repeats a copy from a shorter file': {
+    story: 'manage/copied-files',
+    edits: [['volume/tables/reload.ts', 'file.pageCount !== this.#pageCount', 'false']],
+  },
+  'manage: moving in repeats a copy after the check for changes': {
+    story: 'manage/copied-files',
+    edits: [[MOVE_IN, 'readAgain !== undefined) await', 'false) await']],
+  },
   'manage: moving in bypasses the log of a witness': {
     story: 'manage/witness',
     edits: [[STORE, "role === 'witness'", 'false']],

@@ -3,6 +3,7 @@
 import { FREE_BYTES } from '../../../src/base/disk/free-space.ts';
 import { QuorliteError } from '../../../src/base/pure/errors.ts';
 import type { Change } from '../../../src/cluster/catalog/ask.ts';
+import { moved } from '../../../src/database/state/failure.ts';
 import type { SourceEntry } from '../../../src/volume/tables/local-folder.ts';
 import type { Answer } from '../cluster.ts';
 import { beforeChange } from '../intercept.ts';
@@ -17,6 +18,8 @@ interface Interference {
   readonly signal?: AbortSignal;
   /** Runs after the first piece of the SQLite file. */
   readonly inFile?: () => Promise<void> | void;
+  /** What a second reading of that file gives. Default: there is none, as with an upload. */
+  readonly again?: 'all' | 'first piece';
 }
 
 /** Within this time, all nodes notice a fault or its end. */
@@ -31,6 +34,7 @@ export async function interruptCopies(scene: ManageScene): Promise<void> {
   await forkEarlier(scene, 'shop', 'first');
   await cancelBeforeDecision(scene);
   await dieBeforeDecision(scene);
+  await repeatCopies(scene);
   await fillDisks(scene);
   await scene.checkNoLeftovers();
 }
@@ -76,11 +80,26 @@ async function dieBeforeDecision(scene: ManageScene): Promise<void> {
       await scene.inject('power', scene.first, 100);
       await Promise.withResolvers().promise;
     });
-    const { kind } = await create(scene, 'half', {});
+    const { kind } = await create(scene, 'half', { again: 'all' });
     scene.expect(kind !== 'done', 'the file has not travelled as a copy');
   }
   await scene.create('half');
   await scene.pause(SETTLE_MS);
+}
+
+/** The first attempt of each copy fails at its end. */
+async function repeatCopies(scene: ManageScene): Promise<void> {
+  const repeat = async (volume: string, interference: Interference): Promise<void> => {
+    using _before = beforeChange(isDecision, () => Promise.reject(moved()));
+    const { kind } = await create(scene, volume, interference);
+    if (interference.again === 'first piece') return await expectNothingOf(scene, volume);
+    scene.expect(kind === 'done', `the copy for ${volume} was not repeated`);
+    scene.lives.set(volume, new VolumeLife([firstFolder()]));
+    await scene.compare(volume);
+  };
+  await repeat('uploaded', {});
+  await repeat('reread', { again: 'all' });
+  await repeat('shrunk', { again: 'first piece' });
 }
 
 /** The disks of the other nodes fill while the file is read. */
@@ -99,7 +118,7 @@ async function fillDisks(scene: ManageScene): Promise<void> {
 function create(
   scene: ManageScene,
   volume: string,
-  { signal, inFile }: Interference,
+  { signal, inFile, again }: Interference,
 ): Promise<Answer<unknown>> {
   async function* interrupt(entry: SourceEntry): AsyncIterable<Uint8Array> {
     let pieces = 0;
@@ -108,9 +127,20 @@ function create(
       yield piece;
     }
   }
+  let isChecked = false;
+  async function* reread(entry: SourceEntry): AsyncIterable<Uint8Array> {
+    scene.expect(!isChecked, 'a file is read after its folder was checked for changes');
+    for await (const piece of entry.read()) {
+      yield piece;
+      if (again === 'first piece') return;
+    }
+  }
   async function* entries(): AsyncIterable<SourceEntry> {
-    for await (const entry of localFolder(true).walk(new Set()))
-      yield entry.isDatabase ? { ...entry, read: () => interrupt(entry) } : entry;
+    for await (const { readAgain: _own, ...entry } of localFolder(true).walk(new Set())) {
+      const second = again && { readAgain: () => reread(entry) };
+      yield entry.isDatabase ? { ...entry, ...second, read: () => interrupt(entry) } : entry;
+    }
+    isChecked = true;
   }
   const request = { volume, settings: {}, source: entries(), ...(signal && { signal }) };
   return scene.ask(`create ${volume}`, ({ management }) => management.create(request), scene.first);

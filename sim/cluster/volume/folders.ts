@@ -69,6 +69,11 @@ function entryOf(
   { content, xattrs, ...inode }: ModelInode,
 ): SourceEntry {
   const times = { atimeNs: 0n, mtimeNs: 0n, ctimeNs: 0n };
+  // Small pieces let a fault meet a file that is half loaded.
+  async function* read(): AsyncIterable<Uint8Array> {
+    for (let at = 0; at < content.size; at += 8192)
+      yield await Promise.resolve(content.read(at, 8192));
+  }
   return {
     path,
     attributes: { ...inode, ...times, ino, gid: 0, links: 2, size: content.size, device: 0 },
@@ -76,10 +81,7 @@ function entryOf(
     isSqlite: path.endsWith('.db'),
     identity: String(ino),
     isDatabase: path.endsWith('.db'),
-    // Small pieces let a fault meet a file that is half loaded.
-    read: async function* read() {
-      for (let at = 0; at < content.size; at += 8192)
-        yield await Promise.resolve(content.read(at, 8192));
-    },
+    read,
+    readAgain: read,
   };
 }

@@ -24,7 +24,7 @@ import { attributesAt, systemPathOf } from '../fuse/disk-files.ts';
 import { STREAM_BYTES_MIN } from '../tables/blob-writer.ts';
 import { type ContentSize, INODE_BYTES } from '../tables/content-size.ts';
 import { holeOf, isHole } from '../tables/holes.ts';
-import type { SourceEntry } from '../tables/local-folder.ts';
+import { CHANGED, type SourceEntry } from '../tables/local-folder.ts';
 import { bytesOfName, nameOfBytes } from '../tables/metadata-schema.ts';
 import { holesOf } from './source-holes.ts';
 import { StartReader } from './source-starts.ts';
@@ -64,8 +64,6 @@ const HEAD_BYTES = 512;
 
 /** A file up to this size is read together with its head, so that it is opened only once. */
 const SMALL_BYTES_MAX = 65_536;
-
-const CHANGED = 'it has changed while it was read. Stop the programs that use it';
 
 let turnEndsAt = 0;
 
@@ -240,6 +238,8 @@ export async function* entriesOf(files: AsyncIterable<ExtendedFile>): AsyncGener
       );
     const isDatabase = isSqlite(head) && (await canBeDatabase(found, head));
     if (isDatabase) databases.add(path);
+    const read: SourceEntry['read'] = () =>
+      isDatabase ? readWithWal(found) : readAfter(found, start);
     yield {
       path,
       attributes,
@@ -247,7 +247,8 @@ export async function* entriesOf(files: AsyncIterable<ExtendedFile>): AsyncGener
       identity: type !== 'directory' && attributes.links > 1 ? identityOf(file) : null,
       isDatabase,
       isSqlite: isSqlite(head) && !isHot(headOf(`${file.toString()}-journal`)),
-      read: () => (isDatabase ? readWithWal(found) : readAfter(found, start)),
+      read,
+      readAgain: read,
     };
   }
 }

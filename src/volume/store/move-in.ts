@@ -237,7 +237,7 @@ export class MoveIn {
     }
   }
 
-  async #fill(inode: Inode, { path, read }: SourceEntry): Promise<void> {
+  async #fill(inode: Inode, { path, read, readAgain }: SourceEntry): Promise<void> {
     const token = this.#store.newToken();
     let filled = 0;
     let isCopied = false;
@@ -248,6 +248,7 @@ export class MoveIn {
         inode.size = statedBytes(data);
         await this.#flush();
         isCopied = this.#store.prefersCopy(inode.size);
+        if (isCopied && readAgain !== undefined) this.#store.offerOriginal(token, readAgain);
         await this.#store.handle({ kind: isCopied ? 'reload' : 'create', token, path });
       }
       filled += data.length;
@@ -257,6 +258,8 @@ export class MoveIn {
       await this.#store.handle({ kind: 'fill', token, data, isLast: filled === inode.size });
     }
     if (filled !== inode.size) throw this.#refusal(`${path} is not as long as its header states`);
+    // A second reading must precede the source's check for changes.
+    if (isCopied && readAgain !== undefined) await this.#store.durable();
   }
 
   async #checkRoom(usualUse: RoomUse, bytes: number): Promise<void> {

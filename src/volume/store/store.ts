@@ -36,7 +36,7 @@ import { storeRootOwner } from '../tables/metadata-schema.ts';
 import { MetadataTable } from '../tables/metadata-table.ts';
 import { Filling } from '../tables/page-parts.ts';
 import { Positions } from '../tables/positions.ts';
-import { Reload } from '../tables/reload.ts';
+import { type ReadOriginal, Reload } from '../tables/reload.ts';
 import { VolumeActivity } from './activity.ts';
 import type { BlobCollector } from './blobs/collector.ts';
 import { blobsOfTenure } from './blobs/tenure-blobs.ts';
@@ -86,6 +86,7 @@ export class VolumeStore {
   readonly #notices: LastingNames;
   /** What takes the pages of `fill` messages. */
   #filling: Filling | Reload = new Filling();
+  readonly #originals = new Map<DatabaseToken, ReadOriginal>();
   /** Deletes and renames what earlier tenures have left. */
   readonly #tidying = new Serial();
   /** Whether the messages come from a core. `durableCount` must not count those of moving in. */
@@ -187,6 +188,11 @@ export class VolumeStore {
     if (!others.every(({ incarnation }) => node.isConnected(incarnation))) return false;
     // The temporary files of a copy must cause neither a refusal nor a loss of history.
     return this.account.room.sqliteFiles >= 3 * bytes + FREE_BYTES.history;
+  }
+
+  /** Says where the next `reload` of a database can read its pages again. That spares a copy. */
+  offerOriginal(token: DatabaseToken, read: ReadOriginal): void {
+    this.#originals.set(token, read);
   }
 
   /** Deletes what earlier tenures have left unfinished. */
@@ -314,7 +320,8 @@ export class VolumeStore {
         this.#filling = new Filling();
         return await this.databases.create(shipment.token, shipment.path);
       case 'reload':
-        this.#filling = new Reload(this.#parts, shipment);
+        this.#filling = new Reload(this.#parts, shipment, this.#originals.get(shipment.token));
+        this.#originals.delete(shipment.token);
         return;
       case 'fill':
         return await this.#fill(shipment);

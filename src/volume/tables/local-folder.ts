@@ -9,6 +9,9 @@ import type { Attributes } from '../core/protocol.ts';
 import type { Xattrs } from '../core/xattrs.ts';
 import type { ApplicationIdentity } from './application-identity.ts';
 
+/** Why a folder or a file cannot be moved in. */
+export const CHANGED = 'it has changed while it was read. Stop the programs that use it';
+
 /** What a folder holds. */
 export type FolderState =
   /** A note says that its content is in the volume with this id. */
@@ -50,6 +53,8 @@ export interface SourceEntry {
    * have whole pages. Others may come from `holeOf`.
    */
   readonly read: () => AsyncIterable<Uint8Array>;
+  /** Repeats `read`, before the next entry is taken. An upload cannot do that. */
+  readonly readAgain?: () => AsyncIterable<Uint8Array>;
 }
 
 /** A `read` throws this to leave its file out. For a database, it must precede the first piece. */
@@ -89,6 +94,5 @@ export async function* unchangedEntries(
   yield* folder.walk(ignored);
   const after = await folder.state(ignored);
   if (after.kind === 'own' && after.fingerprint === fingerprint) return;
-  const reason = 'it has changed while it was read. Stop the programs that use it';
-  throw new QuorliteError('configuration', `Cannot move ${folder.path} in: ${reason}`);
+  throw new QuorliteError('configuration', `Cannot move ${folder.path} in: ${CHANGED}`);
 }

@@ -6,6 +6,7 @@
 
 import { checkFreeSpace } from '../../base/disk/free-space.ts';
 import { finished } from '../../base/disk/task.ts';
+import { must } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Change } from '../../cluster/catalog/ask.ts';
@@ -20,10 +21,17 @@ import { moved } from '../../database/state/failure.ts';
 import { KeptReplies } from '../../database/state/kept-replies.ts';
 import { writeCopy } from '../../sqlite/pages/copy.ts';
 import { toPlain } from '../../sqlite/pages/first-page.ts';
+import type { StatePlace } from '../../sqlite/pages/state-directory.ts';
+import type { StateMark } from '../../sqlite/pages/state-record.ts';
 import { type DatabaseToken, PAGE_BYTES } from '../core/protocol.ts';
 import { persist, type TenureParts, type VolumeGroup } from './group.ts';
+import { CHANGED } from './local-folder.ts';
+import { bytesOfName } from './metadata-schema.ts';
 
 const MARK = "UPDATE databases SET settings = json_set(settings, '$.volumeLoad', ?) WHERE id = ?";
+
+/** Yields the pages of a load once more. */
+export type ReadOriginal = () => AsyncIterable<Uint8Array>;
 
 /** The pages of one such load, in a temporary file. Call `append` for each part, then `attempt`. */
 export class Reload implements Disposable {
@@ -32,22 +40,25 @@ export class Reload implements Disposable {
   /** The groups that attempts have made. An attempt that seems to fail may still take effect. */
   readonly made: Set<GroupId> = new Set();
   readonly #parts: TenureParts;
+  readonly #original: ReadOriginal | undefined;
   #pages: PageFile | null = null;
+  #pageCount = 0;
 
-  constructor(parts: TenureParts, { token, path }: { token: DatabaseToken; path: string }) {
+  constructor(
+    parts: TenureParts,
+    { token, path }: { token: DatabaseToken; path: string },
+    original: ReadOriginal | undefined,
+  ) {
     this.token = token;
     this.path = path;
     this.#parts = parts;
+    this.#original = original;
   }
 
   append(data: Uint8Array): Promise<void> {
-    const { disk, directory } = this.#parts.node.uploads;
     return persist(this.#parts, () => {
-      checkFreeSpace(disk, directory, data.length);
-      const pages = this.#file;
-      if (pages.pageCount === 0) toPlain(data, false);
-      pages.fill(pages.pageCount + 1, data);
-      pages.pageCount += data.length / PAGE_BYTES;
+      this.#write(this.#file, data);
+      this.#pageCount = this.#file.pageCount;
       return Promise.resolve();
     });
   }
@@ -55,22 +66,16 @@ export class Reload implements Disposable {
   /** Tries the load once. @throws {QuorliteError} */
   async attempt(metadata: VolumeGroup, to: Omit<Publication, 'pages' | 'point'>): Promise<void> {
     const { disk, directory } = this.#parts.node.uploads;
-    const file = this.#file;
-    checkFreeSpace(disk, directory, file.pageCount * PAGE_BYTES);
+    const original = this.#original;
+    checkFreeSpace(disk, directory, this.#pageCount * PAGE_BYTES);
     const decideWithOthers = (staged: StagedOperation): Promise<void> =>
       this.#decide(metadata, staged);
-    const read: PageFile['read'] = (page, into, at) => {
-      // The end of the tenure closes the file.
-      this.#parts.signal.throwIfAborted();
-      file.read(page, into, at);
-    };
-    const source = { pageCount: file.pageCount, read };
     await publish(this.#parts, {
       ...to,
-      // A copy, because another attempt needs the file again.
       pages: {
-        pageCount: file.pageCount,
-        publish: async (place, mark) => void (await finished(writeCopy(place, source, mark))),
+        pageCount: this.#pageCount,
+        publish: (place, mark) =>
+          original === undefined ? this.#copyTo(place, mark) : this.#moveTo(place, mark, original),
       },
       point: { settings: 0, replies: new KeptReplies() },
       operation: { ...to.operation, decideWithOthers },
@@ -85,6 +90,38 @@ export class Reload implements Disposable {
   get #file(): PageFile {
     this.#pages ??= makePages(this.#parts, 0);
     return this.#pages;
+  }
+
+  #write(file: PageFile, data: Uint8Array): void {
+    const { disk, directory } = this.#parts.node.uploads;
+    this.#parts.signal.throwIfAborted();
+    checkFreeSpace(disk, directory, data.length);
+    if (file.pageCount === 0) toPlain(data, false);
+    file.fill(file.pageCount + 1, data);
+    file.pageCount += data.length / PAGE_BYTES;
+  }
+
+  /** Keeps the file for another attempt. */
+  async #copyTo(place: StatePlace, mark: StateMark): Promise<void> {
+    const read: PageFile['read'] = (page, into, at) => {
+      // The end of the tenure closes the file.
+      this.#parts.signal.throwIfAborted();
+      must(this.#pages, () => `The pages of ${this.path} are gone`).read(page, into, at);
+    };
+    await finished(writeCopy(place, { pageCount: this.#pageCount, read }, mark));
+  }
+
+  /** Gives the file away, so another attempt reads the original. */
+  async #moveTo(place: StatePlace, mark: StateMark, original: ReadOriginal): Promise<void> {
+    using file = this.#file;
+    this.#pages = null;
+    if (file.pageCount === 0) for await (const data of original()) this.#write(file, data);
+    if (file.pageCount !== this.#pageCount) {
+      const name = bytesOfName(this.path).toString();
+      throw new QuorliteError('configuration', `Cannot move ${name} in: ${CHANGED}`);
+    }
+    await file.publish(place, mark);
+    this.#parts.signal.throwIfAborted();
   }
 
   async #decide(metadata: VolumeGroup, { token, made, begins }: StagedOperation): Promise<void> {
