@@ -46,6 +46,9 @@ export interface MoveInSource {
 /** Further SQLite files that stay bytes, and links that lead out, are not named in the log. */
 const NOTICES_MAX = 100;
 
+/** So many changes share one check of the disks. */
+const UNSENT_MAX = 8 * JOINED_MAX.changes;
+
 const UNITS = { bytes: 'bytes', inodes: 'inodes', xattrBytes: 'bytes of extended attributes' };
 
 /**
@@ -66,7 +69,6 @@ export class MoveIn {
   readonly #directories = new Map<string, Inode>();
   /** The files with several names, by their identity. */
   readonly #linked = new Map<string | null, Inode>();
-  /** The changes of the next message, which needs only one check of the disks. */
   readonly #unsent: MetadataChange[] = [];
   #unsentBytes = 0;
   #writtenBytes = 0;
@@ -276,7 +278,7 @@ export class MoveIn {
     if (this.#unsentBytes + bytes > JOINED_MAX.bytes) await this.#flush();
     this.#unsent.push(change);
     this.#unsentBytes += bytes;
-    if (this.#unsent.length === JOINED_MAX.changes || this.#unsentBytes >= JOINED_MAX.bytes)
+    if (this.#unsent.length === UNSENT_MAX || this.#unsentBytes >= JOINED_MAX.bytes)
       await this.#flush();
   }
 
@@ -287,7 +289,8 @@ export class MoveIn {
     const bytes = writes.reduce((sum, { data }) => sum + data.length, 0);
     this.#writtenBytes += bytes;
     if (bytes > 0) await this.#checkRoom('files', bytes);
-    if (changes.length > 0) await this.#store.handle({ kind: 'changes', changes });
+    while (changes.length > 0)
+      await this.#store.handle({ kind: 'changes', changes: changes.splice(0, JOINED_MAX.changes) });
   }
 
   #use(what: keyof typeof UNITS, amount: number): void {
