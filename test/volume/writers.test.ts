@@ -128,6 +128,30 @@ test('a writer that begins during the copy is found, and harmless binds are not'
   assert.match(errors.join(), /has used a folder after it was loaded/);
 });
 
+test('a first survey finds what later ones find, and the same writers', async () => {
+  await sh('/', `${SCRATCH}; ${FILES}; seq 99999 > disk/data/é; ln -s é disk/data/link`);
+  const path = '/mnt/disk/data';
+  const none = new Set<string>();
+  const newFolder = () =>
+    new DiskFolder(
+      { path, given: path, name: 'v', isNamed: true, excluded: [], scratch: '', local: '' },
+      { words: [], hostname: null, logger: loggerOfWarnings(() => {}), use: 'mounted' },
+    );
+  for (const [script, reason] of REFUSED) {
+    await using _holder = await hold(script);
+    await assert.rejects(newFolder().survey(none), new RegExp(reason));
+  }
+  const folder = newFolder();
+  let last = await folder.survey(none);
+  for (const change of ['echo longer > part/f', 'chmod 700 part', 'rm é link part/f']) {
+    await sh(path, change);
+    const found = await folder.survey(none);
+    assert.notDeepEqual(found, last, change);
+    assert.deepEqual(found, await newFolder().survey(none), change);
+    last = found;
+  }
+});
+
 test('the drivers do not load a file that a stranger has open', async () => {
   await sh('/', `${SCRATCH}; ${FILES}`);
   const files = new DiskFiles(
