@@ -244,6 +244,11 @@ export class SnapshotStore {
     });
   }
 
+  /** Whether `finish` has just made a snapshot, so that no other node has a part of it. */
+  isNew(snapshot: Snapshot): boolean {
+    return this.#justHashed.has(snapshot);
+  }
+
   /** Like `verify`, but does not read a snapshot again that `finish` has just hashed. */
   verifyUnlessNew(snapshot: Snapshot, done: (error: QuorliteError | null) => void): void {
     if (this.#justHashed.delete(snapshot)) done(null);

@@ -4,10 +4,11 @@
  * closed after the last of them, or a while later if that one may be resumed.
  */
 
-import { hashFile } from '../../../base/disk/hash-file.ts';
+import { type FileHash, hashFile } from '../../../base/disk/hash-file.ts';
 import type { Clock } from '../../../base/pure/clock.ts';
 import { messageOf } from '../../../base/pure/errors.ts';
 import type { Alarm, Scope } from '../../../base/system/scope.ts';
+import type { Snapshot } from '../../journal/snapshot-file.ts';
 import type { SnapshotStore } from '../../journal/snapshots.ts';
 import type { SnapshotMark } from '../../raft/effects.ts';
 import type { Index } from '../../raft/entry.ts';
@@ -58,6 +59,7 @@ export class SnapshotSource {
   #isPaused = false;
   /** Set after a snapshot has failed. Heavy writing can end every view, but not a file. */
   #needsFile = false;
+  #founding: Snapshot | null = null;
 
   constructor(parts: SnapshotSourceParts) {
     this.#parts = parts;
@@ -76,6 +78,14 @@ export class SnapshotSource {
     }
     this.#waiting.push(done);
     this.#take();
+  }
+
+  /**
+   * Notes the snapshot from which the group begins. A view of that state has the same bytes, so the
+   * first one is not hashed. Its transfers read it from its start, and the receivers verify it.
+   */
+  onFounded(snapshot: Snapshot): void {
+    this.#founding = snapshot;
   }
 
   /** Takes no snapshot until `resume`. Call it before the state machine's content is replaced. */
@@ -111,6 +121,7 @@ export class SnapshotSource {
     const { replica, machine, store } = this.#parts;
     const local = store.begin(replica.group);
     this.#needsFile = false;
+    this.#founding = null;
     machine.snapshot(local.path, (outcome) => {
       let view: SnapshotView;
       try {
@@ -141,17 +152,21 @@ export class SnapshotSource {
       clock.defer(() => fail('the log no longer contains the entry of the snapshot'));
       return;
     }
+    const offer = (found: FileHash): void => {
+      const taken = { ...found, mark, view, transfers: 0 };
+      this.#newest = taken;
+      this.#answer(() => ({ snapshot: this.#lend(taken) }));
+    };
+    const founding = this.#founding;
+    this.#founding = null;
     // The first step is deferred, so that `provide` never answers within a turn of the replica.
     clock.defer(() => {
+      if (founding?.position.index === view.index)
+        return offer({ hash: founding.id, size: founding.size });
       hashFile(view, clock, this.#closing, (error, found) => {
-        if (found === null) {
-          this.#needsFile = true;
-          fail(messageOf(error));
-          return;
-        }
-        const taken = { ...found, mark, view, transfers: 0 };
-        this.#newest = taken;
-        this.#answer(() => ({ snapshot: this.#lend(taken) }));
+        if (found !== null) return offer(found);
+        this.#needsFile = true;
+        fail(messageOf(error));
       });
     });
   }

@@ -41,6 +41,7 @@ class Fixture {
   /** Whether the state machine offers views, and whether they can be read. */
   views: 'none' | 'readable' | 'expired' = 'none';
   openViews = 0;
+  viewedBytes = 0;
   /** Whether other nodes refuse every chunk. */
   isRefusing = false;
   failure: string | null = null;
@@ -138,7 +139,9 @@ class Fixture {
     this.openViews++;
     const read: SnapshotView['read'] = (into, position) => {
       if (this.views === 'expired') throw new Error('expired');
-      return Buffer.from(STATE.buffer).copy(into, 0, position);
+      const bytes = Buffer.from(STATE.buffer).copy(into, 0, position);
+      this.viewedBytes += bytes;
+      return bytes;
     };
     return { index: this.replica.applied, read, close: () => void this.openViews-- };
   }
@@ -224,6 +227,25 @@ test('send() writes no file if it gets a view, and closes every view', () => {
     assert.equal(fixture.openViews, 0);
   }
   assert.equal(fixture.copies, 0);
+});
+
+test('send() hashes every view but the first of a founding snapshot', () => {
+  const hash = createHash('sha256').update(STATE).digest('hex');
+  for (const since of ['nothing', 'restart', 'write', 'transfer']) {
+    const fixture = new Fixture();
+    fixture.views = 'readable';
+    const found = fixture.finish();
+    fixture.traffic.finish(
+      since === 'restart' ? found : (fixture.store.newest(GROUP) ?? assert.fail()),
+    );
+    fixture.clock.settle();
+    if (since === 'write') fixture.replica.applied++;
+    if (since === 'transfer') fixture.send('b');
+    fixture.viewedBytes = 0;
+    fixture.send('c');
+    assert.equal(fixture.viewedBytes / STATE.length, since === 'nothing' ? 1 : 2, since);
+    assert(fixture.questions.every(({ body }) => decodePiece(body)?.hash === hash));
+  }
 });
 
 test('send() writes a file after a view has expired', () => {

@@ -123,6 +123,7 @@ export class SnapshotTraffic {
     this.#receiver.finishing(true);
     this.#replica.repair.hold();
     this.#source.pause();
+    if (this.#store.isNew(snapshot)) this.#source.onFounded(snapshot);
     this.#store.verifyUnlessNew(snapshot, (error) => {
       if (this.#scope.isStopped) return;
       if (error !== null) {
