@@ -1,13 +1,16 @@
+import { FREE_BYTES } from '../../../src/base/disk/free-space.ts';
 import { must } from '../../../src/base/pure/assert.ts';
+import type { Machine } from '../machine.ts';
 import { commit } from '../recovery/volume.ts';
+import { reload } from './non-voters.ts';
 import { type AttachScene, valueOf } from './scene.ts';
 
 const FILES = 8;
 
-/** A copy waits this long for a node that is down. */
+/** A copy waits this long for a node that is connected, but slow. */
 const WAIT_MS = 5000;
 
-/** A node that is down delays a restore once, and not once for each SQLite file. */
+/** A standby that is down delays no copy of a restore, and one that is full blocks no copy. */
 export async function restoreWithoutNode(scene: AttachScene): Promise<void> {
   const { world } = scene;
   await scene.create('shop');
@@ -23,6 +26,27 @@ export async function restoreWithoutNode(scene: AttachScene): Promise<void> {
   const request = { volume: 'shop', id: null };
   valueOf(await scene.ask(active, 'undrop', ({ management }) => management.undrop(request)));
   const tookMs = world.now - beganMs;
-  scene.expect(tookMs < FILES * WAIT_MS, `the restore has taken ${tookMs} ms`);
+  scene.expect(tookMs < WAIT_MS, `the restore has taken ${tookMs} ms`);
   standby.start();
+  await scene.pause(15_000);
+  await copyBesideFullDisk(scene, active, standby);
+}
+
+/** The witness keeps the copy of a large commit, and later passes it to the standby. */
+async function copyBesideFullDisk(
+  scene: AttachScene,
+  active: Machine,
+  standby: Machine,
+): Promise<void> {
+  await scene.create('wiki');
+  const holder = valueOf(await scene.attach(active, 'wiki'));
+  holder.limits = { commitPages: 12 };
+  await reload(scene, holder, WAIT_MS);
+  standby.disk.capacity = { bytes: FREE_BYTES.temporary - 1, counts: () => false };
+  await reload(scene, holder, 4 * WAIT_MS);
+  active.crash('power');
+  standby.disk.capacity = null;
+  await scene.pause(15_000);
+  await scene.expectCommit(valueOf(await scene.attach(standby, 'wiki')));
+  active.start();
 }

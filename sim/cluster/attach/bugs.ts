@@ -6,6 +6,7 @@ const ADMISSION = 'application/mount-commands/admission.ts';
 const ATTACHMENTS = 'volume/service/tenures/attachments.ts';
 const HELD = 'cluster/control/held-tenure.ts';
 const REFUSALS = 'volume/service/tenures/refusals.ts';
+const REPLICATED = 'database/requests/replicated-part.ts';
 const STAGING = 'cluster/control/staging.ts';
 const TENURES = 'cluster/catalog/tenures.ts';
 const VOLUMES = 'volume/service/volumes.ts';
@@ -197,6 +198,16 @@ export const ATTACH_BUGS: Readonly<Record<string, Bug>> = {
   'attach: a guest keeps its vote': {
     story: 'attach/non-voters',
     edits: [[STAGING, 'guest.giveUp();', 'return;']],
+  },
+  'attach: a copy waits for a standby that is down': {
+    story: 'attach/absent-restore',
+    edits: [[REPLICATED, 'view.isConnected(id)', 'true']],
+  },
+  'attach: a copy waits for a standby that is full': {
+    story: 'attach/absent-restore',
+    edits: [
+      [REPLICATED, '!view.needsData ||', '!behind.some(({ id }) => view.isConnected(id)) ||'],
+    ],
   },
   'attach: a recovery repeats terms': {
     story: 'attach/recover',

@@ -8,7 +8,7 @@ import type { Holder } from './holder.ts';
 import { dropAndUndo, fork, restore } from './operator.ts';
 import { type AttachScene, valueOf } from './scene.ts';
 
-/** A load waits for no election timeout. The loss of a voter adds elections, and 5 s. */
+/** A load waits for no election timeout. The loss of a voter adds elections. */
 const RELOAD_MS = { calm: 1000, degraded: 20_000 } as const;
 
 /** The script. */
@@ -35,7 +35,7 @@ export async function holdWithoutVote(scene: AttachScene): Promise<void> {
 }
 
 /** Makes a commit that is too large for the log. */
-async function reload(scene: AttachScene, holder: Holder, withinMs: number): Promise<void> {
+export async function reload(scene: AttachScene, holder: Holder, withinMs: number): Promise<void> {
   const { machine, volume } = holder;
   const { agent } = scene.partsOf(machine);
   const groups = (): string =>

@@ -59,7 +59,7 @@ export async function refuseCopies(scene: RescueScene): Promise<void> {
   scene.leaveSpare(tight, AMPLE_BYTES);
 }
 
-/** The standby of two machines and a witness lacks room. The copy would wait for it in vain. */
+/** The standby of two machines and a witness lacks room. An operator's copy is then refused. */
 export async function refuseForStandby(scene: RescueScene): Promise<void> {
   const { cluster, world } = scene;
   const [asked, standby] = cluster.members as [Machine, Machine];

@@ -30,7 +30,7 @@ const SLOW_BYTES_PER_MS = 1000;
 /** Polling interval while a new database is being replicated. */
 const CHECK_INTERVAL_MS = 20;
 
-/** How long to wait for the remaining nodes once a majority has received the new database. */
+/** How long to wait for the other connected voters once a majority has the new database. */
 const OTHERS_MS = 5000;
 
 /** What an operation uses of a `CopyRoom`. */
@@ -53,8 +53,6 @@ export interface Content {
   readonly room?: StagingRoom | undefined;
   /** For a copy of a database that is still in use: throws if that has changed since. */
   readonly confirm?: () => Promise<void>;
-  /** Whether another copy of the same request follows. Only the last waits for absent nodes. */
-  readonly isFollowed?: boolean;
   /** Signals that the client disconnected, which aborts the operation. */
   readonly caller?: Caller | undefined;
 }
@@ -93,17 +91,8 @@ export async function stage(parts: Parts, id: GroupId, content: Content): Promis
   };
   try {
     await node.host.found(id, writeWhole, team);
-    await whenReplicated(
-      parts,
-      id,
-      {
-        isConversion: kind === 'convert',
-        blobBytes: pin?.bytes ?? 0,
-        guest,
-        othersMs: othersMsOf(parts, content),
-      },
-      current,
-    );
+    const replication = { isConversion: kind === 'convert', blobBytes: pin?.bytes ?? 0, guest };
+    await whenReplicated(parts, id, replication, current);
   } finally {
     pin?.[Symbol.dispose]();
     // If the operation was aborted, that is the cause of any failure.
@@ -132,14 +121,7 @@ function pinOriginal({ agent, node }: Parts, id: GroupId): PinnedBlobs | null {
   return { blobs, pin: blobs.pins.pin() };
 }
 
-function othersMsOf({ node }: Parts, { isFollowed }: Content): number {
-  const others = node.members.filter(({ id }) => id !== node.id);
-  const isAnyAbsent = others.some(({ incarnation }) => !node.isConnected(incarnation));
-  return isFollowed === true && isAnyAbsent ? 0 : OTHERS_MS;
-}
-
 interface Replication {
-  readonly othersMs: number;
   readonly isConversion: boolean;
   readonly blobBytes: number;
   readonly guest: GuestVote | null;
@@ -149,7 +131,7 @@ interface Replication {
 async function whenReplicated(
   { clock, node, scope }: Parts,
   id: GroupId,
-  { isConversion, blobBytes, guest, othersMs }: Replication,
+  { isConversion, blobBytes, guest }: Replication,
   current: () => HeldDatabase,
 ): Promise<void> {
   await current().use((database) => {
@@ -172,9 +154,9 @@ async function whenReplicated(
       throw new QuorliteError('unavailable', `${text}. Start the nodes that are down`);
     }
     // A conversion deletes the old copies, so it must not leave the data on one disk.
-    const share = node.replicated(id, isConversion, guest?.voter);
-    since = share > 0.5 ? (since ?? clock.now()) : null;
-    if (share === 1 || (since !== null && clock.now() - since > othersMs)) {
+    const part = node.replicated(id, isConversion, guest?.voter);
+    since = part === 'minority' ? null : (since ?? clock.now());
+    if (part === 'all connected' || (since !== null && clock.now() - since > OTHERS_MS)) {
       if (guest === null) return;
       guest.giveUp();
     }

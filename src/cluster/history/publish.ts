@@ -30,7 +30,7 @@ export interface Publication {
   readonly begins?: Index | undefined;
   /** What is special about the operation. It is a load otherwise. */
   readonly operation: Partial<Pick<Request, 'kind' | 'revived' | 'decideWithOthers'>> &
-    Pick<Content, 'confirm' | 'caller' | 'room' | 'isFollowed'>;
+    Pick<Content, 'confirm' | 'caller' | 'room'>;
 }
 
 /** Creates or replaces a database, as a load does. Returns it, and the index at which it begins. */

@@ -25,7 +25,7 @@ import { HeldDatabase } from '../../database/requests/held-database.ts';
 import { NO_DATA } from '../../database/requests/no-data.ts';
 import { sickDisk } from '../../database/requests/outcome-errors.ts';
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
-import { replicatedPart, withoutVoter } from '../../database/requests/replicated-part.ts';
+import { type ReplicatedPart, replicatedPart } from '../../database/requests/replicated-part.ts';
 import { type NodeReport, reportOf, type ReportParts } from '../../database/requests/report.ts';
 import type { DatabaseStatus } from '../../database/requests/request.ts';
 import { RELEASE_FORMAT } from '../../database/state/entry.ts';
@@ -350,18 +350,20 @@ export class DatabaseNode {
   }
 
   /**
-   * Returns the fraction of voters that have a group's whole log. In Raft only the leader tracks
-   * this, so a follower returns 0. With `needsData`, a witness stands in for no other node.
+   * Returns which part of the voters has a group's whole log. Only Raft's leader tracks this, so a
+   * follower returns `minority`. With `needsData`, a witness stands in for no other node.
    */
-  replicated(group: GroupId, needsData: boolean, ignored?: NodeId): number {
+  replicated(group: GroupId, needsData: boolean, ignored?: NodeId): ReplicatedPart {
     const core = this.host.groups.replica(group)?.core;
-    if (core?.protocol === 'chain') return Number(core.report().hasBegun);
-    if (core?.role !== 'leader') return 0;
+    if (core?.protocol === 'chain') return core.report().hasBegun ? 'all connected' : 'minority';
+    if (core?.role !== 'leader') return 'minority';
     const { progress, last, config } = core.status();
     const peers = new Set(this.#node.transport.connected().map(({ id }) => id));
-    return replicatedPart(withoutVoter(config, ignored), {
+    return replicatedPart(config, {
+      ignored,
+      needsData,
       has: (id) => progress.every((one) => one.id !== id || one.match >= last),
-      isConnected: (id) => needsData || peers.has(id),
+      isConnected: (id) => peers.has(id),
     });
   }
 

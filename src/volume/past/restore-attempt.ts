@@ -10,7 +10,7 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import { hexadecimal } from '../../base/pure/prng.ts';
 import { markHandled } from '../../base/system/failures.ts';
 import type { Change } from '../../cluster/catalog/ask.ts';
-import { isMetadataDatabase, MAIN, metadataDatabaseOf } from '../../cluster/catalog/names.ts';
+import { MAIN, metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import type { Catalog, DatabaseRecord } from '../../cluster/catalog/records.ts';
 import { begin, decide } from '../../cluster/catalog/transitions.ts';
 import { droppedMetadataIn, volumeOfOperation } from '../../cluster/catalog/volume-rules.ts';
@@ -237,8 +237,7 @@ class RestoreAttempt {
       staging.resolve(staged);
       return this.#decision.promise;
     };
-    const isFollowed = !isMetadataDatabase(destination.name);
-    const operation = { ...destination.operation, decideWithOthers, isFollowed, room: this.#room };
+    const operation = { ...destination.operation, decideWithOthers, room: this.#room };
     const publishing = publish(this.#parts, { ...destination, pages, point, operation });
     this.#publishing.push(publishing.catch(staging.reject));
     const staged = await staging.promise;
