@@ -50,3 +50,21 @@ async function copyBesideFullDisk(
   await scene.expectCommit(valueOf(await scene.attach(standby, 'wiki')));
   active.start();
 }
+
+/** A standby whose disk hangs learns of no copy. The witness keeps the copy in its place. */
+export async function copyBesideHungDisk(scene: AttachScene): Promise<void> {
+  await scene.create('wiki');
+  const active = must(scene.hosts[0], () => 'No node has data');
+  const standby = must(scene.hosts[1], () => 'Only one node has data');
+  const holder = valueOf(await scene.attach(active, 'wiki'));
+  holder.limits = { commitPages: 12 };
+  await reload(scene, holder, WAIT_MS);
+  const recoversAt = scene.world.now + 60_000;
+  standby.disk.condition.hangUntil = recoversAt;
+  await reload(scene, holder, 8 * WAIT_MS);
+  await reload(scene, holder, WAIT_MS);
+  active.crash('power');
+  await scene.pause(recoversAt + 15_000 - scene.world.now);
+  await scene.expectCommit(valueOf(await scene.attach(standby, 'wiki')));
+  active.start();
+}

@@ -203,6 +203,10 @@ export const ATTACH_BUGS: Readonly<Record<string, Bug>> = {
     story: 'attach/absent-restore',
     edits: [[REPLICATED, 'view.isConnected(id)', 'true']],
   },
+  'attach: a copy waits for a standby whose disk hangs': {
+    story: 'attach/hung-standby',
+    edits: [['replication/host/snapshots/snapshot-traffic.ts', ' && !this.#isSick(id)', '']],
+  },
   'attach: a copy waits for a standby that is full': {
     story: 'attach/absent-restore',
     edits: [

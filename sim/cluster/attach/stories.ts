@@ -16,7 +16,7 @@ import {
 import { recoverFirstUse, recoverInRestore } from '../recovery/operations.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
 import { setUp } from '../work.ts';
-import { restoreWithoutNode } from './absent-node.ts';
+import { copyBesideHungDisk, restoreWithoutNode } from './absent-node.ts';
 import { holdWithoutVote } from './non-voters.ts';
 import { compete } from './random.ts';
 import { AttachScene } from './scene.ts';
@@ -79,6 +79,7 @@ export const ATTACH_STORIES: readonly Story[] = [
     roles: [...voters(2), draw.pick(['voter', 'witness'] as const), 'replica', 'standby'],
     skipsViews: true,
   })),
+  storyOf('attach/hung-standby', copyBesideHungDisk, { ...WITNESSED, sync: 'background' }),
   storyOf('attach/versions', guardVersions),
   storyOf('attach/deployments', deployAtRandom, busy, underFaults),
   storyOf('attach/absent-restore', restoreWithoutNode, WITNESSED),

@@ -363,7 +363,7 @@ export class DatabaseNode {
       ignored,
       needsData,
       has: (id) => progress.every((one) => one.id !== id || one.match >= last),
-      isConnected: (id) => peers.has(id),
+      isConnected: (id) => peers.has(id) && !this.#node.disks.isSick(id),
     });
   }
 

@@ -9,7 +9,7 @@ export interface ReplicationView {
   readonly needsData: boolean;
   /** Whether the member has the whole log. */
   has(id: NodeId): boolean;
-  /** Whether the member is connected. */
+  /** Whether the member is connected. A member with a sick disk does not count as connected. */
   isConnected(id: NodeId): boolean;
 }
 

@@ -91,6 +91,7 @@ export class Group {
       measures,
       pieceBytes: options.snapshotPieceBytes,
       transport: ports.transport,
+      isSick: ports.isSick,
       handoff: this.replica.isChain ? null : handoffOf(ports, group),
       onUnusable: (error: QuorliteError) => {
         events.fatal(error);
