@@ -152,6 +152,60 @@ test('a push may be larger than other requests, and is still whole', { skip }, a
   for (const sql of sums) assert.deepEqual(await rows(sql), await replica.rows(sql));
 });
 
+/** Lets a push fail before it is sent. Returns that request, and hooks for the next attempt. */
+async function failPush(t) {
+  const hooks = { onQuery: async () => {}, beforePush: async (_body) => {} };
+  const intercept = async (to, init) => {
+    const body = Buffer.from(init.body).toString();
+    if (body.includes('BEGIN IMMEDIATE')) await hooks.beforePush(body);
+    const response = fetch(to, init);
+    if (body.includes('SELECT pull_gen')) await hooks.onQuery();
+    return response;
+  };
+  const begun = await begin(t, 'CREATE TABLE log (n)', { fetch: intercept });
+  await begun.replica.write('CREATE TABLE earlier_push (n)');
+  let first = '';
+  hooks.beforePush = async (body) => {
+    first = body;
+    hooks.beforePush = async () => {};
+    throw new Error('the connection broke');
+  };
+  await assert.rejects(begun.replica.write('INSERT INTO log VALUES (1)'));
+  const post = async (body) =>
+    (await fetch(`${begun.url}/v2/pipeline`, { method: 'POST', body })).json();
+  return { ...begun, hooks, first, post };
+}
+
+test('a push that arrives after its repetition has no effect', { skip }, async (t) => {
+  const { rows, replica, first, post } = await failPush(t);
+  await replica.write('INSERT INTO log VALUES (2)');
+  const { results } = await post(first);
+  await replica.sync();
+  await replica.write('INSERT INTO log VALUES (3)');
+  await post(first);
+  assert.deepEqual(await rows('SELECT n FROM log'), [[1], [2], [3]]);
+  assert.match(results[0].error.message, /another attempt/);
+});
+
+test('a repetition that its first attempt overtakes has no effect', { skip }, async (t) => {
+  const { rows, replica, hooks, first, post } = await failPush(t);
+  hooks.beforePush = () => post(first);
+  await assert.rejects(replica.push(), /another attempt.*Push again/);
+  await replica.push();
+  assert.deepEqual(await rows('SELECT n FROM log'), [[1]]);
+});
+
+test('a push waits for an earlier attempt that is still running', { skip }, async (t) => {
+  const { rows, replica, hooks, first, post } = await failPush(t);
+  const { baton } = await post(first.replace(' IMMEDIATE', '').replace('COMMIT', 'SELECT 1'));
+  hooks.onQuery = async () => {
+    for (let reads = 0; reads < 10; reads++) assert.deepEqual(await rows('SELECT n FROM log'), []);
+    await post(JSON.stringify({ baton, requests: [{ type: 'execute', stmt: { sql: 'COMMIT' } }] }));
+  };
+  await replica.write('INSERT INTO log VALUES (2)');
+  assert.deepEqual(await rows('SELECT n FROM log'), [[1], [2]]);
+});
+
 test('a push takes effect whole and once while its leader is killed', { skip }, async (t) => {
   await root.execute('CREATE TABLE log (round, n)');
   for (const [round, delayMs] of [50, 300].entries()) {

@@ -10,6 +10,7 @@ import { LIBSQL_SESSION, type SessionState } from '../../sqlite/request/session-
 import type { HranaResult } from '../../sqlite/result/hrana-results.ts';
 import { errorJson, type Json } from './answer.ts';
 import { HranaError } from './error.ts';
+import { isOvertaken, positionCheckOf } from './push-position.ts';
 import { PIECE_BYTES, piecesOf } from './push-steps.ts';
 import { FIND_DELETE_TRIGGER, isDelete, withReplace } from './replaced-rows.ts';
 import type { Stream } from './stream.ts';
@@ -77,6 +78,8 @@ async function runPieces(stream: Stream, body: Buffer): Promise<void> {
   };
   for (const { statements, isLast } of piecesOf(body)) {
     for (const statement of statements) {
+      const check = positionCheckOf(statement);
+      if (check !== null) pending.push(check);
       pending.push(statement);
       // Only its message tells whether the push may go on.
       if (ADD_COLUMN.test(statement.sql)) await send(false);
@@ -111,6 +114,8 @@ async function runAll(stream: Stream, given: readonly Statement[], isLast: boole
   const { code, message } = parsed(failure);
   const sql = statements[at]?.sql ?? '';
   if (ADD_COLUMN.test(sql) && COLUMN_EXISTS.test(message)) return;
+  if (isOvertaken(sql, message))
+    throw new Rejection(code, 'Cannot push: another attempt has stored these changes. Push again');
   const text = `Cannot push, and nothing was changed: ${message}`;
   throw new Rejection(code, `${text}, in ${sql.slice(0, SHOWN_LENGTH_MAX)}`);
 }

@@ -26,6 +26,7 @@ import { carriedBy, headOf } from './baton.ts';
 import { bytesOf, type Encoding, JSON_ENCODING, protobufOf } from './encodings.ts';
 import { HranaError } from './error.ts';
 import { arrayOf, type JsonObject, objectOf, parseObject } from './json.ts';
+import { asksForPosition } from './push-position.ts';
 import { isPush } from './push-steps.ts';
 import { pushSession, runPush } from './push.ts';
 import { readsOf, Stream } from './stream.ts';
@@ -110,7 +111,8 @@ function streamHandler(
       response.onDisconnect(() => {
         caller.leave();
       });
-      const read = { ...readsOf(database, parameters, exchange.level), caller };
+      const level = asksForPosition(bytes) ? 'strong' : exchange.level;
+      const read = { ...readsOf(database, parameters, level), caller };
       const { key } = exchange;
       const { access, name } = exchange;
       const stream = new Stream({
