@@ -179,13 +179,10 @@ export class VolumeStore {
   /** Whether a new database of this size should travel as one copy, and not through the log. */
   prefersCopy(bytes: number): boolean {
     const { node } = this.#parts;
-    const { members, voters } = node.host.config;
+    const { members } = node.host.config;
     if (bytes < node.thresholds.copiedFileBytes || bytes > this.limits.fileBytes) return false;
     // Only the log lets a witness stand in for a standby at any moment.
     if (members.some(({ role }) => role === 'witness')) return false;
-    // Each copy would wait for an absent voter for some seconds.
-    const others = members.filter(({ id }) => id !== node.id && voters.includes(id));
-    if (!others.every(({ incarnation }) => node.isConnected(incarnation))) return false;
     // The temporary files of a copy must cause neither a refusal nor a loss of history.
     return this.account.room.sqliteFiles >= 3 * bytes + FREE_BYTES.history;
   }
