@@ -138,6 +138,7 @@ function reportsOf(
     }): Readonly<Record<string, unknown>> => ({
       ...backgroundOf(databases, database?.group ?? null),
       ...(databases.scrubber && { scrub: databases.scrubber.report }),
+      ...(databases.recoveryLosses.length > 0 && { recovery_losses: databases.recoveryLosses }),
       ...(backups?.status ? { auto_backups: backups.status } : {}),
       ...(archive?.status ? { archive: archive.status } : {}),
       ...(databases.latestRedundancy && { redundancy: databases.latestRedundancy }),

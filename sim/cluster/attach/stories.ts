@@ -6,6 +6,8 @@ import { CLUSTERS, drawFaults, drawQuiet, MILD_FAULTS, voters } from '../draw-pl
 import { Faults } from '../faults.ts';
 import type { Plan } from '../plan.ts';
 import { recoverDamaged, recoverMixed } from '../recovery/attached.ts';
+import { RECOVERY_CASES, SHORT_LOGS } from '../recovery/cases.ts';
+import { Era } from '../recovery/era.ts';
 import {
   recoverAfterGap,
   recoverAfterMoveIn,
@@ -13,7 +15,10 @@ import {
   recoverInReload,
   recoverInUndrop,
 } from '../recovery/missed.ts';
+import { RecoveryModel } from '../recovery/model.ts';
 import { recoverFirstUse, recoverInRestore } from '../recovery/operations.ts';
+import { recoverAtRandom } from '../recovery/random.ts';
+import { SUBJECTS } from '../recovery/subjects.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
 import { setUp } from '../work.ts';
 import { copyBesideHungDisk, restoreWithoutNode } from './absent-node.ts';
@@ -90,6 +95,16 @@ export const ATTACH_STORIES: readonly Story[] = [
     hasArchive: true,
     retentionMs: 3_600_000,
   }),
+  { ...storyOf('recovery/random', recoverAtRandom, lagging), weight: 9 },
+  ...Object.entries(RECOVERY_CASES).map(([name, [work, ...changes]]) =>
+    storyOf(
+      `recovery/cases/${name}`,
+      (scene) => new Era(scene, new RecoveryModel(SUBJECTS)).run(work),
+      UNARCHIVED,
+      { losses: 0 },
+      ...changes,
+    ),
+  ),
   storyOf('recovery/damaged-file', recoverDamaged, UNARCHIVED, { trailingBytes: 0 }),
   storyOf('recovery/first-use', recoverFirstUse, UNARCHIVED),
   storyOf('recovery/after-move-in', recoverAfterMoveIn, UNARCHIVED),
@@ -119,7 +134,7 @@ export const ATTACH_STORIES: readonly Story[] = [
 
 function storyOf(
   name: string,
-  tell: (scene: AttachScene) => Promise<void>,
+  tell: (scene: AttachScene) => Promise<unknown>,
   ...changes: readonly PlanChanges[]
 ): Story {
   const script: Story['script'] = async (cluster, states) => {
@@ -132,6 +147,19 @@ function storyOf(
 
 function mixedRoles(draw: Draw): Partial<Plan> {
   return { roles: [...voters(draw.pick([1, 3])), 'replica'] };
+}
+
+function lagging(draw: Draw): Partial<Plan> {
+  return {
+    ...draw.pick([{}, {}, WITNESSED]),
+    scrub: { scrubBytesPerSecond: 0, scrubPauseMs: 60_000 },
+    ...draw.pick([{}, SHORT_LOGS]),
+    hasArchive: draw.percent(50),
+    retentionMs: 3_600_000,
+    copiedFileBytes: draw.pick([16_384, 16_777_216]),
+    skipsViews: true,
+    losses: 0,
+  };
 }
 
 function busy(draw: Draw): Partial<Plan> {

@@ -42,7 +42,13 @@ export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'recovery: a restore stays although a copy is lost': {
     story: 'recovery/ended-restore-file',
-    edits: [['node/recovery/surviving-volume.ts', '=> end < position', '=> false']],
+    edits: [
+      [
+        'node/recovery/surviving-volume.ts',
+        "found !== 'not received') return found",
+        "true) return found === 'not received' ? null : found",
+      ],
+    ],
   },
   'recovery: only the metadata of a restore is taken back': {
     story: 'recovery/decided-restore-metadata',
@@ -54,14 +60,54 @@ export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
   },
   'recovery: a restore is taken back beyond the archive': {
     story: 'recovery/unarchived-restore',
-    edits: [['node/recovery/volumes.ts', 'if (hasReplaced &&', 'if (false &&']],
+    edits: [
+      [
+        'node/recovery/archived-volume.ts',
+        'id !== own.metadata.group.id',
+        'own.metadata.group.endedMs !== null',
+      ],
+    ],
+  },
+  'recovery: a gap takes a volume back beyond the archive': {
+    story: 'recovery/cases/archived-gap',
+    edits: [['node/recovery/volumes.ts', ' || !isPresent(surviving, own)', '']],
   },
   'recovery: one bisection looks for the last whole moment': {
     story: 'recovery/after-move-in',
-    edits: [['node/recovery/surviving-volume.ts', 'error instanceof MissingState', 'false']],
+    edits: [
+      [
+        'node/recovery/surviving-volume.ts',
+        'return gaps.every(',
+        'return files !== null && gaps.every(',
+      ],
+    ],
   },
   'recovery: the state before a gap does not count': {
     story: 'recovery/after-snapshot',
     edits: [['node/recovery/surviving-volume.ts', 'isBeyond ? scanned', 'isBeyond ? null']],
+  },
+  'recovery: deleted history takes a volume back': {
+    story: 'recovery/cases/pruned',
+    edits: [['node/recovery/surviving-volume.ts', 'if (after < 0) return null;', '']],
+  },
+  'recovery: an earlier moment of the archive wins': {
+    story: 'recovery/cases/deleted-file',
+    edits: [['node/recovery/volumes.ts', 'own === null || isLater(', 'hasWrites || isLater(']],
+  },
+  'recovery: a doubtful moment is not reported': {
+    story: 'recovery/cases/hidden-commit',
+    edits: [['node/recovery/volumes.ts', 'if (own.isDoubtful)', 'if (false)']],
+  },
+  'recovery: a database without its copy stays empty': {
+    story: 'recovery/cases/lost-copies',
+    edits: [['node/recovery/lost-copies.ts', 'record.settings.volume === undefined', 'false']],
+  },
+  'recovery: a lost restore can be undone': {
+    story: 'recovery/cases/abandoned-restore',
+    edits: [['volume/past/restore-plan.ts', 'lost !== undefined', 'false']],
+  },
+  'recovery: an undo uses a lost state': {
+    story: 'recovery/cases/kept-file',
+    edits: [['volume/past/from-history.ts', 'kept.get(group.id) ?? position', '0']],
   },
 };

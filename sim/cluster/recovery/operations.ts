@@ -85,7 +85,7 @@ export async function recoverFirstUse(scene: AttachScene): Promise<void> {
 }
 
 /** Stops a machine's catalog before the first change whose SQL has `text`. */
-function stopCatalogAt({ world }: AttachScene, machine: Machine, text: string): Disposable {
+export function stopCatalogAt({ world }: AttachScene, machine: Machine, text: string): Disposable {
   const stack = new CleanupStack();
   const stop = (): Promise<void> => {
     stack.use(starve(machine, (group) => group === CLUSTER_GROUP));

@@ -4,12 +4,16 @@ import { intercept } from '../intercept.ts';
 import type { Machine } from '../machine.ts';
 
 /** Keeps the entries of some groups from a machine. `isChosen` is asked once for each group. */
-export function starve({ id }: Machine, isChosen: (group: GroupId) => boolean): Disposable {
+export function starve(machine: Machine, isChosen: (group: GroupId) => boolean): Disposable {
   const chosen = new Map<GroupId, boolean>();
-  const isStarved = (group: GroupId): boolean => {
+  return starveWhile(machine, (group) => {
     if (!chosen.has(group)) chosen.set(group, isChosen(group));
     return chosen.get(group) === true;
-  };
+  });
+}
+
+/** Like `starve`, but `isStarved` is asked for each packet. */
+export function starveWhile({ id }: Machine, isStarved: (group: GroupId) => boolean): Disposable {
   return intercept(NodeHost.prototype, 'onPacket', (onPacket) => {
     return function (this: NodeHost, from, packet): void {
       if (this.self.id !== id || packet.kind !== 'raft' || !isStarved(packet.group))

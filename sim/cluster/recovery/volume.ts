@@ -64,11 +64,11 @@ export async function tellTornVolume(cluster: Cluster): Promise<void> {
 }
 
 /** Returns a program that adds a row to a SQLite file. */
-export function commit(path: string): Program {
+export function commit(path: string, bytes = 10): Program {
   return (recording) =>
     recording.withSqlite((open) => {
       const connection = open(path);
-      connection.exec(`PRAGMA page_size = 4096; ${TABLE}; ${insertOf({ rows: 1, bytes: 10 })}`);
+      connection.exec(`PRAGMA page_size = 4096; ${TABLE}; ${insertOf({ rows: 1, bytes })}`);
       connection.close();
     });
 }

@@ -11,6 +11,7 @@ import type { Finding } from '../doctor/finding.ts';
 import { type CheckedSeries, samplesOf } from '../doctor/metrics.ts';
 import type { Observation } from '../doctor/observe.ts';
 import { judgeStuck, placementSeen } from '../doctor/placement.ts';
+import { judgeRecovery } from '../doctor/recovery.ts';
 import { judgeRedundancy } from '../doctor/redundancy.ts';
 import { judgeMembers, judgeNode, judgeSidecar } from '../doctor/rules.ts';
 import { judgeDamage } from '../doctor/scrub.ts';
@@ -219,6 +220,7 @@ function problemsOf(
     ...judgeStuck(placementSeen(seen)?.stuck ?? 0),
     ...judgeBackground(seen),
     ...judgeDamage(seen),
+    ...judgeRecovery(seen),
     ...judgeHolders(seen),
     ...judgeCommands(seen),
     ...judgeApplication(application, seen),

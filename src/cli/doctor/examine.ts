@@ -13,6 +13,7 @@ import { withoutEffects } from './causes.ts';
 import { attempt, type Finding, judge } from './finding.ts';
 import type { AskJson, Observation } from './observe.ts';
 import { judgePlacement, placementSeen } from './placement.ts';
+import { judgeRecovery } from './recovery.ts';
 import { bestInformed, judgeRedundancy, sightRedundancy } from './redundancy.ts';
 import { judgeMembers, judgeNode, judgeQuorum, judgeSettings, judgeSidecar } from './rules.ts';
 import { judgeDamage, judgeScrubbing } from './scrub.ts';
@@ -62,6 +63,7 @@ export async function examine(source: ExaminedCluster): Promise<Examination> {
     ...judgeArchive(seen),
     ...judgeBackground(seen),
     ...judgeDamage(seen),
+    ...judgeRecovery(seen),
     ...judgeScrubbing(seen),
     ...judgeHolders(seen),
     ...judgeCommands(seen),

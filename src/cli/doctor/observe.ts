@@ -22,6 +22,7 @@ interface Status {
   readonly application?: object;
   readonly background?: { readonly all: ByWorkKind<WorkSummary> };
   readonly redundancy?: RedundancyReport;
+  readonly recovery_losses?: readonly string[];
   readonly scrub?: ScrubReport;
   readonly sidecar?: Reported;
   /** Release 0.3 does not check its archive, and leaves out `isHealthy` and `losses`. */

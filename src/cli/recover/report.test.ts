@@ -41,7 +41,7 @@ test('describe() lists each database with its last entry and what is wrong with 
   assert.match(text, /^\(list of databases\) +2 +7 +-$/m);
   assert.match(text, /^main +12 +1234 +1970-01-01T00:00:01.500Z$/m);
   assert.match(text, /^new +1 +1 +- +this node has no copy$/m);
-  assert.match(text, /^A database without a copy will be empty, unless it is in a volume/m);
+  assert.match(text, /^A load, restore or fork without a copy is taken back/m);
   assert.match(text, /^shop +3 +9 +- +log entries may be missing: a hole$/m);
   assert.match(text, /^\(number 4\) +3 +5 +- +CANNOT BE USED: no copy$/m);
   assert.match(text, /^n2 +- +does not answer\nn3 +1970\S+ +has MORE of main$/m);

@@ -179,7 +179,7 @@ function lossLines(found: Found, use: ArchiveUse): string[] {
   if (databases.some(({ name }) => name !== null && isMetadataDatabase(name)))
     lines.push('Each volume continues from the last moment of which all its files are left.');
   if (databases.some(({ group, name }) => name !== null && found.withoutCopy.includes(group)))
-    lines.push('A database without a copy will be empty, unless it is in a volume or the archive.');
+    lines.push('A load, restore or fork without a copy is taken back, unless the archive has it.');
   const givenUp = givenUpBy(own, others).join(', ');
   if (givenUp !== '') {
     const unless =

@@ -34,6 +34,7 @@ type Small =
   | 'application_orders'
   | 'teams'
   | 'drains'
+  | 'recovery_losses'
   | 'volume_restores';
 
 /** Rows of the tables that exist. `fenced` must cover the rows of `databases`. */
@@ -142,6 +143,10 @@ function smallTablesOf(tables: Tables): Omit<Catalog, Large> {
     orders: ordersOf(tables.application_orders?.[0] ?? {}),
     teams: new Map(tables.teams?.map(teamOf).map((team) => [team.id, team])),
     drains: new Set(tables.drains?.map((row) => String(row['incarnation']))),
+    recoveryLosses: (tables.recovery_losses ?? []).map(({ text, until }) => ({
+      text: String(text),
+      untilMs: Number(until),
+    })),
     volumeRestores: (tables.volume_restores ?? []).map((row) => String(row['token'])),
   };
 }

@@ -147,6 +147,8 @@ export interface Catalog extends Readonly<Record<Subset, SortedMap<GroupId, Data
   readonly drains: ReadonlySet<Incarnation>;
   /** The tokens of the restores of volumes that are asked for and not decided. */
   readonly volumeRestores: readonly string[];
+  /** See `recovery-losses.ts`. */
+  readonly recoveryLosses: readonly { readonly text: string; readonly untilMs: number }[];
   /** The databases that are or should be on some nodes only. Those of a cohort are placed alike. */
   readonly cohorts: ReadonlyMap<string, SortedMap<GroupId, DatabaseRecord>>;
 }

@@ -17,5 +17,6 @@ export interface ScheduledNode extends RunningNode {
   readonly databases: RunningNode['databases'] & {
     readonly scheduler: Scheduler | null;
     readonly scrubber: Scrubber | null;
+    readonly recoveryLosses: readonly string[];
   };
 }

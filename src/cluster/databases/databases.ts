@@ -14,6 +14,7 @@ import type { DatabaseStatus } from '../../database/requests/request.ts';
 import { checkName, keepMain, MAIN } from '../catalog/names.ts';
 import { readOrigin } from '../catalog/origin.ts';
 import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
+import { recoveryLossesIn } from '../catalog/recovery-losses.ts';
 import { saveSinkPosition } from '../catalog/transitions.ts';
 import { droppedMetadataIn } from '../catalog/volume-rules.ts';
 import type { Named } from '../control/agent.ts';
@@ -124,6 +125,12 @@ export class NodeDatabases implements DatabaseRegistry {
   /** Set until the node has ended its recovery. It rejects if the node cannot. */
   get recovering(): Promise<void> | null {
     return this.#recovering;
+  }
+
+  /** What a recent recovery has taken back, or left incomplete. */
+  get recoveryLosses(): string[] {
+    const member = this.#member;
+    return member === null ? [] : recoveryLossesIn(member.agent.catalog, member.clock.calendar());
   }
 
   /** Returns what belongs to the cluster from which this one was separated. */

@@ -19,6 +19,7 @@ import type { ClusterParts } from '../../cluster/databases/cluster-parts.ts';
 import { endRecovery, type Recovery } from '../../cluster/databases/recovery.ts';
 import { makePages } from '../../cluster/history/local-history.ts';
 import { timeText } from '../../database/history/moment.ts';
+import { takeBackLostCopies } from './lost-copies.ts';
 import {
   type ComparedArchive,
   survivingState,
@@ -101,6 +102,7 @@ async function attempt(
     STEP_MS,
   );
   if (archive !== null) await takeDatabases({ ...parts, recovery }, archive);
+  await takeBackLostCopies({ ...parts, recovery });
   await settleVolumes({ ...parts, recovery }, archive);
   if (archive === null) return;
   await takeCatalog(parts, archive);

@@ -4,6 +4,8 @@ import { must } from '../../base/pure/assert.ts';
 import { settingsForNodes } from '../../cluster/archive/restore-cluster.ts';
 import { MAIN } from '../../cluster/catalog/names.ts';
 import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
+import { notedRecoveryLoss } from '../../cluster/catalog/recovery-losses.ts';
+import { STEP_MS } from '../../cluster/control/parts.ts';
 import type { ClusterParts } from '../../cluster/databases/cluster-parts.ts';
 import type { Recovery } from '../../cluster/databases/recovery.ts';
 import { publish } from '../../cluster/history/publish.ts';
@@ -25,6 +27,15 @@ interface Replacement extends RebuiltPages {
 /** Whether this recovery has made the group. */
 export function isMadeAnew({ recovery }: RecoveryParts, record?: DatabaseRecord): boolean {
   return record !== undefined && record.id > recovery.newestId;
+}
+
+/** Logs a loss, and stores it for `status`. Call it before the step that makes the loss final. */
+export async function reportLoss(
+  { logger, table, clock }: RecoveryParts,
+  loss: string,
+): Promise<void> {
+  logger.warn?.(loss);
+  await table.change(notedRecoveryLoss(loss, clock.calendar()), STEP_MS);
 }
 
 /** Loads or creates a database. Returns its new group, and the index at which that begins. */

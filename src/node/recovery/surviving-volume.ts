@@ -1,10 +1,10 @@
 /**
  * Finds the last whole moment of a volume on a recovered node. Each of its databases has a log of
- * its own, so a follower can have a commit and lack an earlier file. It can also know of a restore
- * and lack one of its copies. The last whole moment is then from before that restore.
+ * its own, so a follower can have a commit and lack an earlier file, or a copy of a restore.
  *
- * `recover` has saved each database at the end of its log. Where the history is off or has a gap,
- * that state counts as whole, unless its last commit shows that the metadata is behind.
+ * The search goes back through the states of the metadata, but only past what the node has never
+ * received. A state that the node has deleted or damaged ends the search: the last moment without
+ * that file would be the one before its creation, however long ago.
  */
 
 import type { GroupId } from '../../base/pure/ids.ts';
@@ -14,34 +14,52 @@ import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
 import { rebuildIn, withSource } from '../../cluster/history/local-history.ts';
 import { LATEST } from '../../database/history/moment.ts';
-import { blocksOf, forward, type Source, startsOf } from '../../database/history/past.ts';
+import { forward, type Source, startsOf } from '../../database/history/past.ts';
 import { checkpointOf } from '../../database/history/recorder.ts';
 import { stateOf } from '../../database/state/metadata.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { DatabaseToken } from '../../volume/core/protocol.ts';
 import type { Scanned } from '../../volume/past/cut.ts';
-import { groupsOf, type PastRecord } from '../../volume/past/from-history.ts';
+import { groupsOf, isSkipped, type PastRecord } from '../../volume/past/from-history.ts';
 import { lastIndexWhere } from '../../volume/past/index-search.ts';
 import { LabelScan, type ScanBounds } from '../../volume/past/label-scan.ts';
-import { filesIn } from '../../volume/past/metadata-files.ts';
+import { filesIn, type MetadataFile } from '../../volume/past/metadata-files.ts';
 import {
   type FileState,
   findMoment,
-  MissingState,
   type PastFiles,
   type RebuiltPages,
   type VolumeMoment,
 } from '../../volume/past/moment.ts';
 import { labelOf } from '../../volume/tables/positions.ts';
+import {
+  lacksCopy,
+  lastIndexBelow,
+  lastIndexOf,
+  lastKeptIn,
+  logEndOf,
+  rebuildKept,
+  unlessLost,
+} from './kept-states.ts';
 import { isMadeAnew, type RecoveryParts } from './replace.ts';
 
-type IndexTest = (index: Index) => Promise<boolean>;
+/** A whole moment, as far as the node can tell. */
+export interface SurvivingMoment extends VolumeMoment<PastRecord> {
+  /** Whether a gap in one SQLite file's history hides if another lacks earlier commits. */
+  readonly isDoubtful: boolean;
+}
+
+/** The node has not received the states of a SQLite file from `after` up to its position. */
+interface FileGap {
+  readonly token: DatabaseToken;
+  readonly after: Index;
+  /** Whether the gap includes the file's state at the beginning of the metadata's group. */
+  readonly isFromStart: boolean;
+}
 
 const MISSING: Scanned = { index: null, startsLate: false, commits: [], lack: 'the node lacks it' };
 
 const GOAL = { moment: LATEST, only: [], takesLoads: true };
-
-const unlessLost = nullIf('not-kept', 'corrupt');
 
 /** A volume as the node had it before its recovery. Call `lastMoment` first. */
 export class SurvivingVolume {
@@ -49,28 +67,28 @@ export class SurvivingVolume {
   readonly #volume: string;
   /** The index from which each group has had its present content. */
   readonly #currentFrom = new Map<GroupId, Index>();
+  #groups: readonly PastRecord[] = [];
 
   constructor(parts: RecoveryParts, volume: string) {
     this.#parts = parts;
     this.#volume = volume;
   }
 
-  /**
-   * Returns null if no moment is whole, or if a database is damaged. The last moment without that
-   * database would be the one before its creation, however long ago.
-   */
-  async lastMoment(): Promise<VolumeMoment<PastRecord> | null> {
+  /** Returns null if the search finds no whole moment. */
+  async lastMoment(): Promise<SurvivingMoment | null> {
     const parts = this.#parts;
     const groups = (await groupsOf(parts, this.#volume)).filter((one) => !isMadeAnew(parts, one));
     const id = parts.agent.named.get(metadataDatabaseOf(this.#volume))?.record.id;
     const current = groups.find((one) => one.id === id);
-    const isDamaged = groups.some((one) => one.endedMs === null && this.#endOf(one) === undefined);
+    const isDamaged = groups.some(
+      (one) => one.endedMs === null && logEndOf(parts, one) === undefined,
+    );
     if (current === undefined || isDamaged) return null;
-    this.#currentFrom.set(current.id, await this.#lastIndexOf(current));
-    const lineage = groups.filter((one) => one.lineage === current.lineage);
-    for (const metadata of lineage.toSorted((a, b) => b.id - a.id)) {
-      const moment = await this.#lastMomentIn(metadata, groups);
-      if (moment !== null || !(await this.#lacksCopy(metadata, groups))) return moment;
+    this.#groups = groups;
+    this.#currentFrom.set(current.id, await lastIndexOf(parts, current));
+    for (const metadata of groups.filter((one) => one.lineage === current.lineage).reverse()) {
+      const found = await this.#lastMomentIn(metadata);
+      if (found !== 'not received') return found;
     }
     return null;
   }
@@ -80,116 +98,120 @@ export class SurvivingVolume {
     return group.endedMs === null && index >= (this.#currentFrom.get(group.id) ?? Infinity);
   }
 
-  async #lastMomentIn(
-    metadata: PastRecord,
-    groups: readonly PastRecord[],
-  ): Promise<VolumeMoment<PastRecord> | null> {
+  /** Returns the index of a state without the entries that follow its group's last commit. */
+  contentIndexOf({ group, index }: FileState<PastRecord>): Index {
+    return Math.min(index, this.#currentFrom.get(group.id) ?? Infinity);
+  }
+
+  async #lastMomentIn(metadata: PastRecord): Promise<SurvivingMoment | 'not received' | null> {
     const parts = this.#parts;
-    const end = await this.#lastIndexOf(metadata);
-    if (end < metadata.begins) return null;
+    let index = await lastIndexOf(parts, metadata);
+    if (index < metadata.begins) return 'not received';
+    const [oldest] = (await withSource(parts, metadata, startsOf).catch(unlessLost)) ?? [];
+    const from = oldest?.index ?? Infinity;
+    // Whole moments lie between others, so each step goes back only to the beginning of a gap.
+    for (;;) {
+      const gaps = await this.#momentAt(metadata, index);
+      if (!Array.isArray(gaps)) return gaps;
+      const before = await this.#lastIndexBefore(metadata, gaps, { from, below: index });
+      if (before === null)
+        return from <= metadata.begins || gaps.some((one) => one.isFromStart)
+          ? 'not received'
+          : null;
+      index = before;
+    }
+  }
+
+  /** Returns the moment, or the gaps that prevent it. Null if something else does. */
+  async #momentAt(metadata: PastRecord, index: Index): Promise<SurvivingMoment | FileGap[] | null> {
+    const parts = this.#parts;
+    const rebuilt = await this.#rebuild(metadata, index).catch(unlessLost);
+    if (rebuilt === null) return null;
+    const scans = new Map<PastRecord, Scanned>();
     const past: PastFiles<PastRecord> = {
       // An operator's load of one file does not count if its copy has not arrived.
-      groups: groups.filter((one) => (this.#endOf(one) ?? Infinity) >= one.begins),
+      groups: this.#groups.filter((one) => !lacksCopy(parts, one)),
       blobs: parts.node.blobs.ofVolume(this.#volume),
-      scan: (group, position, bounds) => this.#scan(group, position, bounds),
-      rebuild: (group, index) => this.#rebuild(group, index),
+      scan: async (group, position, bounds) => {
+        const scanned = (await this.#scan(group, position, bounds).catch(unlessLost)) ?? MISSING;
+        scans.set(group, scanned);
+        return scanned;
+      },
+      rebuild: (group, at) => this.#rebuild(group, at),
     };
-    const momentAt = async (index: Index): Promise<VolumeMoment<PastRecord>> => {
-      const { pages, point } = await this.#rebuild(metadata, index);
-      return await findMoment({ pages, point: { ...point, index }, group: metadata }, past, GOAL);
-    };
-    const isWhole: IndexTest = async (index) => {
-      using found = await momentAt(index).catch(unlessLost);
-      return found !== null;
-    };
-    // Whole moments lie between others, such as those of the move-in, so one bisection can miss
-    // them. Each step goes back only to the beginning of one gap.
-    for (let index: Index | null = end; index !== null;) {
-      try {
-        return await momentAt(index);
-      } catch (error) {
-        unlessLost(error);
-        const isBefore =
-          error instanceof MissingState ? await this.#beforeGap(error, metadata, groups) : isWhole;
-        const [oldest] = await withSource(parts, metadata, startsOf);
-        index = await lastIndexWhere({ from: oldest?.index ?? end, below: index }, isBefore);
-      }
+    const state = { ...rebuilt, point: { ...rebuilt.point, index }, group: metadata };
+    const moment = await findMoment(state, past, GOAL).catch(unlessLost);
+    if (moment !== null)
+      return {
+        ...moment,
+        isDoubtful: scans.size > 1 && scans.values().some((one) => one.startsLate),
+      };
+    const isKept = (group: PastRecord): boolean => (scans.get(group) ?? MISSING) !== MISSING;
+    const gaps: FileGap[] = [];
+    for (const file of (await this.#filesAt(metadata, index)) ?? []) {
+      const isMissing = !this.#groupsOfFile(file).some(isKept);
+      const gap = isMissing ? await this.#gapOf(file, metadata) : null;
+      if (gap !== null) gaps.push(gap);
     }
-    return null;
+    return gaps.length > 0 ? gaps : null;
   }
 
-  /** Returns a test of whether the metadata is from before a file's position has entered a gap. */
-  async #beforeGap(
-    { token, position }: MissingState,
+  /** Returns null if the node has only later states of the file, and may have deleted this one. */
+  async #gapOf(file: MetadataFile, metadata: PastRecord): Promise<FileGap | null> {
+    const { token, position } = file;
+    if (position === null) return null;
+    let isFromStart = false;
+    for (const group of this.#groupsOfFile(file).reverse()) {
+      if (group.begins > position) continue;
+      const after = await lastIndexBelow(this.#parts, group, position);
+      if (after < 0) return null;
+      if (after >= group.begins) return { token, after, isFromStart };
+      // A restore makes the copies of the files before that of the metadata.
+      isFromStart ||= group.id < metadata.id;
+    }
+    return { token, after: -1, isFromStart };
+  }
+
+  /** Returns the last kept state of the metadata before its positions have entered the gaps. */
+  async #lastIndexBefore(
     metadata: PastRecord,
-    groups: readonly PastRecord[],
-  ): Promise<IndexTest> {
-    let gapAfter = -1;
-    for (const group of this.#groupsOfFile(token, groups))
-      gapAfter = Math.max(gapAfter, await this.#lastIndexBelow(group, position));
-    return async (index) => {
-      const rebuilt = await this.#rebuild(metadata, index).catch(unlessLost);
-      if (rebuilt === null) return true;
-      using pages = rebuilt.pages;
-      const file = filesIn(pages, [])?.find((one) => one.token === token);
-      return (file?.position ?? -1) <= gapAfter;
-    };
+    gaps: readonly FileGap[],
+    { from, below }: { readonly from: Index; readonly below: Index },
+  ): Promise<Index | null> {
+    if (from >= below) return null;
+    const keptUpTo = (index: Index): Promise<Index> =>
+      lastIndexBelow(this.#parts, metadata, index + 1);
+    const found = await lastIndexWhere({ from, below }, async (index) => {
+      const files = await this.#filesAt(metadata, await keptUpTo(index));
+      const positions = new Map(files?.map(({ token, position }) => [token, position]));
+      return gaps.every(({ token, after }) => (positions.get(token) ?? -1) <= after);
+    });
+    return found === null ? null : await keptUpTo(found);
   }
 
-  #groupsOfFile(token: DatabaseToken, groups: readonly PastRecord[]): PastRecord[] {
-    const file = `${this.#volume}/${token}`;
-    return groups.filter(({ settings }) => settings.volume === file);
+  async #filesAt(metadata: PastRecord, index: Index): Promise<MetadataFile[] | null> {
+    using pages = (await this.#rebuild(metadata, index).catch(unlessLost))?.pages;
+    return pages === undefined ? null : filesIn(pages, []);
   }
 
-  /** Returns the last entry below `position` that the node keeps of a group, or -1. */
-  async #lastIndexBelow(group: PastRecord, position: Index): Promise<Index> {
-    const end = await this.#lastIndexOf(group);
-    if (end < position) return end;
-    const searching = withSource(this.#parts, group, (source) => lastKeptBelow(source, position));
-    return (await searching.catch(unlessLost)) ?? -1;
+  #groupsOfFile({ token }: MetadataFile): PastRecord[] {
+    return this.#groups.filter(({ settings }) => settings.volume === `${this.#volume}/${token}`);
   }
 
-  /** Whether the node has never got one of the copies of the restore that has made `metadata`. */
-  async #lacksCopy(metadata: PastRecord, groups: readonly PastRecord[]): Promise<boolean> {
-    if ((await this.#lastIndexOf(metadata)) < metadata.begins) return true;
-    const first = await this.#rebuild(metadata, metadata.begins).catch(unlessLost);
-    if (first === null) return false;
-    using pages = first.pages;
-    for (const { token, position } of filesIn(pages, []) ?? []) {
-      const own = this.#groupsOfFile(token, groups);
-      const ends = await Promise.all(own.map((group) => this.#lastIndexOf(group)));
-      if (position !== null && ends.every((end) => end < position)) return true;
-    }
-    return false;
-  }
-
-  /** Returns the last entry that the node has got of a group, or 0 if it has nothing intact. */
-  async #lastIndexOf(group: PastRecord): Promise<Index> {
-    const end = this.#endOf(group);
-    if (end !== undefined) return end;
-    const last = await withSource(this.#parts, group, lastKeptIn).catch(unlessLost);
-    return last?.index ?? 0;
-  }
-
-  /** Returns where the log ended. Undefined if the group was gone, or cannot be used. */
-  #endOf({ id }: PastRecord): Index | undefined {
-    return this.#parts.recovery.jumps[id]?.[0];
-  }
-
+  /** `recover` has saved each database at the end of its log, so that state needs no history. */
   #rebuild(group: PastRecord, index: Index): Promise<RebuiltPages> {
-    return withSource(this.#parts, group, async (source) => {
-      if (index < (this.#currentFrom.get(group.id) ?? Infinity)) {
-        const end = source.end ?? (await lastKeptIn(source));
-        return await rebuildIn(this.#parts, { ...source, end }, { ...LATEST, index });
-      }
+    const parts = this.#parts;
+    if (index < (this.#currentFrom.get(group.id) ?? Infinity))
+      return rebuildKept(parts, group, index);
+    return withSource(parts, group, (source) => {
       const end = checkpointOf(source.saved);
-      return await rebuildIn(this.#parts, { ...source, end }, { ...LATEST, index: end.index });
+      return rebuildIn(parts, { ...source, end }, { ...LATEST, index: end.index });
     });
   }
 
   async #scan(group: PastRecord, position: Index, bounds: ScanBounds): Promise<Scanned> {
-    const end = this.#endOf(group);
-    if (end === undefined ? group.endedMs === null : position > end) return MISSING;
+    const end = logEndOf(this.#parts, group);
+    if (isSkipped(group, position) || position > (end ?? Infinity)) return MISSING;
     const found = await withSource(this.#parts, group, async (source): Promise<Scanned | null> => {
       if (end === undefined) return await scanRetired(source, position, bounds);
       // Every commit of a volume has an idempotency key, and so leaves a reply.
@@ -230,23 +252,6 @@ export async function noteLostPeriod(
   const metadata = agent.named.get(metadataDatabaseOf(volume))?.record;
   if (metadata !== undefined)
     await table.change(beginLostPeriods([[metadata.id, wholeMs]]), STEP_MS);
-}
-
-/** The node may have heard of the end of a group without getting its last entries. */
-async function lastKeptIn(source: Source): Promise<NonNullable<Source['end']>> {
-  let end: NonNullable<Source['end']> = checkpointOf(source.saved);
-  for (const { to } of await blocksOf(source)) if (to.index > end.index) end = to;
-  return end;
-}
-
-/** A node that has caught up by a snapshot lacks the entries before that snapshot. */
-async function lastKeptBelow(source: Source, position: Index): Promise<Index> {
-  const [oldest] = await startsOf(source);
-  if (oldest === undefined || position <= oldest.index) return -1;
-  let last = oldest.index;
-  for (const { from, to } of source.store.entries(source.group, oldest.index))
-    if (from.index < position) last = Math.max(last, to.index);
-  return Math.min(last, position - 1);
 }
 
 async function scanRetired(source: Source, position: Index, bounds: ScanBounds): Promise<Scanned> {

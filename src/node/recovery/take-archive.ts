@@ -31,6 +31,8 @@ import { moved } from '../../database/state/failure.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 import type { RebuiltPages } from '../../volume/past/moment.ts';
 import { recordsOf } from '../../volume/tables/databases.ts';
+import { lacksCopy } from './kept-states.ts';
+import { reportLostCopy, stateBeforeCopy } from './lost-copies.ts';
 import { drop, giveName, isMadeAnew, type RecoveryParts, replace } from './replace.ts';
 import { lastWholeMs, noteLostPeriod } from './surviving-volume.ts';
 
@@ -71,6 +73,13 @@ export async function takeDatabases(parts: RecoveryParts, archive: ComparedArchi
     if (found === null) continue;
     const { point } = found;
     using pages = found.pages;
+    const record = own.get(lineage);
+    const id = groupOf(choice.archived.key);
+    if (record !== undefined && id < record.id && lacksCopy(parts, record)) {
+      const kept = await stateBeforeCopy(parts, record);
+      if (kept !== null && (kept.group.id - id || kept.index - point.index) > 0) continue;
+      await reportLostCopy(parts, name, `went back to ${momentText(point)}`);
+    }
     await replace(parts, { name, pages, point, settings: choice.archived.settings });
     if (choice.warning !== null) logger.warn?.(choice.warning);
     logger.info?.('Took a database from the archive', { database: name, state: momentText(point) });

@@ -3,31 +3,35 @@
  * The metadata is replaced last, so an interrupted attempt finds the same moment again.
  */
 
-import { must } from '../../base/pure/assert.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { nullIf } from '../../base/system/failures.ts';
 import type { Keyed } from '../../cluster/archive/holders.ts';
-import { groupOf, keyOf } from '../../cluster/archive/manifest.ts';
-import { lacksState } from '../../cluster/archive/newer.ts';
-import { damageOf } from '../../cluster/archive/reader.ts';
-import { reportRestoreLoss } from '../../cluster/archive/restore-losses.ts';
+import { groupOf } from '../../cluster/archive/manifest.ts';
 import type { Change } from '../../cluster/catalog/ask.ts';
 import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import { finishCreation, markClaimUsed } from '../../cluster/catalog/volume-tenures.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
 import { settingsAnew } from '../../cluster/history/publish.ts';
-import { LATEST, timeText } from '../../database/history/moment.ts';
+import { namesText } from '../../cluster/redundancy/advice.ts';
+import { timeText } from '../../database/history/moment.ts';
 import { type DatabaseSettings, metadataVolumeOf } from '../../sqlite/request/database-settings.ts';
 import { fetchBlobs } from '../../volume/past/archived-files.ts';
-import { choiceOf, momentFromArchive } from '../../volume/past/from-archive.ts';
+import { type ArchivedMoment, choiceOf } from '../../volume/past/from-archive.ts';
 import { withMetadataSql } from '../../volume/past/metadata-sql.ts';
 import type { FileState, RebuiltPages, VolumeMoment } from '../../volume/past/moment.ts';
 import { KEEP_JOURNALS } from '../../volume/past/restore-attempt.ts';
+import { loseRestore, readUndoable } from '../../volume/past/restore-rows.ts';
 import { mayHaveData } from '../../volume/service/manage/settings.ts';
 import { interimName, recordsOf } from '../../volume/tables/databases.ts';
 import { storePositions } from '../../volume/tables/positions.ts';
-import { drop, isMadeAnew, type RecoveryParts, replace } from './replace.ts';
-import { lastWholeMs, noteLostPeriod, SurvivingVolume } from './surviving-volume.ts';
+import { archivedMoment, isLater } from './archived-volume.ts';
+import { drop, isMadeAnew, type RecoveryParts, replace, reportLoss } from './replace.ts';
+import {
+  lastWholeMs,
+  noteLostPeriod,
+  type SurvivingMoment,
+  SurvivingVolume,
+} from './surviving-volume.ts';
 import { type ComparedArchive, rebuildNewest } from './take-archive.ts';
 
 /** Where the state of a database comes from. `isCurrent` if the database has that state now. */
@@ -44,32 +48,28 @@ interface InstalledMoment<G> extends Pick<VolumeMoment<G>, 'metadata' | 'files'>
   rebuild(file: FileState<G>): Promise<RebuiltPages | null>;
 }
 
-/** Whether the archive's last moment is better than what the node has. */
-type IsWanted = (archived: VolumeMoment<Keyed>) => boolean;
+/** What `status` says of a volume. */
+const LOSSES = {
+  unchecked: 'may have files of different times. The disk had no room to check that',
+  partial: 'may lack later changes, of which the archive has only a part',
+  noCopy: 'because the recovered node had no copy of a whole moment',
+  mixed: 'has no whole moment left. Its files may be missing, or of different times',
+  doubtful: 'may have SQLite files of different times. Its history is too short to check that',
+};
 
 /** Settles the node's volumes, and those that only the archive has. */
 export async function settleVolumes(
   parts: RecoveryParts,
   archive: ComparedArchive | null,
 ): Promise<void> {
-  const { agent, node, logger } = parts;
+  const { agent, node } = parts;
   const own = agent.named.values().map(({ record }) => metadataVolumeOf(record.settings));
   const newer = new Set(archive?.newer.map((one) => (one.kind === 'writes' ? one.volume : null)));
   for (const volume of new Set([...own, ...newer])) {
     if (volume === null) continue;
     if (isMadeAnew(parts, agent.named.get(metadataDatabaseOf(volume))?.record)) continue;
     using _pin = node.blobs.ofVolume(volume).pins.pin();
-    const takes = (isWanted: IsWanted): Promise<boolean> =>
-      takeArchived(parts, archive, { volume, isWanted });
-    if (archive !== null && newer.has(volume)) {
-      if (await takes((moment) => isNewer(archive, moment))) continue;
-      logger.warn?.("The archive's later changes of a volume are incomplete, and are left out", {
-        volume,
-      });
-    }
-    if ((await takeOwn(parts, volume, archive)) || (await takes(() => true))) continue;
-    const text = 'No whole moment of a volume is left. Its files may be of different times';
-    logger.warn?.(text, { volume });
+    await settle(parts, volume, archive);
   }
 }
 
@@ -92,35 +92,64 @@ export async function markVolumesUsed(parts: RecoveryParts): Promise<void> {
   }
 }
 
-/** Returns whether the volume now has the archive's last moment. */
+/** Gives a volume the later of the node's and the archive's last whole moments. */
+async function settle(
+  parts: RecoveryParts,
+  volume: string,
+  archive: ComparedArchive | null,
+): Promise<void> {
+  const report = (text: string): Promise<void> => reportLoss(parts, `The volume ${volume} ${text}`);
+  const surviving = new SurvivingVolume(parts, volume);
+  const hasWrites = archive?.newer.some((one) => one.kind === 'writes' && one.volume === volume);
+  const searching = surviving.lastMoment();
+  if (hasWrites !== true && (await searching.then(() => true, nullIf('disk-full'))) === null)
+    return await report(LOSSES.unchecked);
+  using own = await searching;
+  // The comparison of the logs says nothing about a moment before their ends.
+  const needsArchive = hasWrites === true || own === null || !isPresent(surviving, own);
+  using archived = archive && needsArchive ? await archivedMoment(parts, archive, volume) : null;
+  if (hasWrites === true && archived?.lack !== null) await report(LOSSES.partial);
+  const record = parts.agent.named.get(metadataDatabaseOf(volume))?.record;
+  if (archive !== null && archived !== null) {
+    if (own === null && record !== undefined)
+      await report(`is the archive's of ${timeText(archived.clockMs)}, ${LOSSES.noCopy}`);
+    if (own === null || isLater(archived, { own, surviving, survived: archive.survived })) {
+      await noteLostPeriod(parts, volume, own?.clockMs ?? 0);
+      return await takeArchived(parts, archive, { ...archived, volume });
+    }
+  }
+  if (own === null) {
+    const isFinished = record !== undefined && record.settings.attached?.unfinished !== true;
+    if (isFinished) await report(LOSSES.mixed);
+    return;
+  }
+  if (own.isDoubtful) await report(LOSSES.doubtful);
+  // The node has the volume. If the store fails now, the check in the background repairs it later.
+  if (archive !== null)
+    await fetchBlobs(parts, archive.reader, { volume, pages: own.metadata.pages }).catch(
+      nullIf('disk', 'disk-full'),
+    );
+  await takeOwn(parts, surviving, { ...own, volume });
+}
+
+/** Whether all databases have the states of a moment now. */
+function isPresent(surviving: SurvivingVolume, { metadata, files }: SurvivingMoment): boolean {
+  const states = [{ group: metadata.group, index: metadata.point.index }, ...files.values()];
+  return states.every((state) => surviving.isCurrent(state));
+}
+
 async function takeArchived(
   parts: RecoveryParts,
-  archive: ComparedArchive | null,
-  { volume, isWanted }: { readonly volume: string; readonly isWanted: IsWanted },
-): Promise<boolean> {
-  if (archive === null) return false;
-  const found = await momentFromArchive(archive, { volume, moment: LATEST, only: [] })
-    .catch(nullIf('not-kept', 'unknown-database'))
-    .catch(damageOf);
-  const loss = `The volume ${volume} lacks later changes of the archive`;
-  if (typeof found === 'string') await reportRestoreLoss(parts, `${loss}, because ${found}`);
-  using moment = typeof found === 'string' ? null : found;
-  if (moment?.isDamaged === true) await reportRestoreLoss(parts, `${loss}, because ${moment.lack}`);
-  if (moment === null || !isWanted(moment)) return false;
-  // The search may have gone back to a dropped volume of the same name.
-  const { lineage: wanted } =
-    parts.agent.named.get(metadataDatabaseOf(volume))?.record ??
-    must(
-      archive.newer.findLast((one) => one.volume === volume),
-      () => `Nobody has ${volume}`,
-    );
-  if (groupOf(moment.metadata.group.lineage) !== wanted) return false;
-  await fetchBlobs(parts, archive.reader, { volume, pages: moment.metadata.pages });
-  await noteLostPeriod(parts, volume, await lastWholeMs(parts, volume));
+  archive: ComparedArchive,
+  moment: ArchivedMoment & { readonly volume: string },
+): Promise<void> {
+  const { volume, metadata } = moment;
+  await fetchBlobs(parts, archive.reader, { volume, pages: metadata.pages });
+  await reportLostRestores(parts, volume, groupOf(metadata.group.key));
   await dropUnused(parts, volume, moment);
   const rebuild = (file: FileState<Keyed>): Promise<RebuiltPages | null> =>
     rebuildNewest(parts, archive, choiceOf(file));
-  await install(parts, { ...moment, volume, rebuild }, ({ group: { key, lineage, settings } }) => ({
+  await install(parts, { ...moment, rebuild }, ({ group: { key, lineage, settings } }) => ({
     id: groupOf(key),
     isFirst: key === lineage,
     isCurrent: false,
@@ -128,60 +157,42 @@ async function takeArchived(
   }));
   if (moment.warning !== null) parts.logger.warn?.(moment.warning);
   parts.logger.info?.('Took a volume from the archive', { volume, time: timeText(moment.clockMs) });
-  return true;
 }
 
-/** A node that lacks any part of a moment has no later whole one. */
-function isNewer({ survived }: ComparedArchive, { metadata, files }: VolumeMoment<Keyed>): boolean {
-  const { key } = metadata.group;
-  if (key !== keyOf(survived.cluster, groupOf(key))) return false;
-  const isLacking = ({ group, index }: FileState<Keyed>): boolean => {
-    const end = group.spans.at(-1)?.end;
-    const clockMs = end?.index === index ? end.clockMs : 0;
-    return lacksState(survived, groupOf(group.key), { index, clockMs });
-  };
-  return lacksState(survived, groupOf(key), metadata.point) || files.values().some(isLacking);
-}
-
-/** Returns false if the node has no whole moment. */
 async function takeOwn(
   parts: RecoveryParts,
-  volume: string,
-  archive: ComparedArchive | null,
-): Promise<boolean> {
-  const surviving = new SurvivingVolume(parts, volume);
-  const searching = surviving.lastMoment();
-  if ((await searching.then(() => true, nullIf('disk-full'))) === null) {
-    const text = 'The disk has no room to check that the files of a volume are of one moment';
-    parts.logger.warn?.(text, { volume });
-    return true;
-  }
-  using moment = await searching;
-  if (moment === null) return false;
-  // The comparison of the logs has left out the groups that a restore or a load has replaced.
-  const states = [moment.metadata, ...moment.files.values()];
-  const hasReplaced = states.some(({ group }) => group.endedMs !== null);
-  const isWanted: IsWanted = ({ clockMs }) => clockMs > moment.clockMs;
-  if (hasReplaced && (await takeArchived(parts, archive, { volume, isWanted }))) return true;
-  // The node has the volume. If the store fails now, the check in the background repairs it later.
-  if (archive !== null)
-    await fetchBlobs(parts, archive.reader, { volume, pages: moment.metadata.pages }).catch(
-      nullIf('disk', 'disk-full'),
-    );
+  surviving: SurvivingVolume,
+  moment: SurvivingMoment & { readonly volume: string },
+): Promise<void> {
+  const { volume } = moment;
+  await reportLostRestores(parts, volume, moment.metadata.group.id);
   await dropUnused(parts, volume, moment);
-  const metadata = { group: moment.metadata.group, index: moment.metadata.point.index };
-  if ([metadata, ...moment.files.values()].every((state) => surviving.isCurrent(state)))
-    return true;
+  if (isPresent(surviving, moment)) return;
+  const time = `${timeText(moment.clockMs)}, the last moment of which all its files were left`;
+  await reportLoss(parts, `The volume ${volume} went back to ${time}`);
   await noteLostPeriod(parts, volume, moment.clockMs);
-  await install(parts, { ...moment, volume }, (state) => ({
+  await install(parts, moment, (state) => ({
     id: state.group.id,
     isFirst: state.group.id === state.group.lineage,
     isCurrent: surviving.isCurrent(state),
     settings: settingsAnew(state.group),
   }));
-  const text = 'A volume went back to the last moment of which this node has all files';
-  parts.logger.warn?.(text, { volume, time: timeText(moment.clockMs) });
-  return true;
+}
+
+/** Reports the restores that came after the group `metadata`, from which the volume continues. */
+async function reportLostRestores(
+  parts: RecoveryParts,
+  volume: string,
+  metadata: GroupId,
+): Promise<void> {
+  for (const { volumes } of await readUndoable(parts.table)) {
+    const lost = volumes.find((one) => one.volume === volume && one.replaced >= metadata);
+    if (lost === undefined || lost.isLost === true) continue;
+    const others = volumes.filter((one) => one !== lost).map((one) => one.volume);
+    const together = others.length > 0 ? `, which also included ${namesText(others)}` : '';
+    await reportLoss(parts, `The volume ${volume} has lost its restore to ${lost.time}${together}`);
+    await parts.table.change(loseRestore(lost.replaced), STEP_MS);
+  }
 }
 
 async function dropUnused<G>(

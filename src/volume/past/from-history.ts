@@ -117,11 +117,13 @@ export async function metadataFromHistory(
     groups,
     blobs: node.blobs.ofVolume(target.volume),
     scan: (group, position, bounds) =>
-      read(asking, group, (source) =>
-        target.kind === 'undo'
+      read(asking, group, (source) => {
+        if (isSkipped(group, kept.get(group.id) ?? position))
+          throw new QuorliteError('not-kept', 'that state was lost when the cluster was recovered');
+        return target.kind === 'undo'
           ? endOf(source, kept.get(group.id))
-          : scan(source, position, { ...bounds, time }),
-      ),
+          : scan(source, position, { ...bounds, time });
+      }),
     rebuild: (group, index) =>
       read(asking, group, (source) => rebuildIn(parts, source, { ...LATEST, index })),
   });
@@ -167,6 +169,11 @@ export async function groupsOf({ agent, table }: Parts, volume: string): Promise
     const { name, namedMs } = namesIn(rowsOf.get(record.id) ?? [], String(record.name));
     return { ...record, name, namedMs };
   });
+}
+
+/** Whether a recovery has skipped an index, so that only the lost nodes had its state. */
+export function isSkipped({ jumps }: DatabaseRecord, index: Index): boolean {
+  return jumps.some(([from, to]) => from < index && index < to);
 }
 
 function checkIndex({ end }: Source, index: Index): void {

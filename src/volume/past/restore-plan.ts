@@ -73,7 +73,18 @@ function targetsOfUndo(
       'invalid-request',
       `Cannot undo: ${volumes.join(', ')} has had no restore`,
     );
-  return last.volumes
-    .filter(({ volume }) => volumes.includes(volume))
-    .map(({ volume, replaced, kept = [] }) => ({ kind: 'undo', volume, folder: replaced, kept }));
+  const restored = last.volumes.filter(({ volume }) => volumes.includes(volume));
+  const lost = restored.find(({ isLost }) => isLost);
+  if (lost !== undefined)
+    throw new QuorliteError(
+      'invalid-request',
+      `Cannot undo: the recovery of the cluster has taken the restore of ${lost.volume} back ` +
+        'already. Name only the other volumes, or give --at',
+    );
+  return restored.map(({ volume, replaced, kept = [] }) => ({
+    kind: 'undo',
+    volume,
+    folder: replaced,
+    kept,
+  }));
 }

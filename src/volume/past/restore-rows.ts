@@ -32,6 +32,8 @@ export interface RestoredVolumes {
     readonly replaced: GroupId;
     /** Release 0.5 has replaced all databases, and has not written this. */
     readonly kept?: readonly KeptDatabase[];
+    /** Set if `quorlite recover` has continued from before the restore. */
+    readonly isLost?: true;
   }[];
   /** Why the undo may not be kept. */
   readonly warnings: readonly string[];
@@ -95,6 +97,16 @@ export function askRestore(token: string, plan: RestorePlan): Change[] {
     [insert, token, JSON.stringify(plan)],
     ['SELECT id FROM volume_restores WHERE token = ?', token],
   ];
+}
+
+/** Marks a volume's part of the restores that have replaced a group as lost. */
+export function loseRestore(replaced: GroupId): Change[] {
+  const sql = `UPDATE volume_restores SET outcome = json_set(outcome, lost.path, json('true'))
+    FROM (SELECT token, fullkey || '.isLost' AS path
+      FROM volume_restores, json_each(iif(phase = 'done', outcome, '{}'), '$.volumes')
+      WHERE value ->> 'replaced' = ?) AS lost
+    WHERE volume_restores.token = lost.token`;
+  return [[sql, BigInt(replaced)]];
 }
 
 /** Gives a restore up, unless it is decided. */

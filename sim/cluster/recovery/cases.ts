@@ -1,0 +1,125 @@
+/** Sequences that `random.ts` draws only rarely. The same model judges them. */
+
+import type { GroupId } from '../../../src/base/pure/ids.ts';
+import { CLUSTER_GROUP } from '../../../src/replication/host/node-ports.ts';
+import { unlink, upload } from '../blobs/programs.ts';
+import type { Plan } from '../plan.ts';
+import type { Era } from './era.ts';
+import { stopCatalogAt } from './operations.ts';
+import { VOLUMES } from './subjects.ts';
+import { commit } from './volume.ts';
+
+/** With these limits, a node that was behind gets a snapshot. */
+export const SHORT_LOGS: Partial<Plan> = { trailingBytes: 0, compactBytes: 512 };
+
+const ARCHIVED: Partial<Plan> = { hasArchive: true, retentionMs: 3_600_000 };
+
+/** Each script with its settings, by name. */
+export const RECOVERY_CASES: Record<string, [(era: Era) => Promise<void>, ...Partial<Plan>[]]> = {
+  pruned: [pruneFile, SHORT_LOGS],
+  'archived-gap': [archiveGap, SHORT_LOGS, ARCHIVED],
+  'deleted-file': [outrunArchive, ARCHIVED],
+  'hidden-commit': [hideCommit, SHORT_LOGS],
+  'lost-copies': [missCopies],
+  'split-restore': [splitRestore],
+  'kept-file': [missKeptFile, ARCHIVED],
+  'abandoned-restore': [abandonRestore],
+};
+
+const ROUNDS = Array.from({ length: 4 }, () => [commit('b.db'), upload('large')]).flat();
+
+/** A SQLite file is ahead of the metadata, and has lost the history that leads back. */
+async function pruneFile(era: Era): Promise<void> {
+  const { metadata, b } = await makeShop(era);
+  era.starve(metadata);
+  await era.subjects.write('shop', ROUNDS);
+  await era.settle();
+  await era.prune(b);
+}
+
+/** No log of the archive is longer than the survivor's, but only the archive has no gap. */
+async function archiveGap(era: Era): Promise<void> {
+  const { metadata, b } = await makeShop(era);
+  era.starve(b);
+  await era.subjects.write('shop', ROUNDS);
+  await era.stopArchive();
+  era.starve(metadata);
+  await era.subjects.write('shop', [...ROUNDS, ...ROUNDS]);
+  await era.feed(b);
+}
+
+/** The archive has more of a file that was deleted before the survivor's last moment. */
+async function outrunArchive(era: Era): Promise<void> {
+  const { b } = await makeShop(era);
+  era.starve(b, CLUSTER_GROUP);
+  await era.subjects.write('shop', [commit('b.db')]);
+  await era.stopArchive();
+  await era.subjects.write('shop', [unlink('b.db'), commit('a.db'), upload('large')]);
+}
+
+/** The snapshot of one SQLite file follows a commit that the other lacks. */
+async function hideCommit(era: Era): Promise<void> {
+  const { a, b } = await makeShop(era);
+  era.starve(a, b);
+  await era.subjects.write(
+    'shop',
+    ['a.db', ...Array<string>(8).fill('b.db')].map((path) => commit(path)),
+  );
+  await era.feed(b);
+}
+
+/** The survivor sees a load and a fork end, and has neither copy. */
+async function missCopies(era: Era): Promise<void> {
+  const { subjects } = era;
+  await subjects.step('orders');
+  await subjects.changeDatabase('orders', 'write');
+  await era.settle();
+  era.newPercent = 100;
+  await subjects.changeDatabase('orders', 'load');
+  await subjects.makeDatabase('stock', 'orders');
+}
+
+/** Two volumes are restored together, and the survivor lacks a copy of one. */
+async function splitRestore(era: Era): Promise<void> {
+  const { subjects } = era;
+  for (const volume of VOLUMES) await subjects.step(volume);
+  const moment = await subjects.mark();
+  for (const volume of VOLUMES) await subjects.write(volume, [commit('a.db')]);
+  await era.settle();
+  era.starve(Math.max(...era.groupsOf('mail')) + 1);
+  await subjects.restore(VOLUMES, moment);
+  for (const volume of VOLUMES) await subjects.write(volume, [upload('large')]);
+}
+
+/** A restore keeps a file whose last commit the survivor lacks. An undo would need that commit. */
+async function missKeptFile(era: Era): Promise<void> {
+  const { b } = await makeShop(era);
+  era.starve(b);
+  await era.subjects.write('shop', [commit('b.db')]);
+  await restoreUpload(era);
+  await era.stopArchive();
+}
+
+/** The survivor takes a decided restore back, so there is nothing to undo. */
+async function abandonRestore(era: Era): Promise<void> {
+  await makeShop(era);
+  era.newPercent = 100;
+  using _catalog = stopCatalogAt(era.scene, era.survivor, "phase = 'ending'");
+  await restoreUpload(era);
+  era.starve(CLUSTER_GROUP);
+}
+
+async function restoreUpload({ subjects }: Era): Promise<void> {
+  const moment = await subjects.mark();
+  await subjects.write('shop', [upload('large')]);
+  await subjects.restore(['shop'], moment);
+}
+
+/** Makes a volume with `a.db` and `b.db`, which the survivor has whole. Returns its groups. */
+async function makeShop(era: Era): Promise<Record<'metadata' | 'a' | 'b', GroupId>> {
+  await era.subjects.step('shop');
+  await era.subjects.write('shop', [commit('b.db'), upload('large')]);
+  await era.settle();
+  const [metadata, a, b] = era.groupsOf('shop') as [GroupId, GroupId, GroupId];
+  return { metadata, a, b };
+}
