@@ -37,7 +37,7 @@ for (const { load, steps, recoveries } of [
     assert.deepEqual(await rows(await reopen(cluster), 'SELECT x FROM t'), [[7]]);
   });
 
-test('a node that lacks the copy of a load that has ended takes the load back', async (t) => {
+test('a node that lacks the copy of a load that has ended continues above it', async (t) => {
   await using cluster = await TestCluster.start(1);
   await stopWithoutCopy(t, cluster, [...HEADERS, ...finish(TOKEN, [])]);
   await recover(t, cluster, 0);
@@ -45,10 +45,10 @@ test('a node that lacks the copy of a load that has ended takes the load back', 
   assert(main.status().appliedIndex > BEGINS);
   await assert.rejects(main.changes({ after: BEGINS + 1, timeoutMs: 0 }), {
     reason: 'replaced',
-    message: /the content was replaced/,
+    message: /was lost when the cluster was recovered/,
   });
-  assert.deepEqual(await rows(main, 'SELECT x FROM t'), [[7]]);
-  assert.match(cluster.node(0).databases.recoveryLosses.join(), /^The database main went back/);
+  // This node keeps no history, so the earlier content is gone.
+  assert.match(cluster.node(0).databases.recoveryLosses.join(), /^The database main is empty/);
 });
 
 /** Stops the node when its catalog has decided a load into `main`, and then taken `steps`. */

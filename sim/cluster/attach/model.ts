@@ -72,6 +72,12 @@ export class AttachModel {
     return contents;
   }
 
+  /** A cluster that was recovered without any volume counts its tenures anew. */
+  forgetTenures(): void {
+    this.#holders.clear();
+    this.#contents.clear();
+  }
+
   /** Lets volumes be taken from their holders, until the result is disposed. */
   allowTaking(...volumes: readonly string[]): Disposable {
     const taking = { volumes, endedMs: Infinity };

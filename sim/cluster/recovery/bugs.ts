@@ -94,6 +94,10 @@ export const RECOVERY_BUGS: Readonly<Record<string, Bug>> = {
     story: 'recovery/cases/deleted-file',
     edits: [['node/recovery/volumes.ts', 'own === null || isLater(', 'hasWrites || isLater(']],
   },
+  'recovery: a volume from the archive repeats its tenures': {
+    story: 'recovery/cases/first-volume',
+    edits: [['node/recovery/finish.ts', 'oldestId > recovery.newestId', 'false']],
+  },
   'recovery: a doubtful moment is not reported': {
     story: 'recovery/cases/hidden-commit',
     edits: [['node/recovery/volumes.ts', 'if (own.isDoubtful)', 'if (false)']],

@@ -19,8 +19,9 @@ export const RECOVERY_CASES: Record<string, [(era: Era) => Promise<void>, ...Par
   pruned: [pruneFile, SHORT_LOGS],
   'archived-gap': [archiveGap, SHORT_LOGS, ARCHIVED],
   'deleted-file': [outrunArchive, ARCHIVED],
+  'first-volume': [missFirstVolume, ARCHIVED],
   'hidden-commit': [hideCommit, SHORT_LOGS],
-  'lost-copies': [missCopies],
+  'lost-copies': [missCopies, { sleepAfterMs: 600_000 }],
   'split-restore': [splitRestore],
   'kept-file': [missKeptFile, ARCHIVED],
   'abandoned-restore': [abandonRestore],
@@ -57,6 +58,14 @@ async function outrunArchive(era: Era): Promise<void> {
   await era.subjects.write('shop', [unlink('b.db'), commit('a.db'), upload('large')]);
 }
 
+/** Only the archive knows of any volume. No holder may get the tenure of a lost one. */
+async function missFirstVolume(era: Era): Promise<void> {
+  era.starve(CLUSTER_GROUP);
+  await era.scene.world.sleep(5000);
+  await makeShop(era);
+  await era.stopArchive();
+}
+
 /** The snapshot of one SQLite file follows a commit that the other lacks. */
 async function hideCommit(era: Era): Promise<void> {
   const { a, b } = await makeShop(era);
@@ -68,13 +77,15 @@ async function hideCommit(era: Era): Promise<void> {
   await era.feed(b);
 }
 
-/** The survivor sees a load and a fork end, and has neither copy. */
+/** The survivor sees a load and a fork end, and has neither copy, nor the old group's seal. */
 async function missCopies(era: Era): Promise<void> {
   const { subjects } = era;
   await subjects.step('orders');
   await subjects.changeDatabase('orders', 'write');
+  await subjects.changeDatabase('orders', 'write');
   await era.settle();
   era.newPercent = 100;
+  era.starve(...era.groupsOf('orders'));
   await subjects.changeDatabase('orders', 'load');
   await subjects.makeDatabase('stock', 'orders');
 }
@@ -115,7 +126,7 @@ async function restoreUpload({ subjects }: Era): Promise<void> {
   await subjects.restore(['shop'], moment);
 }
 
-/** Makes a volume with `a.db` and `b.db`, which the survivor has whole. Returns its groups. */
+/** Makes a volume with `a.db` and `b.db`, and returns its groups. */
 async function makeShop(era: Era): Promise<Record<'metadata' | 'a' | 'b', GroupId>> {
   await era.subjects.step('shop');
   await era.subjects.write('shop', [commit('b.db'), upload('large')]);

@@ -138,6 +138,7 @@ export class Era {
     await scene.expectSoon('the recovery does not end', hasEnded);
     const states = new Map<string, SubjectState | string>();
     for (const one of SUBJECTS) states.set(one, await readSubject(scene, survivor, one));
+    if (VOLUMES.every((volume) => states.get(volume) === null)) scene.model.forgetTenures();
     const reports = survivor.running?.node.databases.recoveryLosses ?? [];
     for (const broken of model.judge({ states, reports, hasGaps: this.#hasGaps }))
       world.violate('restored', broken);

@@ -14,6 +14,7 @@ import { openArchive } from '../../cluster/archive/restore.ts';
 import { notedStart } from '../../cluster/catalog/archive-notes.ts';
 import { endLostPeriods } from '../../cluster/catalog/lost-periods.ts';
 import { notedSurvived } from '../../cluster/catalog/survived.ts';
+import { skipLostTenures } from '../../cluster/catalog/tenures.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
 import type { ClusterParts } from '../../cluster/databases/cluster-parts.ts';
 import { endRecovery, type Recovery } from '../../cluster/databases/recovery.ts';
@@ -115,6 +116,9 @@ async function attempt(
   const survived = notedSurvived({ ...archive.survived, archive: 'too late', takenThrough });
   const nowMs = clock.calendar();
   const changes = [...survived, ...notedStart(nowMs), ...endLostPeriods(nowMs)];
+  // `noteRecovery` has skipped no tenures if only the archive had volumes.
+  const [oldestId = 0] = agent.catalog.volumes.keys();
+  if (oldestId > recovery.newestId) changes.push(...skipLostTenures(nowMs));
   await table.change(changes, STEP_MS);
   await agent.catchUp(STEP_MS);
 }

@@ -26,9 +26,10 @@ export function lacksCopy(parts: RecoveryParts, group: DatabaseRecord): boolean 
 /** Returns the last entry that the node has got of a group, or 0 if it has nothing intact. */
 export async function lastIndexOf(parts: RecoveryParts, group: DatabaseRecord): Promise<Index> {
   const end = logEndOf(parts, group);
-  if (end !== undefined) return end;
+  if (end !== undefined && group.endedMs === null) return end;
+  // A group that has ended since the command may have no history.
   const last = await withSource(parts, group, lastKeptIn).catch(unlessLost);
-  return last?.index ?? 0;
+  return Math.min(last?.index ?? 0, end ?? Infinity);
 }
 
 /** Returns the last entry below `position` that the node keeps of a group, or -1. */

@@ -213,7 +213,8 @@ export class SurvivingVolume {
     const end = logEndOf(this.#parts, group);
     if (isSkipped(group, position) || position > (end ?? Infinity)) return MISSING;
     const found = await withSource(this.#parts, group, async (source): Promise<Scanned | null> => {
-      if (end === undefined) return await scanRetired(source, position, bounds);
+      if (end === undefined || source.saved.mark === null)
+        return await scanRetired(source, position, bounds);
       // Every commit of a volume has an idempotency key, and so leaves a reply.
       const { last, lastIndex } = stateOf(source.saved.mark).replies;
       this.#currentFrom.set(group.id, lastIndex);
