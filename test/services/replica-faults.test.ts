@@ -143,6 +143,8 @@ for (const protocol of ['raft', 'chain'] as const)
     const counts = 'SELECT count(*) AS parts, (SELECT count(*) FROM seen) AS again FROM part';
     assert.deepEqual(await db.query(counts), [{ parts: 20 * run.written, again: 0 }]);
     for (const replica of replicas) {
+      // The node that restarted last refuses a pull until it is in the chain again.
+      await until('a pull', () => replica.sync().then(String, () => null));
       await same(replica, db, counts);
       await replica.close();
     }
