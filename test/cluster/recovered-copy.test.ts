@@ -48,7 +48,8 @@ test('a node that lacks the copy of a load that has ended continues above it', a
     message: /was lost when the cluster was recovered/,
   });
   // This node keeps no history, so the earlier content is gone.
-  assert.match(cluster.node(0).databases.recoveryLosses.join(), /^The database main is empty/);
+  const loss = await until('the report', () => cluster.node(0).databases.recoveryLosses[0] ?? null);
+  assert.match(loss, /^The database main is empty/);
 });
 
 /** Stops the node when its catalog has decided a load into `main`, and then taken `steps`. */
