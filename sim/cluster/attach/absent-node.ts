@@ -68,3 +68,34 @@ export async function copyBesideHungDisk(scene: AttachScene): Promise<void> {
   await scene.expectCommit(valueOf(await scene.attach(standby, 'wiki')));
   active.start();
 }
+
+/** A witness without room cannot keep a copy, so the copy waits for a standby that is only slow. */
+export async function copyBesideSlowDisk(scene: AttachScene): Promise<void> {
+  await scene.create('wiki');
+  const active = must(scene.hosts[0], () => 'No node has data');
+  const standby = must(scene.hosts[1], () => 'Only one node has data');
+  const witness = must(
+    scene.cluster.members.find(({ role }) => role === 'witness'),
+    () => 'The cluster has no witness',
+  );
+  const holder = valueOf(await scene.attach(active, 'wiki'));
+  holder.limits = { commitPages: 12 };
+  await reload(scene, holder, WAIT_MS);
+  const { condition } = standby.disk;
+  const { syncMs } = condition;
+  condition.syncMs = 1000;
+  const { disks } = scene.partsOf(active).node.opened;
+  for (let count = 0; !disks.isSick(standby.id); count++) {
+    scene.expect(count < 100, 'the slow disk does not count as sick');
+    await holder.commit(10);
+    await scene.pause(500);
+  }
+  witness.disk.capacity = { bytes: FREE_BYTES.temporary - 1, counts: () => false };
+  await reload(scene, holder, 40 * WAIT_MS);
+  active.crash('power');
+  condition.syncMs = syncMs;
+  await scene.pause(15_000);
+  await scene.expectCommit(valueOf(await scene.attach(standby, 'wiki')));
+  witness.disk.capacity = null;
+  active.start();
+}

@@ -205,7 +205,11 @@ export const ATTACH_BUGS: Readonly<Record<string, Bug>> = {
   },
   'attach: a copy waits for a standby whose disk hangs': {
     story: 'attach/hung-standby',
-    edits: [['replication/host/snapshots/snapshot-traffic.ts', ' && !this.#isSick(id)', '']],
+    edits: [['replication/host/snapshots/snapshot-traffic.ts', ' && !this.#isStuck(id)', '']],
+  },
+  'attach: a full witness stands in for a standby that is only slow': {
+    story: 'attach/slow-standby',
+    edits: [['replication/host/disks/disk-watch.ts', 'this.waitedMs >= STALLED_MS', 'isSick']],
   },
   'attach: a copy waits for a standby that is full': {
     story: 'attach/absent-restore',

@@ -21,7 +21,7 @@ import { recoverAtRandom } from '../recovery/random.ts';
 import { SUBJECTS } from '../recovery/subjects.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
 import { setUp } from '../work.ts';
-import { copyBesideHungDisk, restoreWithoutNode } from './absent-node.ts';
+import { copyBesideHungDisk, copyBesideSlowDisk, restoreWithoutNode } from './absent-node.ts';
 import { holdWithoutVote } from './non-voters.ts';
 import { compete } from './random.ts';
 import { AttachScene } from './scene.ts';
@@ -85,6 +85,7 @@ export const ATTACH_STORIES: readonly Story[] = [
     skipsViews: true,
   })),
   storyOf('attach/hung-standby', copyBesideHungDisk, { ...WITNESSED, sync: 'background' }),
+  storyOf('attach/slow-standby', copyBesideSlowDisk, { ...WITNESSED, sync: 'background' }),
   storyOf('attach/versions', guardVersions),
   storyOf('attach/deployments', deployAtRandom, busy, underFaults),
   storyOf('attach/absent-restore', restoreWithoutNode, WITNESSED),

@@ -237,7 +237,7 @@ export class TestNode {
           this.openMachines.delete(machine);
           clock.defer(done);
         },
-        isSick: () => false,
+        isStuck: () => false,
         rememberCluster: (cluster) => {
           directory.setCluster(cluster);
         },

@@ -136,7 +136,7 @@ function start(from: MemoryDisk, clock: ManualClock) {
       removeGroup: () => {},
       vacateGroup: () => {},
       snapshots: SnapshotStore.open({ disk, clock, directory: DIRECTORY }),
-      isSick: () => false,
+      isStuck: () => false,
       rememberCluster: () => {},
     },
     {

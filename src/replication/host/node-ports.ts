@@ -78,8 +78,8 @@ export interface NodePorts {
   readonly snapshots: SnapshotStore;
   /** Absent if no state machine has blobs. It is first called after the node's start. */
   readonly entryBlobs?: (() => EntryBlobs) | undefined;
-  /** Whether the disk of a node is sick; see `DiskWatch`. It is first called after the start. */
-  readonly isSick: (id: NodeId) => boolean;
+  /** Whether the disk of a peer is stuck; see `DiskWatch`. It is first called after the start. */
+  readonly isStuck: (id: NodeId) => boolean;
   /** Only a witness has it. */
   readonly handoff?: Handoff | undefined;
   /** Absent in the tests of the core, which clone no directory. */

@@ -243,7 +243,7 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
     ...removalOf(storage, { snapshots, handoff, undo, late }, options),
     handoff,
     entryBlobs: options.entryBlobs,
-    isSick: (id) => watches.disks.isSick(id),
+    isStuck: (id) => watches.disks.isStuck(id),
     directory: storage.port,
     rememberCluster: (joined) => rememberCluster(storage, joined),
   };

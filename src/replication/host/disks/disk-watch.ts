@@ -10,6 +10,7 @@ import type { Disk } from '../../../base/disk/disk.ts';
 import type { NodeId } from '../../../base/pure/ids.ts';
 import { Scope } from '../../../base/system/scope.ts';
 import { SLOW_SYNC_MS, type SyncTimer } from '../../journal/sync-timer.ts';
+import { STALLED_MS } from '../handoff/rules.ts';
 import type { NodeHost } from '../node-host.ts';
 import type { NodePorts } from '../node-ports.ts';
 import { DiskProbe } from './disk-probe.ts';
@@ -85,6 +86,11 @@ export class DiskWatch {
     return id === this.#parts.host.self.id ? this.#verdict.isSick : this.#peers.isSick(id);
   }
 
+  /** Whether a peer's sick disk has hung for so long that writers no longer wait for that peer. */
+  isStuck(id: NodeId): boolean {
+    return this.#peers.isStuck(id);
+  }
+
   close(): void {
     this.#scope.stop();
     this.#probe.close();
@@ -108,11 +114,12 @@ export class DiskWatch {
   #beginRound(): void {
     const { clock, host, journal, transport } = this.#parts;
     const { isSick } = this.#verdict;
+    const report = { isSick, isStuck: this.waitedMs >= STALLED_MS };
     const startMs = clock.now();
     this.#isInRound = true;
     this.#scope.after(this.#roundMs, () => this.#endRound(clock.now() - startMs));
     for (const { id } of transport.connected())
-      if (isSick || host.config.voters.includes(id)) this.#peers.ask(id, isSick);
+      if (isSick || host.config.voters.includes(id)) this.#peers.ask(id, report);
     if (this.#verdict.score > 0 && !journal.syncTimer.isPending) this.#probe.measure(() => {});
   }
 

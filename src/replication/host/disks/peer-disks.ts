@@ -13,6 +13,12 @@ const ANSWER_ROUNDS = 20;
 /** A peer counts as sick for this many rounds after it has last said so. */
 const SICK_ROUNDS = 6;
 
+/** What a node tells its peers about its own disk. */
+export interface DiskReport {
+  readonly isSick: boolean;
+  readonly isStuck: boolean;
+}
+
 /** The dependencies of `PeerDisks`. */
 export interface PeerDisksParts {
   readonly calls: Calls;
@@ -28,15 +34,14 @@ export class PeerDisks {
   /** The latest answers. Null for a peer that cannot measure, such as one of release 0.4. */
   readonly #answers = new Map<NodeId, number | null>();
   readonly #askedAt = new Map<NodeId, number>();
-  readonly #sickUntil = new Map<NodeId, number>();
+  readonly #reports = new Map<NodeId, DiskReport & { readonly untilMs: number }>();
 
   constructor(parts: PeerDisksParts) {
     const { calls, clock, roundMs, measure } = parts;
     this.#parts = parts;
-    calls.handle(CLUSTER_GROUP, TOPIC.syncTime, (from, [format, sick], answer) => {
-      if (format === FORMAT && sick === 1)
-        this.#sickUntil.set(from, clock.now() + SICK_ROUNDS * roundMs);
-      else this.#sickUntil.delete(from);
+    calls.handle(CLUSTER_GROUP, TOPIC.syncTime, (from, body, answer) => {
+      const untilMs = clock.now() + SICK_ROUNDS * roundMs;
+      this.#reports.set(from, { ...decodeDiskReport(body), untilMs });
       measure((ms) => {
         if (ms === null) answer('disk: Cannot measure the disk', NO_BYTES);
         else answer(null, encodeSyncTime(ms));
@@ -45,15 +50,20 @@ export class PeerDisks {
   }
 
   isSick(id: NodeId): boolean {
-    return this.#parts.clock.now() < (this.#sickUntil.get(id) ?? -Infinity);
+    const report = this.#reports.get(id);
+    return report?.isSick === true && this.#parts.clock.now() < report.untilMs;
+  }
+
+  isStuck(id: NodeId): boolean {
+    return this.isSick(id) && this.#reports.get(id)?.isStuck === true;
   }
 
   /** Asks a peer, unless it still owes an answer. The question tells it this node's verdict. */
-  ask(id: NodeId, isSick: boolean): void {
+  ask(id: NodeId, report: DiskReport): void {
     const { calls, clock, roundMs } = this.#parts;
     if (this.#askedAt.has(id)) return;
     this.#askedAt.set(id, clock.now());
-    const body = Uint8Array.of(FORMAT, Number(isSick));
+    const body = encodeDiskReport(report);
     const timeoutMs = ANSWER_ROUNDS * roundMs;
     calls.call(id, { group: CLUSTER_GROUP, topic: TOPIC.syncTime, body, timeoutMs }, (result) => {
       this.#askedAt.delete(id);
@@ -69,6 +79,17 @@ export class PeerDisks {
     const now = this.#parts.clock.now();
     return Math.max(answer ?? Infinity, now - (this.#askedAt.get(id) ?? now));
   }
+}
+
+/** Encodes the question of `TOPIC.syncTime`. */
+export function encodeDiskReport({ isSick, isStuck }: DiskReport): Uint8Array {
+  return Uint8Array.of(FORMAT, Number(isSick), Number(isStuck));
+}
+
+/** Decodes the question of `TOPIC.syncTime`. Releases before 0.7 send and read only two bytes. */
+export function decodeDiskReport([format, sick, stuck]: Uint8Array): DiskReport {
+  const isKnown = format === FORMAT;
+  return { isSick: isKnown && sick === 1, isStuck: isKnown && stuck === 1 };
 }
 
 /** Encodes the answer to `TOPIC.syncTime`. */

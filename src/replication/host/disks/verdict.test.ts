@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { decodeSyncTime, encodeSyncTime } from './peer-disks.ts';
+import {
+  decodeDiskReport,
+  decodeSyncTime,
+  encodeDiskReport,
+  encodeSyncTime,
+} from './peer-disks.ts';
 import { type DiskComparison, nextVerdict, WELL } from './verdict.ts';
 
 function times(count: number, ownMs: number, others: readonly number[]): DiskComparison[] {
@@ -46,4 +51,11 @@ test('the time of a sync keeps its bytes', () => {
   assert.equal(decodeSyncTime(Uint8Array.of(1, 0xac, 2, 7)), 300);
   assert.equal(decodeSyncTime(Uint8Array.of(2, 1)), null);
   assert.equal(decodeSyncTime(Uint8Array.of(1)), null);
+});
+
+test('the report on a disk keeps its bytes', () => {
+  assert.deepEqual([...encodeDiskReport({ isSick: true, isStuck: false })], [1, 1, 0]);
+  assert.deepEqual(decodeDiskReport(Uint8Array.of(1, 1, 1)), { isSick: true, isStuck: true });
+  assert.deepEqual(decodeDiskReport(Uint8Array.of(1, 1)), { isSick: true, isStuck: false });
+  assert.deepEqual(decodeDiskReport(Uint8Array.of(2, 1, 1)), { isSick: false, isStuck: false });
 });

@@ -91,7 +91,7 @@ export class Group {
       measures,
       pieceBytes: options.snapshotPieceBytes,
       transport: ports.transport,
-      isSick: ports.isSick,
+      isStuck: ports.isStuck,
       handoff: this.replica.isChain ? null : handoffOf(ports, group),
       onUnusable: (error: QuorliteError) => {
         events.fatal(error);

@@ -48,7 +48,7 @@ function start(disk: MemoryDisk, applied: number) {
     closeMachine: () => {},
     removeGroup: () => {},
     snapshots: SnapshotStore.open({ disk, clock, directory: storage.directory.snapshotsPath }),
-    isSick: () => false,
+    isStuck: () => false,
     rememberCluster: () => {},
   };
   return makeReplica({

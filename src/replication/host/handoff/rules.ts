@@ -23,6 +23,9 @@ export type HandoffCourse =
   | { readonly kind: 'slow'; readonly bytesPerMs: number }
   | { readonly kind: 'give up' };
 
+/** A voter that has stored nothing for this long is not catching up. */
+export const STALLED_MS = 30_000;
+
 /** The list of files is in memory. So many hold at least 100 GB. */
 const FILES_MAX = 200_000;
 

@@ -7,7 +7,7 @@ import type { Transport } from '../../peer/transport.ts';
 import type { Index } from '../../raft/entry.ts';
 import { isVoter } from '../../raft/quorum.ts';
 import { askPositions, type CopyPosition, type PositionParts } from './positions.ts';
-import { survivingValue } from './rules.ts';
+import { STALLED_MS, survivingValue } from './rules.ts';
 
 /** The dependencies of a `VoterWatch`. */
 export interface VoterWatchParts extends PositionParts {
@@ -25,9 +25,6 @@ export interface GroupStanding {
   /** The voters for which `safe` waits. */
   readonly lagging: ReadonlyMap<NodeId, CopyPosition>;
 }
-
-/** A voter that has stored nothing for this long is not catching up. */
-const STALLED_MS = 30_000;
 
 /** Asks for positions, and notes which of the voters that lag make progress. */
 export class VoterWatch {

@@ -47,7 +47,7 @@ export class SnapshotTraffic {
   readonly #group: GroupId;
   readonly #onUnusable: (error: QuorliteError) => void;
   readonly #transport: Transport;
-  readonly #isSick: (id: NodeId) => boolean;
+  readonly #isStuck: (id: NodeId) => boolean;
   /** Both are null unless this node is a witness. */
   readonly #witness: WitnessSnapshots | null = null;
   readonly #handoffSender: HandoffSender | null = null;
@@ -66,7 +66,7 @@ export class SnapshotTraffic {
     readonly measures: Measures;
     readonly pieceBytes: number;
     readonly transport: Transport;
-    readonly isSick: (id: NodeId) => boolean;
+    readonly isStuck: (id: NodeId) => boolean;
     /** Null unless this node is a witness. */
     readonly handoff: Handoff | null;
     /**
@@ -86,7 +86,7 @@ export class SnapshotTraffic {
     this.#measures = options.measures;
     this.#onUnusable = options.onUnusable;
     this.#transport = options.transport;
-    this.#isSick = options.isSick;
+    this.#isStuck = options.isStuck;
     const { handoff } = options;
     if (handoff !== null) {
       const minimum = { index: 0, term: 0 };
@@ -154,7 +154,7 @@ export class SnapshotTraffic {
 
   #sendToWitness(request: SnapshotRequest): void {
     const connected = this.#transport.connected().map(({ id }) => id);
-    const receiving = connected.filter((id) => !this.#catchUp.hasFailed(id) && !this.#isSick(id));
+    const receiving = connected.filter((id) => !this.#catchUp.hasFailed(id) && !this.#isStuck(id));
     const needed = snapshotForWitness(this.#replica.raft, receiving);
     if (needed === 'position') this.#sendMark(request.to);
     else if (needed === 'content') this.#catchUp.start(request);
