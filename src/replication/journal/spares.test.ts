@@ -74,3 +74,14 @@ test('a small journal restarts and uses its spares on a disk that has become ful
   assert.equal(run(disk, clock, []).groups.get(1)?.entries.length, 4);
   assert.deepEqual(sizesOf(disk), [1, 1, 1]);
 });
+
+test('a journal reports little space while it has lent a spare file', () => {
+  const clock = new TestClock();
+  const { journal } = openTestJournal(testDisk(clock), clock, { spares: 2 });
+  clock.drain();
+  journal.lendSpare();
+  clock.advance(4000);
+  assert.partialDeepStrictEqual(journal.status(), { spares: 1, spaceLow: true });
+  clock.advance(2000);
+  assert.partialDeepStrictEqual(journal.status(), { spares: 2, spaceLow: false });
+});

@@ -90,9 +90,9 @@ export class Spares {
     return this.#ready.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
-  /** Whether the last attempt to create a spare segment failed because the disk was full. */
+  /** Whether a spare segment is missing, because its creation has failed or its space is lent. */
   get low(): boolean {
-    return this.#low;
+    return this.#low || this.#retry !== null;
   }
 
   /** Sets the cluster and node identifiers that are written to the header of each new segment. */
