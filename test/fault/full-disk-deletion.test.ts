@@ -9,7 +9,7 @@ import { runProgram } from '../cluster/program.ts';
 import { FaultCluster, loopbackSpecs, STABLE_LEADER } from './cluster.ts';
 import { isolatedTest } from './isolated.ts';
 import { SmallDisk } from './small-disk.ts';
-import { type Answered, isAcknowledged, send } from './sql.ts';
+import { type Answered, ask, isAcknowledged, send } from './sql.ts';
 
 const MIB = 1_048_576;
 const INSERT = `INSERT INTO t VALUES (randomblob(${MIB}))`;
@@ -67,7 +67,8 @@ isolatedTest({
     // These writes take as much as the spare files of the journal, which must renew them.
     for (let row = 0; row < 34; row++) {
       await awaitTaken(INSERT);
-      await execute('DELETE FROM t WHERE rowid = (SELECT max(rowid) FROM t)');
+      // A deletion is refused for some seconds if the journal begins a file while another is lent.
+      await awaitTaken('DELETE FROM t WHERE rowid = (SELECT max(rowid) FROM t)');
     }
 
     // A node wins space back from its journal, so fill the disks until none returns.
@@ -79,6 +80,7 @@ isolatedTest({
     await until('a refusal', async () => (await attempt(TOUCH)).code === 'disk-full' || null);
     assert.equal((await attempt(`DELETE FROM other; ${INSERT}`)).code, 'disk-full');
     assert.match((await attempt('VACUUM')).text, /no space left|disk is full/);
+    assert.equal(await ask(url, 'query?db=shop&level=strong', 'SELECT count(*) FROM other'), 1);
     assert.match((await command('create', 'more')).stderr, /is full/);
     await execute('DELETE FROM wide WHERE rowid % 4 = 0 AND rowid < 100');
     await execute('BEGIN; DROP TABLE t; DELETE FROM other; COMMIT');

@@ -338,15 +338,18 @@ export class ReadService {
   }
 
   #strong(request: ReadRequest, deadline: number, leaderDeadline: number, open: OpenRead): void {
-    this.#options.replica.propose({
+    const { replica } = this.#options;
+    replica.propose({
       run: null,
       deadline,
       done: (outcome) => {
         if (outcome.kind === 'applied') this.#local(request, deadline, outcome.index, open);
         else if (isLeaderChanging(outcome) && request.forward)
           this.#wait(request, deadline, leaderDeadline, open);
-        else if (outcome.kind === 'refused') open.reject(errorOf(outcome));
-        else open.reject(unconfirmed(this.#options.replica));
+        else if (outcome.kind !== 'refused') open.reject(unconfirmed(replica));
+        else if (outcome.reason !== 'disk-full' || replica.isChain) open.reject(errorOf(outcome));
+        // Raft gives the same guarantee without an entry. A chain would have to rely on clocks.
+        else if (!open.isOver) this.#linearizable(request, deadline, open);
       },
     });
   }
