@@ -35,7 +35,8 @@ export function checkpointEarly({ node, scope, clock }: Parts): void {
       const { unsavedBytes } = machine.fullDisk;
       const isLarge = Math.max(unsavedBytes, replica.logBytes - trailingBytes) >= DUE_BYTES;
       if (!isLarge && !(space.low && unsavedBytes > 0)) continue;
-      if (unsavedBytes + OVERHEAD_BYTES <= space.freeBytes) {
+      const lackingBytes = unsavedBytes + OVERHEAD_BYTES - space.freeBytes;
+      if (lackingBytes <= 0) {
         const { changedIndex } = machine;
         retryAt.set(machine, clock.now() + RETRY_MS);
         replica.compact(trailingBytes, (_isShorter, durable) => {
@@ -43,7 +44,7 @@ export function checkpointEarly({ node, scope, clock }: Parts): void {
         });
       } else if (isLarge || node.blobs.ofFolder(group) !== null) {
         // This checkpoint frees files of the journal, or the contents of deleted files.
-        storage.journal.lendSpare();
+        storage.journal.lendSpare(lackingBytes);
       }
     }
   });

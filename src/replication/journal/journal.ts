@@ -185,8 +185,8 @@ export class Journal {
   }
 
   /** See `Spares.lend`. */
-  lendSpare(): void {
-    this.#spares.lend();
+  lendSpare(neededBytes: number): void {
+    this.#spares.lend(neededBytes);
   }
 
   status(): JournalStatus {

@@ -75,11 +75,13 @@ test('a small journal restarts and uses its spares on a disk that has become ful
   assert.deepEqual(sizesOf(disk), [1, 1, 1]);
 });
 
-test('a journal reports little space while it has lent a spare file', () => {
+test('a journal lends only a spare file that is enough, and reports little space meanwhile', () => {
   const clock = new TestClock();
   const { journal } = openTestJournal(testDisk(clock), clock, { spares: 2 });
   clock.drain();
-  journal.lendSpare();
+  journal.lendSpare(8193);
+  assert.partialDeepStrictEqual(journal.status(), { spares: 2, spaceLow: false });
+  journal.lendSpare(8192);
   clock.advance(4000);
   assert.partialDeepStrictEqual(journal.status(), { spares: 1, spaceLow: true });
   clock.advance(2000);

@@ -157,11 +157,16 @@ export class Spares {
     if (this.#ready.length < count) clock.defer(() => this.#begin());
   }
 
-  /** Gives the disk the space of one spare segment for some seconds, unless it is the only one. */
-  lend(): void {
+  /**
+   * Gives the disk the space of one spare segment for some seconds, unless that segment is the only
+   * one, or smaller than `neededBytes`.
+   */
+  lend(neededBytes: number): void {
     const { disk, directory } = this.#options;
     if (this.#ready.length < 2 || this.#making !== null || this.#retry !== null) return;
-    const { seq, file } = must(this.#ready.pop(), () => 'No spare segment is ready');
+    const { seq, file, bytes } = must(this.#ready.at(-1), () => 'No spare segment is ready');
+    if (bytes < neededBytes) return;
+    this.#ready.pop();
     try {
       file.close();
       disk.remove(`${directory}/${segmentName(seq)}`);
