@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { statfsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { FREE_BYTES } from '../../src/base/disk/free-space.ts';
 import { until } from '../cluster/nodes.ts';
 import { runProgram } from '../cluster/program.ts';
 import { FaultCluster, loopbackSpecs, STABLE_LEADER } from './cluster.ts';
@@ -52,17 +53,23 @@ isolatedTest({
       until(sql, async () => isAcknowledged(await attempt(sql, name)) || null);
     const leaveFree = async (bytes: number): Promise<void> => {
       for (const disk of disks) disk.fill(bytes);
-      for (const at of disks.keys())
-        await until('a full disk', async () => (await cluster.state(at))?.diskLow || null);
+      for (const [at, { spec }] of cluster.nodes.entries())
+        await until('a full disk', async () => {
+          if ((await cluster.state(at))?.diskLow) return true;
+          // A checkpoint can free files of the journal before the node measures its space.
+          if (freeBytesIn(spec.directory) >= FREE_BYTES.writes) disks[at]?.fill(bytes);
+          return null;
+        });
     };
 
     assert.equal((await command('create', 'shop')).code, 0);
-    await execute('CREATE TABLE t (bytes); CREATE TABLE other AS SELECT 1');
-    await execute(`CREATE TABLE wide AS WITH RECURSIVE n(x) AS
+    await execute('CREATE TABLE IF NOT EXISTS t (bytes)');
+    await execute('CREATE TABLE IF NOT EXISTS other AS SELECT 1');
+    await execute(`CREATE TABLE IF NOT EXISTS wide AS WITH RECURSIVE n(x) AS
       (SELECT 1 UNION ALL SELECT x + 1 FROM n WHERE x < 1600) SELECT zeroblob(900) FROM n`);
     while (isAcknowledged(await attempt(INSERT)));
-    await execute('DELETE FROM t WHERE rowid = 1');
-    await execute('DELETE FROM t WHERE rowid <= 20');
+    await awaitTaken('DELETE FROM t WHERE rowid = 1');
+    await awaitTaken('DELETE FROM t WHERE rowid <= 20');
     await leaveFree(12 * MIB);
     // These writes take as much as the spare files of the journal, which must renew them.
     for (let row = 0; row < 34; row++) {
@@ -83,7 +90,7 @@ isolatedTest({
     assert.equal(await ask(url, 'query?db=shop&level=strong', 'SELECT count(*) FROM other'), 1);
     assert.match((await command('create', 'more')).stderr, /is full/);
     await execute('DELETE FROM wide WHERE rowid % 4 = 0 AND rowid < 100');
-    await execute('BEGIN; DROP TABLE t; DELETE FROM other; COMMIT');
+    await execute('BEGIN; DROP TABLE IF EXISTS t; DELETE FROM other; COMMIT');
     for (const verb of ['drop', 'erase']) {
       const { code, stderr } = await command(verb, 'shop', '--yes');
       assert.equal(code, 0, stderr);
