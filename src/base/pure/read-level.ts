@@ -4,7 +4,8 @@
  * - `weak`: reads from the node that thinks it is the leader, without confirming its leadership.
  * - `linearizable`: sees every write acknowledged before the read began. Any node serves it from
  *   its own data after getting a read index from the leader.
- * - `strong`: the read goes through the replicated log.
+ * - `strong`: the read goes through the replicated log. Under Raft, a leader with a full disk
+ *   serves it as `linearizable`.
  */
 export type ReadLevel = 'none' | 'weak' | 'linearizable' | 'strong';
 

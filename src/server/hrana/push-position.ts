@@ -21,7 +21,8 @@ const CHECK = `INSERT INTO ${TABLE} SELECT * FROM ${TABLE}
 
 /**
  * Whether the body of a Hrana pipeline asks for a position. That read needs the level `strong`,
- * which also waits for the writes that the leader has not yet committed.
+ * which also waits for the writes that the leader has not yet committed. On a full disk it
+ * does not wait, and only `positionCheckOf` stops a repetition.
  */
 export function asksForPosition(body: Buffer): boolean {
   return body.length <= QUERY_BYTES_MAX && body.includes(QUERY);

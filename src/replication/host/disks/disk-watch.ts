@@ -4,6 +4,7 @@
  * - While its syncs are fast, a node neither probes nor asks.
  * - Only a comparison makes a disk sick, so a cluster whose disks are all slow changes nothing.
  * - The verdict decides who does the work. No promise about the data depends on it.
+ * - A sick disk is also *stuck* once a sync has hung for 30 s. A witness then stands in for it.
  */
 
 import type { Disk } from '../../../base/disk/disk.ts';
