@@ -16,7 +16,8 @@ export const PROGRAM_PATHS = {
 } as const;
 
 /** The place in the bundle where a linearizable read begins to confirm the commit index. */
-const CONFIRMED_READ = /(?<=case "linearizable":\s+)this\.#linearizable\(request, deadline, open\)/;
+export const CONFIRMED_READ: RegExp =
+  /(?<=\.level === ["']linearizable["']\)\s+)this\.#linearizable\(request, deadline, open\)/;
 const LOCAL_READ = 'this.#local(request, deadline, 0, open)';
 
 /** Builds the programs `node` and `porcupine` in `directory`. */
