@@ -87,6 +87,7 @@ export class Executions {
   /** Returns a copy of `finished` in which the result is encoded for the client. */
   #finished(finished: Finished): Finished {
     if (finished.kind === 'part') return { ...finished, rest: this.#watchedRest(finished.rest) };
+    if (finished.kind === 'refused') throw finished.error;
     if (this.#long === null) return finished;
     const decoded = this.#kind.resultOf(finished.result);
     this.#isAppending = true;

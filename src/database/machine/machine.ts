@@ -36,6 +36,7 @@ import { type Header, headerAfter, isDeposed } from '../state/header.ts';
 import { keyWasUsed, Replies } from '../state/kept-replies.ts';
 import { LocalSqlite } from '../state/local-sqlite.ts';
 import {
+  isSplit,
   leavesOpen,
   type LongBackup,
   type LongWork,
@@ -551,13 +552,14 @@ export class DatabaseMachine implements Machine {
         done(this.#onWritten(written, request, key));
       });
     };
-    const isSplit = request.from !== null && mayCommitParts(request.work);
-    return { kind: 'exclusive', isSplit, run };
+    return { kind: 'exclusive', isSplit: isSplit(request), run };
   }
 
   #onWritten(written: Written, request: TransactionRequest, key: RequestKey | null): Finished {
     const { results: result, rest: from, settings, transaction, isSettled = false } = written;
     if (transaction !== 'open') this.#transaction = null;
+    if (written.refusal !== undefined)
+      return { kind: 'refused', entries: this.#makeAll(written), error: written.refusal };
     if (settings !== null) this.#settings = settings;
     // Record that the request ran, so that a retry does not repeat its writes.
     if (key !== null && transaction === 'none') this.#replies.add(key, from ? null : result);

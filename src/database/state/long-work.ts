@@ -1,3 +1,4 @@
+import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Settle } from '../../base/pure/settle.ts';
 import type { TransactionState } from '../../replication/replica/machine.ts';
 import type { Unfinished, ConnectionWork } from '../../sqlite/execute/work.ts';
@@ -94,7 +95,12 @@ export interface Written {
   readonly transaction: TransactionState;
   /** See `Finished.isSettled`. */
   readonly isSettled?: boolean;
+  /** If set, the whole request had no effect, and its client gets this error and no results. */
+  readonly refusal?: QuorliteError;
 }
+
+/** The error of a job that has found no thread. Its SQL is not at fault. */
+export class NoThreadError extends QuorliteError {}
 
 /** Runs the long jobs of one database on worker threads. */
 export interface LongWork {
@@ -113,8 +119,9 @@ export interface LongWork {
 }
 
 /** Builds the outcome of a write that a worker could not finish: the remaining statements fail. */
-export function failedWrite(job: LongWrite, { message }: Error): Written {
+export function failedWrite(job: LongWrite, error: Error): Written {
   const { work, from, continues } = job;
+  const { message } = error;
   const writer = createRowsWriter(formatFromNumber(work.format));
   if (from !== null) writer.resume(from.results);
   const count = work.transaction ? 1 : work.statements.length - (from?.place.text ?? 0);
@@ -124,7 +131,21 @@ export function failedWrite(job: LongWrite, { message }: Error): Written {
   const results =
     before === undefined || after === null ? plain : withSession(plain, { before, after });
   const transaction = continues || leavesOpen(job) ? 'lost' : 'none';
-  return { results, settings: null, bodies: [], rows: null, rest: null, transaction };
+  const written: Written = {
+    results,
+    settings: null,
+    bodies: [],
+    rows: null,
+    rest: null,
+    transaction,
+  };
+  // Only the results can tell which statements of a split request have committed.
+  return error instanceof NoThreadError && !isSplit(job) ? { ...written, refusal: error } : written;
+}
+
+/** Whether an earlier part of the request may commit without the part that begins at `from`. */
+export function isSplit({ work, from }: Pick<LongWrite, 'work' | 'from'>): boolean {
+  return from !== null && mayCommitParts(work);
 }
 
 /**

@@ -16,6 +16,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Settle } from '../../base/pure/settle.ts';
 import { checkMemory, releaseSharedMemory } from '../../base/system/memory-watch.ts';
 import { QUIET_RULES } from '../../sqlite/execute/rules.ts';
+import { NoThreadError } from '../state/long-work.ts';
 import { shareOf, streamToStop, StreamWatch } from './fair-share.ts';
 import {
   isLasting,
@@ -167,7 +168,7 @@ export class WorkerPool {
       const isStarting = this.#threads.some(({ activity }) => activity.kind === 'starting');
       const cause = isStarting ? '. One is still starting, so the processor may be overloaded' : '';
       const text = `Cannot run SQL: no thread was free in time${cause}`;
-      this.#fail(task, new QuorliteError('timeout', text));
+      this.#fail(task, new NoThreadError('timeout', text));
     });
   }
 
@@ -342,9 +343,9 @@ export class WorkerPool {
   }
 
   /** Fails the job that the thread was meant for. Otherwise the pool would try without end. */
-  #onNotStarted(error: QuorliteError): void {
+  #onNotStarted({ code, message, cause }: QuorliteError): void {
     const task = this.#nextTask();
-    if (task !== null) this.#fail(task, error);
+    if (task !== null) this.#fail(task, new NoThreadError(code, message, { cause }));
   }
 
   #give(thread: Thread, task: Task): void {

@@ -319,6 +319,11 @@ export class Execution {
       this.#run(finished.rest, { command, since, isInside: false });
       return;
     }
+    if (finished.kind === 'refused') {
+      this.#holder = null;
+      command.done({ kind: 'declined', error: finished.error, isCommitted: false });
+      return;
+    }
     const { result, transaction, isSettled } = finished;
     this.#holder = transaction === 'open' ? { kind: 'open', owner: ownerOf(command) } : null;
     const done = (outcome: ProposalOutcome): void => {

@@ -104,6 +104,8 @@ export interface Exclusive {
  */
 export type Finished = { readonly entries: Iterable<Uint8Array> } & (
   | { readonly kind: 'part'; readonly rest: Exclusive }
+  /** The command had no effect, and its transaction has ended. */
+  | { readonly kind: 'refused'; readonly error: QuorliteError }
   | {
       readonly kind: 'whole';
       readonly result: Uint8Array;
