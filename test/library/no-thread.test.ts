@@ -22,15 +22,20 @@ const MODULE = `
 const INSERT = 'INSERT INTO t VALUES (twice(1))';
 const SOON = { timeoutMs: 1000 };
 
-test('a write without a thread is no error of its SQL, and takes effect when repeated', async () => {
+test('a write without a thread is no error of its SQL, and can be repeated', async () => {
   using folder = fs.mkdtempDisposableSync(join(tmpdir(), 'quorlite-no-thread-'));
   const setGate = (state: string) => fs.writeFileSync(join(folder.path, 'gate'), state);
   const functions = join(folder.path, 'functions.mjs');
   fs.writeFileSync(functions, MODULE);
   setGate('open');
-  await using db = await open({ directory: join(folder.path, 'data'), functions });
+  const options = { directory: join(folder.path, 'data'), functions };
+  {
+    // On a slow machine, any write can start a worker.
+    await using earlier = await open(options);
+    await earlier.execute('CREATE TABLE t (n)');
+  }
+  await using db = await open(options);
   setGate('broken');
-  await db.execute('CREATE TABLE t (n)');
   await assert.rejects(db.execute(INSERT), { code: 'disk', message: /cannot start/ });
 
   setGate('shut');
@@ -44,8 +49,9 @@ test('a write without a thread is no error of its SQL, and takes effect when rep
   await db.transaction(
     async (tx) => {
       if (++attempts === 2) setGate('open');
-      await tx.execute('INSERT INTO t VALUES (1)');
-      await tx.execute(INSERT, [], attempts === 1 ? SOON : {});
+      const limit = attempts === 1 ? SOON : {};
+      await tx.execute('INSERT INTO t VALUES (1)', [], limit);
+      await tx.execute(INSERT, [], limit);
     },
     { retries: 1 },
   );

@@ -67,7 +67,7 @@ export type ErrorCode =
   | 'locked'
   /** The node cannot listen on a network address. */
   | 'address'
-  /** A disk operation failed. A failed write stops the node. */
+  /** A disk operation or a worker thread failed. A failed write to the disk stops the node. */
   | 'disk'
   /** The disk is full. Writes are rejected until space is available. */
   | 'disk-full'

@@ -43,7 +43,7 @@ export function workOf(said: readonly TestStatement[], options: Options = {}): W
 /** Runs worker jobs on this thread, when the test calls `run`. */
 class HeldWork implements LongWork {
   /** Pending jobs. Each function runs its job, or fails it with `failure`. */
-  readonly #jobs: ((failure: string | null) => void)[] = [];
+  readonly #jobs: ((failure: Error | null) => void)[] = [];
   readonly #make: () => LongRunner;
   #runner: LongRunner | null = null;
 
@@ -73,8 +73,8 @@ class HeldWork implements LongWork {
   }
 
   /** Fails all pending jobs, as if the thread had crashed. */
-  fail(message: string): void {
-    for (const job of this.#jobs.splice(0)) job(message);
+  fail(error: Error): void {
+    for (const job of this.#jobs.splice(0)) job(error);
   }
 
   close(): Promise<void> {
@@ -85,7 +85,7 @@ class HeldWork implements LongWork {
     this.#jobs.push((failure) => {
       let result: T;
       try {
-        if (failure !== null) throw new Error(failure);
+        if (failure !== null) throw failure;
         this.#runner ??= this.#make();
         result = job(this.#runner);
       } catch (error) {

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import { decodeText } from '../../base/pure/bytes.ts';
 import { parse } from '../../sqlite/execute/client.suite.ts';
+import { NoThreadError } from '../state/long-work.ts';
 import { clock, LONG, madeGroup, type TestGroup, type TestNode, workOf } from './group.suite.ts';
 
 const STAYS_OPEN = { mayStayOpen: true, key: null };
@@ -76,12 +77,35 @@ test('follow() abandons a running worker job and ignores its result', () => {
   assert.equal(old.value(COUNT), 21);
 });
 
-function failRest(group: TestGroup) {
+function failRest(group: TestGroup, error = new Error('no')) {
   const outcomes = group.runRest();
-  group.leader.work.fail('no');
+  group.leader.work.fail(error);
   assert(outcomes[0]?.kind === 'whole');
   return outcomes[0];
 }
+
+test('a write without a thread is refused, and runs when it is repeated with its key', () => {
+  const group = madeGroup();
+  const key = { client: 'a', number: 1, received: 0, since: 1, digest: '' };
+  const terms = { mayStayOpen: false, key };
+  const work = workOf(['INSERT INTO t (b) VALUES (1)', LONG]);
+  group.start(work, terms);
+  const outcomes = group.runRest();
+  group.leader.work.fail(new NoThreadError('timeout', 'no'));
+  assert(outcomes[0]?.kind === 'refused');
+  assert.deepEqual([...outcomes[0].entries], []);
+  group.start(work, terms);
+  group.append(group.finish().entries);
+  group.compare();
+  assert.equal(group.leader.value(COUNT), 21);
+});
+
+test('a write without a thread keeps the results of the statements that have committed', () => {
+  const group = madeGroup();
+  assert.equal(group.execute(['INSERT INTO t (b) VALUES (1)', LONG]), null);
+  const { result } = failRest(group, new NoThreadError('timeout', 'no'));
+  assert.deepEqual(parse(result), [{ last_insert_id: 1, rows_affected: 1 }, { error: 'no' }]);
+});
 
 test('a worker failure fails the remaining statements and discards its changes', () => {
   const group = madeGroup();
