@@ -14,9 +14,13 @@ import type { PodWorkload } from './workload.ts';
 /** The actions around a fault that are checked at once, to name the step that has lost one. */
 const SAMPLE = { beforeMs: 1000, actions: 20 };
 
-/** A node must report that it is cut off, or that the API server is down. */
-const EXPECTED_ERROR =
-  /the API server at \S+ is unavailable|has no majority|on this machine: Cannot catch up/;
+/** A node must report that the API server is down, or that the node is cut off or behind. */
+const EXPECTED_ERRORS = [
+  /the API server at \S+ is unavailable/,
+  /has no majority/,
+  /on this machine: Cannot catch up/,
+  /on this machine: this node has not caught up/,
+];
 
 interface TimedWrite {
   readonly beganMs: number;
@@ -117,7 +121,7 @@ export class KubernetesTrial {
       .globSync(join(this.#kube.folder, `logs/*/pods/${NAMESPACE}_*/*/*.log`))
       .flatMap((file) => fs.readFileSync(file, 'utf8').split('\n'))
       .filter((line) => line > this.#beganAt && /"level":"error"|This is a bug/.test(line))
-      .filter((line) => !EXPECTED_ERROR.test(line));
+      .filter((line) => !EXPECTED_ERRORS.some((expected) => expected.test(line)));
   }
 
   #note(line: string): void {
