@@ -31,13 +31,31 @@ export async function uploadLate(steps: ScriptSteps): Promise<void> {
 
 /** A write comes while the writer waits for an upload. The lag must count from that write. */
 export async function writeDuringUpload(steps: ScriptSteps): Promise<void> {
-  const { bucket, world } = steps.cluster;
+  const { bucket } = steps.cluster;
   await steps.pause(6000);
   bucket.delayOf = (name) => (name.startsWith('log/') ? 8000 : 0);
   for (const name of ['main', SHARED]) {
     await steps.demand(steps.first, 'write', ({ db }) => append(db.database(name), 1, false));
     await steps.pause(1500);
   }
+  await watchLag(steps);
+}
+
+/** A write comes while a new writer waits for a node that hangs. The lag must include the wait. */
+export async function writeDuringTakeOver(steps: ScriptSteps): Promise<void> {
+  const { bucket, world } = steps.cluster;
+  await steps.pause(6000);
+  const writer = steps.catalogLeader;
+  const resumed = steps.inject('pause', writer, 20_000);
+  while (bucket.writers.length === 0) await world.sleep(50);
+  await steps.insist(steps.otherThan(writer), 'write', ({ db }) => append(db, 1, false));
+  await watchLag(steps);
+  await resumed;
+}
+
+/** Compares the reported lag with what the archive lacks, for 15 seconds. */
+async function watchLag(steps: ScriptSteps): Promise<void> {
+  const { bucket, world } = steps.cluster;
   for (let left = 30; left > 0; left--) {
     const { lagMs } = must(bucket.writers[0], () => 'No writer');
     const { manifest } = await bucket.read();

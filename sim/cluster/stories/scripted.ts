@@ -22,6 +22,7 @@ import {
   recoverBehindArchive,
   renewSlowly,
   uploadLate,
+  writeDuringTakeOver,
   writeDuringUpload,
 } from '../scripted/archive.ts';
 import {
@@ -164,6 +165,7 @@ export const SCRIPTED_STORIES: readonly Story[] = [
   scripted('script/empty-survivor', { roles: ['voter'] }, recoverEmptyDatabase),
   scripted('script/drained-leader', TEAMS, drainLeader),
   scripted('script/lost-voter', { roles: [...voters(3), 'standby'] }, loseVoter),
+  scripted('script/hung-writer', { ...TEAMS, hasArchive: true }, writeDuringTakeOver),
   scripted('script/old-leader', TEAMS, readThroughOldLeader),
   scripted('script/arriving-copy', TEAMS, readArrivingCopy),
   scripted('script/newer-archive', { hasArchive: true }, recoverBehindArchive),

@@ -145,6 +145,16 @@ export const TEAM_BUGS: Readonly<Record<string, Bug>> = {
     story: 'teams/archive',
     edits: [['replication/host/groups/groups.ts', '    this.onWoken(group);\n', '']],
   },
+  'teams: a new writer of the archive has no lag while it waits': {
+    story: 'script/hung-writer',
+    edits: [
+      ['cluster/archive/archiver.ts', 'if (node.isLeader) this.#stuck', 'if (false) this.#stuck'],
+    ],
+  },
+  'teams: a new writer of the archive forgets its wait': {
+    story: 'script/hung-writer',
+    edits: [['cluster/archive/writer.ts', 'doubt(key, this.#matchedAt)', 'doubt(key)']],
+  },
   'teams: recover makes an empty database of one elsewhere': {
     story: 'teams/archive',
     edits: [['replication/host/recover.ts', 'nodes === null ||', 'true ||']],

@@ -189,10 +189,9 @@ export class Archiver {
   async #look(shared: Shared, catalog: ReplicatedDatabase): Promise<number> {
     const { node, clock } = shared.parts;
     const startedAt = clock.now();
-    if (node.isLeader && node.isWitness) {
-      this.#stuckSince = Math.min(this.#stuckSince, startedAt);
-      await catalog.transferLeadership(null, STEP_MS);
-    }
+    // Each wait of a leader counts as lag, until a turn succeeds.
+    if (node.isLeader) this.#stuckSince = Math.min(this.#stuckSince, startedAt);
+    if (node.isLeader && node.isWitness) await catalog.transferLeadership(null, STEP_MS);
     const { term } = catalog.status();
     // Another node may have written the archive in between.
     if (term !== this.#term || !node.isLeader) this.#dropWriter();
@@ -261,7 +260,8 @@ export class Archiver {
     });
     this.#notes = await readNotes(parts.table);
     const start = startIn(this.#notes);
-    return new ArchiveWriter(shared, log, { ...this.#options, cluster, start });
+    const dueSince = this.#stuckSince;
+    return new ArchiveWriter(shared, log, { ...this.#options, cluster, start, dueSince });
   }
 
   #dropWriter(): void {

@@ -155,8 +155,8 @@ export class Backlogs {
   }
 
   /** Does what `visit` does, and makes `isWhole` wait for the group. */
-  doubt(key: string): void {
-    this.visit(key);
+  doubt(key: string, changedAt: number | null = null): void {
+    this.visit(key, changedAt);
     const followed = this.#all.get(key);
     if (followed !== undefined) this.#doubted.add(followed);
   }

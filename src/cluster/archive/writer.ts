@@ -50,6 +50,8 @@ export interface WriterOptions extends CheckRate {
   readonly cluster: ClusterId;
   readonly retentionMs: number;
   readonly start: Start | null;
+  /** Since when this node should have been writing, on the monotonic clock. */
+  readonly dueSince: number;
 }
 
 /** Writes the archive, until this node loses the lead of the catalog or is `Outdated`. */
@@ -65,7 +67,7 @@ export class ArchiveWriter {
   readonly #start: Start | null;
   /** The catalog that the manifest is known to match. Null until the first log object. */
   #matched: Catalog | null = null;
-  /** When `#matched` was the newest catalog, on the monotonic clock. */
+  /** When `#matched` was the newest catalog, on the monotonic clock. At first, `dueSince`. */
   #matchedAt: number;
   /** The log object that is being uploaded, or must be again, and what follows its arrival. */
   #pending: { readonly object: LogObject; readonly confirm: () => void } | null = null;
@@ -73,7 +75,7 @@ export class ArchiveWriter {
   #expireAt = 0;
 
   constructor(shared: Shared, log: LogWriter, options: WriterOptions) {
-    const { cluster, retentionMs, start } = options;
+    const { cluster, retentionMs, start, dueSince } = options;
     this.#parts = shared.parts;
     this.#shared = shared;
     this.#log = log;
@@ -83,7 +85,7 @@ export class ArchiveWriter {
     this.#cluster = cluster;
     this.#retentionMs = retentionMs;
     this.#start = start;
-    this.#matchedAt = shared.parts.clock.now();
+    this.#matchedAt = dueSince;
   }
 
   get output(): Output {
@@ -201,7 +203,9 @@ export class ArchiveWriter {
       ))
         if (catalog.databases.get(id)?.placed !== this.#matched?.databases.get(id)?.placed)
           this.#backlogs.visit(keyOf(this.#cluster, id));
-      if (isFirst) for (const key of Object.keys(manifest.databases)) this.#backlogs.doubt(key);
+      if (isFirst)
+        for (const key of Object.keys(manifest.databases))
+          this.#backlogs.doubt(key, this.#matchedAt);
       this.#matched = catalog;
       this.#matchedAt = goalAt;
     };
