@@ -98,6 +98,10 @@ export const ERA_BUGS: Readonly<Record<string, Bug>> = {
       ],
     ],
   },
+  'eras: the lag begins anew when a node restarts its writer': {
+    story: 'script/restarted-writer',
+    edits: [['cluster/archive/archiver.ts', 'this.#writer?.behindSince ?? Infinity', 'Infinity']],
+  },
   'eras: the lag begins when the writer gets to a database': {
     story: 'script/slow-log',
     edits: [

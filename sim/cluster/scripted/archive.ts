@@ -2,7 +2,10 @@
 
 import { must } from '../../../src/base/pure/assert.ts';
 import { chooseAll } from '../../../src/cluster/archive/choose.ts';
+import { Outdated } from '../../../src/cluster/archive/log-writer.ts';
+import { ArchiveWriter } from '../../../src/cluster/archive/writer.ts';
 import { LATEST } from '../../../src/database/history/moment.ts';
+import { intercept } from '../intercept.ts';
 import { checkEndedGroups, checkLag } from '../lacks.ts';
 import { recover, tryRecover } from '../recover.ts';
 import { append, fileWith, upload } from '../rows.ts';
@@ -47,10 +50,27 @@ export async function writeDuringTakeOver(steps: ScriptSteps): Promise<void> {
   await steps.pause(6000);
   const writer = steps.catalogLeader;
   const resumed = steps.inject('pause', writer, 20_000);
-  while (bucket.writers.length === 0) await world.sleep(50);
+  for (let left = 200; left > 0 && bucket.writers.length === 0; left--) await world.sleep(50);
   await steps.insist(steps.otherThan(writer), 'write', ({ db }) => append(db, 1, false));
   await watchLag(steps);
   await resumed;
+}
+
+/** A node must read the archive again while a base is overdue. The lag must go on. */
+export async function restartLateWriter(steps: ScriptSteps): Promise<void> {
+  await steps.pause(4000);
+  steps.cluster.bucket.delayOf = (name) => (name.startsWith('base/') ? 12_000 : 0);
+  await steps.demand(steps.first, 'fork', ({ db }) => db.databases.fork(SHARED, 'forked'));
+  await steps.demand(steps.first, 'write', ({ db }) => append(db.database('forked'), 1, false));
+  await steps.pause(5000);
+  let turns = 0;
+  using _outdated = intercept(ArchiveWriter.prototype, 'turn', (turn) => {
+    return function (this: ArchiveWriter, mayWrite): ReturnType<ArchiveWriter['turn']> {
+      return ++turns === 1 ? Promise.reject(Outdated.by('a log')) : turn.call(this, mayWrite);
+    };
+  });
+  await watchLag(steps);
+  steps.cluster.bucket.delayOf = () => 0;
 }
 
 /** Compares the reported lag with what the archive lacks, for 15 seconds. */

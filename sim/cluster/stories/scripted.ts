@@ -21,6 +21,7 @@ import {
   loseObject,
   recoverBehindArchive,
   renewSlowly,
+  restartLateWriter,
   uploadLate,
   writeDuringTakeOver,
   writeDuringUpload,
@@ -148,6 +149,7 @@ export const SCRIPTED_STORIES: readonly Story[] = [
   scripted('script/lost-keys', ARCHIVE, (steps) => loseObject(steps, 'keys/')),
   scripted('script/lost-log', withBucket(ARCHIVE, 'obeys'), breakLog),
   scripted('script/slow-log', { ...ARCHIVE, clients: [] }, writeDuringUpload),
+  scripted('script/restarted-writer', { ...ARCHIVE, clients: [] }, restartLateWriter),
   scripted('script/archived-names', {
     ...ARCHIVE,
     clients: ['names', 'users'],

@@ -101,7 +101,7 @@ export class Archiver {
   #format: number = ARCHIVE_FORMAT.plain;
   /** When the next log object may be written. */
   #writeAt = 0;
-  /** Since when this node should have been writing, but has failed to; or Infinity. */
+  /** Since when this node has waited for a turn to succeed, or its dropped writer was behind. */
   #stuckSince = Infinity;
   #error: string | null = null;
   /** The notes of the catalog when this node last became the writer. */
@@ -198,6 +198,7 @@ export class Archiver {
     this.#term = term;
     if (!node.isLeader) {
       this.#stuckSince = Infinity;
+      this.#error = null;
       this.#loss = null;
       this.#teams = null;
       this.#sharing?.forget();
@@ -237,7 +238,7 @@ export class Archiver {
       this.#dropWriter();
       return 'full';
     });
-    this.#stuckSince = Infinity;
+    if (this.#writer === writer) this.#stuckSince = Infinity;
     if (writer.isWhole) this.#loss = null;
     return outcome;
   }
@@ -265,6 +266,7 @@ export class Archiver {
   }
 
   #dropWriter(): void {
+    this.#stuckSince = Math.min(this.#stuckSince, this.#writer?.behindSince ?? Infinity);
     this.#writer?.close();
     this.#writer = null;
     this.#queues?.ask.clear();

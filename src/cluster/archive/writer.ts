@@ -94,7 +94,7 @@ export class ArchiveWriter {
 
   /** Since when the archive has lacked something of a database, or Infinity. */
   get behindSince(): number {
-    return this.#backlogs.behindSince;
+    return this.#matched === null ? this.#matchedAt : this.#backlogs.behindSince;
   }
 
   /** The number of the newest log object. */
