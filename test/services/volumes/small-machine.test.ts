@@ -41,6 +41,12 @@ routerAdd('POST', '/sql', (event) => {
 const MEGABYTE_OF_ROWS = `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 1000)
   INSERT INTO filler SELECT randomblob(950) FROM n`;
 
+/**
+ * The statements that the manual gives for a small machine. With PocketBase's own settings, its
+ * SQLite takes more than the third of the machine that the node leaves to an application.
+ */
+const LEAN_VACUUM = 'PRAGMA temp_store = FILE; PRAGMA cache_size = -2000; VACUUM';
+
 const api = new HttpApi();
 
 assert.ok(fs.existsSync(BUILT), 'This test needs the built package: npm run build');
@@ -102,8 +108,7 @@ async function runSteps(
     await sql('CREATE TABLE filler (v)');
     for (let left = VACUUM_MB; left > 0; left--) await sql(MEGABYTE_OF_ROWS);
   });
-  // PocketBase sets temp_store to MEMORY, with which SQLite itself would hold the whole copy.
-  await step('VACUUM', () => sql('PRAGMA temp_store = FILE; VACUUM'));
+  await step('VACUUM', () => sql(LEAN_VACUUM));
   await machines.kill(first.at);
   const { at, url } = await step('failover', () => serving(machines));
   await step('download', async () => {
