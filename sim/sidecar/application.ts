@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 import { messageOf } from '../../src/base/pure/errors.ts';
 import { CONFLICTS } from '../../src/programs/sidecar/file/layout.ts';
 import type { Draw } from '../common/random.ts';
+import { GeneratedKeys } from './generated-keys.ts';
 import { Ledger } from './ledger.ts';
 import type { Site } from './site.ts';
 
@@ -37,6 +38,7 @@ export const SCHEMA = `
 /** The applications of all sites. */
 export class Application {
   readonly #ledger = new Ledger();
+  readonly #keys = new GeneratedKeys();
   readonly #draw: Draw;
   readonly #inserted = new Map<Site, number>();
   #hasRebuilt = false;
@@ -60,6 +62,7 @@ export class Application {
   migrate(site: Site): string {
     const sql = this.migration(site);
     this.#hasRebuilt ||= sql.includes('DROP TABLE plain');
+    if (sql.includes('DROP TABLE auto')) this.#keys.onRebuild(site);
     return this.#execute(site, `BEGIN; ${sql}; COMMIT`);
   }
 
@@ -149,14 +152,13 @@ export class Application {
   /** Checks files that have converged. Returns the number of values that only conflicts have. */
   checkEnd(sites: readonly [Site, ...Site[]]): number {
     const [first] = sites;
-    for (const [{ node }, count] of this.#inserted)
-      assert.deepEqual(first.rows(`SELECT count(*) FROM auto WHERE site = '${node}'`), [[count]]);
+    this.#keys.check(sites);
     assert.deepEqual(first.rows('SELECT * FROM span WHERE low > high'), []);
     const strangers = 'SELECT * FROM pass JOIN guest ON guest.id = guest WHERE holder != guest.v';
     assert.deepEqual(first.rows(strangers), [], "A row refers to another node's row");
     // Right after a rebuild, no trigger tells a REPLACE from an update of all columns.
     const own = this.#hasRebuilt ? 'false' : `columns GLOB '*"n[1-3]"*'`;
-    const needless = `SELECT * FROM ${CONFLICTS} WHERE table_name IN ('auto', 'pair') OR ${own}`;
+    const needless = `SELECT * FROM ${CONFLICTS} WHERE table_name = 'pair' OR ${own}`;
     for (const site of sites) assert.deepEqual(site.rows(needless), []);
     const short = `SELECT id FROM tally
       WHERE n < min(${TALLY}, ${this.#increments} - ${TALLY} * id)`;
@@ -189,11 +191,13 @@ export class Application {
   #append(site: Site): string {
     const n = (this.#inserted.get(site) ?? 0) + 1;
     this.#inserted.set(site, n);
-    return this.#execute(
+    const outcome = this.#execute(
       site,
       `INSERT INTO pair VALUES ('${site.node}', ${n}, 'left'), ('${site.node}', ${n}, 'right');
        INSERT INTO auto (site, v) VALUES ('${site.node}', ${this.#ledger.token()})`,
     );
+    this.#keys.onInsert(site);
+    return outcome;
   }
 
   #plain(site: Site): string {

@@ -91,6 +91,11 @@ export class Site {
     return this.#replicator;
   }
 
+  /** The time on the monotonic clock. */
+  get nowMs(): number {
+    return this.#clock.now();
+  }
+
   get status(): SidecarStatus {
     return statusOf(this.sidecar);
   }

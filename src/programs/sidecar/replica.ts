@@ -5,7 +5,7 @@ import { Follower } from './active/follow.ts';
 import type { SidecarTenure } from './cluster/tenures.ts';
 import type { AppFile } from './file/app-file.ts';
 import { hideTriggers } from './file/hide-triggers.ts';
-import { install, isInstalled } from './file/install.ts';
+import { hasTable, install, isInstalled } from './file/install.ts';
 import { STATE, WAITING } from './file/layout.ts';
 import type { Remembered } from './file/repair.ts';
 import { switchShards } from './file/switch-shards.ts';
@@ -101,7 +101,7 @@ export class FileReplica {
   /** Set when the sidecar has restored its own tables, until it has compared all rows. */
   isRepaired = false;
   /** When rows of other nodes were last applied, by `clock.now`. */
-  receivedAt: number = -Infinity;
+  receivedAt: number;
   /** Whether rows that disappear without a DELETE are deleted on all nodes. */
   replicatesDrops = false;
   /** The tables whose changes are sent to the cluster, keyed by their local table id. */
@@ -134,6 +134,9 @@ export class FileReplica {
     [this.log, this.outbox] = [this.collector.log, this.collector.outbox];
     this.#follower = new Follower(file, this.outbox);
     this.#options = options;
+    const receivedMs = hasTable(file, STATE) ? file.get('received') : 0;
+    const aloneMs = Math.max(0, file.clock.calendar() - receivedMs);
+    this.receivedAt = file.clock.now() - aloneMs;
     this.collector.renewSender(options.random);
   }
 

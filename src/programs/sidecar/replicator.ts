@@ -438,6 +438,7 @@ export class Replicator {
         }
         if (missed.size > 0) markIncomplete(this.#file, missed);
         this.#file.set('applied', applied);
+        this.#file.set('received', Math.floor(this.#file.clock.calendar()));
       });
       if (isDone) {
         this.counts.received += rows.length;

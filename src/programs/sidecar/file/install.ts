@@ -146,7 +146,8 @@ function countUnique(file: AppFile): readonly (readonly [count: number, what: st
   ];
 }
 
-function hasTable(file: AppFile, name: string): boolean {
+/** Whether the file has a table of this name. */
+export function hasTable(file: AppFile, name: string): boolean {
   return file.number('SELECT 1 FROM sqlite_schema WHERE name = ?', name) === 1;
 }
 

@@ -112,6 +112,8 @@ export interface FileState {
   readonly keys: { readonly node: string; readonly lane: number } | null;
   /** The time in milliseconds up to which this file has the deletions of all nodes. */
   readonly seen: number;
+  /** When rows of other nodes were last applied, in milliseconds since 1970. */
+  readonly received: number;
   /** Whether all rows must be copied again, because version 1 did not store their lineages. */
   readonly lacksLineages: boolean;
   /** The id of the last batch that was added to the outbox. */
@@ -130,6 +132,7 @@ export const INITIAL_STATE: FileState = {
   resume: {},
   keys: null,
   seen: 0,
+  received: 0,
   lacksLineages: false,
   position: 0,
   tenure: null,

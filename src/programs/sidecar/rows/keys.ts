@@ -7,7 +7,8 @@
 //
 // A table that is rebuilt, or new, has no valid counter until the sidecar has seen it. Its keys
 // then follow its largest one. So the keys after each row that a node sends, and the first block of
-// every table, belong to no node.
+// every table, belong to no node. A node that writes alone sends without a transaction (ahead.ts),
+// and so cannot leave keys free.
 
 import { tokensIn } from '../../../sqlite/text/names.ts';
 import { quoted } from '../../../sqlite/text/quote.ts';
