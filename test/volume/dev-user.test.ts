@@ -57,6 +57,22 @@ test('without root, a key fails the example over while a browser shows it', asyn
   assert.equal(await sh(home, 'find . ../tmp -mindepth 1'), './data');
 });
 
+test('dev offers to restart a node that exits while another one serves', async () => {
+  await using stack = new AsyncDisposableStack();
+  const { quorlite } = await makeUser(stack);
+  const [base] = await findFreePorts(6);
+  const line = `dev --http-base ${base} --volume data -- sleep 600`;
+  await using terminal = await Terminal.start(line.split(' '), quorlite);
+  const [, active] = await terminal.matches(/Press k to kill (n\d)/);
+  const standby = active === 'n1' ? 'n2' : 'n1';
+  const [, url] = await terminal.matches(new RegExp(`quorlite ${standby} serves (\\S+)`));
+  const status = await (await fetch(`${url}/status`)).json();
+  process.kill(status.os.pid, 'SIGKILL');
+  await terminal.matches(new RegExp(`Press r to restart ${standby}, k to kill`));
+  await terminal.type('q');
+  assert.equal(await terminal.ended(), 0, await terminal.screen());
+});
+
 test('the command has its paths, variables and rights, and changes only a copy', async () => {
   await using stack = new AsyncDisposableStack();
   const { home, quorlite } = await makeUser(stack);

@@ -40,6 +40,7 @@ export class Trial {
   readonly nodes: readonly NodeProcess[];
   readonly #stopping: AbortSignal;
   #service: Service = { kind: 'starting', sinceMs: 0 };
+  #hasKeys = false;
 
   constructor(specs: readonly NodeSpec[], stopping: AbortSignal) {
     const events = { onLine: printUnexpected, onExit: (exit: NodeExit) => this.#onExit(exit) };
@@ -54,6 +55,7 @@ export class Trial {
 
   /** Starts the nodes, and follows the application until they are to stop or have all exited. */
   async run(texts: TrialTexts): Promise<void> {
+    this.#hasKeys = texts.hasKeys;
     for (const node of this.nodes) node.start();
     this.#service = { kind: 'starting', sinceMs: performance.now() };
     let explained: Service | null = null;
@@ -106,7 +108,7 @@ export class Trial {
     return this.#service;
   }
 
-  #onServing(node: NodeProcess, { links, hasKeys }: TrialTexts): void {
+  #onServing(node: NodeProcess, { links }: TrialTexts): void {
     const before = this.#service;
     const { id } = node.spec;
     this.#service = { kind: 'serving', node };
@@ -120,16 +122,22 @@ export class Trial {
       const { url } = this.nodes.findLast((other) => other !== node) ?? node;
       console.log([...links, `  Web console: ${url}/console/`].join('\n'));
     }
+    if (this.#hasKeys) this.#printKeys(node);
+    else console.log(`To kill ${id}, run: kill -9 ${node.pid}`);
+  }
+
+  #printKeys(active: NodeProcess): void {
     const down = this.nodes.filter(({ running }) => !running).map(({ spec }) => spec.id);
     const restart = down.length === 0 ? '' : `r to restart ${down.join(' and ')}, `;
-    if (hasKeys) console.log(`Press ${restart}k to kill ${id}, or q to quit.`);
-    else console.log(`To kill ${id}, run: kill -9 ${node.pid}`);
+    console.log(`Press ${restart}k to kill ${active.spec.id}, or q to quit.`);
   }
 
   #onExit(exit: NodeExit): void {
     if (this.#stopping.aborted) return;
     if (this.active?.spec.id === exit.id) this.#interrupt(this.active);
     say(exit.id, describeExit(exit));
+    // Offer the restart of a standby, or of a killed node whose exit is seen after the takeover.
+    if (this.#hasKeys && this.active !== null && this.#hasMajority()) this.#printKeys(this.active);
     if (!this.#hasMajority() && this.nodes.some(({ running }) => running))
       headline(
         'The application waits for a majority of the nodes. In a terminal, r restarts them.',
