@@ -43,7 +43,7 @@ const hello: Hello = {
   clientAddress: 'h:4',
   role: 'voter',
   zone: '',
-  version: '0.3.0',
+  version: '0.7.0',
   entryFormat: 1,
   founders: '',
   recovering: [],
@@ -75,11 +75,24 @@ test('admit() lets a removed node rejoin under its old id with an empty data dir
   assert.equal(admit(view, back), null, 'n9 is admitted before n1 learns that it rejoined');
 });
 
-test('admit() tells a node of release 0.2 what to do, without making it stop', () => {
-  const old = { ...hello, version: '0.2.0', entryFormat: 2 };
-  assert.match(
-    admit(view, old) ?? '',
-    /^unavailable: Node n2 runs quorlite 0.2.0.* Stop all nodes/,
-  );
-  assert.match(admit({ ...view, leastFormat: 3 }, old) ?? '', /^wrong-version: .*Update the node/);
+test('admit() tells a member older than 0.7 what to do, without making it stop', () => {
+  for (const format of [2, 3, 4, 5, 6]) {
+    const old = { ...hello, version: `0.${format}.1`, entryFormat: format };
+    assert.match(
+      admit({ ...view, leastFormat: format }, old) ?? '',
+      /^unavailable: Node n2 runs quorlite 0\.\d\.1.* Stop all nodes/,
+    );
+    assert.match(admit({ ...view, leastFormat: 7 }, old) ?? '', /^unavailable: .*Update the node/);
+  }
+});
+
+test('admit() accepts release 0.7 and all later ones', () => {
+  for (const version of ['0.7.0', '0.8.0-rc.1', '0.10.0', '0.60.0', '1.0.6', '10.6.0'])
+    assert.equal(admit(view, { ...hello, version }), null, version);
+});
+
+test("admit() stops any other node that lacks the cluster's format", () => {
+  const joining = { ...hello, id: 'n3', cluster: null, version: '0.6.0', entryFormat: 6 };
+  for (const peer of [joining, { ...hello, entryFormat: 7 }])
+    assert.match(admit({ ...view, leastFormat: 8 }, peer) ?? '', /^wrong-version: .*Update the/);
 });

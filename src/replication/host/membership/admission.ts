@@ -4,8 +4,8 @@ import type { ClusterId, Incarnation, NodeId } from '../../../base/pure/ids.ts';
 import type { Hello } from '../../peer/transport.ts';
 import type { Config, Member } from '../../raft/config.ts';
 
-/** The releases before the previous one. Only their stored data is supported. */
-const UNSUPPORTED = /^0\.[12]\./;
+/** The releases that cannot run beside this one. Their stored data and their clients still work. */
+const UNSUPPORTED = /^0\.[1-6]\./;
 
 /** The local state against which the handshake of a connecting node is checked. */
 export interface AdmissionView {
@@ -52,19 +52,8 @@ export function admit(view: AdmissionView, peer: Hello): ErrorText | null {
       'node, start it with an empty data directory';
     return `wrong-cluster: ${text}`;
   }
-  if (peer.entryFormat < (view.leastFormat ?? 0)) {
-    const text =
-      `Cannot join: node ${peer.id} runs an older quorlite than this cluster has ` +
-      'been upgraded to. Update the node';
-    return `wrong-version: ${text}`;
-  }
-  // This is no `wrong-version`, which would stop the peer: it may belong to a working majority.
-  if (UNSUPPORTED.test(peer.version)) {
-    const text =
-      `Node ${peer.id} runs quorlite ${peer.version}, which cannot work with the ` +
-      `newer release of node ${view.id}. Stop all nodes, and start them all with the newer release`;
-    return `unavailable: ${text}`;
-  }
+  const outdated = releaseRefusal(view, peer);
+  if (outdated !== null) return outdated;
   const member = view.config?.members.find(({ id }) => id === peer.id);
   if (member?.incarnation === peer.incarnation) return null;
   if (view.removed.has(peer.incarnation) && peer.cluster !== null) {
@@ -80,6 +69,27 @@ export function admit(view: AdmissionView, peer: Hello): ErrorText | null {
     return `wrong-incarnation: ${text}`;
   }
   return null;
+}
+
+/**
+ * Returns why the release of a peer is too old, or null. The code `wrong-version` stops the peer. A
+ * member with an unsupported release never gets it: the cluster's format is raised without waiting
+ * for that member, which may still serve databases together with other old members.
+ */
+function releaseRefusal(view: AdmissionView, peer: Hello): ErrorText | null {
+  const isUnsupported = UNSUPPORTED.test(peer.version);
+  if (peer.entryFormat < (view.leastFormat ?? 0)) {
+    const code = isUnsupported && peer.cluster !== null ? 'unavailable' : 'wrong-version';
+    const text =
+      `Cannot join: node ${peer.id} runs an older quorlite than this cluster has ` +
+      'been upgraded to. Update the node';
+    return `${code}: ${text}`;
+  }
+  if (!isUnsupported) return null;
+  const text =
+    `Node ${peer.id} runs quorlite ${peer.version}, but node ${view.id} works only with 0.7 or ` +
+    'newer. Stop all nodes, and start them all with the newer release. They keep their data';
+  return `unavailable: ${text}`;
 }
 
 /**
