@@ -32,10 +32,6 @@ test(`an attached volume changes its holder while ${PREVIOUS.version} is upgrade
   );
   await site.ready(...oldNodes.keys());
   await site.eventually(() => nodes.volumeCommand(site, 'create shop'));
-  await nodes.volumeCommand(site, 'create wiki');
-  const restoreBoth = (): Promise<void> =>
-    nodes.volumeCommand(site, `restore shop wiki --at ${new Date().toISOString()}`);
-  await assert.rejects(restoreBoth(), /older release\. Nothing has changed/);
 
   let folder = await nodes.mount(site, 'shop', 1);
   await sh(folder, WRITES);
@@ -54,12 +50,9 @@ test(`an attached volume changes its holder while ${PREVIOUS.version} is upgrade
     await site.ready(holder);
     await sh(folder, WRITES);
   }
-  const addCache = (): Promise<void> => nodes.volumeCommand(site, 'set shop --cache cache');
-  await assert.rejects(addCache, /Cannot give a volume a cache.*Finish the upgrade/);
   await stop(must(oldNodes.get(WITNESS), () => 'No witness'));
   nodes.startMember(site, WITNESS, ROOT);
   await site.ready(WITNESS);
-  await site.eventually(addCache);
   await sh(folder, WRITES);
 
   await assertEqualCopies(site);

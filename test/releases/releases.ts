@@ -15,10 +15,11 @@ export const RELEASES: readonly Release[] = [
   { version: '0.4', commit: '44e92d869eb4d9f51c602448293fde3b1b130e5c' },
   { version: '0.5', commit: '271b510a0713b7690aff88ef42873f55c5ce47dc' },
   { version: '0.6', commit: 'bc293ffeabdc678e0f640830d4083352476896a2' },
+  { version: '0.7', commit: '992e31abe66e8b17574ee2ca7157a0f953275aed' },
 ];
 
 /** The release from which a cluster can be upgraded while it runs. */
-export const PREVIOUS: Release = releaseOf('0.6');
+export const PREVIOUS: Release = releaseOf('0.7');
 
 /** Returns the release with this version, or throws if there is none. */
 export function releaseOf(version: string): Release {

@@ -7,15 +7,15 @@ import { Program } from '../../cluster/program.ts';
 import { METHOD, one } from '../../grpc/calls.ts';
 import { ReflectionClient } from '../../grpc/reflection-client.ts';
 import { Project } from '../../releases/project.ts';
-import { PREVIOUS } from '../../releases/releases.ts';
+import { releaseOf } from '../../releases/releases.ts';
 import { type Attempt, type Call, type Calls, STATEMENT_FAILED } from './calls.ts';
 
 type Library = typeof current;
 
-/** The calls of the library, also of the previous release, of the shell, and of grpc-js. */
+/** The calls of the library, also of release 0.6, of the shell, and of grpc-js. */
 export async function ownCalls(): Promise<Calls> {
-  await using project = new Project(await checkout(PREVIOUS.commit));
-  const previous = await project.import<Library>('quorlite/client');
+  await using project = new Project(await checkout(releaseOf('0.6').commit));
+  const old = await project.import<Library>('quorlite/client');
   return {
     'connect: execute': connected(current, (db, sql) => db.execute(sql)),
     'connect: transaction': connected(current, (db, sql) => db.transaction((t) => t.execute(sql))),
@@ -23,10 +23,10 @@ export async function ownCalls(): Promise<Calls> {
       Readable.from(db.stream(sql)).toArray(),
     ),
     'toLibsql: batch': connected(current, (db, sql) => toLibsql(db).batch([sql], 'write')),
-    'previous connect: execute': connected(previous, (db, sql) => db.execute(sql)),
+    '0.6 connect: execute': connected(old, (db, sql) => db.execute(sql)),
     'QuorliteClient: request': deprecated(current, 'request'),
-    'previous QuorliteClient: execute': deprecated(previous, 'execute'),
-    'previous QuorliteClient: read': deprecated(previous, 'query'),
+    '0.6 QuorliteClient: execute': deprecated(old, 'execute'),
+    '0.6 QuorliteClient: read': deprecated(old, 'query'),
     'shell: write': shell,
     'shell: read': shell,
     'gRPC: Execute': grpc(METHOD.execute, ({ sql }) => [one(sql)]),
