@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 
 import type { Plan } from './plan.ts';
+import type { SoakOptions } from './soak.ts';
 import { planOf, type Story } from './story.ts';
 
 /** A bug that every tenth seed finds escapes this many once in 37,000 searches. */
@@ -13,6 +14,7 @@ const USAGE = `npm run sim:cluster -- [options]
   --story A,B     run only these stories; "volume/" is a whole family
   --list          print the names and weights of the stories
   --seconds N     draw stories by their weight for this long (default: 60)
+  --draws N       draw this many stories instead
   --seeds N       run this many seeds of each story instead
   --from N        the first seed (default: derived from the current time)
   --clients A,B   leave out all other kinds of clients; clients.ts has their names
@@ -27,7 +29,7 @@ npm run sim:cluster -- --bugs [TEXT] [options]
   Searches for each deliberate bug whose name has the text, in the story that it names.
   --from N        the first seed (default: 1)
   --seeds N       give a bug up after this many seeds (default: ${BUG_SEEDS})
-  --turn I/N      take only the Ith of N parts of the bugs
+  --name NAME     take the bug with exactly this name instead; can be repeated
   --list          print the bugs and their stories`;
 
 const { values, positionals } = parseArgs({
@@ -36,6 +38,7 @@ const { values, positionals } = parseArgs({
     story: { type: 'string' },
     list: { type: 'boolean', default: false },
     seconds: { type: 'string' },
+    draws: { type: 'string' },
     seeds: { type: 'string' },
     from: { type: 'string' },
     losses: { type: 'string' },
@@ -46,7 +49,7 @@ const { values, positionals } = parseArgs({
     replay: { type: 'string' },
     verbose: { type: 'boolean', default: false },
     bugs: { type: 'boolean', default: false },
-    turn: { type: 'string', default: '1/1' },
+    name: { type: 'string', multiple: true },
     help: { type: 'boolean', default: false },
   },
 });
@@ -62,10 +65,8 @@ try {
 
 async function findBugs(): Promise<boolean> {
   const { searchBugs, selectBugs } = await import('./search/search.ts');
-  const [turn = 0, turns = 0] = /^(\d+)\/(\d+)$/.exec(values.turn)?.slice(1).map(Number) ?? [];
-  if (turn < 1 || turn > turns) throw new RangeError('--turn needs a part, such as 2/5.');
   const text = positionals.join(' ');
-  const bugs = selectBugs({ text, turn, turns });
+  const bugs = selectBugs((name) => values.name?.includes(name) ?? name.includes(text));
   if (bugs.size === 0) throw new RangeError('No deliberate bug matches. See --bugs --list.');
   if (!values.list)
     return searchBugs(bugs, { from: numberOf('from') ?? 1, seeds: numberOf('seeds') ?? BUG_SEEDS });
@@ -91,10 +92,16 @@ async function runStories(): Promise<boolean> {
   }
   const seed = numberOf('seed');
   if (seed !== null) return runTwice(single(stories), narrowedPlan(single(stories), seed), options);
-  const seeds = numberOf('seeds');
-  const extent = seeds === null ? { seconds: numberOf('seconds') ?? 60 } : { seeds };
   const from = numberOf('from') ?? Date.now();
-  return soak(stories, { from, extent, untilFailure, planOf: narrowedPlan });
+  return soak(stories, { from, extent: soakExtent(), untilFailure, planOf: narrowedPlan });
+}
+
+function soakExtent(): SoakOptions['extent'] {
+  const seeds = numberOf('seeds');
+  if (seeds !== null) return { seeds };
+  const draws = numberOf('draws');
+  if (draws !== null) return { draws };
+  return { seconds: numberOf('seconds') ?? 60 };
 }
 
 function single([story, ...others]: readonly Story[]): Story {
@@ -112,7 +119,9 @@ function narrowedPlan(story: Story, seed: number): Plan {
   };
 }
 
-function numberOf(option: 'seconds' | 'seeds' | 'from' | 'seed' | 'losses'): number | null {
+function numberOf(
+  option: 'seconds' | 'draws' | 'seeds' | 'from' | 'seed' | 'losses',
+): number | null {
   const text = values[option];
   if (text === undefined) return null;
   if (/^\d{1,15}$/.test(text)) return Number(text);

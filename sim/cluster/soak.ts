@@ -8,8 +8,11 @@ import type { Story } from './story.ts';
 /** Options of `soak`. */
 export interface SoakOptions {
   readonly from: number;
-  /** Each story gets this many seeds, or stories are drawn by their weight for this long. */
-  readonly extent: { readonly seeds: number } | { readonly seconds: number };
+  /** Each story gets `seeds` runs, or stories are drawn by their weight, so often or so long. */
+  readonly extent:
+    | { readonly seeds: number }
+    | { readonly draws: number }
+    | { readonly seconds: number };
   readonly untilFailure: boolean;
   readonly planOf: (story: Story, seed: number) => Plan;
 }
@@ -62,8 +65,10 @@ function* runsOf(
   }
   const weighted = stories.flatMap((story) => Array<Story>(story.weight).fill(story));
   const draw = new Randomness(from).stream(STREAM.setup, 0);
-  const end = performance.now() + extent.seconds * 1000;
-  for (let seed = from; performance.now() < end; seed++) yield [draw.pick(weighted), seed];
+  const endMs = 'seconds' in extent ? performance.now() + extent.seconds * 1000 : Infinity;
+  const endSeed = 'draws' in extent ? from + extent.draws : Infinity;
+  for (let seed = from; seed < endSeed && performance.now() < endMs; seed++)
+    yield [draw.pick(weighted), seed];
 }
 
 /** Prints the first violation of each invariant, after the options that repeat the run. */

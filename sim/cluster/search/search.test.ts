@@ -2,14 +2,17 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
 
+import { listTests } from '../../../scripts/testing/tiers.ts';
 import { ALL_BUGS } from './bug-sources.ts';
-import { BugFinder, selectBugs } from './search.ts';
+import { BugFinder } from './search.ts';
 import { SwitchedSource } from './switches.ts';
 
-test('selectBugs() puts each bug into exactly one turn', () => {
-  const names = [1, 2, 3, 4, 5, 6, 7].flatMap((turn) => [
-    ...selectBugs({ text: '', turn, turns: 7 }).keys(),
-  ]);
+test('each bug is in a table that has a test file beside it', async () => {
+  const names = [];
+  for (const { path } of listTests('sim').filter((file) => file.path.endsWith('bugs.test.ts'))) {
+    const tables = await import(`../../../${path.replace('.test', '')}`);
+    names.push(...Object.values<object>(tables).flatMap((table) => Object.keys(table)));
+  }
   assert.deepEqual(names.sort(), Object.keys(ALL_BUGS).sort());
 });
 

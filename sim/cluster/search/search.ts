@@ -5,20 +5,10 @@ import { ALL_BUGS } from './bug-sources.ts';
 import { installSwitches } from './switches.ts';
 import type { Failure, Trial } from './trials.ts';
 
-/** Which bugs to search for. */
-export interface BugSelection {
-  /** A part of their names. */
-  readonly text: string;
-  /** The bugs are divided into `turns` parts, and `turn` counts from 1. */
-  readonly turn: number;
-  readonly turns: number;
-}
-
-/** Returns bugs by name. Those of one story are neighbors, and so share its runs without a bug. */
-export function selectBugs({ text, turn, turns }: BugSelection): ReadonlyMap<string, Bug> {
-  const all = Object.entries(ALL_BUGS).filter(([name]) => name.includes(text));
-  const sorted = [...Map.groupBy(all, ([, { story }]) => story).values()].flat();
-  return new Map(sorted.filter((_, at) => Math.floor((at * turns) / all.length) === turn - 1));
+/** Returns bugs by name, sorted by their stories. */
+export function selectBugs(isWanted: (name: string) => boolean): ReadonlyMap<string, Bug> {
+  const wanted = Object.entries(ALL_BUGS).filter(([name]) => isWanted(name));
+  return new Map([...Map.groupBy(wanted, ([, { story }]) => story).values()].flat());
 }
 
 /**
