@@ -1,0 +1,47 @@
+// The installed package on the platforms of docs/start/limits.md. TEST_RELEASE=0.6 tests a release.
+
+import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { after } from 'node:test';
+
+import { checkout } from '../../scripts/release/checkout.ts';
+import { Installed } from '../package/installed.ts';
+import { releaseOf } from '../releases/releases.ts';
+import { processTests } from '../volume/volume-test.ts';
+import { runClusterStory } from './cluster-story.ts';
+import { runMachineStory } from './machine-story.ts';
+import { DOWNLOADS, Platform, type PlatformChoice } from './platform.ts';
+
+const STORIES = {
+  'SQL and volumes outlast mistakes and lost machines': runClusterStory,
+  'the outside programs do what the manual says': runMachineStory,
+};
+
+/** Declares the stories on one platform, as the tests of `file`. */
+export async function testPlatform(file: string, choice: PlatformChoice): Promise<void> {
+  // Each isolated test runs the file again, and finds the installation in the environment.
+  process.env.INSTALLED_APPLICATION ??= await install();
+  const application = process.env.INSTALLED_APPLICATION;
+  const platformTest = processTests(file, 'setpriv --reuid 65534 unshare -Urm true');
+  for (const [name, story] of Object.entries(STORIES))
+    platformTest(`${name}, on ${choice.system} with the ${choice.node} Node`, async () => {
+      try {
+        await story(await Platform.enter(application, choice), choice);
+      } finally {
+        // The end of this process ends all others in its namespace.
+        setImmediate(() => process.exit());
+      }
+    });
+}
+
+/** Returns the folder of an application that has installed the package. */
+async function install(): Promise<string> {
+  assert(existsSync(join(DOWNLOADS, 'busybox')), 'This test needs test/platforms/install');
+  const release = process.env.TEST_RELEASE;
+  const source =
+    release === undefined ? 'tarball' : { built: await checkout(releaseOf(release).commit) };
+  const installed = await Installed.from(source);
+  after(() => installed[Symbol.asyncDispose]());
+  return installed.application;
+}
