@@ -3,7 +3,9 @@
 //   npm test                          the quick tests
 //   npm run test:long                 the files that begin with "// Tier: long"
 //   npm test -- --ci .                both; a skip fails, unless the kernel lacks a feature
-//   npm test -- --take-turns .        of the slowest files, those of this turn or of this change
+//   npm test -- --budget .            of the long files, only those that fit into CI's budget
+//   npm test -- --shard=2/4 .         the second of four shares with equal CPU time
+//   npm test -- --record test/grpc    stores the CPU time of each long file that passes
 //   npm test -- src/sdk               only the tests in the given folder or file
 //   npm test -- --jitter test/grpc    with random delays between nodes, to find flaky tests
 //   npm test -- --test-only src/sdk   other flags go to `node --test`
@@ -15,15 +17,15 @@ import { fileURLToPath } from 'node:url';
 
 import { bundle } from './bundle.ts';
 import { ROOT } from './root.ts';
-import { changedPaths, countCommits } from './testing/commits.ts';
 import { NO_COUNTS, addCounts, closingLines } from './testing/counts.ts';
-import { type Job, jobsOf, planTests } from './testing/plan.ts';
+import { readCpuSeconds, recordCpuSeconds } from './testing/cpu-seconds.ts';
+import { type Job, jobsOf, testsAt } from './testing/plan.ts';
 import type { Report } from './testing/reporter.ts';
 import { measureCapacity, runJobs } from './testing/schedule.ts';
+import { type Selection, selectByBudget, selectShard } from './testing/selection.ts';
 import { type Skip, describeSkip, isExcused } from './testing/skips.ts';
-import { listTests, type TestFile } from './testing/tiers.ts';
+import { listTests } from './testing/tiers.ts';
 import { describeTime } from './testing/times.ts';
-import { outOfTurn, TURNS } from './testing/turns.ts';
 import { V8_FLAGS } from './testing/v8-flags.ts';
 
 const FIXED_SEED = `--import=${import.meta.resolve('./testing/seed.ts')}`;
@@ -39,9 +41,6 @@ const FLAGS = {
 /** The time limit of a job. One of low priority may last as long as all of CI on a slow machine. */
 const JOB_MINUTES_MAX = 80;
 
-/** Files out of turn start last, and not after this time, because CI is stopped at 90 minutes. */
-const OUT_OF_TURN_MINUTES_MAX = 60;
-
 // Without this cache, every process and thread compiles hundreds of TypeScript files again.
 process.env['NODE_COMPILE_CACHE'] ??= join(ROOT, 'node_modules/.cache/quorlite-test');
 
@@ -56,30 +55,24 @@ const JITTER = {
   NODE_OPTIONS: `--import=${import.meta.resolve('./testing/jitter.ts')}`,
 };
 
-const OWN_FLAGS = new Set(['--jitter', '--ci', '--take-turns']);
+const OWN_FLAG = /^--(?:jitter|ci|long|budget|record|shard(?:=.*)?)$/;
 
-const given = process.argv.slice(2).filter((arg) => !OWN_FLAGS.has(arg));
-const { covering, waiting } = process.argv.includes('--take-turns')
-  ? outOfTurn(countCommits(), changedPaths(ROOT, process.env['CI_BASE'] ?? null))
-  : { covering: [], waiting: [] };
-const listDue = (root: string): TestFile[] =>
-  listTests(root).filter(({ path }) => !waiting.includes(path));
+const given = process.argv.slice(2).filter((arg) => !OWN_FLAG.test(arg));
+const nodeFlags = given.filter((arg) => arg.startsWith('-'));
+const paths = given.filter((arg) => !arg.startsWith('-'));
+const times = readCpuSeconds();
+const selection = selectTests();
 const capacity = measureCapacity();
-const plan = planTests(given, listDue, capacity.cores);
 const startedMs = performance.now();
 let counts = NO_COUNTS;
 const skips: Skip[] = [];
 const failures: string[] = [];
-const late: string[] = [];
-const { background = [], scheduled = [] } = Object.groupBy(jobsOf(plan), (job) =>
-  isBackground(job) ? 'background' : 'scheduled',
-);
-scheduled.sort((a, b) => Number(isPostponed(a)) - Number(isPostponed(b)));
-await Promise.all([scheduled, background].map((jobs) => runJobs(jobs, runJob, capacity)));
+const measured = new Map<string, number>();
+const queues = Map.groupBy(jobsOf(selection.files, capacity.cores, times), isBackground);
+await Promise.all(queues.values().map((jobs) => runJobs(jobs, runJob, capacity)));
 
-for (const file of waiting) console.log(`↷ ${file} has its turn at another commit`);
-for (const file of late)
-  console.log(`↷ ${file} covers the change, but no time is left. Run: npm test -- ${file}`);
+if (process.argv.includes('--record')) recordCpuSeconds(measured);
+for (const note of selection.notes) console.log(note);
 for (const skip of skips) {
   if (process.argv.includes('--ci') && !isExcused(skip)) failures.push(describeSkip(skip));
   else console.log(`↷ ${describeSkip(skip)}`);
@@ -94,22 +87,26 @@ if (process.argv.length === 2) {
 }
 process.exitCode = failures.length === 0 ? 0 : 1;
 
-/** Whether a job runs at low priority. A slow simulation would then end long after all others. */
-function isBackground({ kind, files }: Job): boolean {
-  return kind === 'simulated' && !files.some((file) => TURNS.some((turn) => file in turn));
+/** Returns the files that the arguments ask for. */
+function selectTests(): Selection {
+  const wanted = process.argv.includes('--long') ? 'long' : 'quick';
+  const files =
+    paths.length > 0
+      ? testsAt(paths, listTests)
+      : listTests('').filter(({ tier }) => tier === wanted);
+  const shard = process.argv.find((arg) => arg.startsWith('--shard'))?.slice('--shard='.length);
+  if (shard !== undefined) return selectShard(files, shard, times);
+  if (process.argv.includes('--budget')) return selectByBudget(files, times);
+  return { files, notes: [] };
 }
 
-/** Whether a job starts last. A slow simulation takes too long for that. */
-function isPostponed({ kind, files }: Job): boolean {
-  return kind === 'integration' && files.every((file) => covering.includes(file));
+/** Whether a job runs at low priority, and so uses the time in which other tests wait. */
+function isBackground({ kind }: Job): boolean {
+  return kind === 'simulated';
 }
 
 /** Runs a job, prints its times, and adds its results to the totals. */
 async function runJob(job: Job): Promise<void> {
-  if (isPostponed(job) && performance.now() - startedMs > OUT_OF_TURN_MINUTES_MAX * 60_000) {
-    late.push(...job.files);
-    return;
-  }
   const isShared = job.files.length > 1;
   const name = isShared ? `${job.files.length} files (${job.kind})` : job.files.join();
   const jobStartedMs = performance.now();
@@ -124,6 +121,8 @@ async function runJob(job: Job): Promise<void> {
   skips.push(...report.skips);
   const ok = code === 0 && report.counts.failed + report.counts.cancelled === 0;
   if (!ok) failures.push(`${name} failed.`);
+  const ranWhole = ok && report.skips.length === 0 && nodeFlags.length === 0;
+  if (ranWhole && report.cpuMs !== null) measured.set(name, Math.ceil(report.cpuMs / 1000));
   const time = describeTime(performance.now() - jobStartedMs, report.cpuMs);
   console.log(`${ok ? '✔' : '✖'} ${name} (${time})`);
   if (!isShared) return;
@@ -141,7 +140,7 @@ async function spawnJob(
   const flags = files.some((file) => file.startsWith('test/services/'))
     ? FLAGS.services
     : FLAGS[kind];
-  const args = ['--test', `--test-reporter=${reporter}`, ...flags, ...plan.flags, ...files];
+  const args = ['--test', `--test-reporter=${reporter}`, ...flags, ...nodeFlags, ...files];
   const child = spawn(process.execPath, args, {
     cwd: ROOT,
     env: kind === 'integration' && process.argv.includes('--jitter') ? JITTER : process.env,

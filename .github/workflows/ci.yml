@@ -20,6 +20,7 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-24.04, ubuntu-24.04-arm]
+        shard: [1, 2, 3, 4]
     # The tests need Debian's packages, and root for namespaces and mounts.
     container:
       image: node:24-bookworm
@@ -30,6 +31,4 @@ jobs:
           # The tests build earlier releases from their commits.
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: .ci/run
-        env:
-          CI_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
+      - run: .ci/run --all --shard=${{ matrix.shard }}/4

@@ -6,7 +6,7 @@ import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 
-import { changedPaths } from './commits.ts';
+import { changedPaths, pathsOfCommits } from './commits.ts';
 
 const HISTORY = `git init -q; git config user.name test; git config user.email test@example.com
   commit() { git add -A; GIT_COMMITTER_DATE="2020-01-01T$1:00:00Z" git commit -qm.; }
@@ -22,4 +22,14 @@ test('changedPaths() spans all commits since the base, or else those of the last
   assert.equal(since('HEAD~1'), 'edited moved there');
   assert.equal(since(null), 'edited moved recent there');
   assert.equal(since('0'.repeat(40)), 'edited moved recent there');
+});
+
+test('pathsOfCommits() gives a renamed file its present name in earlier commits', () => {
+  using folder = mkdtempDisposableSync(`${tmpdir()}/quorlite-commits-`);
+  execFileSync('sh', ['-ec', HISTORY], { cwd: folder.path, env: { PATH: process.env['PATH'] } });
+  assert.deepEqual(pathsOfCommits(folder.path), [
+    ['there'],
+    ['recent'],
+    ['edited', 'there', 'old'],
+  ]);
 });

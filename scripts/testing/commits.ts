@@ -27,6 +27,24 @@ export function changedPaths(repository: string, base: string | null): string[] 
   return [...new Set(`${committed}${uncommitted}`.split('\0'))].filter((path) => path !== '');
 }
 
+/** Returns the paths that each commit has changed, under the names that the files have today. */
+export function pathsOfCommits(repository: string): string[][] {
+  const log = git(repository, ['log', '--format=%x00', '--name-status', '--find-renames']);
+  const renamed = new Map<string, string>();
+  const commits: string[][] = [];
+  // The newest commit comes first, so a renaming is known before the commits with the old name.
+  for (const commit of log.split('\0').slice(1)) {
+    const paths: string[] = [];
+    for (const [, before, after] of commit.matchAll(/^\w+\t(?:(.+)\t)?(.+)$/gm)) {
+      const path = renamed.get(String(after)) ?? String(after);
+      if (before !== undefined) renamed.set(before, path);
+      paths.push(path);
+    }
+    commits.push(paths);
+  }
+  return commits;
+}
+
 function git(cwd: string, args: readonly string[]): string {
   return execFileSync('git', args, { cwd, encoding: 'utf8', maxBuffer: Infinity });
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { jobsOf, planTests } from './plan.ts';
+import { jobsOf, testsAt } from './plan.ts';
 import type { TestFile } from './tiers.ts';
 
 const FILES: readonly TestFile[] = [
@@ -17,63 +17,45 @@ const FILES: readonly TestFile[] = [
 
 const list = (root: string): TestFile[] => FILES.filter(({ path }) => path.startsWith(root));
 
-test('planTests() separates units from integration tests', () => {
-  assert.deepEqual(planTests([], list, 2), {
-    simulated: [['sim/disk.test.ts'], []],
-    units: [['scripts/tidy.test.ts'], ['src/raft/raft.test.ts']],
-    integration: ['test/cluster/kill.test.ts'],
-    flags: [],
-  });
+const pathsAt = (...paths: string[]) => testsAt(paths, list).map(({ path }) => path);
+
+test('testsAt() keeps to the paths it is given, and has each file once', () => {
+  assert.deepEqual(pathsAt('./src/raft/', 'src'), ['src/raft/raft.test.ts']);
 });
 
-test('planTests() keeps to the paths it is given and passes flags on', () => {
-  const plan = planTests(['./src/raft/', '--test-only', 'src'], list, 2);
-  assert.deepEqual(plan, {
-    simulated: [[], []],
-    units: [['src/raft/raft.test.ts'], []],
-    integration: [],
-    flags: ['--test-only'],
-  });
+test('testsAt() includes a long test when a path contains it', () => {
+  assert.deepEqual(pathsAt('test/releases'), ['test/releases/upgrade.test.ts']);
 });
 
-test('planTests() with --long selects the tests that npm test leaves out', () => {
-  assert.deepEqual(planTests(['--long'], list, 2), {
-    simulated: [['sim/nodes.test.ts'], [], []],
-    units: [[], []],
-    integration: ['test/releases/upgrade.test.ts', 'test/fault/power.test.ts'],
-    flags: [],
-  });
+test('testsAt() refuses a path without tests', () => {
+  assert.throws(() => pathsAt('src', 'nowhere'), /no \*.test.ts at nowhere/);
 });
 
-test('planTests() includes a long test when a path contains it', () => {
-  const { integration } = planTests(['test/releases'], list, 2);
-  assert.deepEqual(integration, ['test/releases/upgrade.test.ts']);
+test('testsAt() includes the tests of services only when a path names them', () => {
+  assert.equal(pathsAt('test').length, 3);
+  assert.deepEqual(pathsAt('test/services'), ['test/services/django.test.ts']);
 });
 
-test('planTests() refuses a path without tests', () => {
-  assert.throws(() => planTests(['src', 'nowhere'], list, 2), /no \*.test.ts at nowhere/);
-});
-
-test('planTests() includes the tests of services only when a path names them', () => {
-  assert.equal(planTests(['test'], list, 2).integration.length, 3);
-  const { integration } = planTests(['test/services'], list, 2);
-  assert.deepEqual(integration, ['test/services/django.test.ts']);
-});
-
-test('jobsOf() has each file once, and long integration tests before quick ones', () => {
-  const jobs = jobsOf(planTests(['src', 'test', 'test/fault'], list, 2));
+test('jobsOf() lets quick units share a process, and starts the slowest other files first', () => {
+  const times = new Map([
+    ['test/fault/power.test.ts', 50],
+    ['test/releases/upgrade.test.ts', 20],
+  ]);
   assert.deepEqual(
-    jobs.map(({ kind, files }) => `${kind} ${files.join()}`),
+    jobsOf(testsAt(['.'], list), 1, times).map(({ kind, files }) => `${kind} ${files.join()}`),
     [
-      'units src/raft/raft.test.ts',
-      'integration test/releases/upgrade.test.ts',
+      'units scripts/tidy.test.ts,src/raft/raft.test.ts',
+      'simulated sim/disk.test.ts',
       'integration test/fault/power.test.ts',
+      'integration test/releases/upgrade.test.ts',
+      'simulated sim/nodes.test.ts',
       'integration test/cluster/kill.test.ts',
     ],
   );
 });
 
-test('planTests() deals the unit tests out to all processes', () => {
-  const files = Array.from('abcde', (path): TestFile => ({ path, tier: 'quick' }));
-  assert.deepEqual(planTests([], () => files, 4).units, [['a', 'e'], ['b'], ['c'], ['d']]);
+test('jobsOf() deals the unit tests out to all processes', () => {
+  const units = Array.from('abcde', (path): TestFile => ({ path, tier: 'quick' }));
+  const shares = jobsOf(units, 4, new Map()).map(({ files }) => files);
+  assert.deepEqual(shares, [['a', 'e'], ['b'], ['c'], ['d']]);
 });

@@ -1,72 +1,43 @@
+import { type CpuSeconds, slowestFirst } from './cpu-seconds.ts';
 import type { TestFile } from './tiers.ts';
-
-/** What one call of `npm test` runs. */
-export interface Plan {
-  /** Tests that use only simulated time. They run at low priority, beside all other tests. */
-  readonly simulated: readonly (readonly string[])[];
-  /** The unit test files. Each inner list runs in one process. */
-  readonly units: readonly (readonly string[])[];
-  /** Files that each get a process of their own: everything under `test/`. */
-  readonly integration: readonly string[];
-  /** Flags for `node --test` itself, such as `--test-name-pattern=...`. */
-  readonly flags: readonly string[];
-}
 
 /** Test files for one `node --test`. */
 export interface Job {
+  /** Tests that use only simulated time run at low priority, beside all other tests. */
   readonly kind: 'units' | 'simulated' | 'integration';
   readonly files: readonly string[];
 }
-
-/** This flag selects the tier `long` instead of `quick`. */
-const LONG = '--long';
 
 /** Matches the test files that use simulated time. They are CPU-heavy, but pass at any speed. */
 const SIMULATED = /^(sim\/|src\/replication\/journal\/journal-)/;
 
 /**
- * Builds a test plan from command-line arguments. Arguments that start with `-` are flags. All
- * others name test files or folders.
+ * Returns the test files at or under some paths, each once.
  *
  * @param list returns the test files at or under a path. The empty path is the repository.
- * @param processes how many processes share the unit tests
  * @throws {Error} if a path has no tests
  */
-export function planTests(
-  args: readonly string[],
+export function testsAt(
+  paths: readonly string[],
   list: (path: string) => readonly TestFile[],
-  processes: number,
-): Plan {
-  const flags = args.filter((arg) => arg.startsWith('-') && arg !== LONG);
-  const paths = args.filter((arg) => !arg.startsWith('-')).map(tidyPath);
-  const files =
-    paths.length === 0
-      ? list('').filter(({ tier }) => tier === (args.includes(LONG) ? 'long' : 'quick'))
-      : paths.flatMap((path) => selectedBy(path, list(path)));
-  // Long files start first, so that none runs alone at the end.
-  const ordered = files.toSorted((a, b) => Number(b.tier === 'long') - Number(a.tier === 'long'));
-  const tests = [...new Set(ordered.map(({ path }) => path))];
-  const units = tests.filter((file) => !file.startsWith('test/') && !SIMULATED.test(file));
-  // Long simulations differ by minutes, so each is a job that the next free core takes.
-  const { long = [], quick = [] } = Object.groupBy(
-    tests.filter((file) => SIMULATED.test(file)),
-    (file) => (files.some(({ path, tier }) => path === file && tier === 'long') ? 'long' : 'quick'),
-  );
-  return {
-    simulated: [...long.map((file) => [file]), ...dealOut(quick, processes)],
-    units: dealOut(units, processes),
-    integration: tests.filter((file) => file.startsWith('test/')),
-    flags,
-  };
+): TestFile[] {
+  const files = paths.map(tidyPath).flatMap((path) => selectedBy(path, list(path)));
+  return [...new Map(files.map((file) => [file.path, file])).values()];
 }
 
-/** Returns the jobs of a plan, in the order in which they start. */
-export function jobsOf({ simulated, units, integration }: Plan): readonly Job[] {
-  return [
-    ...simulated.map((files): Job => ({ kind: 'simulated', files })),
-    ...units.map((files): Job => ({ kind: 'units', files })),
-    ...integration.map((file): Job => ({ kind: 'integration', files: [file] })),
-  ].filter(({ files }) => files.length > 0);
+/**
+ * Returns the jobs for some files, in the order in which they start. The quick files outside
+ * `test/` share processes. Each other file has its own, so that its CPU time can be measured.
+ * Slow files start first, so that none runs alone at the end.
+ */
+export function jobsOf(files: readonly TestFile[], processes: number, times: CpuSeconds): Job[] {
+  const shared = files.filter(isShared).map(({ path }) => path);
+  const alone = files.filter((file) => !isShared(file)).map(({ path }) => path);
+  const jobs: Job[] = [];
+  for (const [kind, paths] of Map.groupBy(shared, kindOf))
+    for (const share of dealOut(paths, processes)) jobs.push({ kind, files: share });
+  for (const path of slowestFirst(alone, times)) jobs.push({ kind: kindOf(path), files: [path] });
+  return jobs;
 }
 
 /** A path selects the tests of services only if it has no others. */
@@ -76,11 +47,18 @@ function selectedBy(path: string, files: readonly TestFile[]): readonly TestFile
   return others.length > 0 ? others : files;
 }
 
-/** Returns one list of files for each process. */
+function isShared({ path, tier }: TestFile): boolean {
+  return tier === 'quick' && kindOf(path) !== 'integration';
+}
+
+function kindOf(path: string): Job['kind'] {
+  if (path.startsWith('test/')) return 'integration';
+  return SIMULATED.test(path) ? 'simulated' : 'units';
+}
+
+/** Returns one list of files for each process that gets any. */
 function dealOut(files: readonly string[], processes: number): string[][] {
-  return Array.from({ length: processes }, (_, process) =>
-    files.filter((_, at) => at % processes === process),
-  );
+  return [...Map.groupBy(files, (_, at) => at % processes).values()];
 }
 
 function tidyPath(path: string): string {
