@@ -9,7 +9,12 @@ interface Ended {
 }
 
 /** Runs a command line in this process, and captures the text that it prints. */
-export async function runAndListen(args: readonly string[]): Promise<Ended> {
+export function runAndListen(args: readonly string[]): Promise<Ended> {
+  return listenTo(() => run(args));
+}
+
+/** Runs the function of a command, and captures the text that it prints. */
+export async function listenTo(command: () => Promise<number>): Promise<Ended> {
   const written = { stdout: '', stderr: '' };
   const captures = (['stdout', 'stderr'] as const).map((name) => {
     const write = process[name].write.bind(process[name]);
@@ -21,7 +26,7 @@ export async function runAndListen(args: readonly string[]): Promise<Ended> {
     });
   });
   try {
-    return { code: await run(args), ...written };
+    return { code: await command(), ...written };
   } finally {
     for (const capture of captures) capture.mock.restore();
   }

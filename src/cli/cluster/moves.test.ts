@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import type { PlacementReport } from '../../base/pure/placement.ts';
 import { Progress } from '../../base/system/progress.ts';
 import { judgePlacement } from '../doctor/placement.ts';
+import { listenTo } from '../run.suite.ts';
 import { awaitMoves, drainNode, moveDatabase } from './moves.ts';
 import { moveLines } from './placement.ts';
 
@@ -51,6 +52,7 @@ test('a drain or move with nothing to wait for needs no permission for the statu
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const absent = { user: null, token: null, ca: null, cert: null, key: null };
   const options = { ...absent, url, discover: false, wait: 60_000, to: ['a', 'b', 'c'] } as never;
-  assert.equal(await drainNode(options, 'd'), 0);
-  assert.equal(await moveDatabase(options, 'shop'), 0);
+  const done = { code: 0, stdout: 'All databases are on their nodes.\n', stderr: '' };
+  assert.deepEqual(await listenTo(() => drainNode(options, 'd')), done);
+  assert.deepEqual(await listenTo(() => moveDatabase(options, 'shop')), done);
 });
