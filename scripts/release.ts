@@ -1,7 +1,7 @@
 // npm run release: runs every check of a release, and prints what ran on which commit. It publishes
 // nothing. It needs root on a disposable Debian machine, and most of a day on two cores.
 //
-//   npm run release                     runs the parts that have not yet passed on this commit
+//   npm run release                     runs the parts that have not passed with their inputs
 //   npm run release -- bugs power       only these parts or groups, and what they need
 //   npm run release -- --skip services  all others
 //   npm run release -- --status         only prints the table
@@ -10,11 +10,14 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 
+import { must } from '../src/base/pure/assert.ts';
 import { messageOf } from '../src/base/pure/errors.ts';
 import { chooseParts } from './release/choice.ts';
+import { keyOf, type Tree } from './release/inputs.ts';
 import { releaseParts } from './release/parts.ts';
 import { ReleaseResults } from './release/results.ts';
 import { runParts } from './release/runner.ts';
+import { verdictOf } from './release/verdict.ts';
 import { ROOT } from './root.ts';
 import { listTests } from './testing/tiers.ts';
 
@@ -25,7 +28,7 @@ try {
   process.exitCode = 2;
 }
 
-/** Returns whether all chosen parts have passed. */
+/** Returns whether the chosen parts allow a release. */
 async function release(): Promise<boolean> {
   const { values, positionals } = parseArgs({
     options: { skip: { type: 'string', multiple: true, default: [] }, status: { type: 'boolean' } },
@@ -33,13 +36,26 @@ async function release(): Promise<boolean> {
   });
   const parts = releaseParts(listTests(''));
   const { chosen, skipped } = chooseParts(parts, { only: positionals, skip: values.skip });
-  const results = new ReleaseResults(join(ROOT, 'build/release'), git('rev-parse', 'HEAD'));
+  const commit = git('rev-parse', 'HEAD');
+  const tree = treeOf(commit);
+  const keys = new Map(parts.map((part) => [part.name, keyOf(part, tree)]));
+  const results = new ReleaseResults(join(ROOT, 'build/release'), commit, (name) =>
+    must(keys.get(name), () => `There is no part ${name}`),
+  );
   if (values.status !== true) {
-    for (const { name } of skipped) results.skip(name, 'by --skip');
+    for (const { name } of skipped) results.leaveOut(name, 'skipped', 'by --skip');
     await runParts(chosen, { results, print: console.log, checkFiles: () => checkFiles(results) });
   }
   console.log(`\n${results.table(parts.map(({ name }) => name))}`);
-  return chosen.every(({ name }) => results.hasPassed(name));
+  const names = chosen.map(({ name }) => name);
+  const verdict = verdictOf(names, positionals, results);
+  for (const line of verdict.lines) console.log(line);
+  return verdict.hasPassed;
+}
+
+function treeOf(commit: string): Tree {
+  const entries = git('ls-tree', '-r', commit).matchAll(/^(.+)\t(.+)$/gm);
+  return new Map(entries.map(([, content, path]) => [String(path), String(content)]));
 }
 
 /** Throws unless the files are those of the commit for which results are recorded. */
@@ -50,5 +66,5 @@ function checkFiles({ commit }: ReleaseResults): void {
 }
 
 function git(...args: readonly string[]): string {
-  return execFileSync('git', args, { cwd: ROOT, encoding: 'utf8' }).trimEnd();
+  return execFileSync('git', args, { cwd: ROOT, encoding: 'utf8', maxBuffer: Infinity }).trimEnd();
 }

@@ -1,4 +1,5 @@
 # Runs `npm run release`, divided among machines. Only `version` and the image are left to Release.
+# These machines have cgroup v2, so the run names the parts that need v1 as unavailable.
 name: Parts of a release
 
 on:
@@ -14,6 +15,7 @@ jobs:
   parts:
     runs-on: ubuntu-24.04
     timeout-minutes: 350
+    continue-on-error: ${{ matrix.name == 'report' }}
     strategy:
       fail-fast: false
       matrix:
@@ -23,6 +25,7 @@ jobs:
           - { name: packages, parts: packages/npm packages/executables packages/oci platforms }
           - { name: services, parts: services }
           - { name: long-run, parts: long-run }
+          - { name: report, parts: report }
     # The tests need Debian's packages, and root for namespaces and mounts.
     container:
       image: node:24-bookworm

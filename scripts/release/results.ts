@@ -3,14 +3,16 @@ import { join } from 'node:path';
 
 /** How a part has ended. */
 export interface PartResult {
-  readonly outcome: 'passed' | 'failed' | 'skipped';
+  /** `unavailable` means that this machine cannot run the part, or some of its tests. */
+  readonly outcome: 'passed' | 'failed' | 'skipped' | 'unavailable';
   readonly seconds: number;
-  /** The reason for a skip or a failure. */
+  /** Why the part has not passed. */
   readonly note: string;
 }
 
 interface RecordedResult extends PartResult {
   readonly commit: string;
+  readonly key: string;
 }
 
 /** A folder with the last result and the output of each part. */
@@ -18,32 +20,39 @@ export class ReleaseResults {
   /** The commit that is checked. */
   readonly commit: string;
   readonly #folder: string;
+  readonly #keyOf: (name: string) => string;
 
-  constructor(folder: string, commit: string) {
+  /** `keyOf` returns the hash of a part's inputs in `commit`. */
+  constructor(folder: string, commit: string, keyOf: (name: string) => string) {
     this.#folder = folder;
     this.commit = commit;
+    this.#keyOf = keyOf;
     fs.mkdirSync(folder, { recursive: true });
   }
 
-  /** Whether a part has passed on this commit. */
-  hasPassed(name: string): boolean {
+  /** Returns how a part has ended with its present inputs, on any commit. */
+  outcomeOf(name: string): PartResult['outcome'] | 'not run' {
     const result = this.#read(name);
-    return result?.outcome === 'passed' && result.commit === this.commit;
+    return result !== null && result.key === this.#keyOf(name) ? result.outcome : 'not run';
+  }
+
+  /** Whether a part has passed with its present inputs. */
+  hasPassed(name: string): boolean {
+    return this.outcomeOf(name) === 'passed';
   }
 
   /** Replaces the result of a part. */
   record(name: string, result: PartResult): void {
     const file = this.fileOf(name, 'json');
-    const text = JSON.stringify({ ...result, commit: this.commit });
+    const text = JSON.stringify({ ...result, commit: this.commit, key: this.#keyOf(name) });
     fs.writeFileSync(`${file}.new`, text, { flush: true });
     fs.renameSync(`${file}.new`, file);
   }
 
-  /** Records that a part was left out, unless the part has passed or failed on this commit. */
-  skip(name: string, reason: string): void {
-    const last = this.#read(name);
-    if (last?.commit === this.commit && last.outcome !== 'skipped') return;
-    this.record(name, { outcome: 'skipped', seconds: 0, note: reason });
+  /** Records that a part was left out, unless it has passed or failed with its present inputs. */
+  leaveOut(name: string, outcome: 'skipped' | 'unavailable', reason: string): void {
+    if (['passed', 'failed'].includes(this.outcomeOf(name))) return;
+    this.record(name, { outcome, seconds: 0, note: reason });
   }
 
   /** Returns the path of a part's result or output. */
@@ -56,17 +65,17 @@ export class ReleaseResults {
     const width = Math.max(...names.map(({ length }) => length));
     const lines = names.map((name) => `${name.padEnd(width)}  ${this.#describe(name)}`);
     const passed = names.filter((name) => this.hasPassed(name)).length;
-    const sum = `${passed} of ${names.length} parts have passed on ${shortIdOf(this.commit)}.`;
+    const sum = `${passed} of ${names.length} parts have passed for ${shortIdOf(this.commit)}.`;
     return [...lines, '', sum].join('\n');
   }
 
   #describe(name: string): string {
     const result = this.#read(name);
     if (result === null) return 'not run';
-    const { outcome, commit, seconds, note } = result;
+    const { outcome, commit, key, seconds, note } = result;
     const time = `${seconds} s`.padStart(7);
-    const remark = commit === this.commit ? note : 'another commit';
-    return [outcome.padEnd(7), shortIdOf(commit), time, remark].join('  ').trimEnd();
+    const remark = key === this.#keyOf(name) ? note : 'its inputs have changed since';
+    return [outcome.padEnd(11), shortIdOf(commit), time, remark].join('  ').trimEnd();
   }
 
   #read(name: string): RecordedResult | null {

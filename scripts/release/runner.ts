@@ -8,9 +8,9 @@ import type { ReleasePart } from './parts.ts';
 import type { PartResult, ReleaseResults } from './results.ts';
 
 /** The exit code of a part that cannot run on this machine, as in Automake's tests. */
-const SKIPPED = 77;
+const UNAVAILABLE = 77;
 
-/** `npm test` begins a line with this for each test that has not run. */
+/** `npm test -- --ci` begins a line with this for each test that the kernel cannot run. */
 const SKIP_MARK = '↷ ';
 
 interface RunnerOptions {
@@ -28,9 +28,11 @@ export async function runParts(
   checkFiles();
   for (const { name, command, needs } of parts) {
     if (results.hasPassed(name)) continue;
-    const missing = needs.find((needed) => !results.hasPassed(needed));
-    if (missing !== undefined) {
-      results.skip(name, `it needs ${missing}`);
+    const missing = needs.filter((needed) => !results.hasPassed(needed));
+    if (missing.length > 0) {
+      const isUnavailable = missing.some((needed) => results.outcomeOf(needed) === 'unavailable');
+      const outcome = isUnavailable ? 'unavailable' : 'skipped';
+      results.leaveOut(name, outcome, `it needs ${missing.join(', ')}`);
       continue;
     }
     const log = results.fileOf(name, 'log');
@@ -53,9 +55,10 @@ async function runCommand(command: string, log: string): Promise<PartResult> {
   const seconds = Math.round((performance.now() - startedMs) / 1000);
   const lines = fs.readFileSync(log, 'utf8').trimEnd().split('\n');
   const pointer = `see ${relative(ROOT, log)}`;
-  if (code === SKIPPED) return { outcome: 'skipped', seconds, note: String(lines.at(-1)) };
+  if (code === UNAVAILABLE) return { outcome: 'unavailable', seconds, note: String(lines.at(-1)) };
   if (code !== 0) return { outcome: 'failed', seconds, note: pointer };
   const skips = lines.filter((line) => line.startsWith(SKIP_MARK)).length;
-  if (skips > 0) return { outcome: 'skipped', seconds, note: `${skips} of its tests; ${pointer}` };
+  if (skips > 0)
+    return { outcome: 'unavailable', seconds, note: `${skips} of its tests; ${pointer}` };
   return { outcome: 'passed', seconds, note: '' };
 }

@@ -30,7 +30,7 @@ export function selectByBudget(files: readonly TestFile[], times: CpuSeconds): S
   });
   const minutes = Math.round(secondsOf(left, times) / 60);
   notes.push(
-    `ℹ ${left.length} of ${long.length} long files (${minutes} minutes of CPU) are beyond the budget`,
+    `ℹ ${left.length} of ${long.length} long files (${minutes} CPU minutes) exceed the budget`,
   );
   for (const file of long.filter((path) => !times.has(path)))
     notes.push(`ℹ A file has no stored time. Run: npm test -- --record ${file}`);

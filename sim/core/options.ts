@@ -3,7 +3,8 @@ import { parseArgs } from 'node:util';
 /** The simulator's command-line options. */
 export interface SimOptions {
   readonly mode: 'soak' | 'seed' | 'mutations' | 'replay';
-  readonly seconds: number;
+  /** A soak test ends after this time, or after this many seeds. */
+  readonly extent: { readonly seconds: number } | { readonly seeds: number };
   /** The first seed of a soak test, or the only seed to run. */
   readonly seed: number;
   readonly nodes: number | null;
@@ -20,6 +21,7 @@ export interface SimOptions {
 /** The help text. */
 export const USAGE = `npm run sim -- [options]
   --seconds N     run random simulations for this many seconds (default: 60)
+  --seeds N       run this many seeds instead
   --from N        first seed (default: derived from the current time)
   --seed N        run one seed twice and compare the traces
   --nodes N       number of initial nodes (default: random)
@@ -39,6 +41,7 @@ export function parseOptions(args: readonly string[], today: number): SimOptions
     args: [...args],
     options: {
       seconds: { type: 'string', default: '60' },
+      seeds: { type: 'string' },
       from: { type: 'string' },
       seed: { type: 'string' },
       nodes: { type: 'string' },
@@ -68,7 +71,10 @@ export function parseOptions(args: readonly string[], today: number): SimOptions
         : 'soak';
   return {
     mode,
-    seconds: numberOf(values.seconds, 'seconds'),
+    extent:
+      values.seeds === undefined
+        ? { seconds: numberOf(values.seconds, 'seconds') }
+        : { seeds: numberOf(values.seeds, 'seeds') },
     seed: numberOf(values.seed ?? values.from ?? String(today), 'seed'),
     nodes: values.nodes === undefined ? null : numberOf(values.nodes, 'nodes'),
     machine: values.machine,

@@ -1,5 +1,5 @@
 /**
- * A worker process of the soak test. It runs simulations with different random seeds until the time
+ * A worker process of the soak test. It runs simulations with different random seeds until its
  * limit, and reports each result to the parent process.
  */
 import { MUTATIONS } from './mutations.ts';
@@ -14,13 +14,14 @@ process.once('message', (assignment: SoakAssignment) => void runSeeds(assignment
 
 async function runSeeds(assignment: SoakAssignment): Promise<void> {
   const { options, step } = assignment;
-  const { nodes, machine, protocol, seconds } = options;
+  const { nodes, machine, protocol, extent } = options;
   const mutation = MUTATIONS.find(({ name }) => name === options.mutation) ?? null;
-  const end = performance.now() + seconds * 1000;
+  const endMs = 'seconds' in extent ? performance.now() + extent.seconds * 1000 : Infinity;
+  const endSeed = 'seeds' in extent ? options.seed + extent.seeds : Infinity;
   let failures = 0;
   for (
     let seed = assignment.from;
-    performance.now() < end && failures < FAILURES_MAX;
+    seed < endSeed && performance.now() < endMs && failures < FAILURES_MAX;
     seed += step
   ) {
     const plan = drawPlan(seed, { machine, protocol, ...(nodes === null ? {} : { nodes }) });

@@ -1,0 +1,34 @@
+import type { ReleaseResults } from './results.ts';
+
+/** Whether the chosen parts allow a release, and the lines that say so. */
+export interface Verdict {
+  readonly hasPassed: boolean;
+  readonly lines: readonly string[];
+}
+
+/**
+ * Judges the chosen parts. A report never blocks. No machine can run every part, so an unavailable
+ * one blocks only if it is among `demanded`, the names on the command line.
+ */
+export function verdictOf(
+  chosen: readonly string[],
+  demanded: readonly string[],
+  results: ReleaseResults,
+): Verdict {
+  const open = chosen.filter((name) => results.outcomeOf(name) !== 'passed');
+  const { reports, unavailable, blocking } = Object.groupBy(open, (name) => {
+    if (name.startsWith('report/')) return 'reports';
+    const isExcused = results.outcomeOf(name) === 'unavailable' && !demanded.includes(name);
+    return isExcused ? 'unavailable' : 'blocking';
+  });
+  const lines: string[] = [];
+  if (reports !== undefined)
+    lines.push(`These reports have not passed, and do not block: ${reports.join(' ')}`);
+  if (unavailable !== undefined)
+    lines.push(
+      `This machine cannot run these parts. Run them on another: ${unavailable.join(' ')}`,
+    );
+  if (blocking !== undefined)
+    lines.push(`✖ ${blocking.length} of the chosen parts have not passed.`);
+  return { hasPassed: blocking === undefined, lines };
+}
