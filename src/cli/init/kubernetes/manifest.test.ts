@@ -8,6 +8,7 @@ import { test, type TestContext } from 'node:test';
 import { optionsOf } from '../../command.ts';
 import { makeProgram } from '../../run.ts';
 import { serveOptions } from '../../serve/options.ts';
+import { filesOf } from './manifest.suite.ts';
 import { isListed, setUpPod } from './pod-setup.ts';
 
 const THREE = '--kubernetes 10.0.0.1 10.0.0.2 10.0.0.3';
@@ -42,15 +43,6 @@ function setUp(t: TestContext) {
       return folders;
     },
   };
-}
-
-/** Reads the ConfigMap and the Secrets. The service tests have Kubernetes read them. */
-function filesOf(manifest: string): Record<string, string> {
-  const files: Record<string, string> = {};
-  const entry = /^ {2}"(.+?)": (?:\|\n((?:(?: {4}.*)?\n)+)|(".*"))/gm;
-  for (const [, name = '', block, quoted = ''] of manifest.matchAll(entry))
-    files[name] = block?.replaceAll(/^ {4}/gm, '') ?? (JSON.parse(quoted) as string);
-  return files;
 }
 
 function nodeOptionsIn(folder: string) {
