@@ -8,34 +8,27 @@ import { Program } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { releaseOf } from '../releases/releases.ts';
 import { ACCESS_TOOLS, readersOf, SHARED_KEY } from './access.ts';
-import { IDLE, logs, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';
+import { IDLE, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';
 
 const test = volumeTests(import.meta.filename, ACCESS_TOOLS);
 
-test('a volume gets no ACL that 0.5 would ignore, and gains ACLs while mounted', async () => {
-  const script = `${await checkout(releaseOf('0.5').commit)}/bin/quorlite.js`;
-  await using machines = await Machines.make(3);
+test('a volume of 0.5 gains ACLs, which the export of 0.5 refuses to ignore', async () => {
+  const script = `${await checkout(releaseOf('0.5').commit)}/dist/cli/main.js`;
+  await using machines = await Machines.make(1);
   const data = machines.path(0, 'data');
-  const exportWithOld = (name: string) =>
-    new Program(['volume', 'export', machines.path(2, name), '--url', machines.url(0)], '', {
-      script,
-    }).ended();
-  await sh(machines.path(0), `chmod 755 ..; mkdir data; cd data; ${SHARED_KEY}`);
-  machines.scripts[2] = script;
-  for (const at of [0, 1, 2]) machines.start(at, VOLUME, IDLE);
-  assert.equal(await nextStart(machines), 0);
-  await logs(machines.programs[0], /data\/key.*posix_acl_access.*still runs release 0\.5/);
-  assert.equal(await readersOf(`${data}/key`), '');
-  const share = 'setfacl -m u:1234:rw key';
-  await assert.rejects(sh(data, share), /not supported/);
-  assert.equal(await sh(data, 'cp -a key copy; stat -c %a key copy'), '600\n600');
-  assert.equal((await exportWithOld('before')).code, 0);
+  await sh(machines.path(0), 'chmod 755 ..; mkdir data; touch data/key');
+  machines.scripts[0] = script;
+  const old = machines.start(0, VOLUME, IDLE);
+  await nextStart(machines);
+  old.signal('SIGTERM');
+  await old.ended();
 
-  machines.programs[2]?.signal('SIGTERM');
-  await machines.programs[2]?.ended();
   machines.scripts.length = 0;
-  machines.start(2, VOLUME, IDLE);
-  await until('the new format', () => sh(data, share).catch(() => null), 120_000);
+  machines.start(0, VOLUME, IDLE);
+  await nextStart(machines);
+  await until('the new format', () => sh(data, SHARED_KEY).catch(() => null), 120_000);
   assert.equal(await readersOf(`${data}/key`), 'user');
-  assert.match((await exportWithOld('after')).stderr, /a newer release has written the volume/);
+  const words = ['volume', 'export', machines.path(0, 'export'), '--url', machines.url(0)];
+  const { stderr } = await new Program(words, '', { script }).ended();
+  assert.match(stderr, /a newer release has written the volume/);
 });

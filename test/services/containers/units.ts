@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 
+import { ROOT } from '../../../scripts/root.ts';
 import { activePortOf, type EngineCluster } from './cluster.ts';
 import { POCKETBASE, SHOP } from './images.ts';
 import type { EngineMachine } from './machine.ts';
@@ -28,10 +29,14 @@ export async function runUnitTrial(
     assert.doesNotMatch(await host.sh('touch /stops; cat /stops'), /Result=(?!success)/);
 }
 
-/** Gives a machine the shipped unit and the shop's project, and returns the files' paths. */
-export function writeShopFiles(host: EngineMachine, kind: 'compose' | 'podman'): string[] {
+/** Gives a machine the unit that `root` ships and the shop's project, and returns their paths. */
+export function writeShopFiles(
+  host: EngineMachine,
+  kind: 'compose' | 'podman',
+  root: string = ROOT,
+): string[] {
   const unit = `/etc/systemd/system/shop-${kind}.service`;
-  host.ship(`shop-${kind}.service`);
+  host.copy(`${root}/deploy/containers/shop-${kind}.service`, unit);
   host.write(unit, withOneVolume(readFileSync(host.pathOf(unit), 'utf8')));
   host.copy(`${import.meta.dirname}/worker-project.yaml`, '/srv/shop/compose.yaml');
   host.write('/srv/shop/VERSION', '1\n');

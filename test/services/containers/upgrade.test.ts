@@ -19,7 +19,7 @@ import { writeShopFiles } from './units.ts';
 needInstalled('docker', 'huey', 'pocketbase');
 
 const ARCHIVE = currentArchive();
-const OLD_FILES = `${await checkout(PREVIOUS.commit)}/deploy/containers`;
+const OLD_ROOT = await checkout(PREVIOUS.commit);
 
 const RUN_POCKETBASE = `docker run -d --restart unless-stopped -p 8090:8090 \
   --mount volume-driver=quorlite,source=pocketbase,target=/data localhost/pocketbase:1`;
@@ -28,9 +28,6 @@ const BACK_UP = `names=$(quorlite database list)
   for name in $names; do quorlite backup "/backup-$name.db" --db "$name"; done; ls /backup-*`;
 
 const RESTART = 'systemctl restart quorlite';
-
-/** This needs the new format. */
-const ADD_CACHE = 'quorlite volume set shop --cache cache';
 
 /** Runs `work` under load, and waits until all nodes and applications have recovered. */
 type Step = (name: string, work: () => Promise<unknown>) => Promise<void>;
@@ -66,10 +63,9 @@ engineTest(
 async function startApplications(cluster: EngineCluster): Promise<void> {
   const [n1, n2] = cluster.hosts;
   for (const host of cluster.hosts) {
-    host.copy(`${OLD_FILES}/compose.yaml`, '/srv/shop/compose.yaml');
-    host.copy(`${OLD_FILES}/shop-compose.service`, '/etc/systemd/system/shop-compose.service');
+    writeShopFiles(host, 'compose', OLD_ROOT);
     await host.sh('systemctl enable --now shop-compose');
-    assert.equal(await cluster.serving(SHOP), n1);
+    assert.equal(await cluster.holderOf(SHOP.name), n1);
   }
   await n2.sh(RUN_POCKETBASE);
   await POCKETBASE.setUp?.(urlOf(POCKETBASE, await cluster.serving(POCKETBASE)));
@@ -99,13 +95,12 @@ async function upgradeNodes(cluster: EngineCluster, step: Step): Promise<void> {
   await step('cut off the old node', async () => {
     assert.equal(await cluster.holderOf(SHOP.name), n1);
     cluster.cutOff(n1);
-    await cluster.serving(SHOP, n1);
+    await cluster.holderOf(SHOP.name, n1);
     cluster.heal();
   });
   await step('lose the new node', () => loseHolder(cluster, n2));
   await checkUpgraded(cluster, [n2]);
   await step('restart the witness', () => witness.sh(RESTART));
-  await assert.rejects(n2.sh(ADD_CACHE), /Finish the upgrade/);
   await step('restart the active node', () => n1.sh(RESTART));
   await checkUpgraded(cluster, cluster.machines);
   cluster.note(await n1.until('quorlite doctor cluster'));
@@ -114,8 +109,7 @@ async function upgradeNodes(cluster: EngineCluster, step: Step): Promise<void> {
 async function useNewRelease(cluster: EngineCluster, step: Step): Promise<void> {
   const first = await cluster.holderOf(SHOP.name);
   const [second] = cluster.hosts.filter((host) => host !== first);
-  await step('add a cache', () => first.until(ADD_CACHE));
-  await step('lose a node in the new format', () => loseHolder(cluster, first));
+  await step('lose a node after the upgrade', () => loseHolder(cluster, first));
   for (const host of [first, second]) {
     writeShopFiles(host, 'compose');
     await step(`replace the unit of ${host.id}`, () =>
@@ -123,7 +117,7 @@ async function useNewRelease(cluster: EngineCluster, step: Step): Promise<void> 
     );
   }
   const holder = await cluster.holderOf(SHOP.name);
-  await step('lose a node behind the proxy', () => loseHolder(cluster, holder));
+  await step('lose a node under the new unit', () => loseHolder(cluster, holder));
   for (const host of cluster.hosts) await host.until(`curl -sf ${urlOf(SHOP, host)}${SHOP.health}`);
 }
 

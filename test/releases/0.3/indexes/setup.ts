@@ -8,7 +8,7 @@ export const COMMIT = 'a0cd063abcaeb6df9d7ccef8a772eddebb9eaf6f';
 export const PACK: string = join(import.meta.dirname, 'data.br');
 
 /** The codes of Müller and Núñez are M460 and N200 in release 0.3, and M246 and N222 in SQLite. */
-export const PEOPLE = `CREATE TABLE person (id INTEGER PRIMARY KEY, name TEXT, note,
+const PEOPLE = `CREATE TABLE person (id INTEGER PRIMARY KEY, name TEXT, note,
     code AS (soundex(name)) STORED, later AS ("SOUNDEX" (name)));
   CREATE INDEX by_sound ON person (soundex(name)); CREATE INDEX by_code ON person (code);
   CREATE INDEX by_later ON person (later);
