@@ -53,7 +53,7 @@ test('a standby gets the writes that a witness of release 0.7 has kept for it', 
   await sh(await mount(site, 'shop', 1), setup.writesOf('upgraded'));
 });
 
-test('a node that release 0.7 has recovered keeps its data and its archive, and grows', async () => {
+test('a node that release 0.7 has recovered keeps its data and archive, and grows', async () => {
   await using stack = new AsyncDisposableStack();
   const [site, { after }] = await restore<KeptRecovery>(stack, 'recovered');
   startWithArchive(site, 1);

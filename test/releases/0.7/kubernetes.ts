@@ -38,7 +38,7 @@ export class OneMachineKubernetes {
   readonly #api: ServedApi;
   readonly #kubelet = new FakeKubelet(KUBELET_DIRECTORY);
 
-  private constructor(site: Site, api: ServedApi) {
+  constructor(site: Site, api: ServedApi) {
     this.objects = api.objects;
     this.#site = site;
     this.#api = api;

@@ -1,4 +1,4 @@
-// What make.ts and the tests share. The nodes have the directories and addresses of ../0.6/nodes.ts.
+// What make.ts and the tests share. Nodes have the directories and addresses of ../0.6/nodes.ts.
 
 import type { Program } from '../../cluster/program.ts';
 import { contentOf } from '../0.4/setup.ts';
