@@ -151,7 +151,7 @@ export interface Setup {
   readonly delayMsMin: number;
   readonly delayMsMean: number;
   readonly leases: boolean;
-  /** Whether heartbeats travel together: between all nodes, or all but one of release 0.4. */
+  /** Whether heartbeats travel together: those of all nodes, or of all but one. */
   readonly beats?: 'all' | 'mixed';
   /**
    * If true, the last of the initial nodes is a witness, which votes but stores no data. This

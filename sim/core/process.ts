@@ -25,7 +25,7 @@ import { Executions } from './executions.ts';
 import { chainStateOf, stateOf } from './internals.ts';
 import type { SimulatedNode, Environment } from './node.ts';
 import type { Participant } from './participant.ts';
-import { knowsBeats, watchBeats } from './watched-beats.ts';
+import { sendsBeats, watchBeats } from './watched-beats.ts';
 import { watchJournal, watchMachine } from './watched-ports.ts';
 
 const DATA = '/data';
@@ -214,7 +214,7 @@ export class NodeProcess {
       entryFormat: ENTRY_FORMAT,
       persist: null,
       sleepAfterMs: setup.sleepAfterMs ?? NEVER_MS,
-      beatGroupsMin: knowsBeats(setup, node) ? 1 : Infinity,
+      beatGroupsMin: sendsBeats(setup, node) ? 1 : Infinity,
       initialData: null,
       logger: this.#recoveryLogger(),
       journal: { segmentBytes: setup.segmentBytes, sync: setup.sync },

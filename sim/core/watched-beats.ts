@@ -6,13 +6,12 @@ import { decodeBeatReply } from '../../src/replication/host/beats/wire.ts';
 import type { NodeHost } from '../../src/replication/host/node-host.ts';
 import type { Packet, TransportEvents } from '../../src/replication/peer/transport.ts';
 import { TOPIC } from '../../src/replication/replica/topics.ts';
-import { isBeatPacket } from '../common/wire.ts';
 import type { SimulatedNode } from './node.ts';
 import type { Participant } from './participant.ts';
 import type { Setup } from './plan.ts';
 
-/** Whether a node sends and understands beats. Otherwise it ignores them, as release 0.4 does. */
-export function knowsBeats({ beats }: Setup, node: SimulatedNode): boolean {
+/** Whether a node sends beats. Otherwise it only answers them, as one with few groups does. */
+export function sendsBeats({ beats }: Setup, node: SimulatedNode): boolean {
   return beats === 'all' || (beats === 'mixed' && node.number !== 1);
 }
 
@@ -36,7 +35,6 @@ export function watchBeats(
   check();
   return {
     onPacket: (from, packet) => {
-      if (isBeatPacket(packet) && !knowsBeats(setup, node)) return;
       for (const participant of participants) showReplies(participant, from, packet);
       host.onPacket(from, packet);
       for (const one of participants) one.group.contact.onHandled(one, from, packet);

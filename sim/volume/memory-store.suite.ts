@@ -48,8 +48,6 @@ export class MemoryStore {
   readonly seen: Message['kind'][] = [];
   readonly notices: string[] = [];
   readonly #inodes = new Map([[ROOT, ROOT_INODE]]);
-  /** False while a member runs release 0.5. */
-  takesXattrs = true;
   readonly #xattrs = new Map<number, Xattrs>();
   readonly #entries = new Map<string, number>();
   readonly #contents = new Map<number | string, Content>();
@@ -110,7 +108,6 @@ export class MemoryStore {
 
   #answer(question: Question): unknown {
     if (question.kind === 'room' || question.kind === 'space') return AMPLE[question.kind];
-    if (question.kind === 'takes xattrs') return this.takesXattrs;
     if (question.kind === 'extent' || question.kind === 'seek') return null;
     if (question.kind === 'list') {
       const prefix = `${question.ino}/`;

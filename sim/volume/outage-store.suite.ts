@@ -130,7 +130,6 @@ export class OutageStore {
 
   async #read(question: Question): Promise<unknown> {
     if (question.kind === 'room' || question.kind === 'space') return AMPLE[question.kind];
-    if (question.kind === 'takes xattrs') return true;
     if (question.kind === 'extent') return null;
     if (question.kind === 'seek') return await this.#table.seek(question);
     if (question.kind === 'list') return await this.#table.list(question);

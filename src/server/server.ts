@@ -13,12 +13,7 @@ import type { BackupCounts } from '../database/requests/report.ts';
 import type { WriteQueueOptions } from '../sqlite/request/write-queue-options.ts';
 import { applicationRoutes, type ApplicationSource } from './admin/application-routes.ts';
 import { backupRoutes } from './admin/backup-routes.ts';
-import {
-  clusterRoutes,
-  ownStatus,
-  shownStatus,
-  type ServerStatus,
-} from './admin/cluster-routes.ts';
+import { clusterRoutes, ownStatus, type ServerStatus } from './admin/cluster-routes.ts';
 import { consoleRoutes } from './admin/console-routes.ts';
 import { databaseRoutes } from './admin/database-routes.ts';
 import { activeRoutes, healthRoutes, type MoreChecks } from './admin/health-routes.ts';
@@ -438,7 +433,7 @@ export class HttpServer {
     const sources = { logger, server: () => this.#status() };
     const database = await databases.find(request.database);
     const status = await ownStatus(sources, database, request.timeoutMs);
-    return JSON.stringify(shownStatus(status, () => request.guardsNames === true));
+    return JSON.stringify(status);
   }
 
   #status(): ServerStatus {

@@ -5,6 +5,7 @@ import type { Bug } from '../bug.ts';
 const ADMISSION = 'application/mount-commands/admission.ts';
 const ATTACHMENTS = 'volume/service/tenures/attachments.ts';
 const HELD = 'cluster/control/held-tenure.ts';
+const RECONCILER = 'cluster/control/reconciler.ts';
 const REFUSALS = 'volume/service/tenures/refusals.ts';
 const REPLICATED = 'database/requests/replicated-part.ts';
 const STAGING = 'cluster/control/staging.ts';
@@ -117,9 +118,15 @@ export const ATTACH_BUGS: Readonly<Record<string, Bug>> = {
     story: 'attach/passing',
     edits: [[TENURES, " AND NOT ${isAttached('volume')}`,", '`,']],
   },
-  'attach: begins beside an older release': {
+  'attach: a format begins before all members have it': {
     story: 'attach/upgrade',
-    edits: [[REFUSALS, 'FORMAT_OF.attachedVolumes', 'FORMAT_OF.volumes']],
+    edits: [
+      [RECONCILER, '...node.members.map(formatOf)', 'Math.max(...node.members.map(formatOf))'],
+    ],
+  },
+  'attach: a dead member keeps the format of an unsupported release': {
+    story: 'attach/upgrade',
+    edits: [[RECONCILER, '?? PEER_FORMAT_MIN', '?? 0']],
   },
   'attach: a caller that has gone keeps the volume': {
     story: 'attach/abandoned',

@@ -10,7 +10,9 @@ import { NodeHost } from '../../../src/replication/host/node-host.ts';
 import { TOPIC } from '../../../src/replication/replica/topics.ts';
 import { restoreAll } from '../archived.ts';
 import { checkAtRest } from '../at-rest.ts';
+import type { Answer } from '../cluster.ts';
 import { beforeChange, intercept } from '../intercept.ts';
+import type { Machine } from '../machine.ts';
 import { recover } from '../recover.ts';
 import { VOLUME } from '../volume/folders.ts';
 import { setUp } from '../work.ts';
@@ -221,23 +223,63 @@ export async function leave(scene: AttachScene): Promise<void> {
   scene.expect(!holder.isLive, 'a removed node holds a volume');
 }
 
-/** Sets up a cluster whose members seem to run release 0.5, and so attach nothing. */
+/**
+ * One member seems to have an old format, which holds up only the settings that need a newer one.
+ * Then all nodes stop for an upgrade, and that member does not return.
+ */
 export async function upgrade(scene: AttachScene): Promise<void> {
+  const { first: old, cluster } = scene;
+  const others = cluster.machines.filter((machine) => machine !== old);
+  const survivor = must(others[0], () => 'The script needs three nodes');
   {
-    using _older = intercept(NodeHost.prototype, 'formatOf', () => () => 5);
-    await setUp(scene.cluster);
-    scene.expectRefused(await scene.tryToCreate('shop'), 'Finish the upgrade');
-    scene.expectRefused(await scene.attach(scene.first, 'shop'), 'Finish the upgrade');
+    using _older = intercept(NodeHost.prototype, 'formatOf', (formatOf) => {
+      return function (this: NodeHost, incarnation) {
+        const member = this.config.members.find((one) => one.incarnation === incarnation);
+        return member?.id === old.id ? 5 : formatOf.call(this, incarnation);
+      };
+    });
+    await setUp(cluster);
+    await scene.create('shop');
+    const holder = await scene.hold(survivor, 'shop');
+    await holder.release();
+    scene.expectRefused(
+      await addCache(scene, survivor),
+      `Finish the upgrade: start ${old.id} with`,
+    );
+    await Promise.all(cluster.machines.map((machine) => machine.stop()));
   }
-  // All members have this release now, and a busy leader is late to note that.
-  const note = noteFormat(0).at(-1)?.[0];
-  using _busy = beforeChange(
-    ([sql]) => sql === note,
-    () => scene.world.sleep(12_000),
+  // The volume must not wait for a busy leader that is late to note the format.
+  const held = Promise.withResolvers<void>();
+  using _busy = beforeFormatNote(() => held.promise);
+  for (const machine of others) machine.start();
+  await scene.expectSoon('the node does not start', () => survivor.running !== null);
+  await scene.hold(survivor, 'shop', { wait: true });
+  held.resolve();
+  const answer = await addCache(scene, survivor);
+  scene.expect(answer.kind === 'done', `the format is not raised: ${JSON.stringify(answer)}`);
+  old.start();
+}
+
+/** A setting outwaits a busy leader that is late to note a format which all members have. */
+export async function noteFormatLate(scene: AttachScene): Promise<void> {
+  {
+    using _older = intercept(NodeHost.prototype, 'formatOf', () => () => 6);
+    await setUp(scene.cluster);
+    await scene.create('shop');
+  }
+  using _busy = beforeFormatNote(() => scene.world.sleep(12_000));
+  valueOf(await addCache(scene, scene.first));
+}
+
+function addCache(scene: AttachScene, machine: Machine): Promise<Answer<void>> {
+  return scene.ask(machine, 'add a cache', ({ management }) =>
+    management.set('shop', { cache: ['tmp'] }),
   );
-  scene.expectRefused(await scene.attach(scene.first, 'shop'), 'there is no volume');
-  await scene.create('shop');
-  await scene.hold(scene.first, 'shop');
+}
+
+function beforeFormatNote(act: () => Promise<unknown>): Disposable {
+  const note = noteFormat(0).at(-1)?.[0];
+  return beforeChange(([sql]) => sql === note, act);
 }
 
 /** The survivor has the headers and the files of tenures that its catalog has missed. */

@@ -36,6 +36,7 @@ import {
   refuse,
   restoreCluster,
   spareNeighbors,
+  noteFormatLate,
   upgrade,
 } from './scripts.ts';
 import { awaitCreation, competeForSets, moveTogether, restoreTogether } from './sets.ts';
@@ -90,6 +91,7 @@ export const ATTACH_STORIES: readonly Story[] = [
   storyOf('attach/deployments', deployAtRandom, busy, underFaults),
   storyOf('attach/absent-restore', restoreWithoutNode, WITNESSED),
   storyOf('attach/upgrade', upgrade),
+  storyOf('attach/late-format', noteFormatLate),
   storyOf('attach/recover', recoverBehind),
   storyOf('recovery/attached', recoverMixed, {
     skipsViews: true,
@@ -139,7 +141,7 @@ function storyOf(
   ...changes: readonly PlanChanges[]
 ): Story {
   const script: Story['script'] = async (cluster, states) => {
-    if (tell !== upgrade) await setUp(cluster);
+    if (tell !== upgrade && tell !== noteFormatLate) await setUp(cluster);
     using scene = new AttachScene(cluster, states, new Faults(cluster));
     await tell(scene);
   };

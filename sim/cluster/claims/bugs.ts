@@ -52,9 +52,9 @@ export const CLAIMS_BUGS: Readonly<Record<string, Bug>> = {
     story: 'claims/return',
     edits: [[STEPS, 'create({ uid: null })', 'create({})']],
   },
-  'claims: a claim is stored beside release 0.6': {
+  'claims: a claim is stored before all members have its format': {
     story: 'claims/upgrade',
-    edits: [['volume/service/manage/management.ts', 'FORMAT_OF.claims', 'FORMAT_OF.volumes']],
+    edits: [['volume/service/manage/settings-format.ts', ' && claim === null', '']],
   },
   'claims: steps trust the caches': {
     story: 'claims',

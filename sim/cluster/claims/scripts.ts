@@ -80,7 +80,7 @@ export async function loseKubernetes(scene: ClaimsScene): Promise<void> {
   await claimWhileRestoring(scene);
 }
 
-/** Sets up a cluster whose members seem to run release 0.6. A claim waits for their upgrade. */
+/** Sets up a cluster whose members seem to have an older format. A claim waits for the newer. */
 export async function upgradeUnderClaim(scene: ClaimsScene): Promise<void> {
   {
     using _older = intercept(NodeHost.prototype, 'formatOf', () => () => 6);

@@ -16,8 +16,8 @@ import { holdingOfSubject } from '../../cluster/catalog/holdings.ts';
 import type { Catalog } from '../../cluster/catalog/records.ts';
 import { storeAppVersion } from '../../cluster/catalog/volume-versions.ts';
 import { type Parts, STEP_MS } from '../../cluster/control/parts.ts';
-import { FORMAT_OF } from '../../database/state/entry.ts';
-import { appVersionOf, checkVersionFormat } from '../../volume/service/tenures/app-version.ts';
+import { awaitSettingsFormat } from '../../volume/service/manage/settings-format.ts';
+import { appVersionOf } from '../../volume/service/tenures/app-version.ts';
 
 /** Volumes that this node holds for a command. */
 export interface TakenVolumes {
@@ -179,9 +179,8 @@ export class Admission {
   async #judge({ volumes, inspect }: AdmissionRequest): Promise<Eligibility> {
     const { agent, clock, node } = this.#parts;
     const version = await withTimeout({ clock, timeoutMs: extendedMs(STEP_MS, node) }, inspect);
-    // A cluster with a lower format has no volumes, which attaching reports.
-    if (version !== null && agent.catalog.format >= FORMAT_OF.attachedVolumes)
-      await checkVersionFormat(this.#parts);
+    // An empty catalog gets no format. It has no volumes either, which attaching reports.
+    if (agent.catalog.isUpgraded) await awaitSettingsFormat(this.#parts, { appVersion: version });
     const obstacles = volumes.flatMap((volume) => this.#obstacleOn(volume, version) ?? []);
     return { version, obstacle: obstacles[0] ?? null };
   }

@@ -39,7 +39,6 @@ const IP_ADDRESS = /^[\da-f.:]{2,45}$/;
 
 /**
  * Returns the target of an `open`, for the command on an attached volume or for `quorlite run`.
- * Release 0.6 refuses the first kind, as a target that it lacks.
  */
 export function qualifiedTarget(target: Address, volume: string | null): string {
   return volume === null ? target : `volume ${volume}: ${target}`;

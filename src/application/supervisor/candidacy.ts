@@ -10,13 +10,11 @@ import { admit, claim } from '../../cluster/catalog/application-transitions.ts';
 import { fencedBy } from '../../cluster/catalog/holdings.ts';
 import type { ApplicationOrders, Catalog } from '../../cluster/catalog/records.ts';
 import { APPLICATION } from '../../cluster/catalog/tenures.ts';
-import { awaitFormat } from '../../cluster/control/await-format.ts';
 import { isOnAllNodes } from '../../cluster/control/first-copies.ts';
 import type { HeldTenure } from '../../cluster/control/held-tenure.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
 import { Tenure } from '../../cluster/control/tenure.ts';
 import type { ClusterParts } from '../../cluster/databases/cluster-parts.ts';
-import { FORMAT_OF } from '../../database/state/entry.ts';
 import { type Installation, obstacleOf } from './installation.ts';
 import { FULL_DISK, type Successors } from './successors.ts';
 
@@ -72,8 +70,6 @@ export class Candidacy {
     const { agent, clock, held, node, operations } = this.#parts;
     if (!agent.isCurrent) await agent.catchUp(STEP_MS);
     await operations.upgrade();
-    const attempt = 'start the application';
-    await awaitFormat(this.#parts, { format: FORMAT_OF.applications, attempt, code: 'not-ready' });
     if (this.#options.runsEverywhere) return await this.#beginBesideOthers();
     const isFree = ({ active }: Catalog): boolean => (active.node ?? node.id) === node.id;
     if (!isFree(agent.catalog)) held.withdraw();

@@ -10,10 +10,8 @@ import { fencedBy, inVolumesOfApplication } from '../../cluster/catalog/holdings
 import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import { type ApplicationOrders, type Catalog, isAligned } from '../../cluster/catalog/records.ts';
 import { APPLICATION } from '../../cluster/catalog/tenures.ts';
-import { awaitFormat } from '../../cluster/control/await-format.ts';
 import { type Parts, STEP_MS } from '../../cluster/control/parts.ts';
 import { Peers } from '../../cluster/control/peers.ts';
-import { FORMAT_OF } from '../../database/state/entry.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { FileRecords } from './file-records.ts';
 import { nextOrders, type OrderRequest, progressOf } from './next-orders.ts';
@@ -29,7 +27,7 @@ const TRIES_MAX = 5;
 /** A report names so many databases. An application can have thousands. */
 const NAMES_MAX = 20;
 
-/** A node rehearses a start before it answers `rehearse`. Release 0.5 ignores the question. */
+/** A node rehearses a start before it answers `rehearse`. */
 export type ReportQuestion = 'rehearse' | null;
 
 /** Reports on the application of the whole cluster, and takes the operator's orders. */
@@ -80,11 +78,6 @@ export class ApplicationControl {
       const { orders } = agent.catalog;
       const before = await this.report('rehearse');
       const next = nextOrders(orders, before, request);
-      await awaitFormat(this.#parts, {
-        format: FORMAT_OF.orders,
-        attempt: `${request.kind} the application`,
-        code: 'invalid-request',
-      });
       if (next !== orders && !(await this.#store(orders, next))) continue;
       // A move to the active node stores no target, but must still end there.
       const target = request.kind === 'move' ? (request.node ?? next.target) : next.target;
@@ -189,15 +182,12 @@ function stateOf(
   catalog: Catalog,
   { nodes, unreachable }: Pick<ApplicationReport, 'nodes' | 'unreachable'>,
 ): ApplicationReport['state'] {
-  const { active, orders, format } = catalog;
+  const { active, orders } = catalog;
   // An application leaves no database behind if its volumes have been attached since.
   const hasNoTrace = active.node === null && fencedBy(catalog, APPLICATION).length === 0;
   if (nodes.length === 0 && (hasNoTrace || unreachable.length === 0)) return 'none';
   if (orders.isStopped) return 'stopped';
   if (nodes.some(({ state }) => state === 'serving')) return 'serving';
   if (nodes.some(({ state }) => state === 'starting')) return 'starting';
-  // A node of release 0.4 gives no report. It serves for as long as it has the tenure.
-  const isUnreported = active.node !== null && unreachable.includes(active.node);
-  if (isUnreported && format < FORMAT_OF.orders) return 'serving';
   return 'down';
 }

@@ -135,7 +135,7 @@ export class FileDatabases {
 
   /** Notes that the database of a path has its content, and returns the new record. */
   async markReady(record: FileRecord): Promise<FileRecord> {
-    await this.records.markReady(record, this.#parts.node.id);
+    await this.records.markReady(record);
     await this.#parts.agent.catchUp(STEP_MS);
     return must(await this.records.get(record.path), () => `${record.path} has no record`);
   }

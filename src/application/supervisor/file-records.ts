@@ -2,11 +2,11 @@
  * Which database each path of an application has. A path keeps its database's name, also after the
  * file is deleted, so that no other path inherits its history, its grants or its connections.
  *
- * Each change also writes two copies: `application_files`, which nodes of release 0.4 read, and a
- * field of the database's stored settings, which the archive keeps.
+ * Each change is copied to a field of the database's stored settings, which the archive keeps. The
+ * table `application_files` has the records of release 0.4, and gets no new rows.
  */
 
-import type { ClusterId, GroupId, NodeId } from '../../base/pure/ids.ts';
+import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import type { Change } from '../../cluster/catalog/ask.ts';
 import { MAIN } from '../../cluster/catalog/names.ts';
 import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
@@ -134,13 +134,10 @@ export class FileRecords {
     ]);
   }
 
-  /** Notes that the database of a path has its content, and that `node` uses it. */
-  async markReady({ path, database }: FileRecord, node: NodeId): Promise<void> {
-    const forOldRelease = `REPLACE INTO application_files
-      SELECT database, ?, path, NULL, hash FROM application_paths WHERE path = ?`;
+  /** Notes that the database of a path has its content. */
+  async markReady({ path, database }: FileRecord): Promise<void> {
     await this.#change([
       ["UPDATE application_paths SET state = 'ready', deletedGroup = NULL WHERE path = ?", path],
-      [forOldRelease, node, path],
       [COPY_TO_SETTINGS, database],
     ]);
   }

@@ -24,8 +24,7 @@ export interface FileFinding {
   readonly hash: string | null;
   /** The paths of all SQLite files in the same folder, or null if they are too many. */
   readonly neighbors: readonly string[] | null;
-  /** Release 0.4 leaves this out. */
-  readonly placeholder?: Placeholder | null;
+  readonly placeholder: Placeholder | null;
   readonly inventory?: readonly string[] | null;
 }
 
@@ -35,7 +34,7 @@ export interface FileDuties {
   setAside(path: string): Promise<void>;
 }
 
-/** Release 0.4 takes every other kind for a load. It ignores `step`, and always sends the hash. */
+/** Only a `find` without a `step` reads the file for its hash. */
 type Question =
   | { readonly kind: 'find'; readonly path: string; readonly step?: 'look' | 'list' | 'set aside' }
   | { readonly kind: 'load'; readonly path: string; readonly database: string };
@@ -90,8 +89,9 @@ export class FileSurvey {
       const isOwner = (await this.had(node, path)) === true;
       const found = await this.#askBriefly(node, { kind: 'find', path, step: 'look' }, isOwner);
       if (found === null) return [];
-      const lacksHash = found.stamp !== null && found.hash === null;
-      return [lacksHash ? await this.#ask(node, { kind: 'find', path }, READ_MS) : found];
+      return [
+        found.stamp !== null ? await this.#ask(node, { kind: 'find', path }, READ_MS) : found,
+      ];
     };
     const findings = (await Promise.all(nodes.map(ask))).flat();
     await this.#note(findings.map((one) => listing(dirname(path), one.node, one.neighbors)));

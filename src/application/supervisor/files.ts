@@ -284,12 +284,7 @@ export class ApplicationFiles {
           `node, or begin with no data: quorlite database create ${name}`,
       );
     }
-    const [base] = namesFor(path);
-    for (const { node, placeholder } of findings) {
-      if (placeholder === undefined && name !== (this.#local.names.get(path) ?? base)) {
-        const reason = `node ${node} runs release 0.4, which would open the database ${base}`;
-        throw new FileConflict(path, reason, 'Finish the upgrade');
-      }
+    for (const { placeholder } of findings) {
       if (placeholder && !mayLack && placeholder.cluster !== this.#databases.cluster)
         throw strayPlaceholder(path, placeholder, false);
     }

@@ -81,7 +81,7 @@ export interface SurvivalGroup extends Survival {
 /** A member, as the node that makes the report sees it. */
 export interface RedundancyNode {
   readonly id: NodeId;
-  /** An `unknown` node runs release 0.6. The disk of a `sick` one hangs. */
+  /** Only release 0.7 reports `unknown`, for a member of 0.6. The disk of a `sick` one hangs. */
   readonly state: 'up' | 'sick' | 'unknown' | 'silent';
   readonly witness: boolean;
   /** On a witness, the size of what it keeps for voters that lag. */

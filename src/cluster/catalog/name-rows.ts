@@ -1,6 +1,6 @@
 /**
  * The catalog's table `names`, with a row for each time that a group had a name. Triggers keep it,
- * so it stays right while a node of release 0.3 changes the catalog. No node holds it in memory.
+ * so no change of the catalog can leave it out. No node holds it in memory.
  */
 
 import type { GroupId } from '../../base/pure/ids.ts';

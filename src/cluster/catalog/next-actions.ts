@@ -16,7 +16,7 @@ const RESTORES_MAX = 4;
 
 /** What the leader knows about the nodes. */
 export interface Situation extends Presence {
-  /** The lowest `RELEASE_FORMAT` of the members; 0 if the leader has not met them all. */
+  /** The lowest `RELEASE_FORMAT` that a member has, or may have when it connects. */
   readonly format: number;
   /** Whether the leader has an archive from which it can fill the planned names. */
   readonly mayRestore: boolean;

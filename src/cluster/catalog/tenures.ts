@@ -52,7 +52,7 @@ export const TENURE_TABLES: readonly Change[] = [
   ],
 ];
 
-/** Release 0.5 begins tenures of the application without the counter. */
+/** Release 0.5 has begun tenures of the application without the counter. */
 const NEWEST = '(SELECT max(newest, term) FROM term_counter, active_copy)';
 
 /** Returns a row with the newest `term` of all subjects. */

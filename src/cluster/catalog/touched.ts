@@ -1,6 +1,6 @@
 /**
  * The catalog's table `touched` lists the keys of the rows that changed last, so that a node reads
- * only those. Triggers keep it, so it stays right while a node of release 0.3 changes the catalog.
+ * only those. Triggers keep it, so no change of the catalog can leave it out.
  */
 
 import type { Change } from './ask.ts';

@@ -1,15 +1,13 @@
-import { type ErrorCode, QuorliteError } from '../../base/pure/errors.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Catalog } from '../catalog/records.ts';
 import type { Parts } from './parts.ts';
 
 /** A feature that every member must know. */
 export interface FormatNeed {
-  /** One of `FORMAT_OF`. */
+  /** The `RELEASE_FORMAT` of the release that added it. */
   readonly format: number;
   /** Continues "Cannot ". */
   readonly attempt: string;
-  /** The code of the error if a member is in the way. */
-  readonly code: ErrorCode;
 }
 
 /** A client gives its first attempt 10 s, and must learn before then who is in the way. */
@@ -22,7 +20,7 @@ const NOTE_MS = 20_000;
  * Waits until the catalog says that all members have a format. In a new cluster that takes a few
  * transactions, so a missing note alone does not show an old release.
  *
- * @throws {QuorliteError} which members are in the way; `not-ready` if none is
+ * @throws {QuorliteError} `membership` with the members that are in the way; `not-ready` if none is
  */
 export async function awaitFormat(parts: Parts, need: FormatNeed): Promise<void> {
   const isNoted = ({ format }: Catalog): boolean => format >= need.format;
@@ -35,7 +33,7 @@ export async function awaitFormat(parts: Parts, need: FormatNeed): Promise<void>
   throw new QuorliteError('not-ready', `Cannot ${need.attempt}: ${reason}. ${remedy}`);
 }
 
-function checkMembers({ node }: Parts, { format, attempt, code }: FormatNeed): void {
+function checkMembers({ node }: Parts, { format, attempt }: FormatNeed): void {
   const lacking = node.members
     .map(({ id, incarnation }) => ({ id, known: node.host.formatOf(incarnation) }))
     .filter(({ known }) => known === null || known < format)
@@ -50,5 +48,5 @@ function checkMembers({ node }: Parts, { format, attempt, code }: FormatNeed): v
   const verb = isUpgrade ? 'Finish the upgrade: start' : 'Start';
   const ids = lacking.map(({ id }) => id).join(', ');
   const remedy = `${verb} ${ids} with this release, or remove them`;
-  throw new QuorliteError(code, `Cannot ${attempt}: ${reasons.join('; ')}. ${remedy}`);
+  throw new QuorliteError('membership', `Cannot ${attempt}: ${reasons.join('; ')}. ${remedy}`);
 }

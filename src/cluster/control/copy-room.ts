@@ -49,7 +49,7 @@ export class CopyRooms {
   }
 
   open(purpose: CopyPurpose = {}): CopyRoom {
-    // A node that is down, or runs 0.6, cannot object. It takes the copy as it takes any write.
+    // A node that is down cannot object. It takes the copy as it takes any write.
     const ask: Ask = (id, question) =>
       this.#ask(id, question).catch(nullIf((error) => error instanceof QuorliteError));
     const nodes = [this.#parts.node.id, ...this.#peers.others];

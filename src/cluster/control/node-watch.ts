@@ -4,7 +4,6 @@ import type { GroupId, Incarnation } from '../../base/pure/ids.ts';
 import { extendedMs } from '../../base/pure/silence.ts';
 import { isOperational } from '../../base/system/failures.ts';
 import type { Alarm } from '../../base/system/scope.ts';
-import { FORMAT_OF } from '../../database/state/entry.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { movingIn } from '../catalog/placement/cohorts.ts';
@@ -102,7 +101,7 @@ export class NodeWatch {
     const awaited: Promise<void>[] = [];
     for (const member of presence.members) {
       const { incarnation: node, role } = member;
-      if (role === 'witness' || !presence.isPresent(node) || !this.#reports(node)) continue;
+      if (role === 'witness' || !presence.isPresent(node)) continue;
       const first = { report: null, askedAt: -Infinity, asking: null, isSilent: false };
       const contact: Contact = this.#contacts.get(node) ?? { ...first, sizes: new Map() };
       this.#contacts.set(node, contact);
@@ -150,7 +149,6 @@ export class NodeWatch {
     for (const { id, placed, placement } of node.isLeader ? movingIn(agent.catalog) : []) {
       if (placement === null || placement.goal === null || !canEnd(placement, presence)) continue;
       const { goal, settled } = placement;
-      if (goal.some((one) => presence.isPresent(one) && !this.#reports(one))) continue;
       const known = before.get(id);
       const isSame =
         known?.placement.settled.index === settled.index &&
@@ -185,11 +183,6 @@ export class NodeWatch {
   #forgetSize(group: GroupId): void {
     this.#sizes.delete(group);
     for (const { sizes } of this.#contacts.values()) sizes.delete(group);
-  }
-
-  /** Whether a node has a release that answers the question. */
-  #reports(node: Incarnation): boolean {
-    return (this.#parts.node.host.formatOf(node) ?? 0) >= FORMAT_OF.usage;
   }
 
   async #ask({ id }: Member, contact: Contact): Promise<void> {

@@ -3,7 +3,7 @@ import type { GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
 import { LogLimit } from '../../base/pure/logger.ts';
 import { isExternal, isOperational } from '../../base/system/failures.ts';
 import type { Alarm } from '../../base/system/scope.ts';
-import { RELEASE_FORMAT } from '../../database/state/entry.ts';
+import { PEER_FORMAT_MIN, RELEASE_FORMAT } from '../../database/state/entry.ts';
 import { Absence } from '../../replication/host/membership/absence.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import { type Action, isWaiting, nextActions, type Situation } from '../catalog/next-actions.ts';
@@ -72,7 +72,9 @@ export class Reconciler {
     const { node, agent, scope } = this.#parts;
     if (this.#isPaused || scope.isStopped || !agent.isCurrent) return;
     this.watch.start();
-    const formatOf = ({ incarnation }: Member): number => node.host.formatOf(incarnation) ?? 0;
+    // A member that this node has not met can only return with a supported release.
+    const formatOf = ({ incarnation }: Member): number =>
+      node.host.formatOf(incarnation) ?? PEER_FORMAT_MIN;
     const situation: Situation = {
       ...this.presence,
       absentMs: (incarnation) => this.#absence.of(incarnation),

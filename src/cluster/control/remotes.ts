@@ -13,7 +13,6 @@ import { RemoteDatabase, type RemoteParts } from '../../database/relay/remote-da
 import { encodePart, type FormerNodes, OLDEST } from '../../database/requests/changes.ts';
 import type { HeldDatabase } from '../../database/requests/held-database.ts';
 import type { NodeView } from '../../database/requests/request.ts';
-import { FORMAT_OF } from '../../database/state/entry.ts';
 import { moved } from '../../database/state/failure.ts';
 import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import { type Respond, type Rpc, rpcOver } from '../../replication/peer/rpc.ts';
@@ -150,10 +149,7 @@ export class Remotes {
     const isPlaced = placement !== null || record.placed > 0;
     return {
       nodes: isPlaced ? { kind: 'placed', ids } : { kind: 'members' },
-      mayLackBefore: (index) =>
-        catalog.format >= FORMAT_OF.past &&
-        index > record.begins &&
-        node.formerChanges.mayLack(group),
+      mayLackBefore: (index) => index > record.begins && node.formerChanges.mayLack(group),
       ask: (question, done) => {
         const body = new ByteWriter(16).u53(group).raw(question.body).view();
         if (question.to !== node.id)

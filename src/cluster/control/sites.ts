@@ -2,7 +2,6 @@
 
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
-import { FORMAT_OF } from '../../database/state/entry.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 import { MAIN } from '../catalog/names.ts';
 import { checkPlacement } from '../catalog/placement/check.ts';
@@ -12,7 +11,6 @@ import { planPlacement } from '../catalog/placement/plan.ts';
 import { firstNodesFor, soundTeams } from '../catalog/placement/teams.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import type { DatabaseNode } from '../local/database-node.ts';
-import { awaitFormat } from './await-format.ts';
 import type { NodeWatch } from './node-watch.ts';
 import type { Parts } from './parts.ts';
 import { addPlacement } from './placement-schema.ts';
@@ -56,12 +54,12 @@ export function checkCopies(
     refuse(`an application under "quorlite run" needs ${name} on every node`);
 }
 
-/** Makes the catalog ready for teams. @throws {QuorliteError} if a member may be of release 0.3 */
+/** Makes the catalog ready for teams. */
 export async function preparePlacement(
   parts: Parts & { readonly operations: { upgrade(): Promise<void> } },
 ): Promise<void> {
   await parts.operations.upgrade();
-  await prepare(parts);
+  await addPlacement(parts);
 }
 
 /** Returns where an empty database begins, or null if on all nodes. */
@@ -91,7 +89,7 @@ export async function siteOfCopy(
 
 async function siteFor(parts: SiteParts, need: Need, old: DatabaseRecord | null): Promise<Site> {
   const { agent, watch } = parts;
-  await prepare(parts);
+  await addPlacement(parts);
   await watch.refresh(need.bytes === 0 ? REPORT_AGE_MS : 0);
   const { landscape } = planPlacement(agent.catalog, watch.presence);
   const own = soundTeams(landscape, need).find(({ id }) => id === old?.team);
@@ -99,10 +97,4 @@ async function siteFor(parts: SiteParts, need: Need, old: DatabaseRecord | null)
   const guard = checkPlacement(landscape, 'Cannot place the database', [{ need, nodes }]);
   const team = landscape.teamOn(need.copies, nodes);
   return { guard, team, nodes: team.nodes };
-}
-
-async function prepare(parts: Parts): Promise<void> {
-  const attempt = 'use the setting "copies"';
-  await awaitFormat(parts, { format: FORMAT_OF.teams, attempt, code: 'wrong-version' });
-  await addPlacement(parts);
 }

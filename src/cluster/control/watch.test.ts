@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { APPLICATION } from '../catalog/tenures.ts';
 import { decodeClaims, encodeClaims } from './watch.ts';
 
-test('encodeClaims() begins with the byte of release 0.5, which decodeClaims() reads', () => {
+test('encodeClaims() keeps its bytes on the wire, which decodeClaims() reads', () => {
   const golden = {
     '00': [],
     '01': [APPLICATION],

@@ -29,8 +29,7 @@ export class Watch {
   /** The nodes that `claimsOf` has last found down or silent. */
   readonly silent: Set<NodeId> = new Set();
   readonly #parts: Parts;
-  /** The question is the application's tenure, which only release 0.5 reads. */
-  readonly #peers: Peers<number>;
+  readonly #peers: Peers<null>;
   readonly #watched = new Set<NodeId>();
   /** Until then, this node may not have connected to all others. */
   readonly #connectedAt: number;
@@ -78,10 +77,10 @@ export class Watch {
 
   /** Returns null if the node has not answered, but may live. */
   async #ask(holder: NodeId): Promise<readonly TenureSubject[] | null> {
-    const { agent, node, clock, scope } = this.#parts;
+    const { node, clock, scope } = this.#parts;
     const patience = { timeoutMs: this.silenceMs };
     try {
-      const answer = await this.#peers.ask(holder, agent.catalog.active.term, patience);
+      const answer = await this.#peers.ask(holder, null, patience);
       this.silent.delete(holder);
       return decodeClaims(answer);
     } catch (error) {
@@ -132,7 +131,7 @@ export class Watch {
   }
 }
 
-/** Encodes the answer to `TOPIC.activeCopy`. Release 0.5 reads and writes only its first byte. */
+/** Encodes the answer to `TOPIC.activeCopy`. */
 export function encodeClaims(claims: readonly TenureSubject[]): Uint8Array {
   const volumes = claims.filter((subject) => subject !== APPLICATION);
   return encodeText([claims.includes(APPLICATION) ? '\u0001' : '\0', ...volumes].join('/'));

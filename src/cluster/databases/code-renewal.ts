@@ -1,17 +1,13 @@
 /**
- * Makes a database's leader replace the `soundex` codes of release 0.3, once that release is
- * refused; see `sqlite/functions/soundex.ts`. It looks at each database that is in memory, so it
+ * Makes a database's leader replace the `soundex` codes of release 0.3; see
+ * `sqlite/functions/soundex.ts`. It looks at each database that is in memory, so it
  * also finds those that wake up later, or that are restored from an earlier state.
  */
 
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
-import type { NodeId } from '../../base/pure/ids.ts';
 import { isOperational } from '../../base/system/failures.ts';
 import type { DatabaseMachine } from '../../database/machine/machine.ts';
-import { SQLITE_SOUNDEX } from '../../database/requests/abilities.ts';
 import type { Database } from '../../database/requests/database.ts';
-import { FORMAT_OF } from '../../database/state/entry.ts';
-import type { Member } from '../../replication/raft/config.ts';
 import { RENEW_CODES } from '../../sqlite/execute/stored-codes.ts';
 import { tablesWithOldCodes, UNMARKED } from '../../sqlite/functions/soundex.ts';
 import { readTyped } from '../../sqlite/result/typed-reader.ts';
@@ -52,7 +48,6 @@ export class CodeRenewal {
     if (named?.record.header.isOfVolume) return;
     const latest = this.#attempts.get(machine);
     if (latest !== undefined && clock.now() < latest.dueMs) return await latest.ended;
-    if (node.host.leastFormat < FORMAT_OF.soundex) return;
     const ended = this.#attempt(name, machine).catch((error: unknown) => {
       attempt.dueMs = clock.now() + RETRY_MS;
       const fields = { database: name, reason: messageOf(error) };
@@ -72,14 +67,6 @@ export class CodeRenewal {
     if (problem !== null) throw new Error(problem);
     this.#parts.logger.info?.('Rebuilt the soundex codes', { database: name, tables });
   }
-}
-
-/** Returns a member that is known to have release 0.3. */
-export function memberWithOldSoundex({ node }: Parts): NodeId | undefined {
-  const { host } = node.opened;
-  const isOld = ({ incarnation }: Member): boolean =>
-    host.abilitiesOf(incarnation)?.includes(SQLITE_SOUNDEX) === false;
-  return node.members.find(isOld)?.id;
 }
 
 async function outdatedTablesOf(machine: DatabaseMachine): Promise<string[]> {

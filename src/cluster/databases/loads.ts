@@ -24,7 +24,6 @@ import { after, type LoadParts } from '../history/publish.ts';
 import { warningsOf } from '../history/undos.ts';
 import { INDEX_GAP } from '../local/log-indexes.ts';
 import type { DatabaseRegistry, LoadOptions } from '../local/registry.ts';
-import { memberWithOldSoundex } from './code-renewal.ts';
 import type { Management } from './member.ts';
 
 /** A script of this size runs on a copy even if the database is larger. */
@@ -76,7 +75,6 @@ class Load implements Disposable {
       maxBytes: parts.agent.named.get(name)?.record.settings.maxBytes ?? 0,
       convertsFts: options.convertsFts === true,
       caller: this.#caller,
-      olderNode: memberWithOldSoundex(parts),
     });
   }
 

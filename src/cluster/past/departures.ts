@@ -3,7 +3,6 @@ import type { Incarnation, NodeId } from '../../base/pure/ids.ts';
 import { isOperational } from '../../base/system/failures.ts';
 import { Absence } from '../../replication/host/membership/absence.ts';
 import type { Parts } from '../control/parts.ts';
-import { exchangesPast } from './history-nodes.ts';
 import type { PastLink } from './messages.ts';
 
 /** A leaving node that disconnects has this long to restart. Each new leader counts anew. */
@@ -47,9 +46,9 @@ export class PastDepartures {
 
   /** Whether the leaving node `id` has no past to give, or is dead. Poll it until it holds. */
   mayLeave(id: NodeId): boolean {
-    const { node, agent } = this.#parts;
+    const { node } = this.#parts;
     const incarnation = node.members.find((one) => one.id === id)?.incarnation;
-    if (incarnation === undefined || !exchangesPast(agent.catalog)) return true;
+    if (incarnation === undefined) return true;
     const departure = this.#departures.get(incarnation) ?? {
       remaining: 'its past',
       isAsking: false,

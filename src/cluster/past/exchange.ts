@@ -21,13 +21,7 @@ import { Peers } from '../control/peers.ts';
 import { whenRemoved } from '../history/local-history.ts';
 import { PastDepartures } from './departures.ts';
 import { PastHandOver } from './hand-over.ts';
-import {
-  exchangesPast,
-  groupsOfLineage,
-  type HistoryNodes,
-  historyNodesOf,
-  recordIn,
-} from './history-nodes.ts';
+import { groupsOfLineage, type HistoryNodes, historyNodesOf, recordIn } from './history-nodes.ts';
 import { hasWindow, type PastParts } from './inventory.ts';
 import type { PastLink, PastQuestion } from './messages.ts';
 import { PastReceiver } from './receiver.ts';
@@ -118,7 +112,7 @@ export class PastExchange {
   look(): void {
     const { agent, node } = this.#parts;
     const { catalog } = agent;
-    if (!agent.isCurrent || !exchangesPast(catalog)) return;
+    if (!agent.isCurrent) return;
     const before = this.#seen;
     const states = node.members.map((one) => [one.incarnation, one.role, this.#presenceOf(one)]);
     const nodes = JSON.stringify([states, ...catalog.drains]);

@@ -10,13 +10,7 @@ import { moved } from '../../database/state/failure.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import { cohortsIn } from '../catalog/placement/cohorts.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
-import {
-  exchangesPast,
-  groupsOfLineage,
-  type HistoryNodes,
-  historyNodesOf,
-  recordIn,
-} from './history-nodes.ts';
+import { groupsOfLineage, type HistoryNodes, historyNodesOf, recordIn } from './history-nodes.ts';
 import type { PastParts } from './inventory.ts';
 import type { FetchOutcome, FetchQuestion, PastLink } from './messages.ts';
 import { failureOf } from './receiver.ts';
@@ -57,7 +51,6 @@ export class PastHandOver {
    */
   async awaitArrival(record: DatabaseRecord): Promise<void> {
     const { agent, node } = this.#parts;
-    if (!exchangesPast(agent.catalog)) return;
     const isWanted = (): boolean =>
       agent.catalog.databases.get(record.id)?.placed === record.placed && !this.#isRepairDue();
     const { members } = historyNodesOf(agent.catalog, record, node.members);
@@ -112,7 +105,7 @@ export class PastHandOver {
   async #give(group: GroupId): Promise<boolean> {
     const { agent, node, logger, link } = this.#parts;
     const record = recordIn(agent.catalog, group);
-    if (record === null || !exchangesPast(agent.catalog)) throw moved();
+    if (record === null) throw moved();
     const historyNodes = historyNodesOf(agent.catalog, record, node.members);
     const running = { group, hasAccepted: false };
     this.#running.add(running);

@@ -1,7 +1,6 @@
 /** Which nodes should have the past of a group. Nothing here does I/O. */
 
 import type { GroupId, Incarnation } from '../../base/pure/ids.ts';
-import { FORMAT_OF } from '../../database/state/entry.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import { mayKeepCopies } from '../catalog/placement/landscape.ts';
 import { mayHave } from '../catalog/placement/placement.ts';
@@ -20,11 +19,6 @@ export type HistoryNodes =
 
 const living = new WeakMap<Catalog['databases'], ReadonlyMap<GroupId, DatabaseRecord>>();
 const ended = new WeakMap<Catalog['retired'], ReadonlyMap<GroupId, readonly DatabaseRecord[]>>();
-
-/** Whether all members understand the questions about the past. */
-export function exchangesPast({ format }: Catalog): boolean {
-  return format >= FORMAT_OF.past;
-}
 
 /** Returns the record of a group that is or was a database, or null. */
 export function recordIn({ databases, retired }: Catalog, group: GroupId): DatabaseRecord | null {

@@ -10,7 +10,6 @@ import { changesFor } from '../catalog/placement/transitions.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import { type Parts, STEP_MS } from '../control/parts.ts';
 import type { PastHandOver } from '../past/hand-over.ts';
-import { exchangesPast } from '../past/history-nodes.ts';
 
 /** The pause between two looks while a database moves to this node, and at other work. */
 const MOVING_MS = 25;
@@ -46,8 +45,7 @@ export class Mover {
     );
     for (const record of arriving)
       if (this.#arrivalOf(record) !== null) this.#start(record.id, () => this.#noteArrival(record));
-    // A node of release 0.4 cannot take over the past, so the copy stays until the upgrade ends.
-    const surplus = exchangesPast(agent.catalog) ? agent.surplus : new Set<GroupId>();
+    const { surplus } = agent;
     for (const id of surplus) {
       if (this.#vacating >= VACATING_MAX) break;
       if (this.#isUnneeded(id)) this.#start(id, () => this.#vacate(id));

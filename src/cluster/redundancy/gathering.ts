@@ -1,6 +1,5 @@
 /** Collects the facts of all members. It needs no majority, and wakes no group. */
 
-import { hasCode } from '../../base/pure/errors.ts';
 import type { GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
 import type { RedundancyNode } from '../../base/pure/redundancy.ts';
 import { isOperational } from '../../base/system/failures.ts';
@@ -118,17 +117,10 @@ export class Gathering {
       }
     } catch (error) {
       this.#parts.scope.expect(error, isOperational);
-      // Release 0.6 refuses the question. So does a later one until it has started.
-      const isOld = hasCode(error, 'not-ready') && this.#runsOldRelease(answer.id);
-      answer = { ...answer, state: isOld ? 'unknown' : 'silent' };
+      answer = { ...answer, state: 'silent' };
     }
     this.#known.set(answer.incarnation, answer);
     return answer;
-  }
-
-  #runsOldRelease(id: NodeId): boolean {
-    const peers = this.#parts.node.opened.transport.connected();
-    return peers.some((peer) => peer.id === id && peer.version.startsWith('0.6.'));
   }
 
   async #pageOf(member: MemberAnswer, continues: boolean, timeoutMs: number): Promise<FactsPage> {

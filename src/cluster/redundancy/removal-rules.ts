@@ -103,9 +103,9 @@ function awaitedNodesOf(report: RedundancyReport, group: SurvivalGroup, id: Node
   return isEnough ? [] : lacking.map((one) => one.id);
 }
 
-/** A node of release 0.6 cannot be checked. Damage that all copies have is no reason to wait. */
+/** Damage that all copies have is no reason to wait. */
 function isDependable(group: SurvivalGroup, { id, state }: RedundancyNode): boolean {
-  if (state !== 'up') return state === 'unknown';
+  if (state !== 'up') return false;
   if (group.state !== 'damaged') return group.copies.some((nodes) => nodes.join() === id);
   return !group.causes.some(({ node, kind }) => node === id && kind === 'behind');
 }

@@ -6,7 +6,6 @@ import { at, judged, SILENT, votersOf, witnessAt } from './facts.suite.ts';
 import type { ChainFacts, MemberFacts } from './facts.ts';
 
 const EMPTY: MemberFacts = { ...SILENT, state: 'up' };
-const OLD: MemberFacts = { ...SILENT, state: 'unknown' };
 const KEEPS = witnessAt(9, { after: 3 });
 const GAVE_UP = witnessAt(9, { after: 7, hasGivenUp: true });
 const CHAIN: ChainFacts = { epoch: 2, minimum: 2, order: ['a', 'b'], complete: ['a'] };
@@ -138,12 +137,6 @@ const CASES: [string, Record<string, MemberFacts>, string, ChainFacts?][] = [
     { a: at(9, { damage: 1 }), b: at(9, { damage: 1 }), w: KEEPS },
     'damaged | - | - | a:damaged b:damaged',
   ],
-  ['nodes of release 0.6', { a: at(9), b: OLD, c: OLD }, 'healthy | ab ac bc | - | -'],
-  [
-    'a witness of release 0.6',
-    { a: at(9), b: at(3), w: OLD },
-    'unknown | a | a:data-loss | b:behind w:unknown',
-  ],
   [
     'five nodes with two copies',
     { a: at(9), b: at(9), c: at(3), d: at(3), w: GAVE_UP },
@@ -158,11 +151,6 @@ const CASES: [string, Record<string, MemberFacts>, string, ChainFacts?][] = [
     'a silent node that the witness does not wait for',
     { a: at(9), b: at(9), c: at(9), d: SILENT, w: KEEPS },
     'degraded | a b c | ab:outage ac:outage aw:outage bc:outage bw:outage cw:outage | d:silent',
-  ],
-  [
-    'no room for a node of release 0.6',
-    { a: at(9), b: OLD, w: GAVE_UP },
-    'at-risk | a | a:data-loss | b:unknown w:no-room',
   ],
   ['a chain with a spare node', { a: at(9), b: at(9), c: EMPTY }, 'healthy | a b | - | -', CHAIN],
   [

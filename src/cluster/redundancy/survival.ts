@@ -166,13 +166,10 @@ function stateOf(
   isDamaged: boolean,
 ): RedundancyState {
   const running = view.holders.filter(({ state }) => state !== 'silent');
-  const hasGap = running.some(({ copy }) => copy?.hasGivenUp === true);
-  const isUnknown = !hasGap && running.some(({ state }) => state === 'unknown');
   if (!canServe(view, running)) return 'unavailable';
   if (isDamaged) return 'damaged';
   const avoidable = losses.filter((loss) => !isByDesign(view, loss));
-  if (avoidable.some(({ effect }) => effect === 'data-loss'))
-    return isUnknown ? 'unknown' : 'at-risk';
+  if (avoidable.some(({ effect }) => effect === 'data-loss')) return 'at-risk';
   return avoidable.length > 0 ? 'degraded' : 'healthy';
 }
 
@@ -189,10 +186,8 @@ function isByDesign(view: GroupView, { nodes, effect }: NodeLoss): boolean {
   return wasAlone || left.every(({ isWitness }) => isWitness);
 }
 
-/** A node that runs and does not say what it has gets the benefit of the doubt. */
 function canServe(view: GroupView, nodes: readonly Holder[]): boolean {
-  if (!canCommit(view, nodes)) return false;
-  return nodes.some(({ state }) => state === 'unknown') || keepsData(view, nodes);
+  return canCommit(view, nodes) && keepsData(view, nodes);
 }
 
 function canCommit(view: GroupView, nodes: readonly Holder[]): boolean {

@@ -107,7 +107,7 @@ export class DepartureCheck {
     throw new QuorliteError('timeout', `${text}. Try again, or skip the check with --accept-loss`);
   }
 
-  /** A member that is down, sick or too old for the question is left to the rules of removals. */
+  /** A member that is down or sick is left to the rules of removals. */
   async #ask({ id }: Member, { incarnation }: Member): Promise<CheckAnswer> {
     try {
       if (id === this.#parts.node.id) return await this.#answer(incarnation);

@@ -32,10 +32,6 @@ const SCRIPT_BYTES_MAX = 4 * DATABASE_BYTES_MAX;
 /** The free disk space is measured once for this many bytes. */
 const UNCHECKED_BYTES = 1_048_576;
 
-/** Finds a call in a script or in the pages of a schema, also if it spans two pieces. */
-const SOUNDEX_CALL = /soundex["`\]\s]{0,9}\(/i;
-const CALL_LENGTH_MAX = 17;
-
 /** What the loads of a node need. */
 export interface UploadParts {
   readonly disk: Disk;
@@ -52,8 +48,6 @@ export interface UploadOptions {
   readonly maxBytes: number;
   readonly convertsFts: boolean;
   readonly caller: Caller;
-  /** A member whose `soundex` gives other codes, so that no schema may get that function. */
-  readonly olderNode?: string | undefined;
 }
 
 /** One file that is being loaded. Disposing of it removes its temporary files. */
@@ -160,15 +154,8 @@ export class Upload implements Disposable {
   async *#within(pieces: Pieces): AsyncGenerator<Uint8Array> {
     const { disk, directory } = this.#parts;
     const bytesMax = this.isScript ? SCRIPT_BYTES_MAX : bytesAllowed(this.#options.maxBytes);
-    const { olderNode } = this.#options;
-    let text = '';
     let checkedBytes = 0;
     for await (const piece of pieces) {
-      if (olderNode !== undefined) {
-        text = text.slice(-CALL_LENGTH_MAX) + Buffer.from(piece).toString('latin1');
-        if (SOUNDEX_CALL.test(text))
-          throw refused(`it uses soundex, which differs on node ${olderNode}. Upgrade that first`);
-      }
       this.bytes += piece.length;
       const expected = Math.max(this.bytes, this.#header?.bytes ?? 0);
       if (expected > bytesMax) {

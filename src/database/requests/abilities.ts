@@ -15,8 +15,8 @@ import { schemaNeeds } from '../../sqlite/text/needs.ts';
 /** The modules for CREATE VIRTUAL TABLE in SQLite's build. */
 export const MODULES: readonly string[] = ['dbstat', 'fts5', 'fts5vocab', 'rtree', 'rtree_i32'];
 
-/** Release 0.3 announces only `soundex`, and gives other codes. SQL has the part before @. */
-export const SQLITE_SOUNDEX = 'soundex@0.4';
+/** A leader of release 0.7 refuses `soundex` in a schema unless all members announce this. */
+const SQLITE_SOUNDEX = 'soundex@0.4';
 
 const USER = 'user:';
 
@@ -65,7 +65,7 @@ export class Abilities {
       if (lacking.length === 0) continue;
       for (const { sql } of statements) {
         const needs = schemaNeeds(sql);
-        const found = lacking.find((name) => needs.has(name.replace(USER, '').replace(/@.*/, '')));
+        const found = lacking.find((name) => needs.has(name.replace(USER, '')));
         if (found !== undefined) return refusal(id, found);
       }
     }
@@ -91,10 +91,7 @@ function refusal(node: NodeId, name: string): QuorliteError {
         `the user-defined function ${name.slice(USER.length)}`,
         'Restart it with the same functions file',
       ]
-    : [
-        `the built-in ${name.replace('@', ' of release ')}`,
-        'Upgrade it, and give all nodes the same functions file',
-      ];
+    : [`the built-in ${name}`, 'Upgrade it, and give all nodes the same functions file'];
   const message = `Cannot change the schema: node ${node} lacks ${what}. ${remedy}`;
   return new QuorliteError('invalid-request', message);
 }

@@ -47,23 +47,8 @@ export const ENTRY_FORMAT = 4;
  */
 export const RELEASE_FORMAT = 7;
 
-/** The `RELEASE_FORMAT` that all members need before a feature is used. */
-export const FORMAT_OF = {
-  applications: 4,
-  soundex: 4,
-  teams: 4,
-  volumes: 5,
-  orders: 5,
-  past: 5,
-  usage: 5,
-  keptDatabases: 6,
-  xattrs: 6,
-  blobs: 6,
-  attachedVolumes: 6,
-  caches: 7,
-  volumeVersions: 7,
-  claims: 7,
-} as const;
+/** The `RELEASE_FORMAT` of the oldest release that `membership/admission.ts` accepts as a peer. */
+export const PEER_FORMAT_MIN = 7;
 
 /** The newest format of releases 0.3 to 0.5. It has no blobs. */
 const ENTRY_FORMAT_HEADER = 3;

@@ -7,7 +7,7 @@ export function encodePong(appliedIndex: number): Uint8Array {
   return body;
 }
 
-/** Decodes the response to a ping. Older versions send an empty one. Extra bytes are ignored. */
+/** Decodes the response to a ping. A malformed one has no index. Extra bytes are ignored. */
 export function decodePong(body: Uint8Array): { readonly appliedIndex?: number } {
   if (body.length < INDEX_BYTES) return {};
   return { appliedIndex: Number(new DataView(body.buffer, body.byteOffset).getBigUint64(0, true)) };

@@ -50,7 +50,7 @@ export type CallHandler = (from: NodeId, body: Uint8Array, answer: Answer) => ((
 /**
  * The topic (message type) of a cancellation packet, for each channel. The packet's body is the id
  * of the call to cancel. It is sent on the same channel as the call, so that it cannot arrive
- * before the call. Older nodes do not know these topics and ignore the packet.
+ * before the call.
  */
 const CANCEL_TOPICS: Readonly<Record<Channel, number>> = {
   control: 6,

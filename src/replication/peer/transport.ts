@@ -59,7 +59,7 @@ export interface Hello extends Member {
   readonly founders: string;
   /** Open groups in which the node may have lost log entries that it had acknowledged. */
   readonly recovering: readonly GroupId[];
-  /** Tells the node from its clones, and from its earlier processes. Absent before release 0.5. */
+  /** Tells the node from its clones, and from its earlier processes. Needs a data directory. */
   readonly process?: {
     /** Milliseconds since 1970. It is only compared for equality. */
     readonly startedAtMs: number;

@@ -16,13 +16,13 @@ export const TOPIC = {
   transfer: 12,
   /** Asks a node to save an idle Raft group to disk, and to reply whether it can be suspended. */
   settle: 14,
-  /** The same if a witness must keep entries for an absent voter. Release 0.6 refuses it. */
+  /** The same. Only release 0.7 sends it, if a witness must keep entries for an absent voter. */
   settleWithHandoff: 151,
   /** Asks a node to suspend an idle Raft group until the group is needed again. */
   sleep: 15,
   /** Requests the address at which a node serves gRPC. */
   grpcAddress: 16,
-  /** Asks a node to answer when it matches the newest catalog. Release 0.6 refuses it. */
+  /** Asks a node to answer when it matches the newest catalog. */
   catalogCatchUp: 210,
   /** Asks a node for its `/status` or `/metrics`. */
   nodeDocument: 90,
@@ -64,7 +64,7 @@ export const TOPIC = {
   undo: 42,
   /** Asks a node whether it still runs the application, and which volumes it holds. */
   activeCopy: 40,
-  /** Asks the catalog's leader which nodes are present. Release 0.6 refuses it. */
+  /** Asks the catalog's leader which nodes are present. */
   rollCall: 220,
   /** Asks a node about the application's own SQLite files, or to load one. */
   applicationFiles: 41,

@@ -170,7 +170,7 @@ function statusHandler(options: ClusterRoutesOptions): Handler {
 type StatusDocument = ReturnType<typeof statusDocument>;
 
 /** Leaves out the names of files in the volumes that the receiver may not read. */
-export function shownStatus(
+function shownStatus(
   document: StatusDocument,
   mayRead: (volume: string) => boolean,
 ): StatusDocument {

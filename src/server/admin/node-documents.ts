@@ -12,8 +12,8 @@ export type DocumentRequest =
       readonly kind: 'status';
       readonly timeoutMs: number;
       readonly database: string;
-      /** Whether the asker hides names of files from users without the right. 0.6 does not. */
-      readonly guardsNames?: boolean;
+      /** The asker hides names of files by its user's rights. Release 0.7 needs to be told so. */
+      readonly guardsNames: true;
     };
 
 /**

@@ -6,7 +6,6 @@
  * guess that name, so they cannot forge a baton for the transaction.
  */
 
-import { onlyReads } from '../../database/requests/open-transactions.ts';
 import type { SessionTransaction } from '../../database/session/session.ts';
 import {
   extensionText,
@@ -76,11 +75,10 @@ export function carriedBy(body: JsonObject): Carried {
   return { transaction, texts, session, isOwn };
 }
 
-/** Nodes of release 0.3 need `isReadOnly`, and fail the statements of an unknown name. */
 function fieldsOf(held: SessionTransaction): object {
   const { levels } = held;
-  if (held.kind === 'open') return { name: held.name, isReadOnly: onlyReads(held.name), levels };
-  return { name: 'lost', levels, reason: held.reason.slice(0, REASON_LENGTH_MAX) };
+  if (held.kind === 'open') return { name: held.name, levels };
+  return { levels, reason: held.reason.slice(0, REASON_LENGTH_MAX) };
 }
 
 function transactionOf({ name, levels: given = BEGUN, reason }: JsonObject): SessionTransaction {

@@ -8,10 +8,7 @@ import { textRows } from '../load/check.ts';
 import type { Connection } from '../wasm/connection.ts';
 import { refreshRows, tableOf } from './refresh-rows.ts';
 
-/**
- * The statement with which a leader runs `renewCodes`. It has this form so that `schemaNeeds` finds
- * the function in it, which makes the leader refuse it while a member has release 0.3.
- */
+/** The statement with which a leader runs `renewCodes`. */
 export const RENEW_CODES = 'ALTER DATABASE USING soundex';
 
 /** Returns the tables that may have old codes. */

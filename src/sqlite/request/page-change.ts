@@ -2,7 +2,7 @@
  * A client that runs SQLite itself changes a database in an interactive transaction on the leader.
  * Its first request takes the write lock, and the others carry the new contents of pages. Each is
  * marked with `Work.isPages`, and has one statement, whose parameters are the data. Its text says
- * what the request does to the transaction, and is an error for older nodes.
+ * what the request does to the transaction.
  */
 
 import { decodeText, encodeText, NO_BYTES } from '../../base/pure/bytes.ts';
@@ -65,10 +65,7 @@ export function encodePageOutcome(outcome: number | QuorliteError): Uint8Array {
 /** Returns the index in the output of `encodePageOutcome`. @throws {QuorliteError} its error */
 export function decodePageOutcome(results: Uint8Array): number {
   if (results[0] !== 0x5b)
-    throw new QuorliteError(
-      'wrong-version',
-      'the leader runs an older release: finish the upgrade',
-    );
+    throw new QuorliteError('wrong-version', 'Malformed result of a change of pages');
   const [outcome] = JSON.parse(decodeText(results)) as readonly [number | string];
   if (typeof outcome === 'number') return outcome;
   throw decodeError(outcome, 'invalid-request');

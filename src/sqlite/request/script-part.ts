@@ -1,7 +1,7 @@
 /**
  * A script runs on the leader as an interactive transaction, one part in each request. Such a
  * request is marked with `Work.isScript`, and has one statement, whose parameters are the part.
- * Its text says what the request does to the transaction, and is an error for older nodes.
+ * Its text says what the request does to the transaction.
  */
 
 import { decodeText, encodeText, NO_BYTES } from '../../base/pure/bytes.ts';
@@ -64,7 +64,5 @@ export function decodeOutcome(results: Uint8Array): ScriptOutcome | null {
   if (results[0] === 0x7b)
     return (JSON.parse(decodeText(results)) as { readonly outcome: ScriptOutcome | null }).outcome;
   const [result] = readTyped(results, false);
-  const error = result?.kind === 'error' ? result.message : 'the leader gave no result';
-  const isOlder = error.startsWith('near "A"');
-  return { error: isOlder ? 'the leader runs an older release: finish the upgrade' : error };
+  return { error: result?.kind === 'error' ? result.message : 'the leader gave no result' };
 }

@@ -3,7 +3,6 @@
 import { type FileAccess, withAcl } from './acl.ts';
 import type { VolumeContext } from './context.ts';
 import { FileError, type Inode, MODE } from './inode.ts';
-import { ask, type Steps } from './protocol.ts';
 import {
   ACCESS_ACL,
   areSameXattrs,
@@ -25,11 +24,11 @@ export interface XattrChange {
 }
 
 /** Returns the access that an inode has after a change. @throws {FileError} */
-export function* accessAfter(
+export function accessAfter(
   { usage, limits }: VolumeContext,
   inode: Inode,
   { name, value, expected, clearsSetGroup }: XattrChange,
-): Steps<FileAccess> {
+): FileAccess {
   if (!isSupportedXattr(name)) throw new FileError('EOPNOTSUPP');
   if (expected === 'absent' && inode.xattrs.has(name)) throw new FileError('EEXIST');
   // On a disk, removing an ACL that is not there succeeds.
@@ -45,8 +44,6 @@ export function* accessAfter(
   if (growth <= 0) return access;
   const isFull = inode.home === 'store' && usage.xattrBytes + growth > limits.xattrBytes;
   if (isFull || bytes > XATTR_BYTES_MAX) throw new FileError('ENOSPC');
-  if (usage.xattrBytes === 0 && !(yield* ask({ kind: 'takes xattrs' })))
-    throw new FileError('EOPNOTSUPP');
   return access;
 }
 

@@ -20,6 +20,14 @@ function aclOf(digits: string): Uint8Array {
   );
 }
 
+/** The same with more users than a volume keeps. */
+function oversizedAclOf(digits: string): Uint8Array {
+  const [owner, user, ...rest] = decodeAcl(aclOf(digits));
+  assert.ok(owner !== undefined && user !== undefined);
+  const users = Array.from({ length: 600 }, (_, id) => ({ ...user, id }));
+  return encodeAcl([owner, ...users, ...rest]);
+}
+
 /** The access check of acl(5), for someone other than the owner, whom the entries `tags` match. */
 function mayRead({ mode, xattrs }: FileAccess, tags: number): boolean {
   const acl = xattrs.get(ACCESS_ACL);
@@ -47,16 +55,16 @@ test('a copy without its ACL, or with another group, admits nobody new', () => {
 test('carriedAccess() names what a volume cannot keep, and narrows the mode for a lost ACL', () => {
   const large = new Uint8Array(65_500);
   const cases = [
-    [{ 'user.large': large, [ACCESS_ACL]: aclOf('775775') }, true, 0o775, ['user.large']],
-    [{ 'btrfs.compression': Uint8Array.of(1) }, true, 0o775, ['btrfs.compression']],
-    [{ 'system.nfs4_acl': Uint8Array.of(1) }, true, 0o700, ['system.nfs4_acl']],
-    [{ [ACCESS_ACL]: aclOf('775775') }, false, 0o755, [ACCESS_ACL]],
-    [{ [ACCESS_ACL]: aclOf('707775') }, false, 0o700, [ACCESS_ACL]],
-    [{ [DEFAULT_ACL]: aclOf('777770') }, false, 0o770, [DEFAULT_ACL]],
+    [{ 'user.large': large, [ACCESS_ACL]: aclOf('775775') }, 0o775, ['user.large']],
+    [{ 'btrfs.compression': Uint8Array.of(1) }, 0o775, ['btrfs.compression']],
+    [{ 'system.nfs4_acl': Uint8Array.of(1) }, 0o700, ['system.nfs4_acl']],
+    [{ [ACCESS_ACL]: oversizedAclOf('775775') }, 0o755, [ACCESS_ACL]],
+    [{ [ACCESS_ACL]: oversizedAclOf('707775') }, 0o700, [ACCESS_ACL]],
+    [{ [DEFAULT_ACL]: oversizedAclOf('777770') }, 0o770, [DEFAULT_ACL]],
   ] as const;
-  for (const [given, takesXattrs, mode, lost] of cases) {
+  for (const [given, mode, lost] of cases) {
     const xattrs = new Map(Object.entries(given));
-    const carried = carriedAccess({ mode: 0o775, xattrs }, takesXattrs);
+    const carried = carriedAccess({ mode: 0o775, xattrs });
     for (const name of lost) xattrs.delete(name);
     assert.deepEqual(carried, { mode, xattrs, lost });
   }

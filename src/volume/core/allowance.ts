@@ -19,16 +19,13 @@ export const PAGE_COPIES = 3;
  * room before it changes anything. Only a new answer of the store refuses a call.
  */
 export class Allowance {
-  /** The limit on the sizes of all files that are not databases. */
-  bytesMax: number;
   readonly #nowNs: () => bigint;
   readonly #files: OpenFiles;
   #known: { readonly room: Answers['room']; readonly atNs: bigint } | null = null;
   #takenBytes = 0;
 
-  constructor(bytesMax: number, nowNs: () => bigint, files: OpenFiles) {
+  constructor(nowNs: () => bigint, files: OpenFiles) {
     this.#files = files;
-    this.bytesMax = bytesMax;
     this.#nowNs = nowNs;
   }
 
@@ -83,7 +80,6 @@ export class Allowance {
 
   *#renew(use: RoomUse, bytes: number): Steps<Answers['room']> {
     const room = yield* ask({ kind: 'room', use, bytes });
-    this.bytesMax = Math.max(this.bytesMax, room.bytesMax);
     this.#known = { room, atNs: this.#nowNs() };
     this.#takenBytes = 0;
     return room;

@@ -7,10 +7,10 @@ export interface CarriedAccess extends FileAccess {
 }
 
 /** Returns what moves into a volume. A file that loses an ACL gets a narrower mode. */
-export function carriedAccess({ mode, xattrs }: FileAccess, takesXattrs: boolean): CarriedAccess {
+export function carriedAccess({ mode, xattrs }: FileAccess): CarriedAccess {
   const kept = new Map<string, Uint8Array>();
   const lost = new Map<string, Uint8Array>();
-  let room = takesXattrs ? XATTR_BYTES_MAX : 0;
+  let room = XATTR_BYTES_MAX;
   for (const [name, value] of aclsFirst(xattrs)) {
     const bytes = xattrBytesOf(new Map([[name, value]]));
     const fits = bytes <= room && (!isAcl(name) || value.length <= ACL_BYTES_MAX);

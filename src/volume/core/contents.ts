@@ -106,12 +106,11 @@ export class Contents {
 
   /** @throws {FileError} unless the file may get this size */
   checkSize(inode: Inode, size: number): void {
-    const { limits, usage, allowance } = this.#context;
+    const { limits, usage } = this.#context;
     const growth = size - inode.size;
     if (growth <= 0) return;
     if (size > limits.fileBytes) throw new FileError(inode.database === null ? 'EFBIG' : 'ENOSPC');
-    if (hasBlocks(inode) && usage.bytes + growth > allowance.bytesMax)
-      throw new FileError('ENOSPC');
+    if (hasBlocks(inode) && usage.bytes + growth > limits.bytes) throw new FileError('ENOSPC');
   }
 
   /** Copies a file to the store's blocks, ahead of the outbox. No program sees them yet. */

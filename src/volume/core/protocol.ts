@@ -203,8 +203,6 @@ export type Question =
   /** Where a blob on this machine has a byte. The core never asks this, only its mount. */
   | { readonly kind: 'extent'; readonly ino: InodeNumber; readonly position: number }
   | ({ readonly kind: 'seek'; readonly ino: InodeNumber } & Seek)
-  /** Whether all members run a release that knows extended attributes. A yes is final. */
-  | { readonly kind: 'takes xattrs' }
   /** How much room there is. If less than `bytes`, the store first tries to make more. */
   | { readonly kind: 'room'; readonly use: RoomUse; readonly bytes: number }
   | { readonly kind: 'space' }
@@ -233,9 +231,7 @@ export interface Answers {
   readonly extent: LocalExtent | null;
   /** A position, which may be past the file's end. Null if the bytes are about to change. */
   readonly seek: number | null;
-  readonly 'takes xattrs': boolean;
-  /** `bytesMax` raises the limit on the sizes of files, when an upgrade ends during the tenure. */
-  readonly room: Room & Quota & { readonly bytesMax: number };
+  readonly room: Room & Quota;
   /** `freeBytes` includes the history, which would give way. */
   readonly space: Quota & { readonly databaseBytes: number; readonly freeBytes: number };
   /** Null if the cluster lacks the database. */

@@ -134,9 +134,6 @@ export class Tree {
   *publish(inode: Inode): Steps {
     if (inode.home === 'store') return;
     yield* this.publish(inode.ownSlot.parent);
-    // `mv` answers this error with a copy, and names the attributes that the copy lacks.
-    if (inode.xattrs.size > 0 && !(yield* ask({ kind: 'takes xattrs' })))
-      throw new FileError('EXDEV');
     if (inode.isDirectory) yield* this.entries(inode);
     if (inode.isFile) {
       // The next tenure deletes an inode without links, so a failure leaves nothing behind.

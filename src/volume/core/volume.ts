@@ -94,7 +94,7 @@ export class Volume {
     this.#context = {
       ...ports,
       outbox,
-      allowance: new Allowance(start.limits.bytes, ports.nowNs, files),
+      allowance: new Allowance(ports.nowNs, files),
       files,
       hostNames: new HostNameWatch(new HostNameCheck(start.hostNames, generatedName)),
       limits: start.limits,
@@ -229,7 +229,7 @@ export class Volume {
   *setXattr(ino: InodeNumber, change: XattrChange): Steps {
     const inode = this.#tree.get(ino);
     if (inode.home === 'store') yield* this.#context.allowance.take('sqliteFiles', PAGE_BYTES);
-    const access = yield* accessAfter(this.#context, inode, change);
+    const access = accessAfter(this.#context, inode, change);
     const isChanged = setAccess(this.#context, inode, access);
     this.#onAttributesSet(inode, isChanged);
   }
@@ -356,9 +356,9 @@ export class Volume {
   }
 
   *space(): Steps<VolumeSpace> {
-    const { usage, limits, allowance } = this.#context;
+    const { usage, limits } = this.#context;
     const { databaseBytes, freeBytes, quotaBytes } = yield* ask({ kind: 'space' });
-    const bytesMax = Math.min(allowance.bytesMax, quotaBytes ?? Infinity);
+    const bytesMax = Math.min(limits.bytes, quotaBytes ?? Infinity);
     return {
       usedBytes: usage.bytes + databaseBytes,
       freeBytes: Math.max(0, Math.min(bytesMax - usage.bytes, freeBytes)),

@@ -64,7 +64,7 @@ export async function keepExcluded(
     }
     if (attributes.target !== null) fs.symlinkSync(Buffer.from(attributes.target, 'latin1'), copy);
     const mode = isDirectory ? attributes.mode | 0o700 : attributes.mode;
-    const access = lost.carry(name, { mode, xattrs: found.xattrs }, true);
+    const access = lost.carry(name, { mode, xattrs: found.xattrs });
     applyAttributes(copy, { ...attributes, mode: modeWithoutAcls(access) });
     xattrs.set(name, access);
   }

@@ -14,7 +14,6 @@ import { READ_NEWEST_TENURE, skipTenure } from '../../cluster/catalog/tenures.ts
 import { seal } from '../../cluster/catalog/transitions.ts';
 import { volumeOf, volumeOfOperation } from '../../cluster/catalog/volume-rules.ts';
 import { HEADER_MS, type Parts, STEP_MS } from '../../cluster/control/parts.ts';
-import { FORMAT_OF } from '../../database/state/entry.ts';
 import { moved } from '../../database/state/failure.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 
@@ -32,10 +31,9 @@ export async function keptIndexOf(
   { agent, node }: Parts,
   [id, index]: KeptDatabase,
 ): Promise<Index | null> {
-  const { databases, format } = agent.catalog;
-  const record = databases.get(id);
+  const record = agent.catalog.databases.get(id);
   // `main` leaves a volume by a change of its settings, which no seal holds up.
-  if (format < FORMAT_OF.keptDatabases || record === undefined || record.name === MAIN) return null;
+  if (record === undefined || record.name === MAIN) return null;
   const held = node.held.get(id);
   if (held === undefined) throw moved();
   return await held.use(async (database) => {

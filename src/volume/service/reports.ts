@@ -40,8 +40,7 @@ export interface NodeVolumeReport extends VolumeEntry {
   readonly room: RoomReport | null;
   /** Since the node's start: the blobs found damaged on all nodes, and the parts repaired here. */
   readonly damage: { readonly lost: number; readonly repairs: number };
-  /** Release 0.6 reports none. */
-  readonly commands?: readonly CommandReport[];
+  readonly commands: readonly CommandReport[];
 }
 
 /** What the cluster knows of a volume. */
@@ -61,7 +60,7 @@ export interface VolumeStatus extends VolumeEntry, Pick<NodeVolumeReport, 'limit
 export interface VolumesStatus {
   readonly volumes: readonly VolumeStatus[];
   readonly dropped: readonly DroppedVolume[];
-  /** The nodes that are down, or run a release without these reports. */
+  /** The nodes that have not answered. */
   readonly unanswered: readonly NodeId[];
 }
 
@@ -96,11 +95,7 @@ export class VolumeReports {
   /** This node's report on each volume of the cluster. */
   get own(): NodeVolumeReport[] {
     const { agent, node } = this.#parts;
-    const {
-      fileBytes: _file,
-      commitPages: _commit,
-      ...limits
-    } = volumeLimits(agent.catalog.format);
+    const { fileBytes: _file, commitPages: _commit, ...limits } = volumeLimits();
     return listVolumes(agent.catalog).map((entry) => {
       const { volume } = entry;
       const store = this.#sources.stores.get(volume);
@@ -160,7 +155,7 @@ export class VolumeReports {
     // A witness has no databases.
     const databaseBytes = Math.max(...reports.map((one) => one.databaseBytes));
     const commands = reports
-      .flatMap((one) => (one.commands ?? []).map((command) => ({ node: one.node, ...command })))
+      .flatMap((one) => one.commands.map((command) => ({ node: one.node, ...command })))
       .sort((a, b) => a.node.localeCompare(b.node));
     const known = { ...entry, commands, limits, room, historyFrom };
     if (activity !== null) {

@@ -62,7 +62,7 @@ export interface PastRequest {
 interface Pause {
   readonly volume: string;
   readonly ms: number;
-  /** Asks for a flush of the mappings instead. Release 0.6 ignores this field. */
+  /** Asks for a flush of the mappings instead. */
   readonly flushes?: true;
 }
 

@@ -15,14 +15,12 @@ import { workOf } from '../../cluster/catalog/ask.ts';
 import { holdingOf, inVolumesOfApplication } from '../../cluster/catalog/holdings.ts';
 import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import type { Row } from '../../cluster/catalog/records.ts';
-import { awaitFormat } from '../../cluster/control/await-format.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
 import { Peers } from '../../cluster/control/peers.ts';
 import type { Tenure } from '../../cluster/control/tenure.ts';
 import type { Watch } from '../../cluster/control/watch.ts';
 import { createDatabase } from '../../cluster/databases/create.ts';
 import { NO_BOUNDS } from '../../database/requests/request.ts';
-import { FORMAT_OF } from '../../database/state/entry.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import { VolumeBrowser } from '../browse/browser.ts';
 import type { Notice, Usage } from '../core/protocol.ts';
@@ -290,9 +288,7 @@ export class Volumes {
 
   /** Asks all nodes for their folders. Rejects unless this node's is the one to move in. */
   async #survey(name: string, folder: LocalFolder): Promise<MoveInSource & ChosenFolder> {
-    const { agent, node } = this.#parts;
-    const attempt = `make the volume ${name}`;
-    await awaitFormat(this.#parts, { format: FORMAT_OF.volumes, attempt, code: 'not-ready' });
+    const { node } = this.#parts;
     const ask = async (id: NodeId) => [id, await this.#folderAt(id, name)] as const;
     const found = new Map(await Promise.all([node.id, ...this.#peers.others].map(ask)));
     const choice = chooseFolder(node.id, found);
@@ -318,13 +314,7 @@ export class Volumes {
     const driven = await this.#driven(folder);
     for (const database of driven.values()) this.#checkAdoptable(database);
     const entries = unchangedEntries(folder, new Set(driven.keys()), choice.fingerprint);
-    return {
-      ...choice,
-      folder,
-      entries,
-      driven,
-      takesXattrs: agent.catalog.format >= FORMAT_OF.xattrs,
-    };
+    return { ...choice, folder, entries, driven };
   }
 
   async #folderAt(node: NodeId, name: string): Promise<SurveyedFolder> {
@@ -337,8 +327,7 @@ export class Volumes {
           'application, give all nodes the same volumes. If their folders have different names, ' +
           `write --volume DIRECTORY=${name}`,
       );
-    // Release 0.5 answers only with the fingerprint.
-    return { fingerprint: null, layout: null, application: null, ...answer };
+    return answer.kind === 'own' ? answer : { fingerprint: null, layout: null, application: null };
   }
 
   async #ask(node: NodeId, name: string): Promise<FolderAnswer> {

@@ -1,7 +1,6 @@
 /**
  * The metadata's table `last_holder` names the node that has mounted a volume last, and the group
- * that had the metadata then. A restore gives the metadata another group. Release 0.5 ignores
- * the table.
+ * that had the metadata then. A restore gives the metadata another group.
  */
 
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';

@@ -47,7 +47,6 @@ test('MoveIn lets heartbeats pass while neither the source nor the store waits',
     fingerprint: null,
     driven: new Map<string, string>(),
     applications: [],
-    takesXattrs: true,
   };
   const logger = loggerOfWarnings((text) => assert.fail(text));
   await new MoveIn(store, source, { clock, logger }).run();

@@ -34,8 +34,6 @@ export interface MoveInSource {
   readonly driven: ReadonlyMap<string, string>;
   /** The nodes that run the same application. */
   readonly applications: readonly KnownApplication[];
-  /** Whether all members run a release that knows extended attributes. */
-  readonly takesXattrs: boolean;
   /**
    * Gets the size of all content so far, before each piece is written. It may refuse that. Returns
    * whether the space is claimed.
@@ -198,7 +196,7 @@ export class MoveIn {
 
   async #create(path: string, attributes: Attributes, given: Xattrs): Promise<Inode> {
     const access = { mode: attributes.mode, xattrs: given };
-    const { mode, xattrs } = this.#lost.carry(path, access, this.#source.takesXattrs);
+    const { mode, xattrs } = this.#lost.carry(path, access);
     const ino = ROOT + this.#usage.inodes;
     this.#use('inodes', 1);
     this.#use('xattrBytes', xattrBytesOf(xattrs));

@@ -9,7 +9,6 @@ import { Serial } from '../../base/system/serial.ts';
 import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import type { Catalog } from '../../cluster/catalog/records.ts';
 import type { Tenure } from '../../cluster/control/tenure.ts';
-import { FORMAT_OF } from '../../database/state/entry.ts';
 import { deposed } from '../../database/state/failure.ts';
 import type { AttachedSettings } from '../../sqlite/request/database-settings.ts';
 import type { HoldKind } from '../core/holds.ts';
@@ -132,7 +131,6 @@ export class VolumeStore {
     this.compaction = new MetadataCompaction({
       ...care,
       account: this.account,
-      areBlobsKnown: blobs.areKnown,
     });
     this.#upkeep = new BlobUpkeep({
       ...care,
@@ -173,7 +171,7 @@ export class VolumeStore {
   }
 
   get limits(): VolumeStart['limits'] {
-    return volumeLimits(this.#parts.agent.catalog.format);
+    return volumeLimits();
   }
 
   /** Whether a new database of this size should travel as one copy, and not through the log. */
@@ -277,8 +275,6 @@ export class VolumeStore {
     switch (question.kind) {
       case 'list':
         return this.#table.list(question);
-      case 'takes xattrs':
-        return Promise.resolve(this.#parts.agent.catalog.format >= FORMAT_OF.xattrs);
       case 'room':
         return this.account.grant(question);
       case 'space':

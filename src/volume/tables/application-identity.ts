@@ -92,7 +92,7 @@ export async function readApplications(
   return rows as unknown as readonly KnownApplication[];
 }
 
-/** Returns the statements that make a node known. Release 0.5 ignores the table. */
+/** Returns the statements that make a node known. */
 export function storeApplication({ node, path, command }: KnownApplication): Change[] {
   return [
     [TABLE],

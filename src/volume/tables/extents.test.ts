@@ -13,7 +13,7 @@ import { MetadataTable } from './metadata-table.ts';
 const KIB = 1024;
 
 /** A folder on one node, which deletes each blob as soon as it is dead. */
-function makeFolder(areKnown = true) {
+function makeFolder() {
   const { blobs } = makeBlobNodes().a;
   const db = new DatabaseSync(':memory:');
   const rows = (sql: string) =>
@@ -37,7 +37,6 @@ function makeFolder(areKnown = true) {
     },
     {
       writer: new BlobWriter('0123456789abcdef', () => true),
-      areKnown: () => areKnown,
       read: (ref, from, into) => blobs.read(ref, from, into).then(() => true),
     },
   );
@@ -117,10 +116,8 @@ test('FolderTable begins another blob after 16 MiB', async () => {
   ]);
 });
 
-test('FolderTable makes no blob for synced appends, or beside a member of 0.5', async () => {
+test('FolderTable makes no blob for synced appends', async () => {
   const log = makeFolder();
   for (let at = 0; at < 100; at++) await log.commit([write(at * 4 * KIB, 4 * KIB)], true);
-  const old = makeFolder(false);
-  await old.commit([write(0, 400 * KIB)]);
-  for (const { rows } of [log, old]) assert.deepEqual(rows('SELECT format FROM volume'), ['1']);
+  assert.deepEqual(log.rows('SELECT format FROM volume'), ['1']);
 });

@@ -1,5 +1,4 @@
 import { memoryShare } from '../../base/system/memory.ts';
-import { FORMAT_OF } from '../../database/state/entry.ts';
 import { DATABASE_BYTES_MAX } from '../../database/state/settings.ts';
 import { PAGE_BYTES, type VolumeLimits } from '../core/protocol.ts';
 
@@ -15,10 +14,10 @@ export const METADATA_BYTES_MAX: number = (DATABASE_BYTES_MAX * 7) / 8;
 /** Each round of the collector visits all blobs. */
 const FILES_BYTES_MAX = 2 ** 40;
 
-/** Returns the limits of a volume on this node, in a cluster with this format. */
-export function volumeLimits(format: number = FORMAT_OF.blobs): VolumeLimits {
+/** Returns the limits of a volume on this node. */
+export function volumeLimits(): VolumeLimits {
   return {
-    bytes: format >= FORMAT_OF.blobs ? FILES_BYTES_MAX : BLOCKS_BYTES_MAX,
+    bytes: FILES_BYTES_MAX,
     fileBytes: DATABASE_BYTES_MAX,
     // The mount keeps each inode in memory whose directory it has used.
     inodes: 1_000_000,

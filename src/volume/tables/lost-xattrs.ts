@@ -20,17 +20,15 @@ export class LostXattrs {
   }
 
   /** Returns what the volume keeps of a file's access. */
-  carry(path: string, original: FileAccess, takesXattrs: boolean): FileAccess {
-    const { lost, ...access } = carriedAccess(original, takesXattrs);
+  carry(path: string, original: FileAccess): FileAccess {
+    const { lost, ...access } = carriedAccess(original);
     if (lost.length === 0) return access;
     this.#files++;
     if (this.#files <= NAMED_FILES_MAX)
       this.#logger.warn?.('A file moves in without some extended attributes or ACLs', {
         path: posix.join(this.#folder, bytesOfName(path).toString()),
         lost: lost.map((name) => bytesOfName(name).toString()),
-        reason: takesXattrs
-          ? 'they are too large, or belong to another file system'
-          : 'a node still runs release 0.5. Set them again after its upgrade',
+        reason: 'they are too large, or belong to another file system',
         ...(access.mode !== original.mode && { narrowedMode: (access.mode & 0o777).toString(8) }),
       });
     return access;

@@ -99,8 +99,6 @@ export type FileRange = Omit<Extract<Question, { kind: 'bytes' }>, 'kind'>;
 /** A tenure's access to the blobs of its volume. */
 export interface MetadataBlobs {
   readonly writer: BlobWriter;
-  /** Whether all members run a release that knows blobs. A yes is final. */
-  readonly areKnown: () => boolean;
   /** Fills `into` with content from `from` on. Returns false if no node can supply that. */
   readonly read: (ref: BlobRef, from: number, into: Uint8Array) => Promise<boolean>;
 }
@@ -155,7 +153,7 @@ export class MetadataTable {
     const xattrs = this.#hasXattrs ? [LEFTOVER_XATTRS] : [];
     const extents = this.hasBlobs ? [LEFTOVER_EXTENTS] : [];
     // A use of blobs ends the claims of earlier tenures on all nodes.
-    const pieces = this.#blobs?.areKnown() === true || this.hasBlobs ? [] : null;
+    const pieces = this.#blobs !== null || this.hasBlobs ? [] : null;
     const changes = [...xattrs, ...extents, ...LEFTOVERS, ...DELETE_CUT];
     const left = await this.#group.change(changes, pieces);
     if (this.hasBlobs) this.untidy = untidyIn(await this.#group.select(...UNTIDY_BLOBS));
@@ -296,7 +294,7 @@ export class MetadataTable {
 
   /** Returns null if the batch concerns no blob. */
   #planFor(batch: MetadataBatch): BlobPlan | null {
-    if (this.#blobs === null || !(this.hasBlobs || this.#blobs.areKnown())) return null;
+    if (this.#blobs === null) return null;
     const plan = this.#blobs.writer.plan(batch.contentSteps);
     const matters = this.hasBlobs ? plan.extents.length > 0 : plan.pieces.length > 0;
     return matters ? plan : null;

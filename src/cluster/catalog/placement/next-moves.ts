@@ -1,7 +1,6 @@
 /** Turns the plan into the next changes of the catalog. It is a pure function too. */
 
 import type { GroupId, Incarnation } from '../../../base/pure/ids.ts';
-import { FORMAT_OF } from '../../../database/state/entry.ts';
 import type { Catalog, DatabaseRecord } from '../records.ts';
 import { movingIn } from './cohorts.ts';
 import { addTo, type Landscape } from './landscape.ts';
@@ -53,7 +52,7 @@ type Next =
 /** Returns the steps that are due, for one transaction. */
 export function placementActions(catalog: Catalog, presence: Presence): PlacementAction[] {
   const isUnused = catalog.cohorts.size + catalog.teams.size + catalog.drains.size === 0;
-  if (isUnused || catalog.format < FORMAT_OF.teams) return [];
+  if (isUnused) return [];
   const plan = planPlacement(catalog, presence);
   const cleanup: PlacementAction[] = [];
   for (const node of catalog.drains)

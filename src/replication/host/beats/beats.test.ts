@@ -119,10 +119,3 @@ test('a quiet group writes its periodic checkpoint', (t) => {
   cluster.clock.advance(61_000);
   for (const { mock } of persists) assert.equal(mock.callCount(), 1);
 });
-
-test('a peer that ignores beats gets the heartbeats of each group', () => {
-  const cluster = new TestCluster();
-  drop(cluster.node('c'), isBeat);
-  const groups = addGroups(cluster, 10);
-  for (const group of groups) assert.ok(contactAge(cluster, 'c', group) <= 100);
-});

@@ -17,9 +17,6 @@ import { TOPIC } from '../../replica/topics.ts';
 import type { BeatPort } from './port.ts';
 import { type BeatItem, type BeatReply, type Confirmation, encodeBeat, ITEMS_MAX } from './wire.ts';
 
-/** How often a peer gets an empty beat until it answers one. Release 0.4 never does. */
-const PROBE_MS = 1000;
-
 const ENDED = { kind: 'ended', fit: true, term: 0, commit: 0, readSequence: 0 } as const;
 
 /** The state of one connection. */
@@ -32,7 +29,6 @@ interface Link {
   sequence: number;
   /** `Confirmation.since` of the latest reply. Null until the peer has answered a beat. */
   since: number | null;
-  probeDueMs: number;
 }
 
 /** Sends the beats. In each tick, call `tick`, let the replicas send, and then call `flush`. */
@@ -62,7 +58,6 @@ export class BeatSender {
       items: new Map(),
       sequence: 0,
       since: null,
-      probeDueMs: -Infinity,
     });
   }
 
@@ -80,19 +75,11 @@ export class BeatSender {
 
   /** Adds a heartbeat to the current beat. Returns false if the caller must send it. */
   take(group: GroupId, { to, term, commit, readSequence }: Heartbeat): boolean {
-    const now = this.#beatAtMs;
-    if (now === null) return false;
+    if (this.#beatAtMs === null) return false;
     const link = this.#links.get(to);
     if (link === undefined) return false;
-    if (link.since !== null) {
-      link.items.set(group, { group, kind: 'once', fit: true, term, commit, readSequence });
-      return true;
-    }
-    if (now >= link.probeDueMs) {
-      link.probeDueMs = now + PROBE_MS;
-      this.#send(link, now);
-    }
-    return false;
+    link.items.set(group, { group, kind: 'once', fit: true, term, commit, readSequence });
+    return true;
   }
 
   /** Sends the current beat, if any. The idle leaders among `ticking` become quiet with it. */

@@ -31,7 +31,7 @@ export interface PeerDisksParts {
 /** Asks other nodes how long a sync takes them, and answers their questions. */
 export class PeerDisks {
   readonly #parts: PeerDisksParts;
-  /** The latest answers. Null for a peer that cannot measure, such as one of release 0.4. */
+  /** The latest answers. Null for a peer that cannot measure. */
   readonly #answers = new Map<NodeId, number | null>();
   readonly #askedAt = new Map<NodeId, number>();
   readonly #reports = new Map<NodeId, DiskReport & { readonly untilMs: number }>();
@@ -86,7 +86,7 @@ export function encodeDiskReport({ isSick, isStuck }: DiskReport): Uint8Array {
   return Uint8Array.of(FORMAT, Number(isSick), Number(isStuck));
 }
 
-/** Decodes the question of `TOPIC.syncTime`. Releases before 0.7 send and read only two bytes. */
+/** Decodes the question of `TOPIC.syncTime`. */
 export function decodeDiskReport([format, sick, stuck]: Uint8Array): DiskReport {
   const isKnown = format === FORMAT;
   return { isSick: isKnown && sick === 1, isStuck: isKnown && stuck === 1 };

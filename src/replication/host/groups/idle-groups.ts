@@ -7,7 +7,6 @@ import type { Calls } from '../../peer/calls.ts';
 import type { Config } from '../../raft/config.ts';
 import type { Position } from '../../raft/entry.ts';
 import type { Replica } from '../../replica/replica.ts';
-import { survivingValue } from '../handoff/rules.ts';
 import { type HostedGroup, type HostedGroups, isBehind, isLeaderless } from './hosted-group.ts';
 import { endOf, SleepAgreement, type Sleeping, sleepPosition } from './sleep.ts';
 
@@ -167,8 +166,7 @@ export class IdleGroups {
       const { config, leader } = replica.raft;
       const present = leader === null ? [] : this.#presentOf(hosted, config);
       const others = present.filter((id) => id !== leader);
-      const needsHandoff = survivingValue(config, (id) => Number(present.includes(id))) === 0;
-      this.#agreement.offer(others, { group, at, needsHandoff }, (agreed) => {
+      this.#agreement.offer(others, { group, at }, (agreed) => {
         end();
         if (!agreed) this.#offerAt.set(replica, this.#nextOfferAt(hosted));
         if (!agreed || !this.#canSleepAt(hosted, at)) return;

@@ -222,7 +222,6 @@ test('the answer to a survey has fixed bytes', () => {
   const bytes = Uint8Array.of(2, 1, 5, 0xac, 2, 7, 4);
   assert.deepEqual(Uint8Array.from(encodeEnds(answer)), bytes);
   assert.deepEqual(decodeEnds(Uint8Array.of(...bytes, 9)), answer);
-  assert.deepEqual(decodeEnds(bytes.subarray(0, 6)), { ...answer, mark: 0 });
   assert.equal(decodeEnds(bytes.subarray(0, 5)), null);
 });
 

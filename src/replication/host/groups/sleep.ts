@@ -20,12 +20,6 @@ export interface Sleeping {
   readonly at: Position;
 }
 
-/** A proposal to unload a group. */
-export interface SleepOffer extends Sleeping {
-  /** Whether the members that are asked are a majority only with the witness. */
-  readonly needsHandoff: boolean;
-}
-
 /** A follower's handlers for the leader's requests to unload an idle group from memory. */
 export interface SleepHandlers {
   /**
@@ -66,13 +60,12 @@ export class SleepAgreement {
   }
 
   /** Asks `members` whether an idle group may be unloaded. Calls `done` with true if all agree. */
-  offer(members: readonly NodeId[], sleeping: SleepOffer, done: (agreed: boolean) => void): void {
-    const topic = sleeping.needsHandoff ? TOPIC.settleWithHandoff : TOPIC.settle;
+  offer(members: readonly NodeId[], sleeping: Sleeping, done: (agreed: boolean) => void): void {
     let missing = members.length;
     let agreed = true;
     if (missing === 0) done(true);
     for (const member of members) {
-      this.#call(member, topic, sleeping, (ok) => {
+      this.#call(member, TOPIC.settle, sleeping, (ok) => {
         agreed &&= ok;
         if (--missing === 0) done(agreed);
       });

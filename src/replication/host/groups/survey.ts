@@ -30,7 +30,7 @@ export interface Ends {
   /** The number of groups in use that the node leads. */
   readonly led: number;
   readonly ends: readonly (readonly [GroupId, Position])[];
-  /** What the next question on this connection may carry. Release 0.3 has none, and means 0. */
+  /** What the next question on this connection may carry. */
   readonly mark: number;
 }
 
@@ -68,7 +68,7 @@ export class Survey {
     this.#port = port;
     this.#onLagging = onLagging;
     port.calls.handle(port.channel, TOPIC.logEnds, (_from, body, answer) => {
-      answer(null, encodeEnds(this.#own(body.length === 0 ? 0 : new ByteReader(body).varint())));
+      answer(null, encodeEnds(this.#own(new ByteReader(body).varint())));
     });
   }
 
@@ -153,6 +153,6 @@ export function decodeEnds(bytes: Uint8Array): Ends | null {
   const ends: [GroupId, Position][] = [];
   for (let left = reader.varint(); left > 0 && !reader.failed; left--)
     ends.push([reader.varint(), { index: reader.varint(), term: reader.varint() }]);
-  const mark = reader.left > 0 ? reader.varint() : 0;
+  const mark = reader.varint();
   return reader.failed ? null : { led, ends, mark };
 }

@@ -4,7 +4,7 @@ import { CLUSTER_GROUP, type NodeHostOptions } from '../node-ports.ts';
 import { Handoff, type HandoffParts } from './handoff.ts';
 
 /** The handoff is opened before the node's groups, so it gets them by a call. */
-export interface OpenHandoffParts extends Omit<HandoffParts, 'channel' | 'groupOf'> {
+export interface OpenHandoffParts extends Omit<HandoffParts, 'channel' | 'configOf'> {
   readonly role: NodeHostOptions['role'];
   readonly groups: () => HostedGroups['all'] | undefined;
 }
@@ -15,10 +15,10 @@ export function openHandoff(parts: OpenHandoffParts): Handoff | undefined {
   return new Handoff({
     ...parts,
     channel: CLUSTER_GROUP,
-    groupOf: (group) => {
+    configOf: (group) => {
       const hosted = parts.groups()?.get(group);
-      if (hosted === undefined) return { config: EMPTY_CONFIG, isAwake: false };
-      return { config: configOf(hosted) ?? EMPTY_CONFIG, isAwake: hosted.stage === 'awake' };
+      if (hosted === undefined) return EMPTY_CONFIG;
+      return configOf(hosted) ?? EMPTY_CONFIG;
     },
   });
 }

@@ -4,6 +4,7 @@ import type { Task } from '../../../base/disk/task.ts';
 import type { Clock } from '../../../base/pure/clock.ts';
 import type { GroupId, NodeId } from '../../../base/pure/ids.ts';
 import type { Transport } from '../../peer/transport.ts';
+import type { Config } from '../../raft/config.ts';
 import type { Index } from '../../raft/entry.ts';
 import { isVoter } from '../../raft/quorum.ts';
 import { askPositions, type CopyPosition, type PositionParts } from './positions.ts';
@@ -11,6 +12,8 @@ import { STALLED_MS, survivingValue } from './rules.ts';
 
 /** The dependencies of a `VoterWatch`. */
 export interface VoterWatchParts extends PositionParts {
+  /** Returns an empty configuration for a group that this node does not know. */
+  readonly configOf: (group: GroupId) => Config;
   readonly clock: Clock;
   readonly transport: Transport;
 }
@@ -47,12 +50,12 @@ export class VoterWatch {
 
   /** Returns a standing for each group. A silent node counts as having nothing. */
   *ask(groups: readonly GroupId[], timeoutMs: number): Task<GroupStanding[]> {
-    const { transport, groupOf } = this.#parts;
+    const { transport, configOf } = this.#parts;
     const peers = transport.connected().filter(({ role }) => role !== 'replica');
     const nodes = peers.map(({ id }) => id);
     const answers = yield* askPositions(this.#parts, { nodes, groups, timeoutMs });
     return [...answers].map(([group, positions]) => {
-      const { config } = groupOf(group);
+      const config = configOf(group);
       const commitOf = (id: NodeId): Index => positions.get(id)?.commit ?? 0;
       const safe = survivingValue(config, commitOf);
       const furthest = Math.max(0, ...config.voters.map(commitOf));

@@ -1,7 +1,7 @@
 import { decodeText, encodeText } from '../../../base/pure/bytes.ts';
 import type { ClusterId } from '../../../base/pure/ids.ts';
 import { ROLES } from '../../../base/pure/role.ts';
-import { type Member, PLAIN_ROLE } from '../../raft/config.ts';
+import type { Member } from '../../raft/config.ts';
 import { memberOf } from './member.ts';
 
 /** The response to a successful join request. */
@@ -29,7 +29,7 @@ export function encodeJoin(member: Member, joinAs: string | null): Uint8Array {
 /** Parses a join request. Returns null if it is malformed. */
 export function joiningIn({ version, member, joinAs }: Fields): Joining | null {
   if (version !== 1 || !isMember(member) || member.role === 'leaving') return null;
-  return { member: complete(member), joinAs: typeof joinAs === 'string' ? joinAs : null };
+  return { member: memberOf(member), joinAs: typeof joinAs === 'string' ? joinAs : null };
 }
 
 /** Encodes the response to a successful join request. */
@@ -41,7 +41,7 @@ export function encodeJoinAnswer(answer: JoinAnswer): Uint8Array {
 export function decodeJoinAnswer(body: Uint8Array): JoinAnswer | null {
   const { version, cluster, members } = parseFields(body);
   if (version !== 1 || typeof cluster !== 'string' || !Array.isArray(members)) return null;
-  return members.every(isMember) ? { cluster, members: members.map(complete) } : null;
+  return members.every(isMember) ? { cluster, members: members.map(memberOf) } : null;
 }
 
 /** Parses a JSON object. Returns an empty object for any other input. */
@@ -59,15 +59,10 @@ function isRecord(value: unknown): value is Fields {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** Fills in the default role and zone, which older nodes do not send. */
-function complete(member: Member): Member {
-  return memberOf({ ...PLAIN_ROLE, ...member });
-}
-
 function isMember(value: unknown): value is Member {
   if (!isRecord(value)) return false;
   // `clientAddress` may be empty: a node does not have to listen for clients.
-  const { role = 'voter', zone = '' } = value;
+  const { role, zone } = value;
   return (
     typeof value['clientAddress'] === 'string' &&
     [...ROLES, 'leaving'].some((known) => known === role) &&

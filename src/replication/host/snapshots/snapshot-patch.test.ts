@@ -46,14 +46,13 @@ test('applyPatch() gives no chunk from a changed basis, or one that is longer th
   assert.throws(() => applyPatch({ ...makePatch(file, NO_BYTES), length: 1 }, NO_BYTES));
 });
 
-test('a patch keeps its bytes on the wire, and a chunk of release 0.5 asks for none', () => {
-  const ofRelease = encodePiece({ ...PIECE, nextBytes: 5 }).subarray(0, -4);
-  assert.equal(ofRelease[0], 1);
-  assert.equal(decodePiece(ofRelease)?.nextBytes, 0);
+test('a patch keeps its bytes on the wire', () => {
+  const start = encodePiece({ ...PIECE, nextBytes: 5 }).subarray(0, -4);
+  assert.equal(start[0], 1);
   const patch = { length: 9, hash: new Uint8Array(32).fill(0xaa), packed: Uint8Array.of(0xbb) };
   const body = encodePiece({ ...PIECE, nextBytes: 5, patch });
   const end = `0500000009000000${'aa'.repeat(32)}01bb`;
-  assert.equal(toHex(body), `02${toHex(ofRelease.subarray(1))}${end}`);
+  assert.equal(toHex(body), `02${toHex(start.subarray(1))}${end}`);
   assert.equal(decodePiece(body)?.patch?.length, 9);
   assert.equal(decodePiece(body.subarray(0, -1)), null);
   assert.equal(decodePiece(encodePiece({ ...PIECE, nextBytes: PATCHED_BYTES_MAX + 1 })), null);

@@ -3,7 +3,7 @@ import { decodeConfig, encodeConfig } from '../../raft/config-codec.ts';
 import type { SnapshotMark } from '../../raft/effects.ts';
 import { type ChunkPatch, HASH_BYTES, PATCHED_BYTES_MAX } from './snapshot-patch.ts';
 
-/** A patch goes only to a node that has answered with hashes, which release 0.5 does not. */
+/** A patch goes only to a node that has answered with hashes. */
 const VERSION = { plain: 1, patch: 2 } as const;
 
 /**
@@ -19,7 +19,7 @@ export interface SnapshotPiece {
   readonly offset: number;
   /** Empty if the chunk is a `patch`. */
   readonly bytes: Uint8Array;
-  /** Asks for the hashes of this many bytes of the basis. Release 0.5 neither asks nor answers. */
+  /** Asks for the hashes of this many bytes of the basis. */
   readonly nextBytes?: number;
   readonly patch?: ChunkPatch;
 }
@@ -64,7 +64,7 @@ export function decodePiece(body: Uint8Array): SnapshotPiece | null {
   const size = reader.u53();
   const offset = reader.u53();
   const bytes = reader.blob();
-  const nextBytes = reader.left > 0 ? reader.u32() : 0;
+  const nextBytes = reader.u32();
   const patch = version === VERSION.patch ? readPatch(reader) : null;
   if (Math.max(nextBytes, patch?.length ?? 0) > PATCHED_BYTES_MAX) return null;
   if (reader.failed || config === null || !/^[0-9a-f]{64}$/.test(hash)) return null;

@@ -243,7 +243,6 @@ async function fill(
     fingerprint: null,
     driven: new Map(),
     applications: [],
-    takesXattrs: true,
     claim: async (bytes: number): Promise<boolean> => {
       if (bytes > room.bytes)
         await room.require({ ...copySizeOf(size), bytes: bytes + Math.min(bytes, AHEAD_BYTES) });

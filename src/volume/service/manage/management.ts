@@ -3,17 +3,14 @@ import type { GroupId } from '../../../base/pure/ids.ts';
 import { metadataDatabaseOf } from '../../../cluster/catalog/names.ts';
 import type { DatabaseRecord } from '../../../cluster/catalog/records.ts';
 import { configure } from '../../../cluster/catalog/transitions.ts';
-import { awaitFormat } from '../../../cluster/control/await-format.ts';
 import { STEP_MS } from '../../../cluster/control/parts.ts';
 import { Pace } from '../../../database/history/pace.ts';
 import { noData } from '../../../database/requests/no-data.ts';
-import { FORMAT_OF } from '../../../database/state/entry.ts';
 import { parseAskedMoment } from '../../past/asked-moment.ts';
 import type { VolumeRestores } from '../../past/restores.ts';
 import { type ContentSize, NO_CONTENT } from '../../tables/content-size.ts';
 import { checkVolume, whenSwitched } from '../../tables/databases.ts';
 import type { VolumeSnapshots } from '../snapshots.ts';
-import { checkVersionFormat } from '../tenures/app-version.ts';
 import { checkClaimAllows, type GuardedRequest } from './claim-guard.ts';
 import {
   checkCreatable,
@@ -36,6 +33,7 @@ import {
   type VolumeInventory,
   volumeSettingsOf,
 } from './listing.ts';
+import { awaitSettingsFormat } from './settings-format.ts';
 import {
   mayHaveData,
   NO_VOLUME_SETTINGS,
@@ -183,7 +181,7 @@ export class VolumeManagement {
     const { agent, table } = this.#parts;
     const needsAttached = Object.keys(attached).length > 0;
     return this.#attempt('change', volume, async () => {
-      await this.#checkFormat(attached);
+      await awaitSettingsFormat(this.#parts, attached);
       for (;;) {
         const folder = await this.#folderOf(volume);
         checkUnchanged(folder, seen);
@@ -241,7 +239,7 @@ export class VolumeManagement {
       ...request.settings,
       ...storedPatternsOf(defaults, request.settings),
     };
-    await this.#checkFormat(settings);
+    await awaitSettingsFormat(this.#parts, settings);
     const entries = ownedBy(
       request.settings.owner ?? null,
       source ?? [emptyRoot(clock.calendar())],
@@ -250,16 +248,6 @@ export class VolumeManagement {
     const outcome = await createVolume(this.#parts, wanted);
     this.#parts.logger.info?.('Created a volume', { volume });
     return outcome;
-  }
-
-  /** A node of release 0.6 would ignore these settings. */
-  async #checkFormat(settings: Partial<VolumeSettings>): Promise<void> {
-    const { appVersion = null, cache = [], claim = null } = settings;
-    const need = (format: number, attempt: string): Promise<void> =>
-      awaitFormat(this.#parts, { format, attempt, code: 'membership' });
-    if (appVersion !== null) await checkVersionFormat(this.#parts);
-    if (cache.length > 0) await need(FORMAT_OF.caches, 'give a volume a cache');
-    if (claim !== null) await need(FORMAT_OF.claims, 'give a volume a claim');
   }
 
   async #folderOf(volume: string): Promise<DatabaseRecord> {

@@ -41,7 +41,7 @@ import { readVolumeRow } from '../../tables/metadata-schema.ts';
 import { pass, type PassingParts } from './passing.ts';
 import {
   checkAttachable,
-  checkFormat,
+  prepareCatalog,
   checkNode,
   hasHangingDisk,
   isLeaving,
@@ -138,7 +138,7 @@ export class Attachments {
   /** `attempt` continues "Cannot ". @throws {QuorliteError} unless this node can hold volumes */
   async checkFit(attempt: string): Promise<void> {
     checkNode(this.#parts, attempt);
-    await checkFormat(this.#parts, attempt);
+    await prepareCatalog(this.#parts);
     checkRestored(this.#parts);
   }
 

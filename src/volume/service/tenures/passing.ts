@@ -3,7 +3,7 @@ import { passVolume, type VolumeMode } from '../../../cluster/catalog/volume-ten
 import { STEP_MS } from '../../../cluster/control/parts.ts';
 import { checkVolume } from '../../tables/databases.ts';
 import type { VolumeParts } from '../../tables/group.ts';
-import { checkFormat, refusal } from './refusals.ts';
+import { prepareCatalog, refusal } from './refusals.ts';
 
 /** What passing a volume needs. */
 export type PassingParts = VolumeParts & {
@@ -21,7 +21,7 @@ export async function pass(parts: PassingParts, volume: string, mode: VolumeMode
   const { agent, logger, table } = parts;
   const attempt = `change the mode of the volume ${volume}`;
   for (;;) {
-    await checkFormat(parts, attempt);
+    await prepareCatalog(parts);
     checkVolume(agent, volume);
     const { active, orders } = agent.catalog;
     const { isAttached, node, subject } = holdingOf(agent.catalog, volume);

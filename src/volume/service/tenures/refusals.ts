@@ -3,9 +3,7 @@
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { NodeId } from '../../../base/pure/ids.ts';
 import { metadataDatabaseOf } from '../../../cluster/catalog/names.ts';
-import { awaitFormat } from '../../../cluster/control/await-format.ts';
 import { STEP_MS } from '../../../cluster/control/parts.ts';
-import { FORMAT_OF } from '../../../database/state/entry.ts';
 import { checkVolume } from '../../tables/databases.ts';
 import type { VolumeParts } from '../../tables/group.ts';
 
@@ -22,12 +20,10 @@ export class VolumeInUse extends QuorliteError {
 /** The volume's creation is under way, or was interrupted. */
 export class VolumeUnfinished extends QuorliteError {}
 
-/** Also catches up with the catalog. @throws {QuorliteError} unless all members have the format */
-export async function checkFormat(parts: VolumeParts, attempt: string): Promise<void> {
-  const { agent, operations } = parts;
+/** Catches up with the catalog, and gives it the tables that tenures need. */
+export async function prepareCatalog({ agent, operations }: VolumeParts): Promise<void> {
   await agent.catchUp(STEP_MS);
   await operations.upgrade();
-  await awaitFormat(parts, { format: FORMAT_OF.attachedVolumes, attempt, code: 'membership' });
 }
 
 /** @throws {QuorliteError} `invalid-request` if this node is unfit for good, else `not-ready` */

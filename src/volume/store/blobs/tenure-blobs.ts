@@ -2,7 +2,6 @@ import { hasCode } from '../../../base/pure/errors.ts';
 import { hexadecimal } from '../../../base/pure/prng.ts';
 import { isOperational, nullIf } from '../../../base/system/failures.ts';
 import { retry } from '../../../base/system/waiting.ts';
-import { FORMAT_OF } from '../../../database/state/entry.ts';
 import { BlobWriter } from '../../tables/blob-writer.ts';
 import type { TenureParts } from '../../tables/group.ts';
 import type { MetadataBlobs } from '../../tables/metadata-table.ts';
@@ -14,7 +13,7 @@ const PAUSES = { pauseMs: 20, pauseMsMax: 500 };
 
 /** Returns a tenure's access to the blobs of its volume. */
 export function blobsOfTenure(parts: TenureParts, volume: string): MetadataBlobs {
-  const { agent, node, clock, random, signal } = parts;
+  const { node, clock, random, signal } = parts;
   const blobs = node.blobs.ofVolume(volume);
   const when = (error: unknown): boolean => hasCode(error, 'unavailable');
   return {
@@ -22,7 +21,6 @@ export function blobsOfTenure(parts: TenureParts, volume: string): MetadataBlobs
       hexadecimal(random, 16),
       (ref) => blobs.has(ref) && !blobs.lost.has(ref.id),
     ),
-    areKnown: () => agent.catalog.format >= FORMAT_OF.blobs,
     read: async (ref, from, into) => {
       const options = { ...PAUSES, clock, signal, when, deadline: clock.now() + REPAIR_MS };
       const reading = retry(options, () => blobs.read(ref, from, into));

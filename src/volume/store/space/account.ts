@@ -24,7 +24,6 @@ import {
 } from '../../core/protocol.ts';
 import type { Placement } from '../../tables/blob-writer.ts';
 import { databaseBytesIn } from '../../tables/databases.ts';
-import { volumeLimits } from '../../tables/limits.ts';
 import { makeRoom, type NodeSpace, spaceOf, type SpaceSurvey } from './node-space.ts';
 import {
   fullestNeeded,
@@ -147,7 +146,7 @@ export class SpaceAccount {
 
   /** Answers the core. It needs no other node, and waits only for space that is being freed. */
   async grant({ use, bytes }: Extract<Question, { kind: 'room' }>): Promise<Answers['room']> {
-    const { agent, logger } = this.#parts;
+    const { logger } = this.#parts;
     let facts = this.#facts('now');
     if (roomOf(facts)[use] < bytes) {
       await this.#awaitRoom(use, bytes);
@@ -165,11 +164,7 @@ export class SpaceAccount {
           roomBytes: room[use],
         },
       );
-    return {
-      ...room,
-      bytesMax: volumeLimits(agent.catalog.format).bytes,
-      quotaBytes: this.#quotaBytes,
-    };
+    return { ...room, quotaBytes: this.#quotaBytes };
   }
 
   /** Whether the disks take `bytes` more in new files. Free pages do not count. */

@@ -25,7 +25,6 @@ export interface MetadataCompactionParts {
   readonly metadata: Pick<VolumeGroup, 'select' | 'vacuum'>;
   readonly table: MetadataTable;
   readonly account: SpaceAccount;
-  readonly areBlobsKnown: () => boolean;
   /** Runs a task between two transactions of the application. Its failure ends the tenure. */
   readonly enqueue: (task: () => Promise<void>) => void;
 }
@@ -117,8 +116,7 @@ export class MetadataCompaction {
 
   /** Moving the files only takes more space, unless the database can shrink afterwards. */
   async #checkWorthwhile(): Promise<void> {
-    const { metadata, account, areBlobsKnown } = this.#parts;
-    if (!areBlobsKnown()) throw refusal('a node may still run release 0.5. Finish the upgrade');
+    const { metadata, account } = this.#parts;
     const [staying] = await metadata.select(STAYING_BYTES);
     const obstacle = this.#obstacleOf(Number(staying?.['bytes']));
     if (obstacle !== null) throw refusal(obstacle);

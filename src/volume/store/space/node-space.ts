@@ -43,7 +43,7 @@ export class SpaceSurvey {
     });
   }
 
-  /** The node begins to make room for `wantedBytes`. Returns null if it is down, or runs 0.5. */
+  /** The node begins to make room for `wantedBytes`. Returns null if it is down. */
   async ask(id: NodeId, wantedBytes: number): Promise<NodeSpace | null> {
     const answer = await this.#peers
       .ask(id, wantedBytes, { timeoutMs: ANSWER_MS })
