@@ -57,10 +57,24 @@ for (const [layout, files, message] of REFUSED)
 
 for (const [layout, files, warning = /^$/] of APPLIED)
   test(`migrate() applies ${layout}`, async () => {
-    await db.migrate(await folderOf(files));
+    const folder = await folderOf(files);
+    await db.migrate(folder);
+    assert.deepEqual(await db.migrate(folder), []);
     assert.deepEqual(await db.query`SELECT a FROM t`, [{ a: 2 }]);
     assert.match(warnings, warning);
   });
+
+test('migrate() only warns of other SQL in a folder that has no migration yet', async () => {
+  assert.deepEqual(await db.migrate(await folderOf({ 'templates/table.sql': '' })), []);
+  assert.match(warnings, /skip templates.table\.sql/);
+});
+
+test('migrate() refuses an undo script whose applied migration has left the folder', async () => {
+  await db.migrate(await folderOf({ 'V1__a.sql': 'UPDATE t SET a = 2' }));
+  const folder = await folderOf({ 'U1__a.sql': 'UPDATE t SET a = 1' });
+  await assert.rejects(db.migrate(folder), /an undo script/);
+  assert.deepEqual(await db.query`SELECT a FROM t`, [{ a: 2 }]);
+});
 
 test('migrate() follows links, and passes broken and circular ones', async () => {
   const source = await folderOf({ 'migration.sql': 'UPDATE t SET a = a + 1' });
@@ -76,7 +90,7 @@ test('databases.migrate() and its command refuse the undo script of an applied f
   await db.databases.create('shop');
   const applied = { '1.sql': 'CREATE TABLE kept AS SELECT 1 AS a' };
   await db.databases.migrate(await folderOf(applied), { match: 'shop' });
-  const folder = await folderOf({ ...applied, '1.back.sql': 'DROP TABLE kept' });
+  const folder = await folderOf({ ...applied, '1.rollback.sql': 'DROP TABLE kept' });
   await assert.rejects(db.databases.migrate(folder, { match: 'shop' }), /an undo script/);
   const ran = await runProgram([
     'database',
@@ -87,7 +101,7 @@ test('databases.migrate() and its command refuse the undo script of an applied f
     cluster.urls.join(),
   ]);
   assert.notEqual(ran.code, 0);
-  assert.match(ran.stderr, /1\.back\.sql: it seems to be an undo script/);
+  assert.match(ran.stderr, /1\.rollback\.sql: it has the name of an undo script/);
   assert.deepEqual(await db.database('shop').query`SELECT a FROM kept`, [{ a: 1 }]);
 });
 

@@ -8,18 +8,35 @@ const DOWN = 'DROP TABLE IF EXISTS t;';
 const ADD = 'ALTER TABLE t ADD b;';
 const RAISE = 'UPDATE t SET a = a + 1;';
 const LOWER = 'UPDATE t SET a = a - 1;';
+const REMOVE = 'ALTER TABLE t DROP COLUMN b;';
 const OLD = 'CREATE TABLE old (a);';
 const REBUILD = `CREATE TABLE old AS SELECT a FROM t; ${DOWN} ALTER TABLE old RENAME TO t;`;
 
 const SECTION = /has a "down" section/;
-const SCRIPT = /seems to be an undo script/;
-const ORDER = /the order is unclear/;
+const SCRIPT = /an undo script/;
+const ORDER = /sorts before/;
+const HEADING = /1_a\.sql also runs the SQL after/;
+const SAME_NUMBER = /same number/;
 const SKIPPED = /would be skipped/;
 
 const one = (...lines: string[]): Files => ({ '1_a.sql': lines.join('\n') });
 // These statements drop nothing, so only the comments or names give them away.
 const sections = (up: string, down: string): Files => one(up, RAISE, down, LOWER);
 const pair = (up: string, down: string): Files => ({ [up]: RAISE, [down]: LOWER });
+
+const journalOf = (...tags: string[]): Files => ({
+  'meta/_journal.json': JSON.stringify({ entries: tags.map((tag) => ({ tag })) }),
+});
+
+/** The lines that begin the two sections of a file. */
+const MARKERS = [
+  ['-- migrate:up', '-- migrate:down'],
+  ['-- +goose Up', '-- +goose Down'],
+  ['-- +migrate Up', '-- +migrate Down'],
+  ['-- !Ups', '-- !Downs'],
+  ['-- Up', '-- Down'],
+  ['-- Up Migration', '-- Down Migration'],
+] as const;
 
 /** Folders that are refused, with the message. */
 export const REFUSED: readonly (readonly [string, Files, RegExp])[] = [
@@ -39,91 +56,49 @@ export const REFUSED: readonly (readonly [string, Files, RegExp])[] = [
   ['older Play', sections('# --- !Ups', '# --- !Downs'), SECTION],
   ['tern', sections('', '---- create above / drop below ----'), SECTION],
   ['an Atlas archive', sections('-- atlas:txtar\n-- migration.sql --', '-- down.sql --'), SECTION],
-  ['a block comment', sections('', '/* ROLLBACK */'), SECTION],
   ['a down section at the top', one('-- down', DOWN, '-- up', UP), SECTION],
-  ['an unknown heading', one(UP, 'INSERT INTO t VALUES (2);', '-- zurück', DOWN), SECTION],
-  ['an unknown heading and a partial undo', one(UP, OLD, '--', 'DROP TABLE main."T";'), SECTION],
-  [
-    'an unknown heading and a column',
-    one(ADD, 'UPDATE t SET b = 1;', '-- <<', 'ALTER TABLE t DROP b'),
-    SECTION,
-  ],
-  [
-    'an unknown heading and an index',
-    one('CREATE INDEX i ON t (a);', '-- <<', 'DROP INDEX i'),
-    SECTION,
-  ],
-  [
-    'an unknown heading and a view',
-    one(UP, 'CREATE VIEW v AS SELECT * FROM t;', '--', 'DROP VIEW v;', DOWN),
-    SECTION,
-  ],
-  [
-    'an unknown heading and a copy',
-    one(UP, 'INSERT INTO t SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM t);', '--', DOWN),
-    SECTION,
-  ],
-  [
-    'an unknown heading and rows',
-    one('INSERT INTO t VALUES (2);', '-- <<', 'DELETE FROM t;'),
-    SECTION,
-  ],
-  [
-    'an unknown tool',
-    one(
-      '-- shifter up',
-      'ALTER TABLE t RENAME a TO b;',
-      '-- shifter down',
-      'ALTER TABLE t RENAME b TO a',
-    ),
-    SECTION,
-  ],
-  ['a heading with a remark', one(ADD, '-- Down: remove b', REBUILD), SECTION],
-  [
-    'two headings with remarks',
-    one('-- Up migration: b', ADD, '-- == UNDO (manual)', REBUILD),
-    SECTION,
-  ],
-  ['a heading with two directions', sections('', '-- DOWN / ROLLBACK'), SECTION],
-  ['a heading before prose on SQL', one(ADD, '-- Down', '-- Avoid ALTER TABLE', REBUILD), SECTION],
+  ['a marker in a block comment', sections('', '/*\n-- migrate:down\n*/'), SECTION],
+  ['a file that is only a down section', one('-- Down Migration', DOWN), SECTION],
+  ['an empty up section', one('-- Up', '-- Down', DOWN), SECTION],
+  ['npm sqlite without its first heading', one(ADD, '-- Down', '-- Remove b', REBUILD), SECTION],
   [
     'a down section with a PRAGMA',
     one(RAISE, '-- migrate:down', 'PRAGMA user_version = 0'),
     SECTION,
   ],
-  ['directions of one letter', pair('1u.sql', '1d.sql'), SCRIPT],
-  ['an undo script that rebuilds', { '1_add_b.sql': ADD, '1_remove_b_down.sql': REBUILD }, SCRIPT],
-  ['U with one underscore', { 'V1_a.sql': ADD, 'U1_a.sql': REBUILD }, SCRIPT],
-  ['an undo script with the next number', { '1_a_up.sql': UP, '2_a_down.sql': DOWN }, SCRIPT],
-  ['such a script without "up"', { '1_a.sql': UP, '2_a-down.sql': DOWN }, SCRIPT],
-  ['a partial undo script', { '1_a.sql': UP + OLD, 'rollback_t.sql': DOWN }, SCRIPT],
-  ['a first file that drops a present table', { '1_drop.sql': DOWN, '1_schema.sql': UP }, SCRIPT],
+  ...MARKERS.flatMap(([up, down]) =>
+    ['-- up migration.', '-- up migration', '-- forward', `${up} above`, `-- ${DOWN}`].map(
+      (line) =>
+        [
+          `"${down}" before "${line}"`,
+          sections(up, `${down}\n-- Reverts the\n${line}`),
+          SECTION,
+        ] as const,
+    ),
+  ),
+  ["another tool's up marker", sections('-- +goose Up', '-- +goose Down\n-- Up'), SECTION],
   ['Flyway with undo', pair('V1__raise.sql', 'U1__lower.sql'), SCRIPT],
   ['Postgrator', pair('001.do.raise.sql', '001.undo.lower.sql'), SCRIPT],
   ['db-migrate', pair('20240101120000-a-up.sql', '20240101120000-a-down.sql'), SCRIPT],
+  ['such a pair with underscores', pair('1_a_up.sql', '1_a_down.sql'), SCRIPT],
+  ['sql-migrations', pair('1415860098827_up_a.sql', '1415860098827_down_a.sql'), SCRIPT],
   ['yoyo', pair('0001.a.sql', '0001.a.rollback.sql'), SCRIPT],
   ['one migration of Diesel', pair('up.sql', 'down.sql'), SCRIPT],
-  ['a prefix', pair('001_a.SQL', 'Revert_001_a.SQL'), SCRIPT],
-  ['nested undo scripts', pair('1_a/migration.sql', '1_a_undo/migration.sql'), SCRIPT],
-  ['an undo script alone', { 'U1__a.sql': DOWN }, SCRIPT],
-  ['an unknown suffix', { '1_a.vor.sql': UP, '1_a.zurueck.sql': DOWN }, SCRIPT],
-  ['a script that clears all', { '1_a.sql': UP, 'wipe.sql': DOWN }, SCRIPT],
-  ['a script that deletes all', { '1_a.sql': UP, 'wipe.sql': 'DELETE FROM t' }, SCRIPT],
-  ['a copy', pair('1_a.sql', '1_a - Copy.sql'), /a copy of 1_a\.sql/],
-  ['a copy in any language', { '1_a.sql': RAISE, '1_a Kopie.sql': RAISE }, /a copy of/],
-  ['Flyway with dots', pair('V1__a.sql', 'V1.1__b.sql'), ORDER],
-  ['Flyway with underscores', pair('V1__a.sql', 'V1_1__b.sql'), ORDER],
-  ['Flyway with a repeatable file', pair('V1__a.sql', 'R__b.sql'), ORDER],
-  ['Flyway with a baseline', pair('V1__a.sql', 'B2__b.sql'), ORDER],
-  ['prefixes in both cases', pair('v1_a.sql', 'V2_b.sql'), ORDER],
-  ['timestamps of two lengths', pair('20240101120000_a.sql', '20240102_b.sql'), ORDER],
-  ["Sqitch's deploy folder", { 'users.sql': UP, 'posts.sql': `-- requires: users\n${ADD}` }, ORDER],
+  ["Explorer's copy", { '1_a.sql': RAISE, '1_a - Copy.sql': RAISE }, /a copy of 1_a\.sql/],
+  ["Finder's copy", { '1_a.sql': RAISE, '1_a copy 2.sql': RAISE }, /a copy of 1_a\.sql/],
+  ['Flyway with a baseline', pair('V1__a.sql', 'B2__b.sql'), /a baseline.*V1__a\.sql/],
+  [
+    'yoyo with a later dependency',
+    { 'a.sql': `-- depends: b\n${ADD}`, 'b.sql': UP },
+    /depends on b\.sql/,
+  ],
   ['Diesel', pair('2024-01-01-120000_a/up.sql', '2024-01-01-120000_a/down.sql'), SKIPPED],
   ['Sqitch', { ...pair('deploy/a.sql', 'revert/a.sql'), 'sqitch.plan': 'a' }, SKIPPED],
   ["the parent of Prisma's folder", { 'migrations/1_a/migration.sql': UP }, SKIPPED],
   ['Knex', { '20240101120000_a.js': '' }, SKIPPED],
   ['a hidden extension', { '1_a.sql.txt': UP }, SKIPPED],
   ['a comment that ends in a carriage return', one(`-- raise\r${RAISE}\r`), /carriage return/],
+  ['two such comments', one(`-- raise\r-- all\r${RAISE}\r`), /carriage return/],
 ];
 
 /** Folders that add 1 to the row, and the warning if they get one. */
@@ -158,7 +133,11 @@ export const APPLIED: readonly (readonly [string, Files, RegExp?])[] = [
     ),
   ],
   ['an empty down section', one('-- Up', RAISE, '-- Down', `-- ${LOWER}`)],
-  ['notes on undoing', one('-- Rollback:', '-- by hand', UP, '-- Rollback:', `-- ${DOWN}`, RAISE)],
+  [
+    'notes on undoing',
+    one('-- Rollback:', '-- by hand', UP, '-- Rollback:', `-- ${DOWN}`, RAISE),
+    HEADING,
+  ],
   [
     'prose',
     one(
@@ -173,7 +152,11 @@ export const APPLIED: readonly (readonly [string, Files, RegExp?])[] = [
     ),
   ],
   ['a ROLLBACK that is a comment', one('BEGIN;', RAISE, '-- ROLLBACK;', 'COMMIT;')],
-  ['a heading that names a feature', one(RAISE, '-- Undo', 'CREATE TABLE old (undo_step)')],
+  [
+    'a heading that names a feature',
+    one(RAISE, '-- Undo', 'CREATE TABLE old (undo_step)'),
+    HEADING,
+  ],
   ['prose in both directions', one('-- round up', UP, '-- round down', RAISE)],
   ['a heading in a string', one("SELECT '\n-- migrate:down\n';", RAISE)],
   ['a comment on a column', one('CREATE TABLE votes (\n-- up\na,\n-- down\nb);', RAISE)],
@@ -193,12 +176,12 @@ export const APPLIED: readonly (readonly [string, Files, RegExp?])[] = [
   [
     'a first file that drops an absent table',
     { '1_drop.sql': 'DROP TABLE IF EXISTS old', '1_schema.sql': OLD + RAISE },
-    /same number/,
+    SAME_NUMBER,
   ],
   [
     'an index that is replaced',
     { '2_drop.sql': 'DROP INDEX IF EXISTS i', '2_new.sql': `CREATE INDEX i ON t (a); ${RAISE}` },
-    /same number/,
+    SAME_NUMBER,
   ],
   ['a prefix of two words', { 'app_db_1.sql': OLD + RAISE, 'app_db_2.sql': 'DROP TABLE old' }],
   [
@@ -206,7 +189,7 @@ export const APPLIED: readonly (readonly [string, Files, RegExp?])[] = [
     { '2024-01-01T10-00_a.sql': OLD + RAISE, '2024-01-01T11-00_b.sql': 'DROP TABLE old' },
   ],
   ['a note at the top', one('-- Down:', '-- not possible', RAISE)],
-  ['a note before a rebuild', one(RAISE, '-- Rollback: restore a backup', REBUILD)],
+  ['a note before a rebuild', one(RAISE, '-- Rollback: restore a backup', REBUILD), HEADING],
   ['a safety copy', one('CREATE TABLE s AS SELECT * FROM t;', RAISE, '-- tidy', 'DROP TABLE s')],
   [
     'a temporary table as an assertion',
@@ -258,6 +241,97 @@ export const APPLIED: readonly (readonly [string, Files, RegExp?])[] = [
   ],
   ['SQL in a subfolder', pair('1_a.sql', '2_b/up.sql'), /skip 2_b.up\.sql/],
   ['a migration in Go', pair('1_a.sql', '2_b.go'), /skip 2_b\.go/],
-  ['a number used twice', { '1_a.sql': UP, '1_scale_down.sql': RAISE }, /same number/],
+  ['a number used twice', { '1_a.sql': UP, '1_scale_down.sql': RAISE }, SAME_NUMBER],
   ['a file without a number', { '1_a.sql': UP, 'seed.sql': RAISE }, /seed\.sql has no number/],
+  [
+    'steps that share a number',
+    {
+      '002_a_stage.sql': 'CREATE TABLE old AS SELECT a + 1 AS a FROM t',
+      '002_b_fill.sql': 'UPDATE t SET a = (SELECT a FROM old)',
+      '002_c_cleanup.sql': 'DROP TABLE old',
+    },
+    SAME_NUMBER,
+  ],
+  [
+    'steps that share a day',
+    {
+      '2024-05-01_import_users.sql': 'INSERT INTO t VALUES (2)',
+      '2024-05-01_remove_duplicates.sql': 'DELETE FROM t WHERE a = 1',
+    },
+    SAME_NUMBER,
+  ],
+  ...['-- Down migration:\n-- none', '-- Down\n-- none', '-- Up: drop b\n-- Down: none'].map(
+    (header) =>
+      [
+        `the header ${JSON.stringify(header)}`,
+        { '0_b.sql': ADD, ...one(header, REMOVE, RAISE) },
+      ] as const,
+  ),
+  [
+    'such a note on a later statement',
+    one(ADD, RAISE, '-- Down migration:', '-- none', REMOVE),
+    HEADING,
+  ],
+  ['prose that wraps', one(UP, '-- This has no', '-- down migration', RAISE), HEADING],
+  ['prose that begins with the directions', one('-- Up to date', UP, '-- Down payments', RAISE)],
+  ['remarks beside statements', one(`${UP} -- Up`, `${ADD} -- Down`, RAISE)],
+  ['a step that reverses', one(UP, '-- Step 2: Reverse', RAISE)],
+  ['an unknown heading', one(UP, '/* == ROLLBACK == */', RAISE), HEADING],
+  ['a table that is made and dropped', one(OLD, RAISE, '-- No longer needed', 'DROP TABLE old')],
+  ['a carriage return in prose', one('-- pasted\rtext', RAISE)],
+  ...MARKERS.map(
+    ([up, down]) => [`empty sections of "${down}"`, one(up, UP, down, up, RAISE, down)] as const,
+  ),
+  ['an empty down section first', one('-- migrate:down', '-- migrate:up', RAISE)],
+  ['an empty down section in a transaction', one('BEGIN;', RAISE, '-- +goose Down', 'COMMIT;')],
+  ['a down section that is a comment', one(UP, '-- Down', `-- ${DOWN}`, RAISE), HEADING],
+  [
+    'a first file that drops a present table',
+    { '0_drop.sql': DOWN, '0_schema.sql': 'CREATE TABLE t AS SELECT 2 AS a' },
+    SAME_NUMBER,
+  ],
+  [
+    'a cleanup without a number',
+    { '1_a.sql': OLD + RAISE, 'tidy.sql': 'DROP TABLE old' },
+    /no number/,
+  ],
+  ['a teardown', { '1_tear_up.sql': OLD + RAISE, '2_tear_down.sql': 'DROP TABLE old' }],
+  ['a feature named undo', { '1_editor.sql': UP, '1_editor_undo.sql': RAISE }, SAME_NUMBER],
+  ['a step that copies', { '1 users.sql': UP, '1 users copy.sql': RAISE }, SAME_NUMBER],
+  [
+    'a step that is repeated',
+    { '1_a.sql': UP, '1_a_again.sql': UP, '2_b.sql': RAISE },
+    SAME_NUMBER,
+  ],
+  [
+    'refinery with a first file that drops',
+    { 'U1__a.sql': 'DROP TABLE IF EXISTS old', 'V2__b.sql': RAISE },
+  ],
+  [
+    "Flyway's versions, and then its repeatable files",
+    {
+      'V1__a.sql': 'UPDATE t SET a = 10',
+      'V1_1__b.sql': 'UPDATE t SET a = 11 WHERE a = 10',
+      'V1.2__c.sql': 'UPDATE t SET a = 12 WHERE a = 11',
+      'R__d.sql': 'UPDATE t SET a = 2 WHERE a = 12',
+    },
+    /R__d\.sql has no number/,
+  ],
+  ['prefixes in both cases', { 'v1_a.sql': UP, 'V2_b.sql': RAISE }, ORDER],
+  ['timestamps of two lengths', { '20240101120000_a.sql': UP, '20240102_b.sql': RAISE }, ORDER],
+  ['a number in a title', { '1_2024_prices.sql': UP, '1_users.sql': RAISE }, ORDER],
+  [
+    "Sqitch's deploy folder",
+    { 'users.sql': UP, 'posts.sql': `-- requires: users\n${RAISE}` },
+    ORDER,
+  ],
+  ["drizzle-kit's journal", { '0000_a.sql': RAISE, ...journalOf('0000_a', '0001_missing') }],
+  [
+    'a file outside that journal',
+    { '0000_a.sql': UP, '0001_b.sql': RAISE, ...journalOf('0000_a') },
+    /_journal\.json does not list 0001_b\.sql\. /,
+  ],
+  ...['<<<<<<< HEAD', 'null', '{"entries":[null]}'].map(
+    (text) => [`the journal ${text}`, { '0000_a.sql': RAISE, 'meta/_journal.json': text }] as const,
+  ),
 ];

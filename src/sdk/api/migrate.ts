@@ -18,13 +18,13 @@ import {
   SQLITE_SESSION,
 } from '../../sqlite/request/session-state.ts';
 import type { ScriptStatement } from '../../sqlite/text/splitter.ts';
-import { type MigrationFile, type MigrationFolder, readMigrations } from './migrations/files.ts';
 import {
+  type MigrationFile,
+  type MigrationFolder,
   type MigrationScript,
-  type MigrationState,
-  pendingOf,
-  planMigrations,
-} from './migrations/plan.ts';
+  readMigrations,
+} from './migrations/files.ts';
+import { type MigrationRecords, pendingOf, planMigrations } from './migrations/plan.ts';
 import { type CallOptions, type Defaults, sqlRequestOf } from './options.ts';
 import type { Outcome, Port, SqlResponse } from './port.ts';
 import { resultsOf } from './result.ts';
@@ -55,7 +55,6 @@ interface Step {
 const CREATE_RECORDS = sql`CREATE TABLE IF NOT EXISTS quorlite_migrations (
   name TEXT PRIMARY KEY, checksum TEXT NOT NULL, applied_at TEXT NOT NULL) WITHOUT ROWID`;
 const READ_RECORDS = sql`SELECT name, checksum FROM quorlite_migrations`;
-const READ_TABLES = sql`SELECT lower(name) AS name FROM sqlite_schema WHERE type = 'table'`;
 
 const READ_KEYS = sql`PRAGMA foreign_keys`;
 
@@ -96,7 +95,7 @@ export async function applyAll(scripts: readonly MigrationScript[], send: Send):
     const failure = await apply(file, statements, send);
     if (failure === null) applied.push(file.name);
     // It is no failure if another process has applied the file.
-    else if (pendingOf([file], (await stateOf(send)).records).length > 0) throw failure;
+    else if (pendingOf([file], await recordsOf(send)).length > 0) throw failure;
   }
   if (applied.length > 0) await warnOfOrphans(applied, send);
   return applied;
@@ -107,17 +106,14 @@ export async function scriptsOf(
   folder: MigrationFolder,
   send: Send,
 ): Promise<readonly MigrationScript[]> {
-  const { scripts, warnings } = planMigrations(folder, await stateOf(send));
+  const { scripts, warnings } = planMigrations(folder, await recordsOf(send));
   for (const warning of warnings) warnOnce('QUORLITE_MIGRATIONS', warning);
   return scripts;
 }
 
-async function stateOf(send: Send): Promise<MigrationState> {
-  const [, records, tables] = resultsOf(await send([CREATE_RECORDS, READ_RECORDS, READ_TABLES]));
-  return {
-    records: new Map(records?.rows.map((row) => [row['name'], row['checksum']])),
-    tables: new Set(tables?.rows.map((row) => row['name'])),
-  };
+async function recordsOf(send: Send): Promise<MigrationRecords> {
+  const [, records] = resultsOf(await send([CREATE_RECORDS, READ_RECORDS]));
+  return new Map(records?.rows.map((row) => [row['name'], row['checksum']]));
 }
 
 /**

@@ -6,14 +6,7 @@ export interface MigrationName {
   readonly series: string;
   /** The parts of the version: 1 and 2 for `V1.2__fix.sql`. Empty if the name has none. */
   readonly version: readonly bigint[];
-  /** The words around the version, in lower case. */
-  readonly words: readonly string[];
 }
-
-/** Words with which tools and people mark the two directions of a migration. */
-export const UNDO_WORD: RegExp = /^(?:downs?|downgrade|undo|rollback|revert|reverse|backwards?)$/;
-/** See `UNDO_WORD`. */
-export const FORWARD_WORD: RegExp = /^(?:ups?|upgrade|do|apply|deploy|forwards?)$/;
 
 /** A prefix, then numbers with separators or ISO's T, and perhaps one letter, as in `3b_fix`. */
 const VERSION = /^([a-z]*|\D*[-_. ]v?)(\d+(?:[-_.t]\d+(?=t\d|[^a-z\d]|$))*)([a-z](?![a-z\d]))?/i;
@@ -24,17 +17,11 @@ const KIND = /^(?:v\d|[ub][\d._]+__)/i;
 /** Splits the name of a file or folder. */
 export function parseMigrationName(name: string): MigrationName {
   const stem = name.replace(/\.sql$/i, '');
-  const [whole = '', prefix = '', numbers = '', letter] = VERSION.exec(stem) ?? [];
+  const [, prefix = '', numbers = '', letter] = VERSION.exec(stem) ?? [];
   const series = KIND.test(stem) ? '' : prefix.toLowerCase();
   const version = (numbers.match(/\d+/g) ?? []).flatMap(splitTimestamp).map(BigInt);
   if (letter !== undefined) version.push(BigInt(parseInt(letter, 36)));
-  return { stem, series, version, words: wordsOf(`${series} ${stem.slice(whole.length)}`) };
-}
-
-/** Returns the runs of letters and digits of `text`, in lower case. `addUsers` is two words. */
-export function wordsOf(text: string): string[] {
-  const spaced = text.replaceAll(/(?<=[a-z])(?=[A-Z])/g, ' ').toLowerCase();
-  return spaced.replaceAll('roll back', 'rollback').match(/[\p{L}\d]+/gu) ?? [];
+  return { stem, series, version };
 }
 
 /** Negative if `one` is the earlier version, and 0 if they are equal. */

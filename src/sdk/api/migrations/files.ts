@@ -8,9 +8,12 @@ import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import { controlOf } from '../../../sqlite/text/control.ts';
 import { tokensIn } from '../../../sqlite/text/names.ts';
 import { type ScriptStatement, splitScript } from '../../../sqlite/text/splitter.ts';
+import { commentsOf } from './comments.ts';
+import { readDrizzleJournal } from './drizzle-journal.ts';
 import { type MigrationName, parseMigrationName } from './file-name.ts';
+import { sortMigrations } from './order.ts';
 import { skippedIn } from './skipped.ts';
-import { commentsOf, undoSectionOf } from './undo-sections.ts';
+import { doubtfulHeadingOf, undoMarkerOf } from './undo-sections.ts';
 
 /** A file is one request, so both limits are half of those of a request. */
 const FILE_BYTES_MAX = 8 * 1024 * 1024;
@@ -19,6 +22,10 @@ const STATEMENTS_MAX = 50_000;
 /** The statements with which a file begins and commits its own transactions. */
 const OWN_TRANSACTION =
   /^(?:begin(?: deferred| immediate| exclusive)?|commit|end)(?: transaction)?(?: ;)?$/i;
+
+/** A line comment that goes on into a statement, because SQLite ends it only at a line feed. */
+const HIDDEN_STATEMENT =
+  /^--[^\n]*\r[ \t]*(?:create|alter|drop|insert|replace|update|delete|with|pragma)\s/i;
 
 /** One migration, as it is in its folder. */
 export interface MigrationFile extends MigrationName {
@@ -36,11 +43,20 @@ export interface MigrationFolder {
   readonly files: readonly MigrationFile[];
   /** The paths of other files that look like migrations. */
   readonly skipped: readonly string[];
+  /** The stems that drizzle-kit's journal lists. Null without a journal. */
+  readonly journal: ReadonlySet<unknown> | null;
+}
+
+/** A file to apply. */
+export interface MigrationScript {
+  readonly file: MigrationFile;
+  readonly statements: readonly ScriptStatement[];
+  readonly warnings: readonly string[];
 }
 
 /**
  * Reads `NAME.sql` and `NAME/migration.sql` in `folder`, except `NAME.down.sql` and hidden files.
- * They are sorted by name, with numbers compared by their value.
+ * They are in the order in which they run.
  *
  * @throws {QuorliteError} `invalid-request` if a file cannot be read or is not UTF-8; `too-large`
  */
@@ -49,14 +65,14 @@ export function readMigrations(folder: string | URL): MigrationFolder {
     const root = folder instanceof URL ? fileURLToPath(folder) : folder;
     const found = readdirSync(root)
       .filter((name) => !/^\.|\.down\.sql$/i.test(name))
-      .sort((one, other) => (sortKeyOf(one) < sortKeyOf(other) ? -1 : 1))
       .flatMap((name) => {
         const nested = join(name, 'migration.sql');
         if (existsSync(join(root, nested))) return { name, path: nested };
         return /\.sql$/i.test(name) ? { name, path: name } : [];
       });
     const files = found.map(({ name, path }) => readMigration(name, join(root, path)));
-    return { root, files, skipped: skippedIn(root, new Set(found.map(({ path }) => path))) };
+    const skipped = skippedIn(root, new Set(found.map(({ path }) => path)));
+    return { root, files: sortMigrations(files), skipped, journal: readDrizzleJournal(root) };
   } catch (cause) {
     if (cause instanceof QuorliteError) throw cause;
     const text = `Cannot read the migrations: ${messageOf(cause)}. Pass a folder of SQL files`;
@@ -69,19 +85,35 @@ export function readMigrations(folder: string | URL): MigrationFolder {
  *
  * @throws {QuorliteError} `invalid-request` if the file undoes its own work; `too-large`
  */
-export function statementsOf({ name, text }: MigrationFile): ScriptStatement[] {
+export function scriptOf(file: MigrationFile): MigrationScript {
+  const { name, text } = file;
   const statements = splitScript(text);
   if (statements.length > STATEMENTS_MAX) throw tooLarge(name, `${STATEMENTS_MAX} statements`);
   const comments = commentsOf(text, statements);
-  if (comments.flat().some((comment) => /^--[^\r]*\r\s*\w/.test(comment)))
+  if (comments.some((comment) => HIDDEN_STATEMENT.test(comment.text)))
     throw unusable(name, 'a carriage return does not end a comment. Save it with LF or CRLF');
-  const sign = undoSectionOf(statements, comments);
-  if (sign !== null)
+  const marker = undoMarkerOf(statements, comments);
+  if (marker !== undefined)
     throw unusable(
       name,
-      `it has a "down" section, which would run too: ${sign}. Remove that section. ` +
-        'If it is meant to run, remove the comments before it',
+      `it has a "down" section, which would run too: it begins at "${marker.text.slice(0, 100)}". ` +
+        'Remove that section. A database that has applied the file needs its new checksum in ' +
+        'quorlite_migrations',
     );
+  const heading = doubtfulHeadingOf(statements, comments);
+  const warnings: string[] = [];
+  if (heading !== undefined)
+    warnings.push(
+      `The migration ${name} also runs the SQL after "${heading.text.slice(0, 100)}". ` +
+        'If that SQL undoes the migration, restore the database and remove it',
+    );
+  return { file, statements: withoutTransaction(name, statements), warnings };
+}
+
+function withoutTransaction(
+  name: string,
+  statements: readonly ScriptStatement[],
+): ScriptStatement[] {
   return statements.filter((statement) => {
     const control = controlOf(statement.text);
     if (control === null || 'savepoint' in control) return true;
@@ -100,11 +132,6 @@ function readMigration(name: string, path: string): MigrationFile {
   const text = new TextDecoder().decode(bytes).replaceAll('\r\n', '\n');
   const checksum = createHash('sha256').update(text).digest('hex');
   return { ...parseMigrationName(name), name, text, checksum };
-}
-
-/** Pads numbers to the longest name that a file can have. The name itself breaks a tie. */
-function sortKeyOf(name: string): string {
-  return `${name.replaceAll(/\d+/g, (digits) => digits.padStart(255, '0'))}\0${name}`;
 }
 
 /** Returns the error for a file that must not run. */
