@@ -27,7 +27,7 @@ export interface Fault {
    * row. `either`: a call may also succeed, because it comes late or tries again.
    */
   readonly outcome: 'success' | 'refused' | 'unknown' | 'either';
-  /** What the error of a call must say. Some clients give only the HTTP status, or a TypeError. */
+  /** What the error of a call must say. `errors.ts` has the exceptions. */
   readonly cause?: RegExp;
   /** The calls that this fault cannot reach. */
   readonly spares?: RegExp;
@@ -71,7 +71,7 @@ export const FAULTS: readonly Fault[] = [
     name: 'stale read',
     query: READ,
     outcome: 'refused',
-    cause: /stale read|deadline|cancel|time|leader/i,
+    cause: /stale read: this node has applied log entry \d+, but not yet 1000000/,
     timeoutMs: 1000,
     minIndex: 1_000_000,
     spares: BYPASSES_RELAY,
@@ -87,7 +87,7 @@ export const FAULTS: readonly Fault[] = [
     value: `(${ENDLESS})`,
     query: ENDLESS,
     outcome: 'refused',
-    cause: /timeout|NoneType/,
+    cause: /(?:query|execute) timeout: stopped after 30 ms/,
     spares: SENDS_ROWS,
     around: withSetting('statementTimeoutMs', 30),
   },
@@ -95,7 +95,7 @@ export const FAULTS: readonly Fault[] = [
     name: 'size limit',
     value: 'zeroblob(2000000)',
     outcome: 'refused',
-    cause: /size limit|NoneType/,
+    cause: /has reached its size limit/,
     spares: SENDS_ROWS,
     around: withSetting('maxBytes', 1_048_576),
   },
@@ -109,6 +109,7 @@ export const FAULTS: readonly Fault[] = [
     name: 'request timeout',
     value: '1',
     outcome: 'unknown',
+    cause: /timed out while waiting for another write/,
     timeoutMs: 1000,
     around: ({ root }, callAll) => holdWriteLock(root, callAll),
   },
@@ -117,7 +118,7 @@ export const FAULTS: readonly Fault[] = [
     name: 'full disk',
     value: '1',
     outcome: 'refused',
-    cause: /is full|408|NoneType|deadline|cancel|time|leader/i,
+    cause: /the disk of the leader is full/,
     timeoutMs: 3000,
     around: async ({ cluster, disks }, callAll) => {
       for (const disk of disks) disk.fill(8 * 1_048_576);

@@ -15,6 +15,7 @@ import { isolatedTest } from '../../fault/isolated.ts';
 import { SmallDisk } from '../../fault/small-disk.ts';
 import { isAcknowledged, send } from '../../fault/sql.ts';
 import { type Call, type Calls, CRASHED, STATEMENT_FAILED } from './calls.ts';
+import { isRightError } from './errors.ts';
 import { BODY_BYTES_MAX, type Fault, FAULTS, type Scene, untilWrites } from './faults.ts';
 import { startRelay } from './relay.ts';
 
@@ -93,13 +94,14 @@ function appliesTo(call: string, { query, value, spares }: Fault): boolean {
   return (isRead(call) ? query : value) !== undefined && spares?.test(call) !== true;
 }
 
-function flawOf({ call, fault: { outcome, cause }, error }: Cell, rows: number): Flaw | null {
+function flawOf({ call, fault, error }: Cell, rows: number): Flaw | null {
+  const { outcome } = fault;
   if (rows > 1) return 'stores twice';
   if (error === null) {
     const maySucceed = outcome === 'success' || outcome === 'either';
     return maySucceed && (isRead(call) || rows === 1) ? null : 'hides the failure';
   }
-  if (outcome === 'success' || cause?.test(error) === false) return 'wrong error';
+  if (outcome === 'success' || !isRightError(call, fault, error)) return 'wrong error';
   if (outcome === 'refused') return rows > 0 ? 'stores a refused row' : null;
   return error.includes(STATEMENT_FAILED) ? 'wrong error' : null;
 }
