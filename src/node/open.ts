@@ -315,7 +315,9 @@ const NAMES: OptionNames = {
 export async function open(given: OpenOptions): Promise<Quorlite> {
   checkNodeVersion();
   checkDirectory(given);
-  const checked = checkOptions('open()', given, OPEN_OPTIONS);
+  // Without peers, a node can only be a voter.
+  const role = given.listen === undefined ? oneOf(ROLES, 'voter') : OPEN_OPTIONS.role;
+  const checked = checkOptions('open()', given, { ...OPEN_OPTIONS, role });
   // Drop undefined options (such as unset environment variables), so that defaults apply.
   const defined = Object.entries(checked).filter(([, value]) => value !== undefined);
   const options = Object.fromEntries(defined) as unknown as OpenOptions;

@@ -41,7 +41,6 @@ type Case = readonly [what: string, call: (db: Quorlite) => unknown, message: Re
 const REFUSED: readonly Case[] = [
   ['an invalid escape', (db) => db.execute`DELETE FROM t WHERE ${1} AND a = 'C:\users'`, /twice/],
   ['an invalid escape without values', (db) => db.execute`INSERT INTO t VALUES ('\2')`, /twice/],
-  ['an unknown level', (db) => db.query('SELECT 1', [], untyped({ level: 'x' })), /one of none/],
   ['a text as values', (db) => db.execute('UPDATE t SET a = $1', untyped('hello')), /\[value\]/],
   [
     'a blob as values',
@@ -55,7 +54,7 @@ const REFUSED: readonly Case[] = [
   ['a template for libSQL', (db) => tag(toLibsql(db))`DELETE FROM t ${sql`WHERE 0`}`, /template/],
   ['a database without a name', (db) => db.database(untyped(null)).execute`DELETE FROM t`, /null/],
   ['a missing name', (db) => db.databases.create(untyped(undefined)), /name must be a string/],
-  ['an unclear dry run', (db) => db.cluster.rebalance(untyped({ dryRun: 'yes' })), /true or false/],
+  ['an unclear dry run', (db) => db.cluster.rebalance(untyped({ dryRun: 'no' })), /true or false/],
   ['an empty name of a leader', (db) => db.cluster.transferLeadership(''), /an empty string/],
   ['an empty name of a database', () => connect({ nodes: cluster.urls, database: '' }), /empty/],
   [
@@ -92,6 +91,11 @@ const WARNED: readonly Case[] = [
     'an unknown level in a transaction',
     (db) => db.transaction((tx) => tx.get('SELECT 1', [], untyped({ level: 'x' }))),
     /level must be/,
+  ],
+  [
+    'an unknown level',
+    (db) => db.query('SELECT 1', [], untyped({ level: 'eventual' })),
+    /counts as linearizable/,
   ],
   ['options in place of values', (db) => db.get('SELECT 3', { level: 'none' }), /:level/],
   [
@@ -167,12 +171,35 @@ test("the objects of a test runner's own context count as what they are", async 
   }
 });
 
-test('open(), connect() and the node refuse an unknown level', async () => {
+test('open() and connect() warn of an unknown level, which the node refuses', async (t) => {
+  const warnings = warningsOf(t);
   const level = untyped('linearisable');
-  assert.throws(() => connect({ nodes: cluster.urls, level }), { code: 'configuration' });
-  await assert.rejects(open({ directory: ':memory:', level }), { code: 'configuration' });
+  await using connected = connect({ nodes: cluster.urls, level });
+  await using opened = await open({ directory: ':memory:', level });
+  for (const db of [connected, opened]) {
+    assert.equal(partsOf(db).defaults.level, 'linearizable');
+    assert.deepEqual(await db.get`SELECT 1 AS a`, { a: 1 });
+  }
+  assert.equal(warnings().length, 2);
   const request = sqlRequestOf([sql`SELECT 1`], { level }, DEFAULTS);
   await assert.rejects(partsOf(local).port.query(request), /level linearisable/);
+});
+
+test('open() refuses an unknown role only if the node can have peers', async (t) => {
+  const warnings = warningsOf(t);
+  const options = { directory: await cluster.folder(), role: untyped('Voter') };
+  await assert.rejects(open({ ...options, listen: '127.0.0.1:0' }), /role must be one of/);
+  await using db = await open(options);
+  await db.execute`CREATE TABLE t (a)`;
+  assert.match(warnings().join(), /counts as voter/);
+});
+
+test('the usual words for true ask for a dry run', async (t) => {
+  const { mock } = t.mock.method(partsOf(remote).port.cluster, 'rebalance');
+  for (const dryRun of ['yes', 'on', 'TRUE']) {
+    await remote.cluster.rebalance(untyped({ dryRun }));
+    assert.deepEqual(mock.calls.at(-1)?.arguments, [{ dryRun: true }]);
+  }
 });
 
 test('open() refuses a heartbeat of 0, instead of ending the process', async (t) => {
@@ -189,11 +216,13 @@ test('a backup takes the name of one table in place of a list', async (t) => {
   assert.deepEqual((await dump).match(/CREATE TABLE \S+/g), ['CREATE TABLE t']);
 });
 
-test('QuorliteClient has the same checks', async () => {
+test('QuorliteClient has the same checks', async (t) => {
+  const warnings = warningsOf(t);
   // oxlint-disable-next-line typescript/no-deprecated -- old programs still use it
   await using client = new QuorliteClient({ endpoints: cluster.urls });
   await assert.rejects(client.query({ sql: 'SELECT $1', params: untyped('hello') }), /\[value\]/);
-  await assert.rejects(client.query('SELECT 1', untyped({ level: 'x' })), /one of none/);
+  await client.query('SELECT 1', untyped({ level: 'any' }));
+  assert.match(warnings().join(), /counts as linearizable/);
   await assert.rejects(client.execute(untyped(undefined)), /must be a string/);
 });
 

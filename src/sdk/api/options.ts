@@ -70,20 +70,14 @@ export const DEFAULT_OPTIONS: NamesOf<Defaults> = {
   level: levelRule(),
 };
 
-/** The rules of the options of `query` and `get`. */
-export const QUERY_OPTIONS: NamesOf<QueryOptions> = {
+/** The rules of the options of a call. */
+export const CALL_OPTIONS: NamesOf<QueryOptions> = {
   ...DEFAULT_OPTIONS,
   signal: SIGNAL,
   acknowledge: oneOf(['head', 'tail'], 'tail'),
   atLeastIndex: LOG_INDEX,
   maxStalenessMs: BOUND,
   maxLag: BOUND,
-};
-
-/** The rules for writes, streams and transactions, for which an unknown level is harmless. */
-export const CALL_OPTIONS: NamesOf<QueryOptions> = {
-  ...QUERY_OPTIONS,
-  level: levelRule('linearizable'),
 };
 
 /** Returns the level at which a query runs. */
@@ -113,9 +107,12 @@ export function sqlRequestOf(
   };
 }
 
-/** As in the HTTP API, the case of a level does not matter. */
-function levelRule(fallback?: ReadLevel): Rule {
-  const rule = oneOf(QUERY_LEVELS, fallback);
+/**
+ * As in the HTTP API, the case of a level does not matter. An unknown level reads the latest data,
+ * which satisfies whichever level was meant.
+ */
+function levelRule(): Rule {
+  const rule = oneOf(QUERY_LEVELS, 'linearizable');
   return (value, caller, name) => {
     if (QUERY_LEVELS.includes(value as string)) return value;
     return rule(typeof value === 'string' ? value.toLowerCase() : value, caller, name);

@@ -21,13 +21,7 @@ import { LIVE_OPTIONS, type LiveOptions, sourceOf } from './live.ts';
 import { LOCK_OPTIONS, type LockOptions, withLock } from './lock.ts';
 import { migrateAll } from './migrate-all.ts';
 import { migrate, type MigrateOptions } from './migrate.ts';
-import {
-  CALL_OPTIONS,
-  type CallOptions,
-  type Defaults,
-  QUERY_OPTIONS,
-  sqlRequestOf,
-} from './options.ts';
+import { CALL_OPTIONS, type CallOptions, type Defaults, sqlRequestOf } from './options.ts';
 import type { SqlResponse, Port, SqlRequest } from './port.ts';
 import { parseQueryCall, type QueryArguments, Queries } from './queries.ts';
 import { type AnyRow, type Result, resultsOf, rowsOf } from './result.ts';
@@ -88,8 +82,7 @@ export class Quorlite extends Queries implements AsyncDisposable {
   /** For internal use. Applications get an instance from `open` or `connect`. */
   constructor(port: Port, defaults: Defaults) {
     super(async (method, given) => {
-      const known = method === 'execute()' ? CALL_OPTIONS : QUERY_OPTIONS;
-      const { statement, options } = parseQueryCall(method, given, known);
+      const { statement, options } = parseQueryCall(method, given, CALL_OPTIONS);
       warnOfScript(method, statement.sql, SCRIPT_ADVICE);
       warnOfLostState(method, statement.sql);
       const how = method === 'execute()' ? 'execute' : 'query';

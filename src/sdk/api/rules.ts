@@ -114,7 +114,8 @@ export const FLAG: Rule = (value, caller, name) => {
 
 /** A boolean that keeps a call from changing something, so it may not be overlooked. */
 export const SAFEGUARD: Rule = optional((value, caller, name) => {
-  if (value === true || value === 1 || value === '1' || value === 'true') return true;
+  if (value === true || value === 1) return true;
+  if (typeof value === 'string' && /^(?:1|true|y|yes|on)$/i.test(value)) return true;
   if (value === 0) return false;
   throw refusal(caller, `${name} must be true or false, not ${typeNameOf(value)}`);
 });

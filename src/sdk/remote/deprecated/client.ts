@@ -1,5 +1,5 @@
 import { checkOptions, type NamesOf } from '../../api/known-options.ts';
-import { CALL_OPTIONS, type CallOptions, QUERY_OPTIONS } from '../../api/options.ts';
+import { CALL_OPTIONS, type CallOptions } from '../../api/options.ts';
 import { BOUND, checkNumber, FLAG, NAME_LIST, TIMEOUT } from '../../api/rules.ts';
 import {
   Administration,
@@ -32,12 +32,11 @@ const CLIENT_OPTIONS: NamesOf<ClientOptions> = {
   exactIntegers: FLAG,
   socketsMax: checkNumber,
 };
-const READ_OPTIONS: NamesOf<ReadOptions> = {
-  ...QUERY_OPTIONS,
+const REQUEST_OPTIONS: NamesOf<ReadOptions> = {
+  ...CALL_OPTIONS,
   transaction: FLAG,
   freshnessMs: BOUND,
 };
-const OTHER_OPTIONS: NamesOf<ReadOptions> = { ...READ_OPTIONS, ...CALL_OPTIONS };
 
 /**
  * The client of release 0.1. It retries reads, and writes that certainly did not happen. A write
@@ -118,7 +117,7 @@ export class QuorliteClient implements AsyncDisposable {
   }
 
   async #run(route: string, statements: StatementsInput, given: ReadOptions): Promise<Results> {
-    const options = checkOptions(CALLER, given, route === 'execute' ? OTHER_OPTIONS : READ_OPTIONS);
+    const options = checkOptions(CALLER, given, REQUEST_OPTIONS);
     const { level, freshnessMs, transaction = false } = options;
     const timeoutMs = this.#limit(options);
     const flags = [
@@ -145,7 +144,7 @@ export class QuorliteClient implements AsyncDisposable {
   }
 
   #send(given: CallOptions, isOnce: boolean): Send {
-    const options = checkOptions(CALLER, given, OTHER_OPTIONS);
+    const options = checkOptions(CALLER, given, REQUEST_OPTIONS);
     const limits = { timeoutMs: this.#limit(options), signal: options.signal ?? null };
     const how = { isOnce, errorOf, ...(isOnce && { usesFullTimeout: true }) };
     return (task) => this.#sender.send({ ...task, ...limits, ...how });
