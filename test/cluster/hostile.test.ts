@@ -86,7 +86,7 @@ test('A3: an endless write times out and adds nothing to the log', BOUNDED, asyn
     await database.caughtUp(20_000);
     const before = database.status().logBytes;
     const [result] = (await execute(database, [sql], { timeoutMs: NEVER_MS })).results;
-    assert.match(result?.error ?? '', /^execute timeout: stopped after/, sql);
+    assert.match(result?.error ?? '', /timeout: (?:the request was )?stopped after/, sql);
     assert.ok(database.status().logBytes - before < 10_000, 'the log grew too much');
   }
   assert.deepEqual(await rows(database, 'SELECT x FROM t'), [[1]]);
@@ -125,7 +125,7 @@ test('A4: endless reads and sorts time out without blocking other requests', BOU
       outcome.status === 'fulfilled'
         ? new TextDecoder().decode(outcome.value.body)
         : String(outcome.reason);
-    assert.match(text, /query timeout: stopped after|exceeded its memory limit/);
+    assert.match(text, /timeout: (?:the request was )?stopped after|exceeded its memory limit/);
   }
   await requireAlive(cluster);
 });

@@ -21,7 +21,7 @@ const TIMEOUTS: readonly Substitute[] = [
   { calls: /^connect: transaction$/, error: /the leader was lost or did not answer in time/ },
   { calls: /^gRPC:/, error: /^Error: (?:4 DEADLINE_EXCEEDED: |1 CANCELLED: Call cancelled$)/ },
   // The follower waits for the leader only a little longer than the limit.
-  { calls: /./, error: /the leader \S+ did not answer \(timeout\)/ },
+  { calls: /./, error: /the leader \S+ did not answer \(\S+ did not answer in time\)/ },
   // The queue repeats a write until the limit.
   { calls: /^pyrqlite: queue$/, error: /unexpected http status: 408/ },
 ];

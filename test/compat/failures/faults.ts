@@ -87,7 +87,7 @@ export const FAULTS: readonly Fault[] = [
     value: `(${ENDLESS})`,
     query: ENDLESS,
     outcome: 'refused',
-    cause: /(?:query|execute) timeout: stopped after 30 ms/,
+    cause: /timeout: (?:the request was )?stopped after 30 ms/,
     spares: SENDS_ROWS,
     around: withSetting('statementTimeoutMs', 30),
   },
