@@ -96,7 +96,7 @@ export function scriptOf(file: MigrationFile): MigrationScript {
   if (marker !== undefined)
     throw unusable(
       name,
-      `it has a "down" section, which would run too: it begins at "${marker.text.slice(0, 100)}". ` +
+      `it has a "down" section, which would run too, after "${marker.text.slice(0, 100)}". ` +
         'Remove that section. A database that has applied the file needs its new checksum in ' +
         'quorlite_migrations',
     );

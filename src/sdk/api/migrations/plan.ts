@@ -73,7 +73,8 @@ function checkRole(
   if (isUndoScript(file, names))
     throw unusable(
       file.name,
-      'it has the name of an undo script. Move it out of the folder, or end its name with .down.sql',
+      'it has the name of an undo script. ' +
+        'Move it out of the folder, or end its name with .down.sql',
     );
   const original = originalOf(file, files);
   if (original !== undefined)
