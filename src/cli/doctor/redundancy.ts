@@ -47,7 +47,15 @@ export function bestInformed(
   const fresh = asked.kind === 'seen' ? [asked.report] : [];
   const all = [...fresh, ...seen.flatMap((one) => currentReportOf(one) ?? [])];
   const [report] = all.sort((a, b) => missedBy(a) - missedBy(b));
-  return report === undefined ? asked : { kind: 'seen', report };
+  if (report === undefined) return asked;
+  // A node that was upgraded too early must not declare an outage while the older nodes serve.
+  const better = seen.filter(
+    (one) => one.status.redundancy === undefined && connectionsOf(one) > othersIn(report),
+  );
+  if (better.length === 0 || report.state !== 'unavailable' || missedBy(report) === 0)
+    return { kind: 'seen', report };
+  const ids = better.map(({ status }) => status.store.node_id).join(', ');
+  return { kind: 'unseen', reason: `the only report is from a node that is cut off from ${ids}` };
 }
 
 /** Says what the cluster would survive. */
@@ -55,7 +63,11 @@ export function judgeRedundancy(sighting: RedundancySighting): readonly Finding[
   if (sighting.kind === 'unseen') {
     const message = `The copies were not checked: ${sighting.reason}`;
     return [
-      judge('redundancy', message, [true, 'unknown', 'Ask a member of release 0.7 or newer.']),
+      judge('redundancy', message, [
+        true,
+        'unknown',
+        'Ask a connected member of release 0.7 or newer.',
+      ]),
     ];
   }
   const { report } = sighting;
@@ -85,11 +97,18 @@ function findingOf(problem: RedundancyProblem): Finding {
 }
 
 /** Returns a node's last report, unless it has gained or lost a connection since. */
-function currentReportOf({
-  status: { redundancy },
-  metrics,
-}: Observation): RedundancyReport | null {
+function currentReportOf(node: Observation): RedundancyReport | null {
+  const { redundancy } = node.status;
   if (redundancy === undefined) return null;
-  const others = redundancy.nodes.filter(({ state }) => state !== 'silent').length - 1;
-  return others === samplesOf(metrics, 'members_connected')[0]?.value ? redundancy : null;
+  return othersIn(redundancy) === connectionsOf(node) ? redundancy : null;
+}
+
+/** Counts the members that have answered the node which made a report. */
+function othersIn({ nodes }: RedundancyReport): number {
+  return nodes.filter(({ state }) => state !== 'silent').length - 1;
+}
+
+/** A node that is in no cluster yet lacks the metric. */
+function connectionsOf({ metrics }: Observation): number {
+  return samplesOf(metrics, 'members_connected')[0]?.value ?? 0;
 }
