@@ -346,7 +346,7 @@ test('a lost temporary table and query_only protect stored rows from later comma
   const hide = 'CREATE TEMP TABLE guarded (a);\n.tables';
   for (const [script, error] of [
     [`${hide}\n${remove}`, /temporary table "guarded" ended/],
-    [`CREATE TEMP TABLE staged (a);\n.import ${csv} staged`, /temporary table "staged" ended/],
+    [`${hide}\n.import ${csv} guarded`, /temporary table "guarded" ended/],
     [`PRAGMA query_only = ON;\n.import ${csv} guarded`, /query_only/],
     [`PRAGMA query_only = ON;\n.restore ${await file('guarded.sql', remove)}`, /query_only/],
   ] as const)

@@ -2,10 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { test } from 'node:test';
 
 import { loggerOfWarnings } from '../../src/base/pure/logger.ts';
 import { toLibsql } from '../../src/sdk/libsql/index.ts';
+import { connect } from '../../src/sdk/remote/index.ts';
 import { LibraryCluster } from './nodes.ts';
 
 const REFUSED = /no such column: "secret".*doubleQuotedStrings/;
@@ -94,16 +97,42 @@ test('a loaded script cannot fill a column with its own name', async () => {
   assert.match(answer, /its own name/);
 });
 
-test('a rebuild keeps its rows if the client goes on after the failed copy', async () => {
-  await using cluster = await LibraryCluster.start(1);
+test('a misquoted copy in a call of its own runs, and warns in the log', async () => {
+  const lines: string[] = [];
+  const logger = loggerOfWarnings((line) => line.includes('own name') && lines.push(line));
+  await using cluster = await LibraryCluster.start(1, { logger });
   const db = cluster.node(0);
   await db.databases.configure('main', { changes: true });
-  await db.batch([KEYS, WRITE, 'INSERT INTO child VALUES (1)', 'CREATE TABLE n (id, note)']);
-  await assert.rejects(db.execute('INSERT INTO n SELECT "id", "note" FROM parent'), /own name/);
-  await assert.rejects(db.execute('DROP TABLE parent'), /rows to n has just failed/);
-  await assert.rejects(toLibsql(db).execute('DROP TABLE parent'), /rows to n has just failed/);
-  await db.execute('INSERT INTO n (id) SELECT id FROM parent');
-  await toLibsql(db).execute('DROP TABLE parent');
-  await db.execute('ALTER TABLE n RENAME TO parent');
-  assert.deepEqual(await db.query`SELECT * FROM parent, child`, [{ id: 1, note: null, parent: 1 }]);
+  await db.batch([KEYS, WRITE, 'CREATE TABLE n (id, note)']);
+  await db.execute('INSERT INTO n SELECT "id", "note" FROM parent');
+  await db.execute('DROP TABLE parent');
+  assert.deepEqual(await db.query`SELECT * FROM n`, [{ id: 1, note: 'note' }]);
+  assert.match(lines.join(), /"database":"main","column":"note","statement":"INSERT INTO n /);
+});
+
+test('migrate() refuses a misquoted copy, also if only a later file drops the table', async () => {
+  await using cluster = await LibraryCluster.start(1);
+  await using remote = connect({ nodes: cluster.urls });
+  const folder = await cluster.folder();
+  await writeFile(join(folder, '1_copy.sql'), 'INSERT INTO n SELECT "id", "note" FROM parent');
+  await writeFile(join(folder, '2_finish.sql'), 'DROP TABLE parent');
+  await remote.batch([KEYS, WRITE, 'CREATE TABLE n (id, note)']);
+  for (const db of [cluster.node(0), remote]) await assert.rejects(db.migrate(folder), /own name/);
+  assert.deepEqual(await remote.query`SELECT id FROM parent`, [{ id: 1 }]);
+});
+
+test('a refused copy in the queue does not stop the writes of other requests', async () => {
+  await using cluster = await LibraryCluster.start(1, { doubleQuotedStrings: false });
+  await cluster.node(0).batch([KEYS, WRITE, 'CREATE TABLE n (note)']);
+  const queue = async (query: string, sql: string): Promise<string> => {
+    const request = {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify([sql]),
+    };
+    return (await fetch(`http://${cluster.urls[0]}/db/execute?${query}`, request)).text();
+  };
+  await queue('queue', 'INSERT INTO n SELECT "note" FROM parent');
+  await queue('queue&wait', 'INSERT INTO n VALUES (7)');
+  assert.deepEqual(await cluster.node(0).query`SELECT * FROM n`, [{ note: 7 }]);
 });

@@ -87,7 +87,7 @@ export class Client implements Connection, AsyncDisposable {
   whyNoLoad(): string | null {
     const { state } = this.#session.session;
     if (isQueryOnly(state)) return 'Cannot load data: send PRAGMA query_only = OFF first';
-    const lost = state?.temporary?.find(({ hidesStored, isOnStored }) => hidesStored || isOnStored);
+    const lost = state?.temporary?.at(0);
     return lost === undefined ? null : describeLoss(lost);
   }
 

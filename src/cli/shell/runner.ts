@@ -1,6 +1,7 @@
 import { must } from '../../base/pure/assert.ts';
 import { isOutcomeUnknown } from '../../base/pure/error-table.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { COPY_REFUSAL } from '../../sqlite/execute/rules.ts';
 import type { RowSet } from './cell.ts';
 import type { Connection, RequestSettings, RunSettings, StatementOutcome } from './connection.ts';
 import { type Failure, firstFailure } from './first-failure.ts';
@@ -17,6 +18,8 @@ export interface RunnerSettings {
   readonly onOutcome: (outcome: StatementOutcome) => void;
   /** Called when a statement fails. It can throw the error to stop the script. */
   readonly onFailure: (error: ScriptError) => void;
+  /** Whether `onFailure` stops the script. */
+  readonly stopsAtError: () => boolean;
 }
 
 /** Sends a script's requests to the cluster, and reports each statement's result or error. */
@@ -73,6 +76,9 @@ export class Runner {
     // The whole batch was rolled back. Rerun the statements before the one that failed. One of them
     // may fail this time, for example because another client has changed the data.
     await this.#runBatch(statements.slice(0, at));
+    // Alone, such a copy would run, because the node cannot know that its error stops the script.
+    if (failed.message.endsWith(COPY_REFUSAL) && this.#settings.stopsAtError())
+      return this.#fail(statements[at] ?? first, failed);
     // Retry the statement alone: it may have failed only because it was inside a transaction.
     await this.#runAlone(statements[at] ?? first);
     await this.#runBatch(statements.slice(at + 1));

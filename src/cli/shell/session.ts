@@ -71,6 +71,7 @@ export class Session {
       settings: () => this.#requestSettings(),
       onOutcome: (outcome) => this.#show(outcome),
       onFailure: (error) => this.#fail(error),
+      stopsAtError: () => this.is.bail,
     });
   }
 

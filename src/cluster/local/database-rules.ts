@@ -1,14 +1,21 @@
 import type { Clock } from '../../base/pure/clock.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
-import { FAILED_COPY_MS, withCopy } from '../../sqlite/execute/failed-copies.ts';
-import type { FailedCopy, SqlNotice, SqlRules } from '../../sqlite/execute/rules.ts';
+import { LogLimit } from '../../base/pure/logger.ts';
+import { COPY_WARNING, type SqlNotice, type SqlRules } from '../../sqlite/execute/rules.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 import type { NodeOptions } from './node-options.ts';
 
 /** The most databases for which a node gives one kind of warning. Tenants all run the same SQL. */
 const WARNED_DATABASES_MAX = 20;
 
+/** A warning about stored rows is repeated, because each time concerns other rows. */
+const REPEAT_MS = 60_000;
+
 const WARNINGS = {
+  QUORLITE_MISQUOTED_COPY: COPY_WARNING,
+  QUORLITE_LOST_TRIGGER:
+    'A copy ran without the temporary triggers that earlier requests of its session created. ' +
+    'Check its rows, and create such a trigger in the request that needs it',
   QUORLITE_DOUBLE_QUOTED_STRING:
     'A name in double quotes matches no column, and was taken for a string. Correct the name, ' +
     "or use single quotes. The database's setting doubleQuotedStrings: false makes this an error",
@@ -28,45 +35,21 @@ const IGNORED: Partial<Record<SqlNotice['kind'], string>> = {
 type Code = keyof typeof WARNINGS;
 
 /** The rules of one database, with what its connections have reported. */
-class Known implements SqlRules {
-  allowsQuotedStrings = true;
-  name: string | null = null;
-  noticed: readonly SqlNotice['kind'][] = [];
-  readonly #clock: Pick<Clock, 'now'>;
-  readonly #mayWarn: (notice: SqlNotice) => void;
-  #copies: readonly FailedCopy[] = [];
-  #forgetsAt = 0;
-
-  constructor(clock: Pick<Clock, 'now'>, mayWarn: (notice: SqlNotice) => void) {
-    this.#clock = clock;
-    this.#mayWarn = mayWarn;
-  }
-
-  get failedCopies(): readonly FailedCopy[] {
-    if (this.#copies.length > 0 && this.#clock.now() >= this.#forgetsAt) this.#copies = [];
-    return this.#copies;
-  }
-
-  notice(notice: SqlNotice): void {
-    if (notice.kind !== 'failed copy') return this.#mayWarn(notice);
-    this.#copies = withCopy(this.failedCopies, notice.copy);
-    this.#forgetsAt = this.#clock.now() + FAILED_COPY_MS;
-  }
+interface Known extends SqlRules {
+  allowsQuotedStrings: boolean;
+  name: string | null;
+  noticed: readonly SqlNotice['kind'][];
 }
 
 /** The `SqlRules` of a node's databases. They last while a database sleeps, so each warns once. */
 export class DatabaseRules {
   readonly #options: Pick<NodeOptions, 'logger' | 'onSqlWarning'>;
-  readonly #clock: Pick<Clock, 'now'>;
+  readonly #repeats: LogLimit;
   readonly #known = new Map<GroupId, Known>();
-  readonly #warned = {
-    QUORLITE_DOUBLE_QUOTED_STRING: 0,
-    QUORLITE_FOREIGN_KEYS: 0,
-    QUORLITE_IGNORED_PRAGMA: 0,
-  };
+  readonly #warned = new Map<Code, number>();
 
   constructor(options: Pick<NodeOptions, 'logger' | 'onSqlWarning'>, clock: Pick<Clock, 'now'>) {
-    this.#clock = clock;
+    this.#repeats = new LogLimit(clock, REPEAT_MS);
     this.#options = options;
   }
 
@@ -88,8 +71,12 @@ export class DatabaseRules {
   }
 
   #get(group: GroupId): Known {
-    const known: Known =
-      this.#known.get(group) ?? new Known(this.#clock, (notice) => this.#onNotice(known, notice));
+    const known: Known = this.#known.get(group) ?? {
+      allowsQuotedStrings: true,
+      name: null,
+      noticed: [],
+      notice: (notice) => this.#onNotice(known, notice),
+    };
     this.#known.set(group, known);
     return known;
   }
@@ -97,6 +84,13 @@ export class DatabaseRules {
   #onNotice(known: Known, notice: SqlNotice): void {
     const { name: database } = known;
     if (database === null || known.noticed.includes(notice.kind)) return;
+    if (notice.kind === 'misquoted copy' || notice.kind === 'lost trigger') {
+      const { kind, ...fields } = notice;
+      const code = kind === 'lost trigger' ? 'QUORLITE_LOST_TRIGGER' : 'QUORLITE_MISQUOTED_COPY';
+      if (this.#repeats.allows(`${database} ${code} ${notice.statement}`))
+        this.#emit(code, { database, ...fields });
+      return;
+    }
     const noticed = [...known.noticed, notice.kind];
     known.noticed = noticed;
     const note = IGNORED[notice.kind];
@@ -109,8 +103,13 @@ export class DatabaseRules {
   }
 
   #warn(code: Code, fields: Readonly<Record<string, string>>): void {
-    if (this.#warned[code] === WARNED_DATABASES_MAX) return;
-    this.#warned[code]++;
+    const count = this.#warned.get(code) ?? 0;
+    if (count === WARNED_DATABASES_MAX) return;
+    this.#warned.set(code, count + 1);
+    this.#emit(code, fields);
+  }
+
+  #emit(code: Code, fields: Readonly<Record<string, string>>): void {
     const details = Object.entries(fields).map(([name, value]) => `${name}: ${value}`);
     this.#options.logger.warn?.(WARNINGS[code], fields);
     this.#options.onSqlWarning?.(code, `${WARNINGS[code]} (${details.join(', ')})`);

@@ -159,7 +159,7 @@ async function apply(
     onlyIf(sql`COMMIT`, ok(last), not(failed(check))),
     onlyIf(sql`ROLLBACK`, not({ kind: 'autocommit' })),
   ];
-  const { outcomes } = await send(all, WITHOUT_KEYS);
+  const { outcomes } = await send(all, { ...WITHOUT_KEYS, stopsAtError: true });
   const at = outcomes.findIndex(({ kind }) => kind === 'error');
   const outcome = outcomes[at];
   if (outcome?.kind !== 'error') return null;

@@ -46,6 +46,8 @@ const ROLLBACK: Statement = {
 };
 const LEFT_OPEN = 'the transaction was left open at the end of the request: it was rolled back';
 
+const COPY_WORDS = [/\bselect\b/i, /\bfrom\b/i, /\b(?:into|create)\b/i];
+
 interface Queued {
   readonly sequenceNumber: bigint;
   readonly statements: readonly Statement[];
@@ -277,10 +279,11 @@ export class WriteQueue {
 }
 
 /**
- * Returns whether the statement might set a PRAGMA or create a temporary object. Both last until
- * the end of the batch, so they would affect the other requests in it.
+ * Returns whether the statement might set a PRAGMA, create a temporary object, or be a misquoted
+ * copy, whose refusal stops later writes. Each would affect the other requests of its batch.
  */
 function mayChangeConnection({ sql }: Statement): boolean {
+  if (sql.includes('"') && COPY_WORDS.every((word) => word.test(sql))) return true;
   return /\bpragma\b/i.test(sql) || (/\bcreate\b/i.test(sql) && /\btemp(?:orary)?\b/i.test(sql));
 }
 

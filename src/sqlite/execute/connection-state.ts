@@ -80,6 +80,8 @@ export class ConnectionState {
   #hasTemporary = false;
   /** Null unless the session has lost temporary objects, or creates some. */
   lost: LostObjects | null = null;
+  /** The error of a write that a safeguard has refused in this request or transaction. */
+  refusal: string | null = null;
   /** PRAGMAs that are on until the request ends. */
   #pragmas = NO_PRAGMAS;
 
@@ -280,9 +282,9 @@ export class ConnectionState {
     if (this.#pragmas.length > 0) this.restorePragmas(NO_PRAGMAS);
     const usesTemporary = this.#usesTemporary;
     this.lost = null;
+    this.refusal = null;
     if (!usesTemporary) return;
     this.#hasTemporary = false;
-    this.guard.refusal = null;
     this.statements.clear();
     // SQLite drops all temporary objects when `temp_store` changes, so change it and restore it.
     // Read the current value with a PRAGMA statement. `SELECT * FROM pragma_temp_store` would be

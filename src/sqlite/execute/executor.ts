@@ -5,8 +5,11 @@ import { RESULT, SqliteError } from '../wasm/errors.ts';
 import type { Statement as PreparedStatement } from '../wasm/statement.ts';
 import type { ChangeRecorder } from './change-recorder.ts';
 import type { ConnectionState } from './connection-state.ts';
+import { atomically } from './edit-schema.ts';
 import { type Binding, bindingOf } from './parameters.ts';
 import type { PragmaUse } from './pragmas.ts';
+import { type MisquotedCopy, refusalOfCopy } from './quoted-strings.ts';
+import { COPY_WARNING } from './rules.ts';
 import type { Compiled } from './statements.ts';
 import { OverBudget } from './watch.ts';
 import { type ConnectionWork, DEFAULT_LIMITS, type Limits, type Settings } from './work.ts';
@@ -17,6 +20,10 @@ const NO_COLUMNS: readonly ResultColumn[] = [];
 export class Executor {
   /** The new database settings, or null if the request has not changed them. */
   settings: Settings | null = null;
+  /** Whether the next statement fails if it is a misquoted copy. If not, it gives a warning. */
+  refusesCopy = true;
+  /** The current statement, if it is a misquoted copy. */
+  #misquoted: MisquotedCopy | undefined;
   readonly #session: ConnectionState;
   readonly #work: ConnectionWork;
   readonly #limits: Limits;
@@ -49,7 +56,7 @@ export class Executor {
    * @throws {OverBudget} if the request must move from the main thread to a worker thread
    */
   execute(compiled: Compiled, given: Statement, used: number): number {
-    const { isRead, schemaChange, statement } = compiled;
+    const { isRead, misquoted, schemaChange, statement } = compiled;
     const { connection, recorder } = this.#session;
     if (this.#work.describes === true) {
       this.#describe(statement);
@@ -61,13 +68,14 @@ export class Executor {
     }
     this.#check(compiled);
     this.#limitValues(compiled);
+    const checked = misquoted === undefined ? compiled : this.#checkCopy(compiled, misquoted);
     const binding = bindingOf(statement.parameterNames, given, used);
     this.#changesBefore = connection.totalChanges;
-    if (recorder === null || isRead) this.#run(compiled, binding);
+    if (recorder === null || isRead) this.#run(checked, binding);
     else if (schemaChange === null || connection.inTransaction)
-      this.#record(recorder, compiled, binding);
+      this.#record(recorder, checked, binding);
     // The record of a new schema is made after the statement, and must commit with it.
-    else this.#inTransaction(() => this.#record(recorder, compiled, binding));
+    else this.#inTransaction(() => this.#record(recorder, checked, binding));
     return binding.used;
   }
 
@@ -85,10 +93,26 @@ export class Executor {
     this.#writer.close(result);
   }
 
+  /** Returns what to run for a misquoted copy. @throws {SqliteError} if it is refused at once */
+  #checkCopy(compiled: Compiled, copy: MisquotedCopy): Compiled {
+    if (!this.refusesCopy) return compiled;
+    const { statement } = compiled;
+    const { connection, watch } = this.#session;
+    // Nothing can run in place of a statement with RETURNING.
+    if (!copy.mayBeEmpty || statement.columnCount > 0) throw refusalOfCopy(copy);
+    const run = (): void =>
+      atomically(connection, watch, () => {
+        statement.step();
+        if (connection.changes > 0) throw refusalOfCopy(copy);
+      });
+    return { ...compiled, instead: { sql: statement.sql, run } };
+  }
+
   #run(compiled: Compiled, { values }: Binding): void {
     const { instead, isRead, pragma, statement } = compiled;
     const { guard, watch } = this.#session;
     guard.schemaChange = compiled.schemaChange;
+    this.#misquoted = compiled.misquoted;
     watch.enter(this.#limits, isRead, instead === undefined ? statement : null);
     try {
       statement.bind(values);
@@ -100,6 +124,7 @@ export class Executor {
         this.writeNone(isRead ? this.#session.numbers : this.#session.countChanges());
       }
     } finally {
+      this.#misquoted = undefined;
       watch.leave();
       if (guard.schemaChange !== null) this.#session.statements.recheckSchema();
     }
@@ -277,6 +302,14 @@ export class Executor {
       lastInsertId: lastInsertRowid,
       rowsAffected: changes,
       seconds: this.#startedAt === null ? 0 : (now() - this.#startedAt) / 1000,
+      warning: this.#misquoted && this.#warnOf(this.#misquoted, changed),
     };
+  }
+
+  /** Reports a misquoted copy that has run, and returns the warning for the client. */
+  #warnOf({ column, statement, mayBeEmpty }: MisquotedCopy, changed: boolean): string | undefined {
+    if (mayBeEmpty && !changed) return undefined;
+    this.#session.rules.notice({ kind: 'misquoted copy', column, statement });
+    return `${COPY_WARNING} (column: ${column})`;
   }
 }

@@ -9,8 +9,7 @@ import type { ResultColumn } from '../result/rows-writer.ts';
 import type { Control } from '../text/control.ts';
 import type { Connection } from '../wasm/connection.ts';
 import { RESULT, SqliteError } from '../wasm/errors.ts';
-import type { TableUse } from './lost-rules.ts';
-import { type PragmaUse, takesName, usePragma } from './pragmas.ts';
+import { type PragmaUse, usePragma } from './pragmas.ts';
 import { joinsByName, type Schema, TableGuard } from './table-guard.ts';
 import { lossIn } from './temporary-schema.ts';
 import type { Watch } from './watch.ts';
@@ -40,14 +39,6 @@ const ACTION = {
  * virtual tables, and ALTER TABLE.
  */
 const SCHEMA_CHANGES: ReadonlySet<number> = new Set([1, 2, 7, 8, 10, 11, 16, 17, 26, 29, 30]);
-
-/** The action codes whose first argument is a table that the statement uses. */
-const USES: Readonly<Record<number, TableUse['kind']>> = {
-  9: 'delete',
-  18: 'insert',
-  20: 'read',
-  23: 'update',
-};
 
 /** The kind of each operation that SQLite reports for a transaction, and for a savepoint. */
 const TRANSACTION = { BEGIN: 'begin', COMMIT: 'commit', ROLLBACK: 'rollback' } as const;
@@ -125,8 +116,6 @@ export class Guard {
   schemaChange: SchemaChange | null = null;
   /** Set when SQLite prepares an ANALYZE, which `PRAGMA optimize` also does while it runs. */
   hasSeenAnalyze = false;
-  /** If set, it returns an error message for each use of a table that must fail. */
-  refusal: ((use: TableUse) => string | null) | null = null;
   readonly #connection: Connection;
   readonly #watch: Watch;
   #rights: TableRights | null = null;
@@ -148,8 +137,6 @@ export class Guard {
         return this.#deny('triggers, foreign keys or views are nested too deeply');
       if (!this.#isPermitted(action, first ?? '', second, { database, user }))
         return this.#deny(NOT_PERMITTED);
-      const refused = this.#refusalOf(action, first ?? '', second, database ?? '');
-      if (refused !== null) return this.#deny(refused);
       return this.#decide(action, first ?? '', second, database);
     });
   }
@@ -306,19 +293,6 @@ export class Guard {
     if (action === ACTION.insert && database === 'temp' && SCHEMA_TABLE.test(first))
       observed.createsTemporary = true;
     return OK;
-  }
-
-  #refusalOf(
-    action: number,
-    first: string,
-    second: string | null,
-    database: string,
-  ): string | null {
-    if (this.refusal === null) return null;
-    if (action === ACTION.pragma && second !== null && takesName(first))
-      return this.refusal({ kind: 'pragma', name: second, database });
-    const kind = USES[action];
-    return kind === undefined ? null : this.refusal({ kind, name: first, database });
   }
 
   #noteSchemaChange(action: number, name: string): void {

@@ -1,9 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { mergeSession, SQLITE_SESSION, takeSession } from '../request/session-state.ts';
+import {
+  mergeSession,
+  SQLITE_SESSION,
+  takeSession,
+  withExtension,
+} from '../request/session-state.ts';
 import { Client, type Options, parse } from './client.suite.ts';
-import { takesName } from './pragmas.ts';
+import { usePragma } from './pragmas.ts';
 import { type Answer, compareWithSqlite } from './session-model.suite.ts';
 
 /** Begins a session on the connection of `client`. */
@@ -81,20 +86,71 @@ test('a program may create the same temporary objects in each request', () => {
   }
 });
 
-test('IF NOT EXISTS does not pass an empty table off as the one that had rows', () => {
+test('a rebuild may reuse the name of a temporary table that had rows', () => {
   const run = begin();
-  const create = 'CREATE TEMP TABLE IF NOT EXISTS keep (a)';
-  run(`${create}; INSERT INTO keep VALUES (1)`);
-  assert.match(run(`${create}; DELETE FROM t WHERE a NOT IN keep`), /"keep" ended.*IF NOT EXISTS/);
-  assert.match(run(`${create}; CREATE UNIQUE INDEX i ON keep (a)`), /"keep" ended/);
-  assert.equal(run('SELECT a FROM t'), '1,2,3');
+  const rebuild = `CREATE TEMP TABLE IF NOT EXISTS bak (a UNIQUE);
+    REPLACE INTO bak SELECT a FROM t; DELETE FROM t; INSERT INTO t (a) SELECT a FROM bak`;
+  for (let count = 0; count < 2; count++) assert.equal(run(`${rebuild}; SELECT a FROM t`), '1,2,3');
 });
 
-test('table_list fails as a PRAGMA, but is an ordinary name elsewhere', () => {
+test('queries of the schema work after a temporary object was lost', () => {
+  const both = 'SELECT * FROM sqlite_master UNION ALL SELECT * FROM sqlite_temp_master';
+  for (const object of [
+    'TABLE bak (a)',
+    'TABLE t (a)',
+    'TRIGGER r DELETE ON t BEGIN SELECT 1; END',
+  ]) {
+    const run = begin();
+    run(`CREATE TABLE u (c); CREATE TEMP ${object}`);
+    const list = "SELECT name FROM pragma_table_list WHERE schema <> 'temp'";
+    assert.equal(run(`${list} ORDER BY 1`), 'sqlite_schema,t,u');
+    assert.equal(run(`${list} AND name = 't'`), 't');
+    assert.equal(run(`SELECT type FROM (${both}) WHERE name = 'u'`), 'table');
+    assert.match(run('PRAGMA table_list'), /main,u,table/);
+  }
+});
+
+test('a stored table may take the name of a temporary one that has ended', () => {
   const run = begin();
   run('CREATE TEMP TABLE x (a)');
-  assert.match(run('PRAGMA table_list'), /"x" ended/);
-  assert.equal(run('SELECT a AS table_list FROM t'), '1,2,3');
+  assert.equal(run('SELECT * FROM x'), 'no such table: x');
+  assert.equal(run('CREATE TABLE x AS SELECT 7; SELECT * FROM x'), '7');
+});
+
+test('a refused write stops the later writes of its request and its transaction', () => {
+  for (const [object, write] of [
+    ['TABLE t AS SELECT * FROM t', 'INSERT INTO u SELECT * FROM t'],
+    ['TRIGGER r INSERT ON u BEGIN SELECT 1; END', 'INSERT INTO u VALUES (1)'],
+  ] as const) {
+    const move = [write, 'DROP TABLE main.t'];
+    for (const requests of [[move], [['BEGIN'], ...move.map((sql) => [sql]), ['COMMIT']]]) {
+      const send = sessionOn(new Client());
+      send('CREATE TABLE t AS SELECT 1', 'CREATE TABLE u (a)', `CREATE TEMP ${object}`);
+      const answers = requests.flatMap((request) => send(...request));
+      assert.deepEqual(send('DELETE FROM main.t RETURNING *'), [{ values: '1' }]);
+      assert.match(JSON.stringify(answers), /an earlier write .* was refused/);
+    }
+  }
+});
+
+test('a copy runs without a lost trigger, and warns, unless its error stops the rebuild', () => {
+  const client = new Client();
+  const send = sessionOn(client);
+  send('CREATE TABLE old AS SELECT 1', 'CREATE TABLE t (a)');
+  send('CREATE TEMP TRIGGER r INSERT ON t BEGIN SELECT 1; END');
+  const statement = 'INSERT INTO t SELECT * FROM old';
+  assert.match(JSON.stringify(send(`${statement}; DROP TABLE old`)), /temporary trigger/);
+  send(statement, 'INSERT INTO t VALUES (2)');
+  assert.deepEqual(client.rows('SELECT * FROM t'), [[1]]);
+  assert.deepEqual(client.notices, [{ kind: 'lost trigger', statement }]);
+});
+
+test('a session ignores the unrelated objects in a state of release 0.7', () => {
+  const session = withExtension(SQLITE_SESSION, '010000000401780000') ?? undefined;
+  assert.equal(session?.temporary?.[0]?.name, 'x');
+  assert.deepEqual(new Client().run(['DELETE FROM x'], { session }), [
+    { error: 'no such table: x' },
+  ]);
 });
 
 test('a session may use any number of names, and remembers those that hide stored ones', () => {
@@ -129,7 +185,8 @@ test('query_only refuses every kind of write until it is turned off', () => {
 
 test('statements that use no lost object stay on the main thread, also with query_only', () => {
   const client = new Client();
-  const setUp = 'CREATE TABLE t (a); CREATE TEMP TABLE x (a); PRAGMA query_only = ON';
+  const setUp =
+    'CREATE TABLE t (a); CREATE TABLE x (a); CREATE TEMP TABLE x (a); PRAGMA query_only = ON';
   const { session } = takeSession(client.try([setUp], { session: SQLITE_SESSION }).results);
   const budget = { steps: 10_000, ms: 10, valueBytesMax: 1000, resultBytesMax: 1000 };
   assert.equal(client.try(['SELECT * FROM t'], { session, budget }).kind, 'done');
@@ -149,7 +206,7 @@ test('a request that pauses and is never resumed leaves nothing to the next clie
 test('each PRAGMA that accepts a value keeps it, or answers with the actual one', () => {
   const run = begin();
   const names = run('PRAGMA pragma_list').split(',');
-  for (const name of names.filter((one) => !takesName(one)))
+  for (const name of names.filter((one) => usePragma(one, '1').kind !== 'native'))
     for (const value of [1, 0]) {
       const atOnce = run(`PRAGMA ${name} = ${value}; PRAGMA ${name}`);
       assert.equal(run(`PRAGMA ${name}`), atOnce, name);

@@ -1,36 +1,34 @@
 /**
  * A temporary object ends with its request or transaction, but its session goes on. The object is
- * then *lost*: the session remembers its name, and a statement that needs it fails.
+ * then *lost*. The session remembers one that hides a stored name, or is a trigger on a stored
+ * table, and a statement that needs it fails.
  *
  * A DROP or CREATE changes the list of lost objects, and a rollback must undo that. So each version
  * of the list is kept, and the temporary database holds the number of the current one.
  */
 
 import { foldName } from '../../base/pure/text.ts';
-import { keyOf, mergeObjects, type TemporaryObject } from '../request/temporary-objects.ts';
+import {
+  concernsStored,
+  keyOf,
+  mergeObjects,
+  type TemporaryObject,
+} from '../request/temporary-objects.ts';
+import { sourcesOf, withoutValues } from '../text/double-quotes.ts';
 import { type Token, tokensIn, unquote } from '../text/names.ts';
-import { type StatementHead, statementHead } from '../text/statement-head.ts';
+import { statementHead } from '../text/statement-head.ts';
 import type { Connection } from '../wasm/connection.ts';
 import { RESULT, SqliteError } from '../wasm/errors.ts';
 import type { Guard } from './guard.ts';
-import {
-  concernsTemporary,
-  droppedBy,
-  lostAfter,
-  neededByText,
-  neededByUse,
-  type Situation,
-  standInsFor,
-} from './lost-rules.ts';
+import { droppedBy, lostAfter, neededByText, type Situation, standInsFor } from './lost-rules.ts';
+import type { SqlRules } from './rules.ts';
 import { textFrom } from './schema.ts';
 import type { Compiled, Statements } from './statements.ts';
 import {
   describeLoss,
-  describeLostRows,
   placeStandIns,
   readTemporarySchema,
   storedKeys,
-  withFacts,
 } from './temporary-schema.ts';
 import { OverBudget, type Watch } from './watch.ts';
 
@@ -46,6 +44,12 @@ interface ConnectionParts {
   readonly guard: Guard;
   readonly statements: Statements;
   readonly watch: Watch;
+  readonly rules: SqlRules;
+}
+
+/** The part of `Refusals` that `LostObjects` uses. */
+interface CopyCheck {
+  mayRefuseCopy(sources: readonly string[]): boolean;
 }
 
 /**
@@ -67,7 +71,8 @@ export class LostObjects {
 
   constructor(parts: ConnectionParts, lost: readonly TemporaryObject[]) {
     this.#parts = parts;
-    this.#versions = [lost];
+    // A state from release 0.7 has other objects too.
+    this.#versions = [lost.filter(concernsStored)];
     this.#reported = lost;
   }
 
@@ -77,10 +82,9 @@ export class LostObjects {
    * @throws {SqliteError} if the statement needs a lost object
    * @throws {OverBudget} if it may need one, and this is the main thread
    */
-  prepare(sql: string, from: number): Compiled | null {
-    const { guard, statements, watch } = this.#parts;
+  prepare(sql: string, from: number, refusals: CopyCheck): Compiled | null {
+    const { rules, statements, watch } = this.#parts;
     this.#situation = null;
-    guard.refusal = null;
     const settled = this.#settled;
     this.#settled = null;
     const lost = settled?.lost ?? this.#lost();
@@ -94,36 +98,35 @@ export class LostObjects {
       return statements.get(sql, from);
     if (watch.giveUp()) throw new OverBudget();
     this.isActive = true;
+    const mayFire = head.verb !== 'create' && lost.some(({ isOnStored }) => isOnStored);
+    const sources = mayFire ? sourcesOf(tokens) : [];
+    if (sources.length > 0 && !refusals.mayRefuseCopy(sources)) {
+      rules.notice({ kind: 'lost trigger', statement: withoutValues(tokens) });
+      this.#asOwner(() => this.#arrange({ head, lost: lost.filter((one) => !one.isOnStored) }));
+      return statements.get(sql, from);
+    }
     const situation =
-      settled === null || mayChangeList(head)
-        ? this.#asOwner(() => this.#arrange({ head, words, lost }))
-        : { ...settled, head, words };
+      settled === null || DEFINES.test(head.verb)
+        ? this.#asOwner(() => this.#arrange({ head, lost }))
+        : { ...settled, head };
     this.#situation = situation;
     if (droppedBy(situation) !== undefined) return this.#prepareDrop(tokens);
-    const describe = (object: TemporaryObject): string =>
-      situation.schema.own.has(keyOf(object)) ? describeLostRows(object) : describeLoss(object);
     const needed = neededByText(situation);
-    if (needed !== undefined) throw new SqliteError(RESULT.error, describe(needed));
-    guard.refusal = (use) => {
-      const object = neededByUse(situation, use);
-      return object === undefined ? null : describe(object);
-    };
+    if (needed !== undefined) throw new SqliteError(RESULT.error, describeLoss(needed));
     return statements.get(sql, from);
   }
 
   /** Notes the effect of the statement that was prepared last. */
   succeeded(): void {
     const situation = this.#situation;
-    if (situation === null || !mayChangeList(situation.head)) {
+    if (situation === null || !DEFINES.test(situation.head.verb)) {
       this.#settled = situation;
       return;
     }
     const { connection } = this.#parts;
     this.#asOwner(() => {
       const now = readTemporarySchema(connection);
-      const named = now.own.get(keyOf(situation.head));
-      const hasRows = named !== undefined && withFacts(connection, named).affectsRows;
-      const lost = lostAfter(situation, now, hasRows);
+      const lost = lostAfter(situation, now);
       if (JSON.stringify(lost) === JSON.stringify(situation.lost)) return;
       if (lost.length === 0) placeStandIns(connection, now, lost);
       this.#versions.push(lost);
@@ -137,13 +140,12 @@ export class LostObjects {
     const before = this.#reported;
     // The request may have been rolled back without a statement.
     this.#settled = null;
-    const objects = new Map(this.#lost().map((object) => [keyOf(object), object]));
-    this.#reported = this.#asOwner(() => {
-      for (const [key, object] of readTemporarySchema(connection).own)
-        if (!objects.has(key)) objects.set(key, withFacts(connection, object));
+    const own = this.#asOwner(() => {
       const stored = this.#visibleKeys();
-      return [...objects].map(([key, object]) => ({ ...object, hidesStored: stored.has(key) }));
+      const objects = [...readTemporarySchema(connection).own];
+      return objects.map(([key, object]) => ({ ...object, hidesStored: stored.has(key) }));
     });
+    this.#reported = [...this.#lost(), ...own];
     return mergeObjects(known, { before, after: this.#reported });
   }
 
@@ -208,15 +210,9 @@ export class LostObjects {
   }
 }
 
-function mayChangeList({ verb, rest }: StatementHead): boolean {
-  return DEFINES.test(verb) || (verb === 'delete' && rest.length === 0);
-}
-
 /** A quick test by the words of a statement. If it returns false, no lost object matters. */
 function mayNeed(words: readonly string[], lost: readonly TemporaryObject[]): boolean {
   const names = new Set(lost.map(({ name }) => name));
   const hasTrigger = lost.some(({ isOnStored }) => isOnStored);
-  return words.some(
-    (word) => names.has(word) || concernsTemporary(word) || (hasTrigger && MAY_FIRE.test(word)),
-  );
+  return words.some((word) => names.has(word) || (hasTrigger && MAY_FIRE.test(word)));
 }

@@ -99,12 +99,6 @@ export function reachOf(name: string, value: string | null): PragmaReach {
   return ABOUT_CONNECTIONS.has(folded) ? 'nothing' : 'schema';
 }
 
-/** Whether the argument of a PRAGMA is the name of a table or index. */
-export function takesName(name: string): boolean {
-  const folded = name.toLowerCase();
-  return NATIVE.has(folded) && !CHANGES.has(folded);
-}
-
 /** Whether a PRAGMA changes neither the database nor a stored setting. `name` is in lower case. */
 export function isReadingPragma(name: string, value: string | null): boolean {
   const { kind } = usePragma(name, value);

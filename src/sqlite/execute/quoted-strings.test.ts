@@ -20,7 +20,7 @@ function errorOf(client: Client, sql: string): string {
   return result?.error ?? 'no error';
 }
 
-test('a copy fails if it would fill a column with its own name', () => {
+test('a rebuild fails if its copy would fill a column with its own name', () => {
   const client = start();
   for (const sql of [
     COPY,
@@ -39,37 +39,60 @@ test('a copy fails if it would fill a column with its own name', () => {
     'CREATE TABLE other AS SELECT "id", "note" FROM old',
     'CREATE TEMP TABLE other AS SELECT "note" AS note FROM old',
   ]) {
-    assert.match(errorOf(client, sql), /^no such column: "note" - .* its own name/i, sql);
+    assert.match(
+      errorOf(client, `${sql}; DROP TABLE old`),
+      /^no such column: "note" - .* its own name/i,
+      sql,
+    );
     assert.deepEqual(client.rows('SELECT * FROM new'), []);
   }
 });
 
-test('a request keeps the old table after its copy has failed', () => {
-  for (const allowsQuotedStrings of [true, false]) {
+test('a misquoted copy runs with a warning unless its error would stop the whole rebuild', () => {
+  const drop = 'DROP TABLE IF EXISTS main.[Old]';
+  for (const [texts, transaction, isRefused] of [
+    [[COPY, drop], true, true],
+    [[COPY, 'ALTER TABLE old RENAME TO older'], true, true],
+    [[COPY + drop, 'PRAGMA foreign_keys = ON'], false, true],
+    [[`BEGIN; DELETE FROM new; ${COPY} ${drop}; COMMIT`], false, true],
+    [[COPY], true, false],
+    [[COPY, 'DROP TABLE IF EXISTS other'], true, false],
+    [[COPY, drop], false, false],
+    [[COPY + drop, drop], false, false],
+    [['BEGIN', COPY, drop, 'COMMIT'], false, false],
+    [[`DELETE FROM new; ${COPY} ${drop}`], false, false],
+  ] as const) {
     const client = start();
-    client.rules.allowsQuotedStrings = allowsQuotedStrings;
-    client.run([COPY, 'DROP TABLE old', 'ALTER TABLE new RENAME TO old']);
-    assert.deepEqual(client.rows('SELECT * FROM old'), [[1, 'note']]);
-    assert.equal(errorOf(client, 'DROP TABLE new'), 'no error');
+    const answer = JSON.stringify(client.run(texts, { transaction }));
+    assert.equal(answer.includes('no such column'), isRefused, texts.join());
+    assert.deepEqual(client.rows('SELECT * FROM new'), isRefused ? [] : [[1, null, 'note']]);
+    assert.equal(
+      client.notices.some(({ kind }) => kind === 'misquoted copy'),
+      !isRefused,
+    );
   }
 });
 
-test('a table can be dropped once its failed copy is corrected or given up', () => {
-  const create = 'CREATE TABLE IF NOT EXISTS main.other AS SELECT "note" FROM main."OLD"';
-  for (const [copy, next, isDropped] of [
-    [COPY, 'SELECT 1', false],
-    [`INSERT INTO new (id) VALUES (5); ${COPY}`, 'SELECT 1', false],
-    [create, 'DROP TABLE new', false],
-    [create, 'CREATE TABLE other AS SELECT id FROM old', true],
-    [COPY, 'INSERT INTO new (id) SELECT id FROM old', true],
-    [COPY, 'DROP TABLE new', true],
-    [COPY, 'DELETE FROM old', true],
-  ] as const) {
-    const client = start();
-    client.run([copy, next, '/* last */ DROP TABLE IF EXISTS main.[Old]']);
-    const tables = client.rows(`SELECT 1 FROM sqlite_schema WHERE name = 'old'`);
-    assert.equal(tables.length === 0, isDropped, `${copy} ${next}`);
-  }
+test('only the result of a misquoted copy that has stored rows has a warning', () => {
+  const copy = 'INSERT INTO new (note) SELECT "note" FROM old';
+  const texts = [copy, '', `${copy} WHERE 0`, `${copy} RETURNING id`, 'DROP TABLE old'];
+  const results = start().run(texts) as { warning?: string }[];
+  const warns = results.map(({ warning }) => /own name.*column: note/.test(String(warning)));
+  assert.deepEqual(warns, [true, false, false, true, false]);
+});
+
+test('a rebuild of an empty table runs despite a misquoted column', () => {
+  const client = start();
+  client.run(['DELETE FROM old']);
+  assert.equal(errorOf(client, `${COPY} DROP TABLE old`), 'no error');
+});
+
+test('a copy that the setting forbids stops the later writes of only its request', () => {
+  const client = start();
+  client.rules.allowsQuotedStrings = false;
+  client.run([COPY, 'DROP TABLE old', 'ALTER TABLE new RENAME TO old']);
+  assert.deepEqual(client.rows('SELECT * FROM old'), [[1, 'note']]);
+  assert.equal(errorOf(client, 'DROP TABLE old'), 'no error');
 });
 
 test('other strings in double quotes are reported, or refused if the setting says so', () => {

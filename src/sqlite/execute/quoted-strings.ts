@@ -5,17 +5,15 @@
  */
 
 import { BUILT_IN } from '../../base/pure/built-in.ts';
-import { foldName } from '../../base/pure/text.ts';
 import {
   asNames,
   copiedColumns,
   isDoubleQuoted,
+  sourcesOf,
   startOfViewQuery,
-  tablesOfCopy,
   withoutValues,
 } from '../text/double-quotes.ts';
 import { literal, type Token, tokensIn, unquote } from '../text/names.ts';
-import { parseDropTable } from '../text/virtual-table.ts';
 import type { Connection } from '../wasm/connection.ts';
 import { RESULT, SqliteError } from '../wasm/errors.ts';
 import {
@@ -24,12 +22,9 @@ import {
   quotedStringCountOf,
 } from '../wasm/name-resolution.ts';
 import type { Statement } from '../wasm/statement.ts';
-import { atomically } from './edit-schema.ts';
-import { checkDrop, rowsIn, withCopy } from './failed-copies.ts';
 import type { Guard, Observed } from './guard.ts';
-import { type FailedCopy, QUIET_RULES, type SqlRules } from './rules.ts';
+import { COPY_REFUSAL, type SqlRules } from './rules.ts';
 import { textFrom } from './schema.ts';
-import type { Watch } from './watch.ts';
 
 /** A longer statement is not prepared twice only for a warning, which could exhaust the memory. */
 const WARNED_LENGTH_MAX = 100_000;
@@ -37,24 +32,35 @@ const WARNED_LENGTH_MAX = 100_000;
 /** Matches every write that can copy from a table. */
 const SELECTS = /\bselect\b/i;
 
+/** A copy that fills a column with its own name, because the old table lacks that column. */
+export interface MisquotedCopy {
+  readonly column: string;
+  readonly sources: readonly string[];
+  /** Its text, without values. */
+  readonly statement: string;
+  /** Whether it may run if it copies no row, so that an old migration runs on a new database. */
+  readonly mayBeEmpty: boolean;
+}
+
+/** Returns the error that refuses a copy. */
+export function refusalOfCopy({ column }: MisquotedCopy): SqliteError {
+  return noColumn(column, COPY_REFUSAL);
+}
+
 /** Checks the statements of one connection for strings in double quotes. */
 export class QuotedStrings {
   readonly #connection: Connection;
   readonly #guard: Guard;
-  readonly #watch: Watch;
   readonly #counted: QuotedStringCount;
   #countBefore = 0;
   /** Null during a load, in which only copies are checked. */
   #rules: SqlRules | null = null;
   #mode: 'load' | 'warn' | 'refuse' = 'load';
   #hasNoticed = false;
-  /** Those of the database when the request began, and those of the request. */
-  #failedCopies: readonly FailedCopy[] = [];
 
-  constructor(connection: Connection, guard: Guard, watch: Watch) {
+  constructor(connection: Connection, guard: Guard) {
     this.#connection = connection;
     this.#guard = guard;
-    this.#watch = watch;
     this.#counted = quotedStringCountOf(connection.handle.instance);
   }
 
@@ -62,7 +68,6 @@ export class QuotedStrings {
   enter(rules: SqlRules | null): boolean {
     const before = this.#mode;
     this.#rules = rules;
-    this.#failedCopies = (rules ?? QUIET_RULES).failedCopies;
     if (rules === null) this.#mode = 'load';
     else this.#mode = rules.allowsQuotedStrings ? 'warn' : 'refuse';
     return this.#mode !== before;
@@ -74,18 +79,17 @@ export class QuotedStrings {
   }
 
   /** Whether the statement that was just prepared needs `check`. */
-  isSuspect({ schemaChange, dropsTable, createsTemporary }: Readonly<Observed>): boolean {
+  isSuspect({ schemaChange, createsTemporary }: Readonly<Observed>): boolean {
     if (this.#mode === 'load') return this.#hasCounted;
-    return this.#hasCounted || schemaChange !== null || dropsTable || createsTemporary;
+    return this.#hasCounted || schemaChange !== null || createsTemporary;
   }
 
   /**
-   * Checks a statement whose text is `sql`. Returns what must run in its place, or null.
+   * Checks a statement whose text is `sql`. Returns null unless it is a misquoted copy.
    *
-   * @throws {SqliteError} if it is refused
+   * @throws {SqliteError} if the database's setting forbids another of its strings
    */
-  check(statement: Statement, sql: string, observed: Readonly<Observed>): (() => void) | null {
-    if (observed.dropsTable) return this.#drop(statement, sql);
+  check(statement: Statement, sql: string, observed: Readonly<Observed>): MisquotedCopy | null {
     const isSchema = observed.schemaChange !== null || observed.createsTemporary;
     const mayCopy = isSchema || (SELECTS.test(sql) && !statement.isReadOnly);
     const mayWarn = this.#mode === 'warn' && !this.#hasNoticed && sql.length <= WARNED_LENGTH_MAX;
@@ -96,7 +100,15 @@ export class QuotedStrings {
     const copied = mayStore ? this.#stringAmong(sql, copiedColumns(tokens, this.#columnsOf)) : null;
     const found = isWanted ? this.#anyString(sql, tokens) : null;
     if (found !== null && this.#mode === 'warn') this.#notice(tokens);
-    if (copied !== null) return this.#copy(statement, tokens, ownName(copied), !isSchema);
+    if (copied !== null) {
+      const mayBeEmpty = !isSchema && this.#mode !== 'refuse';
+      return {
+        column: copied,
+        sources: sourcesOf(tokens),
+        statement: withoutValues(tokens),
+        mayBeEmpty,
+      };
+    }
     if (found === null || this.#mode === 'warn') return null;
     const advice = 'should this be a string literal in single-quotes?';
     throw noColumn(found, `${advice} The database's setting doubleQuotedStrings is false`);
@@ -109,43 +121,6 @@ export class QuotedStrings {
   #notice(tokens: readonly Token[]): void {
     this.#hasNoticed = true;
     this.#rules?.notice({ kind: 'quoted string', statement: withoutValues(tokens) });
-  }
-
-  /** An INSERT of no rows does no harm, so an old migration still runs on a new database. */
-  #copy(
-    statement: Statement,
-    tokens: readonly Token[],
-    error: SqliteError,
-    isInsert: boolean,
-  ): () => void {
-    // Nothing can run in place of a statement with RETURNING.
-    if (statement.columnCount > 0) throw error;
-    const mayBeEmpty = isInsert && this.#mode !== 'refuse';
-    const { sources, target } = tablesOfCopy(tokens);
-    return () =>
-      atomically(this.#connection, this.#watch, () => {
-        const copy = { sources, target, rows: rowsIn(this.#connection, target) };
-        if (mayBeEmpty) {
-          statement.step();
-          if (this.#connection.changes === 0) return;
-        }
-        this.#failedCopies = withCopy(this.#failedCopies, copy);
-        this.#rules?.notice({ kind: 'failed copy', copy });
-        throw error;
-      });
-  }
-
-  #drop(statement: Statement, sql: string): (() => void) | null {
-    const drop = this.#failedCopies.length > 0 ? parseDropTable(sql, 0) : null;
-    if (drop === null) return null;
-    const copies = this.#failedCopies.filter(({ sources }) =>
-      sources.includes(foldName(drop.name)),
-    );
-    if (copies.length === 0) return null;
-    return () => {
-      checkDrop(this.#connection, drop.name, copies);
-      statement.step();
-    };
   }
 
   #anyString(sql: string, tokens: readonly Token[]): string | null {
@@ -170,11 +145,6 @@ export class QuotedStrings {
     const sql = `SELECT json_group_array(name) FROM ${BUILT_IN}.pragma_table_info(${names})`;
     return JSON.parse(this.#guard.asOwner(() => textFrom(this.#connection, sql))) as string[];
   };
-}
-
-function ownName(column: string): SqliteError {
-  const remedy = 'Leave the column out of the copy, or write a string in single quotes';
-  return noColumn(column, `the statement would fill that column with its own name. ${remedy}`);
 }
 
 function noColumn(name: string, advice: string): SqliteError {

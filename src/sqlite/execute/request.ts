@@ -23,10 +23,12 @@ import { formatFromNumber } from '../result/format.ts';
 import type { RowsWriter, StatementFailure } from '../result/rows-writer.ts';
 import { levelsAfter, NO_LEVELS } from '../text/control.ts';
 import { RESULT, SqliteError } from '../wasm/errors.ts';
+import { type AfterError, afterError, UNKNOWN_AFTER_ERROR } from './after-error.ts';
 import type { ConnectionState } from './connection-state.ts';
 import { Executor } from './executor.ts';
 import { describeFailure, withPlace } from './failure.ts';
 import { Outcomes } from './outcomes.ts';
+import { Refusals } from './refusals.ts';
 import { type Compiled, SHORT_TEXT_LENGTH } from './statements.ts';
 import { OverBudget } from './watch.ts';
 import type { ConnectionWork, Done, Limits, Place, Unfinished } from './work.ts';
@@ -61,6 +63,7 @@ interface ResumePoint {
   readonly numbers: Counters;
   readonly pragmas: readonly string[];
   readonly state: SessionState | null;
+  readonly refusal: string | null;
 }
 
 /** A request being executed. */
@@ -95,6 +98,8 @@ export class Request {
   /** Whether another connection would give the same results for the statements so far. */
   #isRepeatable: boolean;
   #isAtBegin = false;
+  /** Null until a safeguard needs it, which is rare. */
+  #lazyRefusals: Refusals | null = null;
 
   constructor(
     session: ConnectionState,
@@ -164,9 +169,10 @@ export class Request {
 
   #giveUp(): Unfinished {
     const isAtBegin = this.#isAtBegin;
-    const { length, numbers, place, pragmas, state } = this.#resumePoint ?? this.#start;
+    const { length, numbers, place, pragmas, refusal, state } = this.#resumePoint ?? this.#start;
     this.#session.rollback();
     this.#session.restorePragmas(pragmas);
+    this.#session.refusal = refusal;
     this.#writer.rewind(length);
     const results = this.#writer.finish().slice();
     const unsuccessful = this.#outcomes.before(place.text);
@@ -193,7 +199,22 @@ export class Request {
       numbers: this.#session.numbers,
       pragmas: this.#session.pragmas,
       state: this.#session.session,
+      refusal: this.#session.refusal,
     };
+  }
+
+  get #refusals(): Refusals {
+    return (this.#lazyRefusals ??= new Refusals(this.#session, () => this.#afterError()));
+  }
+
+  #afterError(): AfterError {
+    if (this.#opened === EARLIER || this.#resumePoint === null) return UNKNOWN_AFTER_ERROR;
+    return afterError(this.#work, {
+      place: this.#here().place,
+      begun: this.#resumePoint.place,
+      isOpen: this.#opened !== null,
+      unsuccessful: this.#outcomes.before(this.#text),
+    });
   }
 
   #runAll(): void {
@@ -277,7 +298,9 @@ export class Request {
     const { lost, statements, watch } = this.#session;
     watch.enter(this.#limits, this.#work.mode === 'read', null);
     try {
-      return lost === null ? statements.get(sql, this.#from) : lost.prepare(sql, this.#from);
+      return lost === null
+        ? statements.get(sql, this.#from)
+        : lost.prepare(sql, this.#from, this.#refusals);
     } finally {
       watch.leave();
     }
@@ -333,6 +356,11 @@ export class Request {
     this.#isRepeatable &&= compiled.isRepeatable;
     try {
       if (budget !== null && this.#from > 0) watch.countStatement(budget);
+      if (this.#session.refusal !== null) this.#refusals.checkAfterRefusal(compiled);
+      this.#executor.refusesCopy =
+        compiled.misquoted !== undefined &&
+        budget === null &&
+        this.#refusals.refusesCopy(compiled.misquoted);
       this.#used = this.#executor.execute(compiled, given, this.#used);
       if (!compiled.isRead && this.#work.describes !== true) this.#session.noteWrite(compiled);
     } finally {
@@ -367,6 +395,7 @@ export class Request {
       this.#isStopped = true;
       return;
     }
+    this.#refusals.noteError(failure.message, sql.slice(this.#from));
     const isForeignKey = cause instanceof SqliteError && cause.code === FOREIGN_KEY;
     const mayBeCommit = isForeignKey || this.#session.isAborted;
     const isCommit = mayBeCommit && this.#session.isEndedBy(compiled?.control ?? null);

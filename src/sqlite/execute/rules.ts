@@ -1,11 +1,3 @@
-/** A copy that was refused, because it would have filled a column with its own name. */
-export interface FailedCopy {
-  readonly sources: readonly string[];
-  readonly target: string;
-  /** How many rows the target had, or null if it did not exist. */
-  readonly rows: number | null;
-}
-
 /** The PRAGMAs that have no effect here, although a program may rely on them for safety. */
 export type IgnoredSafeguard = 'max_page_count' | 'secure_delete' | 'trusted_schema';
 
@@ -13,24 +5,34 @@ export type IgnoredSafeguard = 'max_page_count' | 'secure_delete' | 'trusted_sch
 export type SqlNotice =
   /** `statement` has no values. */
   | { readonly kind: 'quoted string'; readonly statement: string }
-  | { readonly kind: 'failed copy'; readonly copy: FailedCopy }
+  /** A copy has filled `column` with its own name. */
+  | { readonly kind: 'misquoted copy'; readonly column: string; readonly statement: string }
+  /** A copy has run without the lost temporary triggers of its session. */
+  | { readonly kind: 'lost trigger'; readonly statement: string }
   | { readonly kind: IgnoredSafeguard }
   /** A write to a database with foreign keys, for which nobody has turned them on or off. */
   | { readonly kind: 'keys on by default' | 'keys off by default' };
+
+/** The end of the error that refuses a misquoted copy. */
+export const COPY_REFUSAL: string =
+  'the statement would fill that column with its own name. ' +
+  'Leave the column out of the copy, or write a string in single quotes';
+
+/** The warning of a `misquoted copy`. */
+export const COPY_WARNING: string =
+  'A copy has filled a column with its own name, because the old table lacks that column. ' +
+  'Correct the values with UPDATE, and correct the copy';
 
 /** What a connection asks and tells the node about the SQL of one database. */
 export interface SqlRules {
   /** The setting `doubleQuotedStrings`. */
   readonly allowsQuotedStrings: boolean;
-  /** Those that any connection has reported in the last minute. */
-  readonly failedCopies: readonly FailedCopy[];
-  /** A connection reports every failed copy and ignored PRAGMA, and other kinds at most once. */
+  /** A connection reports quoted strings and foreign keys at most once. */
   notice(notice: SqlNotice): void;
 }
 
 /** The rules of a connection about which nobody is warned. */
 export const QUIET_RULES: SqlRules = {
   allowsQuotedStrings: true,
-  failedCopies: [],
   notice: () => {},
 };

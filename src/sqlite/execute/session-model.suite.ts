@@ -1,6 +1,7 @@
 /**
  * Compares random requests of one session with one connection of real SQLite. Each statement gives
- * the same result, or is refused because of an object that the real connection has.
+ * the same result, or is refused because of an object that the real connection has. Between
+ * requests, the real connection drops the temporary objects that a session does not remember.
  */
 
 import assert from 'node:assert/strict';
@@ -29,11 +30,14 @@ export interface Tally {
 }
 
 const SCHEMA = [
-  ...['child', 't', 'plain', 'audit', 'm', 'n', 'x', 'y'].map((t) => `DROP TABLE IF EXISTS ${t}`),
+  ...['child', 't', 'plain', 'audit', 'copies', 'm', 'n', 'x', 'y'].map(
+    (t) => `DROP TABLE IF EXISTS ${t}`,
+  ),
   'CREATE TABLE t (a INTEGER PRIMARY KEY, b)',
   'CREATE TABLE child (a REFERENCES t ON DELETE CASCADE ON UPDATE CASCADE, b)',
   'CREATE TABLE plain (t CHECK (t > 0), x)',
   'CREATE TABLE audit (a, b)',
+  'CREATE TABLE copies (a, b)',
   'CREATE TABLE m (a, b)',
   'CREATE INDEX i ON m (b)',
   'CREATE VIEW IF NOT EXISTS v AS SELECT a, b FROM t',
@@ -54,6 +58,7 @@ const UNTOUCHED = [
   'SELECT sum(t.a), count(*) FROM main.{t|v} AS t',
   'WITH x (a) AS (VALUES (1)) SELECT a FROM x',
   'PRAGMA main.table_info(t)',
+  "SELECT count(*) FROM pragma_table_list WHERE name = 't' AND schema <> 'temp'",
   'PRAGMA query_only{| = ON| = OFF| = 0|(no)| = false| = -1}',
   'PRAGMA {recursive_triggers|foreign_keys|ignore_check_constraints}{| = ON| = OFF| = 0x1}',
   '{BEGIN|SAVEPOINT s|SAVEPOINT s}',
@@ -66,32 +71,36 @@ const EVENT = '{BEFORE|AFTER|} {INSERT|DELETE|UPDATE|UPDATE OF b}';
 const BODY = "BEGIN {SELECT RAISE(ABORT, 'forbidden')|INSERT INTO plain VALUES (9, 9)}; END";
 
 const OTHERS = [
-  `CREATE {TEMP|temporary} TABLE ${IF_NEW} {t|x} {(a, b)|AS SELECT +a AS a, b FROM main.t}`,
-  `CREATE TABLE ${IF_NEW} {temp.t|"temp".'x'|x|m} (a, b)`,
+  `CREATE {TEMP|temporary} TABLE {t|x|IF NOT EXISTS x} {(a, b)|AS SELECT +a AS a, b FROM main.t}`,
+  `CREATE TABLE ${IF_NEW} {"temp".'x'|m} (a, b)`,
+  'CREATE TABLE temp.t (a, b)',
   'CREATE TEMP TABLE t AS SELECT * FROM missing',
   `CREATE TEMP VIEW ${IF_NEW} v AS SELECT a + 10 AS a, b FROM t`,
-  `CREATE TEMP TRIGGER {r|q} ${EVENT} ON {main.t|temp.t|child|audit|m|temp.x} ${BODY}`,
+  `CREATE TEMP TRIGGER {r|q} ${EVENT} ON {main.t|temp.t|child|audit|m} ${BODY}`,
   "CREATE TEMP TRIGGER IF NOT EXISTS p DELETE ON child BEGIN SELECT RAISE(ABORT, 'kept'); END",
-  'CREATE {|UNIQUE} INDEX i ON {t|x} (b)',
+  'CREATE {|UNIQUE} INDEX i ON t (b)',
   'DROP TABLE {|IF EXISTS} {temp.t|x|temp.x|y|m|temp.v}',
   'DROP {VIEW temp.v|VIEW IF EXISTS temp.v|INDEX i|INDEX IF EXISTS temp.i}',
   'DROP TRIGGER {|IF EXISTS} {r|q|p|temp.r}',
   'ALTER TABLE {x RENAME TO y|y RENAME TO x|m RENAME TO n|n RENAME TO m}',
   `{INSERT|REPLACE} INTO ${TABLE} VALUES ({1|2|3|4|5}, {1|2|3})`,
   `INSERT INTO ${TABLE} VALUES ({1|2|3|4|5}, {1|2|3})`,
-  `INSERT INTO audit SELECT * FROM ${TABLE}`,
+  `INSERT INTO copies SELECT * FROM ${TABLE}`,
   `UPDATE ${TABLE} SET {a = a + 1|b = 2} WHERE a = {1|2|3}`,
   `DELETE FROM ${TABLE} {|WHERE a = 1|WHERE a = 2}`,
   `DELETE FROM audit WHERE {a IN|EXISTS} (SELECT a FROM ${TABLE})`,
   `SELECT {count(*)|sum(a), sum(b)} FROM ${TABLE}`,
-  "SELECT count(*) FROM {sqlite_temp_master|temp.sqlite_schema|pragma_index_list('t')}",
-  "SELECT count(*) FROM pragma_table_list WHERE name = 'x'",
-  "{PRAGMA table_info(t)|PRAGMA temp.table_info(x)|PRAGMA index_info(i)|ATTACH '' AS more}",
+  "{PRAGMA table_info(t)|PRAGMA temp.table_info(x)|ATTACH '' AS more}",
 ];
+
+const UNRELATED = `name NOT IN (SELECT name FROM main.sqlite_schema)
+  AND (type <> 'trigger' OR sql LIKE '% ON temp.%')`;
 
 const CONTENT = [
   'SELECT name FROM sqlite_schema ORDER BY 1',
-  ...['t', 'child', 'plain', 'audit', 'm', 'n', 'x', 'y'].map((t) => `SELECT * FROM ${t}`),
+  ...['t', 'child', 'plain', 'audit', 'copies', 'm', 'n', 'x', 'y'].map(
+    (t) => `SELECT * FROM ${t}`,
+  ),
 ];
 
 /** Runs `requests` random requests, and adds their statements to `tally`. */
@@ -140,10 +149,11 @@ interface Drawn {
 class Model {
   history: string;
   readonly #real: DatabaseSync;
-  /** The temporary objects from before the request or its transaction. */
+  /** The temporary objects that the session has lost. */
   #earlier: readonly string[] = [];
   /** Whether both sides have run the same statements since `COUNTED`. */
   #hasSameCounters = false;
+  #hasRefused = false;
 
   constructor(real: DatabaseSync, seed: number) {
     this.#real = real;
@@ -152,18 +162,27 @@ class Model {
 
   beginRequest(): void {
     this.history += '\n';
-    if (!this.#real.isTransaction) this.#earlier = this.#objects();
+    if (this.#real.isTransaction) return;
+    this.#hasRefused = false;
+    const unrelated = this.#objects(UNRELATED).filter((object) => !this.#earlier.includes(object));
+    for (const object of unrelated) this.#drop(object);
+    this.#earlier = this.#objects();
   }
 
   follow({ sql, isUntouched }: Drawn, ours: Answer): keyof Tally {
     this.history += `\n${sql} -> ${JSON.stringify(ours).slice(0, 70)}`;
     const error = 'error' in ours ? ours.error : '';
     if (error.includes('Cannot ATTACH')) return 'refused';
+    if (error.includes('an earlier write')) {
+      assert(this.#hasRefused && !/^(?:SELECT|WITH|PRAGMA)/.test(sql), this.history);
+      return 'refused';
+    }
     const lost = /the temporary (\w+ "\w+") ended/.exec(error)?.[1]?.replaceAll('"', '');
     if (lost !== undefined) {
       assert(!isUntouched && this.#earlier.includes(lost), this.history);
       assert(this.#objects().includes(lost) && !/^DROP (?!TABLE)/.test(sql), this.history);
       this.#hasSameCounters = false;
+      this.#hasRefused ||= !/^(?:SELECT|PRAGMA)/.test(sql);
       return 'refused';
     }
     const theirs = error === '' ? this.#runReplacing(sql) : answerOf(this.#real, sql);
@@ -188,9 +207,15 @@ class Model {
     return answerOf(this.#real, sql);
   }
 
-  #objects(): readonly string[] {
-    const sql = "SELECT type || ' ' || name FROM sqlite_temp_master";
-    return shown(answerOf(this.#real, sql)).split(',');
+  #drop(object: string): void {
+    const isQueryOnly = shown(answerOf(this.#real, 'PRAGMA query_only'));
+    const drop = `DROP ${object.replace(' ', ' IF EXISTS temp.')}`;
+    this.#real.exec(`PRAGMA query_only = OFF; ${drop}; PRAGMA query_only = ${isQueryOnly}`);
+  }
+
+  #objects(condition = 'true'): readonly string[] {
+    const sql = `SELECT type || ' ' || name FROM sqlite_temp_master WHERE ${condition}`;
+    return this.#real.prepare(sql).all().flatMap(Object.values).map(String);
   }
 }
 

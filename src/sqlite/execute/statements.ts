@@ -12,7 +12,7 @@ import { onlyMovesValues, safeValueBytes } from './cost.ts';
 import { atomically, dropUnusable } from './edit-schema.ts';
 import { type Guard, NOTHING_OBSERVED, type Observed, OTHER_SCHEMA_CHANGE } from './guard.ts';
 import { checkNewIndex } from './indexed-nulls.ts';
-import { QuotedStrings } from './quoted-strings.ts';
+import { type MisquotedCopy, QuotedStrings } from './quoted-strings.ts';
 import type { SqlRules } from './rules.ts';
 import { SchemaCheck } from './schema-check.ts';
 import { schemaOf } from './schema.ts';
@@ -58,6 +58,7 @@ export interface Compiled extends Readonly<Observed> {
   readonly bytes: number;
   /** For a statement that SQLite cannot run: its text, and what to do in place of `statement`. */
   readonly instead?: { readonly sql: string; readonly run: () => void };
+  readonly misquoted?: MisquotedCopy;
 }
 
 /**
@@ -83,7 +84,7 @@ export class Statements {
     this.#guard = guard;
     this.#watch = watch;
     this.#schema = new SchemaCheck(connection);
-    this.#quotes = new QuotedStrings(connection, guard, watch);
+    this.#quotes = new QuotedStrings(connection, guard);
   }
 
   /** Begins a request under the database's `rules`, or with null a load. */
@@ -287,9 +288,9 @@ export class Statements {
   #checked(compiled: Compiled, sql: string): Compiled {
     const { statement } = compiled;
     try {
-      const run = this.#quotes.check(statement, sql, compiled);
-      if (run === null) return compiled;
-      return { ...compiled, instead: { sql, run }, valueBytesMax: 0, bytes: 0 };
+      const misquoted = this.#quotes.check(statement, sql, compiled);
+      if (misquoted === null) return compiled;
+      return { ...compiled, misquoted, valueBytesMax: 0, bytes: 0 };
     } catch (cause) {
       statement.finalize();
       throw cause;

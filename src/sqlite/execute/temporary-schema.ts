@@ -45,12 +45,9 @@ export function describeLoss({ kind, name }: TemporaryObject): string {
   );
 }
 
-/** Like `describeLoss`, for a table that the request has created again with IF NOT EXISTS. */
-export function describeLostRows({ name }: TemporaryObject): string {
-  return (
-    `${LOSS_PREFIX}table ${quoted(name)} ended with an earlier request, and IF NOT EXISTS ` +
-    'cannot keep its rows. Leave out IF NOT EXISTS to begin with a new table'
-  );
+/** Whether `message` is the error about a lost object. */
+export function isLoss(message: string): boolean {
+  return message.startsWith(LOSS_PREFIX);
 }
 
 /** Returns the text of `describeLoss` if SQLite's `message` comes from a stand-in view, or null. */
@@ -59,7 +56,7 @@ export function lossIn(message: string): string | null {
   return at < 0 ? null : message.slice(at + MISSING.length);
 }
 
-/** Reads the objects, without the facts that `withFacts` adds. */
+/** Reads the objects, without `hidesStored`. */
 export function readTemporarySchema(connection: Connection): TemporarySchema {
   const own = new Map<string, TemporaryObject>();
   const standIns = new Map<string, TemporaryObject>();
@@ -85,13 +82,6 @@ export function storedKeys(connection: Connection): ReadonlySet<string> {
   return new Set(rows.map(([kind, name]) => keyOf({ kind, name })));
 }
 
-/** Completes one of the client's own objects with whether it has rows. */
-export function withFacts(connection: Connection, object: TemporaryObject): TemporaryObject {
-  if (object.kind !== 'table') return object;
-  const row = textFrom(connection, `SELECT 'row' FROM temp.${quoted(object.name)}`);
-  return { ...object, affectsRows: row !== '' };
-}
-
 /** Makes the connection, which has `schema`, have a stand-in for each of `wanted` and no other. */
 export function placeStandIns(
   connection: Connection,
@@ -112,8 +102,8 @@ type Row = readonly [kind: TemporaryObject['kind'], name: string, sql: string];
 
 /** `earlier` are the objects that were created before this one. */
 function objectOf([kind, name, sql]: Row, earlier: TemporarySchema['own']): TemporaryObject {
-  const { on, rest, isUnique } = statementHead(kind === 'view' ? [] : tokensIn(sql));
-  const flags = { hidesStored: false, isOnStored: false, affectsRows: isUnique };
+  const { on, rest } = statementHead(kind === 'view' ? [] : tokensIn(sql));
+  const flags = { hidesStored: false, isOnStored: false };
   const object = { kind, name, table: on?.name ?? '', event: '', columns: [], ...flags };
   if (kind !== 'trigger' || on === null) return object;
   const at = rest.findIndex((word) => /^(?:insert|update|delete)$/.test(word));
@@ -124,10 +114,10 @@ function objectOf([kind, name, sql]: Row, earlier: TemporarySchema['own']): Temp
   return { ...object, event, columns: columns.map(unquote), isOnStored: !isOnOwn };
 }
 
-/** The table of a trigger may be lost too, or another client may have dropped it. */
-function hasTarget(connection: Connection, { table, event, isOnStored }: TemporaryObject): boolean {
-  const sql = `SELECT type FROM ${isOnStored ? 'main' : 'temp'}.sqlite_schema
-    WHERE lower(name) = ${literal(table)} AND type <> 'trigger' AND NOT instr(sql, '${MARK}')`;
+/** The table of a trigger may be gone, because another client has dropped it. */
+function hasTarget(connection: Connection, { table, event }: TemporaryObject): boolean {
+  const sql = `SELECT type FROM main.sqlite_schema
+    WHERE lower(name) = ${literal(table)} AND type <> 'trigger'`;
   return textFrom(connection, sql) === (event.startsWith('instead') ? 'view' : 'table');
 }
 
@@ -138,9 +128,9 @@ function viewFor(object: TemporaryObject): string {
 }
 
 function triggerFor(object: TemporaryObject): string {
-  const { name, event, columns, table, isOnStored } = object;
+  const { name, event, columns, table } = object;
   const of = columns.length === 0 ? '' : `OF ${columns.map(quoted).join()}`;
   return `CREATE TEMP TRIGGER ${quoted(name)} ${event} ${of}
-    ON ${isOnStored ? 'main' : 'temp'}.${quoted(table)}
+    ON main.${quoted(table)}
     BEGIN ${MARK} SELECT RAISE(ABORT, ${literal(describeLoss(object))}); END`;
 }

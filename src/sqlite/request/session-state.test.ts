@@ -36,6 +36,12 @@ test('a state has fixed bytes, alone and in front of results', () => {
   assert.deepEqual([[...taken.body], taken.session], [[1, 2], STATE]);
 });
 
+test('stopsAtError has a fixed flag', () => {
+  const state: SessionState = { ...STATE, stopsAtError: true };
+  assert.equal(sessionText(state), 'cd10feffffffffffffff03ac02');
+  assert.deepEqual(parseSession(sessionText(state)), state);
+});
+
 test('withSession() adds nothing to empty results, or for an unchanged state', () => {
   assert.equal(withSession(new Uint8Array(), { before: LIBSQL_SESSION, after: STATE }).length, 0);
   assert.equal(withSession(Uint8Array.of(1), { before: STATE, after: { ...STATE } }).length, 1);
@@ -55,7 +61,6 @@ const TRIGGER: TemporaryObject = {
   columns: ['a'],
   hidesStored: false,
   isOnStored: true,
-  affectsRows: false,
 };
 const EXTENDED = { ...STATE, switches: [...STATE.switches, 'query_only'], temporary: [TRIGGER] };
 

@@ -4,7 +4,7 @@
  *
  *     varint flags        1 libSQL's defaults; 2 and 4 foreign_keys on and off; 8 and 16
  *                         recursive_triggers on and off; 32 to 512 the first five of `SWITCHES`;
- *                         1024 `keepsChildRows` although foreign_keys is set
+ *                         1024 `keepsChildRows` although foreign_keys is set; 2048 `stopsAtError`
  *     i64    last_insert_rowid()
  *     varint changes()
  *     varint total_changes()
@@ -72,7 +72,9 @@ export interface SessionState {
   /** Those of `SWITCHES` that are on. */
   readonly switches: readonly string[];
   readonly counters: Counters;
-  /** The temporary objects that it has not dropped. Absent in a state without an extension. */
+  /** The client's promise that an error undoes its request, and that it then sends no more. */
+  readonly stopsAtError?: true;
+  /** The temporary objects that it remembers. Absent in a state without an extension. */
   readonly temporary?: readonly TemporaryObject[];
 }
 
@@ -95,6 +97,7 @@ const FLAG = {
   recursiveTriggers: 8,
   switches: 32,
   keepsChildRows: 1024,
+  stopsAtError: 2048,
 } as const;
 
 const EXTENSION_VERSION = 1;
@@ -117,7 +120,7 @@ export function readSession(reader: ByteReader): SessionState {
   const flags = reader.varint();
   const choice = (on: number): boolean | null => (flags & (3 * on) ? (flags & on) !== 0 : null);
   const foreignKeys = choice(FLAG.foreignKeys);
-  return {
+  const state = {
     isLibsql: (flags & FLAG.libsql) !== 0,
     foreignKeys,
     keepsChildRows: foreignKeys === null || (flags & FLAG.keepsChildRows) !== 0,
@@ -129,6 +132,7 @@ export function readSession(reader: ByteReader): SessionState {
       totalChanges: reader.varint(),
     },
   };
+  return flags & FLAG.stopsAtError ? { ...state, stopsAtError: true } : state;
 }
 
 /** Returns the form of a state that clients carry: its bytes in hexadecimal. */
@@ -258,6 +262,7 @@ function flagsOf(state: SessionState): number {
   if (foreignKeys !== null) flags |= FLAG.foreignKeys * (foreignKeys ? 1 : 2);
   if (foreignKeys !== null && keepsChildRows) flags |= FLAG.keepsChildRows;
   if (recursiveTriggers !== null) flags |= FLAG.recursiveTriggers * (recursiveTriggers ? 1 : 2);
+  if (state.stopsAtError === true) flags |= FLAG.stopsAtError;
   for (const name of switches)
     if (name !== QUERY_ONLY) flags |= FLAG.switches << FLAGGED.indexOf(name);
   return flags;

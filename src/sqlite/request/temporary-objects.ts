@@ -4,7 +4,7 @@
  *     for each object, to the end of the bytes:
  *       u8     index in `KINDS`
  *       u8     index in `EVENTS`
- *       u8     flags: 1 `hidesStored`, 2 `isOnStored`, 4 `affectsRows`
+ *       u8     flags: 1 `hidesStored`, 2 `isOnStored`; 4, which release 0.7 sets, is ignored
  *       text   name, text table
  *       varint number of columns, each a text
  */
@@ -35,8 +35,6 @@ export interface TemporaryObject {
   readonly hidesStored: boolean;
   /** Whether it is a trigger on a table or view of the database. */
   readonly isOnStored: boolean;
-  /** Whether it is a table that has rows, or a unique index. */
-  readonly affectsRows: boolean;
 }
 
 /** The objects of most sessions. */
@@ -44,12 +42,6 @@ export const NO_OBJECTS: readonly TemporaryObject[] = [];
 
 /** The list travels with each request, and must fit into a reply that is kept for retries. */
 export const OBJECTS_BYTES_MAX = 8192;
-
-/**
- * How many objects are remembered that concern nothing stored. Some programs use a new name in each
- * request. SQLite itself refuses the older names, as unknown.
- */
-const UNRELATED_MAX = 32;
 
 const OVERFLOW: TemporaryObject = {
   kind: 'overflow',
@@ -59,12 +51,16 @@ const OVERFLOW: TemporaryObject = {
   columns: [],
   hidesStored: true,
   isOnStored: false,
-  affectsRows: false,
 };
 
 /** Identifies an object. Triggers have their own names, and all other kinds share theirs. */
 export function keyOf({ kind, name }: { readonly kind: string; readonly name: string }): string {
   return `${kind === 'trigger' ? kind : 'table'} ${name}`;
+}
+
+/** Whether a session remembers the object. SQLite itself refuses the name of any other. */
+export function concernsStored({ hidesStored, isOnStored }: TemporaryObject): boolean {
+  return hidesStored || isOnStored;
 }
 
 /** Returns `now` with the changes that turned `before` into `after`, within the limits. */
@@ -75,15 +71,16 @@ export function mergeObjects(
   const merged = new Map(now.map((object) => [keyOf(object), object]));
   for (const object of missingIn(after, before)) merged.delete(keyOf(object));
   for (const object of missingIn(before, after)) merged.set(keyOf(object), object);
-  return withinLimits([...merged.values()]);
+  const kept = [...merged.values()].filter(concernsStored);
+  return bytesOf(kept).length <= OBJECTS_BYTES_MAX ? kept : [OVERFLOW];
 }
 
 /** Appends the encoded form of `objects` to `writer`. */
 export function writeObjects(writer: ByteWriter, objects: readonly TemporaryObject[]): ByteWriter {
   for (const object of objects) {
-    const { hidesStored, isOnStored, affectsRows } = object;
+    const { hidesStored, isOnStored } = object;
     writer.u8(KINDS.indexOf(object.kind)).u8(EVENTS.indexOf(object.event));
-    writer.u8((hidesStored ? 1 : 0) | (isOnStored ? 2 : 0) | (affectsRows ? 4 : 0));
+    writer.u8((hidesStored ? 1 : 0) | (isOnStored ? 2 : 0));
     writer.text(object.name).text(object.table).varint(object.columns.length);
     for (const column of object.columns) writer.text(column);
   }
@@ -104,9 +101,8 @@ export function readObjects(reader: ByteReader): readonly TemporaryObject[] {
       columns.push(reader.text());
     const hidesStored = (flags & 1) !== 0;
     const isOnStored = (flags & 2) !== 0;
-    const affectsRows = (flags & 4) !== 0;
     if (kind === undefined || event === undefined) reader.fail();
-    else objects.push({ kind, name, table, event, columns, hidesStored, isOnStored, affectsRows });
+    else objects.push({ kind, name, table, event, columns, hidesStored, isOnStored });
   }
   return objects;
 }
@@ -118,16 +114,6 @@ function missingIn(
 ): readonly TemporaryObject[] {
   const known = new Set(list.map((object) => bytesOf([object]).join()));
   return objects.filter((object) => !known.has(bytesOf([object]).join()));
-}
-
-function withinLimits(objects: readonly TemporaryObject[]): readonly TemporaryObject[] {
-  const unrelated = objects.filter(({ hidesStored, isOnStored }) => !hidesStored && !isOnStored);
-  for (const dropped of [unrelated.slice(0, -UNRELATED_MAX), unrelated]) {
-    const forgotten = new Set(dropped);
-    const kept = objects.filter((object) => !forgotten.has(object));
-    if (bytesOf(kept).length <= OBJECTS_BYTES_MAX) return kept;
-  }
-  return [OVERFLOW];
 }
 
 function bytesOf(objects: readonly TemporaryObject[]): Uint8Array {

@@ -23,6 +23,8 @@ export interface ChangesResult {
   readonly lastInsertId: bigint;
   readonly rowsAffected: number;
   readonly seconds: number;
+  /** Only rqlite's format has a place for it. */
+  readonly warning?: string | undefined;
 }
 
 /** Describes a statement that was prepared but not executed. */

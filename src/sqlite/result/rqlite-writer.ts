@@ -54,7 +54,7 @@ export class RqliteWriter implements RowsWriter {
     return this.#json.length;
   }
 
-  changes({ lastInsertId, rowsAffected, seconds }: ChangesResult): void {
+  changes({ lastInsertId, rowsAffected, seconds, warning }: ChangesResult): void {
     const json = this.#json;
     this.#begin();
     if (lastInsertId !== 0n) {
@@ -70,6 +70,7 @@ export class RqliteWriter implements RowsWriter {
       json.integer(rowsAffected);
     }
     this.#time(seconds);
+    this.#warn(warning);
     if (this.#format.associative) this.#member('"rows":null');
     json.mark(MARK.closeObject);
   }
@@ -89,13 +90,14 @@ export class RqliteWriter implements RowsWriter {
     else this.#array(shape, source);
   }
 
-  close({ seconds }: ChangesResult): void {
+  close({ seconds, warning }: ChangesResult): void {
     const shape = this.#open;
     assert(shape !== null, () => 'Cannot end the result: no result is open');
     this.#open = null;
     if (this.#rows === 0) this.#head(shape, null);
     if (this.#rows > 0 || this.#format.associative) this.#json.mark(MARK.closeArray);
     this.#time(seconds);
+    this.#warn(warning);
     this.#json.mark(MARK.closeObject);
   }
 
@@ -158,6 +160,12 @@ export class RqliteWriter implements RowsWriter {
   #member(text: string): void {
     if (this.#json.length > this.#members) this.#json.mark(MARK.comma);
     this.#json.ascii(text);
+  }
+
+  #warn(warning: string | undefined): void {
+    if (warning === undefined) return;
+    this.#member('"warning":');
+    this.#json.string(warning);
   }
 
   #time(seconds: number): void {

@@ -62,20 +62,12 @@ export function startOfViewQuery(tokens: readonly Token[]): number | null {
   return tokens[indexOfWord(tokens, 'as')]?.end ?? null;
 }
 
-/** Returns the tables that INSERT … SELECT or CREATE TABLE … AS reads and fills, in lower case. */
-export function tablesOfCopy(tokens: readonly Token[]): {
-  readonly sources: readonly string[];
-  readonly target: string;
-} {
+/** Returns the tables that INSERT … SELECT or CREATE TABLE … AS reads, in lower case. */
+export function sourcesOf(tokens: readonly Token[]): readonly string[] {
+  if (indexOfWord(tokens, 'into') < 0 && wordAt(tokens, 0) !== 'create') return [];
   const tableAfter = (at: number): string =>
     unquote(wordAt(tokens, wordAt(tokens, at + 2) === '.' ? at + 3 : at + 1));
-  const into = indexOfWord(tokens, 'into');
-  const target =
-    into < 0 ? unquote(wordAt(tokens, indexOfWord(tokens, 'as') - 1)) : tableAfter(into);
-  const sources = tokens.flatMap(({ text }, at) =>
-    /^(?:from|join)$/i.test(text) ? tableAfter(at) : [],
-  );
-  return { sources: sources.filter((source) => source !== target), target };
+  return tokens.flatMap(({ text }, at) => (/^(?:from|join)$/i.test(text) ? tableAfter(at) : []));
 }
 
 /**

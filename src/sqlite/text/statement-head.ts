@@ -1,4 +1,4 @@
-/** Reads which object a CREATE, DROP, ALTER or DELETE names. All names are folded to lower case. */
+/** Reads which object a CREATE, DROP or ALTER names. All names are folded to lower case. */
 
 import { foldName } from '../../base/pure/text.ts';
 import { type Token, unquote } from './names.ts';
@@ -14,7 +14,6 @@ export interface StatementHead extends QualifiedName {
   readonly verb: string;
   /** `table`, `view`, `index` or `trigger`. */
   readonly kind: string;
-  readonly isUnique: boolean;
   /** Whether it has IF EXISTS or IF NOT EXISTS. */
   readonly isConditional: boolean;
   /** The table of a new index or trigger; otherwise null. */
@@ -35,12 +34,12 @@ export function statementHead(tokens: readonly Token[]): StatementHead {
   };
   const verb = next();
   const isTemporary = skip('temp') || skip('temporary');
-  const isUnique = skip('unique');
-  const kind = skip('from') ? 'table' : next();
+  skip('unique');
+  const kind = next();
   const isConditional = skip('if');
   skip('not');
   skip('exists');
-  const head = { verb, kind, isUnique, isConditional, ...nextName(isTemporary ? 'temp' : '') };
+  const head = { verb, kind, isConditional, ...nextName(isTemporary ? 'temp' : '') };
   const hasTable = verb === 'create' && (kind === 'index' || kind === 'trigger');
   if (!hasTable) return { ...head, on: null, rest: words.slice(at) };
   const onAt = words.indexOf('on', at);
