@@ -33,7 +33,8 @@ A command with \`--config\` also reads it from that TOML file, as \`http-adverti
 overrides a variable, which overrides the file.
 
 A flag whose value ends with an ellipsis is a list, and each repetition adds to it. If another flag
-is repeated, its last value counts, and the command warns.
+is repeated, its last value counts, and the command warns. A command that takes only one
+\`--volume\` or \`--path\` refuses a second.
 `;
 
 const CLIENTS = `## Client commands

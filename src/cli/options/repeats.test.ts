@@ -21,6 +21,8 @@ test('no command drops the value of a repeated flag silently', (t) => {
   for (const flag of flags) {
     const repeat = (): unknown => flag.parseArg?.('second', 'first');
     if (flag.flags.endsWith('…>')) assert.equal(repeat(), 'first,second');
+    else if (flag.long === '--volume' || flag.long === '--path')
+      assert.throws(repeat, /more than once: this command takes only one/);
     else {
       assert.equal(repeat(), 'second');
       const expected = `quorlite: ${flag.long} is given more than once. Only its last value counts`;
