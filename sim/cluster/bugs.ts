@@ -24,6 +24,7 @@ import { RENEWAL_BUGS } from './renewal/bugs.ts';
 import { RESCUE_BUGS } from './rescue/bugs.ts';
 import { SCRUB_BUGS } from './scrub/bugs.ts';
 import { SPACE_BUGS } from './space/bugs.ts';
+import { SUCCESSION_BUGS } from './succession/bugs.ts';
 import { WITNESS_BUGS } from './survival/witness-bugs.ts';
 import { SURVIVOR_BUGS } from './survivor/bugs.ts';
 import { TEAM_BUGS } from './teams/bugs.ts';
@@ -53,6 +54,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   ...SCRUB_BUGS,
   ...WHOLE_COPY_BUGS,
   ...CLONE_BUGS,
+  ...SUCCESSION_BUGS,
   ...APPLICATION_BUGS,
   ...ATTACH_BUGS,
   ...DISK_BUGS,

@@ -140,6 +140,7 @@ async function command(
   const decision = decideRecovery({
     ...remainsOf({ id, incarnation, cluster, config }, found.catalog, groups),
     others: [],
+    successor: directory.notes.successor?.cluster ?? null,
     newer: own !== null && archive?.cluster === own.cluster ? newerInArchive(archive, own) : [],
     isArchiveGrowing: false,
     isArchiveUnreadable: false,
@@ -150,7 +151,7 @@ async function command(
   const survived = own && { ...own, archive: decision.archive };
   const { newestId } = found.catalog;
   const origins = purpose === 'separate' ? directory.addOrigin() : [];
-  await makeClusterAlone(storage, random, () =>
+  await makeClusterAlone(storage, { random, purpose, nowMs: clock.calendar() }, () =>
     moveLogEnds(ports, stored, { groups, records, origins, survived, newestId }),
   );
   storage.journal.close();

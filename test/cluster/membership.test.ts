@@ -212,10 +212,7 @@ test('the only node of a cluster refuses to start if told to join another cluste
   await first.stop(0);
   const node = await first.open(0, { join: [second.peerAddress(0)] });
   const reason = await node.stopped;
-  assert.match(
-    reason?.message ?? '',
-    /belongs to cluster .* start it with an empty data directory/,
-  );
+  assert.match(reason?.message ?? '', /belongs to cluster .* keep both data directories/);
 });
 
 test('a leader removes nodes that are unreachable for too long', async () => {

@@ -146,7 +146,7 @@ test('nodes that ran alone with the same id do not go on as three clusters', asy
   });
   for (const node of joined.nodes) node.start();
   await until('two nodes to exit', () => joined.exits[1] ?? null);
-  await logs(joined, 0, /belongs to cluster.*empty data directory/);
+  await logs(joined, 0, /belongs to cluster.*keep both data directories/);
 });
 
 /** Returns nodes of which the first has no `--join`. */
@@ -187,7 +187,7 @@ test('without a secret, it is reported by both clusters', async () => {
   await loseFirst(cluster);
   await cluster.restart(0);
   await logs(cluster, 0, /start it with --join.*cluster of its own/);
-  await logs(cluster, 1, /Change nothing on this node.*Another cluster runs/);
+  await logs(cluster, 1, /Delete no data directory.*Another cluster runs/);
   await prints(['status', '--url', cluster.url(0)], /error +n1: The node is a cluster of its own/);
   await prints(['doctor', 'cluster', '--url', cluster.url(1)], /Another cluster runs at 127/);
   await cluster.kill(0);

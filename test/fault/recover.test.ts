@@ -96,7 +96,7 @@ test('recover turns one of three nodes into a joinable cluster with its data', a
   const addresses = ['--http', '127.0.0.1:0', '--peer', '127.0.0.1:0'];
   await using returned = new Program(['serve', '--id', 'n3', '--data', `${old}-old`, ...addresses]);
   await until('the old node to be refused', () =>
-    /wrong-cluster: .*start it with an empty data directory/.test(returned.stderr) ? true : null,
+    returned.stderr.includes('its cluster was replaced') ? true : null,
   );
   await ask(third, 'execute?db=shop', 'INSERT INTO t VALUES(21)');
   for (const url of cluster.urls) await has(url, 'shop', 22);

@@ -31,7 +31,7 @@ export async function joinLoners(site: Site): Promise<void> {
   await world.sleep(2000);
   for (const machine of machines) {
     if (machine.lifetime !== null) serving.add(machine);
-    else if (!/belongs to.* cluster.*empty data directory/.test(exits.get(machine) ?? ''))
+    else if (!/belongs to.* cluster.*keep both data directories/.test(exits.get(machine) ?? ''))
       world.violate('identity', `a node that ran alone exited with: ${exits.get(machine)}`);
     machine.retire();
   }

@@ -17,6 +17,7 @@ import { RESCUE_STORIES } from '../rescue/stories.ts';
 import { SCRUB_STORIES } from '../scrub/stories.ts';
 import { SPACE_STORIES } from '../space/story.ts';
 import type { Story } from '../story.ts';
+import { SUCCESSION_STORIES } from '../succession/stories.ts';
 import { SURVIVAL_STORIES } from '../survival/stories.ts';
 import { SURVIVOR_STORIES } from '../survivor/stories.ts';
 import { BROWSE_STORY } from '../volume/browse-story.ts';
@@ -47,6 +48,7 @@ export const STORIES: readonly Story[] = [
   ...SCRIPTED_STORIES,
   ...BACKGROUND_STORIES,
   ...CLONE_STORIES,
+  ...SUCCESSION_STORIES,
   ...CROWDED_STORIES,
   ...DISK_STORIES,
   ...LAST_COPY_STORIES,

@@ -8,20 +8,36 @@ type Describe = (subject: string) => Omit<Finding, 'check'>;
 
 const REPLACE = 'stop it, set its data directory aside, and start it with --join';
 
+const RECOVERED = 'If one cluster was recovered or restored from the other, stop the old one.';
+
+const RECOVERY = 'See quorlite help recovery.md.';
+
 const MANUAL = 'See quorlite help clones.md.';
 
 const FINDINGS: Readonly<Record<string, Describe>> = {
   other_cluster: (address) => ({
     level: 'error',
     message: `Another cluster runs at ${address}, the address of a member or former member`,
-    advice: `If the node there replaces a lost one, ${REPLACE}. ${MANUAL}`,
+    advice: `${RECOVERED} If the node there only replaces a lost member, ${REPLACE}. ${MANUAL}`,
   }),
   own_cluster: (address) => ({
     level: 'error',
     message: `The node is a cluster of its own, but the cluster at ${address} expects a member`,
     advice:
-      `If this node replaces a lost one, ${REPLACE} ${address}. ` +
-      `If it was recovered, stop the nodes of the former cluster. ${MANUAL}`,
+      `${RECOVERED} ` +
+      `If this node only replaces a lost member, ${REPLACE} ${address}. ${MANUAL}`,
+  }),
+  old_node: (address) => ({
+    level: 'warning',
+    message: `A node of the cluster that this one has replaced has just run at ${address}`,
+    advice: `Make sure that it has stopped, and keep its data directory. ${RECOVERY}`,
+  }),
+  recovered_elsewhere: (address) => ({
+    level: 'error',
+    message: `The cluster at ${address} says that it was recovered from this one`,
+    advice:
+      'If it replaces this one, stop these nodes, keep their data, and recover none of them. ' +
+      `If it is a copy, run quorlite recover --separate there. ${RECOVERY}`,
   }),
   lost_writes: (node) => ({
     level: 'error',

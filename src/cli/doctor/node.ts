@@ -181,7 +181,7 @@ function checkData({ data, id }: ServeOptions): readonly Finding[] {
   const stored = existsSync(file) ? readIdentification(new NodeDisk(), file) : null;
   if (stored === null || stored.hasLeft)
     return [judge('data', `${data} belongs to no cluster member: this node will start as new`)];
-  const { nodeId, clone = null, formerCluster = null } = stored;
+  const { nodeId, clone = null, formerCluster = null, successor = null } = stored;
   const isOpen = process.platform !== 'win32' && (statSync(data).mode & 0o001) !== 0;
   return [
     judge(
@@ -191,6 +191,11 @@ function checkData({ data, id }: ServeOptions): readonly Finding[] {
         id !== null && id !== nodeId,
         'error',
         `Use --id ${nodeId}, or set --data to another directory.`,
+      ],
+      [
+        successor !== null,
+        'error',
+        'Its cluster was replaced. Keep it, and see quorlite help recovery.md.',
       ],
       [
         formerCluster !== null,

@@ -15,7 +15,13 @@ import type { RecoverOptions } from './options.ts';
 /** The result. `writtenMs` is when the archive was last written. */
 export type ArchiveCheck =
   | { readonly kind: 'none' }
-  | { readonly kind: 'unchecked'; readonly url: string; readonly reason: string }
+  | {
+      readonly kind: 'unchecked';
+      readonly url: string;
+      readonly reason: string;
+      /** The writer, if it has replaced the cluster of the node. */
+      readonly successor?: ClusterId | null;
+    }
   | {
       readonly kind: 'compared';
       readonly url: string;
@@ -57,7 +63,10 @@ export async function checkArchive(
     const survived = survivor.survivedFor(manifest.cluster);
     if (survived === null || manifest.cluster !== survived.cluster) {
       const reason = `The node does not know its writer, the cluster ${manifest.cluster}`;
-      return { kind: 'unchecked', url, reason };
+      const own = survivor.clusterOfData;
+      const isReplaced =
+        survivor.archiveWriter === own && manifest.replaced?.some((one) => one.cluster === own);
+      return { kind: 'unchecked', url, reason, ...(isReplaced && { successor: manifest.cluster }) };
     }
     const newer = newerInArchive(manifest, survived);
     if (damage !== null && newer.length === 0) return { kind: 'unchecked', url, reason: damage };

@@ -101,6 +101,7 @@ async function examine(survivor: Survivor, options: Options, isInstalled: boolea
     // The configuration of an installed witness lets it be nothing else.
     isBareWitness: isInstalled ? own.isWitness : isBareWitness,
     others,
+    successor: survivor.successor ?? successorIn(archive),
     newer: archive.kind === 'compared' ? archive.newer : [],
     isArchiveGrowing: archive.kind === 'compared' && archive.isGrowing,
     isArchiveUnreadable: isInstalled && options.archive !== null && archive.kind === 'unchecked',
@@ -112,6 +113,10 @@ async function examine(survivor: Survivor, options: Options, isInstalled: boolea
 
 function writerOf(archive: ArchiveCheck): ClusterId | null {
   return archive.kind === 'compared' ? archive.writer : null;
+}
+
+function successorIn(archive: ArchiveCheck): ClusterId | null {
+  return archive.kind === 'unchecked' ? (archive.successor ?? null) : null;
 }
 
 const IS_CLONE =

@@ -45,7 +45,7 @@ test('describe() lists each database with its last entry and what is wrong with 
   assert.match(text, /^shop +3 +9 +- +log entries may be missing: a hole$/m);
   assert.match(text, /^\(number 4\) +3 +5 +- +CANNOT BE USED: no copy$/m);
   assert.match(text, /^n2 +- +does not answer\nn3 +1970\S+ +has MORE of main$/m);
-  assert.match(text, /^It rejects the other nodes \(n2, n3\)/m);
+  assert.match(text, /^The other nodes \(n2, n3\) stop when they meet it/m);
 });
 
 test('describe() promises a later comparison of an archive that it cannot read', () => {

@@ -73,7 +73,7 @@ neither to the archive nor to the automatic backups of the original. Do this onl
   return `${sources}${lossLines(found, decision.archive).join('\n')}
 
 Do this only when a majority of the nodes is lost for good. The new cluster is node ${id} alone.
-It rejects the other nodes (${others || 'none'}), which can only join with empty data directories.
+The other nodes (${others || 'none'}) stop when they meet it, and keep their data.
 
 `;
 }
@@ -84,7 +84,7 @@ export function nextSteps(found: Found, { cluster, purpose, isInstalled }: Outco
   if (decision.kind === 'refuse') return `A recovery would be refused: ${decision.text}.\n`;
   if (cluster === null) return 'Nothing was changed. Use --yes to create the new cluster.\n';
   const done = `Node ${id} is now the only member of the new cluster ${cluster}.`;
-  const join = 'Other nodes must join with empty data directories.';
+  const join = 'Other nodes must join with new data directories.';
   if (purpose === 'separate') return `${done} Start it with its own addresses. ${join}\n`;
   if (own.isWitness) return `${done} Start it without the role witness. ${join}\n`;
   const archive = decision.archive === 'required' ? ', with its --archive' : '';

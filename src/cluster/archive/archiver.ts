@@ -4,7 +4,7 @@
  */
 
 import { AssertionError, must } from '../../base/pure/assert.ts';
-import { messageOf } from '../../base/pure/errors.ts';
+import { hasCode, messageOf } from '../../base/pure/errors.ts';
 import { LogLimit } from '../../base/pure/logger.ts';
 import { RetryPauses } from '../../base/pure/polling.ts';
 import { isError } from '../../base/pure/realms.ts';
@@ -90,6 +90,8 @@ export interface ArchiveStatus {
 
 /** Writes the archive while this node leads the catalog, and supplies the writer otherwise. */
 export class Archiver {
+  /** A replaceable callback for each time that the archive turns out to be another cluster's. */
+  onRefused: () => Promise<void> = () => Promise.resolve();
   readonly #options: ArchiverOptions;
   #parts: Parts | null = null;
   #writer: ArchiveWriter | null = null;
@@ -158,6 +160,7 @@ export class Archiver {
         pauses.reset();
         isRefused = false;
       } catch (error) {
+        if (hasCode(error, 'wrong-cluster')) await this.onRefused();
         // An earlier attempt, or the previous leader, may have written the object after all.
         if (error instanceof Outdated) this.#dropWriter();
         if (!(error instanceof Outdated) || pauses.failures > 0) this.#fail(error);
@@ -259,6 +262,8 @@ export class Archiver {
       isLeading,
       onLoss,
     });
+    const owner = log.manifest.cluster;
+    if (owner !== null && owner !== cluster) node.host.identity.onTakeover();
     this.#notes = await readNotes(parts.table);
     const start = startIn(this.#notes);
     const dueSince = this.#stuckSince;

@@ -9,6 +9,7 @@ import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
 import type { Readings } from '../../base/pure/readings.ts';
 import type { BlobRef } from '../../database/blobs/format.ts';
 import type { Point } from '../../database/history/block.ts';
+import { PREDECESSORS_MAX } from '../../replication/journal/lineage.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 import type { Holder } from '../history/timeline.ts';
 
@@ -64,6 +65,8 @@ export interface Manifest {
   /** The cluster that writes, and when it took the archive over from another one, or 0. */
   cluster: ClusterId | null;
   takenMs: number;
+  /** The last clusters from which the archive was taken over, and when. Release 0.7 adds none. */
+  replaced?: readonly { readonly cluster: ClusterId; readonly atMs: number }[];
   /** The JSON document of each user. */
   users: readonly (readonly [name: string, document: string])[];
   /** The readings of the nodes whose time has jumped, by incarnation, in any of the clusters. */
@@ -197,7 +200,11 @@ export function advance(manifest: Manifest, step: Step): void {
     throw new QuorliteError('corrupt', `two writers have written log object ${number}`);
   Object.assign(manifest, { number, timeMs, cluster, users: users ?? manifest.users });
   if (step.clocks !== undefined) manifest.clocks = { ...manifest.clocks, ...step.clocks };
-  if (follows !== undefined) manifest.takenMs = timeMs;
+  if (follows !== undefined) {
+    const replaced = [...(manifest.replaced ?? []), { cluster: follows, atMs: timeMs }];
+    manifest.replaced = replaced.slice(-PREDECESSORS_MAX);
+    manifest.takenMs = timeMs;
+  }
   for (const [key, archived] of Object.entries(step.databases))
     if (archived === null) Reflect.deleteProperty(databases, key);
     else databases[key] = archived;

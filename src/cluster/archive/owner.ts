@@ -27,8 +27,9 @@ export function checkOwner(reader: Reader, claimant: Claimant): void {
   if (cluster === null || cluster === own) return;
   if (cluster !== notes.cluster) {
     const text =
-      `it belongs to the cluster ${cluster}. If that is lost, restore it: start all nodes with ` +
-      '--restore-from and new data directories. Otherwise, give this cluster a URL of its own';
+      `it belongs to the cluster ${cluster}. If that has replaced this one, stop these nodes. ` +
+      'If it is lost, restore it with --restore-from in new data directories, and keep the ' +
+      'present ones. Otherwise, give this cluster a URL of its own';
     throw new QuorliteError('wrong-cluster', text);
   }
   if (Number(notes.number || number) !== number) {
@@ -51,7 +52,8 @@ function checkNothingIsLost(manifest: Manifest, notes: Notes): void {
   throw new QuorliteError(
     'wrong-cluster',
     `it has ${newerText(newer)} that the recovered node lacked. To get them back, start all ` +
-      'nodes with --restore-from and new data directories. To go on without them, give this ' +
+      'nodes with --restore-from and new data directories, and keep the present ones. ' +
+      'To go on without them, give this ' +
       'cluster a URL of its own, or repeat quorlite recover with --accept-loss',
   );
 }

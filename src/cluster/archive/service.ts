@@ -12,6 +12,7 @@ import { openStore } from './open-store.ts';
 import { repairArchiveOf } from './repair-archive.ts';
 import { ClusterRestore, type VolumeRestoreSteps } from './restore-cluster.ts';
 import type { OpenStore } from './store.ts';
+import { TakeoverWatch } from './takeover-watch.ts';
 
 /** How long a node that stops may take to upload its last entries. */
 const LAST_UPLOAD_MS = 3000;
@@ -120,9 +121,12 @@ export class ArchiveService {
     await this.#restore(parts, volumes).catch((error: unknown) => {
       if (!this.#stopping.signal.aborted) throw error;
     });
-    if (this.#stopping.signal.aborted) return;
-    const ended = this.#archiver?.run(parts.scheduler, parts.catalog, this.#stopping.signal);
-    if (ended !== undefined) this.#running = { parts, ended };
+    if (this.#stopping.signal.aborted || this.#archiver === null || this.access === null) return;
+    const takeovers = new TakeoverWatch(parts, this.access);
+    this.#archiver.onRefused = () => takeovers.check();
+    parts.scope.spawn(takeovers.run(parts.catalog));
+    const ended = this.#archiver.run(parts.scheduler, parts.catalog, this.#stopping.signal);
+    this.#running = { parts, ended };
   }
 
   /** Uploads the last entries if that is quick, and ends all requests. */

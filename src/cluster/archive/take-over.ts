@@ -69,7 +69,7 @@ export async function takeOver(parts: Parts, options: TakeOver): Promise<LogWrit
     if (!(await plain.add(name, encodeText(keys.text), isConditional))) throw Outdated.by(name);
   }
   const own: KeysCopy = { place: options.store.place, name: keys.name, text: keys.text };
-  await claim.note({ keys: JSON.stringify(own) });
+  await claim.note({ keys: JSON.stringify(own), writer: cluster });
   const output = { store: new EncryptedStore(options.store, keys), random, compress };
   const log = new LogWriter(output, reader, isConditional ? null : end);
   if (restarts) await log.restart(start, reader.damage === null ? null : clock.calendar());

@@ -16,6 +16,8 @@ const TABLE =
  * `keys` is a copy of the archive's newest keys object. Up to `reserved`, a writer may upload
  * objects without a condition. `revision` counts the changes of these two.
  *
+ * `writer` is the cluster that yields if its archive is taken over; see `takeover-watch.ts`.
+ *
  * `origins` and `originSink` are described in `origin.ts`, and `survived` in `survived.ts`.
  *
  * A key that begins with `loss ` says what a damaged archive has cost, and its value says when.
@@ -30,6 +32,7 @@ export type Notes = Partial<
     | 'names'
     | 'keys'
     | 'reserved'
+    | 'writer'
     | 'revision'
     | 'origins'
     | 'originSink'

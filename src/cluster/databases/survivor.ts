@@ -49,6 +49,8 @@ import { lastWriteMsOf, type NodeLogs } from '../local/node-logs.ts';
 export interface Survivor extends HostSurvivor {
   /** The URL of the archive that its cluster last wrote, without parameters. */
   readonly archivePlace: string | null;
+  /** The cluster that yields if that archive is taken over; see `TakeoverWatch`. */
+  readonly archiveWriter: ClusterId | undefined;
   /** Describes the node's data. `writer` is the cluster that last wrote the archive, if known. */
   survivedFor(writer: ClusterId | null): Survived | null;
   readonly own: NodeLogs;
@@ -131,6 +133,7 @@ export async function openSurvivor(directory: string, logger: Logger): Promise<S
     survivedFor,
     ...remainsOf(survivor, read.catalog, survivor.databases),
     archivePlace,
+    archiveWriter: read.notes.writer,
     useArchive: (archive, writer) => {
       const own = survivedFor(writer);
       survived = own && { ...own, archive };

@@ -104,7 +104,7 @@ export function assembleDatabase(
     onlyReads: (statements, rights) =>
       replica.isOutside ? statements.every(readsByText) : machine.onlyReads(statements, rights),
     connected: () => transport.connected(),
-    refusalAt: (address) => host.refusalAt(address),
+    refusalAt: (address) => host.identity.refusalAt(address),
     usable: () =>
       !replica.core.status().recovering &&
       !replica.damaged &&

@@ -52,16 +52,14 @@ import { assembleDatabase } from './assemble-database.ts';
 import { DatabaseRules } from './database-rules.ts';
 import { askGrpcAddress, tellGrpcAddress } from './grpc-address.ts';
 import { importInitial } from './initial-file.ts';
+import { storedDataOf } from './node-logs.ts';
 import { type NodeOptions, REPLACE_AFTER_MS } from './node-options.ts';
 import { databaseStatus } from './node-status.ts';
 import { WholeCopies } from './whole-copies.ts';
 
 /** Events that a node reports to its owner. */
 export interface DatabaseNodeEvents {
-  /**
-   * Called once the node is a cluster member. `catalog` is the internal database that lists all
-   * other databases.
-   */
+  /** Called once the node is a cluster member. `catalog` lists all other databases. */
   onEntered(catalog: ReplicatedDatabase): void;
   /** Called when the node has stopped because of an error. */
   onStopped(error: Error): void;
@@ -187,17 +185,17 @@ export class DatabaseNode {
         machines.set(group, machine);
         return machine;
       },
+      storedData: storedDataOf(() => opened().opened, machines),
       entryBlobs: () => opened().blobs,
       beforeRemoval: (group, directory, hasMoved) =>
         hasMoved ? opened().discardPast(group) : opened().history.retire(group, directory),
       events: {
         onEntered: (group) => events.onEntered(opened().#assemble(group)),
         onAwake: (group) => {
-          const node = opened();
-          const held = node.#held.get(group.id);
+          const held = opened().#held.get(group.id);
           if (held === undefined) return;
-          node.#awake.set(group.id, held);
-          held.enter(node.#assemble(group));
+          opened().#awake.set(group.id, held);
+          held.enter(opened().#assemble(group));
         },
         onAsleep: (group) => {
           machines.delete(group);

@@ -4,12 +4,15 @@ import type { ClusterId, GroupId, Incarnation, NodeId } from '../../base/pure/id
 import type { DatabaseMachine } from '../../database/machine/machine.ts';
 import { decodeEntry } from '../../database/state/entry.ts';
 import { logEndOf, unappliedIn } from '../../replication/host/groups/hosted-group.ts';
+import { endOf } from '../../replication/host/groups/sleep.ts';
 import { copyOfCatalog, type StoredCopy } from '../../replication/host/groups/stored-copy.ts';
 import type { NodeHost } from '../../replication/host/node-host.ts';
-import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
+import { CLUSTER_GROUP, type StoredData } from '../../replication/host/node-ports.ts';
+import type { OpenedNode } from '../../replication/host/open-node.ts';
 import type { Config } from '../../replication/raft/config.ts';
 import type { Entry, Position } from '../../replication/raft/entry.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
+import { INDEX_GAP } from './log-indexes.ts';
 
 /** The name under which a recovery shows the catalog. */
 export const CATALOG_NAME = '(list of databases)';
@@ -50,6 +53,27 @@ export function logsOf(host: NodeHost, machines: ReadonlyMap<GroupId, DatabaseMa
   const { cluster, config } = host;
   const { id, incarnation, role } = host.self;
   return { id, incarnation, cluster, config, isWitness: role === 'witness', lastWriteMs, ends };
+}
+
+/** Describes the data of a node, also before it has opened any database. */
+export function storedDataOf(
+  node: () => OpenedNode,
+  machines: ReadonlyMap<GroupId, DatabaseMachine>,
+): StoredData {
+  const logsAtStart = () => {
+    const { storage } = node();
+    const groups = storage.groups.filter((group) => group !== CLUSTER_GROUP);
+    return groups.flatMap((group) => storage.restored(group) ?? []);
+  };
+  return {
+    lastWriteMs: () => {
+      let lastMs = logsOf(node().host, machines).lastWriteMs;
+      for (const { entries } of logsAtStart())
+        lastMs = Math.max(lastMs, lastWriteMsOf(null, entries));
+      return lastMs;
+    },
+    mayBeRecovered: () => logsAtStart().some((log) => endOf(log).index >= INDEX_GAP),
+  };
 }
 
 /** Describes the catalog of a running node, and each group for which `nameOf` has a name. */

@@ -206,7 +206,7 @@ export class Sequence {
       `Cannot apply entry ${index}: it expects the state digest ${base}, but this node has ` +
         `${digest} at index ${own}. This is a bug. Please report it. ` +
         'Run `quorlite verify` to check that the other nodes have identical data. ' +
-        'Then start this node with an empty data directory',
+        'If so, replace this node. Keep its data directory',
     );
   }
 }

@@ -108,6 +108,7 @@ class Site {
     const noArchive = {
       newer: [],
       isArchiveGrowing: false,
+      successor: null,
       isArchiveUnreadable: false,
       earlier: 'optional',
     } as const;

@@ -1,6 +1,6 @@
 /** Decides whether a survivor becomes the new cluster, and with which data. It does no I/O. */
 
-import type { NodeId } from '../../base/pure/ids.ts';
+import type { ClusterId, NodeId } from '../../base/pure/ids.ts';
 import { type NewerInArchive, newerText } from '../../cluster/archive/newer.ts';
 import type { ArchiveUse } from '../../cluster/catalog/survived.ts';
 import type { NodeLogs } from '../../cluster/local/node-logs.ts';
@@ -27,6 +27,8 @@ export interface Remains {
   /** Whether this node has only logs, and these do not give all the data. */
   readonly isBareWitness: boolean;
   readonly others: readonly OtherMember[];
+  /** The cluster that is known to have replaced this one. */
+  readonly successor: ClusterId | null;
   /** What only the archive has. Empty if it was not read. */
   readonly newer: readonly NewerInArchive[];
   readonly isArchiveGrowing: boolean;
@@ -47,6 +49,12 @@ const RESTORE = 'restore a new cluster from the archive (quorlite help recovery.
 /** Returns what `quorlite recover` does. */
 export function decideRecovery(remains: Remains): RecoveryDecision {
   const { own, others, newer, earlier, acceptsLoss } = remains;
+  if (remains.successor !== null && !acceptsLoss)
+    return refuse(
+      `its cluster was replaced by cluster ${remains.successor}. Use or recover that one. ` +
+        'To read the data of this node, add --separate. ' +
+        'If nothing is left of that cluster, add --accept-loss',
+    );
   const living = livingCluster(own, others);
   if (living !== null) return refuse(living);
   if (remains.isArchiveGrowing)

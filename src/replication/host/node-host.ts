@@ -285,7 +285,10 @@ export class NodeHost implements TransportEvents {
   onDisconnected(peer: NodeId): void {
     if (this.#scope.isStopped) return;
     const member = this.config.members.find(({ id }) => id === peer);
-    if (member !== undefined) this.#contacts.onDisconnected(member);
+    if (member !== undefined) {
+      this.#contacts.onDisconnected(member);
+      this.identity.succession.onDisconnected(member);
+    }
     this.groups.onDisconnected(peer);
     this.#ports.calls.onDisconnected(peer);
     this.#host.onDisconnected(peer);
@@ -300,11 +303,6 @@ export class NodeHost implements TransportEvents {
     if (!this.#scope.isStopped) this.identity.onRefused(address, reason);
   }
 
-  /** Returns why handshakes with `address` fail at present, or null. */
-  refusalAt(address: Address): string | null {
-    return this.identity.refusalAt(address);
-  }
-
   #makeIdentity(): NodeIdentity {
     return new NodeIdentity({
       scope: this.#scope,
@@ -314,6 +312,7 @@ export class NodeHost implements TransportEvents {
       roster: () => this.#newRoster(),
       host: this,
       hasLeader: () => (this.#awake.get(CLUSTER_GROUP)?.replica.raft.leader ?? null) !== null,
+      onHelloChanged: () => this.#ports.transport.setHello(this.#hello()),
       onRemoved: () => this.#onRemoved(),
     });
   }

@@ -58,6 +58,14 @@ export interface DirectoryPort {
   readonly note: (notes: Partial<StartNotes>) => void;
 }
 
+/** What only the state machines can tell about the data of a node. */
+export interface StoredData {
+  /** Returns the time of the last write in milliseconds since 1970, or 0 if none is known. */
+  readonly lastWriteMs: () => number;
+  /** Returns false if the data is surely not that of a recovery or a restore. */
+  readonly mayBeRecovered: () => boolean;
+}
+
 /** The I/O dependencies of a node. The simulator supplies its own implementations. */
 export interface NodePorts {
   readonly clock: Clock;
@@ -102,6 +110,7 @@ export interface NodeHostOptions extends Participation {
   readonly usesDiscovery?: boolean;
   /** Initial content for a new cluster's first database; null for an empty database. */
   readonly initialData: InitialData | null;
+  readonly storedData?: StoredData;
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
   readonly compactBytes: number;

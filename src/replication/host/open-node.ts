@@ -57,7 +57,7 @@ const CHOICES = {
 const LONELY_ID = 'local';
 
 /** Options of `openNode`. */
-export interface OpenNodeOptions extends Participation {
+export interface OpenNodeOptions extends Participation, Pick<NodeHostOptions, 'storedData'> {
   readonly directory: string;
   readonly id: NodeId | null;
   readonly peerAddress: Address | null;
@@ -394,7 +394,7 @@ function keepRole({ role }: HostOptions, storage: NodeStorage): void {
   throw new QuorliteError(
     'configuration',
     `Cannot start as ${role}: this node joined as ${before}. Start it as ${before}, or ` +
-      'remove it from the cluster and let it join with an empty data directory',
+      'remove it from the cluster and let it join with a new data directory, but keep this one',
   );
 }
 

@@ -59,7 +59,11 @@ async function recover(disk: MemoryDisk, applied = 0): Promise<void> {
   const { storage, failed } = stored;
   const kept = GROUPS.map((group) => examineGroup(group, applied, stored));
   await Promise.race([
-    makeClusterAlone(storage, new Sfc32(3, disk.calls), () => Promise.resolve(kept)),
+    makeClusterAlone(
+      storage,
+      { random: new Sfc32(3, disk.calls), purpose: 'replace', nowMs: 5 },
+      () => Promise.resolve(kept),
+    ),
     failed,
   ]);
   storage.journal.close();

@@ -1,5 +1,6 @@
 import type { ClusterId, GroupId, Incarnation } from '../../base/pure/ids.ts';
 import { hexadecimal, type Random } from '../../base/pure/prng.ts';
+import { type Predecessor, PREDECESSORS_MAX } from '../journal/lineage.ts';
 import { EMPTY_CONFIG, encodeConfig } from '../raft/config-codec.ts';
 import { type Member, PLAIN_ROLE } from '../raft/config.ts';
 import type { Write } from '../raft/effects.ts';
@@ -24,6 +25,13 @@ export interface KeptGroup {
 
 /** Whether the new cluster takes the place of the old one, or runs beside it. */
 export type RecoveryPurpose = 'replace' | 'separate';
+
+/** Options of `makeClusterAlone`. `nowMs` is the calendar time. */
+export interface RecoveryRequest {
+  readonly random: Random;
+  readonly purpose: RecoveryPurpose;
+  readonly nowMs: number;
+}
 
 /** What the catalog says of a group. */
 export interface Listed {
@@ -88,14 +96,14 @@ export function examineGroup(
  */
 export async function makeClusterAlone(
   storage: NodeStorage,
-  random: Random,
+  { random, purpose, nowMs }: RecoveryRequest,
   prepare: () => Promise<readonly KeptGroup[]>,
 ): Promise<ClusterId> {
   const { directory, journal } = storage;
   const cluster = hexadecimal(random, 32);
   const self = memberOf(storage);
   directory.rememberLostCluster();
-  directory.changeCluster(cluster);
+  directory.changeCluster(cluster, purpose === 'replace' ? predecessorsOf(storage, nowMs) : []);
   journal.setCluster(cluster);
   const groups = await prepare();
   await new Promise<void>((resolve) => {
@@ -109,6 +117,16 @@ export async function makeClusterAlone(
     journal.flush();
   });
   return cluster;
+}
+
+/** Returns the predecessors of the directory, with the cluster of its data as the last. */
+function predecessorsOf(storage: NodeStorage, nowMs: number): readonly Predecessor[] {
+  const { clusterOfData: cluster, notes } = storage.directory;
+  const { predecessors } = notes;
+  if (cluster === null || predecessors.some((one) => one.cluster === cluster)) return predecessors;
+  const { incarnation: survivor, peerAddress: address } = memberOf(storage);
+  const atMs = Math.max(0, Math.round(nowMs));
+  return [...predecessors, { cluster, atMs, survivor, address }].slice(-PREDECESSORS_MAX);
 }
 
 /**

@@ -66,6 +66,8 @@ export interface Survivor {
   readonly databases: readonly KeptDatabase[];
   /** Whether a start has found that the directory is a clone. */
   readonly isClone: boolean;
+  /** The cluster that has replaced the one of this node, if a start has found that. */
+  readonly successor: ClusterId | null;
   /** Turns this node into a single-node cluster. If the call is interrupted, call it again. */
   makeCluster(purpose?: RecoveryPurpose): Promise<ClusterId>;
   close(): Promise<void>;
@@ -143,10 +145,12 @@ async function open<M extends Machine>(options: SurvivorOptions<M>, undo: Undo):
     members,
     databases,
     isClone: directory.notes.clone !== null,
+    successor: directory.notes.successor?.cluster ?? null,
     makeCluster: async (purpose = 'replace') => {
       const origins = purpose === 'separate' ? directory.addOrigin() : [];
+      const request = { random: TIME.random, purpose, nowMs: TIME.clock.calendar() };
       return await Promise.race([
-        makeClusterAlone(storage, TIME.random, () => options.prepare(stored, databases, origins)),
+        makeClusterAlone(storage, request, () => options.prepare(stored, databases, origins)),
         failed.promise,
       ]);
     },

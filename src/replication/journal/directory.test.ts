@@ -6,6 +6,7 @@ import { test } from 'node:test';
 
 import { DirectoryLock } from '../../base/disk/lock.ts';
 import { MemoryDisk } from '../../base/disk/memory-disk.ts';
+import { replaceFile } from '../../base/disk/replace-file.ts';
 import { encodeText } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { Sfc32 } from '../../base/pure/prng.ts';
@@ -30,6 +31,22 @@ test('DataDirectory.open() creates a directory with an identity file and reopens
   assert.equal(found.incarnation, made.incarnation);
   assert.equal(found.databasePath(12), '/data/databases/12');
   assert(disk.exists('/data/databases/12'));
+});
+
+test('DataDirectory reads the golden fields of a succession, and keeps them', () => {
+  const lineage = {
+    predecessors: [{ cluster: 'c0', atMs: 1, survivor: 'd1', address: 'a:1' }],
+    successor: { cluster: 'c2', atMs: 2, lastWriteMs: 3 },
+    recoveredCopies: ['c3'],
+  };
+  const disk = new MemoryDisk();
+  DataDirectory.open(optionsOn(disk));
+  const stored = { formatVersion: 2, clusterId: 'c1', nodeId: 'a', incarnation: 'd1', ...lineage };
+  replaceFile(disk, '/data/quorlite.json', encodeText(JSON.stringify(stored)));
+  DataDirectory.open(optionsOn(disk)).note({ join: [] });
+  disk.crash(() => true);
+  const { notes } = DataDirectory.open(optionsOn(disk));
+  assert.deepEqual(notes, { join: [], clone: null, formerCluster: null, ...lineage });
 });
 
 test('the directory of a removed node is reset, even if a crash interrupts the reset', () => {

@@ -7,6 +7,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Address, ClusterId, GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
 import { hexadecimal, type Random } from '../../base/pure/prng.ts';
 import { isError } from '../../base/pure/realms.ts';
+import { isPredecessor, isSuccessor, type Predecessor, type Successor } from './lineage.ts';
 
 /**
  * Version of the data directory layout. Increase it for a change that older releases cannot read.
@@ -24,6 +25,12 @@ export interface StartNotes {
   readonly clone: { readonly original: Address; readonly evidence: string } | null;
   /** Set if the node has created its cluster by mistake: a peer address of the one that it had. */
   readonly formerCluster: Address | null;
+  /** The clusters that this one has replaced, oldest first. */
+  readonly predecessors: readonly Predecessor[];
+  /** Set if the cluster was replaced. The node then starts no more. */
+  readonly successor: Successor | null;
+  /** The clusters that were recovered from a copy of a member, and so replace nothing. */
+  readonly recoveredCopies: readonly ClusterId[];
 }
 
 /** The contents of `quorlite.json`. */
@@ -137,7 +144,8 @@ export class DataDirectory {
 
   get notes(): StartNotes {
     const { join = null, clone = null, formerCluster = null } = this.#identification;
-    return { join, clone, formerCluster };
+    const { predecessors = [], successor = null, recoveredCopies = [] } = this.#identification;
+    return { join, clone, formerCluster, predecessors, successor, recoveredCopies };
   }
 
   /** The version of quorlite that created the directory. */
@@ -237,7 +245,7 @@ export class DataDirectory {
         `Cannot join cluster ${cluster}: ${this.path} belongs to cluster ${this.cluster}`,
       );
     }
-    this.changeCluster(cluster);
+    this.changeCluster(cluster, []);
   }
 
   /**
@@ -249,8 +257,9 @@ export class DataDirectory {
   }
 
   /** Replaces the recorded cluster id. Members of the previous cluster then reject this node. */
-  changeCluster(cluster: ClusterId): void {
-    this.#update({ clusterId: cluster, rejoin: [], clone: null, formerCluster: null });
+  changeCluster(cluster: ClusterId, predecessors: readonly Predecessor[]): void {
+    const cleared = { rejoin: [], clone: null, formerCluster: null, successor: null };
+    this.#update({ clusterId: cluster, ...cleared, predecessors });
   }
 
   /** The cluster of the stored data. An interrupted recovery may have changed `cluster` already. */
@@ -350,7 +359,7 @@ function createIdentification(
     throw new QuorliteError(
       'configuration',
       `Cannot open ${path}: quorlite.json is missing, but the directory contains ` +
-        `${leftovers.join(', ')}. Restore quorlite.json, or use an empty directory`,
+        `${leftovers.join(', ')}. Restore quorlite.json, or give the node another directory`,
     );
   }
   const identification: Identification = {
@@ -449,6 +458,16 @@ function parseIdentification(bytes: Uint8Array, file: string): Identification {
     ...(typeof fields['formerCluster'] === 'string' && { formerCluster: fields['formerCluster'] }),
     ...(typeof fields['lostCluster'] === 'string' && { lostCluster: fields['lostCluster'] }),
     ...('origins' in fields && { origins: textsIn(fields['origins']) }),
+    ...lineageIn(fields),
+  };
+}
+
+function lineageIn(fields: Readonly<Record<string, unknown>>): Partial<StartNotes> {
+  const { predecessors, successor, recoveredCopies } = fields;
+  return {
+    ...(Array.isArray(predecessors) && { predecessors: predecessors.filter(isPredecessor) }),
+    ...(isSuccessor(successor) && { successor }),
+    ...(Array.isArray(recoveredCopies) && { recoveredCopies: textsIn(recoveredCopies) }),
   };
 }
 

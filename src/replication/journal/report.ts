@@ -50,5 +50,5 @@ export const ADVICE_REPAIR: string =
 
 /** Advice for the operator when a damaged or missing file prevents the node from starting. */
 export const RESTORE_OR_REJOIN: string =
-  'Restore the file. Alternatively, remove the node from the cluster, empty its data directory ' +
-  'and add the node again';
+  'Restore the file. Alternatively, if other nodes have the data, remove the node from the ' +
+  'cluster, and add it again with a new data directory. Keep this one until it has caught up';

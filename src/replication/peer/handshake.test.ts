@@ -90,6 +90,22 @@ describe('the handshake', () => {
     }
   });
 
+  test('appends the predecessors to a hello, and refuses too many or invalid ones', () => {
+    const one = { cluster: 'c', atMs: 300, survivor: 's', address: 'a:1' };
+    const sent = (...predecessors: (typeof one)[]): Identity => ({
+      ...identity,
+      hello: { ...identity.hello, predecessors },
+    });
+    const frame = frameOf(encodeHello(sent(one), transcript, null));
+    assert.match(Buffer.from(frame.payload).toString('hex'), /^05.*000000010163ac02017303613a31$/);
+    assert.deepEqual(decodeHello(frame, transcript, null), sent(one));
+    for (const wrong of [Array.from({ length: 17 }, () => one), [{ ...one, atMs: 9e15 }]]) {
+      const refused = frameOf(encodeHello(sent(...wrong), transcript, null));
+      const text = 'the hello frame of the handshake is malformed';
+      assert.equal(decodeHello(refused, transcript, null), text);
+    }
+  });
+
   for (const secret of [null, 'correct horse']) {
     const how = secret === null ? 'without a secret' : 'with a secret';
 

@@ -2,6 +2,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 
 import { ByteReader, ByteWriter, NO_BYTES, encodeText, equalBytes } from '../../base/pure/bytes.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
+import { isPredecessor, type Predecessor, PREDECESSORS_MAX } from '../journal/lineage.ts';
 import { readRole, writeRole } from '../raft/config-codec.ts';
 import { type Frame, beginFrame, endFrame } from './frame.ts';
 import type { Channel, Hello } from './transport.ts';
@@ -53,6 +54,7 @@ const CHANNELS: readonly Channel[] = ['control', 'bulk'];
 const SECRET = 1;
 const CLUSTER = 1;
 const PROCESS = 2;
+const PREDECESSORS = 4;
 const SELF = 1;
 
 /** The first message that each side sends on a new connection. */
@@ -248,8 +250,13 @@ export function pingProves(
 }
 
 function encodeIdentity({ hello, session }: Identity): Uint8Array {
+  const { abilities = [], process, predecessors = [] } = hello;
+  const flags =
+    (hello.cluster === null ? 0 : CLUSTER) |
+    (process === undefined ? 0 : PROCESS) |
+    (predecessors.length === 0 ? 0 : PREDECESSORS);
   const writer = new ByteWriter()
-    .u8((hello.cluster === null ? 0 : CLUSTER) | (hello.process === undefined ? 0 : PROCESS))
+    .u8(flags)
     .text(session)
     .text(hello.id)
     .text(hello.incarnation)
@@ -261,13 +268,15 @@ function encodeIdentity({ hello, session }: Identity): Uint8Array {
     .u32(hello.entryFormat)
     .varint(hello.recovering.length);
   for (const group of hello.recovering) writer.varint(group);
-  const { abilities = [], process } = hello;
-  const isFollowed = abilities.length > 0 || process !== undefined;
+  const isFollowed = abilities.length > 0 || process !== undefined || predecessors.length > 0;
   writeRole(writer, hello, isFollowed);
   if (isFollowed) writer.varint(abilities.length);
   for (const name of abilities) writer.text(name);
   if (process !== undefined)
     writer.varint(process.startedAtMs).varint(process.journalPosition ?? 0);
+  if (predecessors.length > 0) writer.varint(predecessors.length);
+  for (const { cluster, atMs, survivor, address } of predecessors)
+    writer.text(cluster).varint(atMs).text(survivor).text(address);
   return writer.copy();
 }
 
@@ -291,7 +300,8 @@ function decodeIdentity(content: Uint8Array): Identity | null {
     (flags & PROCESS) === 0
       ? null
       : { startedAtMs: reader.varint(), journalPosition: reader.varint() || null };
-  if (reader.failed) return null;
+  const predecessors = (flags & PREDECESSORS) === 0 ? [] : readPredecessors(reader);
+  if (reader.failed || predecessors === null) return null;
   if (id === '' || session.length !== SESSION_DIGITS) return null;
   return {
     session,
@@ -308,8 +318,22 @@ function decodeIdentity(content: Uint8Array): Identity | null {
       recovering,
       ...(abilities.length === 0 ? {} : { abilities }),
       ...(process === null ? {} : { process }),
+      ...(predecessors.length === 0 ? {} : { predecessors }),
     },
   };
+}
+
+/** Returns null if the list is too long or invalid. */
+function readPredecessors(reader: ByteReader): Predecessor[] | null {
+  const length = reader.varint();
+  if (length > PREDECESSORS_MAX) return null;
+  const predecessors = Array.from({ length }, () => ({
+    cluster: reader.text(),
+    atMs: reader.varint(),
+    survivor: reader.text(),
+    address: reader.text(),
+  }));
+  return predecessors.every(isPredecessor) ? predecessors : null;
 }
 
 function sign(kind: number, content: Uint8Array, proof: Uint8Array): Uint8Array {

@@ -1,4 +1,5 @@
 import type { Address, ClusterId, GroupId, NodeId } from '../../base/pure/ids.ts';
+import type { Predecessor } from '../journal/lineage.ts';
 import type { Member } from '../raft/config.ts';
 import type { Message } from '../raft/message.ts';
 
@@ -66,6 +67,8 @@ export interface Hello extends Member {
     /** The number of its journal's last durable frame at that time; null if that is damaged. */
     readonly journalPosition: number | null;
   };
+  /** The clusters that the node's cluster has replaced. Release 0.7 ignores them. */
+  readonly predecessors?: readonly Predecessor[];
 }
 
 /** The transport's event callbacks. They are never called from within a transport method. */

@@ -9,6 +9,10 @@ const REPORTED_MS = {
   other_cluster: 30_000,
   /** This node is alone in its cluster, and is dialled by another from the address in `subject`. */
   own_cluster: 30_000,
+  /** A node of a cluster that this one has replaced runs at the address in `subject`. */
+  old_node: 30_000,
+  /** The cluster at the address in `subject` was recovered from this one, or from a copy. */
+  recovered_elsewhere: 30_000,
   /** The node in `subject` has committed entries that the leader lacks. */
   lost_writes: 30_000,
   /** The node in `subject` has started with an earlier state. That is seen only once. */

@@ -253,7 +253,7 @@ async function checkChain(
   if (cluster === host.cluster) return;
   const reason =
     `the data directory ${directory} belongs to another replication chain. ` +
-    'Specify the coordinator of that chain, or use an empty data directory';
+    'Specify the coordinator of that chain, or use another data directory';
   throw new QuorliteError('wrong-cluster', `Cannot join ${coordinator}: ${reason}`);
 }
 
@@ -284,7 +284,7 @@ export function claim(store: Store, incarnation: string, { disk, directory }: St
   } else if (!equalBytes(disk.readAll(path), owner) || (store.isDurable && found === null)) {
     refuse(
       'this node kept its keys and values in another store before. ' +
-        'Use that store, or start a new node with an empty directory and an empty store',
+        'Use that store, or start a new node with a new directory and a new store',
     );
   }
 }

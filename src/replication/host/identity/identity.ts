@@ -5,25 +5,22 @@
  * - A member that still answers is never displaced.
  * - A member at a new address opens no log until `StartCheck` has passed.
  * - A directory that was found to be a clone records that, because its original may be away at its
- *   next start. So does one that has created a second cluster.
+ *   next start. So does one that has created a second cluster, or whose cluster was replaced.
+ * - No refusal by another cluster stops a node that may have replaced that cluster.
  */
 
 import { must } from '../../../base/pure/assert.ts';
 import type { ErrorText } from '../../../base/pure/error-table.ts';
 import { type ErrorCode, messageOf, QuorliteError } from '../../../base/pure/errors.ts';
-import type { Address, ClusterId } from '../../../base/pure/ids.ts';
-import type { Scope } from '../../../base/system/scope.ts';
+import type { Address } from '../../../base/pure/ids.ts';
 import type { StartNotes } from '../../journal/directory.ts';
 import { sameDirectory } from '../../peer/same-node.ts';
 import type { Hello } from '../../peer/transport.ts';
-import type { Config, Member } from '../../raft/config.ts';
-import type { Measures } from '../../replica/measures.ts';
+import type { Member } from '../../raft/config.ts';
 import { admit } from '../membership/admission.ts';
-import type { Contacts } from '../membership/contacts.ts';
-import type { Roster } from '../membership/roster.ts';
-import type { NodeHostOptions, NodePorts } from '../node-ports.ts';
 import { RefusalLog } from '../refusal-log.ts';
 import { AddressHints } from './address-hints.ts';
+import type { IdentityParts } from './identity-parts.ts';
 import { NewCluster } from './new-cluster.ts';
 import { OtherClusters } from './other-clusters.ts';
 import { PeerProcesses } from './peer-processes.ts';
@@ -33,36 +30,26 @@ import {
   FOREIGN,
   lonerError,
   PENDING,
+  replacedError,
   SECOND_CLUSTER,
   secondClusterError,
 } from './refusals.ts';
 import { StartCheck } from './start-check.ts';
+import { Succession } from './succession.ts';
 
-const FATAL = /^(wrong-incarnation|wrong-version|not-member|wrong-cluster): (.*)$/s;
+const CODED = /^(wrong-incarnation|wrong-version|not-member|wrong-cluster): (.*)$/s;
 
-/** What `NodeIdentity` needs of its node. */
-export interface IdentityParts {
-  readonly options: NodeHostOptions;
-  readonly ports: NodePorts;
-  readonly scope: Scope;
-  readonly contacts: Contacts;
-  readonly roster: () => Roster;
-  readonly host: {
-    readonly self: Member;
-    readonly cluster: ClusterId | null;
-    readonly config: Config;
-    readonly leastFormat: number;
-    readonly measures: Measures;
-    fail(error: Error): void;
-  };
-  readonly hasLeader: () => boolean;
-  readonly onRemoved: () => void;
-}
+/** Replaces the peer's own text, in which release 0.7 advises this node to empty its directory. */
+const OTHER_CLUSTER =
+  'wrong-cluster: the node at this address belongs to another cluster. Keep the data of both ' +
+  'until you know which one is current; see quorlite help recovery.md';
 
 /** Handles the handshakes and refusals of one node. Call `start` when it listens. */
 export class NodeIdentity {
-  /** What this node adds to its handshakes. */
-  readonly hello: Pick<Hello, 'process'>;
+  /** The start of this process, in milliseconds since 1970. */
+  readonly startedAtMs: number;
+  readonly succession: Succession;
+  readonly #journalPosition: number | null;
   readonly #parts: IdentityParts;
   readonly #peers: PeerProcesses;
   readonly #hints: AddressHints;
@@ -90,9 +77,20 @@ export class NodeIdentity {
     this.#otherClusters = new OtherClusters(ports, identityProblems);
     this.#newCluster = new NewCluster(scope, () => this.connect());
     const { directory, clock } = ports;
-    const startedAtMs = Math.max(0, Math.round(clock.calendar()));
-    const journalPosition = directory?.isIntact === true ? directory.position() : null;
-    this.hello = directory === undefined ? {} : { process: { startedAtMs, journalPosition } };
+    this.startedAtMs = Math.max(0, Math.round(clock.calendar()));
+    this.#journalPosition = directory?.isIntact === true ? directory.position() : null;
+    this.succession = new Succession({
+      ...parts,
+      members: () => this.#members,
+      note: (notes) => this.#note(notes),
+    });
+  }
+
+  /** What this node adds to its handshakes. */
+  get hello(): Pick<Hello, 'process' | 'predecessors'> {
+    if (this.#parts.ports.directory === undefined) return {};
+    const process = { startedAtMs: this.startedAtMs, journalPosition: this.#journalPosition };
+    return { process, predecessors: this.succession.predecessors };
   }
 
   /**
@@ -106,6 +104,11 @@ export class NodeIdentity {
     const clone = directory?.notes().clone ?? null;
     const formerCluster = directory?.notes().formerCluster ?? null;
     this.#stored = stored;
+    const { successor } = this.succession;
+    if (successor !== null) {
+      host.fail(replacedError(host.self, successor));
+      return true;
+    }
     if (formerCluster !== null) {
       host.fail(secondClusterError(id, formerCluster));
       return true;
@@ -154,6 +157,7 @@ export class NodeIdentity {
       return;
     }
     this.#confirmMove();
+    this.succession.inherit();
     const { peerAddress } = host.self;
     const { join } = options.plan;
     const members = [...host.config.members, ...this.#parts.roster().all];
@@ -178,6 +182,9 @@ export class NodeIdentity {
   admit(peer: Hello): string | null {
     // The port stays open until the owner of a stopped node closes it.
     if (this.#isClone) return 'the node at this address is a clone, and has stopped';
+    if (this.succession.successor !== null) return `${PENDING}the node at this address has stopped`;
+    const related = this.succession.refusalOf(peer);
+    if (related !== null) return related;
     if (this.#check !== null) return this.#check.refusalOf(peer);
     const refusal = this.#admitMember(peer);
     if (refusal?.startsWith('wrong-cluster') === true) return this.#refuseForeign(peer, refusal);
@@ -190,8 +197,15 @@ export class NodeIdentity {
     this.#peers.onConnected(peer);
     this.#hints.watch();
     this.#confirmMove();
+    this.succession.inherit();
   }
 
+  /** Call it when the cluster of this node takes over the archive of another. */
+  onTakeover(): void {
+    this.#newCluster.onTakeover();
+  }
+
+  /** Returns why handshakes with `address` fail at present, or null. */
   refusalAt(address: Address): string | null {
     return this.#refusals.reasonAt(address);
   }
@@ -200,11 +214,11 @@ export class NodeIdentity {
     const { host, ports } = this.#parts;
     const { id, peerAddress } = host.self;
     this.#check?.onRefused(address, reason);
+    if (this.succession.onRefused(address, reason)) return;
     const isOwn = address === peerAddress || address === this.#movedFrom;
     const isNamed = this.#join.includes(address);
     const isOfPeer = this.#members.some((one) => one.id !== id && one.peerAddress === address);
-    const isLoner = this.#check !== null && this.#members.length === 1;
-    const [, code, text = ''] = FATAL.exec(reason) ?? [];
+    const [, code, text = ''] = CODED.exec(reason) ?? [];
     if (this.#newCluster.hasAsked(address) && !isOfPeer) this.#onAnswer(address, reason);
     else if (reason === sameDirectory(id) && isOwn)
       this.#onClone(`${id} was running at ${address}`);
@@ -216,12 +230,12 @@ export class NodeIdentity {
     } else if (reason.startsWith(CLONE)) this.#onClone(reason.slice(CLONE.length));
     else if (isOwn && !isNamed && !isOfPeer)
       ports.logger.debug?.('not a clone', { address, reason });
-    else if (isLoner && (reason === FOREIGN || code === 'wrong-cluster'))
+    else if (this.#isLoner && (reason === FOREIGN || code === 'wrong-cluster'))
       host.fail(lonerError(id, host.cluster, address));
-    else if (code === 'wrong-cluster' && this.#members.length > 1) {
+    else if (code === 'wrong-cluster') {
       // An unrelated node may have taken over a member's address, so this node goes on.
       if (this.#parts.hasLeader()) this.#otherClusters.onFound(address);
-      else this.#refusals.log(address, reason, ports.logger);
+      else this.#refusals.log(address, OTHER_CLUSTER, ports.logger);
     } else if (!reason.includes(PENDING)) {
       this.#refusals.log(address, reason, ports.logger);
       if (code !== undefined) this.#onRejected(new QuorliteError(code as ErrorCode, text));
@@ -231,6 +245,18 @@ export class NodeIdentity {
   get #members(): readonly Member[] {
     const { members } = this.#parts.host.config;
     return members.length > 0 ? members : this.#stored;
+  }
+
+  /**
+   * Whether this node has run alone, and is now told to join others. A node that release 0.7 has
+   * recovered knows no predecessor, but its options have named other nodes before.
+   */
+  get #isLoner(): boolean {
+    if (this.#check === null || this.#members.length !== 1) return false;
+    if (this.succession.predecessors.length > 0) return false;
+    const { options, ports } = this.#parts;
+    const hadPeers = options.usesDiscovery === true || ports.directory?.notes().join?.length !== 0;
+    return !(hadPeers && options.storedData?.mayBeRecovered() === true);
   }
 
   /** The join addresses of other nodes. */
@@ -274,7 +300,7 @@ export class NodeIdentity {
     }
     if (this.#members.length === 1) {
       this.#otherClusters.onDialled(peer);
-      this.#newCluster.onDialled(peer.peerAddress);
+      this.#newCluster.onDialled(peer);
     }
     return usual;
   }

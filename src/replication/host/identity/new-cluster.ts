@@ -8,6 +8,7 @@
 import type { Clock } from '../../../base/pure/clock.ts';
 import type { Address } from '../../../base/pure/ids.ts';
 import type { Alarm, Scope } from '../../../base/system/scope.ts';
+import type { Hello } from '../../peer/transport.ts';
 
 /** A cluster is new for this long. That allows for an election in the other, and some redials. */
 const NEW_MS = 30_000;
@@ -21,6 +22,7 @@ export class NewCluster {
   readonly #change: Alarm;
   readonly #callers = new Set<Address>();
   #createdAtMs: number | null = null;
+  #takenOverAtMs = Infinity;
 
   /** `onChange` is called when `asked` has grown. */
   constructor(scope: Scope, onChange: () => void) {
@@ -46,7 +48,13 @@ export class NewCluster {
     this.#createdAtMs ??= this.#clock.now();
   }
 
-  onDialled(from: Address): void {
+  /** A node that starts after its archive was taken over yields itself, so it is not asked. */
+  onTakeover(): void {
+    this.#takenOverAtMs = this.#clock.calendar();
+  }
+
+  onDialled({ peerAddress: from, process }: Hello): void {
+    if (process !== undefined && process.startedAtMs > this.#takenOverAtMs) return;
     if (!this.isNew || this.#callers.has(from) || this.#callers.size >= CALLERS_MAX) return;
     this.#callers.add(from);
     // The transport is in the middle of a handshake.

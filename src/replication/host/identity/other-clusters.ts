@@ -59,7 +59,8 @@ export class OtherClusters {
       address: peerAddress,
       cluster,
       advice:
-        'The two clusters do not share their writes. If this node replaces a lost one, stop it, ' +
+        'The two clusters do not share their writes. If this node was recovered or restored, ' +
+        'stop the old nodes. If it only replaces a lost member, stop it, ' +
         `set its data directory aside, and start it with --join ${peerAddress}`,
     });
   }
@@ -70,8 +71,9 @@ export class OtherClusters {
     this.#log('Another cluster runs at the address of a member or former member', {
       address,
       advice:
-        'The two clusters do not share their writes. If that node replaces a lost one, stop it, ' +
-        'set its data directory aside, and start it with --join. Change nothing on this node',
+        'The two clusters do not share their writes. If one was recovered or restored from the ' +
+        'other, stop the old one. If that node only replaces a lost member, stop it, move its ' +
+        'data directory away, and start it with --join. Delete no data directory',
     });
   }
 

@@ -33,7 +33,7 @@ export class RemovedError extends QuorliteError {
 function removedText(id: NodeId): string {
   return (
     `Node ${id} was removed from the cluster. ` +
-    'To add it again, let it join with an empty data directory'
+    'To add it again, keep this data directory, and let it join with a new one'
   );
 }
 
@@ -48,8 +48,7 @@ export function admit(view: AdmissionView, peer: Hello): ErrorText | null {
     const text =
       `Cannot join: node ${peer.id} belongs to cluster ${peer.cluster}, ` +
       `but node ${view.id} belongs to cluster ${view.cluster}. Check the join addresses of ` +
-      `${peer.id}. If the old cluster of ${peer.id} no longer exists and you want to move the ` +
-      'node, start it with an empty data directory';
+      `${peer.id}, and keep the data of both clusters until you know which one is current`;
     return `wrong-cluster: ${text}`;
   }
   const outdated = releaseRefusal(view, peer);

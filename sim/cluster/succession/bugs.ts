@@ -1,0 +1,42 @@
+/** Deliberate bugs in the succession of clusters. */
+
+import type { Bug } from '../bug.ts';
+
+const SUCCESSION = 'replication/host/identity/succession.ts';
+const WATCH = 'cluster/archive/takeover-watch.ts';
+
+/** The bugs, by name. */
+export const SUCCESSION_BUGS: Readonly<Record<string, Bug>> = {
+  'succession: an old node forgets its successor': {
+    story: 'succession/recovered',
+    edits: [[SUCCESSION, 'note({ successor });', '']],
+  },
+  'succession: an old node hides its writes': {
+    story: 'succession/recovered',
+    edits: [[SUCCESSION, 'options.storedData?.lastWriteMs() ?? 0', '0']],
+  },
+  'succession: a caller stops nobody': {
+    story: 'succession/moved',
+    edits: [[SUCCESSION, "source === 'trusted' &&", 'false &&']],
+  },
+  'succession: a new member knows no predecessor': {
+    story: 'succession/twice',
+    edits: [[SUCCESSION, 'note({ predecessors });', '']],
+  },
+  'succession: a second recovery forgets the first': {
+    story: 'succession/twice',
+    edits: [['replication/host/recover.ts', '[...predecessors, {', '[{']],
+  },
+  'succession: a restart forgets a copy': {
+    story: 'succession/exercise',
+    edits: [[SUCCESSION, 'this.#copies.includes(cluster) ||', '']],
+  },
+  'succession: only a leader reads the archive': {
+    story: 'succession/restored',
+    edits: [[WATCH, 'ticks % TICKS_AGAIN === TICKS_FIRST', 'false']],
+  },
+  'succession: a restart forgets a trial': {
+    story: 'succession/trial',
+    edits: [[WATCH, "noted({ writer: '' })", 'noted({})']],
+  },
+};

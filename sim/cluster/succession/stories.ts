@@ -1,0 +1,173 @@
+/** Old machines boot after their cluster was replaced, and copies claim to replace a live one. */
+
+import { must } from '../../../src/base/pure/assert.ts';
+import { cloneOf } from '../clones/staging.ts';
+import { drawPaced } from '../draw-plan.ts';
+import type { Machine } from '../machine.ts';
+import { interruptStart, runRecover } from '../recover.ts';
+import type { Story } from '../story.ts';
+import { SuccessionModel } from './model.ts';
+
+/** The first two machines of the original cluster are voters. `rest` are all but the first. */
+interface Original {
+  readonly first: Machine;
+  readonly second: Machine;
+  readonly rest: readonly Machine[];
+}
+
+type Script = (model: SuccessionModel, original: Original) => Promise<void>;
+
+/** A row reaches all nodes and the archive within this time. */
+const SPREAD_MS = 5000;
+
+/** A node that wrongly yields has done so after this time. */
+const YIELD_MS = 25_000;
+
+/** Each follows a script. */
+export const SUCCESSION_STORIES: readonly Story[] = [
+  storyOf('recovered', false, bootAfterRecovery),
+  storyOf('moved', false, bootAfterMove),
+  storyOf('twice', false, bootAfterTwoRecoveries),
+  storyOf('exercise', false, recoverCopy),
+  storyOf('restored', true, bootAfterRestore),
+  storyOf('trial', true, restoreBesideOriginal),
+];
+
+function storyOf(name: string, hasArchive: boolean, script: Script): Story {
+  return {
+    name: `succession/${name}`,
+    weight: 5,
+    plan: (seed, draw) => ({
+      ...drawPaced(seed, draw),
+      roles: ['voter', 'voter', draw.pick(['voter', 'witness'] as const), 'replica'],
+      hasArchive,
+      giveUpPercent: 0,
+      // A branch would take the machines of both clusters for one.
+      losses: 0,
+    }),
+    script: async (cluster) => {
+      const model = new SuccessionModel(cluster);
+      const first = must(cluster.machines[0], () => 'No first machine');
+      const second = must(cluster.machines[1], () => 'No second machine');
+      // The bucket has no faults, so that the archive has each row.
+      cluster.world.isWorking = false;
+      await model.expectServing(cluster.machines);
+      await cluster.world.sleep(SPREAD_MS);
+      await script(model, { first, second, rest: cluster.machines.slice(1) });
+    },
+  };
+}
+
+/** The old majority may take a write before it meets the recovered node. */
+async function bootAfterRecovery(model: SuccessionModel, original: Original): Promise<void> {
+  const { first, second, rest } = original;
+  await recover(model, first, rest);
+  if (model.draw.percent(70)) {
+    const repair = model.cut([first], rest);
+    for (const machine of rest) machine.start();
+    await model.writeStale(second);
+    if (model.draw.percent(50)) model.replace(rest);
+    repair();
+  }
+  await model.expectStopped(rest);
+  await model.expectSaved(second);
+  await model.expectServing([first]);
+}
+
+/** The recovered node has a new address, so only it can dial. */
+async function bootAfterMove(model: SuccessionModel, { first, rest }: Original): Promise<void> {
+  const join = rest.map(({ command }) => command.address);
+  first.command = { ...first.command, address: model.newAddress(), join };
+  await recover(model, first, rest);
+  await model.expectStopped(rest);
+  await model.expectServing([first]);
+}
+
+/** A node that has joined the recovered one is recovered in turn, and takes its address. */
+async function bootAfterTwoRecoveries(model: SuccessionModel, original: Original): Promise<void> {
+  const { first, rest } = original;
+  await recover(model, first, rest);
+  const heir = model.cluster.add('voter');
+  const other = model.cluster.add('voter');
+  await model.expectServing([heir, other]);
+  await model.world.sleep(SPREAD_MS);
+  heir.command = first.command;
+  await recover(model, heir, [first, other]);
+  await model.expectStopped([...rest, other]);
+  await model.expectServing([heir]);
+}
+
+/** A recovered copy dials production, whose nodes then restart without the copy's original. */
+async function recoverCopy(model: SuccessionModel, { first, rest }: Original): Promise<void> {
+  const { world, draw } = model;
+  const copy = cloneOf(model, first);
+  copy.command = { ...copy.command, join: [first, ...rest].map((one) => one.command.address) };
+  await runRecover(world, copy, { purpose: 'replace', acceptsLoss: false });
+  await world.sleep(1000);
+  if (draw.percent(50)) first.crash('kill');
+  copy.start();
+  for (const machine of rest) await model.expectLine([machine], /was recovered from this one/);
+  await world.sleep(1000);
+  for (const machine of [first, ...rest]) machine.crash('power');
+  for (const machine of rest) machine.start();
+  await world.sleep(YIELD_MS);
+  await model.expectServing(rest);
+  world.violate('identity', model.exits.get(copy) ?? null);
+  copy.retire();
+}
+
+/** The restored node meets the old ones only in the archive, or has the place of the first. */
+async function bootAfterRestore(model: SuccessionModel, original: Original): Promise<void> {
+  const { first, second, rest } = original;
+  model.replace([first, ...rest]);
+  const restored = model.newMachine(first.id);
+  if (model.draw.percent(50))
+    restored.command = { ...restored.command, address: first.command.address };
+  restore(restored);
+  await model.expectServing([restored]);
+  await model.world.sleep(SPREAD_MS);
+  await model.expectStopped(rest);
+  await model.expectSaved(second);
+  await model.expectServing([restored]);
+  restored.retire();
+}
+
+/** A trial has got the archive of a cluster that runs, and which later restarts. */
+async function restoreBesideOriginal(model: SuccessionModel, original: Original): Promise<void> {
+  const { world } = model;
+  const all = [original.first, ...original.rest];
+  const trial = model.newMachine('trial');
+  restore(trial);
+  await world.sleep(SPREAD_MS);
+  await model.expectServing(all);
+  await model.expectLine(all, /archive.*belongs to the cluster/);
+  await world.sleep(SPREAD_MS);
+  for (const machine of all) machine.crash('power');
+  original.second.start();
+  await world.sleep(YIELD_MS);
+  for (const machine of all) machine.start();
+  await world.sleep(SPREAD_MS);
+  await model.expectServing(all);
+  trial.retire();
+}
+
+async function recover(
+  model: SuccessionModel,
+  survivor: Machine,
+  lost: readonly Machine[],
+): Promise<void> {
+  const { world } = model;
+  model.replace(lost);
+  survivor.crash('power');
+  const refusal = await runRecover(world, survivor, { purpose: 'replace', acceptsLoss: false });
+  world.violate('restored', refusal);
+  survivor.start();
+  await interruptStart(world, survivor);
+  await model.expectServing([survivor]);
+}
+
+function restore(machine: Machine): void {
+  machine.onExit = null;
+  machine.restores = { at: null };
+  machine.start();
+}
