@@ -1,5 +1,6 @@
 // Describes what a built package offers to programs, by asking it as they would.
 
+import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -32,6 +33,8 @@ export async function describePackage(root: string): Promise<Surface> {
 /** Describes the answers of that package, and the commands of its shells, which need a node. */
 export async function describeAnswers(root: string, questions: Questions): Promise<Surface> {
   await using site = await Site.create(root);
+  // A release without the background check ignores this variable, but would refuse the flag.
+  site.env['QUORLITE_SCRUB_PAUSE'] = '1s';
   site.start(['serve', '--id', 'n1', '--http', address(1), '--peer', address(2)]);
   const surface: Surface = {};
   for (const [command, flags] of Object.entries(questions.flags))
@@ -42,6 +45,8 @@ export async function describeAnswers(root: string, questions: Questions): Promi
     const { stdout } = await site.start([shell, node], '.help\n').ended();
     surface[`dot-commands of ${shell}`] = stdout.match(/^\.\w+/gm) ?? [];
   }
+  if (questions.requests.some((one) => one.startsWith('GET /redundancy')))
+    await untilFirstReports(site);
   for (const request of questions.requests) surface[`http ${request}`] = await ask(site, request);
   return surface;
 }
@@ -144,6 +149,14 @@ function servicesOf(root: string): Surface {
     });
   }
   return surface;
+}
+
+/** Waits for the first count of copies and the first background check, which change the status. */
+async function untilFirstReports(site: Site): Promise<void> {
+  await site.eventually(async () => {
+    const status = await site.json<{ scrub: { passes: number } }>(1, 'GET /status');
+    assert.ok('redundancy' in status && status.scrub.passes > 0);
+  });
 }
 
 /** Sends a request, and returns the status, the error code and the shape of the response. */
