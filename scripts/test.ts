@@ -11,7 +11,9 @@
 //   npm test -- --test-only src/sdk   other flags go to `node --test`
 
 import { spawn } from 'node:child_process';
-import { constants, getPriority, setPriority } from 'node:os';
+import { mkdtempDisposableSync, readFileSync } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { constants, getPriority, setPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -110,7 +112,9 @@ async function runJob(job: Job): Promise<void> {
   const isShared = job.files.length > 1;
   const name = isShared ? `${job.files.length} files (${job.kind})` : job.files.join();
   const jobStartedMs = performance.now();
-  const { code, report } = await spawnJob(job, name);
+  const { code, report } = await (job.kind === 'integration'
+    ? spawnJob(job, name, 'inherit')
+    : spawnQuietly(job, name));
   if (report === null) {
     console.log(`✖ ${name} exited without reporting results.`);
     counts = addCounts(counts, { ...NO_COUNTS, tests: 1, failed: 1 });
@@ -130,11 +134,27 @@ async function runJob(job: Job): Promise<void> {
     console.log(`    ${file} (${describeTime(ms, null)})`);
 }
 
-/** Runs a job in a child process. Returns its exit code, and its report if it sent one. */
-async function spawnJob(
-  job: Job,
-  name: string,
-): Promise<{ code: number | null; report: Report | null }> {
+/** A job's exit code, and its report if it sent one. */
+interface JobEnd {
+  readonly code: number | null;
+  readonly report: Report | null;
+}
+
+/**
+ * Runs a job, and prints its output only if it fails. The reporter does that for integration tests,
+ * but cannot capture the output of tests in its own process.
+ */
+async function spawnQuietly(job: Job, name: string): Promise<JobEnd> {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'quorlite-output-'));
+  const path = join(folder.path, 'output');
+  await using output = await open(path, 'a');
+  const end = await spawnJob(job, name, output.fd);
+  if (end.code !== 0 || end.report === null) process.stdout.write(readFileSync(path));
+  return end;
+}
+
+/** Runs a job in a child process, which prints to `output`. */
+async function spawnJob(job: Job, name: string, output: number | 'inherit'): Promise<JobEnd> {
   const { kind, files } = job;
   const reporter = fileURLToPath(new URL('./testing/reporter.ts', import.meta.url));
   const flags = files.some((file) => file.startsWith('test/services/'))
@@ -144,7 +164,7 @@ async function spawnJob(
   const child = spawn(process.execPath, args, {
     cwd: ROOT,
     env: kind === 'integration' && process.argv.includes('--jitter') ? JITTER : process.env,
-    stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+    stdio: ['ignore', output, output, 'ipc'],
   });
   if (isBackground(job) && child.pid !== undefined)
     setPriority(child.pid, Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
