@@ -82,17 +82,16 @@ test('a killed cluster of release 0.3 opens with all that it stored', async (t) 
   });
 });
 
-test('a client learns which nodes keep it from setting copies during the upgrade', async () => {
+test('members that stay down after the upgrade keep no client from setting copies', async () => {
   const [site] = await setup.restore<Cluster>('cluster');
   await using _ = site;
   Object.assign(site.headers, setup.login('root'));
   for (const n of VOTERS) setup.startNode(site, n);
   await site.ready(...VOTERS);
   await using client = connect({ nodes: [site.url(1)], ...setup.CLIENT });
-  await assert.rejects(client.databases.configure('shop', { copies: 3 }), {
-    code: 'wrong-version',
-    message: /Start n4, n5 with this release, or remove/,
-  });
+  await client.databases.configure('shop', { copies: 3 });
+  const [shop] = await client.databases.list({ match: 'shop' });
+  assert.equal(shop?.settings.copies, 3);
 });
 
 async function start(site: Site): Promise<void> {
