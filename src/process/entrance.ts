@@ -4,8 +4,8 @@ import fs from 'node:fs';
 
 /** What a new process does before it becomes the program. */
 export interface Entrance {
-  /** The instance's mark. A node of release 0.5 gives its jobs none. */
-  readonly mark: string | null;
+  /** The instance's mark. */
+  readonly mark: string;
   /** The words that enter the instance's namespaces. */
   readonly namespaces: readonly string[];
   /** The working directory, if a mount covers it or it lies in another namespace. */
@@ -37,7 +37,7 @@ export function entering(
 ): string[] {
   const steps = [];
   if (tag !== null && process.platform === 'linux') steps.push(`ulimit -S -m ${tag} 2>/dev/null`);
-  if (mark !== null && process.platform === 'linux') steps.push(SET_MARK);
+  if (process.platform === 'linux') steps.push(SET_MARK);
   if (awaitsWatchdog) steps.push(AWAIT_WATCHDOG);
   if (directory !== null) steps.push('cd -P "$2" || exit');
   steps.push('shift 2', 'exec "$@"');
@@ -47,7 +47,7 @@ export function entering(
     '-c',
     steps.join('; '),
     'quorlite',
-    mark ?? '',
+    mark,
     directory ?? '',
     ...words,
   ];

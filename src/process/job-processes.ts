@@ -20,15 +20,14 @@ const HELPERS = { looks: 25, pauseMs: 20 };
 /** Tells the processes of one job from the others of its instance, which have the same mark. */
 export class JobProcesses {
   readonly tag: number = newJobTag();
-  readonly #mark: string | null;
+  readonly #mark: string;
   readonly #anchor: Anchor | null;
 
-  /** A node of release 0.5 gives no mark. */
-  static async open(mark: string | null): Promise<JobProcesses> {
-    return new JobProcesses(mark, mark === null ? null : await startAnchor(mark));
+  static async open(mark: string): Promise<JobProcesses> {
+    return new JobProcesses(mark, await startAnchor(mark));
   }
 
-  constructor(mark: string | null, anchor: Anchor | null) {
+  constructor(mark: string, anchor: Anchor | null) {
     this.#mark = mark;
     this.#anchor = anchor;
   }
@@ -43,18 +42,17 @@ export class JobProcesses {
    * earlier ones whose namespaces are empty, so that they do not pile up.
    */
   async close(): Promise<ProcessStatus[]> {
-    const mark = this.#mark;
-    if (mark === null || !hasProcessTable()) return [];
-    const left = await this.#search(mark);
+    if (!hasProcessTable()) return [];
+    const left = await this.#search();
     if (left.length === 0) return [];
     const hasAny = (): boolean => left.some(({ pid }) => isLiving(statusOf(pid)));
     for (let look = 0; look < HELPERS.looks && hasAny(); look++)
       await sleep(SYSTEM_CLOCK, HELPERS.pauseMs);
-    return await this.#search(mark);
+    return await this.#search();
   }
 
-  async #search(mark: string): Promise<ProcessStatus[]> {
-    const anchors = allProcesses().filter((one) => isAnchorOf(one, mark));
+  async #search(): Promise<ProcessStatus[]> {
+    const anchors = allProcesses().filter((one) => isAnchorOf(one, this.#mark));
     const namespaces = await readNamespaces();
     const others = new Map(namespaces);
     for (const { pid } of anchors) others.delete(pid);

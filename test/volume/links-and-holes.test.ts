@@ -197,7 +197,7 @@ test('holes stay holes on the way in and out, and the commands refuse foreign li
   assert.equal(await run(`exec 3<> shop/f; ${RANGES} shop/f`), '0-100');
 
   const { entries } = await openFolder(machines.path(0, 'from'), [], () => {});
-  assert.ok((await buffer(encodeUpload({}, entries, 2))).length < 3e6);
+  assert.ok((await buffer(encodeUpload({}, entries))).length < 3e6);
 
   await sh('/', FOLDERS);
   for (const command of ['export shop', 'mount shop'])

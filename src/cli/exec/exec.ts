@@ -8,7 +8,6 @@ import { profiledLine } from '../../application/launch/profile/profiled-line.ts'
 import { entering, type JobAccess } from '../../process/entrance.ts';
 import { JobProcesses } from '../../process/job-processes.ts';
 import { namesOf } from '../../process/processes.ts';
-import { enterNamespacesOf } from '../../volume/mount/mount-setup.ts';
 import { isMounted } from '../../volume/mount/mounts.ts';
 import { refusal } from '../run-command/supervised.ts';
 import { NodeLink } from './node-link.ts';
@@ -42,23 +41,13 @@ export async function exec(options: ExecOptions, words: readonly string[]): Prom
         throw refusal(
           'with --active all, every node would run it. Leave out --if-active and --if-running',
         );
-      if (options.ifRunning && greeting.isStopped === undefined)
-        throw refusal('the node runs an older quorlite, without --if-running. Restart the node');
-      if (options.ifRunning && greeting.isStopped === true) return 0;
-      const { access, entrance = entranceOfOldNode(access), hostname = null } = greeting;
+      if (options.ifRunning && greeting.isStopped) return 0;
+      const { access, entrance, hostname } = greeting;
       return await runJob({ access, entrance: forCaller(entrance, hostname), words }, node);
     }
     await setTimeout(RETRY_MS);
   } while (performance.now() < deadline);
   throw refusal('no node runs the application. See quorlite app status, or give a longer --wait');
-}
-
-function entranceOfOldNode(access: JobAccess): JobEntrance {
-  const namespaces =
-    access.kind === 'private'
-      ? enterNamespacesOf(access.pid, { isPrivate: true, hasOwnUts: false })
-      : [];
-  return { mark: null, namespaces, profile: null };
 }
 
 /** A job has its caller's terminal. Only root can change the user, or enter root's namespaces. */

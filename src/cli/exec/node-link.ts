@@ -62,7 +62,9 @@ export class NodeLink implements Disposable {
     const line = await this.#nextLine();
     if (line === null) return null;
     const message = JSON.parse(line) as Message & { readonly protocol: number };
-    if (message.protocol === JOB_PROTOCOL) return message;
+    // Release 0.5 has the same protocol number, but does not say how a job enters the instance.
+    const isOutdated = 'access' in message && !('entrance' in message);
+    if (message.protocol === JOB_PROTOCOL && !isOutdated) return message;
     throw refusal('the node runs another version of quorlite. Use that one, or restart the node');
   }
 }

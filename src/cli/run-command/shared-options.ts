@@ -19,7 +19,7 @@ export function sharedOptionsOf(
   );
   return {
     '--volume': listOf(volumes.map(({ name }) => name)),
-    // It includes the caches, which a node of release 0.6 must exclude.
+    // It includes the caches, because the value must stay equal to that of a node of release 0.7.
     '--exclude': listOf(volumes.length > 0 ? excluded : options.exclude),
     '--cache': listOf(caches),
     '--active': options.active,

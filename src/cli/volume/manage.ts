@@ -1,7 +1,7 @@
 /** `quorlite volume create`, `set`, `fork`, `drop` and `undrop`. Each gives the exit code. */
 
 import { isOutcomeUnknown } from '../../base/pure/error-table.ts';
-import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Pieces } from '../../base/system/input.ts';
 import { findAccount } from '../../process/account.ts';
 import type { HttpPort } from '../../sdk/remote/http-port.ts';
@@ -13,8 +13,7 @@ import {
   parseVolumeSettings,
   type VolumeSettings,
 } from '../../volume/service/manage/settings.ts';
-import { encodeUpload, inChunks, UPLOAD_VERSION } from '../../volume/service/manage/upload.ts';
-import type { ContentSize } from '../../volume/tables/content-size.ts';
+import { encodeUpload, inChunks } from '../../volume/service/manage/upload.ts';
 import { connectToAll } from '../connect.ts';
 import { interruptible } from '../interruptible.ts';
 import { visible } from '../shell/cell.ts';
@@ -39,8 +38,9 @@ export async function runCreate(options: VolumeCreateOptions, volume: string): P
   else {
     const { exclude = [], cache = [] } = request;
     const { entries, size } = await openFolder(options.from, [...exclude, ...cache], warn);
-    const { version, ...stated } = await checkUpload(port, volume, size);
-    const frames = encodeUpload({ ...request, ...stated }, entries, version);
+    // An upload goes to one node only. This finds one that takes it, or the reason why none does.
+    await send(port, 'check', JSON.stringify({ volume, size }));
+    const frames = encodeUpload({ ...request, size }, entries);
     await send(port, 'upload', inChunks(frames));
   }
   return say(`Created the volume ${volume}.`);
@@ -102,25 +102,6 @@ export async function runUndrop(options: VolumeUndropOptions, name: string): Pro
   const volume = await resolveDropped(port, { volume: name, id });
   const outcome = await send(port, 'undrop', JSON.stringify({ volume, id, as }));
   return sayCopied(outcome, `Brought back the volume ${volume}${as === null ? '' : ` as ${as}`}.`);
-}
-
-/**
- * An upload goes to one node only. This finds one that takes it, or the reason why none does.
- * Returns the further fields for that node: release 0.6 takes no size.
- */
-async function checkUpload(
-  port: HttpPort,
-  volume: string,
-  size: ContentSize,
-): Promise<{ readonly version: number; readonly size?: ContentSize }> {
-  try {
-    const { uploadVersion = 1 } = await send(port, 'check', JSON.stringify({ volume, size }));
-    return { version: Math.min(uploadVersion, UPLOAD_VERSION), size };
-  } catch (error) {
-    if (!messageOf(error).includes('there is no field "size"')) throw error;
-    await send(port, 'check', JSON.stringify({ volume }));
-    return { version: 1 };
-  }
 }
 
 function sayCopied({ omitted }: VolumeOutcome, line: string): number {

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 
 import { isOutcomeUnknown } from '../../base/pure/error-table.ts';
-import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { QuorliteError } from '../../base/pure/errors.ts';
 import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import { connectTo } from '../connect.ts';
 import { interruptible } from '../interruptible.ts';
@@ -22,9 +22,6 @@ interface RestoreAnswer {
 const GOES_ON =
   'If the cluster has got the request, it finishes the restore by itself. ' +
   'See: quorlite database history';
-
-/** Release 0.6 refuses several volumes in these words, and advises to restore only one. */
-const ONLY_ONE = 'it has an application of its own';
 
 /** `quorlite volume restore`: resolves with the exit code. */
 export async function restoreVolumes(options: VolumeRestoreOptions): Promise<number> {
@@ -54,13 +51,7 @@ export async function restoreVolumes(options: VolumeRestoreOptions): Promise<num
     } catch (error) {
       if (signal.aborted || isOutcomeUnknown(error))
         console.error(`${GOES_ON} ${metadataDatabaseOf(first)}`);
-      if (!messageOf(error).includes(ONLY_ONE)) throw error;
-      throw new QuorliteError(
-        'configuration',
-        `Cannot restore ${volumes.join(', ')} together: the node runs an older release. ` +
-          'Nothing has changed. Upgrade the node, or ask another with --url',
-        { cause: error },
-      );
+      throw error;
     }
   });
   for (const warning of answer.warnings) console.error(`quorlite: ${visible(warning)}`);

@@ -376,12 +376,8 @@ export class ReadService {
       }
       if (answer.error !== null) {
         const error = decodeError(answer.error, 'no-leader');
-        const hasData = transaction === null && !replica.isWitness && !replica.isOutside;
         if (error.code === 'not-leader')
           this.#wait(request, until.deadline, until.leaderDeadline, open);
-        // A leader of an earlier release can still confirm that this node's data is current.
-        else if (error.code === 'wrong-version' && hasData && !replica.isLeftBehind)
-          this.#linearizable(request, until.deadline, open);
         else open.reject(error);
         return;
       }

@@ -23,12 +23,12 @@ export type JobGreeting =
       readonly kind: 'active';
       readonly access: JobAccess;
       readonly runsEverywhere: boolean;
-      /** How a job becomes part of the instance. A node of release 0.5 sends none. */
-      readonly entrance?: JobEntrance;
-      /** Whether an operator has stopped the application. A node of release 0.5 does not say. */
-      readonly isStopped?: boolean;
+      /** How a job becomes part of the instance. */
+      readonly entrance: JobEntrance;
+      /** Whether an operator has stopped the application. */
+      readonly isStopped: boolean;
       /** The value of `--hostname`. */
-      readonly hostname?: string | null;
+      readonly hostname: string | null;
     }
   | { readonly kind: 'standby'; readonly active: NodeId }
   /** No node is active, or this one is between two instances. */

@@ -49,7 +49,7 @@ export interface NewVolume {
 
 /** What an operator should know of a request that has succeeded. */
 export interface VolumeOutcome {
-  /** After a check: the latest version of uploads that the node reads. Release 0.6 lacks it. */
+  /** After a check: the latest version of uploads that the node reads. */
   readonly uploadVersion?: number;
   readonly warnings: readonly string[];
   /** How many damaged files a copy lacks, if any. */

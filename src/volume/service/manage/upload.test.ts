@@ -33,25 +33,29 @@ function uploadOf(...frames: readonly (object | string)[]): Buffer {
   return Buffer.concat(parts);
 }
 
-async function recoded(bytes: Buffer, version = 1): Promise<Buffer> {
+function asVersion2(upload: Buffer): Buffer {
+  const copy = Buffer.from(upload);
+  copy.write('2', copy.indexOf('1,"volume"'));
+  return copy;
+}
+
+async function recoded(bytes: Buffer): Promise<Buffer> {
   const reader = new UploadReader(Readable.from([bytes]));
-  return await buffer(encodeUpload(await reader.request(), reader.entries(null), version));
+  return await buffer(encodeUpload(await reader.request(), reader.entries(null)));
 }
 
 test('an upload keeps its bytes, and has a file with two names once', async () => {
   const linked = { ...FILE, identity: '7' };
   const bytes = uploadOf(ROOT, linked, 'hi', '', { ...linked, path: 'b' }, '');
-  assert.deepEqual(await recoded(bytes), bytes);
+  assert.deepEqual(await recoded(bytes), asVersion2(bytes));
 });
 
 test('an upload of version 2 has a hole as its length alone', async () => {
   const head = uploadOf(ROOT, FILE);
   const rest = Buffer.from('02000080' + '00000000'.repeat(2), 'hex');
   await assert.rejects(recoded(Buffer.concat([head, rest])), /a frame has more/);
-  head.write('2', head.indexOf('1,"volume"'));
-  const bytes = Buffer.concat([head, rest]);
-  assert.deepEqual(await recoded(bytes, 2), bytes);
-  assert.deepEqual(await recoded(bytes), uploadOf(ROOT, FILE, '\0\0', '', ''));
+  const bytes = Buffer.concat([asVersion2(head), rest]);
+  assert.deepEqual(await recoded(bytes), bytes);
 });
 
 test('UploadReader refuses an upload that is cut off anywhere', async () => {

@@ -24,18 +24,13 @@ const HOLE_FLAG = 2 ** 31;
 const CHUNK = { bytes: 65_536, frames: 256 };
 
 /** Yields an upload. If `entries` fails, it lacks its end, and makes no volume. */
-export async function* encodeUpload(
-  request: object,
-  entries: AsyncIterable<SourceEntry>,
-  version = 1,
-): Pieces {
+export async function* encodeUpload(request: object, entries: AsyncIterable<SourceEntry>): Pieces {
   const linked = new Set<string>();
-  yield jsonFrame({ version, ...request });
+  yield jsonFrame({ version: UPLOAD_VERSION, ...request });
   for await (const entry of entries) {
     yield jsonFrame(describeEntry(entry));
     if (!hasContent(entry, linked)) continue;
-    for await (const piece of entry.read())
-      yield version > 1 && isHole(piece) ? holeFrame(piece) : frame(piece);
+    for await (const piece of entry.read()) yield isHole(piece) ? holeFrame(piece) : frame(piece);
     yield frame(NO_BYTES);
   }
   yield frame(NO_BYTES);
