@@ -5,7 +5,7 @@ import { Follower } from './active/follow.ts';
 import type { SidecarTenure } from './cluster/tenures.ts';
 import type { AppFile } from './file/app-file.ts';
 import { hideTriggers } from './file/hide-triggers.ts';
-import { hasTable, install, isInstalled } from './file/install.ts';
+import { install, isInstalled } from './file/install.ts';
 import { STATE, WAITING } from './file/layout.ts';
 import type { Remembered } from './file/repair.ts';
 import { switchShards } from './file/switch-shards.ts';
@@ -134,7 +134,7 @@ export class FileReplica {
     [this.log, this.outbox] = [this.collector.log, this.collector.outbox];
     this.#follower = new Follower(file, this.outbox);
     this.#options = options;
-    const receivedMs = hasTable(file, STATE) ? file.get('received') : 0;
+    const receivedMs = file.hasTable(STATE) ? file.get('received') : 0;
     const aloneMs = Math.max(0, file.clock.calendar() - receivedMs);
     this.receivedAt = file.clock.now() - aloneMs;
     this.collector.renewSender(options.random);

@@ -3,6 +3,7 @@
 
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Value } from '../../base/pure/value.ts';
+import { literal } from '../../sqlite/text/names.ts';
 import { quoted } from '../../sqlite/text/quote.ts';
 import type { AppFile } from './file/app-file.ts';
 import { isInstalled } from './file/install.ts';
@@ -205,8 +206,4 @@ function valueFrom(name: string, value: unknown): Value {
   if ('base64' in value && typeof value.base64 === 'string')
     return Buffer.from(value.base64, 'base64');
   throw new Error(`the value of ${name} must be a number, a text, null or {"base64": TEXT}`);
-}
-
-function literal(text: string): string {
-  return `'${text.replaceAll("'", "''")}'`;
 }

@@ -41,7 +41,6 @@ test('D12: confirmed() waits until the index is applied here', () => {
   const outcomes = ask(reads);
   reads.confirmed({ context: reads.take(0) ?? 0, index: 9 }, 8);
   assert.equal(outcomes.length, 0);
-  assert.equal(reads.waitsForApply, true);
   reads.applied(8);
   assert.equal(outcomes.length, 0);
   reads.applied(10);

@@ -53,11 +53,6 @@ export class Reads {
     return this.#lastTaken <= 1 && this.outstanding <= 1;
   }
 
-  /** Whether any read is waiting for this node to apply more log entries. */
-  get waitsForApply(): boolean {
-    return this.#confirmed.length > 0;
-  }
-
   /** Queues a read for the next batch. Returns a function that makes the read time out early. */
   push({ deadline, done }: Waiter): () => void {
     const waiter = { deadline, done };

@@ -5,9 +5,7 @@
  */
 
 const SPACE = 1;
-const DIGIT = 2;
-const HEX_DIGIT = 4;
-const IDENTIFIER = 8;
+const IDENTIFIER = 2;
 
 /** SQLite treats this as white space between tokens, and as a letter inside a word. */
 export const BYTE_ORDER_MARK = 0xfeff;
@@ -26,8 +24,7 @@ function classes(): Uint8Array {
     }
   };
   add(' \t\n\f\r', SPACE);
-  add('0123456789', DIGIT | HEX_DIGIT | IDENTIFIER);
-  add('abcdefABCDEF', HEX_DIGIT);
+  add('0123456789', IDENTIFIER);
   add('abcdefghijklmnopqrstuvwxyz', IDENTIFIER);
   add('ABCDEFGHIJKLMNOPQRSTUVWXYZ', IDENTIFIER);
   add('_$', IDENTIFIER);
@@ -45,11 +42,6 @@ export function isSpace(code: number): boolean {
 /** Whether `code` is one of 0 to 9. */
 export function isDigit(code: number): boolean {
   return code >= 0x30 && code <= 0x39;
-}
-
-/** Whether `code` is a hexadecimal digit of either case. */
-export function isHexDigit(code: number): boolean {
-  return code < 128 && ((CLASSES[code] ?? 0) & HEX_DIGIT) !== 0;
 }
 
 /** Whether `code` can occur in an identifier. Includes `$` and digits, which cannot start one. */

@@ -38,9 +38,7 @@ test('push() returns a statement as soon as its semicolon arrives', () => {
   assert.deepEqual(splitter.push('select 1;sel'), [{ text: 'select 1;', start: 0, end: 9 }]);
   assert.deepEqual(splitter.push("ect '"), []);
   assert.deepEqual(splitter.push(";'"), []);
-  assert.equal(splitter.bufferedLength, 10);
   assert.deepEqual(splitter.push('; '), [{ text: "select ';';", start: 9, end: 20 }]);
-  assert.equal(splitter.bufferedLength, 0);
   assert.equal(splitter.finish(), null);
 });
 

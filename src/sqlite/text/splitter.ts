@@ -144,11 +144,6 @@ export class StatementSplitter {
     return inTrigger ? 'trigger' : 'statement';
   }
 
-  /** Length of the incomplete statement in UTF-16 units, so that the caller can limit it. */
-  get bufferedLength(): number {
-    return this.#start < 0 ? 0 : this.#base - this.#start;
-  }
-
   /** Whether the token just read was the semicolon that ends a statement. */
   #isComplete(): boolean {
     return this.#state === 'start' && this.#start >= 0 && this.#mode === 'token';

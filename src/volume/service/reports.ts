@@ -1,10 +1,9 @@
 /** Reports on each volume. Only its holder knows its calls, and each node its own history. */
 
 import { decodeText, encodeText } from '../../base/pure/bytes.ts';
-import { QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
 import { extendedMs } from '../../base/pure/silence.ts';
-import { nullIf } from '../../base/system/failures.ts';
+import { isOperational, nullIf } from '../../base/system/failures.ts';
 import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
 import { Peers } from '../../cluster/control/peers.ts';
@@ -124,7 +123,7 @@ export class VolumeReports {
   async gather(): Promise<VolumesStatus> {
     const { others } = this.#peers;
     const { agent } = this.#parts;
-    const asking = Promise.all(others.map((id) => this.#ask(id).catch(nullIf(isRefusal))));
+    const asking = Promise.all(others.map((id) => this.#ask(id).catch(nullIf(isOperational))));
     const [answers] = await Promise.all([asking, agent.tryCatchUp(ANSWER_MS)]);
     const all = [...this.own, ...answers.flatMap((reports) => reports ?? [])];
     const statusOf = (entry: VolumeEntry): Promise<VolumeStatus> =>
@@ -172,13 +171,8 @@ export class VolumeReports {
     if (metadata === undefined) return null;
     const usage =
       this.#usages.get(metadata) ??
-      (await this.#sources.readUsage(volume, ANSWER_MS).catch(nullIf(isRefusal)));
+      (await this.#sources.readUsage(volume, ANSWER_MS).catch(nullIf(isOperational)));
     if (usage !== null && state === 'free') this.#usages.set(metadata, usage);
     return usage;
   }
-}
-
-/** The report shows what it lacks, whatever the reason is. */
-function isRefusal(error: unknown): boolean {
-  return error instanceof QuorliteError;
 }

@@ -84,6 +84,10 @@ export class AppFile implements Disposable {
     return Number(this.all<[unknown]>(sql, ...values)[0]?.[0] ?? 0);
   }
 
+  hasTable(name: string): boolean {
+    return this.number('SELECT 1 FROM sqlite_schema WHERE name = ?', name) === 1;
+  }
+
   get<Key extends keyof FileState>(key: Key): FileState[Key] {
     const [row] = this.all<[string]>(`SELECT value FROM ${STATE} WHERE key = ?`, key);
     return row === undefined ? INITIAL_STATE[key] : (JSON.parse(row[0]) as FileState[Key]);

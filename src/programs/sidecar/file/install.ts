@@ -135,7 +135,7 @@ export function openExisting(path: string): AppFile {
 function countUnique(file: AppFile): readonly (readonly [count: number, what: string])[] {
   const isOurs = hasRemainder(file);
   const count = (table: string, what = 'count(*)', filter = 'true'): number =>
-    isOurs && (table === 'sqlite_schema' || hasTable(file, table))
+    isOurs && (table === 'sqlite_schema' || file.hasTable(table))
       ? file.number(`SELECT ${what} FROM ${table} WHERE ${filter}`)
       : 0;
   const saved = `type = 'table' AND name GLOB '${PREFIX}*_saved_*[0-9]'`;
@@ -144,11 +144,6 @@ function countUnique(file: AppFile): readonly (readonly [count: number, what: st
     [count(CONFLICTS) + count(WAITING), 'conflict(s)'],
     [count('sqlite_schema', 'count(*)', saved), 'table(s) of saved rows'],
   ];
-}
-
-/** Whether the file has a table of this name. */
-export function hasTable(file: AppFile, name: string): boolean {
-  return file.number('SELECT 1 FROM sqlite_schema WHERE name = ?', name) === 1;
 }
 
 function uninstall(file: AppFile): void {
@@ -170,7 +165,7 @@ function check(file: AppFile): void {
     );
   if (pragma('encoding') !== 'UTF-8')
     throw new Error('the database uses UTF-16. Dump it, and load the dump into a UTF-8 database');
-  if (hasTable(file, STATE) && file.get('version') > FILE_VERSION)
+  if (file.hasTable(STATE) && file.get('version') > FILE_VERSION)
     throw new QuorliteError(
       'wrong-version',
       'the database was used by a newer version of quorlite. Upgrade quorlite',

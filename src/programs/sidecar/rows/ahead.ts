@@ -36,7 +36,7 @@ export class Ahead {
   /** Whether the file still has the entries. It may have been restored, or have lost its log. */
   get isValid(): boolean {
     const file = this.#file;
-    if (file.number('SELECT 1 FROM sqlite_schema WHERE name = ?', LOG) === 0) return false;
+    if (!file.hasTable(LOG)) return false;
     const sql = `SELECT ${CREATED_AT} FROM ${LOG} WHERE id = ?`;
     return file.number(sql, this.#last.id) === this.#last.createdMs;
   }

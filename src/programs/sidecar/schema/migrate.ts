@@ -129,7 +129,7 @@ function* leftOut(
 
 /** Reads a table's AUTOINCREMENT counter; null if it has none. */
 function readSequence(file: AppFile, table: string): bigint | null {
-  if (file.number(`SELECT 1 FROM sqlite_schema WHERE name = 'sqlite_sequence'`) === 0) return null;
+  if (!file.hasTable('sqlite_sequence')) return null;
   const [row] = file.all<[bigint]>('SELECT seq FROM sqlite_sequence WHERE name = ?', table);
   return row?.[0] ?? null;
 }
