@@ -38,8 +38,7 @@ export class NodeLink implements Disposable {
 
   async greeting(): Promise<JobGreeting> {
     const timer = setTimeout(() => this.#socket.destroy(), GREETING_MS);
-    const greeting = await this.#next<JobGreeting>();
-    clearTimeout(timer);
+    const greeting = await this.#next<JobGreeting>().finally(() => clearTimeout(timer));
     if (greeting !== null) return greeting;
     throw refusal(`the node does not answer, or has ${JOBS_MAX} jobs already. Try again later`);
   }
