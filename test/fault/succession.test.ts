@@ -118,6 +118,26 @@ test('a restore with a new secret stops the old nodes, but a trial does not', as
   assert.match(stale.stdout, /would be refused: its cluster was replaced/);
 });
 
+test('an idle node goes on that restarts just after a trial took its archive', async () => {
+  await using cluster = await FaultCluster.start(async (directory) => {
+    mkdirSync(`${directory}/archive`);
+    const url = `file://${directory}/archive`;
+    const args = ['--archive', url, '--restore-from', url];
+    const specs = localCluster({ directory, ports: await findFreePorts(4), args: [] });
+    return specs.map((spec) => ({ ...spec, args }));
+  }, 1);
+  await archives(cluster, 0, 'first');
+  await cluster.restart(1);
+  await archives(cluster, 1, 'trial');
+  await cluster.node(0).stop(WAIT_MS);
+  cluster.lines.length = 0;
+  cluster.node(0).start();
+  const hasNoticed = (): true | null =>
+    /belongs to the cluster|was replaced/.test(cluster.output(0)) || null;
+  await until('the original to read the archive', hasNoticed, WAIT_MS);
+  await insert(cluster, 0, 'after');
+});
+
 /** Starts a cluster with a row. One more node is off, and `spare` derives it from the first. */
 async function start(
   roles: readonly string[],

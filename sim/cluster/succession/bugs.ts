@@ -35,6 +35,10 @@ export const SUCCESSION_BUGS: Readonly<Record<string, Bug>> = {
     story: 'succession/restored',
     edits: [[WATCH, 'ticks % TICKS_AGAIN === TICKS_FIRST', 'false']],
   },
+  'succession: a new leader ignores that its peers ran during a trial': {
+    story: 'succession/restart',
+    edits: [[WATCH, ', ...node.opened.transport.connected()', '']],
+  },
   'succession: a restart forgets a trial': {
     story: 'succession/trial',
     edits: [[WATCH, "noted({ writer: '' })", 'noted({})']],

@@ -11,6 +11,9 @@ import { runRecover } from '../recover.ts';
 /** A node without a leader reads the archive well within this time. */
 const STOP_MS = 45_000;
 
+/** An idle database is closed within this time. */
+const SETTLE_MS = 20_000;
+
 /** The clusters of one story. A machine may exit only after `replace`. */
 export class SuccessionModel extends Site {
   readonly #rows: number[] = [];
@@ -40,6 +43,15 @@ export class SuccessionModel extends Site {
   async writeStale(machine: Machine): Promise<void> {
     await this.#insert(machine, -1);
     await this.world.sleep(1000);
+    this.#staleWriter = machine;
+  }
+
+  /** Writes to a database of the old cluster, and lets it fall asleep, which empties its log. */
+  async writeStaleAndSleep(machine: Machine, name: string): Promise<void> {
+    await this.insist(machine, `write to ${name}`, ({ db }) =>
+      db.database(name).execute('CREATE TABLE IF NOT EXISTS stale (n)'),
+    );
+    await this.world.sleep(this.world.plan.sleepAfterMs + SETTLE_MS);
     this.#staleWriter = machine;
   }
 

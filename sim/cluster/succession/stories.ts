@@ -23,14 +23,23 @@ const SPREAD_MS = 5000;
 /** A node that wrongly yields has done so after this time. */
 const YIELD_MS = 25_000;
 
+/** A node reads the archive again within this time. */
+const REREAD_MS = 70_000;
+
+const OUTAGE_MS = 310_000;
+
 /** Each follows a script. */
 export const SUCCESSION_STORIES: readonly Story[] = [
   storyOf('recovered', false, bootAfterRecovery),
+  storyOf('asleep', false, bootAfterSleep),
   storyOf('moved', false, bootAfterMove),
   storyOf('twice', false, bootAfterTwoRecoveries),
   storyOf('exercise', false, recoverCopy),
   storyOf('restored', true, bootAfterRestore),
   storyOf('trial', true, restoreBesideOriginal),
+  storyOf('restart', true, restartAfterTrial),
+  storyOf('outage', true, loseBucketAfterTrial),
+  storyOf('minority', true, restoreBesideMinority),
 ];
 
 function storyOf(name: string, hasArchive: boolean, script: Script): Story {
@@ -72,6 +81,20 @@ async function bootAfterRecovery(model: SuccessionModel, original: Original): Pr
   await model.expectStopped(rest);
   await model.expectSaved(second);
   await model.expectServing([first]);
+}
+
+/** The only write of the old majority is in a checkpoint when it meets the recovered node. */
+async function bootAfterSleep(model: SuccessionModel, original: Original): Promise<void> {
+  const { first, second, rest } = original;
+  await model.insist(first, 'create shop', ({ db }) => db.databases.create('shop'));
+  await model.world.sleep(SPREAD_MS);
+  await recover(model, first, rest);
+  const repair = model.cut([first], rest);
+  for (const machine of rest) machine.start();
+  await model.writeStaleAndSleep(second, 'shop');
+  model.replace(rest);
+  repair();
+  await model.expectStopped(rest);
 }
 
 /** The recovered node has a new address, so only it can dial. */
@@ -149,6 +172,70 @@ async function restoreBesideOriginal(model: SuccessionModel, original: Original)
   await world.sleep(SPREAD_MS);
   await model.expectServing(all);
   trial.retire();
+}
+
+/** All voters restart, one at a time, before the original has noticed a trial. */
+async function restartAfterTrial(model: SuccessionModel, original: Original): Promise<void> {
+  const all = [original.first, ...original.rest];
+  await hideTrial(model);
+  for (const machine of all.slice(0, 3)) {
+    machine.crash('kill');
+    machine.start();
+    await model.expectServing([machine]);
+  }
+  await revealTrial(model, all);
+}
+
+/** The original notices a trial only after a long outage of the bucket. */
+async function loseBucketAfterTrial(model: SuccessionModel, original: Original): Promise<void> {
+  await hideTrial(model);
+  await model.world.sleep(OUTAGE_MS);
+  await revealTrial(model, [original.first, ...original.rest]);
+}
+
+/** An old node runs without a majority during the restore. */
+async function restoreBesideMinority(model: SuccessionModel, original: Original): Promise<void> {
+  const { first, second, rest } = original;
+  model.replace([first, ...rest]);
+  second.start();
+  const restored = model.newMachine(first.id);
+  restored.command = { ...restored.command, address: first.command.address };
+  restore(restored);
+  await model.expectServing([restored]);
+  await takeover(model);
+  await model.world.sleep(REREAD_MS);
+  if (!model.exits.has(second)) model.world.violate('identity', `the old ${second.id} still runs`);
+  await model.expectStopped(rest);
+  await model.expectServing([restored]);
+  restored.retire();
+}
+
+/** The bucket fails as soon as a trial has taken the archive over. */
+async function hideTrial(model: SuccessionModel): Promise<void> {
+  const trial = model.newMachine('trial');
+  restore(trial);
+  await takeover(model);
+  model.cluster.bucket.isDown = true;
+  trial.retire();
+}
+
+async function revealTrial(model: SuccessionModel, all: readonly Machine[]): Promise<void> {
+  const { world, cluster } = model;
+  for (const machine of all)
+    machine.onExit = () => world.violate('identity', `${machine.id} has yielded to a trial`);
+  cluster.bucket.isDown = false;
+  await world.sleep(REREAD_MS);
+  if (world.violations.length > 0) return;
+  await model.expectLine(all, /archive.*belongs to the cluster/);
+  await model.expectServing(all);
+}
+
+async function takeover({ world, cluster }: SuccessionModel): Promise<void> {
+  const complaint = await world.eventually(YIELD_MS, async () => {
+    const { manifest } = await cluster.bucket.read();
+    return manifest.takenMs > 0 ? null : 'nobody has taken the archive over';
+  });
+  world.violate('archive', complaint);
 }
 
 async function recover(

@@ -90,8 +90,8 @@ export interface ArchiveStatus {
 
 /** Writes the archive while this node leads the catalog, and supplies the writer otherwise. */
 export class Archiver {
-  /** A replaceable callback for each time that the archive turns out to be another cluster's. */
-  onRefused: () => Promise<void> = () => Promise.resolve();
+  /** A replaceable callback for each time that the archive may have become another cluster's. */
+  checkTakeover: () => Promise<void> = () => Promise.resolve();
   readonly #options: ArchiverOptions;
   #parts: Parts | null = null;
   #writer: ArchiveWriter | null = null;
@@ -160,7 +160,7 @@ export class Archiver {
         pauses.reset();
         isRefused = false;
       } catch (error) {
-        if (hasCode(error, 'wrong-cluster')) await this.onRefused();
+        if (hasCode(error, 'wrong-cluster')) await this.checkTakeover();
         // An earlier attempt, or the previous leader, may have written the object after all.
         if (error instanceof Outdated) this.#dropWriter();
         if (!(error instanceof Outdated) || pauses.failures > 0) this.#fail(error);
@@ -171,6 +171,9 @@ export class Archiver {
     }
     if (!isRefused)
       await this.#finish(shared, catalog).catch((error: unknown) => this.#fail(error));
+    // An idle writer notices a takeover late, and its next process would not know that it ran.
+    if (parts.node.isLeader && !agent.isStopped)
+      await this.checkTakeover().catch((error: unknown) => this.#fail(error));
   }
 
   get #past(): Pick<ArchiveStatus, 'passAgeMs' | 'restoreLosses'> {

@@ -123,7 +123,7 @@ export class ArchiveService {
     });
     if (this.#stopping.signal.aborted || this.#archiver === null || this.access === null) return;
     const takeovers = new TakeoverWatch(parts, this.access);
-    this.#archiver.onRefused = () => takeovers.check();
+    this.#archiver.checkTakeover = () => takeovers.check();
     parts.scope.spawn(takeovers.run(parts.catalog));
     const ended = this.#archiver.run(parts.scheduler, parts.catalog, this.#stopping.signal);
     this.#running = { parts, ended };

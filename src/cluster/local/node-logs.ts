@@ -1,6 +1,7 @@
 /** How far the logs of a node go. `quorlite recover` compares the survivors by this. */
 
 import type { ClusterId, GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
+import { checkpointIn } from '../../database/history/checkpoint-moment.ts';
 import type { DatabaseMachine } from '../../database/machine/machine.ts';
 import { decodeEntry } from '../../database/state/entry.ts';
 import { logEndOf, unappliedIn } from '../../replication/host/groups/hosted-group.ts';
@@ -67,7 +68,12 @@ export function storedDataOf(
   };
   return {
     lastWriteMs: () => {
-      let lastMs = logsOf(node().host, machines).lastWriteMs;
+      const { host, disk, storage } = node();
+      let lastMs = logsOf(host, machines).lastWriteMs;
+      for (const group of new Set([...storage.groups, ...host.groups.all.keys()])) {
+        const path = `${storage.directory.path}/databases/${group}/main.state`;
+        if (disk.exists(path)) lastMs = Math.max(lastMs, checkpointIn(disk, path).clockMs);
+      }
       for (const { entries } of logsAtStart())
         lastMs = Math.max(lastMs, lastWriteMsOf(null, entries));
       return lastMs;

@@ -1,9 +1,8 @@
 /** What this node has of the past of a group. It is read from the files, and wakes no database. */
 
 import { fileBytes } from '../../base/disk/free-space.ts';
-import { ByteReader } from '../../base/pure/bytes.ts';
-import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
+import { checkpointIn, NO_CHECKPOINT } from '../../database/history/checkpoint-moment.ts';
 import type { Moment } from '../../database/history/moment.ts';
 import { Pace } from '../../database/history/pace.ts';
 import { blocksOf, openRetired, sealOf } from '../../database/history/past.ts';
@@ -15,14 +14,12 @@ import {
 } from '../../database/history/segments.ts';
 import { moved } from '../../database/state/failure.ts';
 import type { Index } from '../../replication/raft/entry.ts';
-import { peekState } from '../../sqlite/pages/state-record.ts';
 import type { DatabaseRecord } from '../catalog/records.ts';
 import type { Parts } from '../control/parts.ts';
 import { whenRemoved } from '../history/local-history.ts';
 import type { LastState } from './messages.ts';
 
 const EVERYTHING: readonly IndexRange[] = [{ from: 0, to: OPEN_END }];
-const NO_CHECKPOINT: Moment = { index: 0, clockMs: 0 };
 
 /** The parts of a node, and the signal that it stops. */
 export type PastParts = Parts & { readonly signal: AbortSignal };
@@ -159,16 +156,5 @@ export function savedStateOf({ node }: Parts, group: GroupId): Moment {
     `${storage.directory.path}/databases/${group}/main.state`,
     `${node.history.options.path}/${group}.state`,
   ].find((one) => disk.exists(one));
-  if (path === undefined) return NO_CHECKPOINT;
-  const file = disk.open(path, 'existing');
-  try {
-    const { index, metadata } = peekState(file);
-    return { index, clockMs: new ByteReader(metadata).u53() };
-  } catch (error) {
-    // Nothing can be rebuilt from a damaged file.
-    if (error instanceof QuorliteError && error.code === 'corrupt') return NO_CHECKPOINT;
-    throw error;
-  } finally {
-    file.close();
-  }
+  return path === undefined ? NO_CHECKPOINT : checkpointIn(disk, path);
 }

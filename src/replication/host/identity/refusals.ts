@@ -107,7 +107,7 @@ export function replacedError({ id, role }: Member, successor: Successor): Quorl
     lastWriteMs > atMs
       ? `The old cluster has taken writes since, until ${rfc3339(lastWriteMs)}, ` +
         'which the new one lacks'
-      : 'This node knows of no later write, but may have earlier ones that the new cluster lacks';
+      : 'This directory may have writes from before or after that, which the new cluster lacks';
   const source = role === 'witness' ? 'the directory of an old node with data' : 'this directory';
   return new IdentityError(
     'wrong-cluster',
