@@ -56,7 +56,7 @@ function labeled(volume: string, samples: number | readonly Sample[]): Sample[] 
   return samples.map(([labels, value]) => [{ volume, ...labels }, value]);
 }
 
-function commandsByState({ commands = [] }: NodeVolumeReport): Sample[] {
+function commandsByState({ commands }: NodeVolumeReport): Sample[] {
   const byState = Map.groupBy(commands, ({ state }) => state);
   return [...byState].map(([state, all]) => [{ state }, all.length]);
 }
