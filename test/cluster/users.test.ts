@@ -169,7 +169,8 @@ test('a read-only user cannot write by tampering with a Hrana baton', async () =
     await ask('root:r', 'PUT /users/ann', { password: 'a', perms: ['query'] });
     const begun = await runAs(ask, 'ann:a', null, 'BEGIN', 'SELECT * FROM city');
     const said = Buffer.from(begun.baton ?? '', 'base64url').toString();
-    const changed = said.replace('"isReadOnly":true', '"isReadOnly":false');
+    // The first letter of a transaction's name says that it only reads.
+    const changed = said.replace('"name":"r', '"name":"w');
     assert.notEqual(changed, said);
     const baton = Buffer.from(changed).toString('base64url');
     const insert = "INSERT INTO city VALUES ('Oslo')";

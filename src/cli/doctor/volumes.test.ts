@@ -26,6 +26,7 @@ function reportOf(volume: string, used: Partial<ResourceAmounts> | null): NodeVo
     activity: used && activity,
     room: null,
     damage: { lost: 0, repairs: 0 },
+    commands: [],
   };
 }
 
