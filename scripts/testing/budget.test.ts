@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import { BUDGET_SECONDS, chooseWithinBudget, TURNS } from './budget.ts';
 import { readCpuSeconds, secondsOf } from './cpu-seconds.ts';
+import { listTests } from './tiers.ts';
 
 const slow = Array.from({ length: 100 }, (_, at) => `slow-${at}`);
 const files = ['short', 'new', ...slow];
@@ -40,4 +41,12 @@ test('with the stored times, the slowest file fits beside the short files and an
     assert(chosen.isSupersetOf(new Set(covering)), `Split ${covering.join()}`);
     assert(secondsOf([...chosen], stored) <= BUDGET_SECONDS, 'Too many files count as short');
   }
+});
+
+test('nearly all long files have a stored time, since the others escape the budget', () => {
+  const stored = readCpuSeconds();
+  const missing = listTests('')
+    .filter(({ path, tier }) => tier === 'long' && !stored.has(path))
+    .map(({ path }) => path);
+  assert(missing.length <= 20, `Run: npm test -- --record ${missing.join(' ')}`);
 });
