@@ -8,6 +8,7 @@ import { apiPage } from './reference/api.ts';
 import { errorsPage } from './reference/errors.ts';
 import { metricsPage } from './reference/metrics.ts';
 import { optionsPage } from './reference/options.ts';
+import { problemsPage } from './reference/problems.ts';
 import { ROOT } from './root.ts';
 
 const NOTE = '<!-- `npm run fix` writes this page from the tables in the source. -->\n\n';
@@ -17,6 +18,7 @@ const pages = {
   errors: errorsPage(),
   api: apiPage(),
   metrics: metricsPage(),
+  problems: problemsPage(),
 };
 for (const [name, page] of Object.entries(pages)) {
   const [path, text] = [join(ROOT, `docs/reference/${name}.md`), NOTE + page];

@@ -5,6 +5,8 @@ import { isMainThread } from 'node:worker_threads';
 import pino from 'pino';
 
 import type { LogFields, Logger, LogLine } from '../base/pure/logger.ts';
+import { withProblems } from '../base/pure/problems/list.ts';
+import { SYSTEM_CLOCK } from '../base/system/system.ts';
 import { logOutput, unblock } from './log-output.ts';
 import type { LogFormat, LogLevel } from './options.ts';
 import { visible } from './shell/cell.ts';
@@ -22,8 +24,15 @@ export interface LoggerSettings {
   readonly format: LogFormat;
 }
 
-/** Creates a logger that writes to stderr. From now on, no write to stderr blocks. */
+/**
+ * Creates the logger of a node, which writes to stderr and carries the list of problems. From now
+ * on, no write to stderr blocks.
+ */
 export function createLogger(settings: LoggerSettings): Logger {
+  return withProblems(stderrLogger(settings), SYSTEM_CLOCK);
+}
+
+function stderrLogger(settings: LoggerSettings): Logger {
   const { level } = settings;
   if (isMainThread) unblock(process.stderr);
   if (level === 'off') return makeLogger(() => undefined, {});

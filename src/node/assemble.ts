@@ -5,7 +5,9 @@ import type { Clock } from '../base/pure/clock.ts';
 import { messageOf, QuorliteError } from '../base/pure/errors.ts';
 import type { Address } from '../base/pure/ids.ts';
 import type { Random } from '../base/pure/prng.ts';
+import { type ProblemList, problemsOf, withProblems } from '../base/pure/problems/list.ts';
 import { checkPackageFiles } from '../base/system/package-files.ts';
+import { Scope } from '../base/system/scope.ts';
 import { SYSTEM_CLOCK, SystemRandom } from '../base/system/system.ts';
 import type { VolumeRestoreSteps } from '../cluster/archive/restore-cluster.ts';
 import type { ArchiveService, ArchiveSettings } from '../cluster/archive/service.ts';
@@ -39,6 +41,9 @@ const GRACE_MS = 10_000;
 /** Time allowed for transferring leadership at shutdown. */
 const HAND_OVER_MS = 2000;
 
+/** A problem reaches the log within this time, also if nobody asks for the status. */
+const REFRESH_MS = 10_000;
+
 const NO_SERVERS: Servers = {
   httpUrl: null,
   clientAddress: '',
@@ -62,6 +67,7 @@ export interface AssembledNode extends ScheduledNode {
   readonly httpUrl: string | null;
   /** The users of the cluster. */
   readonly users: UserDirectory;
+  readonly problems: ProblemList;
   readonly clock: Clock;
   readonly random: Random;
 }
@@ -73,11 +79,12 @@ export interface AssembledNode extends ScheduledNode {
  * @throws {QuorliteError} any error of `openNode`, or `configuration` if a certificate is invalid
  */
 export async function assembleNode(
-  settings: NodeSettings,
+  chosen: NodeSettings,
   ports: Partial<NodePorts> = {},
 ): Promise<AssembledNode> {
   checkPackageFiles('open the database');
   const { clock = SYSTEM_CLOCK, random = new SystemRandom() } = ports;
+  const settings = { ...chosen, logger: withProblems(chosen.logger, clock) };
   const { logger, sidecar } = settings;
   const now = (): number => (databases.clock ?? clock).calendar();
   const users = usersOf(settings, now);
@@ -130,6 +137,9 @@ export async function assembleNode(
     await server.stop(0);
     throw error;
   }
+  const scope = new Scope({ clock, logger });
+  refreshProblems(scope);
+  void node.stopped.then(() => scope.stop());
   const services = { ...parts, server, clientAddress };
   return {
     ...node,
@@ -138,6 +148,7 @@ export async function assembleNode(
     httpUrl,
     users: databases.users,
     renewCodes: (name) => databases.renewCodes(name),
+    problems: problemsOf(logger),
     clock,
     random,
     ...runServices({ ...node, databases }, services, settings),
@@ -148,6 +159,14 @@ export async function assembleNode(
 interface Services extends Shown {
   readonly server: Servers;
   readonly clientAddress: Address;
+}
+
+function refreshProblems(scope: Scope): void {
+  const timer = scope.after(REFRESH_MS, () => {
+    problemsOf(scope.logger).refresh();
+    refreshProblems(scope);
+  });
+  timer.unref?.();
 }
 
 function usersOf(settings: NodeSettings, now: () => number): Users {

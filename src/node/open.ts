@@ -13,6 +13,7 @@ import { DISCOVERY_MODES, type DiscoveryMode } from '../base/pure/discovery-mode
 import { QuorliteError } from '../base/pure/errors.ts';
 import type { Address } from '../base/pure/ids.ts';
 import { type Logger, silentLogger } from '../base/pure/logger.ts';
+import { withProblems } from '../base/pure/problems/list.ts';
 import { type Role, ROLES } from '../base/pure/role.ts';
 import { abortable } from '../base/system/abortable.ts';
 import { memoryShare, setMemoryBytes } from '../base/system/memory.ts';
@@ -410,6 +411,7 @@ function settingsOf(options: OpenOptions): NodeSettings {
     const text = `Cannot use the option ${name}: write it as ${name}: { listen: 'HOST:PORT' }`;
     throw new QuorliteError('configuration', text);
   }
+  const logger = withProblems(options.logger ?? silentLogger, SYSTEM_CLOCK);
   return {
     ...NODE_DEFAULTS,
     ...options,
@@ -423,10 +425,7 @@ function settingsOf(options: OpenOptions): NodeSettings {
     peerAdvertise: options.advertise ?? null,
     join: peers.length === 0 ? join : peers,
     bootstrapExpect: peers.length === 0 ? 0 : new Set([...peers, self]).size,
-    ...loadSecrets(
-      { secret: options.secret ?? null, file: options.secretFile ?? null },
-      options.logger ?? silentLogger,
-    ),
+    ...loadSecrets({ secret: options.secret ?? null, file: options.secretFile ?? null }, logger),
     auth: options.auth ?? null,
     jwtKey: options.jwtKey,
     tls: options.tls === undefined ? null : completeTls(options.tls),
@@ -438,7 +437,7 @@ function settingsOf(options: OpenOptions): NodeSettings {
     leavesOnStop: false,
     syncDelayMs: 0,
     onSqlWarning: warnOnce,
-    logger: options.logger ?? silentLogger,
+    logger,
     http: http === undefined ? null : completeServer(http),
     grpc: grpc && completeServer({ ...http, advertise: null, ...grpc }),
   };

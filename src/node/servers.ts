@@ -5,6 +5,8 @@ import { CredentialStore } from '../base/net/tls-credentials.ts';
 import { clientUrl, parseAddress, secureClientAddress } from '../base/pure/address.ts';
 import type { Address, NodeId } from '../base/pure/ids.ts';
 import type { Logger } from '../base/pure/logger.ts';
+import { problemsOf } from '../base/pure/problems/list.ts';
+import { firstProblems } from '../base/pure/problems/problem.ts';
 import { VERSION } from '../base/pure/version.ts';
 import { spareDescriptors } from '../base/system/open-files.ts';
 import { loadOptional } from '../base/system/package-files.ts';
@@ -22,6 +24,7 @@ import { writeCredentialMetrics } from '../server/metrics/credential-metrics.ts'
 import type { Exposition } from '../server/metrics/exposition.ts';
 import { writeHistoryMetrics } from '../server/metrics/history-metrics.ts';
 import { writePlacementMetrics } from '../server/metrics/placement-metrics.ts';
+import { writeProblemMetrics } from '../server/metrics/problem-metrics.ts';
 import { writeProxyMetrics } from '../server/metrics/proxy-metrics.ts';
 import { writeRedundancyMetrics } from '../server/metrics/redundancy-metrics.ts';
 import { writeScrubMetrics } from '../server/metrics/scrub-metrics.ts';
@@ -132,10 +135,12 @@ function reportsOf(
 ) {
   const { sidecar, clusterSecret, clusterSecrets } = settings;
   const { unprotected, kubernetes } = application;
+  const problems = problemsOf(settings.logger);
   return {
     sections: (database?: {
       readonly group: number | null;
     }): Readonly<Record<string, unknown>> => ({
+      problems: firstProblems(problems.current()),
       ...backgroundOf(databases, database?.group ?? null),
       ...(databases.scrubber && { scrub: databases.scrubber.report }),
       ...(databases.recoveryLosses.length > 0 && { recovery_losses: databases.recoveryLosses }),
@@ -157,6 +162,7 @@ function reportsOf(
     backupCounts: (): BackupCounts | null => backups?.counts ?? null,
     readiness: () => [...(sidecar?.readiness() ?? []), ...kubernetes.readiness],
     writeMetrics: (out: Exposition): void => {
+      writeProblemMetrics(out, problems.current());
       writeSinks(out, sinks.reports);
       writeHistoryMetrics(out, databases.history, archive?.status ?? null);
       writeBackgroundMetrics(out, databases.scheduler?.reports.summaries ?? {});

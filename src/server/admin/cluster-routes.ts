@@ -1,6 +1,7 @@
 import { clientUrl } from '../../base/pure/address.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import { type Problem, withoutFiles } from '../../base/pure/problems/problem.ts';
 import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
 import { type ScrubReport, withoutNames } from '../../cluster/scrub/report.ts';
@@ -175,7 +176,12 @@ function shownStatus(
   mayRead: (volume: string) => boolean,
 ): StatusDocument {
   const scrub = document['scrub'] as ScrubReport | undefined;
-  return { ...document, ...(scrub && { scrub: withoutNames(scrub, mayRead) }) };
+  const problems = document['problems'] as readonly Problem[] | undefined;
+  return {
+    ...document,
+    ...(scrub && { scrub: withoutNames(scrub, mayRead) }),
+    ...(problems && { problems: withoutFiles(problems, mayRead) }),
+  };
 }
 
 /** Returns this node's `/status`, with the state of `database`. */

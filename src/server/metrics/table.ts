@@ -11,6 +11,7 @@ export type MetricName<Kind = 'counter' | 'gauge' | 'histogram'> = {
 /** The kind and the meaning of each metric. */
 export const METRICS = {
   quorlite_build_info: ['gauge', 'Always 1; the labels give the Quorlite and Node.js versions.'],
+  quorlite_problems: ['gauge', 'Problems that the operator should act on, by kind and level.'],
   quorlite_http_request_duration_seconds: [
     'histogram',
     'Duration of HTTP requests, by route and by outcome: ok, refused (4xx), failed.',

@@ -1,0 +1,2 @@
+/** The problems of applications, containers, Kubernetes and the sidecar. */
+export const APPLICATION_PROBLEMS = {} as const;

@@ -1,0 +1,2 @@
+/** The problems of databases, their history, archive, backups and sinks. */
+export const DATA_PROBLEMS = {} as const;

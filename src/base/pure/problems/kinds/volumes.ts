@@ -1,0 +1,2 @@
+/** The problems of volumes and their files. */
+export const VOLUME_PROBLEMS = {} as const;
