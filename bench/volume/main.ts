@@ -1,57 +1,134 @@
-// npm run build && QUORLITE_TEST_BUILT=1 unshare -m node bench/volume/main.ts \
-//   [--rows commit,django-write] [--litefs FILE] [--against COMMIT] [--seconds 2] [--warm-up 5]
-// Measures applications on a volume of three nodes, beside a local folder. It needs root.
+// npm run build && node bench/volume/main.ts [--rows tar,pocketbase-1] [--systems local,fsync] \
+//   [--against COMMIT] [--rounds 4] [--seconds 1] [--warm-up 3] [--round-trip 2] [--sync 2]
+// Measures applications on a volume with the delays of ordinary machines, beside a local folder and
+// GlusterFS. It needs root. docs/internals/benchmarking.md describes the rows and the options.
 
+import { isAbsolute } from 'node:path';
 import { parseArgs } from 'node:util';
 
 import { checkout } from '../../scripts/release/checkout.ts';
+import { ROOT } from '../../scripts/root.ts';
 import { must } from '../../src/base/pure/assert.ts';
-import { DJANGO, type MeasuredApplication, PLAIN, POCKETBASE } from './applications.ts';
-import { compareSites } from './rounds.ts';
-import { litefsSite, localSite, volumeSite } from './sites.ts';
+import { chosenFrom, positiveIn } from './files/options.ts';
+import { inTurn } from './rounds.ts';
+import { mountGluster } from './testbed/gluster.ts';
+import { mountLiteFs } from './testbed/litefs.ts';
+import { DELAY_OPTIONS, openDirectory, Testbed } from './testbed/testbed.ts';
+import { POCKETBASE_WORK } from './work/pocketbase.ts';
+import { POSTGRESQL_WORK } from './work/postgresql.ts';
+import {
+  rateLines,
+  roundsText,
+  type RowSamples,
+  sampleWork,
+  type WorkSample,
+} from './work/samples.ts';
+import { SERVER_WORK } from './work/server.ts';
+import { folderSystem, volumeSystem, type WorkSystem } from './work/systems.ts';
+import { TREE_WORK } from './work/trees.ts';
+import type { WorkKind, WorkRow } from './work/work.ts';
+import { WRITERS_WORK } from './work/writers.ts';
 
-const APPLICATIONS: readonly MeasuredApplication[] = [PLAIN, POCKETBASE, DJANGO];
-const ROWS = APPLICATIONS.flatMap(({ clients }) => Object.keys(clients));
-
-/** LiteFS holds no other files than databases. */
-const LITEFS_ROW = 'commit';
+const KINDS: readonly WorkKind[] = [
+  POCKETBASE_WORK,
+  SERVER_WORK,
+  WRITERS_WORK,
+  TREE_WORK,
+  POSTGRESQL_WORK,
+];
+const ROWS = KINDS.flatMap(({ rows }) => rows);
+const FSYNC = ['--durability', 'fsync'];
 
 const { values } = parseArgs({
   options: {
+    ...DELAY_OPTIONS,
     rows: { type: 'string', default: ROWS.join() },
-    litefs: { type: 'string' },
+    systems: { type: 'string' },
     against: { type: 'string' },
-    seconds: { type: 'string', default: '2' },
-    'warm-up': { type: 'string', default: '5' },
+    litefs: { type: 'string' },
+    rounds: { type: 'string', default: '4' },
+    seconds: { type: 'string', default: '1' },
+    'warm-up': { type: 'string', default: '3' },
+    files: { type: 'string', default: '150' },
   },
 });
-const wanted = values.rows.split(',');
-const roundMs = 1000 * Number(values.seconds);
-const warmUpMs = 1000 * Number(values['warm-up']);
-if (!wanted.every((row) => ROWS.includes(row))) throw new Error(`The rows are ${ROWS.join()}`);
-if (!(roundMs > 0 && warmUpMs > 0)) throw new Error('--seconds and --warm-up must be above 0');
-for (const application of APPLICATIONS) await measure(application);
+const positive = positiveIn(values);
+const rounds = positive('rounds');
+const roundMs = 1000 * positive('seconds');
+const warmUpMs = 1000 * positive('warm-up');
+const files = Math.ceil(positive('files'));
+const wantedRows = chosenFrom(ROWS, values.rows);
+const starts = await offeredSystems();
+const usual = [...starts.keys()].filter((name) => name !== 'before-fsync');
+const names = chosenFrom([...starts.keys()], values.systems ?? usual.join());
 
-async function measure(application: MeasuredApplication): Promise<void> {
-  const rows = Object.entries(application.clients).filter(([row]) => wanted.includes(row));
+const testbed = Testbed.enter(values);
+// The systems need no orderly stop: they end with the benchmark's namespaces.
+const lasting = new AsyncDisposableStack();
+const systems = await Promise.all(
+  [...starts]
+    .filter(([name]) => names.includes(name))
+    .map(async ([name, start]) => ({ name, system: await start() })),
+);
+const results = new Map<string, RowSamples>();
+try {
+  for (const kind of KINDS) await measure(kind);
+} finally {
+  console.log(rateLines(names, results).join('\n'));
+}
+process.exit();
+
+async function offeredSystems(): Promise<Map<string, () => Promise<WorkSystem>>> {
+  const { against, litefs } = values;
+  const offered = new Map<string, () => Promise<WorkSystem>>();
+  const offerFolder = (name: string, make: () => string | Promise<string>) =>
+    offered.set(name, async () => folderSystem(testbed, await make()));
+  const offerVolume = (name: string, root: string, create: readonly string[]) =>
+    offered.set(name, () => volumeSystem(lasting, testbed, { root, create }));
+  offerFolder('local', () => openDirectory(lasting));
+  offerFolder('gluster', () => mountGluster(lasting, testbed));
+  if (litefs !== undefined) offerFolder('litefs', () => mountLiteFs(lasting, testbed, litefs));
+  if (against !== undefined) {
+    const root = isAbsolute(against) ? against : await checkout(against);
+    offerVolume('before', root, []);
+    offerVolume('before-fsync', root, FSYNC);
+  }
+  offerVolume('strict', ROOT, []);
+  offerVolume('fsync', ROOT, FSYNC);
+  return offered;
+}
+
+async function measure(kind: WorkKind): Promise<void> {
+  const rows = kind.rows.filter((row) => wantedRows.includes(row));
   if (rows.length === 0) return;
   await using stack = new AsyncDisposableStack();
-  const sites = [await localSite(stack, application.command)];
-  if (values.litefs !== undefined && rows.some(([row]) => row === LITEFS_ROW))
-    sites.push(await litefsSite(stack, values.litefs));
-  if (values.against !== undefined) {
-    const script = `${await checkout(values.against)}/dist/cli/main.js`;
-    const earlier = await volumeSite(stack, application.command, { script });
-    sites.push({ ...earlier, name: values.against });
+  // LiteFS holds no other files than databases.
+  const able = systems.filter(({ name }) => name !== 'litefs' || kind === WRITERS_WORK);
+  const prepared = await Promise.all(
+    able.map(async (one) => ({
+      ...one,
+      work: await kind.prepare({ ...one.system, stack, files }),
+    })),
+  );
+  for (const row of rows) {
+    const sides = prepared.map(({ name, system, work }) => ({
+      name,
+      system,
+      work: must(work[row], () => `There is no row ${row}`),
+      samples: new Array<WorkSample>(),
+    }));
+    if (row === rows[0]) for (const { system, work } of sides) await warmUp(system, work);
+    for (let round = 0; round < rounds; round++)
+      for (const { system, work, samples } of inTurn(sides, round))
+        samples.push(await sampleWork(system, work, roundMs));
+    for (const { name, samples } of sides) console.log(`${row}, ${name}: ${roundsText(samples)}`);
+    results.set(row, new Map(sides.map(({ name, samples }) => [name, samples])));
   }
-  sites.push(await volumeSite(stack, application.command));
-  const prepared = [];
-  for (const site of sites)
-    prepared.push({ site, actions: await application.prepare(site, stack) });
-  for (const [row, clients] of rows) {
-    const contenders = prepared
-      .filter(({ site }) => site.name !== 'LiteFS' || row === LITEFS_ROW)
-      .map(({ site, actions }) => ({ site, action: must(actions[row], () => `No row ${row}`) }));
-    await compareSites({ row, clients, roundMs, warmUpMs }, contenders);
-  }
+}
+
+/** A volume has code that V8 must compile. The other systems get one round. */
+async function warmUp(system: WorkSystem, work: WorkRow): Promise<void> {
+  const endAt = performance.now() + (system.costs === undefined ? 0 : warmUpMs);
+  do await sampleWork(system, work, roundMs);
+  while (performance.now() < endAt);
 }

@@ -1,8 +1,10 @@
 /** Measures one row on several sites, which take turns. */
 
 import { medianOf } from '../statistics.ts';
-import type { RowAction } from './applications.ts';
 import type { Site } from './sites.ts';
+
+/** What each client of a row repeats. It throws or rejects if it fails. */
+export type RowAction = () => unknown;
 
 /** A row on one site. */
 export interface Contender {

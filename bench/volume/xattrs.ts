@@ -13,12 +13,12 @@ import { parseArgs } from 'node:util';
 
 import { checkout } from '../../scripts/release/checkout.ts';
 import { sh } from '../../test/volume/volume-test.ts';
-import { PLAIN, type RowAction } from './applications.ts';
-import { compareSites } from './rounds.ts';
+import { compareSites, type RowAction } from './rounds.ts';
 import { volumeSite } from './sites.ts';
 
 const LINE = Buffer.alloc(200, 'x');
 const COUNTED_ACTIONS = 100;
+const IDLE = (): string => 'exec sleep 3600';
 
 /** How strace shows a request for `getxattr`: four bytes of length, and the opcode 22. */
 const GETXATTR = /"(?:\\x..){4}\\x16/g;
@@ -53,8 +53,8 @@ if (!wanted.every((row) => row in ROWS))
 if (!(roundMs > 0)) throw new Error('--seconds must be above 0');
 const script = `${await checkout(values.against)}/dist/cli/main.js`;
 await using stack = new AsyncDisposableStack();
-const earlier = await volumeSite(stack, PLAIN.command, { script });
-const present = await volumeSite(stack, PLAIN.command);
+const earlier = await volumeSite(stack, IDLE, { script });
+const present = await volumeSite(stack, IDLE);
 const extended = { ...present, name: 'with attributes' };
 const sites = [{ ...earlier, name: values.against }, { ...present, name: 'plain' }, extended];
 for (const [row, prepare] of Object.entries(ROWS).filter(([name]) => wanted.includes(name))) {
