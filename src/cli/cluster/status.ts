@@ -150,10 +150,11 @@ function problemLines(problems: readonly Finding[]): string[] {
   if (problems.length === 0) return [];
   const named = problems.filter(({ path }) => path !== undefined).slice(0, PATHS_MAX);
   const kinds = Map.groupBy(problems, (one) =>
-    named.includes(one) ? one : `${one.check} ${one.kind} ${one.node}`,
+    named.includes(one) || one.id !== undefined ? one : `${one.check} ${one.kind} ${one.node}`,
   );
   const firsts = [...kinds.values()].map(([first, ...more]) => {
-    const { level, node, message } = first as Finding;
+    const { level, node, message, id } = first as Finding;
+    if (id !== undefined) return { level, node, text: `${message} (quorlite dismiss ${id})` };
     return {
       level,
       node,

@@ -240,6 +240,6 @@ function problemsOfNode({ member, sighting }: Surveyed, down: number): Finding[]
   }
   const { observation } = sighting;
   return [...judgeNode(observation, down), ...judgeSidecar(observation.status.sidecar)]
-    .filter(({ check }) => check !== 'disk')
+    .filter(({ kind }) => kind !== 'disk-slow')
     .map((finding) => ({ ...finding, node }));
 }

@@ -1,11 +1,12 @@
 /** Makes one cause give one finding. The table says which problems follow from which. */
 
+import { definitionOf } from '../../base/pure/problems/table.ts';
 import type { Finding, FindingKind } from './finding.ts';
 
 interface Explanation {
   /** Causes that count only on the node of the finding. */
-  readonly here?: readonly FindingKind[];
-  readonly anywhere?: readonly FindingKind[];
+  readonly here?: readonly string[];
+  readonly anywhere?: readonly string[];
   /** Whether the message says more than the cause does, and is added to the cause's. */
   readonly isTold?: true;
 }
@@ -43,7 +44,7 @@ const EXPLANATIONS: Readonly<Partial<Record<FindingKind, Explanation>>> = {
 };
 
 /** Each node reports these, but they concern the cluster. */
-const OF_CLUSTER: readonly FindingKind[] = ['copies-lacking', 'files-lost', 'volume-full'];
+const OF_CLUSTER: readonly string[] = ['copies-lacking', 'files-lost', 'volume-full'];
 
 /** Gives a finding its kind, if it is a problem. */
 export function ofKind(kind: FindingKind, finding: Finding): Finding {
@@ -67,7 +68,9 @@ export function withoutEffects(given: readonly Finding[]): Finding[] {
 
 function placed(finding: Finding): Finding {
   const { node: _node, ...rest } = finding;
-  return finding.kind !== undefined && OF_CLUSTER.includes(finding.kind) ? rest : finding;
+  const { kind = '', id } = finding;
+  const isOfCluster = OF_CLUSTER.includes(kind) || definitionOf(kind)?.isOfCluster === true;
+  return isOfCluster || id !== undefined ? rest : finding;
 }
 
 function rootCauseOf(finding: Finding, all: readonly Finding[]): Finding {
@@ -79,6 +82,6 @@ function rootCauseOf(finding: Finding, all: readonly Finding[]): Finding {
   return cause === undefined ? finding : rootCauseOf(cause, all);
 }
 
-function explanationOf({ kind }: Finding): Explanation {
-  return (kind && EXPLANATIONS[kind]) ?? {};
+function explanationOf({ kind = '' }: Finding): Explanation {
+  return definitionOf(kind)?.follows ?? EXPLANATIONS[kind as FindingKind] ?? {};
 }

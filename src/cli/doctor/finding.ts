@@ -7,8 +7,12 @@ export interface Finding {
   /** The severity. `unknown` means that the check could not be run. */
   readonly level: 'ok' | 'unknown' | 'warning' | 'error';
   readonly check: string;
-  /** Set for a problem that can explain others, or follow from them. */
-  readonly kind?: FindingKind;
+  /** The kind of a problem. A node of a later release can name one that the table lacks. */
+  readonly kind?: string;
+  /** The database, volume, node or sink that has the problem. */
+  readonly subject?: string;
+  /** Names a stored loss in `quorlite dismiss`. */
+  readonly id?: number;
   /** The id of the affected node. Absent for findings about the cluster or the local machine. */
   readonly node?: string;
   readonly message: string;

@@ -1,5 +1,6 @@
 import { isLoopback } from '../../base/pure/address.ts';
 import type { KubernetesProblem, UnprotectedFile } from '../../base/pure/application-report.ts';
+import type { Problem } from '../../base/pure/problems/problem.ts';
 import type { RedundancyReport } from '../../base/pure/redundancy.ts';
 import type { ArchiveStatus } from '../../cluster/archive/archiver.ts';
 import type { ByWorkKind, WorkSummary } from '../../cluster/background/reports.ts';
@@ -19,6 +20,8 @@ interface Status {
   readonly unprotected_files?: readonly UnprotectedFile[];
   readonly kubernetes_problems?: readonly KubernetesProblem[];
   readonly open_volumes?: readonly OpenVolume[];
+  /** Release 0.7 has no list of problems. */
+  readonly problems?: readonly Problem[];
   readonly application?: object;
   readonly background?: { readonly all: ByWorkKind<WorkSummary> };
   readonly redundancy?: RedundancyReport;

@@ -12,6 +12,7 @@ import { judgeCredentials } from './credentials.ts';
 import { judgeSpace, judgeSync } from './disk.ts';
 import { type Finding, judge } from './finding.ts';
 import { judgeIdentity } from './identity.ts';
+import { findingOfProblem } from './listed.ts';
 import { type CheckedSeries, judgeMetrics, samplesOf } from './metrics.ts';
 import type { Observation } from './observe.ts';
 import { judgeVolumes } from './volumes.ts';
@@ -73,8 +74,10 @@ export function judgeQuorum(members: readonly NodeInfo[]): Finding {
 export function judgeNode(observation: Observation, down: number = 0): readonly Finding[] {
   const { status, metrics, offsetMs, roundTripMs } = observation;
   const one = (name: CheckedSeries): number => samplesOf(metrics, name)[0]?.value ?? 0;
+  const listed = (status.problems ?? []).map(findingOfProblem);
   if (one('members') === 0) {
     return [
+      ...listed,
       judge('quorum', 'The node has not joined a cluster', [
         true,
         'error',
@@ -129,6 +132,7 @@ export function judgeNode(observation: Observation, down: number = 0): readonly 
     ),
     ...judgeCredentials(metrics),
     ...judgeVolumes(metrics),
+    ...listed,
     ...problems.filter(({ level }) => level !== 'ok'),
   ];
 }
