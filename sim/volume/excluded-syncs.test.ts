@@ -4,6 +4,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { test, type TestContext } from 'node:test';
 
 import { WatchedFolder } from '../../src/base/disk/watched-folder.suite.ts';
+import { NO_VOLUME_SETTINGS } from '../../src/sqlite/request/volume-settings.ts';
 import { ExcludedDirectory } from '../../src/volume/fuse/excluded-directory.ts';
 import { ScratchFiles } from '../../src/volume/fuse/scratch-files.ts';
 import type { FileCall } from './folder.ts';
@@ -27,7 +28,10 @@ async function mount(t: TestContext) {
   const volume = { name: 'v', path: '', scratch: `${folder.path}/scratch`, local };
   fs.mkdirSync(volume.scratch);
   const scratch = new ScratchFiles(volume.scratch, 0);
-  const excluded = new ExcludedDirectory({ ...volume, excluded: ['*/cache'] }, scratch);
+  const excluded = new ExcludedDirectory(
+    { ...volume, excluded: ['*/cache'], settings: NO_VOLUME_SETTINGS },
+    scratch,
+  );
   const store = new MemoryStore();
   const start = store.start(() => 0);
   const kernel = new SimulatedKernel(store, start, { scratch, excluded, nowNs: () => 0n });

@@ -13,6 +13,7 @@ import type { NodeSpec } from '../../src/cli/processes.ts';
 import { keepOwner } from '../../src/cli/recover/owner.ts';
 import { Output } from '../../src/cli/shell/output.ts';
 import { Store } from '../../src/sdk/driver/store/store.ts';
+import { NO_VOLUME_SETTINGS } from '../../src/sqlite/request/volume-settings.ts';
 import { MountFolders } from '../../src/volume/attach/folders.ts';
 import type { MountedVolume } from '../../src/volume/fuse/channel.ts';
 import { keepExcluded } from '../../src/volume/mount/exclusions.ts';
@@ -109,5 +110,5 @@ async function moveIn(root: string): Promise<void> {
 function volumeIn(root: string): MountedVolume {
   const own = `${root}/volumes/state`;
   const places = { path: `${root}/state`, scratch: `${own}/scratch`, local: `${own}/excluded` };
-  return { name: 'state', excluded: ['cache'], ...places };
+  return { name: 'state', excluded: ['cache'], settings: NO_VOLUME_SETTINGS, ...places };
 }

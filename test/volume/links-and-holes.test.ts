@@ -16,6 +16,7 @@ import { DiskFiles } from '../../src/cli/drivers/local-files.ts';
 import { ExportFolder } from '../../src/cli/volume/export-folder.ts';
 import { openFolder } from '../../src/cli/volume/folder-source.ts';
 import { Unpacker } from '../../src/cli/volume/unpack.ts';
+import { NO_VOLUME_SETTINGS } from '../../src/sqlite/request/volume-settings.ts';
 import { AccessCopier } from '../../src/volume/fuse/copy-access.ts';
 import { attributesAt } from '../../src/volume/fuse/disk-files.ts';
 import { ExcludedDirectory } from '../../src/volume/fuse/excluded-directory.ts';
@@ -56,7 +57,7 @@ test("root follows its own links, and a user's only to that user's files", async
     await assert.rejects(readVersion(`${path}/version`), FOREIGN);
     await assert.rejects(readVariables(`${path}/f`), FOREIGN);
     await assert.rejects(
-      openFolder(path, [], () => {}),
+      openFolder(path, {}, () => {}),
       FOREIGN,
     );
     assert.match(String(await prepareFolder(`${path}/new`, 'run')), FOREIGN);
@@ -65,7 +66,7 @@ test("root follows its own links, and a user's only to that user's files", async
   }
   await sh('/mnt/user', `${NOBODY} ln -s missing/../../closed detour`);
   await assert.rejects(
-    openFolder('/mnt/user/detour', [], () => {}),
+    openFolder('/mnt/user/detour', {}, () => {}),
     /ENOENT/,
   );
   const root = '/proc/self/root';
@@ -83,9 +84,9 @@ test('a cover does not show the target of a link in place of the note', async ()
 
 test('a directory that becomes a link during a move-in is not read', async () => {
   await sh('/', `${FOLDERS}; rm bad good current; seq 100000 > own/version`);
-  const { entries } = await openFolder('/mnt/user', [], () => {});
+  const { entries } = await openFolder('/mnt/user', {}, () => {});
   // The start of a file is read with its entry, and the rest of a large one later.
-  const listed = (await openFolder('/mnt/user', [], () => {})).entries[Symbol.asyncIterator]();
+  const listed = (await openFolder('/mnt/user', {}, () => {})).entries[Symbol.asyncIterator]();
   await listed.next();
   await listed.next();
   const file = (await Array.fromAsync(entries)).find(({ path }) => path === 'own/version');
@@ -97,7 +98,14 @@ test('a directory that becomes a link during a move-in is not read', async () =>
 
 test('excluded files are not written or removed behind a link', async () => {
   await sh('/', FOLDERS);
-  const volume = { name: 'v', path: '', scratch: '', local: '/mnt/user', excluded: ['**/*'] };
+  const volume = {
+    name: 'v',
+    path: '',
+    scratch: '',
+    local: '/mnt/user',
+    excluded: ['**/*'],
+    settings: NO_VOLUME_SETTINGS,
+  };
   const excluded = new ExcludedDirectory(volume, null as never);
   excluded.remove('bad/f');
   excluded.create('bad/new', { ...attributesAt(Buffer.from('/mnt')), xattrs: new Map() });
@@ -196,7 +204,7 @@ test('holes stay holes on the way in and out, and the commands refuse foreign li
   assert.equal(await run(`${RANGES} shop/f`), '10-12 50-50 60-68');
   assert.equal(await run(`exec 3<> shop/f; ${RANGES} shop/f`), '0-100');
 
-  const { entries } = await openFolder(machines.path(0, 'from'), [], () => {});
+  const { entries } = await openFolder(machines.path(0, 'from'), {}, () => {});
   assert.ok((await buffer(encodeUpload({}, entries))).length < 3e6);
 
   await sh('/', FOLDERS);

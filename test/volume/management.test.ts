@@ -93,7 +93,7 @@ test('a folder survives its upload, a drop, a fork and the loss of the cluster',
   await says(
     machines,
     `volume export out --from ${archive} --volume copy`,
-    /^0: .*: quorlite volume set copy --exclude=cache --max-size=1GiB\n/s,
+    /^0: .*: quorlite volume set copy --max-size=1GiB --exclude=cache\n/s,
   );
   await says(machines, 'volume create back --from out --owner 5:6');
   await using db = machines.client();
@@ -110,7 +110,7 @@ test('a folder that is in use, changes or is too large makes no volume', async (
   await says(machines, 'volume create shop --from from --max-size 1MiB', /^1: .*Raise --max-size/);
   await whenListed(machines, '');
 
-  const { entries } = await openFolder(`${home}/from`, [], (text) => assert.fail(text));
+  const { entries } = await openFolder(`${home}/from`, {}, (text) => assert.fail(text));
   async function* changing(): typeof entries {
     for await (const entry of entries) {
       if (entry.path === 'b') {

@@ -9,6 +9,7 @@ import { buffer } from 'node:stream/consumers';
 import { loggerOfWarnings } from '../../src/base/pure/logger.ts';
 import { DiskFiles } from '../../src/cli/drivers/local-files.ts';
 import { openFolder } from '../../src/cli/volume/folder-source.ts';
+import { NO_VOLUME_SETTINGS } from '../../src/sqlite/request/volume-settings.ts';
 import { DiskFolder } from '../../src/volume/mount/disk-folder.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { createVolumes, volumeCommand } from './attached-machines.ts';
@@ -73,7 +74,7 @@ async function hold(script: string, cwd = '/mnt', propagation = 'private') {
 }
 
 function open(folder = '/mnt/disk/data'): ReturnType<typeof openFolder> {
-  return openFolder(folder, [], () => {});
+  return openFolder(folder, {}, () => {});
 }
 
 for (const [name, disk] of Object.entries(DISKS)) {
@@ -119,7 +120,15 @@ test('a writer that begins during the copy is found, and harmless binds are not'
   const errors: string[] = [];
   const logger = { ...loggerOfWarnings(() => {}), error: (text: string) => void errors.push(text) };
   const folder = new DiskFolder(
-    { path, given: path, name: 'v', isNamed: true, excluded: [], ...own },
+    {
+      path,
+      given: path,
+      name: 'v',
+      isNamed: true,
+      excluded: [],
+      settings: NO_VOLUME_SETTINGS,
+      ...own,
+    },
     { words: [], hostname: null, logger, use: 'mounted' },
   );
   await folder.state(new Set());
@@ -134,7 +143,16 @@ test('a first survey finds what later ones find, and the same writers', async ()
   const none = new Set<string>();
   const newFolder = () =>
     new DiskFolder(
-      { path, given: path, name: 'v', isNamed: true, excluded: [], scratch: '', local: '' },
+      {
+        path,
+        given: path,
+        name: 'v',
+        isNamed: true,
+        excluded: [],
+        settings: NO_VOLUME_SETTINGS,
+        scratch: '',
+        local: '',
+      },
       { words: [], hostname: null, logger: loggerOfWarnings(() => {}), use: 'mounted' },
     );
   for (const [script, reason] of REFUSED) {

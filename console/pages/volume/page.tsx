@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 
+import { rowsSetIn } from '../../../src/sqlite/request/volume-settings.ts';
 import { claimLabel } from '../../../src/volume/core/claim-name.ts';
 import type { VolumeStatus } from '../../../src/volume/service/reports.ts';
 import { fetchFiles, fetchVolumes } from '../../api/volumes.ts';
@@ -37,7 +38,9 @@ export function Volumes(props: PageProps): JSX.Element {
         {volumes.length > 0 && <VolumeList volumes={volumes} />}
       </>
     );
-  const { volume, usage, historyFrom, exclude, cache, claim } = status;
+  const { volume, usage, historyFrom, claim } = status;
+  // The size shows its limit.
+  const settings = rowsSetIn({ ...status, maxBytes: null });
   const siblings = volumes.filter((one) =>
     status.kind === 'application'
       ? one !== status && one.kind === 'application'
@@ -54,8 +57,10 @@ export function Volumes(props: PageProps): JSX.Element {
           {claim && `Claim ${claimLabel(claim)}. `}
           {usage !== null && `${sizeText(status)} in ${formatCount(usage.inodes, 'file')}. `}
           {historyFrom !== null && `History from ${formatDate(historyFrom)}.`}
-          {exclude.length > 0 && ` Excluded: ${exclude.join(', ')}.`}
-          {cache.length > 0 && ` Caches: ${cache.join(', ')}.`}
+          {settings.map(
+            ({ name, label, type }) =>
+              ` ${label}: ${type.toText(status[name]).replaceAll(',', ', ')}.`,
+          )}
         </span>
       </section>
       {obstacle === null ? (

@@ -54,7 +54,7 @@ export const CLAIMS_BUGS: Readonly<Record<string, Bug>> = {
   },
   'claims: a claim is stored before all members have its format': {
     story: 'claims/upgrade',
-    edits: [['volume/service/manage/settings-format.ts', ' && claim === null', '']],
+    edits: [['volume/service/manage/settings-format.ts', 'if (settings.claim)', 'if (false)']],
   },
   'claims: steps trust the caches': {
     story: 'claims',

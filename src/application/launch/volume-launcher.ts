@@ -25,7 +25,7 @@ import { profiledLine } from './profile/profiled-line.ts';
 import type { SqliteWatcher } from './sqlite-watcher.ts';
 
 /** On which volumes a command is started. */
-export interface VolumeLaunch extends Pick<LocalFilesOptions, 'report' | 'rules'> {
+export interface VolumeLaunch extends Pick<LocalFilesOptions, 'report'> {
   readonly plan: MountPlan & MountSetup;
   readonly instances: Instances;
   readonly volumes: Volumes;

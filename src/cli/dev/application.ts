@@ -13,6 +13,7 @@ import { checkedVolumes } from '../../volume/mount/volume-options.ts';
 import { optionsOf } from '../command.ts';
 import { withRemedy } from '../failure.ts';
 import { ownFilesOf } from '../options/own-files.ts';
+import { givenSettings } from '../options/volume-settings.ts';
 import { electionArguments, localCluster, type NodeSpec } from '../processes.ts';
 import { runOptions } from '../run-command/options.ts';
 import { balance } from './balancer.ts';
@@ -48,7 +49,7 @@ export async function devApplication(given: DevOptions, words: readonly string[]
   const own = ownFilesOf(devOptions, { ...options, data: directory });
   const volumes = checkedVolumes({ ...options, data: directory, own });
   await checkInstalled({ words, volumes: [] });
-  const specs = localCluster({ directory, ports, args: flagsOf(options) }).map(
+  const specs = localCluster({ directory, ports, args: nodeFlagsOf(options) }).map(
     (spec, at): NodeSpec => ({
       ...spec,
       command: 'run',
@@ -111,22 +112,15 @@ async function routesOf(
   return routes;
 }
 
-function flagsOf({
-  volume,
-  exclude,
-  cache,
-  health,
-  options,
-  logLevel,
-  electionTimeout,
-}: DevOptions): string[] {
+/** Returns the flags of `run` that all nodes get. */
+export function nodeFlagsOf(given: DevOptions): string[] {
+  const { volume, health, options, logLevel, electionTimeout } = given;
   return [
     `--log-level=${logLevel}`,
     '--log-format=pretty',
     ...electionArguments(electionTimeout),
     ...volume.map((folder) => `--volume=${folder}`),
-    ...exclude.map((pattern) => `--exclude=${pattern}`),
-    ...cache.map((pattern) => `--cache=${pattern}`),
+    ...givenSettings(given).map(([{ flag, type }, value]) => `--${flag}=${type.toText(value)}`),
     ...(health === null ? [] : [`--health=${health}`]),
     ...(options === null ? [] : [`--config=${options}`]),
   ];

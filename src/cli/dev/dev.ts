@@ -6,6 +6,7 @@ import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { sleep } from '../../base/system/waiting.ts';
 import { chainOf, isReady, leaderOf } from '../ask.ts';
 import { setMainProtocol } from '../main-protocol.ts';
+import { givenSettings } from '../options/volume-settings.ts';
 import {
   describeExit,
   electionArguments,
@@ -24,9 +25,9 @@ const REQUEST_MS = 30_000;
 
 /** `quorlite dev`: resolves with the exit code once the cluster has stopped. */
 export async function dev(options: DevOptions, words: readonly string[]): Promise<number> {
-  const { volume, proxy, exclude, cache, health, protocol } = options;
+  const { volume, proxy, health, protocol } = options;
   const isSqlOnly =
-    [words, volume, proxy, exclude, cache].every(({ length }) => length === 0) &&
+    [words, volume, proxy, givenSettings(options)].every(({ length }) => length === 0) &&
     health === null &&
     options.options === null;
   if (isSqlOnly) return await devServers(options);

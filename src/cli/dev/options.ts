@@ -2,6 +2,7 @@ import type { Protocol } from '../../base/pure/chain-policy.ts';
 import { localElectionTimeout, LOG_LEVELS, type LogLevel, NODES_MAX } from '../options.ts';
 import { option, optional, type OptionTable } from '../options/table.ts';
 import { count, filePath, oneOf } from '../options/value.ts';
+import { devSettingOptions, type DevSettings } from '../options/volume-settings.ts';
 import { type RunOptions, runOptions } from '../run-command/options.ts';
 
 const group = 'Application:';
@@ -10,10 +11,7 @@ const group = 'Application:';
 export const DEFAULT_DATA = './quorlite-dev';
 
 /** Options of `quorlite dev`. */
-export interface DevOptions extends Pick<
-  RunOptions,
-  'volume' | 'proxy' | 'health' | 'exclude' | 'cache'
-> {
+export interface DevOptions extends Pick<RunOptions, 'volume' | 'proxy' | 'health'>, DevSettings {
   readonly options: string | null;
   readonly nodes: number;
   readonly data: string | null;
@@ -35,8 +33,7 @@ export const devOptions: OptionTable<DevOptions> = {
     about: 'pass TCP from "listen" to the application at "target", also through a failover',
   },
   health: runOptions.health,
-  exclude: runOptions.exclude,
-  cache: runOptions.cache,
+  ...devSettingOptions,
   options: optional(filePath('file'), {
     group,
     about: 'TOML file with further options of quorlite run',

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 
 import { Exposition } from '../../server/metrics/exposition.ts';
 import { writeVolumeMetrics } from '../../server/metrics/volume-metrics.ts';
+import { NO_VOLUME_SETTINGS } from '../../sqlite/request/volume-settings.ts';
 import type { ResourceAmounts } from '../../volume/core/figures.ts';
-import { NO_VOLUME_SETTINGS } from '../../volume/service/manage/settings.ts';
 import type { NodeVolumeReport } from '../../volume/service/reports.ts';
 import { judgeHolders, judgeVolumes } from './volumes.ts';
 

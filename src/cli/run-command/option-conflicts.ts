@@ -1,3 +1,4 @@
+import { rowsSetIn, RUN_SETTING_ROWS } from '../../sqlite/request/volume-settings.ts';
 import { conflictOfVersions } from './lifecycle-options.ts';
 import type { RunOptions } from './options.ts';
 import { refusal } from './supervised.ts';
@@ -12,8 +13,10 @@ export function checkOptionConflicts(options: RunOptions): void {
   const conflict = conflictOfVersions(options);
   if (conflict !== null) throw refusal(conflict);
   if (options.volume.length === 0) {
-    if (options.cache.length > 0) throw refusal('--cache needs --volume');
-    if (options.acceptLocal.length > 0) throw refusal('--accept-local needs --volume');
+    // The drivers have exclusions too.
+    const given = rowsSetIn({ ...options, exclude: [] });
+    const setting = RUN_SETTING_ROWS.find((row) => given.includes(row));
+    if (setting !== undefined) throw refusal(`--${setting.flag} needs --volume`);
     if (options.hostname !== null) throw refusal('--hostname needs --volume');
     return;
   }

@@ -11,6 +11,7 @@ import {
   ValueError,
   type ValueType,
 } from '../options/value.ts';
+import { type RunSettingOptions, runSettingOptions } from '../options/volume-settings.ts';
 import { type ServeOptions, serveOptions } from '../serve/options.ts';
 import { type LifecycleOptions, lifecycleOptions } from './lifecycle-options.ts';
 import { type ProxyOptions, proxyOptions } from './proxy-options.ts';
@@ -98,13 +99,10 @@ export const supervisionOptions: OptionTable<SupervisionOptions> = {
 
 /** Options of `quorlite run`. */
 export interface RunOptions
-  extends ServeOptions, LifecycleOptions, ProxyOptions, SupervisionOptions {
+  extends ServeOptions, LifecycleOptions, ProxyOptions, SupervisionOptions, RunSettingOptions {
   readonly volume: readonly string[];
   readonly active: 'one' | 'all';
   readonly file: readonly string[];
-  readonly exclude: readonly string[];
-  readonly cache: readonly string[];
-  readonly acceptLocal: readonly string[];
   readonly runAs: string | null;
   readonly appEnv: string | null;
   readonly hostname: string | null;
@@ -127,21 +125,7 @@ export const runOptions: OptionTable<RunOptions> = {
     about: 'use the database "name" for this file, and not the one with its base name',
     default: '',
   }),
-  exclude: option(textList('pattern'), {
-    group,
-    about: 'keep these paths on each machine, not replicated; * and ** are wildcards',
-    default: '',
-  }),
-  cache: option(textList('pattern'), {
-    group,
-    about: 'exclude these paths of a volume, and empty them after another holder or a restore',
-    default: '',
-  }),
-  acceptLocal: option(textList('pattern'), {
-    group,
-    about: 'do not report other mounts, or outdated excluded files, at these paths',
-    default: '',
-  }),
+  ...runSettingOptions,
   runAs: optional(anyText('user[:group]'), {
     group,
     about: "run the command and its jobs as this user, without the node's variables; needs root",

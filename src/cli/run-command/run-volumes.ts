@@ -12,12 +12,7 @@ import { doubtAbout } from '../../volume/mount/exclusions.ts';
 import { type FolderGuard, guardFolder, relativeIn } from '../../volume/mount/folder-guard.ts';
 import { FolderWatch } from '../../volume/mount/folder-watch.ts';
 import { findCommandMountSetup, mayBind, rehearseMount } from '../../volume/mount/mount-setup.ts';
-import {
-  type GivenVolume,
-  localRulesOf,
-  patternIn,
-  prepareVolumes,
-} from '../../volume/mount/volume-options.ts';
+import { type GivenVolume, patternIn, prepareVolumes } from '../../volume/mount/volume-options.ts';
 import { ownFilesOf } from '../options/own-files.ts';
 import { FLAGS } from '../serve/serve.ts';
 import { type ApplicationNode, runApplication } from './application-node.ts';
@@ -73,7 +68,6 @@ export async function runOnVolumes(
     await using launcher = new VolumeLauncher({
       plan,
       report,
-      rules: localRulesOf(given, options),
       instances,
       volumes,
       folders,

@@ -5,6 +5,11 @@ import fs from 'node:fs';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { loggerOfWarnings } from '../../base/pure/logger.ts';
 import { resolveTrusted } from '../../process/pinned-path.ts';
+import {
+  completeSettings,
+  excludedBy,
+  type SettingValues,
+} from '../../sqlite/request/volume-settings.ts';
 import { DiskFolder } from '../../volume/mount/disk-folder.ts';
 import { isMounted } from '../../volume/mount/mounts.ts';
 import { NOTE } from '../../volume/mount/note.ts';
@@ -20,7 +25,7 @@ const FORK = 'Use "quorlite volume fork" or "quorlite volume export"';
  */
 export async function openFolder(
   given: string,
-  excluded: readonly string[],
+  settings: Partial<SettingValues>,
   warn: (text: string) => void,
 ): Promise<{ readonly entries: AsyncIterable<SourceEntry>; readonly size: ContentSize }> {
   try {
@@ -28,7 +33,16 @@ export async function openFolder(
     if (!fs.statSync(path).isDirectory()) throw new Error('it is not a directory');
     if (isMounted(path)) throw new Error(`it is a mounted volume. ${FORK}`);
     // The folder is never set aside or mounted, so it needs no name and no places on a node.
-    const volume = { path, given, excluded, name: '', isNamed: true, scratch: '', local: '' };
+    const volume = {
+      path,
+      given,
+      excluded: excludedBy(settings),
+      settings: completeSettings(settings),
+      name: '',
+      isNamed: true,
+      scratch: '',
+      local: '',
+    };
     const logger = loggerOfWarnings(warn);
     const folder = new DiskFolder(volume, { words: [], hostname: null, logger, use: 'copied' });
     const ignored = new Set<string>();

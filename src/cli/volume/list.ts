@@ -1,3 +1,9 @@
+import {
+  completeSettings,
+  rowsSetIn,
+  SETTING_ROWS,
+  type VolumeSetting,
+} from '../../sqlite/request/volume-settings.ts';
 import { type ClaimCandidate, claimLabel } from '../../volume/core/claim-name.ts';
 import type { DroppedVolume } from '../../volume/service/manage/listing.ts';
 import type { VolumesStatus, VolumeStatus } from '../../volume/service/reports.ts';
@@ -17,44 +23,31 @@ export async function showVolumeList(options: VolumeListOptions): Promise<number
 }
 
 function summaryOf(status: VolumeStatus): object {
-  const { volume, kind, state, holder, sizeBytes, maxBytes, owner, exclude, claim } = status;
-  return {
-    volume,
-    kind,
-    state,
-    holder,
-    sizeBytes,
-    maxBytes,
-    owner,
-    exclude,
-    ...rulesOf(status),
-    claim,
-  };
-}
-
-/** A node of release 0.6 lacks these fields. */
-function rulesOf({
-  cache = [],
-  acceptLocal = [],
-}: Partial<VolumeStatus>): Pick<VolumeStatus, 'cache' | 'acceptLocal'> {
-  return { cache, acceptLocal };
+  const { volume, kind, state, holder, sizeBytes, claim } = status;
+  return { volume, kind, state, holder, sizeBytes, ...completeSettings(status), claim };
 }
 
 function volumeLines(volumes: readonly VolumeStatus[]): string[] {
   if (volumes.length === 0) return ['The cluster has no volume. See: quorlite help volume create'];
+  const used = new Set(volumes.flatMap(rowsSetIn));
+  const settings = SETTING_ROWS.filter((row) => row.column !== undefined || used.has(row));
   const rows = volumes.map((one) => [
     one.volume,
     one.kind === 'attached' ? 'attach' : 'run',
     one.state,
     one.holder ?? '-',
     one.sizeBytes === null ? '?' : bytesText(one.sizeBytes),
-    one.maxBytes === null ? '-' : bytesText(one.maxBytes),
-    one.owner === null ? '-' : `${one.owner.uid}:${one.owner.gid}`,
-    one.exclude.join(',') || '-',
-    rulesOf(one).cache.join(',') || '-',
+    ...settings.map((row) => cellOf(one, row)),
   ]);
-  const head = ['VOLUME', 'MODE', 'STATE', 'HOLDER', 'SIZE', 'LIMIT', 'OWNER', 'EXCLUDE', 'CACHE'];
+  const columns = settings.map(({ column, flag }) => column ?? flag.toUpperCase());
+  const head = ['VOLUME', 'MODE', 'STATE', 'HOLDER', 'SIZE', ...columns];
   return columnLines(withClaims([head, ...rows], volumes));
+}
+
+function cellOf(status: VolumeStatus, row: VolumeSetting): string {
+  if (!rowsSetIn(status).includes(row)) return '-';
+  const value = status[row.name];
+  return row.type.kind === 'size' ? bytesText(Number(value)) : row.type.toText(value);
 }
 
 function droppedLines(dropped: readonly DroppedVolume[]): string[] {

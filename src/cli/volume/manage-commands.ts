@@ -2,16 +2,17 @@
 
 import type { Command } from 'commander';
 
+import { SETTING_ROWS } from '../../sqlite/request/volume-settings.ts';
 import { VOLUME_NAME_RULE } from '../../volume/core/volume-name.ts';
 import { addCommand, type CommandSpec } from '../command.ts';
 import { atOption } from '../database/history-commands.ts';
 import { jsonOption } from '../options.ts';
 import { accessOptions } from '../options/access.ts';
-import { option, optional, type OptionTable } from '../options/table.ts';
-import { count, filePath, flag, oneOf, size, text, textList } from '../options/value.ts';
+import { option, optional } from '../options/table.ts';
+import { count, filePath, flag, oneOf, text } from '../options/value.ts';
+import { storedSettingOptions } from '../options/volume-settings.ts';
 import { NAME } from './name-argument.ts';
 import type {
-  StoredOptions,
   VolumeCreateOptions,
   VolumeDropOptions,
   VolumeForkOptions,
@@ -22,25 +23,9 @@ import type {
 
 const NEEDS_ALL = 'It needs the permission "all".\n';
 
-const STORED: OptionTable<StoredOptions> = {
-  owner: optional(text('user[:group]'), { about: 'the owner, as names or numbers, or none' }),
-  exclude: optional(textList('pattern'), {
-    about: 'paths in the volume that stay on each machine, or none',
-  }),
-  cache: optional(textList('pattern'), {
-    about: 'like --exclude, but emptied after another holder or a restore',
-  }),
-  acceptLocal: optional(textList('pattern'), {
-    about: 'mounts and excluded paths that are not reported, or none',
-  }),
-  maxSize: optional(size({ min: '0', max: '64TiB' }), {
-    about: 'limit on the size of all files; 0 for none',
-  }),
-  appVersion: optional(text('version'), {
-    about: 'the oldest version of the application that may start on it, or none',
-  }),
-  ...accessOptions,
-};
+const STORED = { ...storedSettingOptions, ...accessOptions };
+
+const AT_ONCE = SETTING_ROWS.filter(({ applies }) => applies === 'at once');
 
 const CREATE: CommandSpec<VolumeCreateOptions> = {
   name: 'create',
@@ -72,10 +57,10 @@ const LIST: CommandSpec<VolumeListOptions> = {
 
 const SET: CommandSpec<VolumeSetOptions> = {
   name: 'set',
-  summary: 'Change the owner, the exclusions, the size limit or the mode of a volume.',
+  summary: 'Change the settings or the mode of a volume.',
   notes:
-    'The limit and --accept-local hold at once. Exclusions, caches, and the owner of the top\n' +
-    `directory change at the next mount. ${NEEDS_ALL}`,
+    `These apply at once: ${AT_ONCE.map(({ flag }) => `--${flag}`).join(', ')}.\n` +
+    `The other settings apply from the next mount. ${NEEDS_ALL}`,
   argument: NAME,
   options: {
     mode: optional(oneOf(['attach', 'run']), {

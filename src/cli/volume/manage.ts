@@ -5,23 +5,25 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Pieces } from '../../base/system/input.ts';
 import { findAccount } from '../../process/account.ts';
 import type { HttpPort } from '../../sdk/remote/http-port.ts';
+import {
+  parseVolumeSettings,
+  SETTING_ROWS,
+  type SettingValues,
+  type VolumeSetting,
+} from '../../sqlite/request/volume-settings.ts';
 import { doubtAbout } from '../../volume/mount/exclusions.ts';
 import type { VolumeOutcome } from '../../volume/service/manage/creation.ts';
 import type { DropOutcome } from '../../volume/service/manage/management.ts';
-import {
-  checkVolumeName,
-  parseVolumeSettings,
-  type VolumeSettings,
-} from '../../volume/service/manage/settings.ts';
+import { checkVolumeName } from '../../volume/service/manage/settings.ts';
 import { encodeUpload, inChunks } from '../../volume/service/manage/upload.ts';
 import { connectToAll } from '../connect.ts';
 import { interruptible } from '../interruptible.ts';
+import { givenSettings } from '../options/volume-settings.ts';
 import { visible } from '../shell/cell.ts';
 import { resolveDropped, resolveVolume } from './claims.ts';
 import { volumeCommandLine } from './command-line.ts';
 import { openFolder } from './folder-source.ts';
 import type {
-  StoredOptions,
   VolumeCreateOptions,
   VolumeDropOptions,
   VolumeForkOptions,
@@ -36,8 +38,7 @@ export async function runCreate(options: VolumeCreateOptions, volume: string): P
   await using port = await connectToAll(options);
   if (options.from === null) await send(port, 'create', JSON.stringify(request));
   else {
-    const { exclude = [], cache = [] } = request;
-    const { entries, size } = await openFolder(options.from, [...exclude, ...cache], warn);
+    const { entries, size } = await openFolder(options.from, request, warn);
     // An upload goes to one node only. This finds one that takes it, or the reason why none does.
     await send(port, 'check', JSON.stringify({ volume, size }));
     const frames = encodeUpload({ ...request, size }, entries);
@@ -54,16 +55,16 @@ export async function runSet(options: VolumeSetOptions, name: string): Promise<n
     throw new QuorliteError(
       'configuration',
       'Cannot change the volume: ' +
-        'give --owner, --exclude, --cache, --accept-local, --max-size, --app-version or --mode',
+        `give ${SETTING_ROWS.map(({ flag }) => `--${flag}`).join(', ')} or --mode`,
     );
   await using port = await connectToAll(options);
   const volume = await resolveVolume(port, name);
   await send(port, 'set', JSON.stringify({ volume, mode, ...settings }));
   say(`Changed the volume ${volume}.`);
   if (forgetClaim) say('The claim returns if Kubernetes still binds it to the volume.');
-  if (settings.owner)
-    say('The next mount gives only the top directory this owner. For its files, use chown -R.');
-  if (settings.exclude ?? settings.cache) say('The exclusions apply from the next mount.');
+  for (const { name, flag, applies } of SETTING_ROWS)
+    if (name in settings && applies !== 'at once') say(`--${flag} applies ${applies}.`);
+  if (settings.owner) say('--owner changes only the top directory. For its files, use chown -R.');
   return 0;
 }
 
@@ -110,23 +111,22 @@ function sayCopied({ omitted }: VolumeOutcome, line: string): number {
   return 1;
 }
 
-async function settingsOf(options: StoredOptions): Promise<Partial<VolumeSettings>> {
-  const { owner, exclude, cache, acceptLocal, maxSize, appVersion } = options;
-  for (const [flag, patterns] of Object.entries({ exclude, cache }))
-    for (const pattern of patterns ?? []) {
+async function settingsOf(options: object): Promise<Partial<SettingValues>> {
+  const fields: Record<string, unknown> = {};
+  for (const [row, value] of givenSettings(options)) fields[row.name] = await fieldOf(row, value);
+  return parseVolumeSettings(fields);
+}
+
+/** Turns the value of an option into JSON. Only commands take "none", and the names of users. */
+async function fieldOf({ type, flag }: VolumeSetting, value: unknown): Promise<unknown> {
+  if (type.kind === 'patterns')
+    for (const pattern of value as readonly string[]) {
       const doubt = doubtAbout(pattern);
       if (doubt !== null) warn(`--${flag} ${pattern}: ${doubt}`);
     }
-  const listOf = (patterns: readonly string[] | null): string[] | undefined =>
-    patterns?.filter((pattern) => pattern !== 'none');
-  return parseVolumeSettings({
-    ...(owner !== null && { owner: owner === 'none' ? null : await findAccount(owner) }),
-    exclude: listOf(exclude),
-    cache: listOf(cache),
-    acceptLocal: listOf(acceptLocal),
-    ...(maxSize !== null && { maxBytes: maxSize }),
-    ...(appVersion !== null && { appVersion: appVersion === 'none' ? null : appVersion }),
-  });
+  if (Array.isArray(value)) return value.filter((pattern) => pattern !== 'none');
+  if (value === 'none' && type.kind !== 'choice') return null;
+  return type.kind === 'owner' ? await findAccount(String(value)) : value;
 }
 
 async function send(port: HttpPort, action: string, body: string | Pieces): Promise<VolumeOutcome> {

@@ -2,30 +2,20 @@ import type { ArchiveOptions } from '../archive/options.ts';
 import type { AccessOptions } from '../options/access.ts';
 import type { Format } from '../output.ts';
 
-/** The options for what a volume stores. Null leaves a setting alone. */
-export interface StoredOptions extends AccessOptions {
-  readonly owner: string | null;
-  readonly exclude: readonly string[] | null;
-  readonly cache: readonly string[] | null;
-  readonly acceptLocal: readonly string[] | null;
-  readonly maxSize: number | null;
-  readonly appVersion: string | null;
-}
-
 /** Options of `quorlite volume create`. */
-export type VolumeCreateOptions = StoredOptions & { readonly from: string | null };
+export type VolumeCreateOptions = AccessOptions & { readonly from: string | null };
 
 /** Options of `quorlite volume list`. */
 export type VolumeListOptions = AccessOptions & Format & { readonly dropped: boolean };
 
 /** Options of `quorlite volume set`. */
-export type VolumeSetOptions = StoredOptions & {
+export type VolumeSetOptions = AccessOptions & {
   readonly mode: 'attach' | 'run' | null;
   readonly forgetClaim: boolean;
 };
 
 /** Options of `quorlite volume fork`. */
-export type VolumeForkOptions = StoredOptions & { readonly at: string | null };
+export type VolumeForkOptions = AccessOptions & { readonly at: string | null };
 
 /** Options of `quorlite volume drop`. */
 export type VolumeDropOptions = AccessOptions & { readonly force: boolean };

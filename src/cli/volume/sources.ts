@@ -13,11 +13,12 @@ import { isMetadataDatabase } from '../../cluster/catalog/names.ts';
 import { LATEST, momentText, timeText } from '../../database/history/moment.ts';
 import { PageFile } from '../../database/history/page-file.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
+import { rowsSetIn } from '../../sqlite/request/volume-settings.ts';
 import { volumeNamed } from '../../volume/core/claim-name.ts';
 import { metadataMomentOf, parseAskedMoment } from '../../volume/past/asked-moment.ts';
 import { momentFromArchive } from '../../volume/past/from-archive.ts';
 import { piecesOfMoment } from '../../volume/past/snapshot-bytes.ts';
-import { volumeSettingsOf } from '../../volume/service/manage/listing.ts';
+import { volumeSettingsOf } from '../../volume/service/manage/settings.ts';
 import type { VolumePath } from '../../volume/tables/volume-path.ts';
 import { connectToAll } from '../connect.ts';
 import { openGivenArchive } from '../machine/archive.ts';
@@ -129,13 +130,11 @@ export async function archiveSource(
 
 /** A folder cannot carry them, and no other command shows those of an archive. */
 function reportSettings(volume: string, settings: Partial<DatabaseSettings>): void {
-  const { owner, exclude, cache, acceptLocal, maxBytes, appVersion } = volumeSettingsOf(settings);
-  const flags: string[] = [];
-  if (owner !== null) flags.push(`--owner=${owner.uid}:${owner.gid}`);
-  for (const [flag, patterns] of Object.entries({ exclude, cache, 'accept-local': acceptLocal }))
-    if (patterns.length > 0) flags.push(`--${flag}=${shellWord(patterns.join(','))}`);
-  if (maxBytes !== null) flags.push(`--max-size=${sizeText(maxBytes)}`);
-  if (typeof appVersion === 'string') flags.push(`--app-version=${shellWord(appVersion)}`);
+  const values = volumeSettingsOf(settings);
+  const flags = rowsSetIn(values).map(({ name, flag, type }) => {
+    const text = type.kind === 'size' ? sizeText(Number(values[name])) : type.toText(values[name]);
+    return `--${flag}=${shellWord(text)}`;
+  });
   if (flags.length === 0) return;
   const command = volumeCommandLine('set', [volume], flags);
   console.error(visible(`To give a new volume its settings: ${command}`));

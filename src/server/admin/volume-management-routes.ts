@@ -6,8 +6,9 @@ import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { withTimeout } from '../../base/system/waiting.ts';
 import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import { cancelled } from '../../cluster/control/staging.ts';
+import { isCount } from '../../sqlite/request/volume-setting-types.ts';
+import { parseVolumeSettings } from '../../sqlite/request/volume-settings.ts';
 import type { VolumeOutcome } from '../../volume/service/manage/creation.ts';
-import { isCount, parseVolumeSettings } from '../../volume/service/manage/settings.ts';
 import { UPLOAD_VERSION, UploadReader } from '../../volume/service/manage/upload.ts';
 import type { Volumes } from '../../volume/service/volumes.ts';
 import { type ContentSize, NO_CONTENT } from '../../volume/tables/content-size.ts';
@@ -101,7 +102,7 @@ async function set({
   if (mode !== null && mode !== 'attach' && mode !== 'run')
     throw malformed('"mode" must be "attach" or "run"');
   if (mode === 'run' && Object.keys(settings).some((field) => field !== 'maxBytes'))
-    throw malformed('the options of "quorlite run" decide the owner and the exclusions');
+    throw malformed('the options of "quorlite run" decide all settings except the size limit');
   if (claim !== undefined && claim !== null)
     throw malformed('"claim" can only be null, because claims come from Kubernetes');
   if (claim === null) await management.set(volume, { claim });

@@ -2,6 +2,7 @@ import { type ChainPolicy, checkPolicy, type Protocol } from '../../base/pure/ch
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { mergePatch } from '../../base/pure/merge-patch.ts';
 import { checkSinks, checkWholeSink, type SinkSettings } from './sink-settings.ts';
+import type { SettingName, SettingValues } from './volume-settings.ts';
 
 /** The settings of one database. They apply on every node. */
 export interface DatabaseSettings {
@@ -84,20 +85,14 @@ export interface DatabaseSettings {
   readonly volumeMaxBytes?: number;
 }
 
+type StoredValues = {
+  readonly [Name in Exclude<SettingName, 'maxBytes'>]?: NonNullable<SettingValues[Name]>;
+};
+
 /** What an attached volume stores in place of the options of `quorlite run`. */
-export interface AttachedSettings {
-  /** The owner of its top directory. */
-  readonly owner?: { readonly uid: number; readonly gid: number };
-  /** Patterns for the files that stay on each machine, relative to the top directory. */
-  readonly exclude?: readonly string[];
-  /** Those of them that are caches. */
-  readonly cache?: readonly string[];
-  /** Patterns for the mounts and the excluded files that are not reported. */
-  readonly acceptLocal?: readonly string[];
+export interface AttachedSettings extends StoredValues {
   /** Set until the volume has all its first files. */
   readonly unfinished?: true;
-  /** No command with an older version of the application starts on the volume. */
-  readonly appVersion?: string;
   readonly claim?: StoredClaim;
 }
 

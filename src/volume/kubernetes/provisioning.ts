@@ -3,9 +3,10 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { nullIf } from '../../base/system/failures.ts';
 import { SerialByKey } from '../../base/system/serial.ts';
+import { VOLUME_BYTES_MIN } from '../../sqlite/request/volume-setting-types.ts';
 import type { SeenVolume } from '../service/manage/listing.ts';
 import type { VolumeManagement } from '../service/manage/management.ts';
-import { VOLUME_BYTES_MIN, type VolumeSettings } from '../service/manage/settings.ts';
+import type { VolumeSettings } from '../service/manage/settings.ts';
 
 /** Asks for an empty volume, or for a clone. */
 export interface ProvisionRequest {

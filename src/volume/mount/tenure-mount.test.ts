@@ -10,6 +10,7 @@ import { ManualClock } from '../../base/pure/manual-clock.ts';
 import { Scope } from '../../base/system/scope.ts';
 import { plainSite } from '../../process/command.ts';
 import { parseMountTable } from '../../process/mount-table.ts';
+import { NO_VOLUME_SETTINGS } from '../../sqlite/request/volume-settings.ts';
 import type { VolumeStore } from '../store/store.ts';
 import type { MountOptions } from './mount.ts';
 import { type MountSystem, TenureMount, watchForUnmounts } from './tenure-mount.ts';
@@ -24,6 +25,7 @@ const PLAN: MountOptions = {
     scratch: `${root.path}/${name}`,
     local: `${root.path}/excluded`,
     excluded: [],
+    settings: NO_VOLUME_SETTINGS,
   })),
   mark: 'ours',
   isPrivate: false,

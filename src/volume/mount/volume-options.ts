@@ -6,10 +6,19 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { OwnFile } from '../../base/pure/own-file.ts';
 import { withoutLinks } from '../../process/folders.ts';
 import { resolveTrusted } from '../../process/pinned-path.ts';
+import {
+  changeSettings,
+  excludedBy,
+  NO_VOLUME_SETTINGS,
+  RUN_SETTING_ROWS,
+  type GivenSettings,
+  type RunSettings,
+  type SettingValues,
+  type VolumeSetting,
+} from '../../sqlite/request/volume-settings.ts';
 import { defaultVolumeName, isVolumeName, VOLUME_NAME_RULE } from '../core/volume-name.ts';
 import type { MountedVolume } from '../fuse/channel.ts';
 import { type FolderPlace, prepareFolder, problemOfPlace, relativeIn } from './folder-guard.ts';
-import type { LocalRules } from './local/patterns.ts';
 
 /** A volume of the command line. */
 export interface GivenVolume extends MountedVolume, FolderPlace {
@@ -17,11 +26,9 @@ export interface GivenVolume extends MountedVolume, FolderPlace {
   readonly isNamed: boolean;
 }
 
-/** The options that concern volumes. */
-export interface VolumeOptions {
+/** The options that concern volumes. Their patterns count from the working directory. */
+export interface VolumeOptions extends Pick<GivenSettings, keyof RunSettings> {
   readonly volume: readonly string[];
-  readonly exclude: readonly string[];
-  readonly cache: readonly string[];
   /** The node's data directory. */
   readonly data: string;
   /** The files that the node itself uses, including that directory. */
@@ -79,19 +86,17 @@ export function parseVolumeOption(text: string): Pick<GivenVolume, 'name' | 'giv
   return { name, given, isNamed: chosen !== undefined };
 }
 
-function volumeOf(text: string, { exclude, cache, data }: VolumeOptions): GivenVolume {
+function volumeOf(text: string, options: VolumeOptions): GivenVolume {
   const { name, given, isNamed } = parseVolumeOption(text);
   const place = { path: resolveTrusted(given), given };
-  for (const [flag, patterns] of Object.entries({ exclude, cache }))
-    if (patternsIn(place, patterns).some((pattern) => /^[*/]*$/.test(pattern)))
-      throw refusal(given, `--${flag} leaves nothing of it`);
-  const excluded = patternsIn(place, [...exclude, ...cache]);
+  const settings = settingsIn(place, options);
   return {
     ...place,
     name,
     isNamed,
-    ...ownFoldersOf(data, name),
-    excluded,
+    ...ownFoldersOf(options.data, name),
+    excluded: excludedBy(settings),
+    settings,
   };
 }
 
@@ -111,21 +116,24 @@ export function patternIn(volume: FolderPlace, pattern: string): string | null {
     : relativeIn(volume, path.resolve(pattern));
 }
 
-/** Returns what the options of `run` say about the local files of each volume, by its name. */
-export function localRulesOf(
-  volumes: readonly GivenVolume[],
-  { cache, acceptLocal }: LocalRules,
-): Map<string, LocalRules> {
-  const points = acceptLocal.map((pattern) => path.resolve(pattern));
-  const rulesOf = (volume: GivenVolume): LocalRules => ({
-    cache: patternsIn(volume, cache),
-    acceptLocal: [...points, ...patternsIn(volume, acceptLocal).map((one) => one || '**')],
-  });
-  return new Map(volumes.map((volume) => [volume.name, rulesOf(volume)]));
+/** Returns the settings of one volume, in the form that an attached volume has. */
+function settingsIn(volume: FolderPlace, options: GivenSettings): SettingValues {
+  const entries = RUN_SETTING_ROWS.map((row): [string, unknown] => [
+    row.name,
+    valueIn(volume, row, options[row.name] ?? row.type.default),
+  ]);
+  return changeSettings(NO_VOLUME_SETTINGS, Object.fromEntries(entries));
 }
 
-function patternsIn(volume: FolderPlace, patterns: readonly string[]): string[] {
-  return patterns.flatMap((pattern) => patternIn(volume, pattern) ?? []);
+function valueIn(volume: FolderPlace, { type, flag }: VolumeSetting, value: unknown): unknown {
+  if (type.kind !== 'patterns' && type.kind !== 'mount patterns') return value;
+  const given = value as readonly string[];
+  const inside = given.flatMap((pattern) => patternIn(volume, pattern) ?? []);
+  if (type.kind === 'mount patterns')
+    return [...given.map((one) => path.resolve(one)), ...inside.map((one) => one || '**')];
+  if (inside.some((pattern) => /^[*/]*$/.test(pattern)))
+    throw refusal(volume.given, `--${flag} leaves nothing of it`);
+  return inside;
 }
 
 function checkApart(volume: GivenVolume, other: GivenVolume): void {

@@ -1,27 +1,24 @@
-/** The annotations by which a claim gives settings to its volume. */
+/** A claim's annotations give settings to its volume, and its class's parameters the defaults. */
 
 import { isDeepStrictEqual } from 'node:util';
 
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import {
-  NO_VOLUME_SETTINGS,
-  parseVolumeSettings,
-  type VolumeSettings,
-} from '../../service/manage/settings.ts';
-import type { PersistentVolumeClaim } from '../api/objects.ts';
+  changeSettings,
+  completeSettings,
+  parseSettingText,
+  SETTING_ROWS,
+} from '../../../sqlite/request/volume-settings.ts';
+import type { VolumeSettings } from '../../service/manage/settings.ts';
+import type { PersistentVolumeClaim, StorageClass } from '../api/objects.ts';
 import { DRIVER } from '../names.ts';
 
 /** The moment of its source that a clone gets. */
 export const CLONE_AT: string = `${DRIVER}/clone-at`;
 
-const SETTING_OF = new Map<string, keyof VolumeSettings>([
-  [`${DRIVER}/exclude`, 'exclude'],
-  [`${DRIVER}/cache`, 'cache'],
-  [`${DRIVER}/accept-local`, 'acceptLocal'],
-  [`${DRIVER}/owner`, 'owner'],
-]);
+const ROWS = SETTING_ROWS.filter(({ inKubernetes }) => inKubernetes);
 
-/** What the annotations of a claim say. */
+/** What the annotations of a claim, or the parameters of a class, say. */
 export type AnnotatedSettings =
   | { readonly kind: 'valid'; readonly settings: Partial<VolumeSettings> }
   | { readonly kind: 'invalid'; readonly problem: string };
@@ -38,40 +35,58 @@ export function annotatedSettingsOf({ metadata }: PersistentVolumeClaim): Annota
       return { kind: 'invalid', problem: `Correct the annotation ${name}. ${error.message}` };
     }
   }
-  // A volume lists a pattern that is in both lists only as a cache.
-  const exclude = settings.exclude?.filter((pattern) => !settings.cache?.includes(pattern));
-  return {
-    kind: 'valid',
-    settings: { ...settings, ...(exclude && { exclude: [...new Set(exclude)] }) },
-  };
+  return { kind: 'valid', settings: changeSettings<typeof settings>({}, settings) };
+}
+
+/** Returns the settings that the parameters of a class name. One bad parameter makes all invalid. */
+export function parameterSettingsOf(
+  parameters: StorageClass['parameters'] = {},
+): AnnotatedSettings {
+  const settings: Partial<VolumeSettings> = {};
+  for (const [name, text] of Object.entries(parameters)) {
+    const subject = `The parameter ${JSON.stringify(name.slice(0, 64))}`;
+    const row = ROWS.find(({ flag }) => flag === name);
+    if (row === undefined) {
+      const known = ROWS.map(({ flag }) => flag).join(', ');
+      return { kind: 'invalid', problem: `${subject} is unknown. Use only these: ${known}` };
+    }
+    try {
+      Object.assign(settings, parseSettingText(row, text));
+    } catch (error) {
+      if (!(error instanceof QuorliteError)) throw error;
+      return { kind: 'invalid', problem: `${subject} is wrong. ${error.message}` };
+    }
+  }
+  return { kind: 'valid', settings };
+}
+
+/** Adds the defaults of a class. One that is gone, invalid or another driver's has none. */
+export function withClassDefaults(
+  annotated: Partial<VolumeSettings>,
+  storageClass: StorageClass | null,
+): Partial<VolumeSettings> {
+  if (storageClass?.provisioner !== DRIVER) return annotated;
+  const defaults = parameterSettingsOf(storageClass.parameters);
+  return defaults.kind === 'valid' ? changeSettings(defaults.settings, annotated) : annotated;
 }
 
 /** Returns what must change on a volume. Settings that never had an annotation stay. */
 export function changedSettings(
   volume: VolumeSettings,
   annotated: Partial<VolumeSettings>,
+  storageClass: StorageClass | null,
 ): Partial<VolumeSettings> {
-  const changes = [...SETTING_OF.values()].flatMap((setting) => {
-    if (!(setting in annotated) && !volume.claim?.annotated.includes(setting)) return [];
-    const wanted = annotated[setting] ?? NO_VOLUME_SETTINGS[setting];
-    return isDeepStrictEqual(volume[setting], wanted) ? [] : [[setting, wanted] as const];
+  const wanted = completeSettings(withClassDefaults(annotated, storageClass));
+  const changes = ROWS.flatMap(({ name }) => {
+    if (!(name in annotated) && !volume.claim?.annotated.includes(name)) return [];
+    return isDeepStrictEqual(volume[name], wanted[name]) ? [] : [[name, wanted[name]] as const];
   });
   return Object.fromEntries(changes);
 }
 
 function parseAnnotation(name: string, text: string): Partial<VolumeSettings> {
-  const setting = SETTING_OF.get(name);
-  if (setting === undefined) {
-    const known = [...SETTING_OF.keys(), CLONE_AT].join(', ');
-    throw new QuorliteError('invalid-request', `A claim can have only these: ${known}`);
-  }
-  if (setting === 'owner') return parseVolumeSettings({ owner: parseOwner(text) });
-  const patterns = text.split(/[,\n]/).map((pattern) => pattern.trim());
-  return parseVolumeSettings({ [setting]: patterns.filter((pattern) => pattern !== '') });
-}
-
-function parseOwner(text: string): VolumeSettings['owner'] {
-  const match = /^(\d{1,10}):(\d{1,10})$/.exec(text);
-  if (match !== null) return { uid: Number(match[1]), gid: Number(match[2]) };
-  throw new QuorliteError('invalid-request', 'Give a user and a group as numbers: "1000:1000"');
+  const row = ROWS.find(({ flag }) => name === `${DRIVER}/${flag}`);
+  if (row !== undefined) return parseSettingText(row, text);
+  const known = [...ROWS.map(({ flag }) => `${DRIVER}/${flag}`), CLONE_AT].join(', ');
+  throw new QuorliteError('invalid-request', `A claim can have only these: ${known}`);
 }

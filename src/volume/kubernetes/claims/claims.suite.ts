@@ -1,8 +1,8 @@
 /** The claim `shop/data` with its PersistentVolume and its volume. Tests patch them. */
 
 import { mergePatch } from '../../../base/pure/merge-patch.ts';
+import { NO_VOLUME_SETTINGS } from '../../../sqlite/request/volume-settings.ts';
 import type { SeenVolume } from '../../service/manage/listing.ts';
-import { NO_VOLUME_SETTINGS } from '../../service/manage/settings.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../api/objects.ts';
 import { type ClaimFacts, claimFactsIn, type StorageState } from './facts.ts';
 import { persistentVolumeOf } from './persistent-volume.ts';

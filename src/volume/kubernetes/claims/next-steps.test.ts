@@ -76,7 +76,7 @@ const CASES: Record<string, [readonly object[], ...RegExp[]]> = {
   ],
   'applies annotations': [
     [bound(annotated('cache', 'a, b\n./c\n'), annotated('owner', '1:2')), persistent(), volume()],
-    /"cache":\["a","b","c"\],"owner":\{"uid":1,"gid":2\}/,
+    /"owner":\{"uid":1,"gid":2\},"cache":\["a","b","c"\]/,
   ],
   'resets the setting of a removed annotation': [
     [bound(), persistent(), volume(CACHED)],

@@ -19,7 +19,7 @@ import type { NewObject, Patch } from '../api/port.ts';
 import { bytesOfQuantity, quantityOfBytes } from '../api/quantity.ts';
 import { DRIVER } from '../names.ts';
 import type { ProvisionRequest } from '../provisioning.ts';
-import { annotatedSettingsOf, CLONE_AT } from './annotations.ts';
+import { annotatedSettingsOf, CLONE_AT, withClassDefaults } from './annotations.ts';
 import { areBound, asksDriver, type ClaimFacts, isWaiting, type VolumePair } from './facts.ts';
 import {
   asksDeletion,
@@ -72,6 +72,8 @@ export interface DueStep {
   readonly facts: ClaimFacts;
   readonly step: ClaimStep;
 }
+
+const NO_CLAIM = { claim: null, storageClass: null };
 
 /** Returns the next step of each volume that has one, by the volume's name. */
 export function nextSteps(facts: ClaimFacts): Map<string, ClaimStep> {
@@ -137,7 +139,7 @@ function creationOf(facts: ClaimFacts, claim: PersistentVolumeClaim): ClaimStep 
     volume: volumeNameOf(claim),
     bytes: stored.capacityBytes,
     source: facts.source && { volume: handleOf(facts.source), at },
-    settings: { ...given.settings, claim: stored },
+    settings: { ...withClassDefaults(given.settings, facts.storageClass), claim: stored },
   };
   return { kind: 'create volume', claim, request };
 }
@@ -160,7 +162,7 @@ function stepOfPair(facts: ClaimFacts, pair: VolumePair): ClaimStep | null {
     return pair.duplicates.length === 0 ? reclaim(volume, persistent, claim) : null;
   if (isEnding(persistent)) return retain(volume, persistent);
   return (
-    updateVolume(volume, persistent, claim) ??
+    updateVolume(volume, persistent, facts) ??
     completePersistent(volume, persistent) ??
     (claim && fitClaim(persistent, claim))
   );
@@ -210,7 +212,7 @@ function reclaim(
   // Objects that were exported and applied again have new uids, which looks like a deletion.
   if (claim?.spec.volumeName === persistent.metadata.name) return null;
   // An undo brings the stored claim back as it is now.
-  return updateVolume(volume, persistent, null) ?? { kind: 'drop volume', volume };
+  return updateVolume(volume, persistent, NO_CLAIM) ?? { kind: 'drop volume', volume };
 }
 
 /** An operator has deleted the PersistentVolume. The volume stays, and must not get another. */
@@ -223,9 +225,9 @@ function retain(volume: SeenVolume, persistent: PersistentVolume): ClaimStep | n
 function updateVolume(
   volume: SeenVolume,
   persistent: PersistentVolume,
-  claim: PersistentVolumeClaim | null,
+  facts: Pick<ClaimFacts, 'claim' | 'storageClass'>,
 ): ClaimStep | null {
-  const settings = outdatedSettingsOf(volume, persistent, claim);
+  const settings = outdatedSettingsOf(volume, persistent, facts);
   return Object.keys(settings).length === 0 ? null : { kind: 'change volume', volume, settings };
 }
 

@@ -16,8 +16,14 @@ test('a stored claim has the bytes of format 7 in each state', () => {
   const claim = firstStoredClaim(pending(), storageClass({ reclaimPolicy: 'Delete' }), settings);
   assert.equal(JSON.stringify(claim), GOLDEN);
   const seen = { ...volume(settings), claim };
-  const used = outdatedSettingsOf(seen, persistent(), bound(annotated('cache', 'tmp')));
+  const used = outdatedSettingsOf(seen, persistent(), {
+    claim: bound(annotated('cache', 'tmp')),
+    storageClass: null,
+  });
   assert.equal(JSON.stringify(used.claim), GOLDEN.replace('unused', 'used'));
-  const released = outdatedSettingsOf(seen, persistent({ spec: { claimRef: null } }), null);
+  const released = outdatedSettingsOf(seen, persistent({ spec: { claimRef: null } }), {
+    claim: null,
+    storageClass: null,
+  });
   assert.equal(JSON.stringify(released.claim), GOLDEN.replace('unused', 'released'));
 });

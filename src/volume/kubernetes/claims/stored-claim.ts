@@ -10,7 +10,7 @@ import { RESERVED_PREFIX, type VolumeSettings } from '../../service/manage/setti
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../api/objects.ts';
 import { grownLimit, limitFor } from '../provisioning.ts';
 import { annotatedSettingsOf, changedSettings } from './annotations.ts';
-import { areBound } from './facts.ts';
+import { areBound, type ClaimFacts } from './facts.ts';
 import { asksDeletion, capacityOf, claimKeyOf, isReleased } from './persistent-volume.ts';
 import { requestedBytesOf } from './unsupported.ts';
 
@@ -51,10 +51,12 @@ export function firstStoredClaim(
 export function outdatedSettingsOf(
   volume: SeenVolume,
   persistent: PersistentVolume,
-  claim: PersistentVolumeClaim | null,
+  { claim, storageClass }: Pick<ClaimFacts, 'claim' | 'storageClass'>,
 ): Partial<VolumeSettings> {
   const isBound = claim !== null && areBound(persistent, claim);
-  const wanted = isBound ? whileBound(volume, persistent, claim) : whileUnbound(volume, persistent);
+  const wanted = isBound
+    ? whileBound(volume, persistent, { claim, storageClass })
+    : whileUnbound(volume, persistent);
   if (!wanted.claim) return {};
   const { claim: stored, ...settings } = wanted;
   const maxBytes = grownLimit(volume, stored.capacityBytes);
@@ -69,7 +71,7 @@ export function outdatedSettingsOf(
 function whileBound(
   volume: SeenVolume,
   persistent: PersistentVolume,
-  claim: PersistentVolumeClaim,
+  { claim, storageClass }: { claim: PersistentVolumeClaim; storageClass: StorageClass | null },
 ): Partial<VolumeSettings> {
   const stored: StoredClaim = {
     ...identityOf(claim),
@@ -81,7 +83,10 @@ function whileBound(
   const given = annotatedSettingsOf(claim);
   if (given.kind === 'invalid') return { claim: stored };
   const annotated = Object.keys(given.settings).sort();
-  return { ...changedSettings(volume, given.settings), claim: { ...stored, annotated } };
+  return {
+    ...changedSettings(volume, given.settings, storageClass),
+    claim: { ...stored, annotated },
+  };
 }
 
 function whileUnbound(

@@ -4,7 +4,7 @@ import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../a
 import { bytesOfQuantity, quantityOfBytes } from '../api/quantity.ts';
 import { DRIVER } from '../names.ts';
 import { limitFor } from '../provisioning.ts';
-import { annotatedSettingsOf, CLONE_AT } from './annotations.ts';
+import { annotatedSettingsOf, CLONE_AT, parameterSettingsOf } from './annotations.ts';
 import { sourceKeyOf } from './facts.ts';
 import { capacityOf } from './persistent-volume.ts';
 
@@ -48,14 +48,11 @@ export function* problemsOfClaim(claim: PersistentVolumeClaim): Generator<string
 
 /** Yields the reasons for which a class gets no new volumes. */
 export function* problemsOfClass(storageClass: StorageClass): Generator<string> {
-  const { metadata, parameters = {}, mountOptions = [], allowedTopologies = [] } = storageClass;
+  const { metadata, parameters, mountOptions = [], allowedTopologies = [] } = storageClass;
   const remedy = `Create the StorageClass ${metadata.name} without`;
-  const [parameter] = Object.keys(parameters);
-  if (parameter !== undefined)
-    yield (
-      `The parameter ${JSON.stringify(parameter.slice(0, 64))} is unknown. ${remedy} ` +
-        `parameters, and give settings as annotations of the claim, such as ${DRIVER}/cache`
-    );
+  const defaults = parameterSettingsOf(parameters);
+  if (defaults.kind === 'invalid')
+    yield `${defaults.problem}. Correct the StorageClass ${metadata.name}, and create it again`;
   if (mountOptions.length > 0) yield `Mount options are not supported. ${remedy} mountOptions`;
   if (allowedTopologies.length > 0)
     yield (

@@ -7,6 +7,7 @@ import { WatchedFolder } from '../../../base/disk/watched-folder.suite.ts';
 import { silentLogger as logger } from '../../../base/pure/logger.ts';
 import { ManualClock } from '../../../base/pure/manual-clock.ts';
 import { Scope } from '../../../base/system/scope.ts';
+import { completeSettings } from '../../../sqlite/request/volume-settings.ts';
 import type { MountedVolume } from '../../fuse/channel.ts';
 import { UnprotectedFiles } from '../../service/unprotected.ts';
 import type { LastHolder, VolumeOrigin } from '../../store/last-holder.ts';
@@ -33,7 +34,8 @@ class Machine {
 
   get volume(): MountedVolume {
     const excluded = [...this.exclude, ...this.cache];
-    return { name: 'v', path: '/v', scratch: '', local: this.at(''), excluded };
+    const settings = completeSettings(this);
+    return { name: 'v', path: '/v', scratch: '', local: this.at(''), excluded, settings };
   }
 
   get names(): string[] {
@@ -56,7 +58,7 @@ class Machine {
   async mount(): Promise<() => void> {
     const scope = new Scope({ clock: new ManualClock(), logger });
     scope.stop();
-    const files = new LocalFiles({ scope, report: new UnprotectedFiles(logger), rules: new Map() });
+    const files = new LocalFiles({ scope, report: new UnprotectedFiles(logger) });
     const { tenure } = this;
     await files.prepare(tenure, NEVER);
     return () => files.onDrained(tenure);
@@ -211,7 +213,7 @@ test('onNewUse() makes the looks frequent for 3 s, also on an old mount', async 
     }
     return spawn.mock.callCount();
   };
-  const files = new LocalFiles({ scope, report: new UnprotectedFiles(logger), rules: new Map() });
+  const files = new LocalFiles({ scope, report: new UnprotectedFiles(logger) });
   files.watch(new Machine(t).tenure, scope.signal);
   await looksIn(10_000);
   files.onNewUse();

@@ -15,6 +15,7 @@ import { isSystemError } from '../../../base/system/failures.ts';
 import type { Alarm, Scope } from '../../../base/system/scope.ts';
 import { Serial } from '../../../base/system/serial.ts';
 import { inspectProcesses } from '../../../process/process-thread.ts';
+import { completeSettings } from '../../../sqlite/request/volume-settings.ts';
 import type { MountedVolume } from '../../fuse/channel.ts';
 import type { UnprotectedFiles } from '../../service/unprotected.ts';
 import type { VolumeStore } from '../../store/store.ts';
@@ -23,7 +24,6 @@ import { keyOf, reportsOfBypasses } from './bypass-reports.ts';
 import { deleteGently, emptyCaches, heapsOf } from './caches.ts';
 import { readLastMount, stalenessOf, writeLastMount } from './last-mount.ts';
 import { markOutdated, OutdatedFiles } from './outdated.ts';
-import type { LocalRules } from './patterns.ts';
 
 type LocalStore = Pick<VolumeStore, 'name' | 'holder' | 'attached' | 'close'>;
 
@@ -37,8 +37,6 @@ export interface LocalTenure {
 export interface LocalFilesOptions {
   readonly scope: Scope;
   readonly report: UnprotectedFiles;
-  /** By the names of the volumes of `run`. An attached volume stores its rules. */
-  readonly rules: ReadonlyMap<string, LocalRules>;
 }
 
 interface WatchedVolume {
@@ -93,7 +91,7 @@ export class LocalFiles {
   watch(tenure: LocalTenure, ended: AbortSignal): void {
     for (const volume of tenure.plan.volumes) {
       const store = storeOf(tenure, volume);
-      const outdated = new OutdatedFiles(volume, this.#rulesOf(store).cache);
+      const outdated = new OutdatedFiles(volume, volume.settings.cache);
       const watched = { volume, mark: tenure.plan.mark, store, outdated, outdatedReports: [] };
       this.#watched.add(watched);
       addAbortListener(ended, () => {
@@ -135,7 +133,7 @@ export class LocalFiles {
       if (holder === 'another') await store.holder.record();
       return;
     }
-    const caches = this.#rulesOf(store).cache.filter((one) => volume.excluded.includes(one));
+    const caches = volume.settings.cache;
     const now = { ...store.holder.origin, caches, mayBeAhead: isGated && caches.length > 0 };
     const stale = stalenessOf(holder, readLastMount(volume), now);
     if (await emptyCaches(volume, stale.caches))
@@ -143,10 +141,6 @@ export class LocalFiles {
     if (stale.hasMovedOn) markOutdated(volume);
     if (holder !== 'this node') await store.holder.record();
     writeLastMount(volume, now);
-  }
-
-  #rulesOf({ name, attached }: LocalStore): LocalRules {
-    return this.#options.rules.get(name) ?? { cache: [], acceptLocal: [], ...attached };
   }
 
   async #delete(heap: string): Promise<void> {
@@ -186,13 +180,14 @@ export class LocalFiles {
     const found = await inspectProcesses('findBypasses', marks);
     const lasting = found.filter((one) => this.#sighted.has(keyOf(one)));
     this.#sighted = new Set(found.map(keyOf));
-    const declared = all.map(({ volume: { name, excluded }, store }) => {
-      return [name, { excluded, accepted: this.#rulesOf(store).acceptLocal }] as const;
+    const declared = all.map((one) => {
+      const { name, excluded } = one.volume;
+      return [name, { excluded, accepted: acceptedOf(one) }] as const;
     });
     const bypasses = reportsOfBypasses(lasting, new Map(declared));
     for (const one of all) {
       if (!this.#watched.has(one)) continue;
-      const search = one.outdated.find(this.#rulesOf(one.store).acceptLocal);
+      const search = one.outdated.find(acceptedOf(one));
       const outdated = await search.catch(scope.tolerate(isSystemError));
       if (outdated !== null) one.outdatedReports = outdated;
       const own = must(bypasses.get(one.volume.name), () => `${one.volume.name} was not judged`);
@@ -200,6 +195,11 @@ export class LocalFiles {
     }
     return lasting.length < found.length;
   }
+}
+
+/** An attached volume's list can change while it is mounted. */
+function acceptedOf({ store, volume }: WatchedVolume): readonly string[] {
+  return completeSettings(store.attached ?? volume.settings).acceptLocal;
 }
 
 function storeOf({ stores }: LocalTenure, volume: MountedVolume): LocalStore {

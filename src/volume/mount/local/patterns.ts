@@ -2,13 +2,6 @@
 
 import { matcherOf } from '../../fuse/excluded-directory.ts';
 
-/** What `--cache` and `--accept-local` say about one volume. */
-export interface LocalRules {
-  /** These patterns are among the volume's excluded ones too. */
-  readonly cache: readonly string[];
-  readonly acceptLocal: readonly string[];
-}
-
 /** A pattern, relative to the top directory of a volume. */
 export class LocalPattern {
   /** Whether it names a path or one of its directories. "a/" asks about all the content of "a". */

@@ -29,7 +29,7 @@ import type { SourceEntry } from '../../tables/local-folder.ts';
 import { bytesOfName } from '../../tables/metadata-schema.ts';
 import type { Attachments } from '../tenures/attachments.ts';
 import { dropVolume } from './drop.ts';
-import { checkVolumeName, type VolumeSettings } from './settings.ts';
+import { checkVolumeName, storedFormOf, type VolumeSettings } from './settings.ts';
 
 /** The parts of a node that make volumes. */
 export type CreationParts = VolumeParts & { readonly attachments: Attachments };
@@ -194,22 +194,16 @@ function openRoom(
 
 async function createMetadata(parts: CreationParts, wanted: NewVolume): Promise<DatabaseRecord> {
   const { volume } = wanted;
-  const { owner, exclude, cache, acceptLocal, maxBytes, appVersion = null } = wanted.settings;
-  const { claim = null } = wanted.settings;
+  const stored = storedFormOf(wanted.settings);
   const settings = {
     ...VOLUME_SETTINGS,
     volume,
     localUsers: false,
+    ...stored,
     attached: {
-      ...(owner !== null && { owner }),
-      exclude,
-      cache,
-      acceptLocal,
-      ...(appVersion !== null && { appVersion }),
-      ...(claim !== null && { claim }),
+      ...stored.attached,
       unfinished: true,
     },
-    ...(maxBytes !== null && { volumeMaxBytes: maxBytes }),
   } as const;
   const creation = { like: null, settings, timeoutMs: STEP_MS };
   return await createDatabase(parts, metadataDatabaseOf(volume), creation);

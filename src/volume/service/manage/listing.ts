@@ -7,12 +7,9 @@ import type { Catalog } from '../../../cluster/catalog/records.ts';
 import { droppedMetadataIn } from '../../../cluster/catalog/volume-rules.ts';
 import type { Parts } from '../../../cluster/control/parts.ts';
 import { timeText } from '../../../database/history/moment.ts';
-import {
-  type DatabaseSettings,
-  metadataVolumeOf,
-} from '../../../sqlite/request/database-settings.ts';
+import { metadataVolumeOf } from '../../../sqlite/request/database-settings.ts';
 import type { VolumeUndos } from '../../past/volume-undos.ts';
-import { mayHaveData, type VolumeSettings } from './settings.ts';
+import { mayHaveData, type VolumeSettings, volumeSettingsOf } from './settings.ts';
 
 /** A volume of the cluster. */
 export interface VolumeEntry extends VolumeSettings {
@@ -113,21 +110,4 @@ export async function listUndroppable(parts: Parts, undos: VolumeUndos): Promise
   return dropped
     .filter(({ id }) => standings.get(id) !== 'none')
     .map((one) => (standings.get(one.id) === 'reserved' ? one : { ...one, mayEndEarly: true }));
-}
-
-/** Interprets the settings of a metadata database. */
-export function volumeSettingsOf({
-  attached,
-  volumeMaxBytes,
-}: Partial<DatabaseSettings>): VolumeSettings {
-  const { exclude = [], cache = [], acceptLocal = [] } = attached ?? {};
-  return {
-    owner: attached?.owner ?? null,
-    exclude: exclude.filter((pattern) => !cache.includes(pattern)),
-    cache,
-    acceptLocal,
-    maxBytes: volumeMaxBytes ?? null,
-    ...(attached?.appVersion !== undefined && { appVersion: attached.appVersion }),
-    ...(attached?.claim !== undefined && { claim: attached.claim }),
-  };
 }

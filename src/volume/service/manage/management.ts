@@ -6,6 +6,7 @@ import { configure } from '../../../cluster/catalog/transitions.ts';
 import { STEP_MS } from '../../../cluster/control/parts.ts';
 import { Pace } from '../../../database/history/pace.ts';
 import { noData } from '../../../database/requests/no-data.ts';
+import { changeSettings, NO_VOLUME_SETTINGS } from '../../../sqlite/request/volume-settings.ts';
 import { parseAskedMoment } from '../../past/asked-moment.ts';
 import type { VolumeRestores } from '../../past/restores.ts';
 import { type ContentSize, NO_CONTENT } from '../../tables/content-size.ts';
@@ -31,15 +32,9 @@ import {
   type SeenVolume,
   type VolumeEntry,
   type VolumeInventory,
-  volumeSettingsOf,
 } from './listing.ts';
 import { awaitSettingsFormat } from './settings-format.ts';
-import {
-  mayHaveData,
-  NO_VOLUME_SETTINGS,
-  storedPatternsOf,
-  type VolumeSettings,
-} from './settings.ts';
+import { mayHaveData, storedPatchOf, type VolumeSettings, volumeSettingsOf } from './settings.ts';
 
 /** The parts of a node that manage volumes. */
 export interface ManagementParts extends CreationParts {
@@ -172,29 +167,21 @@ export class VolumeManagement {
     });
   }
 
-  /** A limit and `acceptLocal` hold at once, the other settings from the next mount on. */
-  set(
-    volume: string,
-    { maxBytes, ...attached }: Partial<VolumeSettings>,
-    seen?: SeenVolume,
-  ): Promise<void> {
+  /** The table of settings says when each change takes effect. */
+  set(volume: string, change: Partial<VolumeSettings>, seen?: SeenVolume): Promise<void> {
     const { agent, table } = this.#parts;
-    const needsAttached = Object.keys(attached).length > 0;
+    const needsAttached = Object.keys(change).some((name) => name !== 'maxBytes');
     return this.#attempt('change', volume, async () => {
-      await awaitSettingsFormat(this.#parts, attached);
+      await awaitSettingsFormat(this.#parts, change);
       for (;;) {
         const folder = await this.#folderOf(volume);
         checkUnchanged(folder, seen);
         if (needsAttached && folder.settings.attached === undefined)
           throw new QuorliteError(
             'invalid-request',
-            'the options of "quorlite run" decide its owner and its exclusions, and its version',
+            'the options of "quorlite run" decide all its settings except the size limit',
           );
-        const patterns = storedPatternsOf(volumeSettingsOf(folder.settings), attached);
-        const patch = {
-          volumeMaxBytes: maxBytes,
-          ...(needsAttached && { attached: { ...attached, ...patterns } }),
-        };
+        const patch = storedPatchOf(volumeSettingsOf(folder.settings), change);
         const { rows } = await table.change(configure(folder, patch, false), STEP_MS);
         if (rows.length > 0) return await agent.tryCatchUp(STEP_MS);
       }
@@ -234,11 +221,7 @@ export class VolumeManagement {
   ): Promise<VolumeOutcome> {
     const { clock, scope } = this.#parts;
     const { volume, source, origin, past, size = NO_CONTENT, signal = scope.signal } = request;
-    const settings = {
-      ...defaults,
-      ...request.settings,
-      ...storedPatternsOf(defaults, request.settings),
-    };
+    const settings = changeSettings(defaults, request.settings);
     await awaitSettingsFormat(this.#parts, settings);
     const entries = ownedBy(
       request.settings.owner ?? null,

@@ -1,13 +1,14 @@
 import { awaitFormat } from '../../../cluster/control/await-format.ts';
 import type { Parts } from '../../../cluster/control/parts.ts';
+import { rowsSetIn } from '../../../sqlite/request/volume-settings.ts';
 import type { VolumeSettings } from './settings.ts';
 
-/** The `RELEASE_FORMAT` that added a volume's version, caches and claim. */
-const SETTINGS_FORMAT = 7;
+/** The `RELEASE_FORMAT` that added a volume's claim. */
+const CLAIM_FORMAT = 7;
 
 /**
- * Waits until no member can ignore `settings`. This node refuses the releases that would, but a
- * leader of 0.7 accepts them until the catalog has that format.
+ * Waits until no member can ignore `settings`. Once the catalog has a format, no node of an earlier
+ * one is admitted. A default needs no wait, because earlier releases behave as it says.
  *
  * @throws {QuorliteError} as `awaitFormat` does
  */
@@ -15,8 +16,9 @@ export async function awaitSettingsFormat(
   parts: Parts,
   settings: Partial<VolumeSettings>,
 ): Promise<void> {
-  const { appVersion = null, cache = [], claim = null } = settings;
-  if (appVersion === null && cache.length === 0 && claim === null) return;
-  const attempt = 'give a volume a version, a cache or a claim';
-  await awaitFormat(parts, { format: SETTINGS_FORMAT, attempt });
+  for (const { flag, format } of rowsSetIn(settings))
+    if (format !== undefined)
+      await awaitFormat(parts, { format, attempt: `give a volume the setting "${flag}"` });
+  if (settings.claim)
+    await awaitFormat(parts, { format: CLAIM_FORMAT, attempt: 'give a volume a claim' });
 }

@@ -4,11 +4,10 @@ import { test } from 'node:test';
 import { namesFor, namesInVolume } from '../../../cluster/catalog/file-names.ts';
 import { checkName, metadataDatabaseOf } from '../../../cluster/catalog/names.ts';
 import {
-  checkVolumeName,
   NO_VOLUME_SETTINGS,
   parseVolumeSettings,
-  storedPatternsOf,
-} from './settings.ts';
+} from '../../../sqlite/request/volume-settings.ts';
+import { checkVolumeName, storedPatchOf } from './settings.ts';
 
 test('checkVolumeName() takes only names whose databases can be named', () => {
   for (const name of ['', '.', '..', 'a/b', 'a b', 'a\n', 'quorlite-a', 'a'.repeat(49)])
@@ -57,9 +56,13 @@ test('parseVolumeSettings() takes absolute paths only in acceptLocal', () => {
     assert.throws(() => parseVolumeSettings(bad), { code: 'invalid-request' });
 });
 
-test('storedPatternsOf() moves a pattern to the list for which it is given', () => {
+test('storedPatchOf() moves a pattern to the list for which it is given', () => {
   const former = { ...NO_VOLUME_SETTINGS, exclude: ['a'], cache: ['b'] };
-  assert.deepEqual(storedPatternsOf(former, {}), { exclude: ['a', 'b'], cache: ['b'] });
-  assert.deepEqual(storedPatternsOf(former, { exclude: ['b'] }), { exclude: ['b'], cache: [] });
-  assert.deepEqual(storedPatternsOf(former, { cache: ['a'] }), { exclude: ['a'], cache: ['a'] });
+  assert.deepEqual(storedPatchOf(former, {}), {});
+  assert.deepEqual(storedPatchOf(former, { exclude: ['b'] }), {
+    attached: { exclude: ['b'], cache: [] },
+  });
+  assert.deepEqual(storedPatchOf(former, { cache: ['a'] }), {
+    attached: { exclude: ['a'], cache: ['a'] },
+  });
 });

@@ -1,12 +1,12 @@
 /** One name of an upload, as JSON. No kernel has checked what a client sends. */
 
 import { QuorliteError } from '../../../base/pure/errors.ts';
+import { isCount } from '../../../sqlite/request/volume-setting-types.ts';
 import { isWellFormedAcl } from '../../core/acl.ts';
 import { MODE } from '../../core/inode.ts';
 import { type Attributes, storableTime } from '../../core/protocol.ts';
 import { isAcl, type Xattrs } from '../../core/xattrs.ts';
 import type { SourceEntry } from '../../tables/local-folder.ts';
-import { isCount } from './settings.ts';
 
 /** An entry without its content. */
 export type UploadedEntry = Omit<SourceEntry, 'read'>;
