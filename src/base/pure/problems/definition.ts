@@ -30,7 +30,7 @@ export interface ProblemDefinition {
   readonly patienceMs?: number;
   /** The kinds that explain this one. No kind may follow from itself, not even through others. */
   readonly follows?: {
-    /** Causes that count only on the same node. */
+    /** Causes that count only on the same node, or on the node that is the subject. */
     readonly here?: readonly string[];
     readonly anywhere?: readonly string[];
     /** Whether the message says more than the cause does, and is added to the cause's. */

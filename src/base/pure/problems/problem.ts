@@ -33,6 +33,9 @@ export interface ProblemReport extends ProblemIdentity {
   readonly remedy?: string;
   /** Replaces the kind's level. */
   readonly level?: ProblemLevel;
+  /** These replace the kind's, if one kind covers several services. */
+  readonly check?: string;
+  readonly page?: string;
   /** Further values, for the log alone. */
   readonly fields?: LogFields;
 }
@@ -65,12 +68,13 @@ export function problemKeyOf(
 /** Completes a report from the table. */
 export function describeProblem(report: ProblemReport): Omit<Problem, 'since'> {
   const { kind, subject = '', file } = report;
-  const { level, check, title, remedy, page } = PROBLEMS[kind];
+  const { level, check, title, remedy } = PROBLEMS[kind];
+  const page = report.page ?? PROBLEMS[kind].page;
   const help = page === undefined ? '' : ` See quorlite help ${page}.`;
   return {
     kind,
     level: report.level ?? level,
-    check,
+    check: report.check ?? check,
     subject: shortened(subject),
     message: shortened(report.message ?? title),
     advice: `${shortened(report.remedy ?? remedy)}.${help}`,

@@ -1,2 +1,53 @@
 /** The problems of volumes and their files. */
-export const VOLUME_PROBLEMS = {} as const;
+export const VOLUME_PROBLEMS = {
+  'volume-full': {
+    level: 'error',
+    check: 'volume',
+    title: 'The disks have no room for a volume',
+    remedy: 'Delete files, or enlarge the disks',
+    ends: { by: 'cause', when: 'the volume has room for 16 MiB' },
+    page: 'volume-space.md',
+    follows: { anywhere: ['disk-full', 'space-low'], isTold: true },
+    isOfCluster: true,
+  },
+  'volume-near-limit': {
+    level: 'warning',
+    check: 'volume',
+    title: 'A volume is near one of its limits',
+    remedy: 'Delete or exclude files',
+    ends: { by: 'cause', when: 'the volume is below 80 % of each limit' },
+    page: 'runbook/QuorliteVolumeFillsUp.md',
+  },
+  'holder-lost': {
+    level: 'error',
+    check: 'volume',
+    title: 'The holder of a volume was lost, and no node has taken over',
+    remedy: 'Start its application on any node',
+    ends: { by: 'cause', when: 'a node holds the volume' },
+    page: 'runbook/QuorliteVolumeHolderLost.md',
+    isOfCluster: true,
+  },
+  'volume-tied-to-host': {
+    level: 'warning',
+    check: 'volume',
+    title: 'A file of a volume has the host name, which a failover changes',
+    remedy: 'Use a container with a fixed host name',
+    ends: { by: 'cause', when: 'the volume is unmounted' },
+  },
+  'volume-open': {
+    level: 'warning',
+    check: 'access',
+    title: 'Every user of this machine can read and change a volume',
+    remedy: 'Add users, or set --local-users off',
+    ends: { by: 'cause', when: 'other users cannot reach the volume' },
+  },
+  'blobs-repaired': {
+    level: 'warning',
+    check: 'volume',
+    title: 'The node has repaired parts of a volume',
+    remedy: 'Check the disks',
+    ends: { by: 'cause', when: 'a day has passed, or the node restarts' },
+    page: 'file-system.md',
+    follows: { here: ['files-repaired'] },
+  },
+} as const;
