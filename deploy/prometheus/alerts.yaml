@@ -10,6 +10,15 @@ groups:
         annotations:
           summary: 'Prometheus cannot scrape {{ $labels.instance }}'
           runbook: docs/runbook/QuorliteNodeDown.md
+      - alert: QuorliteProblem
+        # All nodes list a loss, so their series are joined.
+        expr: max by (job, kind, level) (quorlite_problems) > 0
+        for: 1m
+        labels:
+          severity: '{{ if eq $labels.level "error" }}critical{{ else }}warning{{ end }}'
+        annotations:
+          summary: 'The cluster has the problem {{ $labels.kind }}. Run: quorlite status'
+          runbook: docs/runbook/QuorliteProblem.md
       - alert: QuorliteNoLeader
         expr: quorlite_raft_has_leader == 0
         for: 30s

@@ -18,6 +18,7 @@ import { HISTORY_BUGS } from './history-bugs.ts';
 import { LIFECYCLE_BUGS } from './lifecycle/bugs.ts';
 import { LOSS_BUGS } from './losses/bugs.ts';
 import { MANAGE_BUGS } from './manage/bugs.ts';
+import { PROBLEM_BUGS } from './problems/bugs.ts';
 import { RECOVERY_BUGS } from './recovery/bugs.ts';
 import { REDUNDANCY_BUGS } from './redundancy/bugs.ts';
 import { RENEWAL_BUGS } from './renewal/bugs.ts';
@@ -43,6 +44,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   ...SURVIVOR_BUGS,
   ...DAMAGED_ARCHIVE_BUGS,
   ...SPACE_BUGS,
+  ...PROBLEM_BUGS,
   ...REDUNDANCY_BUGS,
   ...TEAM_BUGS,
   ...WITNESS_BUGS,

@@ -1,4 +1,5 @@
 import { messageOf, QuorliteError } from '../base/pure/errors.ts';
+import { withProblems } from '../base/pure/problems/list.ts';
 import { SYSTEM_CLOCK, SystemRandom } from '../base/system/system.ts';
 import type { Access } from '../cluster/archive/encrypted-store.ts';
 import { CatalogTable } from '../cluster/catalog/table.ts';
@@ -18,18 +19,21 @@ import { beginUpgrade } from './upgrade/index.ts';
  *
  * `onEntered` is called once the node is a member. A rejection stops the node.
  *
- * The caller can create `databases` in advance, for example to start an HTTP server first.
+ * The caller can pass `prepared` databases, for example to start an HTTP server first.
  *
  * @throws {QuorliteError} the same errors as `beginUpgrade` and `DatabaseNode.open`
  */
 export async function openNode(
-  options: NodeOptions & {
+  given: NodeOptions & {
     readonly onEntered?: ((parts: ClusterParts) => Promise<void>) | undefined;
     /** Where a recovered node looks for newer data. */
     readonly archiveAccess?: Access | null | undefined;
   },
-  databases: NodeDatabases = makeDatabases({ ...options, users: new Users([]) }),
+  prepared: NodeDatabases | null = null,
 ): Promise<RunningNode> {
+  const logger = withProblems(given.logger, given.ports?.clock ?? SYSTEM_CLOCK);
+  const options = { ...given, logger };
+  const databases = prepared ?? makeDatabases({ ...options, users: new Users([]) });
   // The upgrade reads the real file system.
   const upgrade = options.ports?.disk === undefined ? await beginUpgrade(options) : null;
   const stopping = new AbortController();

@@ -6,6 +6,7 @@ import { formatAddress, parseAddress } from '../base/pure/address.ts';
 import type { Address } from '../base/pure/ids.ts';
 import { listenError, malformedAddress } from '../base/pure/listen-error.ts';
 import type { Logger } from '../base/pure/logger.ts';
+import { problemsOf } from '../base/pure/problems/list.ts';
 import { SYSTEM_CLOCK } from '../base/system/system.ts';
 import type { DatabaseRegistry } from '../cluster/local/registry.ts';
 import type { UserDirectory } from '../cluster/users/directory.ts';
@@ -20,6 +21,7 @@ import { activeRoutes, healthRoutes, type MoreChecks } from './admin/health-rout
 import { monitoringRoutes } from './admin/monitoring-routes.ts';
 import { type DocumentRequest, NodeDocuments } from './admin/node-documents.ts';
 import { placementRoutes } from './admin/placement-routes.ts';
+import { problemRoutes } from './admin/problem-routes.ts';
 import { profileRoutes } from './admin/profile-routes.ts';
 import { redundancyRoutes } from './admin/redundancy-routes.ts';
 import { userRoutes } from './admin/user-routes.ts';
@@ -162,6 +164,7 @@ export class HttpServer {
       ...libsqlRoutes(answers, databases),
       ...databaseRoutes(databases, answers),
       ...volumeRoutes(answers, options),
+      ...problemRoutes(problemsOf(logger), databases, answers),
       ...redundancyRoutes(databases, answers),
       ...placementRoutes(databases.placement, answers),
       ...loadRoutes(databases, answers),

@@ -113,7 +113,10 @@ test('each alert links to its own page of the runbook, and each page has an aler
     const page = `docs/runbook/${name}.md`;
     assert(rule.includes(`runbook: ${page}\n`), name);
     assert.match(read(page), new RegExp(`^# ${name}\n.*\n## Check\n.*\n## Fix\n`, 's'));
-    const severity = /severity: (\w+)/.exec(rule)?.[1];
+    const severity = /severity: .*/
+      .exec(rule)?.[0]
+      .match(/critical|warning/g)
+      ?.join(' or ');
     assert(read('docs/runbook/README.md').includes(`(${name}.md) | ${severity} |`), name);
     return `${name}.md`;
   });

@@ -97,6 +97,11 @@ test("the manual's Prometheus scrapes a node with the manual's users, and alerts
     [],
   );
   assert.equal(rules.find(({ name }) => name === 'QuorliteNodeDown')?.state, 'inactive');
+  const firing = (): Promise<unknown[]> =>
+    query(
+      'ALERTS{alertname="QuorliteProblem",alertstate="firing",kind=~"sink.*",severity="critical"}',
+    );
+  await until('the alert of the loss', async () => (await firing())[0] ?? null, 120_000);
   for (const expression of dashboardQueries()) await query(expression);
 });
 

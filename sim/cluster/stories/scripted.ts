@@ -3,6 +3,7 @@
 import { storyOf } from '../blobs/stories.ts';
 import { drawQuiet, voters } from '../draw-plan.ts';
 import type { BucketTraits, Plan } from '../plan.ts';
+import { loseAndDismiss } from '../problems/script.ts';
 import {
   failEachStart,
   fenceLate,
@@ -106,6 +107,7 @@ export const SCRIPTED_STORIES: readonly Story[] = [
   scripted('script/slow-single-node', { roles: ['voter'] }, inspectSlowly),
   scripted('script/hung-inspection', {}, hangInInspection),
   scripted('script/starved', {}, starve),
+  scripted('script/losses', { roles: ['voter', 'voter', 'witness', 'replica'] }, loseAndDismiss),
   scripted('script/quiet-stop', {}, stopQuietly),
   scripted('script/cut-off-probe', {}, probeWithoutMajority),
   scripted('script/late-lock', { roles: ['voter'] }, lockAfterRestart),

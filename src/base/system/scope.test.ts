@@ -97,7 +97,8 @@ test('tolerate() logs only a failure that was not named, and only once', () => {
   for (const error of [NO_LEADER, scope.signal.reason, new TypeError('x'), new TypeError('x')])
     assert.equal(handle(error), null);
   assert.equal(lines.length, 1);
-  assert.ok(lines[0]?.startsWith(`error ${UNEXPECTED_FAILURE} {"reason":"x"`));
+  assert.ok(lines[0]?.startsWith(`error ${UNEXPECTED_FAILURE} {"problem":"internal-error"`));
+  assert.match(lines[0] ?? '', /"reason":"x"/);
 });
 
 test('nullIf() throws a failure that was not named', () => {

@@ -8,19 +8,22 @@
 
 import { setMaxListeners } from 'node:events';
 
+import { checksum } from '../disk/crc.ts';
+import { encodeText } from '../pure/bytes.ts';
 import type { Clock, Timer } from '../pure/clock.ts';
 import { messageOf, QuorliteError } from '../pure/errors.ts';
 import { type Logger, LogLimit } from '../pure/logger.ts';
 import type { Backoff } from '../pure/polling.ts';
+import { problemsOf } from '../pure/problems/list.ts';
+import { PROBLEMS } from '../pure/problems/table.ts';
 import { isError } from '../pure/realms.ts';
 import { type ExpectedFailure, isExpected } from './failures.ts';
 import { retry, sleep } from './waiting.ts';
 
 /** The message for a failure that no code has named. */
-export const UNEXPECTED_FAILURE =
-  'Background work has failed unexpectedly. This is a bug in quorlite: please report it';
+export const UNEXPECTED_FAILURE: string = PROBLEMS['internal-error'].title;
 
-/** The same unexpected failure is logged at most this often. */
+/** The same unexpected failure is reported at most this often. */
 const LOG_MS = 60_000;
 
 const NO_TIMER: Timer = { cancel: () => {} };
@@ -177,7 +180,10 @@ export class Scope implements Disposable {
     const reason = messageOf(error);
     const stack = isError(error) ? error.stack : undefined;
     this.#logLimit ??= new LogLimit(this.clock, LOG_MS);
-    if (this.#logLimit.allows(reason)) this.logger.error?.(UNEXPECTED_FAILURE, { reason, stack });
+    if (!this.#logLimit.allows(reason)) return false;
+    // The reason can quote a user's data, so only the log has it.
+    const subject = checksum(encodeText(reason)).toString(16);
+    problemsOf(this.logger).raise({ kind: 'internal-error', subject, fields: { reason, stack } });
     return false;
   }
 

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 
+import { must } from '../../base/pure/assert.ts';
 import { addCommand, addGroup, type CommandSpec, URL_ARGUMENT } from '../command.ts';
 import { dropOptions, jsonOption, shellOptions } from '../options.ts';
 import { type AccessOptions, accessOptions } from '../options/access.ts';
@@ -31,6 +32,23 @@ const STATUS: CommandSpec<ViewOptions> = {
   options: viewOptions,
   envPrefix: 'QUORLITE_STATUS_',
   run: async (options) => (await import('./status.ts')).status(options),
+};
+
+const DISMISS: CommandSpec<AccessOptions> = {
+  name: 'dismiss',
+  summary: 'Stop reporting a loss that you have dealt with.',
+  examples: ['dismiss 3', 'dismiss recovery-loss'],
+  notes:
+    'The cluster reports a loss of data until you dismiss it. Other problems end by themselves.\n' +
+    'Needs the permissions "status" and "databases".\n',
+  argument: { name: '<loss>', about: 'the id that "status" shows, or a kind for all its losses' },
+  options: accessOptions,
+  envPrefix: 'QUORLITE_DISMISS_',
+  run: async (options, loss) =>
+    (await import('./dismiss.ts')).dismiss(
+      options,
+      must(loss, () => 'the loss is required'),
+    ),
 };
 
 const LIST: CommandSpec<ViewOptions> = {
@@ -112,9 +130,10 @@ const REBALANCE: CommandSpec<MoveCommandOptions> = {
     (await import('./moves.ts')).runMoves(options, ({ cluster }) => cluster.rebalance(options)),
 };
 
-/** Adds `status`, and `cluster` with its subcommands. */
+/** Adds `status`, `dismiss`, and `cluster` with its subcommands. */
 export function addClusterCommands(program: Command, onExit: (code: number) => void): void {
   addCommand(program, STATUS, onExit);
+  addCommand(program, DISMISS, onExit);
   const cluster = addGroup(program, 'cluster', 'Manage nodes, leaders and where databases are.');
   addCommand(cluster, LIST, onExit);
   addCommand(cluster, REMOVE, onExit);

@@ -1,5 +1,6 @@
 import type { ReplicatedDatabase } from '../../database/requests/replicated-database.ts';
 import type { Scheduler } from '../background/scheduler.ts';
+import type { Losses } from '../control/losses.ts';
 import type { Reconciler } from '../control/reconciler.ts';
 import type { LoadParts } from '../history/publish.ts';
 import type { RunningNode } from '../local/node-options.ts';
@@ -8,6 +9,7 @@ import type { Scrubber } from '../scrub/scrubber.ts';
 /** What a service needs that works on the databases of a cluster. */
 export interface ClusterParts extends LoadParts {
   readonly catalog: ReplicatedDatabase;
+  readonly losses: Losses;
   readonly reconciler: Reconciler;
   readonly scheduler: Scheduler;
 }

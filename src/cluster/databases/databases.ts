@@ -14,7 +14,6 @@ import type { DatabaseStatus } from '../../database/requests/request.ts';
 import { checkName, keepMain, MAIN } from '../catalog/names.ts';
 import { readOrigin } from '../catalog/origin.ts';
 import type { Catalog, DatabaseRecord } from '../catalog/records.ts';
-import { recoveryLossesIn } from '../catalog/recovery-losses.ts';
 import { saveSinkPosition } from '../catalog/transitions.ts';
 import { droppedMetadataIn } from '../catalog/volume-rules.ts';
 import type { Named } from '../control/agent.ts';
@@ -127,10 +126,14 @@ export class NodeDatabases implements DatabaseRegistry {
     return this.#recovering;
   }
 
-  /** What a recent recovery has taken back, or left incomplete. */
+  /** What recoveries have taken back or left incomplete, and nobody has dismissed. */
   get recoveryLosses(): string[] {
-    const member = this.#member;
-    return member === null ? [] : recoveryLossesIn(member.agent.catalog, member.clock.calendar());
+    const losses = this.#member?.losses.losses ?? [];
+    return losses.filter(({ kind }) => kind === 'recovery-loss').map(({ message }) => message);
+  }
+
+  async dismissLoss(id: number, timeoutMs: number): Promise<boolean> {
+    return await this.#entered.losses.dismiss(id, timeoutMs);
   }
 
   /** Returns what belongs to the cluster from which this one was separated. */

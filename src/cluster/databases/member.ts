@@ -8,6 +8,7 @@ import { CatalogTable } from '../catalog/table.ts';
 import { Agent } from '../control/agent.ts';
 import { CatchUps } from '../control/catch-ups.ts';
 import { awaitFirstCopies } from '../control/first-copies.ts';
+import { Losses } from '../control/losses.ts';
 import { Operations } from '../control/operations.ts';
 import type { Parts } from '../control/parts.ts';
 import { Reconciler } from '../control/reconciler.ts';
@@ -97,6 +98,7 @@ export function assembleMember(
   return {
     ...parts,
     catalog,
+    losses: new Losses(parts),
     reconciler,
     scheduler,
     upkeep,

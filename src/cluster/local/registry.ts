@@ -114,6 +114,8 @@ export interface DatabaseRegistry {
   redundancy(options?: RedundancyOptions): Promise<RedundancyReport>;
   /** Like `Database.remove`, even if the node may have the only intact copy of some data. */
   removeAcceptingLoss(id: string, timeoutMs: number): Promise<void>;
+  /** Deletes a stored loss for all nodes. Resolves with false if no loss has the id. */
+  dismissLoss(id: number, timeoutMs: number): Promise<boolean>;
   /**
    * Returns the database called `name`.
    * @throws {QuorliteError} `unknown-database`, listing the existing names

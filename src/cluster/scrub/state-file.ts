@@ -1,7 +1,6 @@
 /** The file `scrub.json`. docs/internals/formats.md describes it. */
 
-import { checksum } from '../../base/disk/crc.ts';
-import { decodeText, encodeText } from '../../base/pure/bytes.ts';
+import { decodeStateFile, encodeStateFile } from '../../base/disk/state-file.ts';
 import type { DamageReport } from './report.ts';
 
 const FORMAT = 1;
@@ -37,18 +36,10 @@ export interface ScrubState {
 
 /** Returns the bytes of the file. */
 export function encodeScrubState(state: ScrubState): Uint8Array {
-  const sum = checksum(encodeText(JSON.stringify(state)));
-  return encodeText(`${JSON.stringify({ format: FORMAT, sum, state })}\n`);
+  return encodeStateFile(FORMAT, state);
 }
 
 /** Returns null if the bytes are damaged, or have another format. */
 export function decodeScrubState(bytes: Uint8Array): ScrubState | null {
-  try {
-    const file = JSON.parse(decodeText(bytes)) as { readonly state?: ScrubState } | null;
-    if (file?.state === undefined) return null;
-    return Buffer.compare(bytes, encodeScrubState(file.state)) === 0 ? file.state : null;
-  } catch (error) {
-    if (error instanceof SyntaxError) return null;
-    throw error;
-  }
+  return decodeStateFile(FORMAT, bytes) as ScrubState | null;
 }

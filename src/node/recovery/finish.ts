@@ -21,6 +21,7 @@ import { endRecovery, type Recovery } from '../../cluster/databases/recovery.ts'
 import { makePages } from '../../cluster/history/local-history.ts';
 import { timeText } from '../../database/history/moment.ts';
 import { takeBackLostCopies } from './lost-copies.ts';
+import { reportLoss } from './replace.ts';
 import {
   type ComparedArchive,
   survivingState,
@@ -85,7 +86,7 @@ async function compare(
   } catch (error) {
     if (survived.archive === 'required' || !(error instanceof QuorliteError)) throw error;
     const text = 'The recovery goes on without the archive, which may have newer data';
-    parts.logger.warn?.(text, { reason: error.message });
+    await reportLoss({ ...parts, recovery }, `${text}: ${error.message}`);
     return null;
   }
 }

@@ -1,10 +1,10 @@
 /** Changes the databases of a recovered node. What they had before stays in their history. */
 
 import { must } from '../../base/pure/assert.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
 import { settingsForNodes } from '../../cluster/archive/restore-cluster.ts';
 import { MAIN } from '../../cluster/catalog/names.ts';
 import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
-import { notedRecoveryLoss } from '../../cluster/catalog/recovery-losses.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
 import type { ClusterParts } from '../../cluster/databases/cluster-parts.ts';
 import type { Recovery } from '../../cluster/databases/recovery.ts';
@@ -30,12 +30,9 @@ export function isMadeAnew({ recovery }: RecoveryParts, record?: DatabaseRecord)
 }
 
 /** Logs a loss, and stores it for `status`. Call it before the step that makes the loss final. */
-export async function reportLoss(
-  { logger, table, clock }: RecoveryParts,
-  loss: string,
-): Promise<void> {
-  logger.warn?.(loss);
-  await table.change(notedRecoveryLoss(loss, clock.calendar()), STEP_MS);
+export async function reportLoss({ logger, losses }: RecoveryParts, loss: string): Promise<void> {
+  problemsOf(logger).raise({ kind: 'recovery-loss', subject: loss, message: loss });
+  await losses.send(STEP_MS);
 }
 
 /** Loads or creates a database. Returns its new group, and the index at which that begins. */

@@ -33,7 +33,7 @@ import type { RebuiltPages } from '../../volume/past/moment.ts';
 import { recordsOf } from '../../volume/tables/databases.ts';
 import { lacksCopy } from './kept-states.ts';
 import { reportLostCopy, stateBeforeCopy } from './lost-copies.ts';
-import { drop, giveName, isMadeAnew, type RecoveryParts, replace } from './replace.ts';
+import { drop, giveName, isMadeAnew, type RecoveryParts, replace, reportLoss } from './replace.ts';
 import { lastWholeMs, noteLostPeriod } from './surviving-volume.ts';
 
 /** The archive of a recovered node. */
@@ -81,7 +81,7 @@ export async function takeDatabases(parts: RecoveryParts, archive: ComparedArchi
       await reportLostCopy(parts, name, `went back to ${momentText(point)}`);
     }
     await replace(parts, { name, pages, point, settings: choice.archived.settings });
-    if (choice.warning !== null) logger.warn?.(choice.warning);
+    if (choice.warning !== null) await reportLoss(parts, choice.warning);
     logger.info?.('Took a database from the archive', { database: name, state: momentText(point) });
   }
 }

@@ -123,6 +123,11 @@ export class Administration {
     await this.#ask({ method: 'DELETE', target, body: JSON.stringify({ id }) });
   }
 
+  /** Deletes a stored loss, if it still exists. */
+  async dismissLoss(id: number): Promise<void> {
+    await this.#ask({ method: 'DELETE', target: `/problems/${id}` });
+  }
+
   /**
    * Transfers leadership to the node whose id is `to`, and waits until the transfer is complete. If
    * `to` is null, the current leader chooses its successor.

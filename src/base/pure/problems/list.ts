@@ -186,7 +186,7 @@ export class ProblemList {
     const { title } = PROBLEMS[report.kind];
     this.#logger[level === 'error' ? 'error' : 'warn']?.(title, {
       problem: kind,
-      ...(subject !== '' && { subject }),
+      ...(subject !== '' && subject !== message && { subject }),
       ...(message !== title && { detail: message }),
       ...file,
       ...report.fields,

@@ -8,7 +8,7 @@ import { type ProblemKind, PROBLEMS } from './table.ts';
 const TEXT_LENGTH_MAX = 2000;
 
 /** `/status` lists so many problems of one kind, and counts the others. */
-const SHOWN_MAX = 20;
+const SHOWN_MAX = 25;
 
 /** A file or folder in a volume. Only users who may read the volume see its path. */
 export interface ProblemFile {
@@ -53,6 +53,10 @@ export interface Problem {
   readonly since: string;
   /** Set for a loss that the cluster has stored. It names the loss in a dismissal. */
   readonly id?: number;
+  /** The node that has first seen a loss. Its log has the details. */
+  readonly seenBy?: string;
+  /** When a loss has last happened again. */
+  readonly last?: string;
   /** The number of further problems of this kind that are not listed. */
   readonly more?: number;
 }
@@ -83,10 +87,11 @@ export function describeProblem(report: ProblemReport): Omit<Problem, 'since'> {
 }
 
 /** Returns the message with the file, and with the number of problems that it stands for. */
-export function problemText({ message, file, more }: Omit<Problem, 'since'>): string {
+export function problemText({ message, file, last, more }: Omit<Problem, 'since'>): string {
   const place = file === undefined ? '' : ` (${file.path} in the volume ${file.volume})`;
   const others = more === undefined ? '' : `. There are ${more} more of this kind`;
-  return message + place + others;
+  const again = last === undefined ? '' : `. That has happened again, last at ${last}`;
+  return message + place + again + others;
 }
 
 /** Keeps the first problems of each kind. The last of them counts the rest. */

@@ -7,6 +7,13 @@ export const NODE_PROBLEMS = {
     remedy: 'Report the stack from the log. If the failure repeats, restart the node',
     ends: { by: 'quiet', afterMs: 3_600_000 },
   },
+  'loss-unreadable': {
+    level: 'warning',
+    check: 'node',
+    title: 'A node had noted a loss of data, but its file losses.json is damaged',
+    remedy: "Search that node's log from before its last start for the field problem",
+    ends: { by: 'dismissal' },
+  },
   'recovery-loss': {
     level: 'warning',
     check: 'recovery',

@@ -1,0 +1,32 @@
+/** The deliberate bugs in the storage of losses. */
+
+import type { Bug } from '../bug.ts';
+
+const OUTBOX = 'cluster/control/loss-outbox.ts';
+const story = 'script/losses';
+
+/** The bugs, by name. */
+export const PROBLEM_BUGS: Readonly<Record<string, Bug>> = {
+  'problems: a loss waits only in memory': {
+    story,
+    edits: [[OUTBOX, 'if (known === undefined) this.#save();', '']],
+  },
+  'problems: a loss that arrives during a sending is forgotten': {
+    story,
+    edits: [[OUTBOX, 'if (stored.includes(loss)) ', '']],
+  },
+  'problems: a stored loss stays in the file': {
+    story,
+    edits: [[OUTBOX, 'this.#disk.remove(this.#path);', '']],
+  },
+  'problems: a start does not send the waiting losses': {
+    story,
+    edits: [
+      [
+        'cluster/control/losses.ts',
+        'keepLossesIn(this);\n    this.#plan();',
+        'keepLossesIn(this);',
+      ],
+    ],
+  },
+};
