@@ -12,7 +12,7 @@ import { mountRefusal, type ServingOrder } from '../../volume/attach/protocol.ts
 import type { Endpoint } from '../proxy/endpoint.ts';
 import type { ProxyExchange } from '../proxy/exchange.ts';
 import { ApplicationProxy } from '../proxy/proxy.ts';
-import { findOwnTarget, routesOf } from '../proxy/routes.ts';
+import { findOwnTarget, localClientsNote, routesOf } from '../proxy/routes.ts';
 import { listenForProxy, proxyLimits } from '../proxy/sockets.ts';
 import type { AnswerHold } from '../proxy/splice.ts';
 import type { ProxyRequest } from '../proxy/stream-codec.ts';
@@ -117,6 +117,8 @@ export class CommandPorts {
     try {
       if (activeListen !== null) balancers = await listenForBalancers(activeListen, isServing);
       const stop = await listenForProxy(proxy, routes, scope.logger);
+      const note = localClientsNote(routes, order);
+      if (note !== null) scope.logger.info?.(note);
       const stopListening = (): Promise<void> => {
         balancers?.[Symbol.dispose]();
         return stop();

@@ -29,6 +29,25 @@ export function routesOf({
   }));
 }
 
+/**
+ * Returns what to say at a start if clients of other machines reach the application through
+ * loopback or a Unix socket, and without their addresses. Otherwise returns null.
+ */
+export function localClientsNote(
+  routes: readonly ProxyRoute[],
+  { proxyProtocol }: { readonly proxyProtocol: boolean },
+): string | null {
+  const open = routes.filter(
+    ({ listen, target }) =>
+      !isLoopback(listen) && (isLoopback(target) || target.startsWith('unix:/')),
+  );
+  if (proxyProtocol || open.length === 0) return null;
+  return (
+    `The application sees all clients of ${open.map(({ listen }) => listen).join(', ')} as ` +
+    'local. Turn off its rules that trust local clients. See: quorlite help proxy.md'
+  );
+}
+
 /** Whether a connection to `target` may arrive at a listener of the same machine on `listen`. */
 export function mayReach(target: Address, listen: Address): boolean {
   if (parseAddress(target)?.port !== parseAddress(listen)?.port) return false;

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 
 import { checkInstalled } from '../../application/launch/inspection.ts';
+import { localClientsNote } from '../../application/proxy/routes.ts';
 import { findFreePorts, isPortFree } from '../../base/net/free-ports.ts';
 import { isLoopback, isWildcard, parseAddress } from '../../base/pure/address.ts';
 import { must } from '../../base/pure/assert.ts';
@@ -61,6 +62,9 @@ export async function devApplication(given: DevOptions, words: readonly string[]
   const trial = new Trial(specs, stop.signal);
   cleanup.use(catchSignals(trial.nodes, stop));
   for (const route of routes) cleanup.use(await balance(route.listen, () => portsOf(route, trial)));
+  // The nodes see only the balancer, so not even the PROXY protocol has a client's address.
+  const note = localClientsNote(routes, { proxyProtocol: false });
+  if (note !== null) console.log(note);
   const fate = options.data === null ? 'is deleted at the end' : 'is kept for the next run';
   console.log(`The nodes' data is in ${friendly(directory)}, and ${fate}.`);
   for (const volume of volumes) {

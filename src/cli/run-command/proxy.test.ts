@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { test } from 'node:test';
 
-import { routesOf } from '../../application/proxy/routes.ts';
+import { localClientsNote, routesOf } from '../../application/proxy/routes.ts';
 import { resolveOptions } from '../options/table.ts';
 import { settingsOf } from '../serve/serve.ts';
 import { runOptions } from './options.ts';
@@ -46,4 +46,17 @@ test('routesOf() puts a port without a host on the host of --peer', () => {
   const proxy = runOptions.proxy.parse('8080=127.0.0.1:3000,127.0.0.1:8081=127.0.0.1:3001');
   const listens = routesOf({ proxy, peer: '[fd00::1]:4002' }).map(({ listen }) => listen);
   assert.deepEqual(listens, ['[fd00::1]:8080', '127.0.0.1:8081']);
+});
+
+test('localClientsNote() has a note only if remote clients look local', () => {
+  const hasNote = (route: string, peer = '127.0.0.1:2', proxyProtocol = false): boolean => {
+    const routes = routesOf({ proxy: runOptions.proxy.parse(route), peer });
+    return localClientsNote(routes, { proxyProtocol }) !== null;
+  };
+  for (const route of ['0.0.0.0:80=localhost:3', '[::]:80=[::1]:3', '192.0.2.1:80=unix:/run/a'])
+    assert.ok(hasNote(route), route);
+  for (const route of ['80=127.0.0.1:3', '[::1]:80=127.0.0.1:3', '0.0.0.0:80=192.0.2.2:3'])
+    assert.ok(!hasNote(route), route);
+  assert.ok(hasNote('80=127.0.0.1:3', '192.0.2.1:2'));
+  assert.ok(!hasNote('80=127.0.0.1:3', '192.0.2.1:2', true));
 });

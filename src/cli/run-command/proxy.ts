@@ -1,7 +1,7 @@
 // Gives the node of `quorlite run` its proxy.
 
 import type { ApplicationProxy, ProxySettings } from '../../application/proxy/proxy.ts';
-import { findOwnTarget, routesOf } from '../../application/proxy/routes.ts';
+import { findOwnTarget, localClientsNote, routesOf } from '../../application/proxy/routes.ts';
 import {
   connectToTarget,
   listenForProxy,
@@ -38,6 +38,8 @@ export async function withProxy(
   // Report a port that is taken now, and not when the node has joined its cluster.
   await rehearseProxy(options, node);
   if (options.proxy.length === 0) return node;
+  const note = localClientsNote(routesOf(options), options);
+  if (note !== null) node.logger.info?.(note);
   const proxy: ProxySettings = {
     targets: options.proxy.map(({ target }) => target),
     async connect(request) {
