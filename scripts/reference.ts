@@ -9,6 +9,7 @@ import { errorsPage } from './reference/errors.ts';
 import { metricsPage } from './reference/metrics.ts';
 import { optionsPage } from './reference/options.ts';
 import { problemsPage } from './reference/problems.ts';
+import { volumeSettingsPage } from './reference/volume-settings.ts';
 import { ROOT } from './root.ts';
 
 const NOTE = '<!-- `npm run fix` writes this page from the tables in the source. -->\n\n';
@@ -16,6 +17,7 @@ const NOTE = '<!-- `npm run fix` writes this page from the tables in the source.
 const pages = {
   options: optionsPage(),
   errors: errorsPage(),
+  'volume-settings': volumeSettingsPage(),
   api: apiPage(),
   metrics: metricsPage(),
   problems: problemsPage(),

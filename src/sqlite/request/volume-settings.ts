@@ -164,7 +164,7 @@ export function parseVolumeSettings(
   return Object.fromEntries(entries);
 }
 
-/** Reads an annotation, a parameter or an engine's option. @throws {QuorliteError} as above */
+/** Reads an annotation or a parameter. @throws {QuorliteError} as above */
 export function parseSettingText(
   { name, type }: VolumeSetting,
   text: string,

@@ -2,15 +2,19 @@
  * The calls of a volume plugin: https://docs.docker.com/engine/extend/plugins_volume/
  *
  * - No call creates or deletes a volume.
+ * - Engines send `Create`, and with it their options, only after `Get` has failed. So options
+ *   cannot change a volume. They become the flags of the command that creates it.
  * - Docker takes any error of `Get` for "no such volume", and may then make an empty local volume
  *   of that name. So `Get` fails only if a majority has confirmed that the name is unknown.
  */
 
 import type { Clock } from '../../../base/pure/clock.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
+import { shellWord } from '../../../base/pure/shell-word.ts';
 import { isOperational, nullIf } from '../../../base/system/failures.ts';
 import { withTimeout } from '../../../base/system/waiting.ts';
 import { isDatabaseName, metadataDatabaseOf } from '../../../cluster/catalog/names.ts';
+import { completeSettings, SETTING_ROWS } from '../../../sqlite/request/volume-settings.ts';
 import type { VolumeEntry } from '../../service/manage/listing.ts';
 import type { VolumeManagement } from '../../service/manage/management.ts';
 import type { EngineMounts } from './engine-mounts.ts';
@@ -54,7 +58,7 @@ export class VolumeDriver {
         // After a broken connection, Docker repeats a call without its body.
         return body === '' ? 'hang up' : { Volume: await this.#get(fieldOf(body, 'Name')) };
       case '/VolumeDriver.Create':
-        await this.#get(fieldOf(body, 'Name'));
+        await this.#get(fieldOf(body, 'Name'), flagsOf(body));
         return {};
       case '/VolumeDriver.Remove':
         return {};
@@ -80,7 +84,7 @@ export class VolumeDriver {
     return attached.map((entry) => this.#describe(entry.volume, entry));
   }
 
-  async #get(name: string): Promise<EngineVolume> {
+  async #get(name: string, flags: readonly string[] = []): Promise<EngineVolume> {
     // That includes the names of Docker's anonymous volumes.
     if (name === '' || !isDatabaseName(metadataDatabaseOf(name)))
       throw new QuorliteError(
@@ -95,9 +99,10 @@ export class VolumeDriver {
     const prefixed = name.includes('_')
       ? '. Compose and stacks put the name of the project in front, unless the volume has a "name"'
       : '';
+    const command = ['quorlite volume create', name, ...flags].join(' ');
     throw new QuorliteError(
       'unknown-database',
-      `there is no volume ${name}${prefixed}. To make it, run: quorlite volume create ${name}`,
+      `there is no volume ${name}${prefixed}. To make it, run: ${command}`,
     );
   }
 
@@ -112,7 +117,10 @@ export class VolumeDriver {
     return {
       Name: name,
       Mountpoint: this.#ports.mounts.pathOf(name) ?? '',
-      Status: entry === null ? { state: 'unknown' } : { state: entry.state, holder: entry.holder },
+      Status:
+        entry === null
+          ? { state: 'unknown' }
+          : { state: entry.state, holder: entry.holder, ...completeSettings(entry) },
     };
   }
 }
@@ -122,6 +130,15 @@ interface EngineVolume {
   readonly Mountpoint: string;
   /** `docker volume inspect` shows it. */
   readonly Status: object;
+}
+
+/** Returns the flags for the settings among the options. `fieldOf` must have checked the body. */
+function flagsOf(body: string): string[] {
+  const { Opts } = JSON.parse(body) as { Opts?: Readonly<Record<string, unknown>> | null };
+  return SETTING_ROWS.flatMap(({ flag }) => {
+    const text = Opts?.[flag];
+    return typeof text === 'string' ? `--${flag}=${shellWord(text)}` : [];
+  });
 }
 
 function fieldOf(body: string, field: 'Name' | 'ID'): string {
