@@ -7,6 +7,7 @@ import type { Address, NodeId } from '../base/pure/ids.ts';
 import type { Logger } from '../base/pure/logger.ts';
 import { problemsOf } from '../base/pure/problems/list.ts';
 import { firstProblems } from '../base/pure/problems/problem.ts';
+import { viewsOf } from '../base/pure/problems/views.ts';
 import { VERSION } from '../base/pure/version.ts';
 import { spareDescriptors } from '../base/system/open-files.ts';
 import { loadOptional } from '../base/system/package-files.ts';
@@ -134,7 +135,6 @@ function reportsOf(
   settings: NodeSettings,
 ) {
   const { sidecar, clusterSecret, clusterSecrets } = settings;
-  const { unprotected, kubernetes } = application;
   const problems = problemsOf(settings.logger);
   return {
     sections: (database?: {
@@ -150,8 +150,7 @@ function reportsOf(
       ...(discovery === null ? {} : { disco: discovery.status() }),
       ...(sinks.status === null ? {} : { sinks: sinks.status }),
       ...(application.status === null ? {} : { application: application.status }),
-      ...(unprotected.all.length === 0 ? {} : { unprotected_files: unprotected.all }),
-      ...(kubernetes.problems.length > 0 && { kubernetes_problems: kubernetes.problems }),
+      ...viewsOf(problems),
       ...(users.volumes.volumes.size > 0 && { open_volumes: openVolumesOf(settings, users) }),
       ...sidecar?.sections(),
     }),
@@ -160,7 +159,7 @@ function reportsOf(
     volumes: async () => (await application.share()).volumes,
     volumeReports: () => application.volumeReports,
     backupCounts: (): BackupCounts | null => backups?.counts ?? null,
-    readiness: () => [...(sidecar?.readiness() ?? []), ...kubernetes.readiness],
+    readiness: () => [...(sidecar?.readiness() ?? []), ...driverReadinessOf(application)],
     writeMetrics: (out: Exposition): void => {
       writeProblemMetrics(out, problems.current());
       writeSinks(out, sinks.reports);
@@ -171,7 +170,7 @@ function reportsOf(
       writeClockMetrics(out, databases.clock);
       writePlacementMetrics(out, databases.placement.counts());
       writeRedundancyMetrics(out, databases.latestRedundancy);
-      writeApplicationMetrics(out, application);
+      writeApplicationMetrics(out, application, problems);
       writeVolumeMetrics(out, application.volumeReports?.own ?? [], openVolumesOf(settings, users));
       const secrets = clusterSecrets?.current.length ?? Number(clusterSecret !== null);
       writeCredentialMetrics(out, certificates.ends, secrets);
@@ -220,4 +219,9 @@ function optionsOf(
       bodyBytesTotalMax: Math.max(DEFAULT_HTTP_LIMITS.bodyBytesTotalMax, bodyBytesMax),
     },
   };
+}
+
+function driverReadinessOf({ kubernetes }: Application): { line: string; fails: boolean }[] {
+  if (kubernetes.unready === null) return [];
+  return [{ line: `[+]kubernetes not ready: ${kubernetes.unready}`, fails: true }];
 }

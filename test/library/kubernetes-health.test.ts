@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 
 import { silentLogger } from '../../src/base/pure/logger.ts';
+import { driverProblem } from '../../src/base/pure/problems/views.ts';
 import { statusLines } from '../../src/cli/cluster/status.ts';
 import { summaryOf } from '../../src/cli/cluster/summary.ts';
 import { survey } from '../../src/cli/cluster/survey.ts';
@@ -14,7 +15,6 @@ import { resolveOptions } from '../../src/cli/options/table.ts';
 import { serveOptions } from '../../src/cli/serve/options.ts';
 import { settingsOf } from '../../src/cli/serve/serve.ts';
 import { assembleNode } from '../../src/node/assemble.ts';
-import { UNREGISTERED } from '../../src/volume/kubernetes/failover/problems.ts';
 import { until } from '../cluster/nodes.ts';
 
 const NOBODY = { token: null, user: null, ca: null, cert: null, key: null, insecure: false };
@@ -32,8 +32,9 @@ test('a problem of the driver is in the log, status, doctor, a metric and /ready
   const metrics = async () => (await fetch(`${target.url}/metrics`)).text();
   await until('readiness', async () => (await fetch(`${target.url}/readyz`)).ok || null);
 
-  kubernetes.set('node', UNREGISTERED);
-  kubernetes.set('node', UNREGISTERED);
+  const problem = driverProblem('csi-unregistered', 'kubelet has not registered the driver');
+  node.problems.raise(problem);
+  node.problems.raise(problem);
   assert.equal(errors.filter((message) => message.includes('CSI driver')).length, 1);
   const status = statusLines(summaryOf(await survey(target, 15_000))).join('\n');
   assert.match(status, /^error .*kubelet has not registered the driver/m);
@@ -41,7 +42,7 @@ test('a problem of the driver is in the log, status, doctor, a metric and /ready
   assert.match(String(finding?.advice), /--kubelet-dir.*QuorliteKubernetesProblem/);
   assert.match(await metrics(), /^quorlite_kubernetes_problems 1$/m);
 
-  kubernetes.set('node', null);
+  node.problems.clear(problem);
   assert.match(await metrics(), /^quorlite_kubernetes_problems 0$/m);
 
   kubernetes.unready = 'it is behind';

@@ -71,7 +71,7 @@ test('an attached volume empties its caches, and reports what else stays local',
   for (const words of [['status'], ['doctor', 'cluster']]) {
     const { stdout } = await runProgram([...words, '--url', machines.url(0)]);
     assert.match(stdout, /error.*\/in\/db is not protected/i);
-    assert.match(stdout, /logs\/old.*may be outdated/);
+    assert.match(stdout, /^(?=.*logs\/old).*may be outdated/m);
   }
   const metrics = await (await fetch(`${machines.url(0)}/metrics`)).text();
   assert.match(metrics, /^quorlite_hidden_volume_paths 1$/m);

@@ -4,8 +4,9 @@ import assert from 'node:assert/strict';
 
 import { unfilledFirstPage } from '../../src/sqlite/pages/first-page.ts';
 import { until } from '../cluster/nodes.ts';
+import { runProgram } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';
-import { IDLE, logs, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';
+import { IDLE, listed, logs, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';
 
 const test = volumeTests(import.meta.filename, 'sqlite3 -version; strace -V');
 
@@ -101,11 +102,25 @@ test('a path keeps its name and its history when its file is replaced', async ()
   await nextStart(machines);
   await assert.rejects(inVolume(machines, 'cat bob/a.db'), /Input\/output error/);
   await logs(machines.programs[0], /bob\/a.db.*lacks its database/);
+  const [{ file }] = await listed(machines, 'file-unreadable');
+  assert.deepEqual(file, { volume: 'data', path: 'bob/a.db' });
   await assert.rejects(db.databases.restore('a'), /no longer uses it/);
   await db.databases.fork('a', 'earlier', { at });
   assert.deepEqual(await db.database('earlier').query('SELECT n FROM t'), [{ n: 1 }]);
   await db.databases.restore('data-bob-a', { force: true });
   assert.equal(await inVolume(machines, "sqlite3 bob/a.db 'SELECT count(*) FROM t'"), '0');
+});
+
+test('commits that wait for no majority are a problem until their mount ends', async () => {
+  await using machines = await oneMachine();
+  await listed(machines, 'commit-unsynced', 0);
+  const careless = 'PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; INSERT INTO t VALUES (9)';
+  await inVolume(machines, `sqlite3 a.db '${careless}'`);
+  const [{ file, ...rest }] = await listed(machines, 'commit-unsynced');
+  assert.deepEqual(file, { volume: 'data', path: 'a.db' });
+  assert.doesNotMatch(JSON.stringify(rest), /a\.db/);
+  await runProgram(['app', 'restart', '--url', machines.url(0)]);
+  await listed(machines, 'commit-unsynced', 0);
 });
 
 test('only an administrator reaches the files of a volume', async () => {

@@ -3,6 +3,7 @@ import { relative } from 'node:path';
 import { promisify } from 'node:util';
 
 import { ROOT } from '../../scripts/root.ts';
+import type { Problem } from '../../src/base/pure/problems/problem.ts';
 import { until } from '../cluster/nodes.ts';
 import { MAIN, type Program } from '../cluster/program.ts';
 import type { Machines } from '../cluster/run/machines.ts';
@@ -73,6 +74,20 @@ export async function logs(program: Program | null | undefined, pattern: RegExp)
       throw new Error(program?.stderr, { cause });
     },
   );
+}
+
+/** Waits until the first node lists `count` problems of a kind, and returns them. */
+export async function listed(machines: Machines, kind: string, count = 1): Promise<Problem[]> {
+  let all: Problem[] = [];
+  const look = async (): Promise<Problem[] | null> => {
+    const response = await fetch(`${machines.url(0)}/status`);
+    all = ((await response.json()) as { problems: Problem[] }).problems;
+    const found = all.filter((one) => one.kind === kind);
+    return found.length === count ? found : null;
+  };
+  return await until(`${count} of ${kind}`, look, 90_000).catch((cause: unknown) => {
+    throw new Error(`The node lists: ${JSON.stringify(all)}`, { cause });
+  });
 }
 
 /** Describes all files of a directory: types, modes, owners, links, times and contents. */

@@ -158,7 +158,6 @@ export class ClaimsScene extends ManageScene {
       api: link.api,
       management,
       provisioning: new Provisioning(management),
-      health: node.application.kubernetes,
       isServing: () => server === this.server && this.isServing(machine),
     });
   }

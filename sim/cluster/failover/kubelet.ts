@@ -1,4 +1,5 @@
 import { must } from '../../../src/base/pure/assert.ts';
+import { driverProblemsIn } from '../../../src/base/pure/problems/views.ts';
 import type { Scope } from '../../../src/base/system/scope.ts';
 import type { AssembledNode } from '../../../src/node/assemble.ts';
 import type { Pod } from '../../../src/volume/kubernetes/api/objects.ts';
@@ -61,7 +62,7 @@ export class Kubelet {
 
   /** What the node reports. */
   get problems(): string {
-    const problems = this.driver?.node.application.kubernetes.problems ?? [];
+    const problems = this.driver === null ? [] : driverProblemsIn(this.driver.node.problems);
     return problems.map(({ reason }) => reason).join('; ');
   }
 

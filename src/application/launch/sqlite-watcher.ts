@@ -10,13 +10,14 @@ import path from 'node:path';
 
 import { messageOf } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
+import { unprotectedProblem } from '../../base/pure/problems/views.ts';
 import { isSystemError, nullIf } from '../../base/system/failures.ts';
 import { Scope } from '../../base/system/scope.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { FOLDERS_MAX, foldersUnder, type IsIgnored, withoutLinks } from '../../process/folders.ts';
 import { inspectProcesses } from '../../process/process-thread.ts';
 import { FILE_HEADER_BYTES, isDatabase } from '../../sqlite/load/file-header.ts';
-import type { UnprotectedFiles } from '../../volume/service/unprotected.ts';
 
 /** What a `SqliteWatcher` watches, and where it reports. */
 export interface SqliteWatcherOptions {
@@ -25,7 +26,6 @@ export interface SqliteWatcherOptions {
   /** Asked before a path, or a folder on the way to it, is touched in any way. */
   readonly isIgnored: IsIgnored;
   readonly remedy: string;
-  readonly report: UnprotectedFiles;
   readonly logger: Logger;
 }
 
@@ -103,7 +103,7 @@ export class SqliteWatcher implements AsyncDisposable {
   }
 
   async #scan(): Promise<void> {
-    const { report, remedy, logger } = this.#options;
+    const { remedy, logger } = this.#options;
     const command = this.#command;
     try {
       for (const created of take(this.#created)) await this.#watchTree(created);
@@ -113,16 +113,16 @@ export class SqliteWatcher implements AsyncDisposable {
         if (command === null || writtenMs === null || writtenMs < command.sinceMs) continue;
         if (this.#reported.size === PENDING_MAX) break;
         this.#reported.add(file);
-        report.add({ path: file, reason: REASON, remedy });
       }
       for (const file of this.#reported) {
         if ((await this.#writtenMs(file)) !== null) continue;
         this.#reported.delete(file);
-        report.remove(file);
       }
     } catch (error) {
       logger.warn?.('Cannot look for unprotected files', { reason: messageOf(error) });
     }
+    const files = [...this.#reported].map((file) => ({ path: file, reason: REASON, remedy }));
+    problemsOf(logger).replace(this, files.map(unprotectedProblem));
   }
 
   async #scanProcesses(root: number): Promise<void> {

@@ -1,3 +1,5 @@
+import { join } from 'node:path';
+
 import { must } from '../../base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
@@ -7,8 +9,9 @@ import type { Tenure } from '../../cluster/control/tenure.ts';
 import type { Command, Invocation } from '../../process/command.ts';
 import type { MountPlan } from '../../volume/fuse/channel.ts';
 import type { FolderWatch } from '../../volume/mount/folder-watch.ts';
-import { LocalFiles, type LocalFilesOptions } from '../../volume/mount/local/local-files.ts';
+import { LocalFiles } from '../../volume/mount/local/local-files.ts';
 import type { MountSetup } from '../../volume/mount/mount-setup.ts';
+import { reportNotice } from '../../volume/mount/report-notice.ts';
 import {
   GATED_DRAIN_MS,
   type MountUsers,
@@ -16,6 +19,7 @@ import {
   watchForUnmounts,
 } from '../../volume/mount/tenure-mount.ts';
 import type { Volumes } from '../../volume/service/volumes.ts';
+import type { VolumeStore } from '../../volume/store/store.ts';
 import { DatabaseReplaced } from '../../volume/tables/group.ts';
 import type { ApplicationInstance } from '../supervisor/supervisor.ts';
 import type { Instances } from './instances.ts';
@@ -25,7 +29,7 @@ import { profiledLine } from './profile/profiled-line.ts';
 import type { SqliteWatcher } from './sqlite-watcher.ts';
 
 /** On which volumes a command is started. */
-export interface VolumeLaunch extends Pick<LocalFilesOptions, 'report'> {
+export interface VolumeLaunch {
   readonly plan: MountPlan & MountSetup;
   readonly instances: Instances;
   readonly volumes: Volumes;
@@ -53,26 +57,39 @@ export class VolumeLauncher implements AsyncDisposable {
   readonly #scope: Scope;
   readonly #localFiles: LocalFiles;
   #mount: TenureMount | null = null;
+  #stores: readonly VolumeStore[] = [];
 
   constructor(launch: VolumeLaunch) {
     this.#launch = launch;
     this.#scope = new Scope({ clock: SYSTEM_CLOCK, logger: launch.logger });
-    this.#localFiles = new LocalFiles({ ...launch, scope: this.#scope });
+    this.#localFiles = new LocalFiles({ scope: this.#scope });
     const mounts = (): TenureMount[] => (this.#mount === null ? [] : [this.#mount]);
     if (!launch.plan.isPrivate)
       watchForUnmounts(this.#scope, { pauseMs: UNMOUNT_CHECK_MS, mounts });
   }
 
+  /** Names the first file of this tenure that has the machine's host name. */
+  get warnings(): readonly string[] {
+    for (const { name, path } of this.#launch.plan.volumes) {
+      const store = this.#stores.find((one) => one.name === name && !one.ended.aborted);
+      const file = store?.activity.pathWithHostName ?? null;
+      if (file !== null)
+        return [`${join(path, file)} has the host name, which a failover changes. Use --hostname`];
+    }
+    return [];
+  }
+
   /** Opens and mounts the volumes. */
   async begin(tenure: Tenure, signal: AbortSignal): Promise<void> {
-    const { volumes, folders, instances } = this.#launch;
+    const { volumes, folders, instances, logger } = this.#launch;
     await this.#mount?.close();
     await folders.findStrays();
     const stores = await volumes.open({
       tenure,
       signal,
-      onNotice: (folder, notice) => folders.notices.onNotice(folder.path, notice),
+      onNotice: ({ path }, notice, store) => reportNotice(notice, { store, folder: path, logger }),
     });
+    this.#stores = stores;
     try {
       await folders.cover();
       const plan = { ...this.#launch.plan, mark: instances.nextMark() };
@@ -127,7 +144,7 @@ export class VolumeLauncher implements AsyncDisposable {
 
   /** Resolves with the command's exit code, or with null if it must only start again. */
   async #finish(command: Command, mount: TenureMount): Promise<number | null> {
-    const { folders, logger } = this.#launch;
+    const { logger } = this.#launch;
     const code = await command.exited;
     const failure: unknown = mount.ended.reason;
     const reason = command.isOverdue ? OVERDUE : failure;
@@ -135,7 +152,6 @@ export class VolumeLauncher implements AsyncDisposable {
       logger.warn?.('The application was killed', { reason: messageOf(reason) });
     await mount.drain();
     await mount.close();
-    folders.notices.onTenureEnded();
     const isDeposed = failure instanceof QuorliteError && failure.code === 'forbidden';
     return isDeposed || failure instanceof DatabaseReplaced ? null : code;
   }

@@ -2,15 +2,14 @@ import { isLoopback, parseAddress } from '../../base/pure/address.ts';
 import type { HostReport, InstanceReport } from '../../base/pure/application-report.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
-import type { Logger } from '../../base/pure/logger.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
+import { unprotectedFilesIn } from '../../base/pure/problems/views.ts';
 import { whenAborted } from '../../base/system/waiting.ts';
 import { RollCall } from '../../cluster/control/roll-call.ts';
 import { Tenure } from '../../cluster/control/tenure.ts';
 import { Watch } from '../../cluster/control/watch.ts';
 import type { ClusterParts } from '../../cluster/databases/cluster-parts.ts';
 import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
-import { KubernetesHealth } from '../../volume/service/kubernetes-health.ts';
-import { UnprotectedFiles } from '../../volume/service/unprotected.ts';
 import { Volumes } from '../../volume/service/volumes.ts';
 import type { LocalFolder } from '../../volume/tables/local-folder.ts';
 import type { ProxyCounts, ProxyExchange } from '../proxy/exchange.ts';
@@ -28,7 +27,6 @@ export interface ApplicationSettings {
   readonly applicationFiles?: LocalFiles;
   readonly volumeFolders?: ReadonlyMap<string, LocalFolder>;
   readonly proxy?: ProxySettings;
-  readonly logger: Logger;
 }
 
 /** The parts of a cluster's member. */
@@ -48,8 +46,8 @@ interface Entered {
  * the catalog, and is asked for the application's files.
  */
 export class Application {
-  readonly unprotected: UnprotectedFiles;
-  readonly kubernetes: KubernetesHealth;
+  /** `unready` says why Kubernetes must not stop the next node of a rollout yet. */
+  readonly kubernetes: { unready: string | null } = { unready: null };
   /** Null until the node is a member. */
   volumeReports: Volumes['reports'] | null = null;
   readonly #proxy: ProxySettings | null;
@@ -62,11 +60,9 @@ export class Application {
   #supervisor: Supervisor | null = null;
   #hold: Promise<void> | null = null;
 
-  constructor({ applicationFiles, volumeFolders, proxy, logger }: ApplicationSettings) {
+  constructor({ applicationFiles, volumeFolders, proxy }: ApplicationSettings) {
     const local = applicationFiles ?? null;
     this.#folders = volumeFolders ?? (local && new Map());
-    this.unprotected = new UnprotectedFiles(logger);
-    this.kubernetes = new KubernetesHealth(logger);
     this.#local = local;
     this.#proxy = proxy ?? null;
   }
@@ -146,10 +142,7 @@ export class Application {
       { ...parts, databases, watch },
       { folders: this.#folders, drivenFiles },
     );
-    const files = new ApplicationFiles(
-      { ...parts, databases, unprotected: this.unprotected },
-      this.#local,
-    );
+    const files = new ApplicationFiles({ ...parts, databases }, this.#local);
     this.#control = new ApplicationControl(parts, (question) =>
       this.#reportAs(parts.node.id, question),
     );
@@ -208,6 +201,7 @@ export class Application {
     const entered = await this.#entered.promise;
     const volumes = entered.volumes.movedIn;
     const { hasRoom } = entered.successors;
-    return { id, ...supervisor.report, volumes, hasRoom, unprotected: this.unprotected.all };
+    const unprotected = unprotectedFilesIn(problemsOf(entered.parts.logger));
+    return { id, ...supervisor.report, volumes, hasRoom, unprotected };
   }
 }

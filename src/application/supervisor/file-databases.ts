@@ -9,14 +9,12 @@ import { MAIN } from '../../cluster/catalog/names.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
 import type { ClusterParts } from '../../cluster/databases/cluster-parts.ts';
 import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
-import type { UnprotectedFiles } from '../../volume/service/unprotected.ts';
 import { type FileRecord, FileRecords } from './file-records.ts';
 import type { LocalFiles } from './local-files.ts';
 
 /** The parts of a node that work on an application's files. */
 export interface FileParts extends ClusterParts {
   readonly databases: DatabaseRegistry;
-  readonly unprotected: UnprotectedFiles;
 }
 
 /**

@@ -1,4 +1,6 @@
 import { messageOf } from '../../base/pure/errors.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
+import { unprotectedProblem } from '../../base/pure/problems/views.ts';
 import type { FileDatabases, FileParts } from './file-databases.ts';
 import type { FileRecord } from './file-records.ts';
 import { type FileState, fileStateOf } from './file-state.ts';
@@ -18,7 +20,7 @@ export class FileMarks {
 
   /** Returns the state of a path. It writes or removes the placeholder, and reports a conflict. */
   async align(record: FileRecord, local: LocalFiles): Promise<FileState> {
-    const { unprotected } = this.#parts;
+    const problems = problemsOf(this.#parts.logger);
     const { path, database, hash } = record;
     const entry = await local.entryAt(path);
     const group = this.#databases.groupOf(database);
@@ -30,9 +32,10 @@ export class FileMarks {
     // Whoever moves a stray file away has not deleted the database.
     if (entry.kind !== 'missing' || state.kind === 'unused') this.marked.delete(path);
     if (state.kind === 'replicated') this.mark(record, local, { entry, setsAside: true });
-    else if (state.kind === 'conflict' && group !== null) unprotected.add(state.error.file);
+    else if (state.kind === 'conflict' && group !== null)
+      problems.raise(unprotectedProblem(state.error.file));
     else {
-      unprotected.remove(path);
+      problems.clear({ kind: 'file-unprotected', path });
       if (entry.kind !== 'placeholder' || entry.database !== database) return state;
       if (record.state === 'deleted' && state.kind === 'unused') local.unmark(path);
       else this.marked.set(path, local.locate(path));
@@ -46,7 +49,7 @@ export class FileMarks {
     local: LocalFiles,
     { entry, setsAside }: { readonly entry: FileEntry; readonly setsAside: boolean },
   ): void {
-    const { unprotected } = this.#parts;
+    const problems = problemsOf(this.#parts.logger);
     const { path, database } = record;
     const cluster = record.cluster ?? this.#databases.cluster;
     const isThere =
@@ -54,13 +57,11 @@ export class FileMarks {
     try {
       if (!isThere) local.mark(path, { database, cluster, replaces: entry, setsAside });
       this.marked.set(path, local.locate(path));
-      unprotected.remove(path);
+      problems.clear({ kind: 'file-unprotected', path });
     } catch (error) {
-      unprotected.add({
-        path,
-        reason: `its data is in the database ${database}, but no placeholder says so`,
-        remedy: `Let the node replace the file (${messageOf(error)})`,
-      });
+      const reason = `its data is in the database ${database}, but no placeholder says so`;
+      const remedy = `Let the node replace the file (${messageOf(error)})`;
+      problems.raise(unprotectedProblem({ path, reason, remedy }));
     }
   }
 }

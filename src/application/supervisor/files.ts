@@ -11,6 +11,8 @@
 import { must } from '../../base/pure/assert.ts';
 import { isWorthRetry } from '../../base/pure/error-table.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
+import { unprotectedProblem } from '../../base/pure/problems/views.ts';
 import { SerialByKey } from '../../base/system/serial.ts';
 import { retry } from '../../base/system/waiting.ts';
 import { namesFor } from '../../cluster/catalog/file-names.ts';
@@ -97,7 +99,7 @@ export class ApplicationFiles {
 
   /** @throws {QuorliteError} `configuration` for a conflict; `unknown-database`; `unavailable` */
   async open(given: string, access: FileAccess): Promise<OpenedFile> {
-    const { clock, unprotected } = this.parts;
+    const { clock, logger } = this.parts;
     const path = this.#local.shorten(given);
     const when = (error: unknown): boolean => isWorthRetry(error, 'soon');
     const pauses = { clock, when, deadline: clock.now() + OPEN_MS, pauseMs: 20, pauseMsMax: 500 };
@@ -106,7 +108,7 @@ export class ApplicationFiles {
         retry(pauses, () => this.#open(path, access)),
       );
     } catch (error) {
-      if (error instanceof FileConflict) unprotected.add(error.file);
+      if (error instanceof FileConflict) problemsOf(logger).raise(unprotectedProblem(error.file));
       throw error;
     }
   }
@@ -147,11 +149,8 @@ export class ApplicationFiles {
       if (!this.#local.isExcluded(path, 'has a database'))
         await this.#marks.align(record, this.#local);
     } catch (error) {
-      this.parts.unprotected.add({
-        path,
-        reason: messageOf(error),
-        remedy: 'Repair the file, or move it away',
-      });
+      const file = { path, reason: messageOf(error), remedy: 'Repair the file, or move it away' };
+      problemsOf(this.parts.logger).raise(unprotectedProblem(file));
     }
   }
 

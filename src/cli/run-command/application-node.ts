@@ -31,7 +31,7 @@ import { sharedOptionsOf } from './shared-options.ts';
 import { limitsOf, passSignals, refusal } from './supervised.ts';
 
 /** How the instances are started: with the drivers, or on volumes. */
-export interface InstanceSteps extends Pick<Supervision, 'begin' | 'rehearse'> {
+export interface InstanceSteps extends Pick<Supervision, 'begin' | 'rehearse' | 'warnings'> {
   readonly start: (
     tenure: Tenure,
     invocation: Invocation,
@@ -43,7 +43,6 @@ export interface InstanceSteps extends Pick<Supervision, 'begin' | 'rehearse'> {
 
 /** A node that has become a member, and can run the application. */
 export interface ApplicationNode extends Awaited<ReturnType<Application['share']>> {
-  readonly application: Application;
   readonly instances: Instances;
   /** Aborted when the node is to stop. */
   readonly signal: AbortSignal;
@@ -123,7 +122,7 @@ export async function runApplication(
       const parts = { instances, ports, guard, volumes: entered.volumes };
       return application.supervise(supervisionOf(plan, steps, parts), signal);
     };
-    return await use({ ...entered, application, instances, signal, supervise });
+    return await use({ ...entered, instances, signal, supervise });
   };
   return await runNode(
     await withProxy(options, settings, guard),
@@ -148,7 +147,7 @@ function supervisionOf(
       return await inspect({ ...plan, profile }, { instances, ports });
     },
     ...healthOf(options, guard),
-    warnings: () => [...ports.warnings, ...steps.folders.notices.warnings],
+    warnings: () => [...ports.warnings, ...(steps.warnings?.() ?? [])],
     shared: sharedOptionsOf(options, plan.volumes, account),
     async rehearse() {
       await steps.rehearse?.();

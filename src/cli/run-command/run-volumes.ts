@@ -45,8 +45,7 @@ export async function runOnVolumes(
     logger.info?.('Only the command will see its volumes. As root, the whole machine would');
   if (setup.usesFusermount) logger.info?.('The volumes will be mounted with fusermount3');
   const use = async (node: ApplicationNode): Promise<number> => {
-    const { application, instances, volumes, signal } = node;
-    const report = application.unprotected;
+    const { instances, volumes, signal } = node;
     for (const { scratch } of given)
       await fs.promises.rm(scratch, { recursive: true, force: true });
     const isIgnored = ignoredBy(options, given);
@@ -54,20 +53,17 @@ export async function runOnVolumes(
       directory: process.cwd(),
       isIgnored,
       remedy: REMEDY,
-      report,
       logger,
     });
     using folders = FolderWatch.start({
       volumes,
       folders: given,
       guards,
-      report,
       logger,
     });
     const plan = { volumes: given, ...setup, ...callRulesOf(options) };
     await using launcher = new VolumeLauncher({
       plan,
-      report,
       instances,
       volumes,
       folders,
@@ -79,6 +75,7 @@ export async function runOnVolumes(
       folders,
       begin: (tenure, over) => folders.reporting(() => launcher.begin(tenure, over)),
       start: (_tenure, command, profile) => launcher.start(command, profile),
+      warnings: () => launcher.warnings,
       jobs: () => launcher.jobs,
       rehearse: () => rehearseMount(setup),
     });

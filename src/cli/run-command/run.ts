@@ -50,7 +50,7 @@ export async function runCommand(options: RunOptions, words: readonly string[]):
   checkSettings(settings, FLAGS);
   checkTemporaryFolder();
   const use = async (node: ApplicationNode): Promise<number> => {
-    const { application, files, instances, volumes, signal } = node;
+    const { files, instances, volumes, signal } = node;
     // A file that does not belong here is reported now, and not when this node must take over.
     await files.prepare();
     const data = realpathSync(settings.directory);
@@ -58,7 +58,6 @@ export async function runCommand(options: RunOptions, words: readonly string[]):
       directory: process.cwd(),
       isIgnored: (file) => file === data || local.isExcluded(file) || UNFINISHED_BACKUP.test(file),
       remedy: REMEDY,
-      report: application.unprotected,
       logger,
     });
     const launcher = new Launcher({ files, excluded, instances, watcher, signal });
@@ -66,7 +65,6 @@ export async function runCommand(options: RunOptions, words: readonly string[]):
       volumes,
       folders: [],
       guards: new Map(),
-      report: application.unprotected,
       logger,
     });
     return await node.supervise({

@@ -2,12 +2,13 @@
 
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { NodeId } from '../../base/pure/ids.ts';
+import { type ProblemList, problemsOf } from '../../base/pure/problems/list.ts';
+import { driverProblem } from '../../base/pure/problems/views.ts';
 import { abortable } from '../../base/system/abortable.ts';
 import { isOperational } from '../../base/system/failures.ts';
 import { Scope, type ScopePorts } from '../../base/system/scope.ts';
 import { CGROUP_RISK, findCgroupMoves } from '../../process/watchdog-cgroup.ts';
 import type { LocalMounts, VolumeSource } from '../attach/local-mounts.ts';
-import type { KubernetesHealth } from '../service/kubernetes-health.ts';
 import { connectInCluster } from './api/in-cluster.ts';
 import { startClaims } from './claims/controller.ts';
 import type { ClusterVolumes } from './csi/controller-service.ts';
@@ -31,15 +32,13 @@ export interface CsiDriver {
   readonly close: () => void;
 }
 
-const NO_SERVICE_ACCOUNT = {
-  reason: 'the node has no service account, so it neither serves claims nor moves pods',
-  remedy: 'Run the node with the manifest of quorlite init --kubernetes',
-};
+const NO_SERVICE_ACCOUNT =
+  'the node has no service account, so it neither serves claims nor moves pods';
 
 /** @throws {QuorliteError} `configuration` if pods would not be safe on this machine */
 export async function startCsiDriver(host: CsiDriverHost): Promise<CsiDriver> {
   const { id, application } = host;
-  const health = application.kubernetes;
+  const problems = problemsOf(host.logger);
   const scope = new Scope(host);
   const close = (): void => scope.stop();
   const volumes = clusterVolumesOf(application, scope.signal);
@@ -47,17 +46,17 @@ export async function startCsiDriver(host: CsiDriverHost): Promise<CsiDriver> {
     close();
     throw new QuorliteError('configuration', `Cannot use --csi: ${messageOf(cause)}`, { cause });
   });
-  await reportCgroup(health);
+  await reportCgroup(problems);
   const api = connectInCluster({ scope, nodeName: id });
   if (api === null) {
-    health.unready = null;
-    health.set('service account', NO_SERVICE_ACCOUNT);
+    application.kubernetes.unready = null;
+    problems.raise(driverProblem('csi-setup', NO_SERVICE_ACCOUNT));
     return { evacuate: () => Promise.resolve(), close };
   }
   const podUid = process.env['POD_UID'] ?? null;
   const { evacuate, isChosen } = startFailover({ ...host, ...server, api, podUid, scope });
   void volumes()
-    .then((ports) => startClaims({ ...ports, api, scope, health, isServing: isChosen }))
+    .then((ports) => startClaims({ ...ports, api, scope, isServing: isChosen }))
     .catch(scope.tolerate(isOperational));
   return { evacuate, close };
 }
@@ -72,13 +71,8 @@ function clusterVolumesOf(application: VolumeSource, signal: AbortSignal): Clust
 }
 
 /** A runtime kills the whole cgroup of a container whose first process has ended. */
-async function reportCgroup(health: KubernetesHealth): Promise<void> {
+async function reportCgroup(problems: ProblemList): Promise<void> {
   const moves = await findCgroupMoves();
   if (moves.kind !== 'impossible') return;
-  health.set('cgroup', {
-    reason: `${moves.reason}. ${CGROUP_RISK}`,
-    remedy:
-      "Give quorlite's container privileged: true, the machine's cgroup namespace, and " +
-      '/sys/fs/cgroup as a writable hostPath',
-  });
+  problems.raise(driverProblem('csi-cgroup', `${moves.reason}. ${CGROUP_RISK}`));
 }

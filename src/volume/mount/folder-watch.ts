@@ -3,16 +3,17 @@ import path from 'node:path';
 
 import { type ErrorCode, messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
+import type { ProblemReport } from '../../base/pure/problems/problem.ts';
+import { unprotectedProblem } from '../../base/pure/problems/views.ts';
 import { isExternal, isSystemError } from '../../base/system/failures.ts';
 import { Scope } from '../../base/system/scope.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import type { MountedVolume } from '../fuse/channel.ts';
-import type { UnprotectedFiles } from '../service/unprotected.ts';
 import type { Volumes } from '../service/volumes.ts';
 import { bytesOfName } from '../tables/metadata-schema.ts';
 import { formerlyExcluded } from './exclusions.ts';
 import type { FolderGuard } from './folder-guard.ts';
-import { VolumeNotices } from './notices.ts';
 
 /** What a `FolderWatch` looks at, and where it reports. */
 export interface FolderWatchOptions {
@@ -20,7 +21,6 @@ export interface FolderWatchOptions {
   readonly folders: readonly MountedVolume[];
   /** By the paths of the folders. */
   readonly guards: ReadonlyMap<string, FolderGuard>;
-  readonly report: UnprotectedFiles;
   readonly logger: Logger;
 }
 
@@ -53,7 +53,6 @@ const UNEXCLUDED = {
 
 /** Tells the operator what keeps this node from taking over, and which files are not protected. */
 export class FolderWatch implements Disposable {
-  readonly notices: VolumeNotices;
   readonly #options: FolderWatchOptions;
   readonly #scope: Scope;
   /** The files that each folder has beside its note. */
@@ -70,7 +69,6 @@ export class FolderWatch implements Disposable {
   constructor(options: FolderWatchOptions) {
     this.#options = options;
     this.#scope = new Scope({ clock: SYSTEM_CLOCK, logger: options.logger });
-    this.notices = new VolumeNotices(options.report, this.#scope);
   }
 
   /** Why this node cannot run the application until an operator acts, or null. */
@@ -89,7 +87,7 @@ export class FolderWatch implements Disposable {
 
   /** Runs a step before the application's start. If an operator must act, it says so and pauses. */
   async reporting(step: () => Promise<void>): Promise<void> {
-    const { report, folders, logger } = this.#options;
+    const { folders, logger } = this.#options;
     const startedAt = performance.now();
     try {
       await step();
@@ -100,11 +98,9 @@ export class FolderWatch implements Disposable {
       const remedy = messageOf(error);
       if (remedy !== this.#told) logger.error?.(remedy);
       this.#told = remedy;
-      report.add({
-        path: folders[0]?.path ?? process.cwd(),
-        reason: 'this node cannot run the application',
-        remedy,
-      });
+      const place = folders[0]?.path ?? process.cwd();
+      const reason = 'this node cannot run the application';
+      problemsOf(logger).replace(this, [unprotectedProblem({ path: place, reason, remedy })]);
       await this.#rest(startedAt);
       throw error;
     }
@@ -118,17 +114,18 @@ export class FolderWatch implements Disposable {
 
   /** Reports the files that lie where no volume is mounted. */
   async findStrays(): Promise<void> {
-    const { report, folders } = this.#options;
-    for (const volume of folders) reportUnexcluded(volume, report);
+    const { folders, logger } = this.#options;
     for (const [folder, { cover }] of this.#options.guards) {
       const names = await cover.strays();
       if (names === null) continue;
       const strays = names.map((name) => path.join(folder, bytesOfName(name).toString()));
-      for (const gone of new Set(this.#strays.get(folder)).difference(new Set(strays)))
-        report.remove(gone);
-      for (const stray of strays) report.add({ path: stray, ...STRAY });
       this.#strays.set(folder, strays);
     }
+    const files = [...this.#strays.values()].flat();
+    problemsOf(logger).replace(this.#strays, [
+      ...folders.flatMap(unexcludedProblems),
+      ...files.map((file) => unprotectedProblem({ path: file, ...STRAY })),
+    ]);
   }
 
   async #run(): Promise<void> {
@@ -161,15 +158,13 @@ export class FolderWatch implements Disposable {
   }
 
   #clear(): void {
-    const { report, folders } = this.#options;
-    report.remove(folders[0]?.path ?? process.cwd());
+    problemsOf(this.#options.logger).replace(this, []);
     this.#told = '';
   }
 }
 
 /** Reports the files of a volume that were set aside because no pattern excludes them any more. */
-export function reportUnexcluded(volume: MountedVolume, report: UnprotectedFiles): void {
+export function unexcludedProblems(volume: MountedVolume): ProblemReport[] {
   const aside = formerlyExcluded(volume);
-  if (fs.existsSync(aside)) report.add({ path: aside, ...UNEXCLUDED });
-  else report.remove(aside);
+  return fs.existsSync(aside) ? [unprotectedProblem({ path: aside, ...UNEXCLUDED })] : [];
 }

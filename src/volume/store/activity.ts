@@ -53,6 +53,10 @@ export class VolumeActivity {
     return this.#recent.at(-1)?.path ?? '';
   }
 
+  get pathWithHostName(): string | null {
+    return this.#pathWithHostName;
+  }
+
   get report(): ActivityReport | null {
     const { clock, term: tenure, queue } = this.#sources;
     if (this.figures === null) return null;

@@ -166,12 +166,17 @@ export class ProblemList {
   }
 
   #end({ report, logged }: Entry): void {
-    const { kind, subject, file } = report;
+    const { kind, subject, file, path } = report;
     const entries = this.#kinds.get(kind);
     entries?.delete(problemKeyOf(report));
     if (entries?.size === 0) this.#kinds.delete(kind);
     if (logged === null) return;
-    this.#logger.info?.(PROBLEM_ENDED, { problem: kind, ...(subject && { subject }), ...file });
+    this.#logger.info?.(PROBLEM_ENDED, {
+      problem: kind,
+      ...(subject && { subject }),
+      ...file,
+      ...(path && { path }),
+    });
   }
 
   #logIfDue(entry: Entry): void {

@@ -21,8 +21,10 @@ export interface ProblemIdentity {
   readonly kind: ProblemKind;
   /** The database, volume, node or sink that has the problem. Absent if it is this node. */
   readonly subject?: string;
-  /** No other field may name a file in a volume, except for `fields`. */
+  /** No other field may name a file in a volume, except for `path` and `fields`. */
   readonly file?: ProblemFile;
+  /** The path that is not protected, as programs see it. It is hidden together with `file`. */
+  readonly path?: string;
 }
 
 /** What code says to raise a problem. Its texts have no last full stop. */
@@ -49,6 +51,7 @@ export interface Problem {
   readonly message: string;
   readonly advice: string;
   readonly file?: ProblemFile;
+  readonly path?: string;
   /** When the problem began, in RFC 3339. */
   readonly since: string;
   /** Set for a loss that the cluster has stored. It names the loss in a dismissal. */
@@ -65,13 +68,13 @@ export interface Problem {
 export function problemKeyOf(
   problem: Omit<ProblemIdentity, 'kind'> & Pick<Problem, 'kind'>,
 ): string {
-  const { kind, subject = '', file } = problem;
-  return JSON.stringify([kind, subject, file?.volume, file?.path]);
+  const { kind, subject = '', file, path } = problem;
+  return JSON.stringify([kind, subject, file?.volume, file?.path, path]);
 }
 
 /** Completes a report from the table. */
 export function describeProblem(report: ProblemReport): Omit<Problem, 'since'> {
-  const { kind, subject = '', file } = report;
+  const { kind, subject = '', file, path } = report;
   const { level, check, title, remedy } = PROBLEMS[kind];
   const page = report.page ?? PROBLEMS[kind].page;
   const help = page === undefined ? '' : ` See quorlite help ${page}.`;
@@ -83,6 +86,7 @@ export function describeProblem(report: ProblemReport): Omit<Problem, 'since'> {
     message: shortened(report.message ?? title),
     advice: `${shortened(report.remedy ?? remedy)}.${help}`,
     ...(file && { file }),
+    ...(path !== undefined && { path }),
   };
 }
 
@@ -110,7 +114,7 @@ export function withoutFiles(
   mayRead: (volume: string) => boolean,
 ): Problem[] {
   return problems.map((problem) => {
-    const { file, ...rest } = problem;
+    const { file, path: _path, ...rest } = problem;
     return file === undefined || mayRead(file.volume) ? problem : rest;
   });
 }

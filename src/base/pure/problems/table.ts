@@ -9,7 +9,9 @@
 import type { ProblemDefinition } from './definition.ts';
 import { APPLICATION_PROBLEMS } from './kinds/applications.ts';
 import { CLUSTER_PROBLEMS } from './kinds/cluster.ts';
+import { CONTAINER_PROBLEMS } from './kinds/containers.ts';
 import { DATA_PROBLEMS } from './kinds/data.ts';
+import { FILE_PROBLEMS } from './kinds/files.ts';
 import { MACHINE_PROBLEMS } from './kinds/machine.ts';
 import { NODE_PROBLEMS } from './kinds/node.ts';
 import { VOLUME_PROBLEMS } from './kinds/volumes.ts';
@@ -18,7 +20,9 @@ import { VOLUME_PROBLEMS } from './kinds/volumes.ts';
 export type ProblemKind =
   | keyof typeof APPLICATION_PROBLEMS
   | keyof typeof CLUSTER_PROBLEMS
+  | keyof typeof CONTAINER_PROBLEMS
   | keyof typeof DATA_PROBLEMS
+  | keyof typeof FILE_PROBLEMS
   | keyof typeof MACHINE_PROBLEMS
   | keyof typeof NODE_PROBLEMS
   | keyof typeof VOLUME_PROBLEMS;
@@ -27,7 +31,9 @@ export type ProblemKind =
 export const PROBLEMS: Readonly<Record<ProblemKind, ProblemDefinition>> = {
   ...APPLICATION_PROBLEMS,
   ...CLUSTER_PROBLEMS,
+  ...CONTAINER_PROBLEMS,
   ...DATA_PROBLEMS,
+  ...FILE_PROBLEMS,
   ...MACHINE_PROBLEMS,
   ...NODE_PROBLEMS,
   ...VOLUME_PROBLEMS,

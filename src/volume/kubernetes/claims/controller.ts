@@ -7,8 +7,10 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
-import { LogLimit } from '../../../base/pure/logger.ts';
 import { pauseAfter } from '../../../base/pure/polling.ts';
+import { type ProblemList, problemsOf } from '../../../base/pure/problems/list.ts';
+import type { ProblemReport } from '../../../base/pure/problems/problem.ts';
+import { driverProblem } from '../../../base/pure/problems/views.ts';
 import {
   type ExpectedFailure,
   isExpected,
@@ -16,18 +18,21 @@ import {
   isTransient,
 } from '../../../base/system/failures.ts';
 import type { Alarm, Scope } from '../../../base/system/scope.ts';
-import type { KubernetesHealth } from '../../service/kubernetes-health.ts';
 import { failedWith, isKubernetesError } from '../api/port.ts';
 import { isWaiting } from './facts.ts';
 import { type ClaimStep, type DueStep, nextSteps } from './next-steps.ts';
 import { type ClaimStepPorts, takeStep } from './take-step.ts';
-import { type ClaimWarning, warningOfFailure, warningsOfClaim } from './warnings.ts';
+import {
+  type ClaimWarning,
+  problemsOfWarnings,
+  warningOfFailure,
+  warningsOfClaim,
+} from './warnings.ts';
 import { StorageWatches } from './watches.ts';
 
 /** What the controller works with. */
 export interface ClaimsOptions extends ClaimStepPorts {
   readonly scope: Scope;
-  readonly health: Pick<KubernetesHealth, 'set'>;
   /** Whether this node should serve now. */
   readonly isServing: () => boolean;
 }
@@ -38,6 +43,8 @@ interface Attempt {
   /** How many attempts with the same step came before. */
   readonly repeats: number;
   readonly retryAtMs: number;
+  /** Set after a failure that the next attempt is unlikely to mend. */
+  readonly problem: ProblemReport | null;
 }
 
 /** Changes of the catalog and of `isServing` are noticed within this time. */
@@ -64,8 +71,6 @@ const QUIET_REPEATS = 4;
 /** Watches that fail for this long are a problem of the node. */
 const UNSYNCED_MS = 30_000;
 
-const LOG_MS = 300_000;
-
 /** Serves claims whenever `isServing` says so, until the scope stops. */
 export function startClaims(options: ClaimsOptions): void {
   const controller = new ClaimsController(options);
@@ -75,7 +80,7 @@ export function startClaims(options: ClaimsOptions): void {
 class ClaimsController {
   readonly #options: ClaimsOptions;
   readonly #nextRound: Alarm;
-  readonly #logLimit: LogLimit;
+  readonly #problems: ProblemList;
   /** By the name of the volume, as are the attempts. */
   readonly #running = new Map<string, { readonly step: ClaimStep; readonly scope: Scope }>();
   readonly #attempts = new Map<string, Attempt>();
@@ -85,11 +90,12 @@ class ClaimsController {
   constructor(options: ClaimsOptions) {
     const { scope } = options;
     this.#options = options;
-    this.#logLimit = new LogLimit(scope.clock, LOG_MS);
+    this.#problems = problemsOf(scope.logger);
+    scope.onStop(() => this.#problems.replace(this, []));
     this.#healthyAtMs = scope.clock.now();
     this.#nextRound = scope.alarm(() => {
       try {
-        this.#round();
+        this.#problems.replace(this, this.#round());
       } catch (error) {
         // An object that this code does not expect must not stop the node and its mounts.
         scope.expect(error);
@@ -101,20 +107,26 @@ class ClaimsController {
     this.#nextRound.set(BATCH_MS);
   }
 
-  #round(): void {
+  /** Starts the steps that are due, and returns the present problems. */
+  #round(): ProblemReport[] {
     const watches = this.#watchIfServing();
-    this.#reportHealth(watches?.unsynced?.problem ?? null);
-    if (watches === null || watches.unsynced !== undefined) return;
+    const problems = this.#judgeWatches(watches?.unsynced?.problem ?? null);
+    if (watches === null || watches.unsynced !== undefined) return problems;
     this.#cancelUnwanted(watches);
     const due = new Set<string>();
     for (const facts of watches.cached()) {
-      for (const warning of warningsOfClaim(facts)) this.#warn(warning);
+      const warnings = warningsOfClaim(facts);
+      for (const warning of warnings) this.#warn(warning);
+      // A restore ends by itself.
+      if (!facts.isRestoring) problems.push(...problemsOfWarnings(warnings));
       for (const [volume, step] of nextSteps(facts)) {
         due.add(volume);
         this.#startIfAllowed(watches, { volume, facts, step });
       }
     }
     for (const volume of this.#attempts.keys()) if (!due.has(volume)) this.#attempts.delete(volume);
+    const failures = [...this.#attempts.values()].flatMap(({ problem }) => problem ?? []);
+    return [...problems, ...failures];
   }
 
   /** Running steps outlast the turn of this node, so that an election restarts no clone. */
@@ -129,14 +141,12 @@ class ClaimsController {
     return this.#watches;
   }
 
-  #reportHealth(problem: string | null): void {
-    const { health, scope } = this.#options;
+  #judgeWatches(problem: string | null): ProblemReport[] {
+    const { scope } = this.#options;
     if (problem === null) this.#healthyAtMs = scope.clock.now();
-    if (scope.clock.now() - this.#healthyAtMs < UNSYNCED_MS) return health.set('claims', null);
-    health.set('claims', {
-      reason: `claims get no volumes: ${problem}`,
-      remedy: "Check Kubernetes' API server, and apply quorlite's manifest again for its rights",
-    });
+    if (scope.clock.now() - this.#healthyAtMs < UNSYNCED_MS) return [];
+    const report = driverProblem('csi-api', `claims get no volumes: ${problem}`);
+    return [{ ...report, subject: 'claims' }];
   }
 
   #cancelUnwanted({ claims }: StorageWatches): void {
@@ -163,6 +173,7 @@ class ClaimsController {
     const { volume, step } = due;
     using scope = this.#options.scope.child();
     this.#running.set(volume, { step, scope });
+    let problem: ProblemReport | null = null;
     try {
       const facts = await watches.reread(due.facts);
       const confirmed = facts && nextSteps(facts).get(volume);
@@ -170,25 +181,25 @@ class ClaimsController {
     } catch (error) {
       scope.expect(error, isOperational, isKubernetesError);
       if (!scope.isStopped && (repeats >= QUIET_REPEATS || !isExpected(error, PASSING_FAILURES)))
-        this.#reportFailure(due, messageOf(error));
+        problem = this.#reportFailure(due, messageOf(error));
     }
     // A success has its pause too, because the caches lag behind it.
     const retryAtMs = scope.clock.now() + pauseAfter(repeats, BACKOFF);
-    this.#attempts.set(volume, { step, repeats, retryAtMs });
+    this.#attempts.set(volume, { step, repeats, retryAtMs, problem });
     this.#running.delete(volume);
     this.wake();
   }
 
-  #reportFailure(due: DueStep, reason: string): void {
+  #reportFailure(due: DueStep, reason: string): ProblemReport {
     const { volume, step } = due;
     const warning = warningOfFailure(due, reason);
     if (warning !== null) this.#warn(warning);
-    if (this.#logLimit.allows(volume))
-      this.#options.scope.logger.warn?.('Cannot serve a claim', {
-        volume,
-        step: step.kind,
-        reason,
-      });
+    return {
+      kind: 'claim-failing',
+      subject: volume,
+      message: `Cannot serve the claim of the volume ${volume}: ${reason}`,
+      fields: { volume, step: step.kind, reason },
+    };
   }
 
   #warn({ kind, about, reason, message }: ClaimWarning): void {

@@ -1,5 +1,6 @@
 /** Says which states of a claim only a person can resolve. */
 
+import type { ProblemReport } from '../../../base/pure/problems/problem.ts';
 import type { PersistentVolumeClaim } from '../api/objects.ts';
 import type { EventSubject } from '../api/port.ts';
 import { areBound, type ClaimFacts, isWaiting, type VolumePair } from './facts.ts';
@@ -32,6 +33,21 @@ export function warningsOfClaim(facts: ClaimFacts): ClaimWarning[] {
         warnings.push({ kind: 'PersistentVolume', about: metadata, ...text });
   }
   return warnings;
+}
+
+/** Returns one problem for each object. What a claim says, its PersistentVolume does not repeat. */
+export function problemsOfWarnings(warnings: readonly ClaimWarning[]): ProblemReport[] {
+  const distinct = warnings.filter(
+    (one) => warnings.find(({ message }) => message === one.message) === one,
+  );
+  const objects = Map.groupBy(distinct, ({ kind, about: { namespace, name } }) =>
+    namespace ? `${kind} ${namespace}/${name}` : `${kind} ${name}`,
+  );
+  return [...objects].map(([subject, own]) => ({
+    kind: 'claim-warning',
+    subject,
+    message: `${subject}: ${own.map(({ message }) => message).join('. ')}`,
+  }));
 }
 
 /** Returns the warning for a step that has failed, or null if no object can show it. */

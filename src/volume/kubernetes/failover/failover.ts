@@ -6,8 +6,9 @@
  * never meets the label or the pods of a node that has returned since.
  */
 
-import type { KubernetesProblem } from '../../../base/pure/application-report.ts';
 import { messageOf } from '../../../base/pure/errors.ts';
+import { problemsOf } from '../../../base/pure/problems/list.ts';
+import { type DriverProblem, driverProblem } from '../../../base/pure/problems/views.ts';
 import { defaultCutOffMs } from '../../../base/pure/silence.ts';
 import { isOperational } from '../../../base/system/failures.ts';
 import type { Scope } from '../../../base/system/scope.ts';
@@ -15,11 +16,10 @@ import { sleep } from '../../../base/system/waiting.ts';
 import type { Catalog } from '../../../cluster/catalog/records.ts';
 import type { Parts } from '../../../cluster/control/parts.ts';
 import type { RollCall } from '../../../cluster/control/roll-call.ts';
-import type { KubernetesHealth } from '../../service/kubernetes-health.ts';
 import { isKubernetesError } from '../api/port.ts';
 import type { KubernetesView } from './facts.ts';
 import { FitnessChecks, type FitnessParts } from './fitness.ts';
-import { failingApi, ProblemTimer, unfitNode, unknownMachine, UNREGISTERED } from './problems.ts';
+import { Patience } from './patience.ts';
 import { FailoverRequests } from './requests.ts';
 import { destinationsOf, type FailoverFacts, failoverSteps, type NodeFitness } from './rules.ts';
 import { FailoverWatches, type WatchSources } from './watches.ts';
@@ -27,7 +27,7 @@ import { FailoverWatches, type WatchSources } from './watches.ts';
 /** What failover works with. It runs until `scope` stops. */
 export interface FailoverOptions extends WatchSources, Pick<FitnessParts, 'databases'> {
   readonly application: {
-    readonly kubernetes: KubernetesHealth;
+    readonly kubernetes: { unready: string | null };
     whenEntered(): Promise<FailoverMember>;
   };
   /** Whether kubelet has accepted the driver. */
@@ -66,6 +66,11 @@ const SCHEDULING_MS = 15_000;
 
 const BEHIND = 'this node has not caught up with the others';
 
+const UNREGISTERED = driverProblem(
+  'csi-unregistered',
+  'kubelet has not registered the driver, so no pod gets a volume on this machine',
+);
+
 /** Starts failover as soon as the node is a member. */
 export function startFailover(options: FailoverOptions): Failover {
   const { application, scope } = options;
@@ -91,8 +96,8 @@ class FailoverRounds {
   readonly #watches: FailoverWatches;
   readonly #checks: FitnessChecks;
   readonly #requests: FailoverRequests;
-  readonly #obstacles: ProblemTimer;
-  readonly #failures: ProblemTimer;
+  readonly #obstacles: Patience;
+  readonly #failures: Patience;
   /** Aborted by the first event after a round has begun. */
   #changed = new AbortController();
   /** Its scope stops when the node may stop. */
@@ -113,8 +118,8 @@ class FailoverRounds {
     this.#watches = new FailoverWatches(options, onChange);
     this.#checks = new FitnessChecks({ attachments, databases, scope, onChange });
     this.#requests = new FailoverRequests(api, scope.logger, scope.clock);
-    this.#obstacles = new ProblemTimer(scope.clock, patienceMs);
-    this.#failures = new ProblemTimer(scope.clock, patienceMs);
+    this.#obstacles = new Patience(scope.clock, patienceMs);
+    this.#failures = new Patience(scope.clock, patienceMs);
     scope.onStop(onChange);
   }
 
@@ -160,7 +165,7 @@ class FailoverRounds {
   async #apply(
     view: KubernetesView,
     present: FailoverFacts['present'],
-  ): Promise<KubernetesProblem | null> {
+  ): Promise<DriverProblem | null> {
     const { id } = this.#member.parts.node;
     const self = view.machines.find(({ name }) => name === id);
     if (self === undefined) return unknownMachine(id);
@@ -202,15 +207,15 @@ class FailoverRounds {
     if (present?.includes(self.name) !== true && !self.isLabelled) this.#checks.isCaughtUp = false;
     const obstacle = this.#obstacleOf(facts);
     const lasting = this.#obstacles.lasting(obstacle);
-    kubernetes.set('node', lasting);
-    if (obstacle !== null) kubernetes.unready = obstacle.reason;
+    problemsOf(this.#options.scope.logger).replace(this.#obstacles, lasting ? [lasting] : []);
+    if (obstacle !== null) kubernetes.unready = obstacle.fields.reason;
     else if (!this.#checks.isCaughtUp) kubernetes.unready = BEHIND;
     else if (self.isLabelled) kubernetes.unready = null;
     if (obstacle === null) return 'fit';
     return lasting === null ? 'unsure' : 'unfit';
   }
 
-  #obstacleOf(facts: RoundFacts): KubernetesProblem | null {
+  #obstacleOf(facts: RoundFacts): DriverProblem | null {
     const { self, present } = facts;
     const { refusal, isCaughtUp } = this.#checks;
     if (!this.#options.isRegistered()) return UNREGISTERED;
@@ -221,16 +226,30 @@ class FailoverRounds {
     return !isCaughtUp && isSpare ? unfitNode(BEHIND) : null;
   }
 
-  #report(failure: KubernetesProblem | null): void {
+  #report(failure: DriverProblem | null): void {
     const { kubernetes } = this.#options.application;
     const lasting = this.#failures.lasting(failure);
-    kubernetes.set('failover', lasting);
+    problemsOf(this.#options.scope.logger).replace(this.#failures, lasting ? [lasting] : []);
     // A node that was ready stays so, since its clients and its mounts need no Kubernetes.
-    if (failure !== null && kubernetes.unready !== null) kubernetes.unready = failure.reason;
+    if (failure !== null && kubernetes.unready !== null) kubernetes.unready = failure.fields.reason;
     if (lasting !== null) this.#evacuation?.scope.stop();
   }
 }
 
 function holdersIn({ volumeTenures }: Catalog): Set<string> {
   return new Set([...volumeTenures.values()].flatMap(({ node }) => node ?? []));
+}
+
+function unfitNode(cause: string): DriverProblem {
+  return driverProblem('csi-unfit', `no pod gets a volume on this machine: ${cause}`);
+}
+
+function failingApi(cause: string): DriverProblem {
+  return driverProblem('csi-api', `this node cannot move pods: ${cause}`);
+}
+
+function unknownMachine(id: string): DriverProblem {
+  const reason = `Kubernetes has no machine named ${id}, so this node gets no pods and moves none`;
+  const remedy = 'The id of a node must be the name of its machine in "kubectl get nodes"';
+  return { ...driverProblem('csi-setup', reason), remedy };
 }

@@ -1,6 +1,7 @@
 /** Decides which bypasses are a problem, and words them. Pure. */
 
-import type { UnprotectedFile } from '../../../base/pure/application-report.ts';
+import { PROBLEMS } from '../../../base/pure/problems/table.ts';
+import type { FileTrouble } from '../../../base/pure/problems/views.ts';
 import type { Bypass } from '../../../process/bypasses.ts';
 import { matcherOf } from '../../fuse/excluded-directory.ts';
 
@@ -11,12 +12,6 @@ export interface DeclaredLocal {
   readonly accepted: readonly string[];
 }
 
-const HIDING_REMEDY =
-  'Copy its files into the volume, and remove that mount. For the VOLUME of an image, mount a ' +
-  'replicated volume at exactly this path';
-
-const BESIDE_REMEDY = 'Move its files into a replicated volume, and mount that here';
-
 const ON_PURPOSE =
   'If the files may be lost, name the path in --accept-local of "quorlite volume set" or ' +
   '"quorlite run"';
@@ -25,13 +20,13 @@ const ON_PURPOSE =
 export function reportsOfBypasses(
   all: readonly Bypass[],
   volumes: ReadonlyMap<string, DeclaredLocal>,
-): Map<string, UnprotectedFile[]> {
+): Map<string, FileTrouble[]> {
   const tests = new Map(volumes.entries().map(([name, one]) => [name, intentionOf(one)]));
   // In a container with several volumes, any of them can accept a mount.
   const placeOf = (one: Bypass): string => keyOf(one) + one.where;
   const intended = new Set(all.filter((one) => tests.get(one.volume)?.(one)).map(placeOf));
   const problems = all.filter((one) => !intended.has(placeOf(one)));
-  const reportsOf = (name: string): UnprotectedFile[] =>
+  const reportsOf = (name: string): FileTrouble[] =>
     problems.filter(({ volume }) => volume === name).map(reportOf);
   return new Map(volumes.keys().map((name) => [name, reportsOf(name)]));
 }
@@ -49,17 +44,22 @@ function intentionOf({ excluded, accepted }: DeclaredLocal): (bypass: Bypass) =>
     namesPoint(contentOf(path)) || (hidden !== null && namesPart(contentOf(hidden)));
 }
 
-function reportOf({ volume, path, hidden, what, where }: Bypass): UnprotectedFile {
+function reportOf({ volume, path, hidden, what, where }: Bypass): FileTrouble {
+  // Two containers can have different mounts at one path.
+  const subject = what;
   if (hidden === null)
     return {
+      kind: 'mount-local',
+      subject,
       path,
       reason: `${where}, it is ${what}, which stays on this machine in a failover`,
-      remedy: `${BESIDE_REMEDY}. ${ON_PURPOSE}`,
+      remedy: `${PROBLEMS['mount-local'].remedy}. ${ON_PURPOSE}`,
     };
   return {
+    subject,
     path,
     reason: `${where}, writes there go to ${what}, and do not reach the volume ${volume}`,
-    remedy: `${HIDING_REMEDY}. ${ON_PURPOSE}`,
+    remedy: `${PROBLEMS['volume-hidden'].remedy}. ${ON_PURPOSE}`,
     level: 'error',
   };
 }

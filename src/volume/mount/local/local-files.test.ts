@@ -9,7 +9,6 @@ import { ManualClock } from '../../../base/pure/manual-clock.ts';
 import { Scope } from '../../../base/system/scope.ts';
 import { completeSettings } from '../../../sqlite/request/volume-settings.ts';
 import type { MountedVolume } from '../../fuse/channel.ts';
-import { UnprotectedFiles } from '../../service/unprotected.ts';
 import type { LastHolder, VolumeOrigin } from '../../store/last-holder.ts';
 import { setAsideUnexcluded } from '../exclusions.ts';
 import { reportsOfBypasses } from './bypass-reports.ts';
@@ -58,7 +57,7 @@ class Machine {
   async mount(): Promise<() => void> {
     const scope = new Scope({ clock: new ManualClock(), logger });
     scope.stop();
-    const files = new LocalFiles({ scope, report: new UnprotectedFiles(logger) });
+    const files = new LocalFiles({ scope });
     const { tenure } = this;
     await files.prepare(tenure, NEVER);
     return () => files.onDrained(tenure);
@@ -213,7 +212,7 @@ test('onNewUse() makes the looks frequent for 3 s, also on an old mount', async 
     }
     return spawn.mock.callCount();
   };
-  const files = new LocalFiles({ scope, report: new UnprotectedFiles(logger) });
+  const files = new LocalFiles({ scope });
   files.watch(new Machine(t).tenure, scope.signal);
   await looksIn(10_000);
   files.onNewUse();

@@ -8,17 +8,18 @@
 
 import { addAbortListener } from 'node:events';
 
-import type { UnprotectedFile } from '../../../base/pure/application-report.ts';
 import { must } from '../../../base/pure/assert.ts';
 import { messageOf } from '../../../base/pure/errors.ts';
+import { problemsOf } from '../../../base/pure/problems/list.ts';
+import { type FileTrouble, unprotectedProblem } from '../../../base/pure/problems/views.ts';
 import { isSystemError } from '../../../base/system/failures.ts';
 import type { Alarm, Scope } from '../../../base/system/scope.ts';
 import { Serial } from '../../../base/system/serial.ts';
 import { inspectProcesses } from '../../../process/process-thread.ts';
 import { completeSettings } from '../../../sqlite/request/volume-settings.ts';
 import type { MountedVolume } from '../../fuse/channel.ts';
-import type { UnprotectedFiles } from '../../service/unprotected.ts';
 import type { VolumeStore } from '../../store/store.ts';
+import { unexcludedProblems } from '../folder-watch.ts';
 import type { MountOptions } from '../mount.ts';
 import { keyOf, reportsOfBypasses } from './bypass-reports.ts';
 import { deleteGently, emptyCaches, heapsOf } from './caches.ts';
@@ -36,7 +37,6 @@ export interface LocalTenure {
 /** What `LocalFiles` works with. */
 export interface LocalFilesOptions {
   readonly scope: Scope;
-  readonly report: UnprotectedFiles;
 }
 
 interface WatchedVolume {
@@ -44,7 +44,7 @@ interface WatchedVolume {
   readonly mark: string;
   readonly store: LocalStore;
   readonly outdated: OutdatedFiles;
-  outdatedReports: readonly UnprotectedFile[];
+  outdatedReports: readonly FileTrouble[];
 }
 
 /** The pause between two looks doubles from a new mount on, when most containers start. */
@@ -89,14 +89,16 @@ export class LocalFiles {
 
   /** Reports outdated files and bypasses until the mount has `ended`. */
   watch(tenure: LocalTenure, ended: AbortSignal): void {
+    const problems = problemsOf(this.#options.scope.logger);
     for (const volume of tenure.plan.volumes) {
       const store = storeOf(tenure, volume);
       const outdated = new OutdatedFiles(volume, volume.settings.cache);
       const watched = { volume, mark: tenure.plan.mark, store, outdated, outdatedReports: [] };
       this.#watched.add(watched);
+      problems.replace(watched, unexcludedProblems(volume));
       addAbortListener(ended, () => {
         this.#watched.delete(watched);
-        this.#options.report.replace(watched, []);
+        problems.replace(watched, []);
       });
     }
     this.#pauseMs = PAUSE_MS.first;
@@ -174,7 +176,7 @@ export class LocalFiles {
 
   /** Resolves with whether a bypass waits for its second sighting. */
   async #look(): Promise<boolean> {
-    const { scope, report } = this.#options;
+    const { scope } = this.#options;
     const all = [...this.#watched];
     const marks = all.map(({ mark }) => mark);
     const found = await inspectProcesses('findBypasses', marks);
@@ -191,7 +193,9 @@ export class LocalFiles {
       const outdated = await search.catch(scope.tolerate(isSystemError));
       if (outdated !== null) one.outdatedReports = outdated;
       const own = must(bypasses.get(one.volume.name), () => `${one.volume.name} was not judged`);
-      if (this.#watched.has(one)) report.replace(one, [...own, ...one.outdatedReports]);
+      if (!this.#watched.has(one)) continue;
+      const reports = [...own, ...one.outdatedReports].map(unprotectedProblem);
+      problemsOf(scope.logger).replace(one, [...reports, ...unexcludedProblems(one.volume)]);
     }
     return lasting.length < found.length;
   }

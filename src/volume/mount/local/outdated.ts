@@ -8,7 +8,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 
 import { syncName } from '../../../base/disk/durable.ts';
-import type { UnprotectedFile } from '../../../base/pure/application-report.ts';
+import type { FileTrouble } from '../../../base/pure/problems/views.ts';
 import type { MountedVolume } from '../../fuse/channel.ts';
 import { matcherOf } from '../../fuse/excluded-directory.ts';
 import { bytesOfName } from '../../tables/metadata-schema.ts';
@@ -33,7 +33,7 @@ export class OutdatedFiles {
   }
 
   /** Returns a report for each pattern. Rejects if a file vanishes during the search. */
-  async find(accepted: readonly string[]): Promise<UnprotectedFile[]> {
+  async find(accepted: readonly string[]): Promise<FileTrouble[]> {
     const marker = markerOf(this.#volume);
     const returnedMs = fs.statSync(marker, { throwIfNoEntry: false })?.mtimeMs;
     if (returnedMs === undefined) return [];
@@ -42,7 +42,7 @@ export class OutdatedFiles {
       if (type === 'directory') return !isAccepted(`${name}/`);
       return !isAccepted(name) && madeAtMs(file) <= returnedMs;
     };
-    const reports: UnprotectedFile[] = [];
+    const reports: FileTrouble[] = [];
     for (const pattern of this.#volume.excluded) {
       let example = this.#examples.get(pattern);
       if (example === undefined || (example !== null && !counts(example)))
@@ -68,9 +68,12 @@ export class OutdatedFiles {
     return null;
   }
 
-  #reportOf(pattern: string, example: FoundFile): UnprotectedFile {
+  #reportOf(pattern: string, example: FoundFile): FileTrouble {
+    const file = { volume: this.#volume.name, path: bytesOfName(example.path).toString() };
     return {
-      path: path.join(this.#volume.path, bytesOfName(example.path).toString()),
+      subject: file.volume,
+      file,
+      path: path.join(this.#volume.path, file.path),
       reason:
         `the excluded files on this machine may be outdated (${JSON.stringify(pattern)}), ` +
         'because another machine has had the volume, or it was restored',
