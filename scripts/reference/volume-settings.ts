@@ -5,7 +5,7 @@ import { tableOf } from './markdown.ts';
 const INTRODUCTION = `# Settings of a volume
 
 Each name is a flag of [\`volume create\`](options.md#volume-create), \`set\` and \`fork\`.
-In Kubernetes, it is a parameter of a StorageClass, and after \`${DRIVER}/\` an annotation of a claim.
+In Kubernetes, it is a parameter of a class, and after \`${DRIVER}/\` an annotation of a claim.
 `;
 
 /** Returns the page that says where each setting of a volume can be given. */

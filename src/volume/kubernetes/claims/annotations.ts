@@ -38,7 +38,7 @@ export function annotatedSettingsOf({ metadata }: PersistentVolumeClaim): Annota
   return { kind: 'valid', settings: changeSettings<typeof settings>({}, settings) };
 }
 
-/** Returns the settings that the parameters of a class name. One bad parameter makes all invalid. */
+/** Returns the settings that a class names. One bad parameter makes all invalid. */
 export function parameterSettingsOf(
   parameters: StorageClass['parameters'] = {},
 ): AnnotatedSettings {
