@@ -86,7 +86,11 @@ class Mount {
     assert.ok(answered !== null);
     const reply = Buffer.from(answered.reply);
     assert.deepEqual([reply.readUInt32LE(0), reply.readBigInt64LE(8)], [reply.length, UNIQUE]);
-    return { errno: 0 - reply.readInt32LE(4), body: reply.subarray(16), waits: answered.mustWait };
+    return {
+      errno: 0 - reply.readInt32LE(4),
+      body: reply.subarray(16),
+      waits: answered.wait.mustWait,
+    };
   }
 
   async create(name: string, parent = ROOT) {

@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 
 import { assert, must, unreachable } from '../../src/base/pure/assert.ts';
 import { markHandled } from '../../src/base/system/failures.ts';
-import { holdOf } from '../../src/volume/core/holds.ts';
+import { holdOf, lastAfter } from '../../src/volume/core/holds.ts';
 import { FileError, MODE } from '../../src/volume/core/inode.ts';
 import type { ListedEntry } from '../../src/volume/core/listing.ts';
 import type { FileHandle } from '../../src/volume/core/open-files.ts';
@@ -126,13 +126,13 @@ export class SimulatedKernel {
     let last: Message | null = null;
     let step = steps.next();
     while (step.done !== true) {
-      if (step.value.kind !== 'question') last = step.value;
+      if (step.value.kind !== 'question') last = lastAfter(last, step.value);
       step = steps.next(await this.#store.handle(structuredClone(step.value)));
     }
     const outcome = step.value;
     if (outcome.kind === 'refused' && outcome.errno === 'ENOSPC') throw new FileError('ENOSPC');
     assert(outcome.kind === 'done', () => `A valid call was refused: ${JSON.stringify(outcome)}`);
-    const until = holdOf(outcome.mustWait, last);
+    const until = holdOf(outcome.wait, last);
     return { value: outcome.value, held: until && this.#store.holdReply(until) };
   }
 

@@ -235,7 +235,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: FUSE replies without waiting': {
     story: 'sim/volume/fuse-calls.test.ts',
-    edits: [['volume/fuse/calls.ts', 'mustWait: outcome.mustWait', 'mustWait: false']],
+    edits: [['volume/fuse/calls.ts', 'wait: outcome.wait', 'wait: NO_WAIT']],
   },
   'volume: a call waits only for the first shipment': {
     story: 'src/volume/store/shipper.test.ts',

@@ -7,13 +7,13 @@ import { Scope } from '../../base/system/scope.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import type { Tenure } from '../../cluster/control/tenure.ts';
 import type { Command, Invocation } from '../../process/command.ts';
-import type { MountPlan } from '../../volume/fuse/channel.ts';
+import { type MountPlan, returnsEarly } from '../../volume/fuse/channel.ts';
 import type { FolderWatch } from '../../volume/mount/folder-watch.ts';
 import { LocalFiles } from '../../volume/mount/local/local-files.ts';
 import type { MountSetup } from '../../volume/mount/mount-setup.ts';
 import { reportNotice } from '../../volume/mount/report-notice.ts';
 import {
-  GATED_DRAIN_MS,
+  LONG_DRAIN_MS,
   type MountUsers,
   TenureMount,
   watchForUnmounts,
@@ -129,9 +129,9 @@ export class VolumeLauncher implements AsyncDisposable {
     const stop = (graceMs: number): void => {
       command.stop(signal, graceMs);
       // The command is killed after `graceMs` in any case. Its backlog needs the mount for longer.
-      this.#scope.after(graceMs + (plan.isGated ? GATED_DRAIN_MS : 0), () => mount.end());
+      this.#scope.after(graceMs + (returnsEarly(plan) ? LONG_DRAIN_MS : 0), () => mount.end());
     };
-    return { exited, stop, hold: () => mount.durable() };
+    return { exited, stop, hold: () => (plan.holdsAnswers ? mount.durable() : null) };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -150,7 +150,7 @@ export class VolumeLauncher implements AsyncDisposable {
     const reason = command.isOverdue ? OVERDUE : failure;
     if (reason !== undefined)
       logger.warn?.('The application was killed', { reason: messageOf(reason) });
-    await mount.drain();
+    await mount.drainLast();
     await mount.close();
     const isDeposed = failure instanceof QuorliteError && failure.code === 'forbidden';
     return isDeposed || failure instanceof DatabaseReplaced ? null : code;

@@ -120,6 +120,7 @@ export class SqliteNames {
     for (const finder of contents.finders.values()) {
       const journal = finder.companions.get('journal');
       if (journal === undefined || finder.superJournal !== superJournal) continue;
+      context.outbox.onCommit();
       yield* tree.publish(journal);
       yield* context.outbox.flush();
       if ((yield* finder.prepare()) === 'foreign') yield* conversions.forceToBytes(finder);

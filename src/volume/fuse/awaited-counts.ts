@@ -11,8 +11,11 @@ import { ReturnedMessages } from './returned-messages.ts';
 export class AwaitedCountFile {
   #state: { kind: 'open'; descriptor: number } | { kind: 'closed'; count: number };
 
-  /** The file `ctimes` has the number of the last message with ctimes, for a drain. */
-  constructor({ scratch }: MountedVolume, name: 'gate' | 'ctimes' = 'gate') {
+  /**
+   * The file `ctimes` has the number of the last message with ctimes, for a drain. The file `waits`
+   * belongs to `WaitModeFile`.
+   */
+  constructor({ scratch }: MountedVolume, name: 'gate' | 'ctimes' | 'waits' = 'gate') {
     this.#state = { kind: 'open', descriptor: fs.openSync(`${scratch}/${name}`, 'a', 0o600) };
   }
 

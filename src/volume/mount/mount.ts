@@ -14,8 +14,15 @@ import { SYSTEM_ENVIRONMENT } from '../../base/system/system-programs.ts';
 import type { InstanceSite } from '../../process/command.ts';
 import type { JobAccess } from '../../process/entrance.ts';
 import { AwaitedCountFile } from '../fuse/awaited-counts.ts';
-import { descriptorsOf, type MountTask } from '../fuse/channel.ts';
+import {
+  countsMessages,
+  descriptorsOf,
+  type MountedVolume,
+  type MountTask,
+  waitRuleOf,
+} from '../fuse/channel.ts';
 import { fusermounting } from '../fuse/fusermount.ts';
+import { WaitModeFile } from '../fuse/wait-mode-file.ts';
 import type { VolumeStore } from '../store/store.ts';
 import { enterNamespacesOf, makeNamespaces, type MountSetup } from './mount-setup.ts';
 import { foldersOf, unmount } from './mounts.ts';
@@ -41,8 +48,9 @@ export class Mount {
   readonly #mounted: Promise<unknown>;
   readonly #exited: Promise<unknown>;
   readonly #stores: VolumeStore[] = [];
-  /** Has each volume if the proxy holds answers, and is empty otherwise. */
+  /** Has each volume if the plan `countsMessages`, and is empty otherwise. */
   readonly #counters = new Map<MountRelay, AwaitedCountFile>();
+  readonly #modeFiles: WaitModeFile[] = [];
   /** The descriptor of the UTS namespace. While that is open, no other gets its name. */
   #namespace: number | null = null;
   #closing: Promise<void> | null = null;
@@ -119,7 +127,7 @@ export class Mount {
   }
 
   /**
-   * With `holdsAnswers`, resolves when a majority has the changes of all calls that have returned,
+   * With `countsMessages`, resolves when a majority has the changes of all calls that have returned
    * and all stores into mappings. Rejects if they may be lost. Returns null if nothing is pending.
    */
   durable(): Promise<unknown> | null {
@@ -151,6 +159,7 @@ export class Mount {
       for (const socket of this.#child.stdio) socket?.destroy();
       if (this.#namespace !== null) fs.closeSync(this.#namespace);
       for (const counter of this.#counters.values()) counter.close();
+      for (const file of this.#modeFiles) file.close();
       for (const { path, scratch } of this.#plan.volumes) {
         // Another attached volume may have taken the folder over.
         if (foldersOf(this.#plan.mark).includes(path)) await unmount(path);
@@ -179,12 +188,29 @@ export class Mount {
         site: { namespaces, folders: () => [volume.path, ...foldersOf(this.#plan.mark)] },
         ports: this.#scope,
       });
-      if (this.#plan.holdsAnswers) this.#counters.set(relay, new AwaitedCountFile(volume));
+      if (countsMessages(this.#plan)) this.#counters.set(relay, new AwaitedCountFile(volume));
+      this.#startWaits(volume, store, relay);
       await relay.start();
     }
     await Promise.race([this.#mounted, this.#exited]);
     this.failed.throwIfAborted();
     if (this.#plan.hasOwnUts) this.#namespace = fs.openSync(`/proc/${this.#child.pid}/ns/uts`, 'r');
+  }
+
+  #startWaits(volume: MountedVolume, store: VolumeStore, relay: MountRelay): void {
+    const rule = waitRuleOf(this.#plan, volume);
+    if (rule === 'fsync') {
+      const counter = must(this.#counters.get(relay), () => `${volume.name} has no counter`);
+      const file = new WaitModeFile(volume);
+      const { flushMappings } = store;
+      this.#modeFiles.push(file);
+      store.waits.onMode = (mode) => file.write(mode);
+      store.flushMappings = async () => {
+        await relay.reach(counter.read());
+        await flushMappings();
+      };
+    }
+    store.waits.start(rule);
   }
 
   /** Resolves with the reason, for which it takes the first line that the process has printed. */

@@ -19,6 +19,7 @@ import { Scope, type ScopePorts } from '../../base/system/scope.ts';
 import { Serial } from '../../base/system/serial.ts';
 import { whenAborted, within } from '../../base/system/waiting.ts';
 import { type MountEntry, readMountTable } from '../../process/mount-table.ts';
+import { returnsEarly } from '../fuse/channel.ts';
 import type { VolumeStore } from '../store/store.ts';
 import type { LocalFiles } from './local/local-files.ts';
 import { Mount, type MountOptions } from './mount.ts';
@@ -56,8 +57,8 @@ type SpawnedMount = ReturnType<MountSystem['spawn']>;
 /** How long the last changes of a command that has ended may take. Nobody was promised them. */
 export const DRAIN_MS = 5000;
 
-/** `DRAIN_MS` under the gate, where the last changes include commits. */
-export const GATED_DRAIN_MS = 30_000;
+/** `DRAIN_MS` with `fsync` or the gate, where the last changes include commits. */
+export const LONG_DRAIN_MS = 30_000;
 
 const LINUX: MountSystem = {
   spawn: (plan, ports) => new Mount(plan, ports),
@@ -66,7 +67,7 @@ const LINUX: MountSystem = {
   unmount,
 };
 
-/** A mounted tenure. For a planned end, stop its users, `drain`, and then `end`. */
+/** A mounted tenure. For a planned end, stop its users, `drainLast`, and then `end`. */
 export class TenureMount {
   /** Aborted, with the reason, as soon as a volume cannot go on. */
   readonly ended: AbortSignal;
@@ -182,7 +183,15 @@ export class TenureMount {
 
   /** Waits until a majority has all changes so far, or the mount ends. False means a timeout. */
   drain(): Promise<boolean> {
-    return this.waitFor(this.#save(), this.#options.plan.isGated ? GATED_DRAIN_MS : DRAIN_MS);
+    return this.waitFor(this.#save(), returnsEarly(this.#options.plan) ? LONG_DRAIN_MS : DRAIN_MS);
+  }
+
+  /** Like `drain`, before the end. A process that still runs then waits as on a strict volume. */
+  async drainLast(): Promise<boolean> {
+    for (const store of this.#options.stores) store.waits.becomeStrict();
+    const isInTime = await this.drain();
+    if (isInTime && !this.ended.aborted) this.#options.localFiles.onDrained(this.#options);
+    return isInTime;
   }
 
   /** Resolves with false if `ms` have passed before `work` or the mount has ended. */
@@ -207,13 +216,12 @@ export class TenureMount {
     await this.durable()?.catch((error: unknown) => {
       if (this.#hasReportedLoss) return;
       this.#hasReportedLoss = true;
-      const text = 'The last changes may be lost. The proxy has passed no answer that awaited them';
+      const text = 'The last changes may be lost. No call or answer that awaited them has returned';
       const volumes = this.#options.plan.volumes.map(({ name }) => name).join();
       this.#scope.logger.warn?.(text, { volumes, reason: messageOf(error) });
     });
     await Promise.allSettled([this.#mount.receiveCtimes()]);
     await Promise.allSettled(this.#options.stores.map((store) => store.settled()));
-    if (!this.ended.aborted) this.#options.localFiles.onDrained(this.#options);
   }
 
   async #takeDown(): Promise<void> {

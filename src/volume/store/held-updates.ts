@@ -177,12 +177,10 @@ export class HeldUpdates {
     if (this.#state.kind === 'unawaited') this.#state = { kind: 'awaited', sinceMs: this.#nowMs };
   }
 
-  /** Calls wait on this volume, so the call of each commit returns only after the hold. */
-  onCallWaiting(): void {
-    for (const change of this.#changes.toReversed()) {
-      if (change.kind !== 'commit' || this.#unsynced.has(change)) return;
-      this.#unreturned.add(change);
-    }
+  /** The call of the last commit returns only after the hold. Those of earlier ones may have. */
+  onCommitWaiting(): void {
+    const last = this.#changes.at(-1);
+    if (last?.kind === 'commit' && !this.#unsynced.has(last)) this.#unreturned.add(last);
   }
 
   advance(ms: number): void {

@@ -53,7 +53,7 @@ function manualQueue() {
     message: Exclude<Message, { kind: 'notice' }>,
     waits: boolean,
   ) => {
-    const until = holdOf(waits, message);
+    const until = holdOf({ mustWait: waits, isPaced: false }, message);
     queue.take(message);
     void Promise.resolve(until && queue.holdReply(until)).then(() => returned.push(name));
     await nextTurn();

@@ -30,12 +30,12 @@ export class WriterPace {
     if (until === 'commit' || this.#heldWriters > 0) this.#sharedAt = this.#clock.now();
   }
 
-  /** Resolves when a bulk writer may go on. */
-  async hold(): Promise<void> {
+  /** Resolves when a writer may go on. If the volume `isBehind`, that takes all earlier writes. */
+  async hold(isBehind: boolean): Promise<void> {
     const isShared = this.#clock.now() - this.#sharedAt < SHARED_MS;
     this.#heldWriters++;
     try {
-      await this.#shipper.shorten(BACKLOG_BYTES_MAX[isShared ? 'shared' : 'alone']);
+      await this.#shipper.shorten(BACKLOG_BYTES_MAX[isShared || isBehind ? 'shared' : 'alone']);
     } finally {
       this.#heldWriters--;
     }

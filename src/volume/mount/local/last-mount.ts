@@ -10,7 +10,7 @@ import type { LastHolder, VolumeOrigin } from '../../store/last-holder.ts';
 /** The circumstances of a mount. */
 export interface MountRecord extends VolumeOrigin {
   readonly caches: readonly string[];
-  /** Under the gate, until the drain: the caches may reflect commits that the volume loses. */
+  /** Unless strict, until the last drain: the caches may reflect commits that the volume loses. */
   readonly mayBeAhead: boolean;
 }
 

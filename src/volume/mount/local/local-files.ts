@@ -1,6 +1,6 @@
 /**
  * Looks after what stays on this machine although it appears in a volume: caches, excluded files,
- * and other mounts. `TenureMount` calls `prepare`, then `watch`, and after a drain `onDrained`.
+ * and other mounts. `TenureMount` calls `prepare`, then `watch`, and at last `onDrained`.
  *
  * The caches are emptied durably before the cluster or the machine records the new mount. So after
  * a crash at any step, the next mount empties them again.
@@ -17,7 +17,7 @@ import type { Alarm, Scope } from '../../../base/system/scope.ts';
 import { Serial } from '../../../base/system/serial.ts';
 import { inspectProcesses } from '../../../process/process-thread.ts';
 import { completeSettings } from '../../../sqlite/request/volume-settings.ts';
-import type { MountedVolume } from '../../fuse/channel.ts';
+import { type MountedVolume, returnsEarly, waitRuleOf } from '../../fuse/channel.ts';
 import type { VolumeStore } from '../../store/store.ts';
 import { unexcludedProblems } from '../folder-watch.ts';
 import type { MountOptions } from '../mount.ts';
@@ -82,7 +82,8 @@ export class LocalFiles {
       for (const store of tenure.stores) store.close(signal.reason);
     });
     for (const volume of tenure.plan.volumes) {
-      await this.#prepareVolume(volume, storeOf(tenure, volume), tenure.plan.isGated);
+      const isStrict = waitRuleOf(tenure.plan, volume) === 'strict';
+      await this.#prepareVolume(volume, storeOf(tenure, volume), isStrict);
       for (const heap of heapsOf(volume)) this.#options.scope.spawn(this.#delete(heap));
     }
   }
@@ -116,7 +117,7 @@ export class LocalFiles {
 
   /** Records that the volumes have all commits from which their caches were derived. */
   onDrained({ plan }: LocalTenure): void {
-    if (!plan.isGated) return;
+    if (!returnsEarly(plan)) return;
     try {
       for (const volume of plan.volumes) {
         const last = readLastMount(volume);
@@ -128,7 +129,7 @@ export class LocalFiles {
     }
   }
 
-  async #prepareVolume(volume: MountedVolume, store: LocalStore, isGated: boolean): Promise<void> {
+  async #prepareVolume(volume: MountedVolume, store: LocalStore, isStrict: boolean): Promise<void> {
     const holder = await store.holder.last();
     if (volume.excluded.length === 0) {
       // Other nodes can have other patterns.
@@ -136,7 +137,7 @@ export class LocalFiles {
       return;
     }
     const caches = volume.settings.cache;
-    const now = { ...store.holder.origin, caches, mayBeAhead: isGated && caches.length > 0 };
+    const now = { ...store.holder.origin, caches, mayBeAhead: !isStrict && caches.length > 0 };
     const stale = stalenessOf(holder, readLastMount(volume), now);
     if (await emptyCaches(volume, stale.caches))
       this.#options.scope.logger.info?.('Emptied the caches of a volume', { volume: volume.name });
