@@ -16,6 +16,7 @@ export interface SettingValues {
   readonly exclude: readonly string[];
   readonly cache: readonly string[];
   readonly acceptLocal: readonly string[];
+  readonly durability: 'strict' | 'fsync';
   /** A volume without one lacks the field, and null removes it. */
   readonly appVersion?: string | null;
 }
@@ -107,6 +108,17 @@ const ROWS: Rows = {
     about: 'mounts and excluded paths that are not reported, or none',
     aboutInRun: 'do not report other mounts, or outdated excluded files, at these paths',
     applies: 'at once',
+    inKubernetes: true,
+  },
+  durability: {
+    type: types.choice(['strict', 'fsync']),
+    flag: 'durability',
+    label: 'Durability',
+    about: 'strict by default; fsync is faster, but a failover can lose unsynced changes',
+    aboutInRun: 'strict by default; fsync is faster, but a failover can lose unsynced changes',
+    format: 8,
+    // A mounted volume also becomes strict at once.
+    applies: 'from the next mount',
     inKubernetes: true,
   },
   appVersion: {
