@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 
 import type { Logger } from '../base/pure/logger.ts';
+import { problemsOf } from '../base/pure/problems/list.ts';
 import { runtimeDescriptor } from '../base/system/runtime.ts';
 import { shell } from './entrance.ts';
 import type { InstanceScope } from './members.ts';
@@ -177,10 +178,16 @@ export class Watchdog {
 
   async #move(pid: number): Promise<void> {
     const reason = await leaveNodeCgroup(pid);
-    if (reason === null || hasLoggedCgroup) return;
-    hasLoggedCgroup = true;
-    // The unit may have the remedy already, so this is no warning.
-    this.#charge.logger.info?.(`${CGROUP_RISK}. ${CGROUP_REMEDY}`, { reason });
+    const { logger } = this.#charge;
+    if (reason === null || this.#state === 'ended') return;
+    if (process.geteuid?.() === 0) {
+      const message = `A volume's watchdog stays in the node's cgroup: ${reason}. ${CGROUP_RISK}`;
+      problemsOf(logger).raise({ kind: 'watchdog-cgroup', message, fields: { reason } }, this);
+    } else if (!hasLoggedCgroup) {
+      hasLoggedCgroup = true;
+      // Without root, only the unit can help. It may do so already, so this is no problem.
+      logger.info?.(`${CGROUP_RISK}. ${CGROUP_REMEDY}`, { reason });
+    }
   }
 
   #onLine(text: string): void {
@@ -195,6 +202,7 @@ export class Watchdog {
     if (survivors.length === 0) {
       this.#state = 'ended';
       this.#ended.resolve();
+      problemsOf(this.#charge.logger).replace(this, []);
     }
     this.#searched.resolve();
   }

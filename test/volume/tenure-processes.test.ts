@@ -7,7 +7,16 @@ import { MAIN } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { createVolumes, volumeCommand } from './attached-machines.ts';
 import { CGROUPS, OwnCgroups } from './own-cgroups.ts';
-import { holds, logs, nextStart, processTests, sh, startContainer, VOLUME } from './volume-test.ts';
+import {
+  holds,
+  listed,
+  logs,
+  nextStart,
+  processTests,
+  sh,
+  startContainer,
+  VOLUME,
+} from './volume-test.ts';
 
 const test = processTests(import.meta.filename, 'unshare -T runuser -u nobody true');
 const cgroupTest = processTests(import.meta.filename, `perl -v; ${CGROUPS}`);
@@ -118,4 +127,24 @@ cgroupTest("a careless writer loses no file when the node's cgroup is killed", a
   await cgroups.start(home, `${readOnly} ${QUORLITE} doctor node --volume data`);
   await cgroups.empty();
   assert.match(await sh(home, 'cat log'), /warning +watchdog .*read-only.*\n.*KillMode=process/);
+});
+
+cgroupTest('a watchdog that cannot leave the cgroup is a problem until one can', async () => {
+  await using machines = await Machines.make(1);
+  await using cgroups = await OwnCgroups.make();
+  const home = machines.path(0);
+  const url = machines.url(0);
+  await sh(cgroups.root, 'mkdir view; echo 2 > cgroup.max.descendants');
+  const node = `${QUORLITE} run --http ${new URL(url).host} --volume data`;
+  await cgroups.start(home, `${node} -- sh -c 'touch up; exec sleep 600'`);
+  await holds(home, 'rm up');
+  const [{ message }] = await listed(machines, 'watchdog-cgroup');
+  assert.match(message, /quorlite-watchdogs.*may acknowledge lost writes/);
+  await sh(cgroups.root, 'echo max > cgroup.max.descendants');
+  await sh(home, `${QUORLITE} app restart --url ${url}`);
+  await holds(home, 'rm up');
+  await listed(machines, 'watchdog-cgroup', 0);
+  await cgroups.killNode();
+  await cgroups.empty();
+  await sh(home, 'while umount -l data; do :; done');
 });

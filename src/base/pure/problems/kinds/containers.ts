@@ -13,7 +13,8 @@ type ContainerKind =
   | 'csi-cgroup'
   | 'csi-setup'
   | 'csi-unfit'
-  | 'csi-unregistered';
+  | 'csi-unregistered'
+  | 'watchdog-cgroup';
 
 /** The problems of Kubernetes, container engines and the application's processes. */
 export const CONTAINER_PROBLEMS: Readonly<Record<ContainerKind, ProblemDefinition>> = {
@@ -65,5 +66,16 @@ export const CONTAINER_PROBLEMS: Readonly<Record<ContainerKind, ProblemDefinitio
     title: 'The CSI driver is not registered with kubelet',
     remedy: "Check that kubelet runs, and that --kubelet-dir is kubelet's --root-dir",
     ends: { by: 'cause', when: 'kubelet accepts the driver' },
+  },
+  'watchdog-cgroup': {
+    level: 'warning',
+    check: 'watchdog',
+    title: "A volume's watchdog cannot leave the node's cgroup",
+    remedy:
+      "Make the machine's cgroups writable for the node. In a container, use --privileged " +
+      '--cgroupns=host',
+    ends: { by: 'cause', when: 'the volume is unmounted. The next mount tries again' },
+    page: 'processes.md',
+    follows: { here: ['csi-cgroup'] },
   },
 };
