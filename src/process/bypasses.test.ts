@@ -24,7 +24,11 @@ function tableOf(lines: readonly string[]): MountEntry[] {
 
 function find(machine: readonly string[], other: readonly string[]): ReturnType<typeof bypassesIn> {
   const views = [machine, other].map((lines, pid) => ({ pid, mounts: tableOf(lines) }));
-  return bypassesIn(views, { marks: ['ours'], machine: tableOf(machine) });
+  return bypassesIn(views, {
+    marks: ['ours'],
+    machine: tableOf(machine),
+    holdsData: (_view, point) => point !== '/empty',
+  });
 }
 
 /** The further mounts of a container, and each bypass as its path and its hidden path. */
@@ -33,6 +37,12 @@ const CASES: [name: string, mounts: string[], expected: string[]][] = [
   ['a bound file', [`12 11 8:1 /a.db /data/x/a.db rw - ${DISK}`], ['/data/x/a.db=x/a.db']],
   ['a mount over the volume', [`12 11 0:12 / /data rw - ${TMPFS}`], ['/data=']],
   ['a local volume beside', [`12 10 ${REDIS} /data2 rw - ${DISK}`], ['/data2=null']],
+  ['a bind with data beside', [`12 10 8:1 /srv/up /up rw - ${DISK}`], ['/up=null']],
+  ['a whole disk beside', [`12 10 8:2 / /up rw - ${DISK}`], ['/up=null']],
+  ['an empty bind beside', [`12 10 8:1 /srv/up /empty rw - ${DISK}`], []],
+  ['a read-only bind beside', [`12 10 8:1 /srv/up /up ro - ${DISK}`], []],
+  ['a folder for sockets', [`12 10 0:12 /mysqld /run/mysqld rw - ${TMPFS}`], []],
+  ['a network drive', ['12 10 0:12 /up /up rw - nfs4 server:/ rw'], []],
   ['a tmpfs beside', [`12 10 0:12 / /tmp rw - ${TMPFS}`], []],
   ['a read-only bind', [`12 11 ${REDIS} /data/a ro - ${DISK}`], []],
   ['a read-only file system', ['12 11 7:0 / /data/a rw - squashfs loop ro,x'], []],
@@ -146,6 +156,23 @@ test('bypassesIn() reports in a pod only what hides its volume and is no emptyDi
   assert.deepEqual(
     found.map(({ path, where }) => `${path} ${where}`),
     ['/data/db in the pod uid'],
+  );
+});
+
+test("bypassesIn() finds a pod's hostPath, and ignores the claim of another driver", () => {
+  const pod = '/var/lib/kubelet/pods/uid';
+  const found = find(
+    [...MACHINE, `4 1 8:2 / ${pod}/volumes/kubernetes.io~csi/pv/mount rw - ${DISK}`],
+    [
+      ...CONTAINER,
+      `12 10 8:1 ${pod}/containers/app/1 /last-words rw - ${DISK}`,
+      `13 10 8:2 / /claim rw - ${DISK}`,
+      `14 10 8:1 /srv/up /up rw - ${DISK}`,
+    ],
+  );
+  assert.deepEqual(
+    found.map(({ path }) => path),
+    ['/up'],
   );
 });
 

@@ -2,7 +2,7 @@
 
 import { posix } from 'node:path';
 
-import { isInEmptyDir, isKubeletMountPoint, podOfMounts } from './kubelet-paths.ts';
+import { isInEmptyDir, isInPodFolder, isKubeletMountPoint, podOfMounts } from './kubelet-paths.ts';
 import { isVolumeMount, markOf, volumeNameOf } from './mount-sources.ts';
 import type { MountEntry } from './mount-table.ts';
 
@@ -12,7 +12,7 @@ export interface MountView {
   readonly mounts: readonly MountEntry[];
 }
 
-/** A writable mount that hides a part of a volume, or an engine's local volume beside one. */
+/** A writable mount that hides a part of a volume, or a container's local data beside one. */
 export interface Bypass {
   readonly volume: string;
   /** Where the writes go astray, as the process sees it. */
@@ -30,12 +30,20 @@ export interface BypassSearch {
   readonly marks: readonly string[];
   /** The mounts of the node, and those of the machine's first process. */
   readonly machine: readonly MountEntry[];
+  /** Whether a mount of a view is a folder with data. */
+  readonly holdsData: (view: MountView, point: string) => boolean;
 }
 
 type Sighting = Omit<Bypass, 'what' | 'where'> & { readonly mount: MountEntry };
 
 /** File systems in which no application stores files. */
 const KERNEL_TYPE = /^(?:proc|sysfs|devtmpfs|devpts|mqueue|cgroup2?|nsfs|autofs)$/;
+
+/** File systems that other machines can have too. A look into one could also hang. */
+const SHARED_TYPE = /^(?:nfs4?|cifs|smb3|ceph|lustre|gfs2|ocfs2|9p|virtiofs|fuse(?:\..+)?)$/;
+
+/** A container's image, and its folders for devices, sockets and secrets. */
+const SYSTEM_POINT = /^\/(?:$|(?:dev|proc|sys|run|var\/run)(?:\/|$))/;
 
 /** The files that an engine binds into each container. */
 const ENGINE_FILE = /^\/(?:etc\/(?:hosts|hostname|resolv\.conf)|run\/\.containerenv)$/;
@@ -48,7 +56,7 @@ const CONTAINER_ID = /containers\/([\da-f]{12})[\da-f]{52}\//;
 export function bypassesIn(views: Iterable<MountView>, search: BypassSearch): Bypass[] {
   const found = new Map<string, Bypass>();
   for (const view of views)
-    for (const { mount, ...sighting } of sightingsIn(view.mounts, search)) {
+    for (const { mount, ...sighting } of sightingsIn(view, search)) {
       const key = JSON.stringify([sighting.volume, sighting.hidden, mount.device, mount.root]);
       if (found.has(key)) continue;
       found.set(key, { ...sighting, what: describe(mount), where: placeOf(view, search) });
@@ -56,7 +64,8 @@ export function bypassesIn(views: Iterable<MountView>, search: BypassSearch): By
   return [...found.values()];
 }
 
-function* sightingsIn(mounts: readonly MountEntry[], search: BypassSearch): Generator<Sighting> {
+function* sightingsIn(view: MountView, search: BypassSearch): Generator<Sighting> {
+  const { mounts } = view;
   const unentered = unenteredRootsIn(mounts, search);
   const ours = mounts
     .filter((one) => isVolumeMount(one) && search.marks.includes(markOf(one)))
@@ -78,13 +87,34 @@ function* sightingsIn(mounts: readonly MountEntry[], search: BypassSearch): Gene
     if (crossed.at(-1) !== mount) continue;
     const beneath = crossed.findLast(isVolumeMount);
     if (beneath !== undefined && ours.includes(beneath)) yield hiding(beneath, mount.point, mount);
-    // A pod has an engine's volume only where its whole machine is a container.
-    if (beneath !== undefined || isPod || !ENGINE_VOLUME.test(mount.root)) continue;
-    // A node in a container has a local volume for itself, which a private mount's users inherit.
-    if (machineHasAt(mount.point, mount, search)) continue;
+    if (beneath !== undefined || given.length === 0) continue;
+    if (!isLocalData(mount, view, search)) continue;
     for (const volume of given)
       yield { volume: volumeNameOf(volume), path: mount.point, hidden: null, mount };
   }
+}
+
+/** Whether a writable mount beside the volumes has files that a failover would leave behind. */
+function isLocalData(mount: MountEntry, view: MountView, search: BypassSearch): boolean {
+  const { root, point, type } = mount;
+  // A pod has an engine's volume only where its whole machine is a container.
+  const isEngineVolume = ENGINE_VOLUME.test(root) && podOfMounts(view.mounts) === null;
+  // A node in a container has a local volume for itself, which a private mount's users inherit.
+  if (isEngineVolume) return !machineHasAt(point, mount, search);
+  if (hasMachineRoot(view.mounts, search) || isOfKubelet(mount, search)) return false;
+  if (SYSTEM_POINT.test(point) || SHARED_TYPE.test(type)) return false;
+  if (type === 'tmpfs' && root === '/') return false;
+  return search.holdsData(view, point);
+}
+
+/** Whether kubelet supplies a mount, as it does the claims of other drivers. */
+function isOfKubelet({ root, device }: MountEntry, { machine }: BypassSearch): boolean {
+  const isSource = (one: MountEntry): boolean => one.device === device && one.root === root;
+  return isInPodFolder(root) || machine.some((one) => isSource(one) && isInPodFolder(one.point));
+}
+
+function hasMachineRoot(mounts: readonly MountEntry[], search: BypassSearch): boolean {
+  return mounts.some((one) => one.point === '/' && machineHasAt('/', one, search));
 }
 
 /**
@@ -92,8 +122,7 @@ function* sightingsIn(mounts: readonly MountEntry[], search: BypassSearch): Gene
  * once a process has entered, and sees them at the paths that the user knows.
  */
 function unenteredRootsIn(mounts: readonly MountEntry[], search: BypassSearch): string[] {
-  const isOutside = mounts.some((one) => one.point === '/' && machineHasAt('/', one, search));
-  if (!isOutside || isMachines(mounts, search)) return [];
+  if (!hasMachineRoot(mounts, search) || isMachines(mounts, search)) return [];
   const nested = mounts.filter(({ type, point }) => type === 'proc' && /.\/proc$/.test(point));
   return nested.map(({ point }) => posix.dirname(point));
 }

@@ -28,6 +28,11 @@ export function isInEmptyDir(path: string): boolean {
   return path.includes('/volumes/kubernetes.io~empty-dir/');
 }
 
+/** Whether a path is among the volumes and files that kubelet keeps for a pod. */
+export function isInPodFolder(path: string): boolean {
+  return path.includes('/volumes/kubernetes.io~') || isSubPathBind(path) || POD_FILE.test(path);
+}
+
 /** Returns the uid of the pod whose volume belongs at `target`, or null for any other path. */
 export function podOfTarget(target: string): string | null {
   return TARGET.exec(target)?.[1] ?? null;

@@ -2,6 +2,7 @@
 
 import fs from 'node:fs';
 
+import { holdsData } from './bound-data.ts';
 import { type Bypass, bypassesIn, type MountView } from './bypasses.ts';
 import { readMountTable } from './mount-table.ts';
 
@@ -17,7 +18,7 @@ export interface BindSearch {
 /** Returns the bypasses, in any namespace, of the volumes whose mounts have one of `marks`. */
 export function findBypasses(marks: readonly string[]): Bypass[] {
   const machine = [...readMountTable('self'), ...readMountTable(1)];
-  return bypassesIn(distinctViews(), { marks, machine });
+  return bypassesIn(distinctViews(), { marks, machine, holdsData });
 }
 
 /** Returns a process that has a file system at another path than the machine has, or null. */

@@ -11,6 +11,7 @@ import { createVolumes, untilReady, volumeCommand } from './attached-machines.ts
 import {
   holds,
   IDLE,
+  listed,
   logs,
   nextStart,
   processTests,
@@ -62,9 +63,11 @@ test('an attached volume empties its caches, and reports what else stays local',
   const home = machines.path(0);
   await using _mount = volumeCommand(machines, 0, ['mount', 'shop', 'shop', '--', ...IDLE]);
   await holds(home, 'test -f shop/logs/old');
-  assert.equal(await sh(home, 'ls -A shop/cache; mkdir -p volumes/redis/_data'), '');
+  assert.equal(await sh(home, 'ls -A shop/cache; mkdir -p volumes/redis/_data uploads empty'), '');
   const mounts = `mount -t tmpfs none in/db; mount -t tmpfs none in/cache; exec sleep 600`;
-  const binds = '--bind volumes/redis/_data $root/dev; mount --bind shop';
+  const binds = `--bind volumes/redis/_data $root/dev
+    for one in uploads empty; do mkdir $root/$one; mount --bind $one $root/$one; done
+    mount --bind shop`;
   startContainer(home, binds, mounts);
   await reports(machines, 'error /in/db', 'warning /dev', 'warning shop/logs/old');
   await logs(machines.programs[0], /"error".*\/in\/db.*do not reach the volume shop/);
@@ -76,7 +79,14 @@ test('an attached volume empties its caches, and reports what else stays local',
   const metrics = await (await fetch(`${machines.url(0)}/metrics`)).text();
   assert.match(metrics, /^quorlite_hidden_volume_paths 1$/m);
 
-  await ask(machines, 'volume', 'set', 'shop', '--accept-local', '/dev,logs');
+  await sh(home, 'echo cat > uploads/photo');
+  const local = await listed(machines, 'mount-local', 2);
+  assert.deepEqual(
+    local.map(({ path }) => path),
+    ['/dev', '/uploads'],
+  );
+
+  await ask(machines, 'volume', 'set', 'shop', '--accept-local', '/dev,/uploads,logs');
   await ask(machines, 'volume', 'fork', 'shop', 'copy', '--exclude', 'other');
   assert.match(await ask(machines, 'volume', 'list'), /other +cache\n.* logs\/\*\* +cache\n/);
   await reports(machines, 'error /in/db');

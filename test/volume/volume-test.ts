@@ -114,7 +114,7 @@ export function startContainer(directory: string, bind: string, script: string):
   const setUp = `root=$(mktemp -d -p ..); mount -t tmpfs none $root
     mkdir $root/in $root/old $root/dev
     for one in usr bin lib lib64; do
-      test ! -e /$one || { mkdir $root/$one; mount --bind /$one $root/$one; }
+      test ! -e /$one || { mkdir $root/$one; mount --bind -o ro /$one $root/$one; }
     done
     mount ${bind} $root/in; cd $root; pivot_root . old; mkdir proc; mount -t proc none proc
     umount -l old; exec sh -c "$0"`;

@@ -16,7 +16,9 @@ ExecStart=/usr/local/bin/quorlite serve --volume-plugin /run/docker/plugins/quor
 const CONTAINERS = `docker create --name base localhost/idle:1
   docker commit -c 'VOLUME /data/db' base nested
   run='docker run -d --network none'
+  mkdir -p /srv/uploads /srv/empty; echo cat > /srv/uploads/photo
   $run --name plugin -v shop:/data -v redis:/redis --tmpfs /data/cache --tmpfs /tmp \
+    -v /srv/uploads:/uploads -v /srv/empty:/empty -v /etc:/settings:ro -v /etc/group:/group \
     -v /etc/passwd:/data/passwd:ro nested
   $run --name bind -v /srv/wiki:/wiki --tmpfs /wiki/pages -v shop:/wiki/shop localhost/idle:1
   $run --name monitor -v /:/host:ro -v own:/own localhost/idle:1`;
@@ -38,16 +40,17 @@ isolatedTest({
     await machine.sh(CONTAINERS);
     const reports = (count: number): Promise<unknown> =>
       machine.until(`test $(quorlite status | grep -c 'is not protected') = ${count}`);
-    await reports(3);
+    await reports(4);
     const id = await machine.sh('docker ps -qf name=plugin');
     const findings = await machine.sh('! quorlite doctor cluster');
     assert.match(findings, new RegExp(`error.* /data/db is not .*${id}.*anonymous volume`, 'i'));
     assert.match(findings, /error.* \/wiki\/pages is not .*tmpfs/i);
     assert.match(findings, /warning.* \/redis is not .*local volume redis/i);
-    await machine.sh('quorlite volume set shop --accept-local /redis');
+    assert.match(findings, /warning.* \/uploads is not .*a bind of /i);
+    await machine.sh('quorlite volume set shop --accept-local /redis,/uploads');
     await reports(2);
     await machine.sh('docker rm -f plugin bind');
     await reports(0);
-    assert.equal(machine.logOf('quorlite').match(/is not protected/g)?.length, 3);
+    assert.equal(machine.logOf('quorlite').match(/is not protected/g)?.length, 4);
   },
 });
