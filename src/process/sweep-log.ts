@@ -11,13 +11,13 @@ import { NODE_LOG, type SweepLogLine } from './sweeper-call.ts';
 
 /** Passes lines to the node. If that has died, they go to its standard error, until `close`. */
 export class SweepLog {
-  readonly #levels: readonly string[];
+  readonly #levels: readonly string[] | null;
   readonly #writes: Promise<unknown>[] = [];
   #hasDescriptor: boolean;
 
   /** A node of release 0.6 names no `levels`. It gives no descriptor, and can read no line. */
   constructor(levels: string | undefined) {
-    this.#levels = levels?.split(',') ?? [];
+    this.#levels = levels?.split(',') ?? null;
     this.#hasDescriptor = levels !== undefined;
   }
 
@@ -27,9 +27,11 @@ export class SweepLog {
     message: string,
     processes: readonly Pick<ProcessStatus, 'pid' | 'name'>[],
   ): void {
-    if (processes.length === 0 || !this.#levels.includes(level)) return;
+    if (processes.length === 0 || this.#levels === null) return;
     const fields = { count: processes.length, processes: namesOf(processes) };
-    this.#writes.push(this.#write({ level, message, fields }));
+    this.#writes.push(
+      this.#write({ level, message, fields, pids: processes.map(({ pid }) => pid) }),
+    );
   }
 
   /** A sweeper can last for long, and the reader of a dead node's log waits for its end. */
@@ -46,6 +48,8 @@ export class SweepLog {
     );
     if (!(failure instanceof Error) || !this.#hasDescriptor) return;
     const { level, message, fields } = line;
+    // A living node gets all lines, because one of them is also a problem.
+    if (this.#levels?.includes(level) !== true) return;
     const text = isatty(NODE_LOG)
       ? `quorlite: ${message}: ${fields.processes}`
       : JSON.stringify({ level, time: new Date(), ...fields, msg: message });

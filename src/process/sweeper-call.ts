@@ -19,7 +19,13 @@ export interface SweepLogLine {
   readonly level: 'info' | 'warn';
   readonly message: string;
   readonly fields: { readonly count: number; readonly processes: string };
+  /** The ids of the processes. Release 0.7 lacks them. */
+  readonly pids?: readonly number[];
 }
+
+/** The message of the line that names the bystanders with open files. */
+export const STALE_READERS =
+  'Programs keep files of an ended mount open, and may read old data. Restart them';
 
 /** The sweeper's descriptor of the node's standard error. */
 export const NODE_LOG = 8;

@@ -13,12 +13,10 @@ import { findSocketOwners, type SocketQuestion } from './socket-owners.ts';
 import { findStaleReaders } from './stale-readers.ts';
 import { SweepLog } from './sweep-log.ts';
 import { Sweep } from './sweep.ts';
-import { MOUNT_HOLD, type SweepOrder } from './sweeper-call.ts';
+import { MOUNT_HOLD, STALE_READERS, type SweepOrder } from './sweeper-call.ts';
 import { UnknownCallers } from './unknown-callers.ts';
 
 const PAUSES = { pauseMs: 5, pauseMsMax: 250 };
-
-const STALE = 'Programs keep files of an ended mount open, and may read old data. Restart them';
 
 const log = new SweepLog(process.env['SWEEPER_LOG_LEVELS']);
 
@@ -90,7 +88,7 @@ async function logStaleReaders(
   if (readers === null) return;
   log.name(
     'warn',
-    STALE,
+    STALE_READERS,
     readers.filter((one) => !members.some(({ pid }) => pid === one.pid)),
   );
 }

@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 
@@ -9,6 +10,7 @@ import { shell } from './entrance.ts';
 import type { InstanceScope } from './members.ts';
 import {
   NODE_LOG,
+  STALE_READERS,
   sweeperEnvironment,
   type SweepLogLine,
   type SweepOrder,
@@ -192,8 +194,21 @@ export class Watchdog {
 
   #onLine(text: string): void {
     const line = JSON.parse(text) as string[] | SweepLogLine;
-    if (Array.isArray(line)) this.#onSurvivors(line);
-    else this.#charge.logger[line.level]?.(line.message, line.fields);
+    if (Array.isArray(line)) return this.#onSurvivors(line);
+    const { logger } = this.#charge;
+    logger[line.level]?.(line.message, line.fields);
+    if (line.message === STALE_READERS)
+      for (const pid of line.pids ?? []) this.#reportStaleReader(pid);
+  }
+
+  #reportStaleReader(pid: number): void {
+    const message = `The process ${pid} keeps files of an ended mount open, and may read old data`;
+    const stop = problemsOf(this.#charge.logger).watch(() => {
+      // Unlike the files in it, the directory of a process answers at once.
+      if (existsSync(`/proc/${pid}`)) return [{ kind: 'stale-reader', subject: `${pid}`, message }];
+      stop();
+      return [];
+    });
   }
 
   #onSurvivors(survivors: readonly string[]): void {

@@ -192,6 +192,12 @@ test('a restore names what is damaged, and gives all the rest', async () => {
   await site.kill();
   await serve(1, 'new', ...flags);
   assert.match(String((await healthy(0)).restoreLosses), /^(?=.*main is as of).*shop is left out/);
+  await site.eventually(async () =>
+    assert.match(
+      JSON.stringify(await site.json(1, 'GET /problems')),
+      /restored-file-damaged.*photos\/cat/,
+    ),
+  );
   await serve(2, 'other', `--join=${address(3)}`, '--role=standby', ...flags);
   for (const at of [1, 2]) await exportsTheRest(`node${at}`, `--url=${site.url(at)}`);
   assert.match(await failureOf(site, 'backup', 'folder.db', `--db=${FOLDER}`), /damaged/);

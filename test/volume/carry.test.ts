@@ -10,7 +10,7 @@ import { until } from '../cluster/nodes.ts';
 import { runProgram } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { ACCESS_TOOLS, describeAccess, readersOf, SHARED_KEY } from './access.ts';
-import { IDLE, logs, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';
+import { IDLE, listed, logs, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';
 
 const test = volumeTests(import.meta.filename, `${ACCESS_TOOLS}; sqlite3 -version`);
 
@@ -123,7 +123,7 @@ test('the node warns of host names, of SQLite files as bytes, and of patterns', 
     `mkdir -p data/rabbit@${hostname()}; sqlite3 data/usual.db 'CREATE TABLE t (a)'
      sqlite3 data/small.db 'PRAGMA page_size = 1024; CREATE TABLE t (a)'`,
   );
-  const node = machines.start(0, [...VOLUME, '--exclude', 'data/c[12].db'], IDLE);
+  const node = machines.start(0, [...VOLUME, '--exclude', 'data/c[12].db', '--cache', 'tmp'], IDLE);
   await nextStart(machines);
   await sh(machines.path(0, 'data'), `touch x ${hostname()}x; mv x lock.${hostname()}`);
   await logs(node, /lock\..*--hostname/);
@@ -134,6 +134,7 @@ test('the node warns of host names, of SQLite files as bytes, and of patterns', 
   assert.match(node.stderr, /small\.db.*replicated as bytes/);
   assert.doesNotMatch(node.stderr, /usual\.db.*replicated as bytes/);
   assert.match(node.stderr, /c\[12\]\.db.*Brackets and braces match themselves/);
+  assert.match((await listed(machines, 'run-setup'))[0].message, /cache tmp is in no volume/);
 });
 
 test('an attribute that is set between two walks of a large folder is found', async () => {

@@ -4,8 +4,10 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 
+import { until } from '../cluster/nodes.ts';
+import { runProgram } from '../cluster/program.ts';
 import { Machines } from '../cluster/run/machines.ts';
-import { describe, IDLE, logs, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';
+import { describe, IDLE, listed, logs, nextStart, sh, VOLUME, volumeTests } from './volume-test.ts';
 
 const test = volumeTests(import.meta.filename, 'sqlite3 -version');
 
@@ -118,7 +120,7 @@ test('files of two disks are not taken for hard links of each other', async () =
 
 test('no program goes on writing to the folder below a volume', async () => {
   await using machines = await Machines.make(1);
-  await sh(machines.path(0), 'mkdir data; ln -s /srv data/uploads');
+  await sh(machines.path(0), 'mkdir -p data/lost+found/1; ln -s /srv data/uploads');
   const old = await open(machines.path(0, 'data/orders'), 'w');
   const node = machines.start(0, VOLUME, IDLE);
   await logs(node, /orders open for writing/);
@@ -126,6 +128,13 @@ test('no program goes on writing to the folder below a volume', async () => {
   await old.close();
   await nextStart(machines);
   await logs(node, /uploads.*leads out of its volume/);
+  const losses = await listed(machines, 'move-in-incomplete', 2);
+  assert.match(JSON.stringify(losses), /^(?=.*is reserved.*lost\+found).*targets of 1 link/);
+  await until('the dismissal', async () => {
+    await runProgram(['dismiss', 'move-in-incomplete', '--url', machines.url(0)]);
+    const left = await (await fetch(`${machines.url(0)}/problems`)).text();
+    return !left.includes('move-in-incomplete') || null;
+  });
   await using _keepsMount = await open(machines.path(0, 'data/orders'));
   await sh(machines.path(0), 'umount -l data');
   await nextStart(machines);

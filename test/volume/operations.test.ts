@@ -123,6 +123,26 @@ test('commits that wait for no majority are a problem until their mount ends', a
   await listed(machines, 'commit-unsynced', 0);
 });
 
+test('a stale reader, an orphan and a final deletion are each a problem', async () => {
+  await using machines = await oneMachine(['--history-size', '4MiB']);
+  await using db = machines.client();
+  const at = new Date();
+  await inVolume(machines, "sqlite3 b.db 'CREATE TABLE t (n)'");
+  const reader = await inVolume(machines, 'exec 3<a.db; cd /; sleep 600 >/dev/null 2>&1 & echo $!');
+  await db.databases.restore('quorlite-volume-data', { at, force: true });
+  await nextStart(machines);
+  assert.equal((await listed(machines, 'stale-reader'))[0].subject, reader);
+  process.kill(Number(reader));
+  await listed(machines, 'stale-reader', 0);
+
+  assert.equal((await listed(machines, 'orphan-kept'))[0].subject, 'b');
+  await db.databases.drop('b', { force: true });
+  await listed(machines, 'orphan-kept', 0);
+
+  await inVolume(machines, "sqlite3 a.db 'INSERT INTO t VALUES (randomblob(5e6))'; rm a.db");
+  assert.match((await listed(machines, 'file-undo-missing'))[0].message, /of a .*--history-size/);
+});
+
 test('only an administrator reaches the files of a volume', async () => {
   await using machines = await oneMachine();
   await using db = machines.client();

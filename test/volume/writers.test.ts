@@ -6,11 +6,14 @@ import { once } from 'node:events';
 import fs from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 
-import { loggerOfWarnings } from '../../src/base/pure/logger.ts';
+import { loggerOfWarnings, silentLogger } from '../../src/base/pure/logger.ts';
+import { problemsOf, withProblems } from '../../src/base/pure/problems/list.ts';
+import { SYSTEM_CLOCK } from '../../src/base/system/system.ts';
 import { DiskFiles } from '../../src/cli/drivers/local-files.ts';
 import { openFolder } from '../../src/cli/volume/folder-source.ts';
 import { NO_VOLUME_SETTINGS } from '../../src/sqlite/request/volume-settings.ts';
 import { DiskFolder } from '../../src/volume/mount/disk-folder.ts';
+import { guardFolder, prepareFolder } from '../../src/volume/mount/folder-guard.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { createVolumes, volumeCommand } from './attached-machines.ts';
 import { giveToNobody, processTests, sh } from './volume-test.ts';
@@ -117,8 +120,7 @@ test('a writer that begins during the copy is found, and harmless binds are not'
   await using _follower = await hold(`mount --bind disk/data view; ${WAIT}`, '/mnt', 'slave');
   const path = '/mnt/disk/data';
   const own = { scratch: '/mnt/node/v/scratch', local: '/mnt/node/v/excluded' };
-  const errors: string[] = [];
-  const logger = { ...loggerOfWarnings(() => {}), error: (text: string) => void errors.push(text) };
+  const logger = withProblems(silentLogger, SYSTEM_CLOCK);
   const folder = new DiskFolder(
     {
       path,
@@ -134,7 +136,20 @@ test('a writer that begins during the copy is found, and harmless binds are not'
   await folder.state(new Set());
   await using _later = await hold(`exec 3>> disk/data/part/f; ${WAIT}`);
   await folder.setAside('a');
-  assert.match(errors.join(), /has used a folder after it was loaded/);
+  const [loss] = problemsOf(logger).current();
+  assert.equal(loss.kind, 'move-in-late-writer');
+  assert.match(loss.message, /only in the originals, in \/mnt\/disk\/data/);
+});
+
+test('a folder that keeps its write permission is a problem while it is in use', async () => {
+  await sh('/', 'mount -t tmpfs none /mnt');
+  assert.equal(await prepareFolder('/mnt/data', 'attached'), null);
+  await sh('/', 'chmod u+w /mnt/data; mount -o remount,ro /mnt');
+  const logger = withProblems(silentLogger, SYSTEM_CLOCK);
+  const guard = await guardFolder('/mnt/data', { kind: 'attached', mayCover: false, logger });
+  assert.equal(problemsOf(logger).current()[0].kind, 'folder-uncovered');
+  await guard[Symbol.asyncDispose]();
+  assert.deepEqual(problemsOf(logger).current(), []);
 });
 
 test('a first survey finds what later ones find, and the same writers', async () => {

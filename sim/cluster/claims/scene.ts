@@ -133,6 +133,16 @@ export class ClaimsScene extends ManageScene {
     return (await this.get('list', ({ management }) => management.currentInventory())).volumes;
   }
 
+  /** Waits until the nodes list exactly these kinds of problems of claims. */
+  untilProblems(...kinds: readonly string[]): Promise<void> {
+    return this.until(`the problems are [${kinds.join()}]`, () => {
+      const reports = this.cluster.members.flatMap(
+        ({ running }) => running?.node.problems.reportsOf('claim-failing', 'claim-warning') ?? [],
+      );
+      return [...new Set(reports.map(({ kind }) => kind))].join() === kinds.join();
+    });
+  }
+
   untilEvent(reason: string, text: string): Promise<void> {
     return this.until(`an event says ${reason}: ${text}`, () =>
       this.server.list('Event').some((one) => one.reason === reason && one.message.includes(text)),

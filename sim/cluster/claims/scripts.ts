@@ -35,8 +35,16 @@ export async function deleteAndUndo(scene: ClaimsScene): Promise<void> {
     );
     scene.delete(claim);
     await scene.untilEvent('VolumeFailedDelete', '--force');
+    await scene.untilProblems('claim-failing');
   }
   await scene.audit();
+  await scene.untilProblems();
+  const odd = new ModelClaim('odd');
+  const spec = { ...odd.manifest.spec, accessModes: ['ReadWriteMany'] };
+  scene.server.create('PersistentVolumeClaim', { ...odd.manifest, spec });
+  await scene.untilProblems('claim-warning');
+  scene.server.delete('PersistentVolumeClaim', odd.key);
+  await scene.untilProblems();
 }
 
 /** Clones get an earlier moment, hold up no other claim, and end with their claims. */

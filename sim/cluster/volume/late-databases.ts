@@ -86,11 +86,13 @@ export async function tellOrphan(cluster: Cluster): Promise<void> {
   await world.sleep(draw.below(300));
   machine.crash('power');
   machine.start();
-  const run = async ({ db }: Running): Promise<void> => {
+  const run = async ({ db, node }: Running): Promise<void> => {
     const names = (await db.databases.list()).map(({ name }) => name);
     const [copy, ...others] = names.filter((name) => name.startsWith('orphan-'));
     if (copy === undefined || others.length > 0 || names.includes('job'))
       throw new QuorliteError('not-ready', `the databases are ${names.join()}`);
+    if (!node.problems.current().some(({ kind }) => kind === 'orphan-dropped'))
+      throw new QuorliteError('not-ready', 'no problem names the copy');
     const rows = await db.database(copy).query('SELECT 1 FROM t');
     if (rows.length !== 1) world.violate('volume', `the copy has ${rows.length} rows`);
   };

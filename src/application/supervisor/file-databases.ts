@@ -4,6 +4,7 @@ import { must } from '../../base/pure/assert.ts';
 import { encodeText } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
 import { namesFor } from '../../cluster/catalog/file-names.ts';
 import { MAIN } from '../../cluster/catalog/names.ts';
 import { STEP_MS } from '../../cluster/control/parts.ts';
@@ -145,7 +146,13 @@ export class FileDatabases {
     const group = this.groupOf(database);
     await this.records.markDeleted(record, group);
     if (group === null || database === MAIN) return;
-    for (const warning of await databases.drop(database, STEP_MS)) logger.warn?.(warning, { path });
+    for (const message of await databases.drop(database, STEP_MS))
+      problemsOf(logger).raise({
+        kind: 'file-undo-missing',
+        subject: database,
+        message,
+        fields: { path },
+      });
     await agent.catchUp(STEP_MS);
     logger.info?.('Dropped the database of a file that the application removed', {
       path,

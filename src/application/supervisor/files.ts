@@ -93,7 +93,14 @@ export class ApplicationFiles {
     const unmapped = all.filter((one) => one.state === 'ready' && !this.#local.names.has(one.path));
     for (const [database, same] of Map.groupBy(unmapped, (record) => record.database)) {
       const paths = same.map(({ path }) => path);
-      if (paths.length > 1) logger.warn?.('Several files share one database', { database, paths });
+      if (paths.length === 1) continue;
+      problemsOf(logger).raise({
+        kind: 'run-setup',
+        subject: database,
+        message: `Several files share one database, ${database}: ${paths.join(', ')}`,
+        remedy: 'Give each path its database with --file. To separate them, fork it first',
+        fields: { database, paths },
+      });
     }
   }
 

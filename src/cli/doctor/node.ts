@@ -138,7 +138,7 @@ async function checkCommand(
   const profile = await readProfile(account, options.appEnv);
   if (options.appVersionFile !== null) await readVersion(options.appVersionFile);
   const exposed = exposedPaths(account, own, given).map((text) =>
-    judge('application', text, [true, 'warning', EXPOSED_REMEDY]),
+    judge('application', text, [true, 'warning', `${EXPOSED_REMEDY}.`]),
   );
   if (words.length === 0) return exposed;
   // The node makes a missing folder at its start.

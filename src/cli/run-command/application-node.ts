@@ -12,6 +12,7 @@ import { type Profile, readProfile } from '../../application/launch/profile/prof
 import { removeDeadSocket } from '../../application/proxy/targets.ts';
 import type { Application } from '../../application/supervisor/application.ts';
 import type { ApplicationInstance, Supervision } from '../../application/supervisor/supervisor.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
 import { abortable } from '../../base/system/abortable.ts';
 import type { Tenure } from '../../cluster/control/tenure.ts';
 import type { AssembledNode } from '../../node/assemble.ts';
@@ -78,7 +79,12 @@ export async function runApplication(
 ): Promise<number> {
   const { account, options, settings } = plan;
   for (const text of exposedPaths(account, ownFilesOf(runOptions, options), plan.volumes))
-    settings.logger.warn?.(text, { remedy: EXPOSED_REMEDY });
+    problemsOf(settings.logger).raise({
+      kind: 'run-setup',
+      subject: text,
+      message: text,
+      remedy: EXPOSED_REMEDY,
+    });
   let started: AssembledNode | null = null;
   const isActive = (): boolean => started?.application.isActive === true;
   using _balancers =

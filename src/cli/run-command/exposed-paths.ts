@@ -11,7 +11,7 @@ import type { GivenVolume } from '../../volume/mount/volume-options.ts';
 
 /** What to do about a result of `exposedPaths`. */
 export const EXPOSED_REMEDY =
-  "The application could get root's rights or secrets. Use a path that only root can change.";
+  "The application could get root's rights or secrets. Use a path that only root can change";
 
 /** In such a folder, as in /tmp, users can replace only their own files. */
 const STICKY = 0o1000;

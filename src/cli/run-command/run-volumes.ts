@@ -4,6 +4,7 @@ import path from 'node:path';
 import { accountToRunAs } from '../../application/launch/profile/profile.ts';
 import { SqliteWatcher } from '../../application/launch/sqlite-watcher.ts';
 import { VolumeLauncher } from '../../application/launch/volume-launcher.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
 import { checkSettings } from '../../node/check.ts';
 import type { NodeSettings } from '../../node/node-settings.ts';
 import { isLocal } from '../../sdk/driver/store/link.ts';
@@ -104,10 +105,13 @@ async function volumesOf(options: RunOptions, settings: NodeSettings): Promise<G
       });
   for (const pattern of options.cache)
     if (volumes.every((volume) => patternIn(volume, pattern) === null))
-      logger.warn?.(
-        'A cache is in no volume, and is never emptied. It counts from the working directory',
-        { pattern },
-      );
+      problemsOf(logger).raise({
+        kind: 'run-setup',
+        subject: pattern,
+        message: `The cache ${pattern} is in no volume, and is never emptied`,
+        remedy: 'Correct --cache. A pattern counts from the working directory',
+        fields: { pattern },
+      });
   for (const pattern of new Set(volumes.flatMap(({ excluded }) => excluded))) {
     const reason = doubtAbout(pattern);
     if (reason !== null)

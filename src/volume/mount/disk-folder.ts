@@ -5,6 +5,7 @@ import path from 'node:path';
 import { must } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
 import { Progress } from '../../base/system/progress.ts';
 import { pinExactly } from '../../process/pinned-path.ts';
 import type { HostNames } from '../core/host-names.ts';
@@ -142,10 +143,7 @@ export class DiskFolder implements LocalFolder {
       );
     for (const name of await fs.promises.readdir(this.path, 'latin1'))
       if (!isOwnName(this.path, name) && !isEmptyDirectory(path.join(this.path, name)))
-        this.#logger.warn?.(
-          'A name at the top of a folder is reserved, and stays out of its volume',
-          { path: path.join(this.path, name) },
-        );
+        this.#reportReserved(name);
     const progress = new Progress(process.stderr, bytes);
     try {
       for await (const entry of entriesOf(withXattrs(this.#files(ignored), this.#bareBatches)))
@@ -237,11 +235,29 @@ export class DiskFolder implements LocalFolder {
     });
     const hasChanged = this.#loaded !== null && this.#loaded !== this.#hashed?.fingerprint;
     if (writer === null && !hasChanged) return;
-    this.#logger.error?.(
-      'A program has used a folder after it was loaded. Its changes are only in the originals, ' +
-        'so compare those with the volume',
-      { path: this.path, originals: aside, reason: writer ?? 'the files have changed' },
-    );
+    problemsOf(this.#logger).raise({
+      kind: 'move-in-late-writer',
+      subject: this.#volume.name,
+      message:
+        `A program has used ${this.path} after it was loaded. ` +
+        `Its changes are only in the originals, in ${aside}`,
+      fields: { path: this.path, originals: aside, reason: writer ?? 'the files have changed' },
+    });
+  }
+
+  #reportReserved(name: string): void {
+    const message = 'A name at the top of a folder is reserved, and stays out of its volume';
+    const fields = { path: path.join(this.path, name) };
+    // The command that copies a folder prints its warnings.
+    if (this.#use === 'copied') return this.#logger.warn?.(message, fields);
+    const file = { volume: this.#volume.name, path: name };
+    problemsOf(this.#logger).raise({
+      kind: 'move-in-incomplete',
+      subject: file.volume,
+      file,
+      message,
+      fields,
+    });
   }
 
   /** On its own mount, the node would wait for itself. */

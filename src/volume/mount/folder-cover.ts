@@ -8,9 +8,9 @@ import fs from 'node:fs';
 
 import { syncPathSoon } from '../../base/disk/durable.ts';
 import { messageOf } from '../../base/pure/errors.ts';
-import { type Logger, LogLimit } from '../../base/pure/logger.ts';
+import type { Logger } from '../../base/pure/logger.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
 import { Serial } from '../../base/system/serial.ts';
-import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { COVER_SOURCE } from '../../process/mount-sources.ts';
 import { flagsForPinned } from '../../process/mount-target.ts';
 import { pinPath, withRealPath } from '../../process/pinned-path.ts';
@@ -38,7 +38,6 @@ export class FolderCover {
   readonly #path: string;
   readonly #logger: Logger;
   #mayCover: boolean;
-  readonly #logLimit = new LogLimit(SYSTEM_CLOCK, Infinity);
   /** The folder beneath the cover. */
   #covered: fs.promises.FileHandle | null = null;
   readonly #turns = new Serial();
@@ -52,7 +51,7 @@ export class FolderCover {
     this.#logger = logger;
   }
 
-  /** Covers the folder if its files have moved in. Logs a warning if that fails. */
+  /** Covers the folder if its files have moved in. A failure is a problem that this cover owns. */
   apply(): Promise<void> {
     return this.#inTurn(async () => {
       if (isCovered(this.#path) || !(await this.#hasNote())) return;
@@ -128,11 +127,12 @@ export class FolderCover {
   }
 
   #warn(reason: string): void {
-    if (!this.#logLimit.allows()) return;
-    this.#logger.warn?.('A folder may take writes while its volume is not mounted', {
-      path: this.#path,
-      reason,
-    });
+    const path = this.#path;
+    const message = `${path} may take writes while its volume is not mounted: ${reason}`;
+    problemsOf(this.#logger).raise(
+      { kind: 'folder-uncovered', subject: path, message, fields: { path, reason } },
+      this,
+    );
   }
 
   #inTurn(step: () => Promise<void>): Promise<void> {

@@ -10,6 +10,7 @@ import { syncPathSoon } from '../../base/disk/durable.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import type { OwnFile } from '../../base/pure/own-file.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
 import { markServed, withoutLinks } from '../../process/folders.ts';
 import { makePinnedDirectory, pinExactly, pinPath } from '../../process/pinned-path.ts';
 import { FolderCover } from './folder-cover.ts';
@@ -109,6 +110,7 @@ export async function guardFolder(folder: string, options: GuardOptions): Promis
     cover,
     async [Symbol.asyncDispose](): Promise<void> {
       served[Symbol.dispose]();
+      problemsOf(options.logger).replace(cover, []);
       if (kind === 'run') await cover.close();
       if (kind === 'temporary') await deleteFolder(folder);
     },

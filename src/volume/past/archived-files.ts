@@ -1,8 +1,8 @@
 /** Gets the large files of a volume from an archive. A damaged one holds up no other. */
 
+import { problemsOf } from '../../base/pure/problems/list.ts';
 import { isTransient } from '../../base/system/failures.ts';
 import type { Reader } from '../../cluster/archive/reader.ts';
-import { DAMAGE_HELP } from '../../cluster/archive/restore-losses.ts';
 import type { Parts } from '../../cluster/control/parts.ts';
 import type { BlobId } from '../../database/blobs/format.ts';
 import { liveBlobsIn } from '../../database/blobs/rows.ts';
@@ -35,10 +35,11 @@ export async function fetchBlobs(
   for (const ref of liveBlobsIn(pages).filter(({ id }) => damaged.has(id)))
     if ((await blobs.verify(ref, pace).catch(scope.tolerate(isTransient))) === null) break;
   for (const { file, reason } of filesWithBlobs(pages, damaged)) {
-    logger.error?.(`A restored file is damaged, and reading it fails. ${DAMAGE_HELP}`, {
-      volume,
-      file,
-      reason,
+    problemsOf(logger).raise({
+      kind: 'restored-file-damaged',
+      subject: volume,
+      file: { volume, path: file },
+      fields: { file, reason },
     });
     if (pace.isDue) await pace.pause();
   }

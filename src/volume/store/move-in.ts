@@ -3,6 +3,7 @@ import { posix } from 'node:path';
 import { must } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import type { ProblemReport } from '../../base/pure/problems/problem.ts';
 import type { Change } from '../../cluster/catalog/ask.ts';
 import { Pace } from '../../database/history/pace.ts';
 import { emptyFirstPage } from '../../sqlite/pages/first-page.ts';
@@ -85,6 +86,19 @@ export class MoveIn {
     this.#lost = new LostXattrs(source.folder.path, logger);
     this.#logger = logger;
     this.#pace = new Pace(clock, null);
+  }
+
+  /** What the volume lacks of its folder, after `run`. The log has the names. */
+  get shortfall(): ProblemReport | null {
+    const { name } = this.#store;
+    const lacking = [];
+    if (this.#outwardLinks > 0)
+      lacking.push(`the targets of ${this.#outwardLinks} link(s) that lead out of it`);
+    if (this.#lost.files > 0)
+      lacking.push(`extended attributes or ACLs of ${this.#lost.files} file(s)`);
+    if (lacking.length === 0) return null;
+    const message = `The volume ${name} has moved in without ${lacking.join(', and ')}`;
+    return { kind: 'move-in-incomplete', subject: name, message };
   }
 
   /** Returns the id of the volume. @throws {QuorliteError} `configuration` */

@@ -4,7 +4,11 @@
  * the volume's size and answer under a file's name, and no file could delete it.
  */
 
+import { addAbortListener } from 'node:events';
+
 import { messageOf } from '../../base/pure/errors.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
+import type { ProblemReport } from '../../base/pure/problems/problem.ts';
 import { isOperational } from '../../base/system/failures.ts';
 import { MAIN } from '../../cluster/catalog/names.ts';
 import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
@@ -23,6 +27,8 @@ interface HeldVolume {
   readonly metadata: VolumeGroup;
   readonly databases: VolumeDatabases;
 }
+
+const NEVER_FILLED = 'A database of a volume has no file, and is dropped. It was never filled';
 
 const TOKENS = 'SELECT token FROM token UNION SELECT token FROM inode WHERE token NOT NULL';
 
@@ -50,15 +56,26 @@ export async function setOrphansAside(
   volume: HeldVolume,
   orphans: readonly (readonly [DatabaseToken, DatabaseRecord])[],
 ): Promise<void> {
-  const { logger, signal } = parts;
+  const { agent, logger, signal } = parts;
+  const problems = problemsOf(logger);
   for (const [token, record] of orphans) {
     const fields = { volume: volume.name, database: record.name };
-    const warnOfStaying = (reason: string): void =>
-      logger.warn?.(
-        'A database of a volume has no file. If you do not need it, run: quorlite database drop ' +
-          `${record.name} --force`,
-        { ...fields, reason },
+    const subject = String(record.name);
+    const lack = `The database ${subject} of the volume ${volume.name} has no file`;
+    const warnOfStaying = (reason: string): void => {
+      const report: ProblemReport = {
+        kind: 'orphan-kept',
+        subject,
+        message: `${lack}, and stays: ${reason}`,
+        remedy: `If you do not need it, run: quorlite database drop ${subject} --force`,
+        fields: { ...fields, reason },
+      };
+      const stays = (): boolean => recordsOf(agent.catalog, volume.name).has(token);
+      addAbortListener(
+        signal,
+        problems.watch(() => (stays() ? [report] : [])),
       );
+    };
     try {
       if (await mayGetMetadataBack(parts, volume.name)) {
         warnOfStaying('an earlier folder of the volume may still be brought back');
@@ -66,9 +83,11 @@ export async function setOrphansAside(
       }
       const isWhole = await volume.databases.isWhole(token);
       const copy = isWhole ? await keepCopy(parts, token, record) : null;
-      const outcome = isWhole ? 'Its content is kept in a copy' : 'It was never filled';
-      const text = `A database of a volume has no file, and is dropped. ${outcome}`;
-      logger.warn?.(text, { ...fields, copy });
+      if (copy === null) logger.warn?.(NEVER_FILLED, { ...fields, copy });
+      else {
+        const message = `${lack}, and is dropped. Its content is in the database ${copy}`;
+        problems.raise({ kind: 'orphan-dropped', subject, message, fields: { ...fields, copy } });
+      }
       await volume.databases.drop(token);
     } catch (error) {
       if (signal.aborted || !isOperational(error)) throw error;

@@ -7,6 +7,7 @@
 import { must } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
 import { namesFor, namesInVolume } from '../../cluster/catalog/file-names.ts';
 import {
   isMetadataDatabase,
@@ -329,8 +330,14 @@ export class VolumeDatabases {
 
   async #reserveUndo(record: DatabaseRecord): Promise<void> {
     const { undos, logger } = this.#parts;
-    for (const warning of warningsOf(String(record.name), await undos.reserve(record, 'undo')))
-      logger.warn?.(warning);
+    const subject = String(record.name);
+    const reservation = await undos.reserve(record, 'undo');
+    for (const message of warningsOf(subject, reservation)) {
+      // Other failures come with a failover, and the history keeps the content while it has room.
+      if (reservation.kind === 'refused')
+        problemsOf(logger).raise({ kind: 'file-undo-missing', subject, message });
+      else logger.warn?.(message);
+    }
   }
 
   /** Renames a database, or with null drops it. Its history keeps it for an undo. */

@@ -19,6 +19,11 @@ export class LostXattrs {
     this.#logger = logger;
   }
 
+  /** The number of files that have lost something. */
+  get files(): number {
+    return this.#files;
+  }
+
   /** Returns what the volume keeps of a file's access. */
   carry(path: string, original: FileAccess): FileAccess {
     const { lost, ...access } = carriedAccess(original);

@@ -5,6 +5,7 @@ import path from 'node:path';
 import { messageOf } from '../../../base/pure/errors.ts';
 import type { NodeId } from '../../../base/pure/ids.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
+import { problemsOf } from '../../../base/pure/problems/list.ts';
 import type { UnixAccount } from '../../../process/account.ts';
 import { listenLocally } from '../../../process/local-socket.ts';
 import type { InstanceJobs } from './instance-jobs.ts';
@@ -65,7 +66,8 @@ async function listen(
     server.on('error', ({ message }) => host.logger.warn?.('Cannot accept a job', { message }));
   } catch (error) {
     server.close();
-    host.logger.warn?.(`quorlite exec will not work ${where}`, { reason: messageOf(error) });
+    const message = `quorlite exec will not work ${where}: ${messageOf(error)}`;
+    problemsOf(host.logger).raise({ kind: 'run-setup', subject: `exec ${where}`, message });
   }
   return server;
 }

@@ -9,6 +9,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import { silentLogger } from '../../../base/pure/logger.ts';
 import { ManualClock } from '../../../base/pure/manual-clock.ts';
+import { problemsOf, withProblems } from '../../../base/pure/problems/list.ts';
 import { Scope } from '../../../base/system/scope.ts';
 import { DockerApi, type DockerContainer } from './docker-api.ts';
 import { FailedStarts } from './failed-starts.ts';
@@ -30,8 +31,10 @@ function engineWith(...given: readonly DockerContainer[]) {
   const containers = new Map(given.map((one) => [one.Id, one]));
   const cluster = { hasMajority: true };
   const started: string[] = [];
+  const logger = withProblems(silentLogger, clock);
+  const problems = problemsOf(logger);
   const starts = new FailedStarts({
-    scope: new Scope({ clock, logger: silentLogger }),
+    scope: new Scope({ clock, logger }),
     findVolume: () =>
       cluster.hasMajority ? Promise.resolve() : Promise.reject(new QuorliteError('timeout', '')),
     docker: {
@@ -49,10 +52,11 @@ function engineWith(...given: readonly DockerContainer[]) {
     for (let left = seconds; left > 0; left--) {
       clock.advance(1000);
       await nextTurn();
+      problems.refresh();
     }
   };
   starts.look();
-  return { containers, cluster, started, pass };
+  return { containers, cluster, started, pass, problems };
 }
 
 test('FailedStarts starts only containers whose restart has failed at the plugin', async () => {
@@ -71,13 +75,22 @@ test('FailedStarts starts only containers whose restart has failed at the plugin
 });
 
 test('FailedStarts waits for a majority however long, and then tries three times', async () => {
-  const { cluster, started, pass } = engineWith(exited('broken', 'always', AWAY));
+  const { containers, cluster, started, pass, problems } = engineWith(
+    exited('broken', 'always', AWAY),
+  );
   cluster.hasMajority = false;
   await pass(600);
   assert.equal(started.length, 0);
   cluster.hasMajority = true;
   await pass(600);
   assert.equal(started.length, 3);
+  assert.deepEqual(
+    problems.current().map(({ kind }) => kind),
+    ['container-stopped'],
+  );
+  containers.clear();
+  await pass(40);
+  assert.deepEqual(problems.current(), []);
 });
 
 test('DockerApi asks only a running daemon, and only about its own driver', async (t) => {

@@ -5,6 +5,8 @@
  */
 
 import { messageOf } from '../../../base/pure/errors.ts';
+import { problemsOf } from '../../../base/pure/problems/list.ts';
+import type { ProblemReport } from '../../../base/pure/problems/problem.ts';
 import { isExternal, isOperational } from '../../../base/system/failures.ts';
 import type { Scope } from '../../../base/system/scope.ts';
 import type { DockerApi, DockerContainer } from './docker-api.ts';
@@ -19,6 +21,9 @@ export interface FailedStartPorts {
 
 /** The pause before each search. The later ones find the starts that were still failing. */
 const SEARCH_PAUSES_MS = [100, 2000, 4000, 8000, 16_000, 32_000, 64_000];
+
+/** After those, the searches go on at this interval while a container is reported. */
+const REPORTED_PAUSE_MS = 30_000;
 
 const CLUSTER_PAUSES = { pauseMs: 250, pauseMsMax: 2000 };
 
@@ -38,12 +43,15 @@ export class FailedStarts {
   readonly #ports: FailedStartPorts;
   /** The attempts for each exited container since it has run last. */
   readonly #attempts = new Map<string, { readonly startedAt: string; readonly count: number }>();
+  /** The containers that the last search has found stopped in spite of an attempt. */
+  #stopped: readonly ProblemReport[] = [];
   /** The present series of searches. */
   #series: Scope | null = null;
   #search: Promise<unknown> = Promise.resolve();
 
   constructor(ports: FailedStartPorts) {
     this.#ports = ports;
+    ports.scope.onStop(problemsOf(ports.scope.logger).watch(() => this.#stopped));
   }
 
   /** Begins the searches anew. Call it when the plugin listens, and when a `Mount` has failed. */
@@ -56,7 +64,7 @@ export class FailedStarts {
 
   async #searchRepeatedly(series: Scope): Promise<void> {
     await this.#search;
-    for (const pauseMs of SEARCH_PAUSES_MS) {
+    for (const pauseMs of this.#pauses()) {
       await series.sleep(pauseMs);
       if (series.isStopped) return;
       this.#search = this.#startAll().catch((error: unknown) => {
@@ -69,6 +77,11 @@ export class FailedStarts {
     }
   }
 
+  *#pauses(): Generator<number> {
+    yield* SEARCH_PAUSES_MS;
+    while (this.#stopped.length > 0) yield REPORTED_PAUSE_MS;
+  }
+
   async #startAll(): Promise<void> {
     const { docker, scope, findVolume } = this.#ports;
     const exited = await docker.listExited();
@@ -77,7 +90,16 @@ export class FailedStarts {
       await scope.insist(CLUSTER_PAUSES, isOperational, () => findVolume(volume));
     const containers: DockerContainer[] = [];
     for (const id of exited.keys()) containers.push(await docker.inspect(id));
+    this.#stopped = containers.flatMap((container) => this.#problemOf(container) ?? []);
     await Promise.all(containers.filter(awaitsPlugin).map((container) => this.#start(container)));
+  }
+
+  #problemOf({ Id, Name, State }: DockerContainer): ProblemReport | null {
+    const hasFailed = this.#attempts.get(Id)?.startedAt === State.StartedAt;
+    if (!hasFailed || FINAL_REFUSAL.test(State.Error)) return null;
+    const subject = Name.slice(1);
+    const message = `Cannot restart the container ${subject}: ${State.Error}`;
+    return { kind: 'container-stopped', subject, message };
   }
 
   async #start({ Id, Name, State }: DockerContainer): Promise<void> {
@@ -92,7 +114,7 @@ export class FailedStarts {
       scope.logger.info?.('Started a container that Docker could not restart', { container });
     } catch (error) {
       if (scope.isStopped) return;
-      const text = 'Cannot restart a container. Remove the cause, and run docker start';
+      const text = 'An attempt to restart a container has failed';
       scope.logger.warn?.(text, { container, reason: messageOf(error) });
     }
   }

@@ -3,7 +3,7 @@ import { decodeText, encodeText } from '../../../base/pure/bytes.ts';
 import { isWorthRetry } from '../../../base/pure/error-table.ts';
 import { hasCode, messageOf } from '../../../base/pure/errors.ts';
 import type { GroupId } from '../../../base/pure/ids.ts';
-import { LogLimit } from '../../../base/pure/logger.ts';
+import { problemsOf } from '../../../base/pure/problems/list.ts';
 import { isOperational } from '../../../base/system/failures.ts';
 import type { Catalog, DatabaseRecord } from '../../../cluster/catalog/records.ts';
 import { type Parts, STEP_MS } from '../../../cluster/control/parts.ts';
@@ -29,13 +29,10 @@ const LOOK_MS = 1000;
 /** The pause after a round, for each row and file. So rounds take about 1 % of a core. */
 const PAUSE_MS_PER_ITEM = 0.1;
 
-const LOG_MS = 600_000;
-
 /** Starts a round of garbage collection for a volume whenever the names of its blobs change. */
 export class BlobCollector {
   readonly #parts: Parts;
   readonly #peers: Peers<GroupId>;
-  readonly #logLimit: LogLimit;
   readonly #standings = new Map<VolumeBlobs, Standing>();
   readonly #metadataRecords = new WeakMap<
     Catalog,
@@ -43,9 +40,8 @@ export class BlobCollector {
   >();
 
   constructor(parts: Parts) {
-    const { node, scope, clock } = parts;
+    const { node, scope } = parts;
     this.#parts = parts;
-    this.#logLimit = new LogLimit(clock, LOG_MS);
     this.#peers = new Peers(node, TOPIC.oldestKept, (group) =>
       Promise.resolve(encodeText(String(this.#oldestHere(group)))),
     );
@@ -100,6 +96,7 @@ export class BlobCollector {
     } finally {
       standing.dueAt = this.#parts.clock.now() + round.work * PAUSE_MS_PER_ITEM;
     }
+    problemsOf(this.#parts.logger).clear({ kind: 'space-not-freed', subject: blobs.files.path });
     standing.oldest = round.oldest;
     standing.seen = round.isUnfinished ? '' : names;
   }
@@ -132,8 +129,9 @@ export class BlobCollector {
     const { scope, logger } = this.#parts;
     if (!scope.expect(error, isOperational)) return;
     const passes = isWorthRetry(error, 'soon') || hasCode(error, 'timeout');
-    if (passes || !this.#logLimit.allows(files.path)) return;
+    if (passes) return;
     const fields = { path: files.path, reason: messageOf(error) };
-    logger.warn?.('Cannot free the space of deleted files', fields);
+    const message = `Cannot free the space of deleted files: ${fields.reason}`;
+    problemsOf(logger).raise({ kind: 'space-not-freed', subject: files.path, message, fields });
   }
 }

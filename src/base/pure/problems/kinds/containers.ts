@@ -9,11 +9,14 @@ const DRIVER = {
 type ContainerKind =
   | 'claim-failing'
   | 'claim-warning'
+  | 'container-stopped'
   | 'csi-api'
   | 'csi-cgroup'
   | 'csi-setup'
   | 'csi-unfit'
   | 'csi-unregistered'
+  | 'run-setup'
+  | 'stale-reader'
   | 'watchdog-cgroup';
 
 /** The problems of Kubernetes, container engines and the application's processes. */
@@ -34,6 +37,15 @@ export const CONTAINER_PROBLEMS: Readonly<Record<ContainerKind, ProblemDefinitio
     ends: { by: 'cause', when: 'the object is corrected or deleted' },
     page: 'kubernetes.md',
     patienceMs: 10_000,
+  },
+  'container-stopped': {
+    level: 'warning',
+    check: 'application',
+    title: 'Cannot restart a container',
+    remedy: 'Remove the cause, and run docker start',
+    ends: { by: 'cause', when: 'the container runs, or is removed' },
+    page: 'containers.md',
+    patienceMs: 30_000,
   },
   'csi-api': {
     ...DRIVER,
@@ -66,6 +78,22 @@ export const CONTAINER_PROBLEMS: Readonly<Record<ContainerKind, ProblemDefinitio
     title: 'The CSI driver is not registered with kubelet',
     remedy: "Check that kubelet runs, and that --kubelet-dir is kubelet's --root-dir",
     ends: { by: 'cause', when: 'kubelet accepts the driver' },
+  },
+  'run-setup': {
+    level: 'warning',
+    check: 'setup',
+    title: 'A path or an option of quorlite run is unsafe, or does not work',
+    remedy: 'Correct it, and restart the node',
+    ends: { by: 'cause', when: 'the node starts without that fault' },
+  },
+  'stale-reader': {
+    level: 'warning',
+    check: 'volume',
+    title: 'A program keeps files of an ended mount open, and may read old data',
+    remedy: 'Restart it',
+    ends: { by: 'cause', when: 'its process ends' },
+    page: 'processes.md',
+    patienceMs: 3000,
   },
   'watchdog-cgroup': {
     level: 'warning',

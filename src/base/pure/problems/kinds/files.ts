@@ -17,9 +17,17 @@ type FileKind =
   | 'commit-unsynced'
   | 'commit-without-checksums'
   | 'database-corrected'
+  | 'file-undo-missing'
   | 'file-unprotected'
   | 'file-unreadable'
+  | 'folder-uncovered'
   | 'mount-local'
+  | 'move-in-incomplete'
+  | 'move-in-late-writer'
+  | 'orphan-dropped'
+  | 'orphan-kept'
+  | 'restored-file-damaged'
+  | 'space-not-freed'
   | 'volume-hidden';
 
 /** The problems of an application's files, in its volumes and beside them. */
@@ -59,6 +67,14 @@ export const FILE_PROBLEMS: Readonly<Record<FileKind, ProblemDefinition>> = {
     remedy: 'Take a new backup, because earlier copies of this file can be wrong',
     ends: { by: 'dismissal' },
   },
+  'file-undo-missing': {
+    level: 'warning',
+    check: 'history',
+    title: 'The history cannot keep the earlier content of a replaced or deleted SQLite file',
+    remedy: 'Free some disk space, or raise --history-size',
+    ends: { by: 'quiet', afterMs: 86_400_000 },
+    page: 'volume-restore.md',
+  },
   'file-unprotected': {
     ...UNPROTECTED,
     level: 'warning',
@@ -73,12 +89,66 @@ export const FILE_PROBLEMS: Readonly<Record<FileKind, ProblemDefinition>> = {
     remedy: 'Restore the file, or delete it',
     ends: WITH_MOUNT,
   },
+  'folder-uncovered': {
+    level: 'warning',
+    check: 'volume',
+    title: 'A folder may take writes while its volume is not mounted',
+    remedy: 'Remove the cause, and restart the node',
+    ends: { by: 'cause', when: 'the node no longer uses the folder' },
+  },
   'mount-local': {
     ...UNPROTECTED,
     level: 'warning',
     title: 'A container has data outside its volumes, which stays on this machine in a failover',
     remedy: 'Move its files into a replicated volume, and mount that here',
     ends: WITH_OTHER_MOUNT,
+  },
+  'move-in-incomplete': {
+    level: 'warning',
+    check: 'volume',
+    title: 'A volume lacks a part of the folder from which it was made',
+    remedy: 'If you need that part, copy it into the volume. The log names the files',
+    ends: { by: 'dismissal' },
+    page: 'volume-moves.md',
+  },
+  'move-in-late-writer': {
+    level: 'error',
+    check: 'volume',
+    title: 'A program has used a folder after it was loaded. Its changes are only in the originals',
+    remedy: 'Stop that program, and compare the originals with the volume',
+    ends: { by: 'dismissal' },
+    page: 'volume-moves.md',
+  },
+  'orphan-dropped': {
+    level: 'warning',
+    check: 'volume',
+    title: 'A database of a volume has no file, and is dropped. Its content is kept in a copy',
+    remedy: 'Take what you need from the copy, and drop that',
+    ends: { by: 'dismissal' },
+  },
+  'orphan-kept': {
+    level: 'warning',
+    check: 'volume',
+    title: 'A database of a volume has no file',
+    remedy: 'If you do not need it, drop it with --force',
+    ends: { by: 'cause', when: 'the database is dropped, or the volume is unmounted' },
+  },
+  'restored-file-damaged': {
+    level: 'error',
+    check: 'volume',
+    title: 'A restored file is damaged, and reading it fails',
+    remedy: 'Replace the file from another copy or an earlier time, or delete it',
+    ends: { by: 'dismissal' },
+    page: 'archive.md',
+  },
+  'space-not-freed': {
+    level: 'warning',
+    check: 'space',
+    title: 'Cannot free the space of deleted files',
+    remedy: "Check the disk, and the permissions in the node's data directory",
+    ends: { by: 'quiet', afterMs: 600_000 },
+    page: 'volume-space.md',
+    patienceMs: 10_000,
   },
   'volume-hidden': {
     ...UNPROTECTED,

@@ -1,0 +1,34 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { silentLogger } from '../../base/pure/logger.ts';
+import { ManualClock } from '../../base/pure/manual-clock.ts';
+import { problemsOf, withProblems } from '../../base/pure/problems/list.ts';
+import { withoutFiles } from '../../base/pure/problems/problem.ts';
+import { reportNotice } from './report-notice.ts';
+
+const CASES = [
+  ['damaged', 'file-unreadable', ''],
+  ['kept as bytes', '', ''],
+  ['no checksums', 'commit-without-checksums', ''],
+  ['refused commit', 'commit-refused', ''],
+  ['repaired', 'database-corrected', 'database-corrected'],
+  ['unsynced', 'commit-unsynced', ''],
+] as const;
+
+for (const [subject, during, afterwards] of CASES)
+  test(`reportNotice() makes ${during || 'an event'} of "${subject}"`, () => {
+    const logger = withProblems(silentLogger, new ManualClock());
+    const problems = problemsOf(logger);
+    const kinds = (): string =>
+      problems
+        .current()
+        .map(({ kind }) => kind)
+        .join();
+    const store = { name: 'shop' };
+    reportNotice({ subject, path: 'secret.db' }, { store, folder: '/srv', logger });
+    assert.equal(kinds(), during);
+    assert.doesNotMatch(JSON.stringify(withoutFiles(problems.current(), () => false)), /secret/);
+    problems.replace(store, []);
+    assert.equal(kinds(), afterwards);
+  });
