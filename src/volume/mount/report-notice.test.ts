@@ -25,10 +25,19 @@ for (const [subject, during, afterwards] of CASES)
         .current()
         .map(({ kind }) => kind)
         .join();
-    const store = { name: 'shop' };
+    const store = { name: 'shop', waits: { rule: 'strict' } } as const;
     reportNotice({ subject, path: 'secret.db' }, { store, folder: '/srv', logger });
     assert.equal(kinds(), during);
     assert.doesNotMatch(JSON.stringify(withoutFiles(problems.current(), () => false)), /secret/);
     problems.replace(store, []);
     assert.equal(kinds(), afterwards);
   });
+
+test('reportNotice() accepts unsynced commits with --durability fsync and --gate', () => {
+  const logger = withProblems(silentLogger, new ManualClock());
+  for (const rule of ['fsync', 'gate'] as const) {
+    const store = { name: 'shop', waits: { rule } };
+    reportNotice({ subject: 'unsynced', path: 'a.db' }, { store, folder: '/srv', logger });
+  }
+  assert.deepEqual(problemsOf(logger).current(), []);
+});

@@ -4,7 +4,7 @@ import type { Logger } from '../../base/pure/logger.ts';
 import { problemsOf } from '../../base/pure/problems/list.ts';
 import { unprotectedProblem } from '../../base/pure/problems/views.ts';
 import type { Notice } from '../core/protocol.ts';
-import type { VolumeStore } from '../store/store.ts';
+import type { WaitRule } from '../core/wait-rule.ts';
 import { bytesOfName } from '../tables/metadata-schema.ts';
 
 const MISSING = {
@@ -43,7 +43,7 @@ const KINDS = {
 /** Where a notice comes from, and where it goes. */
 export interface NoticeSite {
   /** Owns the problems, and ends them when it closes. */
-  readonly store: Pick<VolumeStore, 'name'>;
+  readonly store: { readonly name: string; readonly waits: { readonly rule: WaitRule } };
   /** Where the volume is mounted. */
   readonly folder: string;
   readonly logger: Logger;
@@ -52,6 +52,8 @@ export interface NoticeSite {
 /** Tells the operator what a mount has noticed about a file, as a problem or as an event. */
 export function reportNotice(notice: Notice, { store, folder, logger }: NoticeSite): void {
   const { subject } = notice;
+  // With another rule, the user has chosen that such commits do not wait.
+  if (subject === 'unsynced' && store.waits.rule !== 'strict') return;
   const file = { volume: store.name, path: bytesOfName(notice.path).toString() };
   const fields = { path: path.join(folder, file.path) };
   const about = { subject: store.name, file };
