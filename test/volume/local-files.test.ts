@@ -88,7 +88,7 @@ test('an attached volume empties its caches, and reports what else stays local',
 
   await ask(machines, 'volume', 'set', 'shop', '--accept-local', '/dev,/uploads,logs');
   await ask(machines, 'volume', 'fork', 'shop', 'copy', '--exclude', 'other');
-  assert.match(await ask(machines, 'volume', 'list'), /other +cache\n.* logs\/\*\* +cache\n/);
+  assert.match(await ask(machines, 'volume', 'list'), /other +cache .*\n.* logs\/\*\* +cache /);
   await reports(machines, 'error /in/db');
 });
 
