@@ -86,6 +86,17 @@ export function readProcess(pid: number, file: 'status' | 'statm' | 'limits'): s
   return read(`/proc/${pid}/${file}`);
 }
 
+/** Returns the files that describe the descriptors of a process; see proc_pid_fdinfo(5). */
+export function descriptorInfosOf(pid: number): string[] {
+  const descriptors = list(`/proc/${pid}/fdinfo`).slice(0, DESCRIPTORS_MAX);
+  return descriptors.map((descriptor) => `/proc/${pid}/fdinfo/${descriptor}`);
+}
+
+/** Returns one of those files, or '' if its descriptor is closed. It waits for no file system. */
+export function readDescriptorInfo(path: string): string {
+  return read(path);
+}
+
 /** Returns all processes that this user can see. */
 export function allProcesses(): readonly ProcessStatus[] {
   return list('/proc').map(Number).filter(Number.isInteger).map(statusOf);

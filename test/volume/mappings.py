@@ -4,6 +4,8 @@ import ctypes
 import fcntl
 import mmap
 import os
+import select
+import signal
 import socket
 import sqlite3
 import sys
@@ -47,6 +49,29 @@ def is_locked(file):
     return os.wait()[1] != 0
 
 
+def lease(file):
+    """Takes a write lease, and lists its signals. That fails while the flusher has the file open."""
+    signal.signal(signal.SIGIO, lambda *_: on_lease_break(file))
+    while libc.fcntl(file, fcntl.F_SETLEASE, fcntl.F_WRLCK) != 0:
+        pass
+
+
+def on_lease_break(file):
+    signals.append(file)
+    fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_UNLCK)
+
+
+def is_opened_by_flush(names):
+    """Whether inotify reports any event for these files during a flush."""
+    watcher = libc.inotify_init()
+    for name in names:
+        assert libc.inotify_add_watch(watcher, name.encode(), 0xFFF) > 0
+    os.fsync(folder)
+    ready = select.select([watcher], [], [], 0)[0]
+    os.close(watcher)
+    return len(ready) > 0
+
+
 def dirty_kb():
     """How much of this process's mappings on the volume the kernel has not written."""
     total = 0
@@ -59,6 +84,8 @@ def dirty_kb():
 
 
 os.chdir('data')
+folder = os.open('.', os.O_RDONLY)
+signals = []
 server = socket.create_server(('127.0.0.1', int(sys.argv[1])))
 while True:
     with server.accept()[0] as client:

@@ -48,7 +48,46 @@ for (const way of ['root', 'a user namespace', 'fusermount3'])
     await node.kill();
     await using _next = await startNode(machines, prefix);
     assert.equal(await ask(READ), 'closed hidden late linked locked renamed');
+    await storeUnderLease();
   });
+
+test('an answer waits for the stores into a leased file', async () => {
+  await using machines = await Machines.make(1);
+  await addUser(machines);
+  await using node = await startNode(machines, '');
+  await storeUnderLease();
+  await node.kill();
+  await using _next = await startNode(machines, '');
+  assert.equal(await ask(`result = open('leased').read().count('y')`), '400');
+});
+
+test('flushes leave idle files alone, and cover their next stores', async () => {
+  await using machines = await Machines.make(1);
+  await addUser(machines);
+  await using node = await startNode(machines, '');
+  const prepare = `names = list(map(str, range(20))); maps = list(map(map_without_descriptor, names))
+for one in maps: one[0] = b'a'
+unmapped = create('unmapped'); os.read(unmapped, 1)`;
+  assert.equal(await ask(prepare), 'done');
+  const probe = `result = is_opened_by_flush(names + ['unmapped'])`;
+  const rest = () => until('idle files', async () => (await ask(probe)) === 'False' || null);
+  await rest();
+  const synced = closeLocksOn(release()) ? 'folder' : 'unmapped';
+  assert.equal(await ask(`maps[0][0] = b'b'; os.fsync(${synced}); result = dirty_kb()`), '0');
+  await rest();
+  // The node does not know this process, and the read puts the page back without a store.
+  const inChild = `stored, tell = os.pipe()
+if os.fork() == 0:
+    client.close()
+    for one in maps: one[0] = one[0].upper()
+    os.write(tell, b'.'); signal.pause()
+os.read(stored, 1)`;
+  assert.equal(await ask(inChild), 'done');
+  await node.kill();
+  await using _next = await startNode(machines, '');
+  const found = await ask(`result = ''.join(open(str(at)).read() for at in range(20))`);
+  assert.equal(found, `B${'A'.repeat(19)}`);
+});
 
 test('waiting calls cover earlier stores, and a failed flush lets no answer pass', async () => {
   await using machines = await Machines.make(1);
@@ -61,7 +100,7 @@ test('waiting calls cover earlier stores, and a failed flush lets no answer pass
   assert.equal(await ask('rename_during_write()'), 'done');
   const prepare = `db = sqlite3.connect('db', isolation_level=None)
 db.executescript('PRAGMA journal_mode = WAL; PRAGMA synchronous = OFF; CREATE TABLE t (v)')
-other = create('other'); one = mmap.mmap(create('one'), 0); folder = os.open('.', 0)`;
+other = create('other'); one = mmap.mmap(create('one'), 0)`;
   assert.equal(await ask(prepare), 'done');
   const everywhere = ['os.fsync(folder)', 'db.execute("INSERT INTO t VALUES (1)")'];
   const locking = ['os.fsync(other)', 'os.rename("one", "two")', 'os.mkdir("new")'];
@@ -126,6 +165,20 @@ test('a timer and copies at another node flush the stores of an attached volume'
   assert.equal(await download('v'), 'c');
   await holds('/', '! pgrep -f "quorlite-flushe[r]"');
 });
+
+/** Leases a file without a mapping and one with, and checks that no flush signals the server. */
+async function storeUnderLease(): Promise<void> {
+  const steps = [
+    `plain = create('plain'); lease(plain); os.read(plain, 1)`,
+    `file = create('leased'); os.ftruncate(file, 400 * 8192); one = mmap.mmap(file, 0); one[0] = 1`,
+    // This lease comes after the first flushes of its file.
+    'lease(file)',
+    // These are more requests than the kernel sends at once.
+    `one[::8192] = b'x' * 400`,
+    `assert dirty_kb() == 0; one[::8192] = b'y' * 400`,
+  ];
+  for (const step of steps) assert.equal(await ask(`${step}; result = signals`), '[]', step);
+}
 
 function ask(code: string, port = PORT.proxy): Promise<string> {
   return text(connect(port, '127.0.0.1').end(code));

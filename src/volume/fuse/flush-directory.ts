@@ -3,6 +3,10 @@
  * its mappings. So the node's flusher opens and closes files, in a directory with a secret name
  * that no listing shows. There each mappable file is named by its inode number, so renames and the
  * locks and modes of other directories do not matter. A `stat` of `END_NAME` ends a round.
+ *
+ * A file with a write lease must not be opened, so its name is missing, and `SYNC_NAME` appears.
+ * The flusher calls `syncfs` on that. The call only queues the writes, but the release of
+ * `SYNC_NAME` follows them in the same queue of the kernel.
  */
 
 import { FileError, MODE } from '../core/inode.ts';
@@ -12,6 +16,7 @@ import { type Attributes, type InodeNumber, ROOT } from '../core/protocol.ts';
 import type { Volume } from '../core/volume.ts';
 import { type FuseReply, type FuseRequest, OPENED } from './messages.ts';
 import { OPCODE } from './opcodes.ts';
+import { WriteLeases } from './write-leases.ts';
 
 /** The flusher has ended a round. The files `inos` have no stores from before that round. */
 export interface FlushedRound {
@@ -28,24 +33,36 @@ export interface FlushDirectoryParts {
   readonly onRound: (round: FlushedRound) => void;
 }
 
-/** The only entry that is no file of the volume. */
+/** The entry that ends a round. */
 export const END_NAME = 'end';
+
+/** The entry that exists if a round needs `syncfs`. */
+export const SYNC_NAME = 'sync';
 
 /** A volume never reaches these numbers. */
 const DIRECTORY_INO = 2 ** 47;
 const END_INO = DIRECTORY_INO + 1;
+const SYNC_INO = DIRECTORY_INO + 2;
 
 /** The core's handles begin with 1. */
 const HANDLE = 0;
+
+/** The handle of `SYNC_NAME` in the flusher's child. */
+const CHILD_HANDLE = 1;
 
 const OWNER_READS = 0o400;
 
 /** Answers the flusher's requests, which change nothing and never wait. */
 export class FlushDirectory {
   readonly #parts: FlushDirectoryParts;
+  readonly #leases = new WriteLeases();
   #flusher: ThreadId | null = null;
   #flushed: InodeNumber[] = [];
+  #leased: InodeNumber[] = [];
   #closing: InodeNumber | null = null;
+  #evicting: InodeNumber | null = null;
+  /** Whether `SYNC_NAME` is open. With `last`, the round waits only for its release. */
+  #sync: 'closed' | 'open' | 'last' = 'closed';
 
   constructor(parts: FlushDirectoryParts) {
     this.#parts = parts;
@@ -59,6 +76,11 @@ export class FlushDirectory {
   /** The file at which the flusher's round is. The flusher may wait for that file's lock. */
   get closing(): InodeNumber | null {
     return this.#closing;
+  }
+
+  /** The file whose pages the flusher evicts. The flusher may wait for the lock of each page. */
+  get evicting(): InodeNumber | null {
+    return this.#evicting;
   }
 
   isOfFlusher(request: FuseRequest): boolean {
@@ -86,7 +108,7 @@ export class FlushDirectory {
   }
 
   #call(request: FuseRequest): unknown {
-    const { reply } = this.#parts;
+    if (request.ino === SYNC_INO) return this.#callOnSync(request);
     if (request.opcode === OPCODE.release) return null;
     this.#flusher ??= request.thread;
     // Others can find the directory through /proc.
@@ -97,13 +119,60 @@ export class FlushDirectory {
       case OPCODE.getattr:
         return this.#stat(request);
       case OPCODE.open:
-        return reply.u64(HANDLE).u64(OPENED.keepCache);
+        return this.#open(request);
       case OPCODE.flush:
-        return this.#flushed.push(request.ino);
+        return this.#close(request);
       default:
         // A security module may ask for an extended attribute.
         throw new FileError('ENODATA');
     }
+  }
+
+  #callOnSync(request: FuseRequest): unknown {
+    const { reply } = this.#parts;
+    switch (request.opcode) {
+      case OPCODE.getattr:
+        return this.#stat(request);
+      case OPCODE.open:
+        if (!this.isOfFlusher(request)) return reply.u64(CHILD_HANDLE).u64(0);
+        this.#sync = 'open';
+        return reply.u64(HANDLE).u64(0);
+      case OPCODE.flush:
+        return null;
+      case OPCODE.release:
+        return request.u64(0) === HANDLE ? this.#onSynced() : null;
+      default:
+        throw new FileError('ENODATA');
+    }
+  }
+
+  #onSynced(): void {
+    this.#flushed.push(...this.#leased);
+    if (this.#sync === 'last') this.#endRound();
+    this.#sync = 'closed';
+  }
+
+  /** Without `keepCache`, the kernel writes and drops all pages of the file before `open` returns. */
+  #open({ ino }: FuseRequest): void {
+    const { reply, mappings, volume } = this.#parts;
+    const evicts = mappings.beginFlush(volume.attributes(ino), performance.now());
+    this.#evicting = evicts ? ino : null;
+    reply.u64(HANDLE).u64(evicts ? 0 : OPENED.keepCache);
+  }
+
+  #close({ ino }: FuseRequest): void {
+    const { mappings, volume } = this.#parts;
+    mappings.endFlush(volume.attributes(ino));
+    this.#evicting = null;
+    this.#flushed.push(ino);
+  }
+
+  #endRound(): void {
+    this.#parts.onRound({ kind: 'flushed', inos: this.#flushed });
+    this.#flushed = [];
+    this.#leased = [];
+    this.#closing = null;
+    this.#leases.endRound();
   }
 
   #lookUp(request: FuseRequest): unknown {
@@ -111,22 +180,23 @@ export class FlushDirectory {
     const name = request.text(0);
     if (request.ino === ROOT) return reply.entry(ownAttributes(DIRECTORY_INO, request));
     if (name === END_NAME) return reply.entry(ownAttributes(END_INO, request), 'name');
+    if (name === SYNC_NAME && this.#leased.length === 0) throw new FileError('ENOENT');
+    if (name === SYNC_NAME) return reply.entry(ownAttributes(SYNC_INO, request), 'attributes');
     const ino = Number(name);
-    this.#closing = mappings.isMappable(ino) ? ino : null;
-    if (this.#closing !== null) return reply.entry(volume.lookUpNumber(ino), 'attributes');
-    // The kernel now drops the name, which would keep the file's space after its deletion.
-    this.#flushed.push(ino);
-    throw new FileError('ENOENT');
+    this.#closing = null;
+    if (!mappings.isMappable(ino)) this.#flushed.push(ino);
+    else if (this.#leases.has(ino, mappings.usersOf(ino))) this.#leased.push(ino);
+    else this.#closing = ino;
+    // The kernel then drops the name, which would keep the file's space after its deletion.
+    if (this.#closing === null) throw new FileError('ENOENT');
+    return reply.entry(volume.lookUpNumber(ino), 'attributes');
   }
 
   #stat(request: FuseRequest): unknown {
-    const { reply, volume, onRound } = this.#parts;
+    const { reply, volume } = this.#parts;
     const { ino } = request;
-    if (ino === END_INO) {
-      onRound({ kind: 'flushed', inos: this.#flushed });
-      this.#flushed = [];
-      this.#closing = null;
-    }
+    if (ino === END_INO && this.#sync === 'closed') this.#endRound();
+    else if (ino === END_INO) this.#sync = 'last';
     if (isFlushInode(ino)) return reply.attributes(ownAttributes(ino, request), 'name');
     // The kernel asks before it refuses to open a file. Without root, the flusher owns all files.
     const stored = volume.attributes(ino).snapshot();
@@ -140,7 +210,7 @@ export function isFlushInode(ino: InodeNumber): boolean {
 }
 
 function ownAttributes(ino: InodeNumber, { caller }: FuseRequest): Attributes {
-  const mode = ino === DIRECTORY_INO ? MODE.directory | 0o100 : MODE.file;
+  const mode = ino === DIRECTORY_INO ? MODE.directory | 0o100 : MODE.file | OWNER_READS;
   const times = { atimeNs: 0n, mtimeNs: 0n, ctimeNs: 0n };
   return { ...caller, ...times, ino, mode, links: 1, size: 0, device: 0, target: null };
 }

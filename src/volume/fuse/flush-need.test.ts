@@ -37,6 +37,7 @@ test('flushNeedOf() lets no call wait for a flush that needs its lock', () => {
           mappings,
           hasFlusher: true,
           closing: null,
+          evicting: null,
           closeLocks: closeLocksOn(release),
         };
         return flushNeedOf(new FuseRequest(bytes), facts);
@@ -50,7 +51,13 @@ test('flushNeedOf() lets no commit wait for a flusher that closes its converted 
   const bytes = Buffer.alloc(128);
   bytes.writeUInt32LE(OPCODE.fsync, 4);
   const request = new FuseRequest(bytes);
-  const facts = { until: 'commit', mappings, hasFlusher: true, closing: request.ino } as const;
+  const facts = {
+    until: 'commit',
+    mappings,
+    hasFlusher: true,
+    closing: request.ino,
+    evicting: null,
+  } as const;
   assert.equal(flushNeedOf(request, { ...facts, closeLocks: true }), 'bypass');
   assert.equal(flushNeedOf(request, { ...facts, closeLocks: false }), 'flush');
 });

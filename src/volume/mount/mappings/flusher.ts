@@ -14,7 +14,7 @@ import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { Scope } from '../../../base/system/scope.ts';
 import { SYSTEM_ENVIRONMENT } from '../../../base/system/system-programs.ts';
 import type { InodeNumber } from '../../core/protocol.ts';
-import { END_NAME } from '../../fuse/flush-directory.ts';
+import { END_NAME, SYNC_NAME } from '../../fuse/flush-directory.ts';
 
 /** Where a flusher works. */
 export interface FlusherSite {
@@ -31,7 +31,12 @@ const SCRIPT = `trap '' TERM HUP INT USR1
 until cd -P "$1/$NAME"; do shift; test $# != 0 || exit; done
 exec 2>/dev/null
 while read -r files; do
-  for file in $files; do command exec 3<"$file" && exec 3<&-; done
+  missed=
+  for file in $files; do command exec 3<"$file" && exec 3<&- || missed=yes; done
+  if test "$missed" && command exec 3<${SYNC_NAME}; then
+    sync -f /proc/self/fd/3 || exit
+    exec 3<&-
+  fi
   test -e ${END_NAME} || exit
 done`;
 

@@ -1,0 +1,46 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { CachedPages, FLUSH_ROUNDS_MAX } from './cached-pages.ts';
+
+const MIB = 1_048_576;
+
+/** Reads `size` bytes, and returns the number of flushes before an eviction begins, or null. */
+function flushesBeforeEviction(pages: CachedPages, size = 4096): number | null {
+  pages.onUsed(size);
+  for (let count = 0; count < 10_000; count++) {
+    if (pages.beginFlush({ size, nowMs: 200 * count })) return count;
+    pages.endFlush();
+    assert.equal(pages.isEmpty, false);
+  }
+  return null;
+}
+
+test('CachedPages keeps a larger cache for longer, and a very large one for good', () => {
+  const sizes = [4096, MIB, 64 * MIB, 65 * MIB];
+  const counts = sizes.map((size) => flushesBeforeEviction(new CachedPages(), size));
+  assert.deepEqual(counts, [5, 64, 4096, null]);
+});
+
+test('CachedPages evicts a file that is read again ever more rarely', () => {
+  const pages = new CachedPages();
+  for (const seconds of [1, 2, 4, 8, 16, 32, 64, 64]) {
+    assert.equal(flushesBeforeEviction(pages), 5 * seconds);
+    pages.endFlush();
+    assert.equal(pages.isEmpty, true);
+  }
+});
+
+test('CachedPages counts a page that arrives during an eviction', () => {
+  const pages = new CachedPages();
+  assert.equal(flushesBeforeEviction(pages), 5);
+  pages.onUsed(4096);
+  pages.endFlush();
+  assert.equal(pages.isEmpty, false);
+});
+
+test('CachedPages evicts nothing in the two flushes for which a write may wait', () => {
+  const pages = new CachedPages();
+  pages.onWriteWaiting();
+  assert.equal(flushesBeforeEviction(pages), 2 * FLUSH_ROUNDS_MAX);
+});

@@ -1,0 +1,62 @@
+/**
+ * Finds write leases; see F_SETLEASE in fcntl(2). Opening a leased file sends its holder SIGIO,
+ * which ends most programs. FUSE is not told of leases, and a read of /proc/locks waits for
+ * milliseconds. So this looks at the descriptors of the threads that use a file.
+ */
+
+import { descriptorInfosOf, readDescriptorInfo } from '../../process/processes.ts';
+import type { HandleUsers } from '../core/mappings.ts';
+import type { ThreadId } from '../core/open-files.ts';
+import type { InodeNumber } from '../core/protocol.ts';
+
+/** Paths in /proc, by the inode number of their descriptors. A number may be of another mount. */
+type DescriptorInfos = ReadonlyMap<InodeNumber, readonly string[]>;
+
+/** Before Linux 5.14, only the line of a lock or a lease has the inode number. */
+const INODE = /^(?:ino:\s+|lock:.* \w+:\w+:)(\d+)/m;
+const WRITE_LEASE = /^lock:.* LEASE +(?:ACTIVE +WRITE|BREAKING +\w+) .* 00:\w+:(\d+) /m;
+
+/** A server may have many sockets and ever new files. Searches get this share of the time. */
+const SEARCH = { share: 0.02, burstMs: 200 };
+
+/** The write leases on the files of one mount. */
+export class WriteLeases {
+  readonly #known = new WeakMap<HandleUsers, { checks: number; infos: readonly string[] }>();
+  /** The searches of this round of the flusher. */
+  readonly #searched = new Map<ThreadId, DescriptorInfos>();
+  /** From this time on, the searches so far are within their share. */
+  #paidAt = 0;
+
+  /** Whether the users of a file's handle have a write lease on it now. */
+  has(ino: InodeNumber, users: HandleUsers): boolean {
+    const known = this.#known.get(users) ?? { checks: 0, infos: [] };
+    this.#known.set(users, known);
+    // The `open` may not have returned yet, and descriptors move. So search again, ever more rarely.
+    const isDue = Number.isInteger(Math.log2(known.checks + 1));
+    const isAffordable = (this.#paidAt - performance.now()) * SEARCH.share < SEARCH.burstMs;
+    if (!isDue || isAffordable) known.checks++;
+    if (isDue && isAffordable) {
+      const threads = [...new Set([users.opener, users.last])];
+      known.infos = threads.flatMap((thread) => this.#search(thread).get(ino) ?? []);
+    }
+    return known.infos.some((path) => numberIn(path, WRITE_LEASE) === ino);
+  }
+
+  endRound(): void {
+    this.#searched.clear();
+  }
+
+  #search(thread: ThreadId): DescriptorInfos {
+    const earlier = this.#searched.get(thread);
+    if (earlier !== undefined) return earlier;
+    const beganAt = performance.now();
+    const infos = Map.groupBy(descriptorInfosOf(thread), (path) => numberIn(path, INODE));
+    this.#searched.set(thread, infos);
+    this.#paidAt = Math.max(this.#paidAt, beganAt) + (performance.now() - beganAt) / SEARCH.share;
+    return infos;
+  }
+}
+
+function numberIn(path: string, pattern: RegExp): number {
+  return Number(pattern.exec(readDescriptorInfo(path))?.[1]);
+}
