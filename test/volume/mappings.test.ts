@@ -166,13 +166,14 @@ test('a timer and copies at another node flush the stores of an attached volume'
   await holds('/', '! pgrep -f "quorlite-flushe[r]"');
 });
 
-/** Leases a file without a mapping and one with, and checks that no flush signals the server. */
+/** Leases a file with a mapping and one without, and checks that no flush signals the server. */
 async function storeUnderLease(): Promise<void> {
   const steps = [
-    `plain = create('plain'); lease(plain); os.read(plain, 1)`,
-    `file = create('leased'); os.ftruncate(file, 400 * 8192); one = mmap.mmap(file, 0); one[0] = 1`,
+    `file = create('leased'); os.ftruncate(file, 400 * 8192)`,
+    'one = mmap.mmap(file, 0); one[0] = 1',
     // This lease comes after the first flushes of its file.
     'lease(file)',
+    `plain = create('plain'); lease(plain); os.read(plain, 1)`,
     // These are more requests than the kernel sends at once.
     `one[::8192] = b'x' * 400`,
     `assert dirty_kb() == 0; one[::8192] = b'y' * 400`,

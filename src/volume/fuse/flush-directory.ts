@@ -152,7 +152,7 @@ export class FlushDirectory {
     this.#sync = 'closed';
   }
 
-  /** Without `keepCache`, the kernel writes and drops all pages of the file before `open` returns. */
+  /** Without `keepCache`, the kernel writes and drops all pages before `open` returns. */
   #open({ ino }: FuseRequest): void {
     const { reply, mappings, volume } = this.#parts;
     const evicts = mappings.beginFlush(volume.attributes(ino), performance.now());
@@ -185,7 +185,7 @@ export class FlushDirectory {
     const ino = Number(name);
     this.#closing = null;
     if (!mappings.isMappable(ino)) this.#flushed.push(ino);
-    else if (this.#leases.has(ino, mappings.usersOf(ino))) this.#leased.push(ino);
+    else if (this.#leases.mayCover(ino, mappings.usersOf(ino))) this.#leased.push(ino);
     else this.#closing = ino;
     // The kernel then drops the name, which would keep the file's space after its deletion.
     if (this.#closing === null) throw new FileError('ENOENT');

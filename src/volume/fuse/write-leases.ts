@@ -2,6 +2,9 @@
  * Finds write leases; see F_SETLEASE in fcntl(2). Opening a leased file sends its holder SIGIO,
  * which ends most programs. FUSE is not told of leases, and a read of /proc/locks waits for
  * milliseconds. So this looks at the descriptors of the threads that use a file.
+ *
+ * A lease can begin between that look and the `open`. So once a mount has had a lease, the likely
+ * next ones count too: those on a new handle, and on a handle that has had one.
  */
 
 import { descriptorInfosOf, readDescriptorInfo } from '../../process/processes.ts';
@@ -19,27 +22,43 @@ const WRITE_LEASE = /^lock:.* LEASE +(?:ACTIVE +WRITE|BREAKING +\w+) .* 00:\w+:(
 /** A server may have many sockets and ever new files. Searches get this share of the time. */
 const SEARCH = { share: 0.02, burstMs: 200 };
 
+/** Programs take a lease right after their `open`. A handle counts as new for this long. */
+const NEW_MS = 1000;
+
+/** What is known of one handle. */
+interface WatchedHandle {
+  readonly seenAt: number;
+  checks: number;
+  infos: readonly string[];
+  wasLeased: boolean;
+}
+
 /** The write leases on the files of one mount. */
 export class WriteLeases {
-  readonly #known = new WeakMap<HandleUsers, { checks: number; infos: readonly string[] }>();
+  readonly #handles = new WeakMap<HandleUsers, WatchedHandle>();
   /** The searches of this round of the flusher. */
   readonly #searched = new Map<ThreadId, DescriptorInfos>();
   /** From this time on, the searches so far are within their share. */
   #paidAt = 0;
+  #hasSeenLease = false;
 
-  /** Whether the users of a file's handle have a write lease on it now. */
-  has(ino: InodeNumber, users: HandleUsers): boolean {
-    const known = this.#known.get(users) ?? { checks: 0, infos: [] };
-    this.#known.set(users, known);
-    // The `open` may not have returned yet, and descriptors move. So search again, ever more rarely.
-    const isDue = Number.isInteger(Math.log2(known.checks + 1));
-    const isAffordable = (this.#paidAt - performance.now()) * SEARCH.share < SEARCH.burstMs;
-    if (!isDue || isAffordable) known.checks++;
+  /** Whether the users of a file's handle have a write lease on it, or are likely to take one. */
+  mayCover(ino: InodeNumber, users: HandleUsers): boolean {
+    const now = performance.now();
+    const unseen = { seenAt: now, checks: 0, infos: [], wasLeased: false };
+    const handle: WatchedHandle = this.#handles.get(users) ?? unseen;
+    this.#handles.set(users, handle);
+    // The `open` may not have returned, and descriptors move. So search again, ever more rarely.
+    const isDue = Number.isInteger(Math.log2(handle.checks + 1));
+    const isAffordable = (this.#paidAt - now) * SEARCH.share < SEARCH.burstMs;
+    if (!isDue || isAffordable) handle.checks++;
     if (isDue && isAffordable) {
       const threads = [...new Set([users.opener, users.last])];
-      known.infos = threads.flatMap((thread) => this.#search(thread).get(ino) ?? []);
+      handle.infos = threads.flatMap((thread) => this.#search(thread).get(ino) ?? []);
     }
-    return known.infos.some((path) => numberIn(path, WRITE_LEASE) === ino);
+    handle.wasLeased ||= handle.infos.some((path) => numberIn(path, WRITE_LEASE) === ino);
+    this.#hasSeenLease ||= handle.wasLeased;
+    return handle.wasLeased || (this.#hasSeenLease && now - handle.seenAt < NEW_MS);
   }
 
   endRound(): void {
