@@ -55,6 +55,10 @@ test('an answer waits for the stores into a leased file', async () => {
   await using machines = await Machines.make(1);
   await addUser(machines);
   await using node = await startNode(machines, '');
+  // This close waits for a flush, and its lease lasts until it returns.
+  const close = `brief = create('brief'); lease(brief); os.write(brief, bytes(4096))
+other = create('other'); os.read(other, 1); os.close(brief)`;
+  assert.equal(await ask(`${close}; result = signals`), '[]');
   await storeUnderLease();
   await node.kill();
   await using _next = await startNode(machines, '');

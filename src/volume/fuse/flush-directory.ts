@@ -99,6 +99,13 @@ export class FlushDirectory {
     }
   }
 
+  /** Call it before the volume's reply to a request. */
+  beforeReply({ opcode, ino }: FuseRequest): void {
+    const { mappings } = this.#parts;
+    const isUse = opcode === OPCODE.read || opcode === OPCODE.write;
+    if (isUse && mappings.isMappable(ino)) this.#leases.onUsed(ino, mappings.usersOf(ino));
+  }
+
   #isOwn(request: FuseRequest): boolean {
     const { opcode, ino } = request;
     if (isFlushInode(ino)) return opcode !== OPCODE.forget;

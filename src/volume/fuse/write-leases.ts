@@ -20,7 +20,7 @@ const INODE = /^(?:ino:\s+|lock:.* \w+:\w+:)(\d+)/m;
 const WRITE_LEASE = /^lock:.* LEASE +(?:ACTIVE +WRITE|BREAKING +\w+) .* 00:\w+:(\d+) /m;
 
 /** A server may have many sockets and ever new files. Searches get this share of the time. */
-const SEARCH = { share: 0.02, burstMs: 200 };
+const SEARCH = { share: 0.01, burstMs: 200 };
 
 /** Programs take a lease right after their `open`. A handle counts as new for this long. */
 const NEW_MS = 1000;
@@ -36,6 +36,7 @@ interface WatchedHandle {
 /** The write leases on the files of one mount. */
 export class WriteLeases {
   readonly #handles = new WeakMap<HandleUsers, WatchedHandle>();
+  readonly #used = new WeakSet<HandleUsers>();
   /** The searches of this round of the flusher. */
   readonly #searched = new Map<ThreadId, DescriptorInfos>();
   /** From this time on, the searches so far are within their share. */
@@ -50,7 +51,7 @@ export class WriteLeases {
     this.#handles.set(users, handle);
     // The `open` may not have returned, and descriptors move. So search again, ever more rarely.
     const isDue = Number.isInteger(Math.log2(handle.checks + 1));
-    const isAffordable = (this.#paidAt - now) * SEARCH.share < SEARCH.burstMs;
+    const isAffordable = this.#owedMs < SEARCH.burstMs;
     if (!isDue || isAffordable) handle.checks++;
     if (isDue && isAffordable) {
       const threads = [...new Set([users.opener, users.last])];
@@ -61,8 +62,26 @@ export class WriteLeases {
     return handle.wasLeased || (this.#hasSeenLease && now - handle.seenAt < NEW_MS);
   }
 
+  /** Looks at a handle's first read or write. During its `close`, a lease has no descriptor. */
+  onUsed(ino: InodeNumber, users: HandleUsers): void {
+    if (this.#used.has(users)) return;
+    this.#used.add(users);
+    // A program that opens many files must leave time for the searches of the rounds.
+    if (this.#owedMs > SEARCH.burstMs / 10) return;
+    const handle = this.#handles.get(users);
+    if (handle !== undefined) handle.checks = 0;
+    this.#searched.clear();
+    this.mayCover(ino, users);
+    this.#searched.clear();
+  }
+
   endRound(): void {
     this.#searched.clear();
+  }
+
+  /** How much longer the searches have taken than their share. */
+  get #owedMs(): number {
+    return (this.#paidAt - performance.now()) * SEARCH.share;
   }
 
   #search(thread: ThreadId): DescriptorInfos {
