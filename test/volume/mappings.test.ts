@@ -93,6 +93,22 @@ os.read(stored, 1)`;
   assert.equal(found, `B${'A'.repeat(19)}`);
 });
 
+test('with --durability fsync, msync keeps its stores, and an answer keeps all', async () => {
+  await using machines = await Machines.make(1);
+  await addUser(machines);
+  await using first = await startNode(machines, '', '--durability fsync');
+  assert.equal(await ask(PREPARE), 'done');
+  assert.equal(await ask(STORE), 'done');
+  await first.kill();
+  await using second = await startNode(machines, '', '--durability fsync');
+  assert.equal(await ask(READ), 'closed hidden late linked locked renamed');
+  const sync = `one = mmap.mmap(create('one'), 0); one[:] = b'y'; one.flush()`;
+  assert.equal(await ask(sync, PORT.direct), 'done');
+  await second.kill();
+  await using _third = await startNode(machines, '');
+  assert.equal(await ask(`result = open('one').read()`), 'y');
+});
+
 test('waiting calls cover earlier stores, and a failed flush lets no answer pass', async () => {
   await using machines = await Machines.make(1);
   await addUser(machines);
@@ -190,8 +206,8 @@ function ask(code: string, port = PORT.proxy): Promise<string> {
 }
 
 /** Starts a node with the server behind its proxy. */
-async function startNode(machines: Machines, prefix: string) {
-  const line = `exec ${prefix} ${QUORLITE} run --volume data --proxy-wait 5m \
+async function startNode(machines: Machines, prefix: string, flags = '') {
+  const line = `exec ${prefix} ${QUORLITE} run --volume data --proxy-wait 5m ${flags} \
     --http 127.0.0.1:${PORT.http} --peer 127.0.0.1:${PORT.peer} \
     --proxy 127.0.0.1:${PORT.proxy}=127.0.0.1:${PORT.direct} -- ${SERVER}`;
   const child = spawn('sh', ['-c', line], { cwd: machines.path(0), stdio: ['ignore', 1, 'pipe'] });

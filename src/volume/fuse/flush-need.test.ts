@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { HoldKind } from '../core/holds.ts';
-import { closeLocksOn, type FlushNeed, flushNeedOf } from './flush-need.ts';
+import { closeLocksOn, type FlushFacts, type FlushNeed, flushNeedOf } from './flush-need.ts';
 import { FuseRequest } from './messages.ts';
 import { OPCODE } from './opcodes.ts';
 
@@ -26,38 +26,51 @@ const CASES: readonly (readonly [keyof typeof OPCODE, HoldKind | null, FlushNeed
   ['unlink', 'majority', 'bypass', 'flush'],
 ];
 
+/** Returns the need of a call on inode 0. */
+function needOf(call: keyof typeof OPCODE, facts: Partial<FlushFacts>): FlushNeed {
+  const bytes = Buffer.alloc(128);
+  bytes.writeUInt32LE(OPCODE[call], 4);
+  return flushNeedOf(new FuseRequest(bytes), {
+    until: 'majority',
+    mappings,
+    isLikeDisk: false,
+    hasFlusher: true,
+    closing: null,
+    evicting: null,
+    closeLocks: false,
+    ...facts,
+  });
+}
+
 test('flushNeedOf() lets no call wait for a flush that needs its lock', () => {
   for (const [call, until, before, since] of CASES) {
-    const bytes = Buffer.alloc(128);
-    bytes.writeUInt32LE(OPCODE[call], 4);
-    const needs = ['5.19.0', '6.2.0-9-amd64', '6.12.48+deb13', '6.16-rc1', '7.0.1'].map(
-      (release) => {
-        const facts = {
-          until,
-          mappings,
-          hasFlusher: true,
-          closing: null,
-          evicting: null,
-          closeLocks: closeLocksOn(release),
-        };
-        return flushNeedOf(new FuseRequest(bytes), facts);
-      },
+    const needs = ['5.19.0', '6.2.0-9-amd64', '6.12.48+deb13', '6.16-rc1', '7.0.1'].map((release) =>
+      needOf(call, { until, closeLocks: closeLocksOn(release) }),
     );
     assert.deepEqual(needs, [before, before, before, since, since], call);
   }
 });
 
 test('flushNeedOf() lets no commit wait for a flusher that closes its converted file', () => {
-  const bytes = Buffer.alloc(128);
-  bytes.writeUInt32LE(OPCODE.fsync, 4);
-  const request = new FuseRequest(bytes);
-  const facts = {
-    until: 'commit',
-    mappings,
-    hasFlusher: true,
-    closing: request.ino,
-    evicting: null,
-  } as const;
-  assert.equal(flushNeedOf(request, { ...facts, closeLocks: true }), 'bypass');
-  assert.equal(flushNeedOf(request, { ...facts, closeLocks: false }), 'flush');
+  assert.equal(needOf('fsync', { until: 'commit', closing: 0, closeLocks: true }), 'bypass');
+  assert.equal(needOf('fsync', { until: 'commit', closing: 0, closeLocks: false }), 'flush');
+});
+
+test('flushNeedOf() lets no write wait for a flusher that evicts its file', () => {
+  assert.equal(needOf('write', { until: 'pace', evicting: 0 }), 'none');
+  assert.equal(needOf('write', { until: 'majority', evicting: 0 }), 'bypass');
+  assert.equal(needOf('write', { until: 'pace', evicting: 1 }), 'flush');
+});
+
+test('flushNeedOf() spares the sync of a file while none is known to be mapped', () => {
+  const unproven = { mappings: { ...mappings, hasMapped: false } };
+  assert.equal(needOf('fsync', unproven), 'none');
+  assert.equal(needOf('fsyncdir', unproven), 'flush');
+  assert.equal(needOf('write', { ...unproven, until: 'commit' }), 'flush');
+});
+
+test('flushNeedOf() lets no sync or commit flush with --durability fsync', () => {
+  assert.equal(needOf('fsync', { isLikeDisk: true }), 'bypass');
+  assert.equal(needOf('fsyncdir', { isLikeDisk: true }), 'bypass');
+  assert.equal(needOf('write', { isLikeDisk: true, until: 'commit' }), 'bypass');
 });
