@@ -1,7 +1,7 @@
 import { cpus, loadavg, release, totalmem } from 'node:os';
 
+import { DISK_MS_MIN } from '../src/base/pure/disk-problems.ts';
 import { measureSyncs } from '../src/cli/bench/syncs.ts';
-import { DISK_MS_MIN } from '../src/cli/doctor/disk.ts';
 
 /** The machine on which the benchmark ran. */
 export interface Machine {

@@ -19,7 +19,7 @@ export const FOLDERS: Readonly<Record<string, string>> = {
   application: 'proxy supervisor launch mount-commands',
   server: 'common metrics http rqlite admin hrana changes replicas grpc driver .',
   sdk: 'api remote libsql driver+better-sqlite3+node-sqlite',
-  node: 'upgrade recovery . deprecated',
+  node: 'upgrade recovery health . deprecated',
   programs: 'import key-value resqlite sidecar',
 };
 

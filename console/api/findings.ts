@@ -6,10 +6,10 @@ import { fetchJson, fetchText } from './http.ts';
 
 /** Runs the checks of `doctor`. The node of this page fetches the documents of the others. */
 export async function fetchExamination(signal: AbortSignal): Promise<Examination> {
-  const observe = ({ id }: NodeInfo): Promise<Observation> => {
-    const query = { node: id, timeout: '5s' };
-    return observeWith((path) => fetchText(path, { query, signal }));
-  };
+  const observe = ({ id }: NodeInfo): Promise<Observation> =>
+    observeWith((path, query) =>
+      fetchText(path, { query: { node: id, timeout: '5s', ...query }, signal }),
+    );
   return await examine({
     members: (await fetchMembers(signal)).map(toNode),
     json: (path, timeoutMs) =>
@@ -17,4 +17,9 @@ export async function fetchExamination(signal: AbortSignal): Promise<Examination
     observe,
     advice: 'The node was not checked. Run: quorlite doctor cluster',
   });
+}
+
+/** Deletes a stored loss on all nodes. */
+export async function dismissLoss(id: number, signal: AbortSignal): Promise<void> {
+  await fetchJson(`/problems/${id}`, { method: 'DELETE', signal });
 }

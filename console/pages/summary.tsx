@@ -6,6 +6,7 @@ import type { Examination } from '../../src/cli/doctor/examine.ts';
 import { fetchExamination } from '../api/findings.ts';
 import { fetchJson } from '../api/http.ts';
 import { fetchVolumes } from '../api/volumes.ts';
+import type { PageProps } from '../state.ts';
 import { formatNumber } from '../ui/format.ts';
 import { Await } from '../ui/parts.tsx';
 import { SURVEY, useLoad } from '../ui/use-load.ts';
@@ -16,7 +17,7 @@ import { VolumeList } from './volume/list.tsx';
 const TONES: Readonly<Record<string, string>> = { serving: 'good', down: 'bad' };
 
 /** The top of the overview: what `doctor` finds, the application, the volumes and the archive. */
-export function Summary(): JSX.Element {
+export function Summary({ session }: PageProps): JSX.Element {
   const examination = useLoad(fetchExamination, '', SURVEY);
   // If one of these two fails, a finding says so.
   const application = useLoad(
@@ -30,7 +31,15 @@ export function Summary(): JSX.Element {
   const redundancy = examination.error === null ? (examination.value?.redundancy ?? null) : null;
   return (
     <>
-      <Await loaded={examination}>{({ findings }) => <Findings findings={findings} />}</Await>
+      <Await loaded={examination}>
+        {({ findings }) => (
+          <Findings
+            findings={findings}
+            mayDismiss={session.permissions.includes('databases')}
+            onDismissed={examination.reload}
+          />
+        )}
+      </Await>
       {redundancy !== null && <Redundancy report={redundancy} />}
       {report !== null && report.state !== 'none' && (
         <section class="card strip">

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { unprotectedProblem } from '../base/pure/problems/views.ts';
 import { report } from './doctor/finding.ts';
-import { judgeFile } from './doctor/rules.ts';
+import { found } from './doctor/listed.ts';
 import { describeFailure } from './failure.ts';
 import { prettyLine } from './logger.ts';
 import { columnLines, print } from './output.ts';
@@ -22,8 +23,12 @@ test('print() escapes control characters, and its JSON keeps their value', (t) =
 
 test("a file's name adds no line to the report of doctor", (t) => {
   const log = t.mock.method(console, 'log', () => {});
-  const finding = judgeFile({ path: `${NAME}\nok`, reason: 'r', remedy: `Move ${NAME}\n` });
-  report([finding], { json: false, strict: false });
+  const problem = unprotectedProblem({
+    path: `${NAME}\nok`,
+    reason: 'r',
+    remedy: `Move ${NAME}\n`,
+  });
+  report([found(problem)], { json: false, strict: false });
   assert.deepEqual(String(log.mock.calls[0]?.arguments[0]).match(/\p{Cc}/gu), ['\n', '\n', '\n']);
 });
 

@@ -30,8 +30,9 @@ import { VolumeAccess } from '../cluster/users/volume-access.ts';
 import { RemovedError } from '../replication/host/membership/admission.ts';
 import { PLAIN_PARTICIPATION } from '../replication/host/membership/participation.ts';
 import { authenticatesPeers } from './check.ts';
+import { watchHealth } from './health/watch.ts';
 import { afterRecovery, guardOf } from './join-guard.ts';
-import { peerScreenOf, warnOfOpenVolumes } from './local-users.ts';
+import { peerScreenOf, watchOpenVolumes } from './local-users.ts';
 import type { NodeSettings } from './node-settings.ts';
 import { makeDatabases, openNode } from './open-node.ts';
 import type { Servers, Shown, startServers } from './servers.ts';
@@ -124,6 +125,7 @@ export async function assembleNode(
         server.enter(entered.node);
         if (databases.recovering !== null) releases.push(application.hold());
         application.enter(entered, databases);
+        watchHealth(entered, { ...parts, secrets: settings.clusterSecrets });
         if (databases.recovering !== null) await databases.recovering;
         await archive?.start(entered, VOLUME_STEPS);
         for (const release of releases) release();
@@ -177,7 +179,7 @@ function usersOf(settings: NodeSettings, now: () => number): Users {
     volumes: new VolumeAccess(Boolean(settings.volumeFolders?.size)),
     machineSecrets: settings.isInstalled === true ? settings.clusterSecrets : undefined,
   });
-  warnOfOpenVolumes(settings, users);
+  watchOpenVolumes(settings, users);
   return users;
 }
 
@@ -244,7 +246,8 @@ function runServices(
   const backedUp = backups?.run(node);
   const ending = new AbortController();
   const delivered = sinks.run(node, ending.signal);
-  const replicated = sidecar?.run(node, ending.signal).catch(async (error: unknown) => {
+  const problems = problemsOf(settings.logger);
+  const replicated = sidecar?.run(node, ending.signal, problems).catch(async (error: unknown) => {
     failure = QuorliteError.from(error, 'disk');
     await node.stop();
   });

@@ -1,6 +1,8 @@
 /** Keeps the other Unix users of a machine out of the volumes, and says where it does not. */
 
 import { hasHungUp, isRootOrOwnUser, KNOWS_LOCAL_USERS } from '../base/net/local-owner.ts';
+import { problemsOf } from '../base/pure/problems/list.ts';
+import type { ProblemReport } from '../base/pure/problems/problem.ts';
 import { metadataDatabaseOf } from '../cluster/catalog/names.ts';
 import type { Users } from '../cluster/users/users.ts';
 import type { PeerScreen } from '../replication/peer/context.ts';
@@ -47,18 +49,19 @@ export function openVolumesOf(settings: NodeSettings, users: Users): OpenVolume[
   });
 }
 
-/** Logs each such volume when it becomes one. */
-export function warnOfOpenVolumes(settings: NodeSettings, users: Users): void {
-  let warned: readonly OpenVolume[] = [];
-  users.volumes.onFollowed = () => {
-    const open = openVolumesOf(settings, users);
-    for (const one of open)
-      if (!warned.some(({ volume }) => volume === one.volume))
-        settings.logger.warn?.('Every user of this machine can read and change a volume', {
-          ...one,
-        });
-    warned = open;
-  };
+/** Lists each such volume as a problem, as soon as it becomes one. */
+export function watchOpenVolumes(settings: NodeSettings, users: Users): void {
+  const problems = problemsOf(settings.logger);
+  const source = (): ProblemReport[] =>
+    openVolumesOf(settings, users).map(({ volume, remedy }) => ({
+      kind: 'volume-open',
+      subject: volume,
+      message: `Every user of this machine can read and change the volume ${volume}`,
+      remedy,
+      fields: { volume },
+    }));
+  problems.watch(source);
+  users.volumes.onFollowed = () => problems.replace(source, source());
 }
 
 /** Returns what would keep other users out of a volume, or null if they cannot reach it. */

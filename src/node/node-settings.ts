@@ -2,6 +2,7 @@ import type { ProxySettings } from '../application/proxy/proxy.ts';
 import type { LocalFiles } from '../application/supervisor/local-files.ts';
 import type { PeerTlsSettings } from '../base/net/tls-settings.ts';
 import type { OwnFile } from '../base/pure/own-file.ts';
+import type { ProblemList } from '../base/pure/problems/list.ts';
 import type { ArchiveSettings } from '../cluster/archive/service.ts';
 import type { DiscoveryOptions } from '../cluster/discovery/parse.ts';
 import type { NodeOptions, RunningNode } from '../cluster/local/node-options.ts';
@@ -20,7 +21,7 @@ export interface NodeExtension {
   /** Rewrites the changes that subscribers and sinks get. */
   showChanges(part: HistoryPart): Promise<HistoryPart>;
   /** Runs until `signal` is aborted. A rejection stops the node. */
-  run(node: RunningNode, signal: AbortSignal): Promise<void>;
+  run(node: RunningNode, signal: AbortSignal, problems: ProblemList): Promise<void>;
 }
 
 /** The settings of a node and its servers. If `http` is null, no HTTP server is started. */

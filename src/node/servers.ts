@@ -32,6 +32,7 @@ import { writeScrubMetrics } from '../server/metrics/scrub-metrics.ts';
 import { writeSinks } from '../server/metrics/sinks.ts';
 import { writeVolumeMetrics } from '../server/metrics/volume-metrics.ts';
 import { DEFAULT_HTTP_LIMITS, HttpServer, type HttpServerOptions } from '../server/server.ts';
+import { figuresOf } from './health/figures.ts';
 import { checksUnixUser, openVolumesOf } from './local-users.ts';
 import type { NodeSettings } from './node-settings.ts';
 import type { GrpcSettings } from './server-settings.ts';
@@ -141,6 +142,7 @@ function reportsOf(
       readonly group: number | null;
     }): Readonly<Record<string, unknown>> => ({
       problems: firstProblems(problems.current()),
+      figures: figuresOf({ databases, application, certificates }),
       ...backgroundOf(databases, database?.group ?? null),
       ...(databases.scrubber && { scrub: databases.scrubber.report }),
       ...(databases.recoveryLosses.length > 0 && { recovery_losses: databases.recoveryLosses }),

@@ -16,6 +16,7 @@ import { chromium } from 'playwright-core';
 import { until } from '../cluster/nodes.ts';
 import { FaultCluster, stableSpecs } from '../fault/cluster.ts';
 import { operateApplication } from './application.ts';
+import { dismissLoss } from './problems.ts';
 import { askAboutUndo, makeMistakes } from './sql.ts';
 import { CHROMIUM, Visitor } from './visitor.ts';
 import { browseVolume } from './volume.ts';
@@ -434,6 +435,10 @@ inBrowser('the console reports an unknown write outcome when its node is killed'
   cluster.node(own).start();
   await user.page.getByText('connection to this node is lost').waitFor({ state: 'detached' });
 });
+
+inBrowser('the overview shows the problems of another node, and dismisses a loss', () =>
+  dismissLoss(user),
+);
 
 inBrowser('the page of an application shows, moves, stops and starts it', () =>
   operateApplication(user),

@@ -158,7 +158,8 @@ test('a node repairs each kind of file by itself, and reports what it cannot', a
   await untilReport(url, ({ counts }) => counts.lost === 2);
   await cluster.node(0).stop(30_000);
   await cluster.restart(0);
-  const named = /^1: .*The volume files is damaged \(photos\/cat\.jpg\)/s;
+  const named =
+    /^1: .*The volume files is damaged: [^\n]*\(photos\/cat\.jpg in the volume files\)/s;
   await says(url, 'status', named);
   await says(url, 'doctor cluster', named);
   await says(url, 'verify --db quorlite-volume-files', /^1: .*THE DATA IS DAMAGED on n1/s);

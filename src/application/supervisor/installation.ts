@@ -5,6 +5,7 @@ import type {
   StartObstacle,
 } from '../../base/pure/application-report.ts';
 import { messageOf } from '../../base/pure/errors.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
 import { extendedMs } from '../../base/pure/silence.ts';
 import { sleep, within } from '../../base/system/waiting.ts';
 import type { Parts } from '../../cluster/control/parts.ts';
@@ -120,26 +121,19 @@ export class Installation {
     await within(this.#parts.clock, INSPECT_MS, this.inspect());
   }
 
-  /** Inspects again and again until `signal` is aborted, and logs each change. */
+  /** Inspects again and again until `signal` is aborted, and lists each change at once. */
   async watch(signal: AbortSignal): Promise<void> {
-    const { agent, clock, logger } = this.#parts;
-    let told: string | null = null;
-    let warned: readonly string[] = [];
+    const { clock, logger } = this.#parts;
+    let told = '';
     while (!signal.aborted) {
       const { problem, at } = this.#rehearsal;
       if (problem !== null || clock.now() - at >= REHEARSE_MS) await this.rehearse();
       await this.refresh();
       if (signal.aborted) return;
-      const obstacle = this.#latest && obstacleOf(this.#latest, agent.catalog.orders.version);
-      const reason = obstacle?.message ?? null;
-      if (reason !== told && reason !== null)
-        logger.warn?.('This node could not start the application', { reason });
-      else if (reason !== told) logger.info?.('This node can start the application again');
-      told = reason;
       if (this.#comparison !== null) await this.#comparison.update();
-      const { warnings } = this.report;
-      for (const warning of warnings) if (!warned.includes(warning)) logger.warn?.(warning);
-      warned = warnings;
+      const found = JSON.stringify(this.report);
+      if (found !== told) problemsOf(logger).refresh();
+      told = found;
       await sleep(clock, INSPECT_MS, signal);
     }
   }

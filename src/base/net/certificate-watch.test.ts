@@ -3,7 +3,9 @@ import { test } from 'node:test';
 
 import { recordingLogger } from '../pure/logger.suite.ts';
 import { silentLogger } from '../pure/logger.ts';
+import { problemsOf, withProblems } from '../pure/problems/list.ts';
 import { mockIntervals } from '../system/mock-timers.suite.ts';
+import { SYSTEM_CLOCK } from '../system/system.ts';
 import { CertificateWatch } from './certificate-watch.ts';
 import { Authority, CertificateFolder, daysFromNow } from './certificates.suite.ts';
 import { CredentialStore } from './tls-credentials.ts';
@@ -20,10 +22,15 @@ test("CertificateWatch logs the end of the node's own CA once, and again when it
   };
   const lines: string[] = [];
   t.mock.timers.tick(86_400_000 - 45_000);
-  const watch = new CertificateWatch(recordingLogger(lines));
+  const logger = withProblems(recordingLogger(lines), SYSTEM_CLOCK);
+  const watch = new CertificateWatch(logger);
   for (const port of ['peer', 'http']) watch.add(port, new CredentialStore(files, silentLogger));
   watch.start();
-  for (let step = 0; step < 9; step++) t.mock.timers.tick(10_000);
+  for (let step = 0; step < 9; step++) {
+    t.mock.timers.tick(10_000);
+    problemsOf(logger).refresh();
+  }
   watch.stop();
-  assert.match(lines.join('\n'), /^warn .*expires soon.*\/ca.*\nerror .*has expired.*\/ca.*$/);
+  const alarms = lines.filter((line) => !line.startsWith('info'));
+  assert.match(alarms.join('\n'), /^warn .*expires soon.*\/ca.*\nerror .*has expired.*\/ca.*$/);
 });

@@ -1,11 +1,11 @@
+import { must } from '../pure/assert.ts';
 import type { Logger } from '../pure/logger.ts';
-import type { SystemTimer } from '../system/real-time.ts';
+import type { CertificateFigures } from '../pure/node-figures.ts';
+import { problemsOf } from '../pure/problems/list.ts';
+import type { ProblemReport } from '../pure/problems/problem.ts';
 import { SYSTEM_CLOCK } from '../system/system.ts';
-import { RENEW_ADVICE, RENEW_MS } from './certificate-renewal.ts';
+import { expiryProblemOf } from './certificate-renewal.ts';
 import type { CertificateKind, CredentialStore } from './tls-credentials.ts';
-
-const DAY_MS = 86_400_000;
-const CHECK_MS = 10_000;
 
 /** When a certificate that a node uses on one of its ports ends. */
 export interface CertificateEnd {
@@ -16,15 +16,13 @@ export interface CertificateEnd {
 }
 
 /**
- * Logs certificates that end soon or have ended, once a day. Open connections outlive a
+ * Lists certificates that end soon or have ended as problems. Open connections outlive a
  * certificate, so nothing else would show its end until a node restarts.
  */
 export class CertificateWatch {
   readonly #logger: Logger;
   readonly #stores = new Map<string, CredentialStore>();
-  /** The ends that the last check found due, each with the days that were left. */
-  #reported = new Set<string>();
-  #timer: SystemTimer | undefined;
+  #unwatch = (): void => {};
 
   constructor(logger: Logger) {
     this.#logger = logger;
@@ -42,6 +40,19 @@ export class CertificateWatch {
     );
   }
 
+  /** Has one entry for a certificate that several ports use. */
+  get figures(): CertificateFigures[] {
+    const alike = Map.groupBy(this.ends, ({ kind, file, end }) =>
+      [kind, file, end.getTime()].join(),
+    );
+    return [...alike.values()].map((same) => {
+      const { kind, file, end } = must(same[0], () => 'a group is empty');
+      const ports = same.map(({ port }) => port).join(' and ');
+      const name = `The ${kind === 'ca' ? 'CA' : kind} for ${ports}`;
+      return { name, kind, file, end: end.toISOString() };
+    });
+  }
+
   /** Adds the certificates of a port, before `start`. Returns `store`. */
   add(port: string, store: CredentialStore): CredentialStore {
     this.#stores.set(port, store);
@@ -49,27 +60,14 @@ export class CertificateWatch {
   }
 
   start(): void {
-    if (this.#stores.size === 0) return;
-    this.#check();
-    this.#timer = SYSTEM_CLOCK.every(CHECK_MS, () => this.#check()).unref();
+    const problems = problemsOf(this.#logger);
+    const source = (): ProblemReport[] =>
+      this.figures.flatMap((one) => expiryProblemOf(one, SYSTEM_CLOCK.calendar()) ?? []);
+    this.#unwatch = problems.watch(source);
+    problems.replace(source, source());
   }
 
   stop(): void {
-    this.#timer?.cancel();
-  }
-
-  #check(): void {
-    const due = new Set<string>();
-    for (const { kind, file, end } of this.ends) {
-      const leftMs = end.getTime() - SYSTEM_CLOCK.calendar();
-      const key = `${file} ${end.getTime()} ${Math.floor(leftMs / DAY_MS)}`;
-      if (leftMs >= RENEW_MS[kind] || due.has(key)) continue;
-      due.add(key);
-      if (this.#reported.has(key)) continue;
-      const fields = { file, end: end.toISOString(), advice: RENEW_ADVICE };
-      if (leftMs >= 0) this.#logger.warn?.('A certificate expires soon', fields);
-      else this.#logger.error?.('A certificate has expired; new connections fail', fields);
-    }
-    this.#reported = due;
+    this.#unwatch();
   }
 }

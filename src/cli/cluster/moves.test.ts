@@ -6,7 +6,6 @@ import { test } from 'node:test';
 
 import type { PlacementReport } from '../../base/pure/placement.ts';
 import { Progress } from '../../base/system/progress.ts';
-import { judgePlacement } from '../doctor/placement.ts';
 import { listenTo } from '../run.suite.ts';
 import { awaitMoves, drainNode, moveDatabase } from './moves.ts';
 import { moveLines } from './placement.ts';
@@ -34,13 +33,6 @@ test('moveLines() counts the databases that it does not name', () => {
     'STATE    FROM  TO    DATABASES',
     'waiting  a, b  a, c  x, y, 7 more',
   ]);
-});
-
-test('judgePlacement() accepts moves, warns of lacking copies, and fails on problems', () => {
-  const levels = (report: PlacementReport): string[] =>
-    judgePlacement(report).map(({ level }) => level);
-  assert.deepEqual(levels(reportOf(3)), ['ok']);
-  assert.deepEqual(levels({ ...reportOf(3, 'Absent'), lacking: 1 }), ['warning', 'error']);
 });
 
 test('a drain or move with nothing to wait for needs no permission for the status', async () => {

@@ -1,5 +1,5 @@
 import { applicationText } from '../../base/pure/application-report.ts';
-import type { PlacementCounts } from '../../cluster/placement/report.ts';
+import type { PlacementCounts } from '../../base/pure/node-figures.ts';
 import { isAlarming, redundancyProblemsOf, survivalText } from '../../cluster/redundancy/advice.ts';
 import { REPORTED_MAX } from '../../database/requests/report.ts';
 import { claimList } from '../../volume/core/claim-name.ts';
@@ -154,7 +154,8 @@ function problemLines(problems: readonly Finding[]): string[] {
   );
   const firsts = [...kinds.values()].map(([first, ...more]) => {
     const { level, node, message, id } = first as Finding;
-    if (id !== undefined) return { level, node, text: `${message} (quorlite dismiss ${id})` };
+    if (id !== undefined)
+      return { level, node, text: `${message}. To dismiss it: quorlite dismiss ${id}` };
     return {
       level,
       node,

@@ -1,25 +1,59 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import type { NodeFigures } from '../../base/pure/node-figures.ts';
+import {
+  describeProblem,
+  type Problem,
+  type ProblemReport,
+} from '../../base/pure/problems/problem.ts';
 import { at, reportOf, SILENT, witnessAt } from '../../cluster/redundancy/facts.suite.ts';
 import type { MemberFacts } from '../../cluster/redundancy/facts.ts';
-import { METRICS } from '../../server/metrics/table.ts';
+import type { Observation } from '../doctor/observe.ts';
 import { statusLines } from './status.ts';
 import { type Summary, summaryOf } from './summary.ts';
 import type { Surveyed } from './survey.ts';
 
 const MEMBER = { peerAddress: 'p', version: '1', voter: true, leader: false, error: 'gone' };
 
-function seen(id: string, samples: readonly string[]): Surveyed {
-  const usual = ['members 3', 'members_connected 2', `disk_free_bytes ${2 ** 31}`];
-  const types = Object.entries(METRICS).map(([name, [kind]]) => `# TYPE ${name} ${kind}`);
-  const values = [...samples, ...usual].map((sample) => `quorlite_${sample}`);
-  const metrics = [...types, ...values].join('\n');
-  const store = { node_id: id, election_timeout: '1s' };
-  const status = { node: { current_time: '' }, http: { auth: '' }, store };
+const FIGURES: NodeFigures = {
+  connected: 2,
+  diskFreeBytes: 2 ** 31,
+  syncMs: 1,
+  leads: 0,
+  lags: [],
+  partial: false,
+  placement: null,
+  certificates: [],
+  volumes: [],
+};
+
+interface NodeState extends Partial<NodeFigures> {
+  /** The term in which the node leads `main`. */
+  readonly term?: number;
+  readonly isOlder?: true;
+  readonly status?: Partial<Observation['status']>;
+}
+
+function listed(report: ProblemReport): Problem {
+  return { ...describeProblem(report), since: 'noon' };
+}
+
+function seen(id: string, reports: readonly ProblemReport[], state: NodeState = {}): Surveyed {
+  const { term = 0, isOlder, status: given, ...changed } = state;
+  const figures = { ...FIGURES, ...changed };
+  const raft = { state: term === 0 ? 'Follower' : 'Leader', term };
+  const status = {
+    node: { current_time: '' },
+    http: { auth: 'disabled' },
+    store: { node_id: id, election_timeout: '1s', raft },
+    ...(!isOlder && { figures, problems: reports.map(listed) }),
+    ...given,
+  };
+  const observation = { status, connected: figures.connected, offsetMs: 0, roundTripMs: 0 };
   return {
     member: { ...MEMBER, id, url: `http://${id}`, reachable: true },
-    sighting: { kind: 'seen', observation: { status, metrics, offsetMs: 0, roundTripMs: 0 } },
+    sighting: { kind: 'seen', observation },
   };
 }
 
@@ -28,23 +62,24 @@ function unseen(id: string, reachable: boolean): Surveyed {
   return { member, sighting: { kind: 'unseen', reason: 'refused' } };
 }
 
-function leads(database: string, term: number): string[] {
-  return [
-    `raft_role{database="${database}",role="leader"} 1`,
-    `raft_term{database="${database}"} ${term}`,
-  ];
+function summaryFor(...nodes: Surveyed[]): Summary {
+  return summaryOf({ nodes, databases: 10_000, redundancy: { kind: 'unseen', reason: '' } });
 }
 
-test('status adds up the lag, and shows a problem of many databases in one line', () => {
-  const names = ['main', ...Array.from({ length: 99 }, (_, n) => `t${n}`)];
-  const led = names.flatMap((name) => [
-    ...leads(name, 1),
-    `replication_lag_entries{database="${name}",member="b"} 20`,
-    `replication_lag_entries{database="${name}",member="c"} 7`,
-  ]);
-  const missing = names.map((name) => `database_copy_missing{database="${name}"} 1`);
-  const nodes = [seen('a', led), seen('b', missing), unseen('c', false)];
-  assert.deepEqual(statusLines(summaryOf({ nodes, databases: 10_000 })), [
+function problemLinesOf(...nodes: Surveyed[]): string[] {
+  return statusLines(summaryFor(...nodes)).filter((line) => /^(error|warning) /.test(line));
+}
+
+const LEADER = seen('a', [], { term: 1 });
+const LAGS: ProblemReport = { kind: 'lagging' };
+
+test('status shows the figures and the problems of each node', () => {
+  const lags = [
+    { member: 'b', entries: 2000 },
+    { member: 'c', entries: 700 },
+  ];
+  const leader = seen('a', [], { term: 1, leads: 100, partial: true, lags });
+  assert.deepEqual(statusLines(summaryFor(leader, seen('b', [LAGS]), unseen('c', false))), [
     'The cluster is available: 2 of 3 voters are up, and a leads main.',
     '',
     'NODE  STATE  ROLE    LEADS  LAG    DISK FREE  VERSION  URL',
@@ -57,46 +92,64 @@ test('status adds up the lag, and shows a problem of many databases in one line'
     'Archive:   none',
     '',
     'error    c: The cluster cannot reach p: gone',
-    'warning  b: The node lacks a current copy of database main, t0, t1 (and 97 more)',
+    'warning  b: The node lacks a current copy of some databases',
     '',
     '`quorlite doctor cluster` says what to do.',
   ]);
 });
 
 test('summaryOf() prefers the leader with the newer term', () => {
-  const nodes = [seen('a', leads('main', 1)), seen('b', leads('main', 2)), seen('c', [])];
-  assert.equal(summaryOf({ nodes, databases: 1 }).leader, 'b');
+  const nodes = [LEADER, seen('b', [], { term: 2 }), seen('c', [])];
+  assert.equal(summaryFor(...nodes).leader, 'b');
 });
 
 test('summaryOf() counts a node as up if only the other nodes reach it', () => {
   const judged = (reachable: boolean): unknown => {
-    const nodes = [seen('a', leads('main', 1)), unseen('b', reachable), unseen('c', false)];
-    const { available, problems } = summaryOf({ nodes, databases: 1 });
+    const nodes = [LEADER, unseen('b', reachable), unseen('c', false)];
+    const { available, problems } = summaryFor(...nodes);
     return [available, problems.find(({ node }) => node === 'b')?.message];
   };
   assert.deepEqual(judged(true), [true, 'This command cannot ask http://b: refused']);
   assert.deepEqual(judged(false), [false, 'The cluster cannot reach p: gone']);
 });
 
-test('status reports stuck moves as a problem', () => {
-  const nodes = [seen('a', ['placement_databases 8', 'placement_stuck 2'])];
-  assert.match(
-    statusLines(summaryOf({ nodes, databases: 9 })).join(),
-    /2 database\(s\) cannot move/,
+test('status shows a kind of a later release, and each stored loss once', () => {
+  const later = { ...listed(LAGS), kind: 'later', message: 'Something new' };
+  const loss = { ...listed({ kind: 'recovery-loss', message: 'Gone' }), seenBy: 'b' };
+  const status = { problems: [later, { ...loss, id: 1 }, { ...loss, id: 2 }] };
+  assert.deepEqual(problemLinesOf(seen('a', [], { status }), seen('b', [], { status })), [
+    'warning  a, b: Something new',
+    'warning  Gone (seen by b at noon). To dismiss it: quorlite dismiss 1',
+    'warning  Gone (seen by b at noon). To dismiss it: quorlite dismiss 2',
+  ]);
+});
+
+test('status warns if only some nodes ask for a login', () => {
+  const guarded = seen('b', [], { status: { http: { auth: 'enabled' } } });
+  assert.deepEqual(problemLinesOf(LEADER, guarded), [
+    'warning  Authentication is disabled on a; enabled on b',
+  ]);
+});
+
+test('status does not take an older node for a healthy one', () => {
+  const nodes = [seen('a', [], { term: 1, isOlder: true }), seen('b', [], { leads: 1 })];
+  const summary = summaryFor(...nodes);
+  assert.deepEqual([summary.available, summary.leader], [true, 'a']);
+  assert.deepEqual(
+    summary.nodes.map(({ lagEntries }) => lagEntries),
+    [null, null],
   );
+  assert.match(problemLinesOf(...nodes).join(), /^warning +a: .*older release.*not checked/);
 });
 
 test('status shows the placement as the best connected node sees it, if there is any', () => {
   const lineOf = (...nodes: Surveyed[]): string | undefined =>
-    statusLines(summaryOf({ nodes, databases: 9 })).find((line) => line.startsWith('Placement'));
-  const cutOff = seen('a', ['members_connected 0', 'placement_databases 8', 'placement_lacking 8']);
-  const sound = seen('b', [
-    'placement_databases 8',
-    'placement_lacking 1',
-    'placement_remaining 2',
-  ]);
+    statusLines(summaryFor(...nodes)).find((line) => line.startsWith('Placement'));
+  const placement = { databases: 8, lacking: 1, remaining: 2, stuck: 0 };
+  const cutOff = seen('a', [], { connected: 0, placement: { ...placement, lacking: 8 } });
+  const sound = seen('b', [], { placement });
   assert.equal(lineOf(cutOff, sound), 'Placement: 8 with copies, 1 lacking a copy, 2 yet to move');
-  assert.equal(lineOf(seen('a', ['placement_databases 0'])), undefined);
+  assert.equal(lineOf(seen('a', [], { placement: { ...placement, databases: 0 } })), undefined);
 });
 
 function summarized(nodes: readonly Surveyed[], shop: Record<string, MemberFacts>): Summary {
@@ -107,42 +160,41 @@ function summarized(nodes: readonly Surveyed[], shop: Record<string, MemberFacts
   return summaryOf({ nodes, databases: 2, redundancy: { kind: 'seen', report } });
 }
 
-const LEADER = seen('a', leads('main', 1));
-const LAGS = ['x', 'y'].map((name) => `database_copy_missing{database="${name}"} 1`);
-const SHORT_CHAIN = 'chain_members_missing{database="z"} 1';
-const NO_ROOM = 'volume_room_bytes{volume="v"} 0';
+const SHORT_CHAIN: ProblemReport = { kind: 'copies-lacking', message: 'The replication chain' };
+const NO_ROOM: ProblemReport = { kind: 'volume-full', subject: 'v' };
+const LOW: ProblemReport = { kind: 'space-low', message: '128 MiB are free' };
 const GAVE_UP = witnessAt(9, { after: 7, hasGivenUp: true });
 const WHOLE = { a: at(9), b: at(9), c: at(9) };
 
 const SINGLE_CAUSES: [string, Surveyed[], Record<string, MemberFacts>, RegExp][] = [
   [
     'a node that is down',
-    [seen('b', ['members_connected 1', SHORT_CHAIN]), unseen('c', false)],
+    [seen('b', [{ kind: 'disconnected', subject: 'c' }, SHORT_CHAIN]), unseen('c', false)],
     { ...WHOLE, c: SILENT },
     /^error c .*gone. The loss of a or b would stop all databases. The replication chain/,
   ],
   [
     'a node that is cut off',
-    [seen('b', []), seen('c', ['members_connected 0', 'raft_has_leader{database="x"} 0'])],
+    [seen('b', []), seen('c', [{ kind: 'no-leader' }], { connected: 0 })],
     { ...WHOLE, c: SILENT },
     /^error c The cluster cannot reach/,
   ],
   [
     'a full disk',
-    [seen('b', [NO_ROOM]), seen('c', ['disk_low 1', 'disk_free_bytes 0', NO_ROOM, ...LAGS])],
+    [seen('b', [NO_ROOM]), seen('c', [{ kind: 'disk-full' }, LOW, NO_ROOM, LAGS])],
     WHOLE,
-    /^error c .*almost full.*no room for the volume v/,
+    /^error c .*disk is full.*no room for a volume/,
   ],
   [
     'a disk that hangs',
-    [seen('b', [SHORT_CHAIN]), seen('c', ['disk_sick 1', ...LAGS])],
+    [seen('b', [SHORT_CHAIN]), seen('c', [{ kind: 'disk-sick' }, LAGS])],
     { ...WHOLE, c: { ...at(3), state: 'sick' } },
     /^error c The disk hangs/,
   ],
-  ['a lagging node', [seen('b', []), seen('c', LAGS)], WHOLE, /^warning c .* database x, y$/],
+  ['a lagging node', [seen('b', []), seen('c', [LAGS])], WHOLE, /^warning c .* some databases$/],
   [
     'a witness without room',
-    [seen('b', LAGS), seen('w', [`disk_free_bytes ${2 ** 27}`])],
+    [seen('b', [LAGS]), seen('w', [LOW])],
     { a: at(9), b: at(3), w: GAVE_UP },
     /^error w The loss of a would destroy .* shop: .*disk of the witness w.* 128 MiB are free/,
   ],
@@ -156,6 +208,12 @@ for (const [cause, others, shop, expected] of SINGLE_CAUSES) {
     assert.match(lines.join(), expected);
   });
 }
+
+test("status prefers its own report on redundancy to a node's earlier one", () => {
+  const redundancy = reportOf({ catalog: { ...WHOLE, c: SILENT } });
+  const outdated = seen('b', [{ kind: 'degraded' }], { status: { redundancy } });
+  assert.deepEqual(summarized([LEADER, outdated, seen('c', [])], WHOLE).problems, []);
+});
 
 test('status calls no cluster available whose majority lacks a database', () => {
   const nodes = [LEADER, unseen('b', false), seen('w', [])];

@@ -1,25 +1,17 @@
 /** Condenses the answers of the nodes to the document that `quorlite status --json` prints. */
 
+import type { PlacementCounts } from '../../base/pure/node-figures.ts';
 import type { RedundancyReport } from '../../base/pure/redundancy.ts';
-import type { PlacementCounts } from '../../cluster/placement/report.ts';
-import { REPORTED_MAX } from '../../database/requests/report.ts';
-import { type ApplicationSighting, judgeApplication } from '../doctor/application.ts';
-import { judgeArchive } from '../doctor/archive.ts';
-import { judgeBackground } from '../doctor/background.ts';
+import type { ApplicationSighting } from '../doctor/application.ts';
 import { withoutEffects } from '../doctor/causes.ts';
+import { judgeCluster, placementSeen } from '../doctor/checks.ts';
 import type { Finding } from '../doctor/finding.ts';
-import { type CheckedSeries, samplesOf } from '../doctor/metrics.ts';
-import type { Observation } from '../doctor/observe.ts';
-import { judgeStuck, placementSeen } from '../doctor/placement.ts';
-import { judgeRecovery } from '../doctor/recovery.ts';
-import { judgeRedundancy } from '../doctor/redundancy.ts';
-import { judgeMembers, judgeNode, judgeSidecar } from '../doctor/rules.ts';
-import { judgeDamage } from '../doctor/scrub.ts';
-import { judgeCommands } from '../doctor/volume-commands.ts';
-import { judgeHolders, sightVolumes, type VolumeSighting } from '../doctor/volumes.ts';
+import { found } from '../doctor/listed.ts';
+import { isOlder, type Observation } from '../doctor/observe.ts';
+import { sightVolumes, type VolumeSighting } from '../doctor/volumes.ts';
 import type { Survey, Surveyed } from './survey.ts';
 
-/** One member. A number is null if the node that knows it could not be asked. */
+/** One member. A number is null if the node that knows it could not be asked, or is older. */
 export interface NodeSummary {
   readonly id: string;
   readonly url: string;
@@ -75,7 +67,7 @@ export interface Summary {
 /** Summarizes a survey. */
 export function summaryOf(survey: Survey): Summary {
   const { nodes: surveyed, databases, application = null } = survey;
-  const redundancy = survey.redundancy?.kind === 'seen' ? survey.redundancy.report : null;
+  const redundancy = survey.redundancy.kind === 'seen' ? survey.redundancy.report : null;
   const seen = surveyed.flatMap((one) => observationOf(one) ?? []);
   const nodes = surveyed.map((one) => nodeOf(one, seen, surveyed));
   const canServe = redundancy === null ? hasMajority(nodes) : redundancy.state !== 'unavailable';
@@ -86,14 +78,14 @@ export function summaryOf(survey: Survey): Summary {
     available: canServe && leader !== null,
     leader,
     databases,
-    partial: seen.some(({ metrics }) => samplesOf(metrics, 'raft_term').length >= REPORTED_MAX),
+    partial: seen.some(({ status }) => status.figures?.partial === true),
     nodes,
     archive: archiveOf(seen),
     ...(placement === null ? {} : { placement }),
     ...(application === null ? {} : { application }),
     ...(volumes.length === 0 ? {} : { volumes }),
     ...(redundancy === null ? {} : { redundancy }),
-    problems: problemsOf(survey, seen, redundancy),
+    problems: problemsIn(survey, seen),
   };
 }
 
@@ -113,7 +105,7 @@ function isRunning({ member, sighting }: Surveyed): boolean {
 
 function isCutOff(node: Surveyed, all: readonly Surveyed[]): boolean {
   const own = observationOf(node);
-  if (own === null || (numberOf(own, 'members_connected') ?? 0) > 0) return false;
+  if (own === null || own.connected > 0) return false;
   return all.some((other) => other !== node && isRunning(other));
 }
 
@@ -137,10 +129,10 @@ function nodeOf(
   const up = isUp(surveyed, all);
   // Only leaders report lag. They do not know how much a node has that is down.
   const lags = seen
-    .flatMap(({ metrics }) => samplesOf(metrics, 'replication_lag_entries'))
-    .filter(({ labels }) => labels['member'] === id);
-  const leads = own === null ? null : ledBy(own).length;
-  const isLagKnown = up && (lags.length > 0 || (leads ?? 0) > 0);
+    .flatMap(({ status }) => status.figures?.lags ?? [])
+    .filter(({ member }) => member === id);
+  const leads = own?.status.figures?.leads ?? null;
+  const isLagKnown = up && !seen.some(isOlder) && (lags.length > 0 || (leads ?? 0) > 0);
   return {
     id,
     url,
@@ -150,21 +142,10 @@ function nodeOf(
     up,
     ...(isCutOff(surveyed, all) && { cutOff: true }),
     leads,
-    lagEntries: isLagKnown ? lags.reduce((sum, { value }) => sum + value, 0) : null,
-    diskFreeBytes: own === null ? null : numberOf(own, 'disk_free_bytes'),
+    lagEntries: isLagKnown ? lags.reduce((sum, { entries }) => sum + entries, 0) : null,
+    diskFreeBytes: own?.status.figures?.diskFreeBytes ?? null,
     ...(own?.status.scrub && { checkedAgoMs: own.status.scrub.lastPassAgeMs }),
   };
-}
-
-function ledBy({ metrics }: Observation): readonly string[] {
-  return samplesOf(metrics, 'raft_role')
-    .filter(({ labels }) => labels['role'] === 'leader')
-    .map(({ database }) => database);
-}
-
-/** Returns a metric of the node, or of its database `main`, which comes first. */
-function numberOf({ metrics }: Observation, name: CheckedSeries): number | null {
-  return samplesOf(metrics, name)[0]?.value ?? null;
 }
 
 /** A node's own word counts more than that of another. Of two leaders, one has an outdated term. */
@@ -173,7 +154,8 @@ function leaderOf(surveyed: readonly Surveyed[]): string | null {
     const { id, leader, reachable } = one.member;
     const own = observationOf(one);
     if (own === null) return leader && reachable ? [{ id, term: 0 }] : [];
-    return ledBy(own).includes('main') ? [{ id, term: numberOf(own, 'raft_term') ?? 0 }] : [];
+    const { state, term } = own.status.store.raft;
+    return state === 'Leader' ? [{ id, term }] : [];
   });
   return claims.sort((a, b) => b.term - a.term)[0]?.id ?? null;
 }
@@ -197,49 +179,21 @@ function archiveOf(seen: readonly Observation[]): ArchiveSummary | null {
   return other === undefined ? null : { url: other.url, writer: null, healthy: null, lagMs: null };
 }
 
-/** Returns those findings of `quorlite doctor` that concern the present state, errors first. */
-function problemsOf(
-  { nodes: surveyed, application = null }: Survey,
-  seen: readonly Observation[],
-  report: RedundancyReport | null,
-): Finding[] {
+/** Returns the errors of the checks, and then their warnings. */
+function problemsIn(survey: Survey, seen: readonly Observation[]): Finding[] {
+  const { nodes: surveyed, redundancy, application = null } = survey;
   const members = surveyed.map((one) => ({
     ...one.member,
     reachable: isUp(one, surveyed),
     error: errorOf(one, surveyed),
   }));
-  const running = surveyed.filter(isRunning);
-  const down = members.filter(({ reachable }) => !reachable).length;
-  // The writer may be a node that could not be asked.
-  const knowsWriter = seen.length === running.length || archiveOf(seen)?.writer !== null;
-  const isTroubled = report !== null && report.state !== 'healthy';
-  const all = withoutEffects([
-    ...(isTroubled ? judgeRedundancy({ kind: 'seen', report }) : []),
-    ...judgeMembers(members, report),
-    ...(knowsWriter ? judgeArchive(seen) : []),
-    ...judgeStuck(placementSeen(seen)?.stuck ?? 0),
-    ...judgeBackground(seen),
-    ...judgeDamage(seen),
-    ...judgeRecovery(seen),
-    ...judgeHolders(seen),
-    ...judgeCommands(seen),
-    ...judgeApplication(application, seen),
-    ...running.flatMap((one) => problemsOfNode(one, down)),
-  ]);
+  const unseen = surveyed.filter(isRunning).flatMap(({ member: { id, url }, sighting }) => {
+    if (sighting.kind === 'seen') return [];
+    const message = `This command cannot ask ${url || 'the node'}: ${sighting.reason}`;
+    return found({ kind: 'node-unchecked', message }, id);
+  });
+  const all = withoutEffects(judgeCluster({ members, seen, unseen, redundancy, application }));
   return (['error', 'warning'] as const).flatMap((wanted) =>
     all.filter(({ level }) => level === wanted),
   );
-}
-
-function problemsOfNode({ member, sighting }: Surveyed, down: number): Finding[] {
-  const { id: node, url } = member;
-  if (sighting.kind === 'unseen') {
-    const message = `This command cannot ask ${url || 'the node'}: ${sighting.reason}`;
-    const advice = 'Add an address of the node that works from here to --url.';
-    return [{ level: 'warning', check: 'address', node, message, advice }];
-  }
-  const { observation } = sighting;
-  return [...judgeNode(observation, down), ...judgeSidecar(observation.status.sidecar)]
-    .filter(({ kind }) => kind !== 'disk-slow')
-    .map((finding) => ({ ...finding, node }));
 }

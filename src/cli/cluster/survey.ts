@@ -24,7 +24,7 @@ export interface Survey {
   readonly nodes: readonly Surveyed[];
   readonly databases: number;
   readonly application?: ApplicationSighting | null;
-  readonly redundancy?: RedundancySighting;
+  readonly redundancy: RedundancySighting;
 }
 
 /** Nodes of release 0.3 ignore the limit, and leave out `total`. */

@@ -1,3 +1,4 @@
+import { failuresText, instanceProblemsOf } from '../../base/pure/application-problems.ts';
 import {
   type ApplicationReport,
   applicationText,
@@ -5,10 +6,10 @@ import {
   isReadyStandby,
 } from '../../base/pure/application-report.ts';
 import { messageOf } from '../../base/pure/errors.ts';
-import { ofKind } from './causes.ts';
+import { unprotectedProblem } from '../../base/pure/problems/views.ts';
 import { type Finding, judge } from './finding.ts';
-import type { AskJson, Observation } from './observe.ts';
-import { judgeFile, runbook } from './rules.ts';
+import { found } from './listed.ts';
+import { type AskJson, isOlder, type Observation } from './observe.ts';
 
 /** The report on the application, or why it is not known. */
 export type ApplicationSighting =
@@ -39,45 +40,18 @@ export function judgeApplication(
   seen: readonly Observation[],
 ): readonly Finding[] {
   if (report === null) return [];
-  if (report.state === 'unknown')
-    return [
-      judge('application', `The application was not checked: ${report.reason}`, [
-        true,
-        'warning',
-        'Ask a node of release 0.5 or newer.',
-      ]),
-    ];
-  const { state, nodes, unreachable } = report;
-  const needsStandby =
-    state === 'serving' && nodes.length + unreachable.length > 1 && !nodes[0]?.everywhere;
-  const standbys = judge('application', standbysText(report), [
-    !nodes.some(isReadyStandby),
-    'warning',
-    runbook('ApplicationBlocked'),
-  ]);
-  const isSeen = (id: string): boolean => seen.some(({ status }) => status.store.node_id === id);
-  return [
-    ofKind(
-      'application-down',
-      judge(
-        'application',
-        applicationText(report),
-        [state === 'down', 'error', runbook('ApplicationDown')],
-        [
-          state === 'starting',
-          'warning',
-          `If that lasts, check --health. ${runbook('ApplicationDown')}`,
-        ],
-        [state === 'stopped', 'warning', 'Run: quorlite app start'],
-      ),
-    ),
-    ...(needsStandby ? [ofKind('no-standby', standbys)] : []),
-    ...nodes.flatMap((host) => {
-      // The check of a node that this command can ask has named its files already.
-      const files = isSeen(host.id) ? [] : host.unprotected.map(judgeFile);
-      return [...judgeHost(host), ...files].map((one) => ({ ...one, node: host.id }));
-    }),
-  ];
+  if (report.state === 'unknown') {
+    const message = `The application was not checked: ${report.reason}`;
+    return [found({ kind: 'application-unchecked', message })];
+  }
+  const listing = seen.filter((one) => !isOlder(one)).map(({ status }) => status.store.node_id);
+  const ofHosts = report.nodes.flatMap((host) => {
+    // The list of a node names its files already.
+    const files = listing.includes(host.id) ? [] : host.unprotected.map(unprotectedProblem);
+    const findings = [...judgeHost(host), ...files.map((file) => found(file))];
+    return findings.map((one) => ({ ...one, node: host.id }));
+  });
+  return [judgeState(report), ...judgeStandbys(report), ...ofHosts];
 }
 
 /** Names the nodes that could take over. */
@@ -86,34 +60,28 @@ export function standbysText({ nodes }: ApplicationReport): string {
   return `Ready to take over: ${ids.join(', ') || 'no node'}`;
 }
 
-function* judgeHost({
-  obstacle,
-  failure,
-  failures,
-  failing,
-  health,
-  warnings = [],
-}: HostReport): Generator<Finding> {
-  if (obstacle !== null) {
-    const { message } = obstacle;
-    const kind = /\bdisk\b/.test(message) ? 'disk-blocks-takeover' : 'takeover-blocked';
-    yield ofKind(
-      kind,
-      judge('takeover', message, [true, 'warning', runbook('ApplicationBlocked')]),
-    );
-  }
-  for (const warning of warnings)
-    yield judge('setup', warning, [true, 'warning', runbook('ApplicationBlocked')]);
-  if (health !== null)
-    yield judge('health', `The health check fails: ${health}`, [
-      true,
-      'warning',
-      runbook('ApplicationDown'),
-    ]);
-  if (failure !== null)
-    yield judge(
-      'restarts',
-      `The application has failed ${failures} time(s). Last, it ${failure.reason}`,
-      [failing, 'warning', runbook('ApplicationRestarts')],
-    );
+function judgeState(report: ApplicationReport): Finding {
+  const message = applicationText(report);
+  const problem = { kind: 'application-down', message } as const;
+  if (report.state === 'down') return found(problem);
+  if (report.state === 'starting')
+    return found({ ...problem, level: 'warning', remedy: 'If that lasts, check --health' });
+  if (report.state !== 'stopped') return judge('application', message);
+  const page = 'runbook/QuorliteApplicationStopped.md';
+  return found({ ...problem, level: 'warning', remedy: 'Run "quorlite app start"', page });
+}
+
+function judgeStandbys(report: ApplicationReport): Finding[] {
+  const { state, nodes, unreachable } = report;
+  const isAlone = nodes.length + unreachable.length <= 1;
+  if (state !== 'serving' || isAlone || nodes[0]?.everywhere) return [];
+  const message = standbysText(report);
+  if (nodes.some(isReadyStandby)) return [judge('application', message)];
+  return [found({ kind: 'no-standby', message })];
+}
+
+function* judgeHost(host: HostReport): Generator<Finding> {
+  for (const problem of instanceProblemsOf(host)) yield found(problem);
+  const failures = failuresText(host);
+  if (failures !== null && !host.failing) yield judge('restarts', failures);
 }

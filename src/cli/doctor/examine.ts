@@ -1,24 +1,15 @@
-/**
- * All checks of a cluster. The console runs them in a browser, so neither this file nor a rule may
- * load a module of Node.
- */
+/** Asks a cluster and judges it, for `doctor cluster` and the console. */
 
-import type { PlacementReport } from '../../base/pure/placement.ts';
 import type { RedundancyReport } from '../../base/pure/redundancy.ts';
 import type { NodeInfo } from '../../sdk/remote/administration.ts';
-import { judgeApplication, sightApplication } from './application.ts';
-import { judgeArchive } from './archive.ts';
-import { judgeBackground } from './background.ts';
+import { sightApplication } from './application.ts';
 import { withoutEffects } from './causes.ts';
+import { judgeCluster } from './checks.ts';
 import { attempt, type Finding, judge } from './finding.ts';
+import { found } from './listed.ts';
+import { judgeSync } from './machine.ts';
 import type { AskJson, Observation } from './observe.ts';
-import { judgePlacement, placementSeen } from './placement.ts';
-import { judgeRecovery } from './recovery.ts';
-import { bestInformed, judgeRedundancy, sightRedundancy } from './redundancy.ts';
-import { judgeMembers, judgeNode, judgeQuorum, judgeSettings, judgeSidecar } from './rules.ts';
-import { judgeDamage, judgeScrubbing } from './scrub.ts';
-import { judgeCommands } from './volume-commands.ts';
-import { judgeHolders } from './volumes.ts';
+import { bestInformed, judgeSize, sightRedundancy } from './redundancy.ts';
 
 /** How the checks reach a cluster. */
 export interface ExaminedCluster {
@@ -36,8 +27,6 @@ export interface Examination {
   readonly redundancy: RedundancyReport | null;
 }
 
-const PLACEMENT_MS = 3000;
-
 /** A member that takes longer to describe its copies counts as silent. */
 const COPIES_MS = 5000;
 
@@ -46,62 +35,49 @@ export async function examine(source: ExaminedCluster): Promise<Examination> {
   const members = source.members.toSorted((a, b) => a.id.localeCompare(b.id));
   const seen: Observation[] = [];
   const asked = sightRedundancy(source.json, COPIES_MS);
-  const each = members
+  const asking = members
     .filter(({ reachable }) => reachable)
-    .map(async (member) => {
-      const findings = await checkMember(member, source, (one) => seen.push(one));
-      return findings.map((finding) => ({ ...finding, node: member.id }));
-    });
-  const findings = (await Promise.all(each)).flat();
-  const sighting = bestInformed(await asked, seen);
-  const redundancy = sighting.kind === 'seen' ? sighting.report : null;
+    .map((member) => askMember(member, source, (one) => seen.push(one)));
+  const unseen = (await Promise.all(asking)).flat();
+  seen.sort((a, b) => a.status.store.node_id.localeCompare(b.status.store.node_id));
+  const redundancy = bestInformed(await asked, seen);
+  const report = redundancy.kind === 'seen' ? redundancy.report : null;
+  const application = await sightApplication(source.json, seen);
   const all = [
-    judgeQuorum(members),
-    ...judgeRedundancy(sighting),
-    ...judgeMembers(members, redundancy),
-    ...judgeSettings(seen),
-    ...judgeArchive(seen),
-    ...judgeBackground(seen),
-    ...judgeDamage(seen),
-    ...judgeRecovery(seen),
-    ...judgeScrubbing(seen),
-    ...judgeHolders(seen),
-    ...judgeCommands(seen),
-    ...(await checkPlacement(source.json, seen)),
-    ...judgeApplication(await sightApplication(source.json, seen), seen),
-    ...findings,
+    ...judgeCluster({ members, seen, unseen, redundancy, application }),
+    ...judgeChoices(seen, report),
   ];
-  return { findings: withoutEffects(all), seen, redundancy };
+  return { findings: withoutEffects(all), seen, redundancy: report };
 }
 
-/** The report needs a leader. Without one, the metrics still count the lacking copies. */
-async function checkPlacement(
-  json: AskJson,
+/** Reviews how the cluster was set up. `status` does not, because it may be so on purpose. */
+function* judgeChoices(
   seen: readonly Observation[],
-): Promise<readonly Finding[]> {
-  const counts = placementSeen(seen);
-  if (counts === null) return [];
-  const report = await json('/placement', PLACEMENT_MS).catch(() => null);
-  return judgePlacement((report as PlacementReport | null) ?? { ...counts, problems: [] });
+  report: RedundancyReport | null,
+): Generator<Finding> {
+  for (const { status } of seen) {
+    const node = status.store.node_id;
+    const isListed = status.problems?.some(({ kind }) => kind === 'disk-slow');
+    if (status.figures && !isListed) yield { ...judgeSync(status.figures.syncMs), node };
+    if (status.scrub?.bytesPerSecond === 0) yield found({ kind: 'scrub-off' }, node);
+  }
+  yield* judgeSize(report);
 }
 
-function checkMember(
+/** Returns a finding if the member cannot be asked. */
+function askMember(
   member: NodeInfo,
-  { members, observe, advice }: ExaminedCluster,
+  { observe, advice }: ExaminedCluster,
   onObserved: (observation: Observation) => void,
 ): Promise<readonly Finding[]> {
-  return attempt({ level: 'warning', check: 'address', advice }, async () => {
-    if (member.url === '')
-      return [
-        judge('address', 'The node has HTTP disabled', [
-          true,
-          'unknown',
-          'Enable HTTP so that this node can be checked.',
-        ]),
-      ];
-    const observation = await observe(member);
-    onObserved(observation);
-    const down = members.filter(({ reachable }) => !reachable).length;
-    return [...judgeNode(observation, down), ...judgeSidecar(observation.status.sidecar)];
+  const { id: node, url } = member;
+  return attempt({ ...found({ kind: 'node-unchecked' }, node), advice }, async () => {
+    if (url === '') {
+      const remedy = 'Enable HTTP so that this node can be checked.';
+      const finding = judge('address', 'The node has HTTP disabled', [true, 'unknown', remedy]);
+      return [{ ...finding, node }];
+    }
+    onObserved(await observe(member));
+    return [];
   });
 }

@@ -11,54 +11,18 @@ export interface Finding {
   readonly kind?: string;
   /** The database, volume, node or sink that has the problem. */
   readonly subject?: string;
+  /** When a problem in a node's list began, in RFC 3339. */
+  readonly since?: string;
   /** Names a stored loss in `quorlite dismiss`. */
   readonly id?: number;
   /** The id of the affected node. Absent for findings about the cluster or the local machine. */
   readonly node?: string;
   readonly message: string;
-  /** The file or directory that is not protected. */
+  /** The file or directory that has the problem. */
   readonly path?: string;
   /** How the operator can fix the problem. Null if the level is `ok`. */
   readonly advice: string | null;
 }
-
-/** The problems that can explain others, or follow from them; see `causes.ts`. */
-export type FindingKind =
-  | 'node-down'
-  | 'disconnected'
-  | 'too-few-voters'
-  | 'no-majority'
-  | 'unavailable'
-  | 'damaged'
-  | 'at-risk'
-  | 'degraded'
-  | 'no-leader'
-  | 'lagging'
-  | 'copies-lacking'
-  | 'files-lost'
-  | 'files-damaged'
-  | 'copy-damaged'
-  | 'files-repaired'
-  | 'blobs-repaired'
-  | 'disk-full'
-  | 'space-low'
-  | 'volume-full'
-  | 'disk-sick'
-  | 'disk-slow'
-  | 'starved'
-  | 'clock-wrong'
-  | 'clock-differs'
-  | 'archive-behind'
-  | 'archive-unwritten'
-  | 'archive-overdue'
-  | 'work-overdue'
-  | 'team-unavailable'
-  | 'move-blocked'
-  | 'moves-stuck'
-  | 'application-down'
-  | 'takeover-blocked'
-  | 'disk-blocks-takeover'
-  | 'no-standby';
 
 /** How findings are reported. */
 export interface ReportOptions {

@@ -1,12 +1,41 @@
-/** Turns the problems that a node lists into findings. */
+/** Turns problems into findings. */
 
-import { type Problem, problemText } from '../../base/pure/problems/problem.ts';
+import {
+  describeProblem,
+  type Problem,
+  type ProblemReport,
+  problemText,
+} from '../../base/pure/problems/problem.ts';
+import { definitionOf } from '../../base/pure/problems/table.ts';
 import type { Finding } from './finding.ts';
 
-/** Needs no row of the table, so it also shows the kinds of a later release. */
-export function findingOfProblem(problem: Omit<Problem, 'since'>): Finding {
-  const { level, check, kind, subject, file, advice, id } = problem;
-  const path = check === 'files' && subject.startsWith('/') ? subject : file?.path;
+/** Returns the finding for a problem that this program has found by itself. */
+export function found(report: ProblemReport, node?: string): Finding {
+  return { ...findingOf(describeProblem(report)), ...(node !== undefined && { node }) };
+}
+
+/**
+ * Returns the findings for a node's list, also for the kinds of a later release. Those that concern
+ * the cluster name no node.
+ */
+export function findingsOfList(problems: readonly Problem[], node: string): Finding[] {
+  return problems.map((problem) => {
+    const { kind, since, seenBy, id } = problem;
+    const finding = { ...findingOf(problem), since };
+    if (id === undefined) return definitionOf(kind)?.isOfCluster ? finding : { ...finding, node };
+    const seen = seenBy === undefined ? 'seen' : `seen by ${seenBy}`;
+    const message = `${finding.message} (${seen} at ${since})`;
+    return {
+      ...finding,
+      id,
+      message,
+      advice: `${problem.advice} Then run: quorlite dismiss ${id}`,
+    };
+  });
+}
+
+function findingOf(problem: Omit<Problem, 'since'>): Finding {
+  const { level, check, kind, subject, file, path = file?.path, advice } = problem;
   return {
     level,
     check,
@@ -14,7 +43,6 @@ export function findingOfProblem(problem: Omit<Problem, 'since'>): Finding {
     ...(subject !== '' && { subject }),
     message: problemText(problem),
     ...(path !== undefined && { path }),
-    advice: id === undefined ? advice : `${advice} Then run: quorlite dismiss ${id}`,
-    ...(id !== undefined && { id }),
+    advice,
   };
 }

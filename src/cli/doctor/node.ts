@@ -41,9 +41,8 @@ import { secretsOf } from '../serve/secrets.ts';
 import { FLAGS, settingsOf } from '../serve/serve.ts';
 import { checkAddresses } from './addresses.ts';
 import { judgeCgroup } from './cgroup.ts';
-import { judgeEnd } from './credentials.ts';
-import { judgeSpace, judgeSync } from './disk.ts';
 import { attempt, type Finding, judge } from './finding.ts';
+import { judgeEnd, judgeSpace, judgeSync } from './machine.ts';
 import type { NodeCheckOptions } from './options.ts';
 
 /** With less address space, a node may not even open its first databases and threads. */
@@ -161,7 +160,8 @@ function checkCertificates(ports: readonly CertificateFiles[]): readonly Finding
   const distinct = new Map(all.map((one) => [one.certificate.fingerprint256, one]));
   return [...distinct.values()].map(({ kind, file, certificate }) => {
     const problem = dateProblem(certificate);
-    if (problem === null) return judgeEnd(file, kind, certificate.validToDate);
+    const end = certificate.validToDate.toISOString();
+    if (problem === null) return judgeEnd({ name: file, file, kind, end });
     const advice = 'Replace the certificate, or correct the clock.';
     return judge('certificate', `${file} ${problem}`, [true, 'error', advice]);
   });

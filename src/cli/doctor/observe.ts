@@ -1,12 +1,10 @@
 import { isLoopback } from '../../base/pure/address.ts';
-import type { KubernetesProblem, UnprotectedFile } from '../../base/pure/application-report.ts';
+import type { NodeFigures } from '../../base/pure/node-figures.ts';
 import type { Problem } from '../../base/pure/problems/problem.ts';
 import type { RedundancyReport } from '../../base/pure/redundancy.ts';
 import type { ArchiveStatus } from '../../cluster/archive/archiver.ts';
-import type { ByWorkKind, WorkSummary } from '../../cluster/background/reports.ts';
 import type { ScrubReport } from '../../cluster/scrub/report.ts';
-import type { OpenVolume } from '../../node/local-users.ts';
-import type { Reported } from '../../programs/sidecar/health.ts';
+import type { SidecarStatus } from '../../programs/sidecar/status.ts';
 import type { NodeInfo } from '../../sdk/remote/administration.ts';
 import type { HttpPort } from '../../sdk/remote/http-port.ts';
 
@@ -16,27 +14,28 @@ const ANSWER_MS = 15_000;
 interface Status {
   readonly node: { readonly current_time: string };
   readonly http: { readonly auth: string };
-  readonly store: { readonly node_id: string; readonly election_timeout: string };
-  readonly unprotected_files?: readonly UnprotectedFile[];
-  readonly kubernetes_problems?: readonly KubernetesProblem[];
-  readonly open_volumes?: readonly OpenVolume[];
-  /** Release 0.7 has no list of problems. */
+  readonly store: {
+    readonly node_id: string;
+    readonly election_timeout: string;
+    /** The node's role in `main`. */
+    readonly raft: { readonly state: string; readonly term: number };
+  };
+  /** Release 0.7 lacks these two. `figures` is null while the node is not a member. */
   readonly problems?: readonly Problem[];
+  readonly figures?: NodeFigures | null;
   readonly application?: object;
-  readonly background?: { readonly all: ByWorkKind<WorkSummary> };
   readonly redundancy?: RedundancyReport;
-  readonly recovery_losses?: readonly string[];
   readonly scrub?: ScrubReport;
-  readonly sidecar?: Reported;
+  readonly sidecar?: Pick<SidecarStatus, 'state' | 'tables'>;
   /** Release 0.3 does not check its archive, and leaves out `isHealthy` and `losses`. */
   readonly archive?: Omit<ArchiveStatus, 'isHealthy' | 'losses'> & Partial<ArchiveStatus>;
 }
 
-/** The status, metrics and clock offset collected from one node. */
+/** The status and the clock offset collected from one node. */
 export interface Observation {
   readonly status: Status;
-  /** The text of `/metrics`. */
-  readonly metrics: string;
+  /** The number of other members that are connected to the node. */
+  readonly connected: number;
   /** The node's clock minus this machine's clock, accurate to half of the round-trip time. */
   readonly offsetMs: number;
   readonly roundTripMs: number;
@@ -45,9 +44,17 @@ export interface Observation {
 /** Returns the JSON that any node gives for a route. @throws {Error} on failure */
 export type AskJson = (target: string, timeoutMs: number) => Promise<unknown>;
 
-/** Fetches one node's status and metrics, without retries. @throws {Error} on failure */
+/** Returns the text that one node gives for a route. @throws {Error} on failure */
+type Read = (path: string, query: Readonly<Record<string, string>>) => Promise<string>;
+
+/** Whether the node has a release without a list of problems. */
+export function isOlder({ status }: Observation): boolean {
+  return status.problems === undefined;
+}
+
+/** Fetches one node's status, without retries. @throws {Error} on failure */
 export function observe(port: HttpPort, timeoutMs: number = ANSWER_MS): Promise<Observation> {
-  return observeWith((path) => get(port, path, timeoutMs));
+  return observeWith((path, query) => get(port, targetOf(path, query), timeoutMs));
 }
 
 /**
@@ -60,20 +67,31 @@ export async function observeThrough(
   timeoutMs: number = ANSWER_MS,
 ): Promise<Observation | null> {
   if (!reachable || !isLoopback(url.replace(/^\w+:\/\//, ''))) return null;
-  const query = `?node=${encodeURIComponent(id)}`;
-  const read = (path: string): Promise<string> => get(port, path + query, timeoutMs);
+  const read: Read = (path, query) => get(port, targetOf(path, { ...query, node: id }), timeoutMs);
   const observation = await observeWith(read).catch(() => null);
   return observation?.status.store.node_id === id ? observation : null;
 }
 
 /** Observes the node whose documents `read` returns. */
-export async function observeWith(read: (path: string) => Promise<string>): Promise<Observation> {
-  const metrics = await read('/metrics');
+export async function observeWith(read: Read): Promise<Observation> {
   const sentMs = Date.now();
-  const status = JSON.parse(await read('/status')) as Status;
+  const status = JSON.parse(await read('/status', {})) as Status;
   const roundTripMs = Date.now() - sentMs;
   const offsetMs = Date.parse(status.node.current_time) - sentMs - roundTripMs / 2;
-  return { status, metrics, offsetMs, roundTripMs };
+  const connected = status.figures?.connected ?? (await countConnections(read));
+  return { status, connected, offsetMs, roundTripMs };
+}
+
+/** Asks a node that gives no figures. The count tells whether it is cut off. */
+async function countConnections(read: Read): Promise<number> {
+  const text = await read('/nodes', { ver: '2', nonvoters: 'true', timeout: '1s' });
+  const { nodes } = JSON.parse(text) as { nodes: readonly Pick<NodeInfo, 'reachable'>[] };
+  return Math.max(0, nodes.filter(({ reachable }) => reachable).length - 1);
+}
+
+function targetOf(path: string, query: Readonly<Record<string, string>>): string {
+  const parameters = new URLSearchParams(query).toString();
+  return parameters === '' ? path : `${path}?${parameters}`;
 }
 
 async function get(port: HttpPort, target: string, timeoutMs: number): Promise<string> {

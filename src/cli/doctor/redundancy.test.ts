@@ -7,8 +7,7 @@ import { bestInformed } from './redundancy.ts';
 
 /** A running node that gives no report, as one of release 0.6. */
 function withoutReport(id: string, connected: number): Observation {
-  const metrics = `quorlite_members_connected ${connected}\n`;
-  return { status: { store: { node_id: id } }, metrics } as Observation;
+  return { status: { store: { node_id: id } }, connected } as Observation;
 }
 
 test('bestInformed() does not let a node that is cut off speak for those that are not', () => {

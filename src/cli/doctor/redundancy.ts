@@ -5,15 +5,13 @@ import type { RedundancyReport } from '../../base/pure/redundancy.ts';
 import {
   capitalized,
   NAMED_MAX,
-  type RedundancyProblem,
   redundancyProblemsOf,
   survivalText,
 } from '../../cluster/redundancy/advice.ts';
-import { ofKind } from './causes.ts';
+import { copyProblemsOf } from '../../cluster/redundancy/problems.ts';
 import { type Finding, judge } from './finding.ts';
-import { samplesOf } from './metrics.ts';
+import { found } from './listed.ts';
 import type { AskJson, Observation } from './observe.ts';
-import { runbook } from './rules.ts';
 
 /** The report, or why there is none. */
 export type RedundancySighting =
@@ -50,7 +48,7 @@ export function bestInformed(
   if (report === undefined) return asked;
   // A node that was upgraded too early must not declare an outage while the older nodes serve.
   const better = seen.filter(
-    (one) => one.status.redundancy === undefined && connectionsOf(one) > othersIn(report),
+    (one) => one.status.redundancy === undefined && one.connected > othersIn(report),
   );
   if (better.length === 0 || report.state !== 'unavailable' || missedBy(report) === 0)
     return { kind: 'seen', report };
@@ -71,44 +69,32 @@ export function judgeRedundancy(sighting: RedundancySighting): readonly Finding[
     ];
   }
   const { report } = sighting;
-  if (report.state !== 'healthy') return redundancyProblemsOf(report).map(findingOf);
-  const isTooSmall = report.groups.some(({ catalog, tolerates }) => catalog && tolerates === 0);
-  const advice = 'Run three or five voters. One of them can be a witness.';
-  const message = capitalized(survivalText(report));
-  return [judge('redundancy', message, [isTooSmall, 'warning', advice])];
+  if (report.state === 'healthy')
+    return isTooSmall(report) ? [] : [judge('redundancy', capitalized(survivalText(report)))];
+  const unknown = redundancyProblemsOf(report)
+    .filter(({ state }) => state === 'unknown')
+    .map(({ message, remedy }) => judge('redundancy', message, [true, 'unknown', `${remedy}.`]));
+  return [...copyProblemsOf(report).map((one) => found(one, one.node)), ...unknown];
 }
 
-function findingOf(problem: RedundancyProblem): Finding {
-  const { state, groups, effect, message, remedy } = problem;
-  const advice = `${remedy}. ${runbook('DataAtRisk')}`;
-  if (state === 'unknown') return judge('redundancy', message, [true, 'unknown', `${remedy}.`]);
-  const causes = groups.flatMap((one) => one.causes);
-  if (state === 'unavailable' && groups.some(({ catalog }) => catalog))
-    return ofKind('no-majority', judge('quorum', message, [true, 'error', advice]));
-  if (state === 'unavailable' || state === 'damaged' || state === 'at-risk') {
-    const finding = ofKind(state, judge('redundancy', message, [true, 'error', advice]));
-    const node = causes.find(({ kind }) => kind === 'no-room')?.node;
-    return state === 'at-risk' && node !== undefined ? { ...finding, node } : finding;
-  }
-  // Other findings name the nodes that are down or sick. Only this one names damage.
-  const isOwnCause = causes.some(({ kind }) => kind === 'damaged');
-  const finding = judge('redundancy', isOwnCause ? message : effect, [true, 'warning', advice]);
-  return ofKind(isOwnCause ? 'copy-damaged' : 'degraded', finding);
+/** Warns of a healthy cluster that could not lose a voter. */
+export function judgeSize(report: RedundancyReport | null): Finding[] {
+  if (report?.state !== 'healthy' || !isTooSmall(report)) return [];
+  return [found({ kind: 'no-spare-voter', message: capitalized(survivalText(report)) })];
+}
+
+function isTooSmall({ groups }: RedundancyReport): boolean {
+  return groups.some(({ catalog, tolerates }) => catalog && tolerates === 0);
 }
 
 /** Returns a node's last report, unless it has gained or lost a connection since. */
 function currentReportOf(node: Observation): RedundancyReport | null {
   const { redundancy } = node.status;
   if (redundancy === undefined) return null;
-  return othersIn(redundancy) === connectionsOf(node) ? redundancy : null;
+  return othersIn(redundancy) === node.connected ? redundancy : null;
 }
 
 /** Counts the members that have answered the node which made a report. */
 function othersIn({ nodes }: RedundancyReport): number {
   return nodes.filter(({ state }) => state !== 'silent').length - 1;
-}
-
-/** A node that is in no cluster yet lacks the metric. */
-function connectionsOf({ metrics }: Observation): number {
-  return samplesOf(metrics, 'members_connected')[0]?.value ?? 0;
 }

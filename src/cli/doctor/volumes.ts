@@ -1,67 +1,16 @@
-import { ofKind } from './causes.ts';
-import { type Finding, judge } from './finding.ts';
-import { samplesOf } from './metrics.ts';
-import type { Observation } from './observe.ts';
+/** Joins what the nodes say of each volume. */
 
-/** The first share is that of the alert. A write that does not fit fails before 100 %. */
-const PERCENT = { warning: 80, error: 99 };
+import {
+  blockedCommandProblem,
+  commandHealthProblemsOf,
+  isCommandBlocked,
+} from '../../base/pure/application-problems.ts';
+import type { VolumeFigures } from '../../base/pure/node-figures.ts';
+import type { Finding } from './finding.ts';
+import { found } from './listed.ts';
+import { isOlder, type Observation } from './observe.ts';
 
-const ADVICE = 'Delete or exclude files. See quorlite help runbook/QuorliteVolumeFillsUp.md.';
-
-const ROOM_ADVICE = 'Delete files, or enlarge the disks. See quorlite help volume-space.md.';
-const DAMAGE_ADVICE = 'Check the disks, and see quorlite help file-system.md.';
-
-/** With less room, writes are failing or about to. */
-const ROOM_BYTES_MIN = 16 * 1_048_576;
-
-/** Checks the limits, the room and the blobs of each volume on a node. */
-export function judgeVolumes(metrics: string): readonly Finding[] {
-  const full = samplesOf(metrics, 'volume_room_bytes').filter(
-    ({ value }) => value < ROOM_BYTES_MIN,
-  );
-  // A node with the background check names the files instead.
-  const isScrubbed = metrics.includes('quorlite_scrub_damaged');
-  const lost = samplesOf(metrics, 'volume_lost_blobs').filter(
-    ({ value }) => value > 0 && !isScrubbed,
-  );
-  const repaired = samplesOf(metrics, 'volume_blob_repairs_total').filter(({ value }) => value > 0);
-  return [
-    ...judgeLimits(metrics),
-    ...judgeHostNames(metrics),
-    ...full.map(({ labels: { volume } }) =>
-      ofKind(
-        'volume-full',
-        judge('volume', `The disks have no room for the volume ${volume}`, [
-          true,
-          'error',
-          ROOM_ADVICE,
-        ]),
-      ),
-    ),
-    ...lost.map(({ labels: { volume }, value }) =>
-      ofKind(
-        'files-lost',
-        judge('volume', `${value} blob(s) of the volume ${volume} are damaged on all nodes`, [
-          true,
-          'error',
-          DAMAGE_ADVICE,
-        ]),
-      ),
-    ),
-    ...repaired.map(({ labels: { volume }, value }) =>
-      ofKind(
-        'blobs-repaired',
-        judge('volume', `The node has repaired ${value} part(s) of the volume ${volume}`, [
-          true,
-          'warning',
-          DAMAGE_ADVICE,
-        ]),
-      ),
-    ),
-  ];
-}
-
-/** A volume, by the metrics of the nodes that answer. */
+/** A volume, by the figures of the nodes that answer. */
 export interface VolumeSighting {
   readonly volume: string;
   /** `NAMESPACE/CLAIM`, in Kubernetes. */
@@ -69,69 +18,41 @@ export interface VolumeSighting {
   readonly state: 'mounted' | 'unmounted' | 'lost';
 }
 
+type VolumeOnNode = VolumeFigures & { readonly node: string };
+
 /** A node that is cut off has an old catalog, so most of those that answer decide on a loss. */
-export function sightVolumes(seen: readonly Pick<Observation, 'metrics'>[]): VolumeSighting[] {
-  const metrics = seen.map((one) => one.metrics).join('\n');
-  const mounts = samplesOf(metrics, 'volume_mounted').filter(({ value }) => value === 1);
-  const losses = samplesOf(metrics, 'volume_holder_lost');
-  const byVolume = Map.groupBy(losses, ({ labels }) => String(labels['volume']));
-  const claims = samplesOf(metrics, 'volume_claim_info');
-  return [...byVolume].map(([volume, all]) => {
-    const claim = claims.find(({ labels }) => labels['volume'] === volume)?.labels['claim'];
+export function sightVolumes(seen: readonly Observation[]): VolumeSighting[] {
+  const older = seen.filter(isOlder).map(({ status }) => status.store.node_id);
+  // An older node gives no figures, so what it holds counts as mounted.
+  const isMounted = ({ shares, holder }: VolumeFigures): boolean =>
+    shares !== null || (holder !== null && older.includes(holder));
+  return [...byVolume(seen)].map(([volume, all]) => {
+    const claim = all.find((one) => one.claim !== undefined)?.claim;
     const names = { volume, ...(claim !== undefined && { claim }) };
-    if (2 * all.filter(({ value }) => value === 1).length > all.length)
-      return { ...names, state: 'lost' };
-    const isMounted = mounts.some(({ labels }) => labels['volume'] === volume);
-    return { ...names, state: isMounted ? 'mounted' : 'unmounted' };
+    if (2 * all.filter(({ lost }) => lost).length > all.length) return { ...names, state: 'lost' };
+    return { ...names, state: all.some(isMounted) ? 'mounted' : 'unmounted' };
   });
 }
 
-/** Reports the volumes whose applications have not failed over. */
-export function judgeHolders(seen: readonly Pick<Observation, 'metrics'>[]): Finding[] {
-  const lost = sightVolumes(seen).filter(({ state }) => state === 'lost');
-  return lost.map(({ volume, claim }) =>
-    judge('volume', `The holder of the volume ${volume} was lost, and no node has taken over`, [
-      true,
-      'error',
-      (claim === undefined ? 'Start its application on any node' : `Check the pods of ${claim}`) +
-        '. See quorlite help runbook/QuorliteVolumeHolderLost.md.',
-    ]),
-  );
+/** Checks the commands of `volume mount`. A node knows its own, but not who else is ready. */
+export function* judgeCommands(seen: readonly Observation[]): Generator<Finding> {
+  for (const [volume, all] of byVolume(seen)) {
+    for (const one of all)
+      yield* commandHealthProblemsOf(one, one.node).map((problem) => found(problem, one.node));
+    const blocked = all.filter(isCommandBlocked).map(({ node }) => node);
+    if (blocked.length === 0) continue;
+    const ready = all.filter(({ commands }) => commands.includes('ready')).map(({ node }) => node);
+    const states = all.flatMap(({ commands }) => commands);
+    const isDown = !seen.some(isOlder) && states.every((state) => state === 'blocked');
+    const problem = blockedCommandProblem(volume, blocked);
+    const message = `${problem.message}. Ready to take over: ${ready.join(', ') || 'no node'}`;
+    yield found({ ...problem, message, level: isDown ? 'error' : 'warning' });
+  }
 }
 
-/** Under `run`, the application's own warnings have this. */
-function judgeHostNames(metrics: string): readonly Finding[] {
-  const tied = samplesOf(metrics, 'volume_tied_to_host').filter(({ value }) => value === 1);
-  return tied.map(({ labels: { volume } }) =>
-    judge('volume', `A file of the volume ${volume} has the host name, which a failover changes`, [
-      true,
-      'warning',
-      `Use a container with a fixed host name. For the file, run quorlite volume status ${volume}.`,
-    ]),
+function byVolume(seen: readonly Observation[]): Map<string, VolumeOnNode[]> {
+  const all = seen.flatMap(({ status: { figures, store } }) =>
+    (figures?.volumes ?? []).map((one) => ({ ...one, node: store.node_id })),
   );
-}
-
-/** Checks each volume that a node has mounted against its nearest limit. */
-function judgeLimits(metrics: string): readonly Finding[] {
-  const limits = samplesOf(metrics, 'volume_limit');
-  const shares = samplesOf(metrics, 'volume_used').flatMap(
-    ({ labels: { volume, resource }, value }) =>
-      limits
-        .filter(({ labels }) => labels['volume'] === volume && labels['resource'] === resource)
-        .map((limit) => ({ volume, resource, percent: Math.floor((100 * value) / limit.value) })),
-  );
-  return [...Map.groupBy(shares, ({ volume }) => volume)].map(([volume, all]) => {
-    const { resource, percent } = all.reduce((a, b) => (b.percent > a.percent ? b : a));
-    return judge(
-      'volume',
-      `The volume ${volume} is at ${percent} % of its limit on ${resource}`,
-      // Further SQLite files are stored as bytes, so no call fails.
-      [
-        all.some((one) => one.percent >= PERCENT.error && one.resource !== 'databases'),
-        'error',
-        ADVICE,
-      ],
-      [percent >= PERCENT.warning, 'warning', ADVICE],
-    );
-  });
+  return Map.groupBy(all, ({ volume }) => volume);
 }

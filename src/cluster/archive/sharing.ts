@@ -80,15 +80,13 @@ export class ArchiveSharing {
   }
 
   async #judge(id: NodeId, verdict: Verdict, number: number): Promise<void> {
-    const { clock, logger, scope } = this.#parts;
+    const { clock, scope } = this.#parts;
     verdict.askAt = Infinity;
     // The writer reports the failures of its own store, and a silent node says nothing.
     const isShared = await this.#isShared(id, number).catch(scope.tolerate(isExternal));
     verdict.askAt = clock.now() + (isShared === true ? SHARED_MS : DOUBTED_MS);
     if (isShared === null) return;
     verdict.misses = isShared ? 0 : verdict.misses + 1;
-    if (verdict.misses !== MISSES_MIN || this.problem === null) return;
-    logger.error?.('The archive is not shared', { url: this.#store.place, reason: this.problem });
   }
 
   /** Returns null if this node cannot read the object either. */

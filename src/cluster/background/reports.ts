@@ -1,16 +1,13 @@
 /** Says for each database when each kind of work last succeeded, and for how long it has waited. */
 
 import type { Clock } from '../../base/pure/clock.ts';
-import { type Logger, LogLimit } from '../../base/pure/logger.ts';
+import type { ProblemReport } from '../../base/pure/problems/problem.ts';
 
 /** Work is overdue when it has waited this long, unless its source allows more. */
 export const OVERDUE_MS = 60_000;
 
 /** A summary names at most this many databases. */
 const LISTED_MAX = 10;
-
-/** Work that stays overdue is logged this often. */
-const LOG_MS = 600_000;
 
 /** The kinds of work that protect a database. */
 export type WorkKind = 'sinks' | 'backup' | 'archive' | 'past';
@@ -58,14 +55,12 @@ export class WorkReports {
   readonly sources: Map<WorkKind, WorkSource> = new Map();
   readonly #clock: Pick<Clock, 'now' | 'calendar'>;
   readonly #obstacleOf: (database: string) => string | null;
-  readonly #logLimit: LogLimit;
 
   constructor(
     clock: Pick<Clock, 'now' | 'calendar'>,
     obstacleOf: (database: string) => string | null,
   ) {
     this.#clock = clock;
-    this.#logLimit = new LogLimit(clock, LOG_MS);
     this.#obstacleOf = obstacleOf;
   }
 
@@ -99,11 +94,19 @@ export class WorkReports {
     return reports;
   }
 
-  /** Warns of each kind of work that is overdue. */
-  log(logger: Logger): void {
+  /** Yields each kind of work that is overdue, with the database that has waited longest. */
+  *problems(): Generator<ProblemReport> {
     for (const [work, { overdue, longest }] of Object.entries(this.summaries)) {
-      if (overdue === 0 || !this.#logLimit.allows(work)) continue;
-      logger.warn?.('Background work is overdue', { work, databases: overdue, ...longest[0] });
+      const [first] = longest;
+      if (overdue === 0 || first === undefined) continue;
+      const last = first.succeeded ?? 'none on this node';
+      const message =
+        `Overdue for ${overdue} database(s). ${first.database} has waited ` +
+        `${Math.round(first.lagMs / 1000)} s (last success: ${last})` +
+        (first.error === null ? '' : `: ${first.error}`);
+      const kind = work === 'archive' ? 'archive-overdue' : 'work-overdue';
+      const fields = { work, databases: overdue, ...first };
+      yield { kind, subject: work, check: work, message, fields };
     }
   }
 

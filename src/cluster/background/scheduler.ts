@@ -7,10 +7,11 @@
  */
 
 import type { GroupId } from '../../base/pure/ids.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
 import type { Agent } from '../control/agent.ts';
 import type { Parts } from '../control/parts.ts';
 import { type DatabaseCheck, Duty } from './duty.ts';
-import { OVERDUE_MS, WorkReports } from './reports.ts';
+import { WorkReports } from './reports.ts';
 import { DatabaseSurroundings } from './surroundings.ts';
 import { type QueueSurroundings, TaskQueue } from './task-queue.ts';
 
@@ -31,7 +32,7 @@ export class Scheduler {
     this.surroundings = new DatabaseSurroundings(parts);
     this.reports = new WorkReports(parts.clock, (name) => this.obstacleOf(name));
     this.#named = parts.agent.named;
-    parts.scope.every(OVERDUE_MS / 2, () => this.reports.log(parts.logger));
+    parts.scope.onStop(problemsOf(parts.logger).watch(() => this.reports.problems()));
     parts.node.host.groups.onWoken = (group) => this.#onWoken(group);
   }
 

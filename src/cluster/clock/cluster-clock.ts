@@ -1,6 +1,7 @@
 import type { Clock, Dating, Timer } from '../../base/pure/clock.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
 import {
   ABSORBED_MS,
   type Clocks,
@@ -183,15 +184,16 @@ export class ClusterClock implements Clock, Dating {
   }
 
   #compare(): void {
-    const before = this.#agreement;
     this.#comparedAheadMs = this.#own.calendar() - this.#own.now();
     if (this.#node === null) return;
     this.#agreement = agreementOf(this.#node.peers.compare(this.#comparedAheadMs));
     const { aheadMs } = this.#agreement;
-    if (Math.abs(aheadMs) > AGREED_MS && Math.abs(before.aheadMs) <= AGREED_MS) {
-      const text = 'The clock of this node differs from those of the others';
-      this.#logger.warn?.(text, { aheadMs: Math.round(aheadMs) });
-    }
+    const problems = problemsOf(this.#logger);
+    if (Math.abs(aheadMs) > AGREED_MS) {
+      const aheadS = Math.round(aheadMs / 1000);
+      const message = `The node's clock differs from those of the other nodes by ${aheadS} s`;
+      problems.raise({ kind: 'clock-wrong', message, fields: { aheadMs: Math.round(aheadMs) } });
+    } else problems.clear({ kind: 'clock-wrong' });
   }
 
   /** Adds a time to the readings. */

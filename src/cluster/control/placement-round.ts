@@ -2,7 +2,6 @@ import { must } from '../../base/pure/assert.ts';
 import { checkPlacement, unlessOutdated } from '../catalog/placement/check.ts';
 import { Landscape } from '../catalog/placement/landscape.ts';
 import { placementActions } from '../catalog/placement/next-moves.ts';
-import { idsIn, targetsOf } from '../catalog/placement/placement.ts';
 import { changesFor } from '../catalog/placement/transitions.ts';
 import type { NodeWatch } from './node-watch.ts';
 import { type Parts, STEP_MS } from './parts.ts';
@@ -13,7 +12,7 @@ import { addPlacement } from './placement-schema.ts';
  * round runs at a time, so no two moves count on the same free space.
  */
 export async function runPlacementRound(parts: Parts, watch: NodeWatch): Promise<void> {
-  const { agent, node, table, logger } = parts;
+  const { agent, node, table } = parts;
   await addPlacement(parts);
   await watch.refresh(0);
   const landscape = new Landscape(agent.catalog, watch.presence);
@@ -33,9 +32,4 @@ export async function runPlacementRound(parts: Parts, watch: NodeWatch): Promise
   });
   const guard = checkPlacement(landscape, 'Cannot move a database', proposals);
   await table.change([guard, ...actions.flatMap(changesFor)], STEP_MS).catch(unlessOutdated);
-  for (const { record, placement } of placed) {
-    if (placement.stuck !== true || record.placement?.stuck === true) continue;
-    const to = idsIn(targetsOf(placement), presence.members).join(', ');
-    logger.warn?.('The move of a database makes no progress', { database: record.name, to });
-  }
 }

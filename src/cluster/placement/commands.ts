@@ -1,5 +1,6 @@
 import { must } from '../../base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
+import type { PlacementCounts } from '../../base/pure/node-figures.ts';
 import type { MoveOptions, PlacementControl, PlacementReport } from '../../base/pure/placement.ts';
 import { isOperational, nullIf } from '../../base/system/failures.ts';
 import type { Member } from '../../replication/raft/config.ts';
@@ -22,7 +23,7 @@ import type { Redundancy } from '../redundancy/redundancy.ts';
 import { drainObstacleOf } from '../redundancy/removal-rules.ts';
 import type { DepartureCheck } from '../scrub/departure-check.ts';
 import { type Assignment, planRebalance } from './rebalance.ts';
-import { countsIn, type PlacementCounts, reportOn } from './report.ts';
+import { countsIn, reportOn } from './report.ts';
 
 type CommandParts = Parts & {
   readonly operations: Operations;
@@ -47,6 +48,12 @@ export class Placements implements PlacementControl {
 
   async report(): Promise<PlacementReport> {
     return this.#reportOn(await this.#current());
+  }
+
+  /** Reports on this member's catalog, without asking any node. */
+  ownReport(): PlacementReport {
+    const { agent, reconciler } = this.#parts();
+    return reportOn(agent.catalog, reconciler.presence);
   }
 
   /** Counts in this node's catalog, which needs no leader. Returns null if it is not a member. */

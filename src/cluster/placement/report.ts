@@ -1,6 +1,7 @@
 /** Describes the placement for an operator. Nothing here does I/O. */
 
 import type { Incarnation } from '../../base/pure/ids.ts';
+import type { PlacementCounts } from '../../base/pure/node-figures.ts';
 import type { Moves, NodePlacement, PlacementReport } from '../../base/pure/placement.ts';
 import type { Member } from '../../replication/raft/config.ts';
 import { noRoomText } from '../catalog/placement/check.ts';
@@ -19,11 +20,6 @@ import type { Catalog } from '../catalog/records.ts';
 
 /** How many names a list of moves shows. */
 const NAMES_MAX = 5;
-
-/** How many databases have the setting `copies`, lack a copy, have yet to move, and cannot. */
-export type PlacementCounts = Readonly<
-  Record<'databases' | 'lacking' | 'remaining' | 'stuck', number>
->;
 
 /** A journey, with the nodes on which it begins and ends. */
 interface Leg extends Journey {

@@ -1,17 +1,19 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
 import type { RedundancyOptions, RedundancyReport } from '../../base/pure/redundancy.ts';
 import { extendedMs } from '../../base/pure/silence.ts';
 import type { Parts } from '../control/parts.ts';
-import { isAlarming, NAMED_MAX, redundancyProblemsOf } from './advice.ts';
+import { NAMED_MAX } from './advice.ts';
 import { Gathering, type MemberAnswer } from './gathering.ts';
 import type { OwnFacts } from './own-facts.ts';
+import { copyProblemsOf } from './problems.ts';
 import { redundancyReportOf } from './report.ts';
 import { type ClusterFacts, statesOf, type Verdicts, verdictsOn } from './verdicts.ts';
 
 /** A member that takes longer is silent. A connection without any data closes at the same time. */
 const ANSWER_MS = 5000;
 
-/** The pause between the reports that a node makes for its metrics and its log. */
+/** The pause between the reports that a node makes for its metrics and its problems. */
 const WATCH_MS = 10_000;
 
 /** Answers "what would we survive?" on one member. */
@@ -103,19 +105,14 @@ export class Redundancy {
 
   async #watch(): Promise<void> {
     const { agent, scope, logger } = this.#parts;
-    let logged = '';
     for (await scope.sleep(WATCH_MS); !scope.isStopped; await scope.sleep(WATCH_MS)) {
       if (!agent.knowsUsers) continue;
       const report = await this.report({ limit: NAMED_MAX });
       this.#latest = report;
+      const problems = copyProblemsOf(report);
       // A node without a majority may only be cut off, and then knows little.
-      if (report.groups.some(({ catalog, state }) => catalog && state === 'unavailable')) continue;
-      const problems = redundancyProblemsOf(report).filter(({ state }) => isAlarming(state));
-      const states = problems.map(({ state }) => state).join();
-      if (states === logged) continue;
-      logged = states;
-      for (const { message, remedy } of problems) logger.error?.(message, { advice: remedy });
-      if (problems.length === 0) logger.info?.('No data is at risk or unavailable any more');
+      const isCutOff = problems.some(({ kind }) => kind === 'no-majority');
+      problemsOf(logger).replace(this, isCutOff ? [] : problems);
     }
   }
 }

@@ -2,17 +2,18 @@
 
 import { messageOf } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
-import { LogLimit } from '../../base/pure/logger.ts';
 import { RetryPauses } from '../../base/pure/polling.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
+import type { ProblemReport } from '../../base/pure/problems/problem.ts';
 import { isOperational } from '../../base/system/failures.ts';
 import type { Alarm, Scope } from '../../base/system/scope.ts';
 import { Serial } from '../../base/system/serial.ts';
 import { CLUSTER_GROUP } from '../../replication/host/node-ports.ts';
 import type { RemainingDamage, RepairOutcome, ScrubKind } from './kind.ts';
-import { DAMAGE_RUNBOOK, type DamageReport, damageStateOf, damageText } from './report.ts';
+import { damageProblemsOf, type DamageReport } from './report.ts';
 import type { StoredSuspicion } from './state-file.ts';
 
-/** The messages in the node's log. */
+/** How the messages in the node's log begin. */
 export const SCRUB_LINES = {
   repaired: 'Repaired damaged or missing files. If this repeats, replace the disk',
   damaged: 'Cannot repair damaged or missing files',
@@ -39,9 +40,6 @@ const DOUBT_MS = 10_000;
 /** After so many failed attempts in a row, which take a minute, a suspicion counts as damage. */
 const FAILURES_MAX = 6;
 
-/** Damage that stays is logged this often. */
-const LOG_MS = 3_600_000;
-
 interface Suspicion {
   readonly kind: ScrubKind;
   readonly item: string;
@@ -62,13 +60,13 @@ export class RepairQueue {
   readonly #onChange: () => Promise<void>;
   readonly #suspicions = new Map<string, Suspicion>();
   readonly #attempts = new Serial();
-  readonly #logLimit: LogLimit;
+  readonly #problems = (): ProblemReport[] => this.damage.flatMap(damageProblemsOf);
 
   /** `onChange` must store `stored`. */
   constructor(scope: Scope, onChange: () => Promise<void>) {
     this.#scope = scope;
     this.#onChange = onChange;
-    this.#logLimit = new LogLimit(scope.clock, LOG_MS);
+    scope.onStop(problemsOf(scope.logger).watch(this.#problems));
   }
 
   get damage(): DamageReport[] {
@@ -211,10 +209,8 @@ export class RepairQueue {
     };
     suspicion.tried = new Set(parts);
     suspicion.damage = damage;
-    const state = damageStateOf(damage);
-    if (!this.#logLimit.allows(`${keyOf(suspicion)} ${state} ${damage.files.length}`)) return;
-    const fields = { reason: damageText(damage), see: `quorlite help ${DAMAGE_RUNBOOK}` };
-    this.#scope.logger[state === 'lost' ? 'error' : 'warn']?.(SCRUB_LINES.damaged, fields);
+    const problems = problemsOf(this.#scope.logger);
+    for (const report of damageProblemsOf(damage)) problems.raise(report, this.#problems);
   }
 }
 

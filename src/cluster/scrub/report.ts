@@ -1,3 +1,5 @@
+import type { ProblemReport } from '../../base/pure/problems/problem.ts';
+import type { ProblemKind } from '../../base/pure/problems/table.ts';
 import type { RemainingDamage, ScrubSubject } from './kind.ts';
 
 /** Damage that a node has found in its files, and could not repair yet. */
@@ -30,9 +32,6 @@ export const DAMAGE_STATES = ['lost', 'damaged', 'past'] as const;
 /** With `past`, the present data is intact. With `damaged`, another node may have it intact. */
 export type DamageState = (typeof DAMAGE_STATES)[number];
 
-/** The page with the remedies. */
-export const DAMAGE_RUNBOOK = 'runbook/QuorliteDataDamaged.md';
-
 /** A text names at most so many files. */
 const NAMED_MAX = 5;
 
@@ -47,6 +46,23 @@ export function damageText({ subject, files, reason }: DamageReport): string {
   const more = files.length > NAMED_MAX ? ', and more' : '';
   const names = files.length === 0 ? '' : ` (${files.slice(0, NAMED_MAX).join(', ')}${more})`;
   return `${subject} is damaged${names}: ${reason}`;
+}
+
+/** Returns a problem for each of the first files in a volume, or one for all other damage. */
+export function damageProblemsOf(damage: DamageReport): ProblemReport[] {
+  const { subject, volume, files } = damage;
+  const state = damageStateOf(damage);
+  let kind: ProblemKind = state === 'lost' ? 'files-lost' : 'files-damaged';
+  if (state === 'past' || damage.group === null) kind = 'other-files-damaged';
+  const text = damageText(volume === undefined ? damage : { ...damage, files: [] });
+  const message = text.charAt(0).toUpperCase() + text.slice(1);
+  const level = state === 'lost' ? 'error' : 'warning';
+  const fields = { reason: damageText(damage) };
+  const report: ProblemReport = { kind, subject, level, message, fields };
+  if (volume === undefined || files.length === 0) return [report];
+  const named = files.slice(0, NAMED_MAX).map((path) => ({ ...report, file: { volume, path } }));
+  if (files.length <= NAMED_MAX) return named;
+  return [...named, { ...report, message: `Further files of ${subject} are damaged` }];
 }
 
 /** Names of files are data, so this leaves them out for each volume that a user may not read. */

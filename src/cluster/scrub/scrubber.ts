@@ -172,7 +172,7 @@ export class Scrubber {
     if (problem === null) {
       this.#last = { endedMs: Math.floor(scope.clock.calendar()), cost };
       this.#totals.passes++;
-    } else scope.logger.warn?.('The background check has left something out', { reason: problem });
+    }
     scope.spawn(this.#save());
     return pass.cursor;
   }

@@ -4,6 +4,7 @@ import { MessageChannel } from 'node:worker_threads';
 
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import type { ProblemList } from '../../base/pure/problems/list.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { type StartedWorker, startWorker } from '../../base/system/threads.ts';
 import { sleep } from '../../base/system/waiting.ts';
@@ -18,7 +19,7 @@ import { serveShards } from './cluster/remote-shards.ts';
 import { Store } from './cluster/store.ts';
 import { showChanges } from './cluster/stream-view.ts';
 import { lockFile, openFile } from './file/install.ts';
-import { problemsOf } from './health.ts';
+import { sidecarProblemsOf } from './health.ts';
 import type { Revision } from './schema/revision.ts';
 import { type SidecarStatus, STARTING } from './status.ts';
 import type { WorkerData, WorkerMessage, WorkerOrder } from './worker.ts';
@@ -85,9 +86,9 @@ export class Sidecar {
 
   /** Returns the sidecar's lines of `/readyz`. They fail for a repair or a stopped table. */
   readiness(): readonly { readonly line: string; readonly fails: boolean }[] {
-    const problems = problemsOf({ ...this.#status, file: this.#settings.path });
+    const problems = [...sidecarProblemsOf(this.#status, this.#settings.path)];
     const lines = problems.map(({ kind, message }) => {
-      const fails = kind === 'Stopped';
+      const fails = kind === 'sidecar-stopped';
       return {
         line: `[+]sidecar ${fails ? 'not ok' : 'warning'}: ${message.replaceAll(/\s+/g, ' ')}`,
         fails,
@@ -149,7 +150,7 @@ export class Sidecar {
   }
 
   /** Replicates until `signal` is aborted. Rejects on a fatal error. Can run again afterwards. */
-  async run(node: RunningNode, signal: AbortSignal): Promise<void> {
+  async run(node: RunningNode, signal: AbortSignal, problems: ProblemList): Promise<void> {
     const { shards: count, sink, ...options } = this.#settings;
     this.#lock ??= lockFile(options.path);
     const { port1, port2: port } = new MessageChannel();
@@ -159,7 +160,7 @@ export class Sidecar {
       this.#isMember = true;
     });
     const data: WorkerData = { ...options, node: node.id, port };
-    const onMessage = (message: WorkerMessage): void => this.#onMessage(message);
+    const onMessage = (message: WorkerMessage): void => this.#onMessage(message, problems);
     this.#worker = startWorker('workers/sidecar', { data, transferList: [port], onMessage });
     const { worker, port: orders } = this.#worker;
     const failed = once(worker, 'exit');
@@ -171,6 +172,7 @@ export class Sidecar {
       this.#worker = null;
       this.#onLeft();
       await worker.terminate();
+      problems.replace(this, []);
       port1.close();
       this.#lock?.[Symbol.dispose]();
       this.#lock = null;
@@ -193,7 +195,7 @@ export class Sidecar {
     }
   }
 
-  #onMessage(message: WorkerMessage): void {
+  #onMessage(message: WorkerMessage, problems: ProblemList): void {
     if (typeof message === 'string') {
       this.#logger.warn?.(message);
       return;
@@ -205,7 +207,8 @@ export class Sidecar {
       return;
     }
     if (message.role !== 'active') this.#onLeft();
-    const notices = noticesOf(message, this.#settings.path);
+    if (this.#isMember) problems.replace(this, sidecarProblemsOf(message, this.#settings.path));
+    const notices = noticesOf(message);
     for (const notice of notices)
       if (this.#isMember && !this.#notices.has(notice)) this.#logger.warn?.(notice);
     if (message.tables.join() !== this.#status.tables.join())
@@ -216,10 +219,8 @@ export class Sidecar {
 }
 
 /** Returns the current warnings. Each is logged once, when its condition first appears. */
-function noticesOf(status: SidecarStatus, file: string): ReadonlySet<string> {
-  // The worker logs each conflict when it is saved.
-  const problems = problemsOf({ ...status, file }).filter(({ kind }) => kind !== 'Conflicts');
-  const notices = new Set(problems.map(({ message, advice }) => `${message}. ${advice}`));
+function noticesOf(status: SidecarStatus): ReadonlySet<string> {
+  const notices = new Set<string>();
   for (const [name, why] of Object.entries(status.local))
     notices.add(`The rows of ${name} are not replicated: ${why}`);
   if (status.delay_ms < -SKEW_MS_MAX)

@@ -3,6 +3,7 @@ import { FREE_BYTES } from '../../base/disk/free-space.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
 import { Scope } from '../../base/system/scope.ts';
 
 /**
@@ -103,11 +104,9 @@ export class SpaceWatch {
   #tell(before: boolean): void {
     if (this.low === before) return;
     const { logger, path, onChange } = this.#options;
-    if (this.low) {
-      logger.error?.('The disk is full: writes are refused until there is space', { path });
-    } else {
-      logger.info?.('There is space on the disk again: writes are accepted', { path });
-    }
+    const message = 'The node rejects writes because its disk is almost full';
+    if (this.low) problemsOf(logger).raise({ kind: 'disk-full', message, fields: { path } });
+    else problemsOf(logger).clear({ kind: 'disk-full' });
     onChange(this.low);
   }
 }

@@ -1,4 +1,4 @@
-import { STARVED } from '../../base/pure/starvation.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
 import { Scope, type ScopePorts } from '../../base/system/scope.ts';
 import type { DiskWatch } from './disks/disk-watch.ts';
 
@@ -50,10 +50,10 @@ export class StarvationWatch {
     if (!this.isStarved && late.length >= LATE_TIMERS) {
       this.isStarved = true;
       const delayMs = Math.round(Math.max(...late));
-      logger.warn?.(STARVED.message, { delayMs, remedy: STARVED.remedy });
+      problemsOf(logger).raise({ kind: 'starved', fields: { delayMs } });
     } else if (this.isStarved && late.length === 0) {
       this.isStarved = false;
-      logger.info?.('The node has enough processor time again');
+      problemsOf(logger).clear({ kind: 'starved' });
     }
   }
 }

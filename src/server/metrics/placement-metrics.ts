@@ -1,4 +1,4 @@
-import type { PlacementCounts } from '../../cluster/placement/report.ts';
+import type { PlacementCounts } from '../../base/pure/node-figures.ts';
 import type { Exposition, Sample } from './exposition.ts';
 
 /** Writes the metrics of placement. `counts` is null while the node is not a member. */

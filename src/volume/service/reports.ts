@@ -42,6 +42,9 @@ export interface NodeVolumeReport extends VolumeEntry {
   readonly commands: readonly CommandReport[];
 }
 
+/** `databaseBytes` is 0 unless the node has mounted the volume, and that has a size limit. */
+export type BriefVolumeReport = Omit<NodeVolumeReport, 'oldestMs'>;
+
 /** What the cluster knows of a volume. */
 export interface VolumeStatus extends VolumeEntry, Pick<NodeVolumeReport, 'limits' | 'room'> {
   /** The size of all files, to which `maxBytes` applies. Null like `usage`. */
@@ -93,17 +96,26 @@ export class VolumeReports {
 
   /** This node's report on each volume of the cluster. */
   get own(): NodeVolumeReport[] {
+    return this.brief.map((report) => ({
+      ...report,
+      databaseBytes: databaseBytesIn(this.#parts, report.volume),
+      oldestMs: oldestMomentMs(this.#parts, report.volume),
+    }));
+  }
+
+  /** Like `own`, without the figures that visit each database of each volume. */
+  get brief(): BriefVolumeReport[] {
     const { agent, node } = this.#parts;
     const { fileBytes: _file, commitPages: _commit, ...limits } = volumeLimits();
     return listVolumes(agent.catalog).map((entry) => {
       const { volume } = entry;
       const store = this.#sources.stores.get(volume);
       const activity = store?.ended.aborted === false ? store.activity.report : null;
-      const oldestMs = oldestMomentMs(this.#parts, volume);
       const room = store?.isStarted === true ? store.account.report : null;
       const { lost, repairs } = node.blobs.ofVolume(volume);
       const damage = { lost: lost.size, repairs };
-      const databaseBytes = databaseBytesIn(this.#parts, volume);
+      const isLimited = activity !== null && entry.maxBytes !== null;
+      const databaseBytes = isLimited ? databaseBytesIn(this.#parts, volume) : 0;
       const commands = this.commands.of(volume);
       return {
         ...entry,
@@ -111,7 +123,6 @@ export class VolumeReports {
         databaseBytes,
         node: node.id,
         limits,
-        oldestMs,
         activity,
         room,
         damage,

@@ -9,6 +9,7 @@
 
 import type { Disk } from '../../../base/disk/disk.ts';
 import type { NodeId } from '../../../base/pure/ids.ts';
+import { problemsOf } from '../../../base/pure/problems/list.ts';
 import { Scope } from '../../../base/system/scope.ts';
 import { SLOW_SYNC_MS, type SyncTimer } from '../../journal/sync-timer.ts';
 import { STALLED_MS } from '../handoff/rules.ts';
@@ -131,9 +132,8 @@ export class DiskWatch {
     this.#verdict = nextVerdict(this.#verdict, comparison);
     const { isSick, score } = this.#verdict;
     const fields = { syncMs: Math.round(comparison.ownMs) };
-    if (isSick && !wasSick)
-      logger.error?.('The disk hangs or is far slower than the others: handing over', fields);
-    else if (wasSick && !isSick) logger.info?.('The disk keeps up with the others again', fields);
+    if (isSick && !wasSick) problemsOf(logger).raise({ kind: 'disk-sick', fields });
+    else if (wasSick && !isSick) problemsOf(logger).clear({ kind: 'disk-sick' });
     else if (comparison.hangs && !this.#didHang) logger.warn?.('A sync of the disk hangs', fields);
     this.#didHang = comparison.hangs;
     this.#isInRound = false;

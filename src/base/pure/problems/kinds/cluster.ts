@@ -23,8 +23,7 @@ export const CLUSTER_PROBLEMS = {
     level: 'warning',
     check: 'address',
     title: 'A running node cannot be asked for its problems',
-    remedy:
-      "The node was not checked. Run this command in the nodes' network, or fix --http-advertise",
+    remedy: 'Add an address of the node that works from here to --url',
     ends: { by: 'cause', when: 'the node answers' },
     isSeenByClient: true,
   },

@@ -32,9 +32,9 @@ export const MACHINE_PROBLEMS = {
   'disk-slow': {
     level: 'warning',
     check: 'disk',
-    title: 'Syncs of the disk are slow, or too fast to be durable',
+    title: 'Syncs of the disk are slow',
     remedy: 'Put --data on a local SSD',
-    ends: { by: 'cause', when: "the mean since the node's start is between 0.008 and 25 ms" },
+    ends: { by: 'cause', when: 'the syncs of a minute take at most 25 ms on average' },
     patienceMs: 600_000,
     follows: { here: ['disk-sick'] },
   },
