@@ -9,6 +9,7 @@ export function problemsPage(): string {
     .map(([kind, definition]) => [
       `\`${kind}\`${definition.isSeenByClient ? ' †' : ''}`,
       definition.level,
+      `\`${definition.check}\``,
       escaped(definition.title),
       escaped(definition.remedy),
       escaped(endingText(definition)),
@@ -20,7 +21,7 @@ export function problemsPage(): string {
       '[Monitoring](../production/monitoring.md) says where problems appear.',
     'No node can see the kinds with a †, so only `status`, `doctor` and the console show them.',
     '',
-    tableOf(['kind', 'level', 'what is wrong', 'what to do', 'it ends'], rows),
+    tableOf(['kind', 'level', 'check', 'what is wrong', 'what to do', 'it ends'], rows),
   ].join('\n');
 }
 

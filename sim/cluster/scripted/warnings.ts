@@ -1,6 +1,6 @@
 /** Scripts about what a node logs when it is starved, and when it stops. */
 
-import { STARVED } from '../../../src/base/pure/starvation.ts';
+import { PROBLEMS } from '../../../src/base/pure/problems/table.ts';
 import { CatalogTable } from '../../../src/cluster/catalog/table.ts';
 import { intercept } from '../intercept.ts';
 import type { Machine } from '../machine.ts';
@@ -15,7 +15,7 @@ export async function starve(steps: ScriptSteps): Promise<void> {
   const other = steps.otherThan(first);
   const expect = (machine: Machine, wanted: { isStarved: boolean; warnings: number }): void => {
     const isStarved = steps.partsOf(machine).node.report(() => null).starved;
-    const warnings = machine.lines.filter((line) => line.startsWith(STARVED.message)).length;
+    const warnings = machine.lines.filter((line) => line.startsWith(PROBLEMS.starved.title)).length;
     if (isStarved === wanted.isStarved && warnings === wanted.warnings) return;
     world.violate('running', `${machine.id} is starved: ${isStarved}, after ${warnings} warnings`);
   };

@@ -3,7 +3,7 @@ import { randomInt } from 'node:crypto';
 import type { Protocol } from '../../base/pure/chain-policy.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import { Sfc32 } from '../../base/pure/prng.ts';
-import { STARVED } from '../../base/pure/starvation.ts';
+import { PROBLEMS } from '../../base/pure/problems/table.ts';
 import { abortable } from '../../base/system/abortable.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
 import { sleep } from '../../base/system/waiting.ts';
@@ -72,8 +72,8 @@ export async function demo(options: DemoOptions): Promise<number> {
 
 /** The kills cause all other warnings. */
 function printIfStarved({ id, text }: NodeLine): void {
-  if (text.includes(STARVED.message))
-    console.log(`  ${id}: ${STARVED.message}. ${STARVED.remedy}.`);
+  if (text.includes(PROBLEMS.starved.title))
+    console.log(`  ${id}: ${PROBLEMS.starved.title}. ${PROBLEMS.starved.remedy}.`);
 }
 
 interface Run {

@@ -1,8 +1,3 @@
-import { STARVED } from '../../starvation.ts';
-
-const RENEW =
-  'Replace the file; no restart is needed. If `quorlite init` made it, use `quorlite init --renew`';
-
 /** The problems of a node's disk, clock, credentials and identity. */
 export const MACHINE_PROBLEMS = {
   'disk-full': {
@@ -41,8 +36,8 @@ export const MACHINE_PROBLEMS = {
   starved: {
     level: 'warning',
     check: 'processor',
-    title: STARVED.message,
-    remedy: STARVED.remedy,
+    title: 'The node is starved of processor time, so it answers late and can lose elections',
+    remedy: 'Give it more processor time and no swap, or raise --election-timeout on all nodes',
     ends: { by: 'cause', when: "the node's timers are on time again" },
     page: 'slow-disks.md',
   },
@@ -75,7 +70,8 @@ export const MACHINE_PROBLEMS = {
     level: 'warning',
     check: 'certificate',
     title: 'A certificate expires soon',
-    remedy: RENEW,
+    remedy:
+      'Replace the file; no restart is needed. For one of `quorlite init`, use `init --renew`',
     ends: { by: 'cause', when: 'the certificate is valid for 14 more days, and its CA for 60' },
     page: 'runbook/QuorliteCertificateExpires.md',
   },
@@ -83,7 +79,8 @@ export const MACHINE_PROBLEMS = {
     level: 'error',
     check: 'certificate',
     title: 'A certificate has expired; new connections fail',
-    remedy: RENEW,
+    remedy:
+      'Replace the file; no restart is needed. For one of `quorlite init`, use `init --renew`',
     ends: { by: 'cause', when: 'the file is replaced' },
     page: 'runbook/QuorliteCertificateExpires.md',
   },
