@@ -1,14 +1,17 @@
 // Tier: long
 
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
 
 import { checkout, MissingCommitError } from '../../scripts/release/checkout.ts';
 import { ROOT } from '../../scripts/root.ts';
+import type { Summary } from '../../src/cli/cluster/summary.ts';
 import { RELEASE_FORMAT } from '../../src/database/state/entry.ts';
 import type * as client from '../../src/sdk/remote/index.ts';
 import { until } from '../cluster/nodes.ts';
@@ -66,6 +69,7 @@ test(`a cluster of ${PREVIOUS.version} is upgraded one node at a time, under loa
   await progress();
   for (const [step, at] of UPGRADE_ORDER.entries()) {
     assert.equal(await versionOf(cluster.url(at)), `${PREVIOUS.version}.0`);
+    await checkStatus(cluster, UPGRADE_ORDER.slice(step));
     await upgrade(cluster, at);
     await until('the chain to have all members', async () => {
       const chain = (await db.databases.list()).find(({ name }) => name === 'chain')?.chain;
@@ -96,9 +100,31 @@ test(`a cluster of ${PREVIOUS.version} is upgraded one node at a time, under loa
     cluster.exits.map(({ code }) => code),
     [0, 0, 0],
   );
+  await checkOldStatus(cluster, old);
   await checkWayBack(cluster, old);
   t.diagnostic(`acknowledged writes: ${[acknowledged, ...counts].join(', ')}`);
 });
+
+/** Today's `status` shows the version of each `older` node, and says that it was not checked. */
+async function checkStatus(cluster: FaultCluster, older: readonly number[]): Promise<void> {
+  const { nodes, problems } = await until('an available cluster', async () => {
+    const { code, stdout } = await runProgram(['status', cluster.urls.join(), '--json']);
+    return code === 0 ? (JSON.parse(stdout) as Summary) : null;
+  });
+  const ids = older.map((at) => CHAIN[at]);
+  const shown = nodes.filter(({ up, version }) => up && version === `${PREVIOUS.version}.0`);
+  const unchecked = problems.filter(({ kind }) => kind === 'node-older');
+  assert.deepEqual(new Set(shown.map(({ id }) => id)), new Set(ids));
+  assert.deepEqual(new Set(unchecked.map(({ node }) => node)), new Set(ids));
+}
+
+/** The old release's `status` finds all the metrics that it reads on today's nodes. */
+async function checkOldStatus(cluster: FaultCluster, old: string): Promise<void> {
+  const words = [join(old, 'dist/cli/main.js'), 'status', cluster.urls.join()];
+  const { stdout } = await promisify(execFile)(process.execPath, words);
+  assert.match(stdout, /^The cluster is available: 3 of 3/);
+  assert.doesNotMatch(stdout, /could not run|cannot ask/);
+}
 
 /** Stops a node, and starts today's code with the same command line. */
 async function upgrade(cluster: FaultCluster, at: number): Promise<void> {

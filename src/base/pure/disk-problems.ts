@@ -4,7 +4,7 @@ import type { ProblemReport } from './problems/problem.ts';
 
 const MIB = 2 ** 20;
 
-/** Enough for the journal files of a start, and for the space that a node needs to accept writes. */
+/** Enough for the journal files of a start, and the space that a node needs to accept writes. */
 const FREE_BYTES_MIN = 128 * MIB;
 const FREE_BYTES_LOW = 1024 * MIB;
 
@@ -19,7 +19,8 @@ export const DISK_MS_MIN = 0.008;
 
 /** Says how much of a disk is free. */
 export function spaceText(freeBytes: number): string {
-  return `${Math.floor(freeBytes / MIB).toLocaleString('en-US')} MiB are free`;
+  const digits = String(Math.floor(freeBytes / MIB));
+  return `${digits.replaceAll(/\B(?=(\d{3})+$)/g, ',')} MiB are free`;
 }
 
 /** Returns null if the disk has enough free space. */
