@@ -41,6 +41,8 @@ export interface Application {
   readonly env: Readonly<Record<string, string>>;
   /** If set, clients come through `--proxy`, and the nodes also get these options. */
   readonly proxy?: readonly string[];
+  /** A port at which clients bypass that proxy. */
+  readonly directPort?: number;
   /** Fills the working directory of a new machine. */
   readonly deploy?: (directory: string) => void;
   /** A path that answers 200 once the application serves, or a check that passes then. */

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 
-import type { Action, Check } from './application.ts';
+import type { Action, Application, Check } from './application.ts';
 
 /** The pause during a fault. Before, it doubles with each action, to spare a slow machine. */
 const PAUSE_MS = 100;
@@ -56,4 +56,10 @@ export class ApplicationClients {
       await check(url).catch((error: unknown) => lost.push(`${name}: ${String(error)}`));
     return lost;
   }
+}
+
+/** A single kind of action gets several clients, so that a fault meets actions in progress. */
+export function concurrent(actions: Application['actions']): Application['actions'] {
+  const [first, ...others] = Object.values(actions);
+  return others.length > 0 ? actions : { a: first, b: first, c: first };
 }

@@ -46,17 +46,18 @@ export class VolumeHosts implements AsyncDisposable {
     // The container runtime keeps its state there.
     run('mount', '--mkdir', '-t', 'tmpfs', 'none', '/run/crun');
     const specs = this.#network.specs(root);
-    for (const { prefix, http } of application.proxy === undefined ? specs : []) {
+    const relayPort = application.proxy === undefined ? PORT : application.directPort;
+    for (const { prefix, http } of relayPort === undefined ? [] : specs) {
       const relay = [process.execPath, join(import.meta.dirname, 'relay.ts'), http.split(':')[0]];
-      spawn('env', [...prefix, ...relay], { stdio: 'inherit' }).unref();
+      spawn('env', [...prefix, ...relay, String(relayPort)], { stdio: 'inherit' }).unref();
     }
     const running = specs.map((spec) => runningSpec(spec, application, `file://${archive}`));
     this.cluster = new FaultCluster(root, running);
   }
 
   /** The address of the application on a machine. */
-  url(at: number): string {
-    return this.cluster.url(at).replace(/\d+$/, String(PORT));
+  url(at: number, port: number = PORT): string {
+    return this.cluster.url(at).replace(/\d+$/, String(port));
   }
 
   /** Starts three new machines. They restore the archive, unless that is empty. */
@@ -81,6 +82,17 @@ export class VolumeHosts implements AsyncDisposable {
       return null;
     };
     return until('the application', find, START_MS);
+  }
+
+  /** Like `serving`, behind the proxy: returns the machine that runs the application. */
+  active(...excluded: number[]): Promise<number> {
+    const find = async (): Promise<number | null> => {
+      await this.serving(...excluded);
+      for (const at of this.cluster.others(...excluded))
+        if ((await fetch(`${this.cluster.url(at)}/active`)).ok) return at;
+      return null;
+    };
+    return until('the active machine', find, START_MS);
   }
 
   /** Drops all packets between a machine and its peers. Clients still reach it. */

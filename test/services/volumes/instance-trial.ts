@@ -9,7 +9,7 @@ import { allProcesses } from '../../../src/process/processes.ts';
 import { until } from '../../cluster/nodes.ts';
 import { run } from '../../fault/isolated.ts';
 import { type Application, installed, WORK } from './application.ts';
-import { ApplicationClients } from './clients.ts';
+import { ApplicationClients, concurrent } from './clients.ts';
 import { IMAGE, podmanIn } from './containers.ts';
 import type { VolumeHosts } from './hosts.ts';
 import { hostsTest } from './trial.ts';
@@ -44,7 +44,7 @@ export function instanceTest(file: string, application: Application): void {
 async function runFaults(application: Application, hosts: VolumeHosts): Promise<number> {
   const clients = new ApplicationClients(concurrent(application.actions));
   hosts.startNew();
-  let at = await activeOf(hosts);
+  let at = await hosts.active();
   await application.setUp?.(hosts.url(at));
   for (const fault of FAULTS) {
     const from = clients.acknowledged.length;
@@ -55,7 +55,7 @@ async function runFaults(application: Application, hosts: VolumeHosts): Promise<
       await awaitEnd();
       await hosts.repair();
     });
-    at = await activeOf(hosts);
+    at = await hosts.active();
     assert.deepEqual({ fault, lost: await clients.lost(hosts.url(at), from) }, { fault, lost: [] });
   }
 
@@ -73,22 +73,6 @@ async function runFaults(application: Application, hosts: VolumeHosts): Promise<
     [],
   );
   return clients.acknowledged.length;
-}
-
-/** A single kind of action gets several clients, so that a fault meets actions in progress. */
-function concurrent(actions: Application['actions']): Application['actions'] {
-  const [first, ...others] = Object.values(actions);
-  return others.length > 0 ? actions : { a: first, b: first, c: first };
-}
-
-async function activeOf(hosts: VolumeHosts): Promise<number> {
-  const find = async (): Promise<number | null> => {
-    await hosts.serving();
-    for (const [at, url] of hosts.cluster.urls.entries())
-      if ((await fetch(`${url}/active`)).ok) return at;
-    return null;
-  };
-  return await until('the active machine', find, WAIT_MS);
 }
 
 /**

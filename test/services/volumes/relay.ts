@@ -1,4 +1,4 @@
-/** A machine's proxy: passes connections to the given address on to the loopback interface. */
+/** A machine's proxy: passes connections to the given host and port on to the loopback interface. */
 
 import { connect, createServer } from 'node:net';
 
@@ -9,4 +9,4 @@ createServer({ noDelay: true }, (client) => {
   client.on('error', () => server.destroy());
   server.on('error', () => client.destroy());
   client.pipe(server).pipe(client);
-}).listen(PORT, process.argv[2]);
+}).listen(Number(process.argv[3]), process.argv[2]);

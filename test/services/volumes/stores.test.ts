@@ -3,22 +3,11 @@
 // Stores that have no SQLite, each through its own client.
 
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { setTimeout as delay } from 'node:timers/promises';
-import { promisify } from 'node:util';
 
-import { type Application, PORT, REQUEST_MS, WORK } from './application.ts';
+import { PORT, WORK } from './application.ts';
 import { instanceTest } from './instance-trial.ts';
-
-const PLAIN = { volumes: ['store'], excludes: [], env: {}, databases: {} };
-
-async function output(program: string, ...words: string[]): Promise<string> {
-  return (await promisify(execFile)(program, words, { timeout: REQUEST_MS })).stdout.trim();
-}
-
-function redis(url: string, ...words: string[]): Promise<string> {
-  return output('redis-cli', '-h', new URL(url).hostname, '-p', `${PORT}`, ...words);
-}
+import { output, PLAIN, postgresql, redis, sqlClient } from './stores.ts';
 
 /** Runs Python with an open channel `c`. */
 function rabbit(url: string, code: string): Promise<string> {
@@ -30,39 +19,7 @@ function rabbit(url: string, code: string): Promise<string> {
   );
 }
 
-function sqlClient(database: string): Pick<Application, 'health' | 'setUp' | 'actions'> {
-  const sql = (url: string, text: string) =>
-    output(
-      'psql',
-      `host=${new URL(url).hostname} port=${PORT} user=postgres password=p dbname='${database}'`,
-      '-XAtc',
-      text,
-    );
-  return {
-    health: async (url) => assert.equal(await sql(url, 'SELECT 1'), '1'),
-    setUp: async (url) => void (await sql(url, 'CREATE TABLE t (name VARCHAR)')),
-    actions: {
-      async row(url, name) {
-        await sql(url, `INSERT INTO t VALUES ('${name}')`);
-        return async (later) =>
-          assert.equal(await sql(later, `SELECT name FROM t WHERE name = '${name}'`), name);
-      },
-    },
-  };
-}
-
-instanceTest(import.meta.filename, {
-  ...PLAIN,
-  name: 'redis',
-  command: `exec redis-server --bind 127.0.0.1 --port ${PORT} --dir store --appendonly yes`,
-  health: async (url) => assert.equal(await redis(url, 'PING'), 'PONG'),
-  actions: {
-    async key(url, name) {
-      assert.equal(await redis(url, 'SET', name, name), 'OK');
-      return async (later) => assert.equal(await redis(later, 'GET', name), name);
-    },
-  },
-});
+instanceTest(import.meta.filename, redis);
 
 instanceTest(import.meta.filename, {
   ...PLAIN,
@@ -73,17 +30,7 @@ instanceTest(import.meta.filename, {
     -pg -pgPort ${PORT} -baseDir ${WORK}/store -ifNotExists`,
 });
 
-instanceTest(import.meta.filename, {
-  ...PLAIN,
-  ...sqlClient('postgres'),
-  name: 'postgresql',
-  flags: ['--stop-signal=SIGINT'],
-  command: `chown postgres store; rm -f store/data/postmaster.pid
-    bin=$(ls -d /usr/lib/postgresql/*/bin | tail -1)
-    as="setpriv --reuid postgres --regid postgres --init-groups $bin"
-    test -e store/data || $as/initdb -A trust store/data
-    exec $as/postgres -D store/data -h 127.0.0.1 -p ${PORT} -k ''`,
-});
+instanceTest(import.meta.filename, postgresql);
 
 instanceTest(import.meta.filename, {
   ...PLAIN,

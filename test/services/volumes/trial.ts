@@ -119,7 +119,10 @@ export async function inspectFiles(
   const search = `grep -rlazx --exclude='*-wal' --exclude='*-journal' 'SQLite format 3'`;
   // A temporary file may vanish during the search.
   const found = hosts.shell(at, `${search} ${volumes.join(' ')} || true`);
-  assert.deepEqual(found.split('\n').toSorted(), Object.values(databases).toSorted());
+  assert.deepEqual(
+    found.split('\n').filter(Boolean).toSorted(),
+    Object.values(databases).toSorted(),
+  );
   const sql = 'PRAGMA integrity_check';
   for (const [name, path] of Object.entries(databases)) {
     assert.equal(hosts.shell(at, `sqlite3 -readonly -cmd '.timeout 60000' ${path} '${sql}'`), 'ok');
