@@ -12,6 +12,7 @@ const HOLD: MountRequest = {
   kind: 'hold',
   flush: 'bypass',
   until: 'pace',
+  reason: 'change',
   call: 'close',
   reply: Buffer.from('reply'),
 };

@@ -96,7 +96,7 @@ export class MountRelay {
 
   async #reachWithStores(count: number): Promise<void> {
     const { durableCount } = this.#parts.store;
-    const flushed = durableCount.whenTaken(count).then(() => this.#flushes.flush());
+    const flushed = durableCount.whenTaken(count).then(() => this.#flushes.flush('answer'));
     await Promise.all([durableCount.reach(count), flushed]);
   }
 
@@ -161,10 +161,10 @@ export class MountRelay {
 
   /** If the store fails, the call never returns, and the command is killed. */
   #hold(held: HeldReply): void {
-    const { call, reply } = held;
+    const { call, reason, reply } = held;
     const { store, replies } = this.#parts;
     this.#lastHeld = store.activity
-      .timeCall(call, () => this.#mayReturn(held))
+      .timeCall(call, () => this.#mayReturn(held), reason)
       .then(
         () => replies.write(reply),
         (error: unknown) => store.close(error),
@@ -175,7 +175,7 @@ export class MountRelay {
     const flushes = this.#flushes;
     const stored = until === null ? Promise.resolve() : this.#parts.store.holdReply(until);
     if (flush === 'none') return stored;
-    if (flush === 'flush') return Promise.all([stored, flushes.flush()]);
+    if (flush === 'flush') return Promise.all([stored, flushes.flush('call')]);
     flushes.endUpdate();
     if (flush === 'bypass') return stored;
     return Promise.all([stored, within(this.#parts.ports.clock, START_MS, flushes.start())]);

@@ -1,13 +1,20 @@
-import type { Clock } from '../../base/pure/clock.ts';
+import type { Scope } from '../../base/system/scope.ts';
 import type { CallKind, MountFigures } from '../core/figures.ts';
 import type { Notice } from '../core/protocol.ts';
+import { companionOf } from '../core/sqlite-format.ts';
+import type { WaitReason } from '../core/waits.ts';
 import { bytesOfName } from '../tables/metadata-schema.ts';
 import type { VolumeQueue } from './queue.ts';
 import type { Backlog } from './shipper.ts';
+import { type SlowCause, Slowness } from './slowness.ts';
+import type { WaitControl } from './wait-control.ts';
 import { type PathWaiting, type Waiting, WaitingPaths } from './waiting-paths.ts';
 
 /** What has waited: a call, an `answer` in the proxy, or all calls behind a full `backlog`. */
 export type WaitKind = CallKind | 'answer' | 'backlog';
+
+/** What waits for a flush of the mappings. */
+export type FlushWaiter = 'call' | 'answer';
 
 /** What has happened on a volume since it was mounted. */
 export interface ActivityReport extends MountFigures {
@@ -23,13 +30,19 @@ export interface ActivityReport extends MountFigures {
 
 /** What a `VolumeActivity` observes. */
 export interface ActivitySources {
-  readonly clock: Clock;
+  readonly volume: string;
+  /** Stops together with the store. */
+  readonly scope: Scope;
+  readonly waits: Pick<WaitControl, 'rule'>;
   readonly term: number;
   readonly queue: Pick<VolumeQueue, 'backlog' | 'isFull' | 'durableCount'>;
 }
 
 /** An answer that waits for an older message than so many changes of the path is given no path. */
 const RECENT_PATHS_MAX = 256;
+
+/** The usual names of logs for people. Those of storage engines are numbers, as in `000003.log`. */
+const LOG_NAME = /(?:^|\/|[a-z][._-])log$/i;
 
 /** Counts where the calls on one mount wait. Nothing but reports depends on it. */
 export class VolumeActivity {
@@ -38,6 +51,7 @@ export class VolumeActivity {
   readonly #sources: ActivitySources;
   readonly #startedAt: number;
   readonly #waiting: Partial<Record<WaitKind, Waiting>> = {};
+  readonly #slowness: Slowness;
   readonly #paths = new WaitingPaths();
   /** Each path, with the number of messages before its calls. */
   readonly #recent: { readonly path: string; readonly after: number }[] = [];
@@ -45,7 +59,8 @@ export class VolumeActivity {
 
   constructor(sources: ActivitySources) {
     this.#sources = sources;
-    this.#startedAt = sources.clock.now();
+    this.#startedAt = sources.scope.clock.now();
+    this.#slowness = new Slowness(sources.scope.clock);
   }
 
   /** The path of the mount's current call. */
@@ -58,12 +73,12 @@ export class VolumeActivity {
   }
 
   get report(): ActivityReport | null {
-    const { clock, term: tenure, queue } = this.#sources;
+    const { scope, term: tenure, queue } = this.#sources;
     if (this.figures === null) return null;
     return {
       ...this.figures,
       term: tenure,
-      mountedMs: clock.now() - this.#startedAt,
+      mountedMs: scope.clock.now() - this.#startedAt,
       backlog: queue.backlog,
       waiting: { ...this.#waiting },
       paths: this.#paths.longest,
@@ -83,11 +98,17 @@ export class VolumeActivity {
   }
 
   /** Counts the time for which the current call waits for `work`. */
-  async timeCall<T>(kind: WaitKind, work: () => Promise<T>): Promise<T> {
+  async timeCall<T>(
+    kind: WaitKind,
+    work: () => Promise<T>,
+    reason: WaitReason | null = null,
+  ): Promise<T> {
     const { path } = this;
-    const beganAt = this.#sources.clock.now();
+    const beganAt = this.#sources.scope.clock.now();
     const result = await work();
-    this.#count(kind, path, beganAt);
+    const ms = this.#count(kind, path, beganAt);
+    const cause = this.#causeOf(reason);
+    if (cause !== null) this.#slowness.add(cause, companionOf(path)?.main ?? path, ms);
     return result;
   }
 
@@ -98,15 +119,34 @@ export class VolumeActivity {
 
   /** Counts the time for which an answer waits for `count` messages, under the last one's path. */
   async timeAnswer(count: number, reached: Promise<void>): Promise<void> {
-    const beganAt = this.#sources.clock.now();
+    const beganAt = this.#sources.scope.clock.now();
     await reached;
-    this.#count('answer', this.#recent.findLast(({ after }) => after < count)?.path ?? '', beganAt);
+    const path = this.#recent.findLast(({ after }) => after < count)?.path ?? '';
+    const ms = this.#count('answer', path, beganAt);
+    // Waiting for the application's data is what the proxy is for.
+    if (LOG_NAME.test(path)) this.#slowness.add('log', path, ms);
   }
 
-  #count(kind: WaitKind, path: string, beganAt: number): void {
-    const ms = this.#sources.clock.now() - beganAt;
+  /** Counts the time of a flush of the mappings at or below `path`. */
+  onFlushed(waiter: FlushWaiter, path: string, ms: number): void {
+    if (waiter === 'answer') this.#slowness.add('flush for an answer', path, ms);
+    else if (this.#sources.waits.rule === 'strict')
+      this.#slowness.add('flush for a call', path, ms);
+  }
+
+  /** Returns null for a wait that no setting spares. A busy database server is always in a sync. */
+  #causeOf(reason: WaitReason | null): SlowCause | null {
+    if (reason === 'journal commit' || reason === 'full wal commit') return 'synced commit';
+    if (reason === null || reason === 'sync' || this.#sources.waits.rule !== 'strict') return null;
+    return reason === 'change' ? 'change' : 'unsynced commit';
+  }
+
+  /** Returns the time of the wait. */
+  #count(kind: WaitKind, path: string, beganAt: number): number {
+    const ms = this.#sources.scope.clock.now() - beganAt;
     const { waits, waitedMs } = this.#waiting[kind] ?? { waits: 0, waitedMs: 0 };
     this.#waiting[kind] = { waits: waits + 1, waitedMs: waitedMs + ms };
     this.#paths.add(path, ms);
+    return ms;
   }
 }

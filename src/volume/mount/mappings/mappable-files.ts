@@ -2,6 +2,7 @@ import { must } from '../../../base/pure/assert.ts';
 import type { MappableHandle, MappingEvent } from '../../core/mappings.ts';
 import type { FileHandle, ThreadId } from '../../core/open-files.ts';
 import type { InodeNumber } from '../../core/protocol.ts';
+import { bytesOfName } from '../../tables/metadata-schema.ts';
 import { ProcessMaps } from './process-maps.ts';
 
 /** So many files are flushed in case they are mapped. With more, asking /proc is cheaper. */
@@ -21,6 +22,8 @@ export class MappableFiles {
   readonly #unproven = new Set<InodeNumber>();
   readonly #handles = new Map<FileHandle, MappableHandle>();
   readonly #handleCounts = new Map<InodeNumber, number>();
+  /** The path with which each file has become mappable. */
+  readonly #paths = new Map<InodeNumber, string>();
   readonly #threads = new Map<ThreadId, OpeningThread>();
 
   get isEmpty(): boolean {
@@ -29,6 +32,18 @@ export class MappableFiles {
 
   get all(): Iterable<InodeNumber> {
     return this.#handleCounts.keys();
+  }
+
+  /** The deepest path that has all mapped files, or without any, all mappable ones. */
+  get commonPath(): string {
+    let common: string | null = null;
+    for (const ino of this.mapped.size > 0 ? this.mapped : this.all) {
+      const path = must(this.#paths.get(ino), () => `Inode ${ino} has no path`);
+      common ??= path;
+      while (common !== '' && common !== path && !path.startsWith(`${common}/`))
+        common = common.slice(0, Math.max(0, common.lastIndexOf('/')));
+    }
+    return common ?? '';
   }
 
   has(ino: InodeNumber): boolean {
@@ -64,7 +79,7 @@ export class MappableFiles {
     return next;
   }
 
-  #add(opened: MappableHandle): void {
+  #add(opened: MappableHandle & { readonly path: string }): void {
     const { handle, ino, thread } = opened;
     const opener = this.#threads.get(thread) ?? {
       maps: new ProcessMaps(thread),
@@ -73,6 +88,7 @@ export class MappableFiles {
     opener.handles.add(opened);
     this.#threads.set(thread, opener);
     this.#handles.set(handle, opened);
+    this.#paths.set(ino, bytesOfName(opened.path).toString());
     this.#handleCounts.set(ino, (this.#handleCounts.get(ino) ?? 0) + 1);
     if (!this.mapped.has(ino)) this.#unproven.add(ino);
   }
@@ -89,6 +105,7 @@ export class MappableFiles {
     this.#handleCounts.set(ino, left);
     if (left > 0) return;
     this.#handleCounts.delete(ino);
+    this.#paths.delete(ino);
     this.#unproven.delete(ino);
     this.mapped.delete(ino);
   }
