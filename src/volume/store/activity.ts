@@ -1,3 +1,5 @@
+import { problemsOf } from '../../base/pure/problems/list.ts';
+import type { ProblemReport } from '../../base/pure/problems/problem.ts';
 import type { Scope } from '../../base/system/scope.ts';
 import type { CallKind, MountFigures } from '../core/figures.ts';
 import type { Notice } from '../core/protocol.ts';
@@ -44,6 +46,33 @@ const RECENT_PATHS_MAX = 256;
 /** The usual names of logs for people. Those of storage engines are numbers, as in `000003.log`. */
 const LOG_NAME = /(?:^|\/|[a-z][._-])log$/i;
 
+const USE_FSYNC = 'use --durability fsync, if a failover may lose the last unsynced changes';
+const EXCLUDE = 'Use --exclude for files that the application can do without';
+
+/** For each cause, what waits, and the remedy. */
+const SLOW_TEXTS: Readonly<Record<SlowCause, Readonly<Record<'waits' | 'remedy', string>>>> = {
+  'unsynced commit': {
+    waits: 'commits wait for a majority',
+    remedy: `Make fewer and larger transactions, or ${USE_FSYNC}`,
+  },
+  'synced commit': {
+    waits: 'synced commits wait for a majority',
+    remedy:
+      'Make fewer and larger transactions. Or give the database journal_mode = WAL and ' +
+      `synchronous = NORMAL, and ${USE_FSYNC}`,
+  },
+  change: { waits: 'changes of files wait for a majority', remedy: `${EXCLUDE}. Or ${USE_FSYNC}` },
+  log: { waits: "the proxy's answers wait for the writes to a log", remedy: EXCLUDE },
+  'flush for a call': {
+    waits: 'calls wait while files that may be memory-mapped are flushed',
+    remedy: `${EXCLUDE}. Or ${USE_FSYNC}`,
+  },
+  'flush for an answer': {
+    waits: "the proxy's answers wait while files that may be memory-mapped are flushed",
+    remedy: `${EXCLUDE}. Or use --proxy-no-hold, if the server syncs before it answers`,
+  },
+};
+
 /** Counts where the calls on one mount wait. Nothing but reports depends on it. */
 export class VolumeActivity {
   /** The latest figures of the mount, or null before it has started. */
@@ -61,6 +90,7 @@ export class VolumeActivity {
     this.#sources = sources;
     this.#startedAt = sources.scope.clock.now();
     this.#slowness = new Slowness(sources.scope.clock);
+    sources.scope.onStop(problemsOf(sources.scope.logger).watch(() => this.#problems()));
   }
 
   /** The path of the mount's current call. */
@@ -132,6 +162,17 @@ export class VolumeActivity {
     if (waiter === 'answer') this.#slowness.add('flush for an answer', path, ms);
     else if (this.#sources.waits.rule === 'strict')
       this.#slowness.add('flush for a call', path, ms);
+  }
+
+  #problems(): ProblemReport[] {
+    const { volume } = this.#sources;
+    const finding = this.#slowness.find();
+    if (finding === null) return [];
+    const { waits, remedy } = SLOW_TEXTS[finding.cause];
+    const percent = 10 * Math.round(10 * finding.share);
+    const message = `The volume ${volume} is slow: for ${percent} % of the time, ${waits}`;
+    const file = { volume, path: finding.path };
+    return [{ kind: 'volume-slow', subject: volume, file, message, remedy }];
   }
 
   /** Returns null for a wait that no setting spares. A busy database server is always in a sync. */

@@ -18,6 +18,14 @@ export const VOLUME_PROBLEMS = {
     ends: { by: 'cause', when: 'the volume is below 80 % of each limit' },
     page: 'runbook/QuorliteVolumeFillsUp.md',
   },
+  'volume-slow': {
+    level: 'warning',
+    check: 'volume',
+    title: 'The programs on a volume spend most of their time waiting',
+    remedy: 'Use --durability fsync, or exclude the file',
+    ends: { by: 'cause', when: 'they have waited less than half of the time for a minute' },
+    page: 'volume-space.md',
+  },
   'holder-lost': {
     level: 'error',
     check: 'volume',
