@@ -50,10 +50,9 @@ def is_locked(file):
 
 
 def lease(file):
-    """Takes a write lease, and lists its signals. That fails while the flusher has the file open."""
+    """Takes a write lease, and lists its signals."""
     signal.signal(signal.SIGIO, lambda *_: on_lease_break(file))
-    while libc.fcntl(file, fcntl.F_SETLEASE, fcntl.F_WRLCK) != 0:
-        pass
+    fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_WRLCK)
 
 
 def on_lease_break(file):

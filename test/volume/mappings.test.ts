@@ -69,12 +69,12 @@ test('flushes leave idle files alone, and cover their next stores', async () => 
   await using machines = await Machines.make(1);
   await addUser(machines);
   await using node = await startNode(machines, '');
-  const prepare = `names = list(map(str, range(20))); maps = list(map(map_without_descriptor, names))
+  const prepare = `names = list(map(str, range(20)))
+maps = list(map(map_without_descriptor, names))
 for one in maps: one[0] = b'a'
 unmapped = create('unmapped'); os.read(unmapped, 1)`;
   assert.equal(await ask(prepare), 'done');
-  const probe = `result = is_opened_by_flush(names + ['unmapped'])`;
-  const rest = () => until('idle files', async () => (await ask(probe)) === 'False' || null);
+  const rest = () => untilIdle(`names + ['unmapped']`);
   await rest();
   const synced = closeLocksOn(release()) ? 'folder' : 'unmapped';
   assert.equal(await ask(`maps[0][0] = b'b'; os.fsync(${synced}); result = dirty_kb()`), '0');
@@ -186,12 +186,19 @@ test('a timer and copies at another node flush the stores of an attached volume'
   await holds('/', '! pgrep -f "quorlite-flushe[r]"');
 });
 
+/** Waits until a flush opens none of the files in a Python list. */
+async function untilIdle(names: string): Promise<void> {
+  const probe = `result = is_opened_by_flush(${names})`;
+  await until('idle files', async () => (await ask(probe)) === 'False' || null);
+}
+
 /** Leases a file with a mapping and one without, and checks that no flush signals the server. */
 async function storeUnderLease(): Promise<void> {
+  const map = `file = create('leased'); os.ftruncate(file, 400 * 8192); one = mmap.mmap(file, 0)`;
+  assert.equal(await ask(`${map}; one[0] = 1`), 'done');
+  // This lease comes after the first flushes of its file, and not during one.
+  await untilIdle(`['leased']`);
   const steps = [
-    `file = create('leased'); os.ftruncate(file, 400 * 8192)`,
-    'one = mmap.mmap(file, 0); one[0] = 1',
-    // This lease comes after the first flushes of its file.
     'lease(file)',
     `plain = create('plain'); lease(plain); os.read(plain, 1)`,
     // These are more requests than the kernel sends at once.

@@ -1,4 +1,4 @@
-/** A machine's proxy: passes connections to the given host and port on to the loopback interface. */
+/** A machine's proxy: passes connections to a host and port on to the loopback interface. */
 
 import { connect, createServer } from 'node:net';
 

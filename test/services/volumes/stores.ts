@@ -22,10 +22,11 @@ function askRedis(url: string, ...words: string[]): Promise<string> {
 }
 
 export function sqlClient(database: string): Pick<Application, 'health' | 'setUp' | 'actions'> {
+  const login = `user=postgres password=p dbname='${database}'`;
   const sql = (url: string, text: string) =>
     output(
       'psql',
-      `host=${new URL(url).hostname} port=${new URL(url).port} user=postgres password=p dbname='${database}'`,
+      `host=${new URL(url).hostname} port=${new URL(url).port} ${login}`,
       '-XAtc',
       text,
     );
