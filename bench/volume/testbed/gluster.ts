@@ -32,7 +32,9 @@ export async function mountGluster(stack: AsyncDisposableStack, testbed: Testbed
   for (const { enter } of others) startDaemon(enter);
   await untilServing(daemon, () => fs.accessSync(`/proc/${daemon.pid}/root/run/glusterd.socket`));
 
-  const cli = ['nsenter', '--mount', `--target=${daemon.pid}`, 'gluster', '--mode=script'];
+  const spaces = `/proc/${daemon.pid}/ns`;
+  const beside = ['nsenter', `--mount=${spaces}/mnt`, `--pid=${spaces}/pid_for_children`];
+  const cli = [...beside, 'gluster', '--mode=script'];
   const order = (...words: string[]) => untilServing(daemon, () => outputOf(...cli, ...words));
   for (const { host } of others) await order('peer', 'probe', host);
   const bricks = machines.map(({ host, directory }) => `${host}:${directory}/brick`);
