@@ -129,7 +129,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: a read overtakes a write': {
     story: 'volume/wal',
-    edits: [[QUEUE, 'one.changesBytesOf(question.ino)', 'false']],
+    edits: [[QUEUE, 'batch.contentChangesOf(question.ino)', '[]']],
   },
   'volume: a truncation leaves a block whole': {
     story: 'script/regrown-block',

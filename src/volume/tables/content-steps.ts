@@ -16,3 +16,15 @@ export type CutStep = Extract<MetadataChange, { kind: 'cut' }> & { readonly isDe
 
 /** A change of a file's bytes. */
 export type ContentStep = WriteRun | CutStep;
+
+/** Returns the changes of which a step was made. */
+export function changesIn(step: ContentStep): MetadataChange[] {
+  if (step.kind === 'cut') return [step];
+  const writes: MetadataChange[] = [];
+  let position = step.start;
+  for (const data of step.pieces) {
+    writes.push({ kind: 'write', ino: step.ino, position, data });
+    position += data.length;
+  }
+  return writes;
+}
