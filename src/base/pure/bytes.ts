@@ -36,8 +36,9 @@ export const HASHED_LENGTH_MAX = 16_383;
 
 /** Whether two byte strings are the same. */
 export function equalBytes(left: Uint8Array, right: Uint8Array): boolean {
-  if (left.length !== right.length) return false;
-  for (let at = 0; at < left.length; at++) if (left[at] !== right[at]) return false;
+  const { length } = left;
+  if (length !== right.length) return false;
+  for (let at = 0; at < length; at++) if (left[at] !== right[at]) return false;
   return true;
 }
 
