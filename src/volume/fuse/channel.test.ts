@@ -4,8 +4,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 
+import type { MetadataChange } from '../core/protocol.ts';
 import { BlockingChannel } from './channel.ts';
-import { decodeFrame, FrameSplitter, type MountRequest } from './frames.ts';
+import {
+  decodeFrame,
+  FrameSplitter,
+  type MountRequest,
+  type PlainWrite,
+  plainWriteIn,
+} from './frames.ts';
 import { JoinedWrites } from './joined-writes.ts';
 
 const HOLD: MountRequest = {
@@ -119,4 +126,59 @@ test('an upload of 1 MiB in pieces of 4 KiB takes two frames', (t) => {
     Array.from({ length: 2 ** 20 / length }, (_, at) => write(at * length, 'x'.repeat(length)));
   for (const request of [...pieces(4096), HOLD]) channel.sendOrJoin(request);
   assert.deepEqual(received(), [...pieces(524_288), HOLD]);
+});
+
+const ENDED = { kind: 'update', ino: 2, state: 'ended', token: null } as const;
+
+test('changes without content arrive with every byte of their names, and exact times', (t) => {
+  const { channel, received } = channelOf(t);
+  const name = String.fromCodePoint(...Array.from({ length: 255 }, (_, at) => at + 1));
+  const { inode } = plainWriteIn(write(0, 'a')) as PlainWrite;
+  const database = { token: 'ab12', header: Buffer.from('0123456789') };
+  const changes: MetadataChange[] = [
+    { kind: 'link', parent: 1, name, ino: 2 ** 38 },
+    { kind: 'unlink', parent: 1, name },
+    { kind: 'cut', ino: 2, size: 0, oldSize: 2 ** 40 },
+    { kind: 'remove', ino: 2 },
+    { kind: 'inode', inode: { ...inode, target: name } },
+  ];
+  const requests: MountRequest[] = [
+    { kind: 'changes', changes },
+    { kind: 'changes', changes: [...changes, { kind: 'inode', inode: { ...inode, database } }] },
+    ENDED,
+  ];
+  for (const request of requests) channel.send(request);
+  assert.deepEqual(received(), requests);
+});
+
+test('deferred changes wait for the timer, or for a request that cannot wait', async (t) => {
+  const { channel, timers, expire, received } = channelOf(t);
+  channel.defers = true;
+  for (const request of [ENDED, write(0, 'a'), write(1, 'b'), ENDED, write(2, 'c')])
+    channel.sendOrJoin(request);
+  assert.deepEqual(received(), []);
+  assert.equal(timers.callCount(), 1);
+  await expire();
+  assert.deepEqual(received(), [ENDED, write(0, 'ab'), ENDED, write(2, 'c')]);
+  const later = [write(3, 'd'), ENDED, HOLD, ENDED];
+  for (const request of later) channel.sendOrJoin(request);
+  assert.deepEqual(received().slice(4), later);
+  assert.equal(channel.messages, 7);
+});
+
+test('deferred changes keep their order at any size, whenever they are sent', async (t) => {
+  const { channel, hurry, received } = channelOf(t);
+  const requests: MountRequest[] = [];
+  for (let step = 0; step < 600; step++) {
+    const text = 'x'.repeat(1 + (step ** 3 % (step % 7 === 0 ? 140_000 : 9000)));
+    const request = step % 5 < 2 ? write(0, text, step) : { ...ENDED, ino: step };
+    requests.push(request);
+    channel.defers = step % 41 > 0;
+    channel.sendOrJoin(request);
+    if (step % 3 > 0) channel.flush();
+    if (step % 13 === 0) await hurry();
+  }
+  await hurry();
+  assert.deepEqual(received(), requests);
+  assert.equal(channel.messages, requests.length);
 });
