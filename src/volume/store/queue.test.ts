@@ -155,3 +155,20 @@ test('a read sees the held changes of its own file, and of no other', async () =
     assert.equal(await queue.answer({ kind: 'extent', ino: 2, position: 10 }), null);
   }
 });
+
+test('lines of a log between commits take two rounds, after 50 ms or at a sync', async () => {
+  for (const end of ['time', 'sync']) {
+    const { queue, clock, commit, store, sent } = manualQueue();
+    for (let position = 0; position < 5; position++) {
+      const changes = [{ kind: 'write', ino: 2, position, data: new Uint8Array(1) }] as const;
+      queue.take({ kind: 'changes', changes, mayOvertake: true });
+      await commit('a', { waits: false });
+    }
+    assert.deepEqual(sent(), []);
+    if (end === 'time') clock.advance(50);
+    else void queue.durable();
+    await store('folder');
+    await store('a');
+    assert.equal(queue.backlog.transactions, 0);
+  }
+});
