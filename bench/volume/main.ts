@@ -1,5 +1,5 @@
 // npm run build && node bench/volume/main.ts [--rows tar,pocketbase-1] [--systems local,fsync] \
-//   [--against COMMIT] [--rounds 4] [--seconds 1] [--warm-up 3] [--round-trip 2] [--sync 2]
+//   [--against COMMIT] [--rounds 4] [--seconds 1] [--warm-up 2] [--round-trip 2] [--sync 2]
 // Measures applications on a volume with the delays of ordinary machines, beside a local folder and
 // GlusterFS. It needs root. docs/internals/benchmarking.md describes the rows and the options.
 
@@ -48,7 +48,7 @@ const { values } = parseArgs({
     litefs: { type: 'string' },
     rounds: { type: 'string', default: '4' },
     seconds: { type: 'string', default: '1' },
-    'warm-up': { type: 'string', default: '3' },
+    'warm-up': { type: 'string', default: '2' },
     files: { type: 'string', default: '150' },
   },
 });
@@ -117,7 +117,8 @@ async function measure(kind: WorkKind): Promise<void> {
       work: must(work[row], () => `There is no row ${row}`),
       samples: new Array<WorkSample>(),
     }));
-    if (row === rows[0]) for (const { system, work } of sides) await warmUp(system, work);
+    for (const { system, work } of sides)
+      if (system.costs !== undefined) await warmUp(system, work);
     for (let round = 0; round < rounds; round++)
       for (const { system, work, samples } of inTurn(sides, round))
         samples.push(await sampleWork(system, work, roundMs));
@@ -126,9 +127,9 @@ async function measure(kind: WorkKind): Promise<void> {
   }
 }
 
-/** A volume has code that V8 must compile. The other systems get one round. */
+/** Runs rounds that do not count, while V8 compiles a volume's code for the row. */
 async function warmUp(system: WorkSystem, work: WorkRow): Promise<void> {
-  const endAt = performance.now() + (system.costs === undefined ? 0 : warmUpMs);
+  const endAt = performance.now() + warmUpMs;
   do await sampleWork(system, work, roundMs);
   while (performance.now() < endAt);
 }
