@@ -14,20 +14,20 @@ import { inTurn } from './rounds.ts';
 import { mountGluster } from './testbed/gluster.ts';
 import { mountLiteFs } from './testbed/litefs.ts';
 import { DELAY_OPTIONS, openDirectory, Testbed } from './testbed/testbed.ts';
-import { POCKETBASE_WORK } from './work/pocketbase.ts';
-import { POSTGRESQL_WORK } from './work/postgresql.ts';
+import { POCKETBASE_WORK } from './workloads/pocketbase.ts';
+import { POSTGRESQL_WORK } from './workloads/postgresql.ts';
 import {
   rateLines,
   roundsText,
   type RowSamples,
   sampleWork,
   type WorkSample,
-} from './work/samples.ts';
-import { SERVER_WORK } from './work/server.ts';
-import { folderSystem, volumeSystem, type WorkSystem } from './work/systems.ts';
-import { TREE_WORK } from './work/trees.ts';
-import type { WorkKind, WorkRow } from './work/work.ts';
-import { WRITERS_WORK } from './work/writers.ts';
+} from './workloads/samples.ts';
+import { SERVER_WORK } from './workloads/server.ts';
+import { folderSystem, volumeSystem, type WorkSystem } from './workloads/systems.ts';
+import { TREE_WORK } from './workloads/trees.ts';
+import type { WorkKind, WorkRow } from './workloads/work.ts';
+import { WRITERS_WORK } from './workloads/writers.ts';
 
 const KINDS: readonly WorkKind[] = [
   POCKETBASE_WORK,

@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import { join } from 'node:path';
 
-import { outputOf, startServer, untilServing } from './programs.ts';
+import { outputOf, startServer, untilLogged, untilServing } from './programs.ts';
 import type { Testbed } from './testbed.ts';
 
 const DAEMON = '/usr/sbin/glusterd';
@@ -12,12 +12,13 @@ const DAEMON_SCRIPT = `
   mkdir /var/log/glusterfs
   echo 'hosts: files' >/run/nsswitch.conf
   mount --bind /run/nsswitch.conf /etc/nsswitch.conf
+  echo mounted >&2
   exec ${DAEMON} --no-daemon`;
 
 /** The bricks end with their daemon, because it is the first process of their namespace. */
 const OWN_PROCESSES = ['unshare', '--pid', '--mount-proc', '--kill-child'];
 
-/** Mounts GlusterFS with its defaults and a replica on each of three machines. Returns the folder. */
+/** Mounts GlusterFS with its defaults and a replica on each machine. Returns the folder. */
 export async function mountGluster(stack: AsyncDisposableStack, testbed: Testbed): Promise<string> {
   if (!fs.existsSync(DAEMON))
     throw new Error('Run "apt-get install glusterfs-server", or leave gluster out of --systems');
@@ -30,7 +31,7 @@ export async function mountGluster(stack: AsyncDisposableStack, testbed: Testbed
   };
   const daemon = startDaemon(own.enter);
   for (const { enter } of others) startDaemon(enter);
-  await untilServing(daemon, () => fs.accessSync(`/proc/${daemon.pid}/root/run/glusterd.socket`));
+  await untilLogged(daemon, 'mounted');
 
   const spaces = `/proc/${daemon.pid}/ns`;
   const beside = ['nsenter', `--mount=${spaces}/mnt`, `--pid=${spaces}/pid_for_children`];

@@ -54,7 +54,7 @@ export class TestbedNodes {
     return nodes;
   }
 
-  private constructor(
+  constructor(
     stack: AsyncDisposableStack,
     machines: MachineTrio,
     { script, port }: { script: string; port: number },

@@ -52,7 +52,7 @@ export class Testbed {
     return new Testbed([wire, String(Math.round(roundTrip / 2))]);
   }
 
-  private constructor(wire: readonly string[]) {
+  constructor(wire: readonly string[]) {
     this.#wire = wire;
   }
 

@@ -1,7 +1,7 @@
 // wire MICROSECONDS DEVICE DEVICE DEVICE
 // Creates three TUN devices, and delivers each IPv4 packet after a delay: an address that ends in 1
-// belongs to the first device, and so on. Not every kernel has netem, and a relay in Node would take
-// much of the CPU time that is being measured.
+// belongs to the first device, and so on. Not every kernel has netem, and a relay in Node would
+// take much of the CPU time that is being measured.
 
 #define _GNU_SOURCE
 #include <err.h>

@@ -4,7 +4,11 @@ import type { WorkDone } from './work.ts';
 const HOST = '127.0.0.1';
 
 /** Returns the bytes of an HTTP request. `line` is the method and the path. */
-export function requestBytes(line: string, type = 'text/plain', body = new Uint8Array()): Buffer {
+export function requestBytes(
+  line: string,
+  type = 'text/plain',
+  body: Uint8Array = new Uint8Array(),
+): Buffer {
   const headers = `Host: ${HOST}\r\nContent-Type: ${type}\r\nContent-Length: ${body.length}`;
   return Buffer.concat([Buffer.from(`${line} HTTP/1.1\r\n${headers}\r\n\r\n`), body]);
 }
