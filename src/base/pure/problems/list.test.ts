@@ -47,6 +47,14 @@ test('replace() keeps a problem until its last owner has dropped it', () => {
   assert.deepEqual(subjects(), []);
 });
 
+test('a source that throws is a problem, and hides no other', () => {
+  const { list, lines, subjects } = setUp();
+  list.watch(() => assert.fail('broken'));
+  list.watch(() => [{ kind, subject: 'other' }]);
+  assert.deepEqual(subjects(), ['a check', 'other']);
+  assert.match(lines[0] ?? '', /"reason":"broken"/);
+});
+
 test('a flood of one kind is bounded and counted, and hides no other kind', () => {
   const { list, lines } = setUp();
   for (let at = 0; at < 5000; at++) list.raise({ kind, subject: String(at) });

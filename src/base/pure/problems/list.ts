@@ -7,7 +7,9 @@
  */
 
 import type { Clock } from '../clock.ts';
+import { messageOf } from '../errors.ts';
 import type { Logger, LogLine } from '../logger.ts';
+import { isError } from '../realms.ts';
 import {
   describeProblem,
   type Problem,
@@ -116,7 +118,7 @@ export class ProblemList {
 
   /** Asks the sources, and logs what has begun or ended by the passing of time. */
   refresh(): void {
-    for (const source of this.#sources) this.replace(source, source());
+    for (const source of this.#sources) this.replace(source, reportsFrom(source));
     this.#age();
   }
 
@@ -217,6 +219,16 @@ export function withProblems(logger: Logger, clock: Times): Logger {
 export function problemsOf(logger: Logger): ProblemList {
   if (logger instanceof NodeLogger) return logger.problems;
   return new ProblemList(logger, { now: () => 0, calendar: () => 0 });
+}
+
+/** A bug in one source must neither stop the node, nor hide the other problems. */
+function* reportsFrom(source: ProblemSource): Generator<ProblemReport> {
+  try {
+    yield* source();
+  } catch (error) {
+    const fields = { reason: messageOf(error), stack: isError(error) ? error.stack : undefined };
+    yield { kind: 'internal-error', subject: 'a check', fields };
+  }
 }
 
 function isLineDue({ report, beganAt, logged }: Entry, now: number): boolean {
