@@ -12,8 +12,12 @@ import { CLUSTER_PROBLEMS } from './kinds/cluster.ts';
 import { CONTAINER_PROBLEMS } from './kinds/containers.ts';
 import { DATA_PROBLEMS } from './kinds/data.ts';
 import { FILE_PROBLEMS } from './kinds/files.ts';
+import { HISTORY_PROBLEMS } from './kinds/history.ts';
+import { IDENTITY_PROBLEMS } from './kinds/identity.ts';
+import { LOSS_PROBLEMS } from './kinds/loss.ts';
 import { MACHINE_PROBLEMS } from './kinds/machine.ts';
 import { NODE_PROBLEMS } from './kinds/node.ts';
+import { UPKEEP_PROBLEMS } from './kinds/upkeep.ts';
 import { VOLUME_PROBLEMS } from './kinds/volumes.ts';
 
 /** The name of a kind. Users' alerts and scripts match it, so a released name stays. */
@@ -23,6 +27,10 @@ export type ProblemKind =
   | keyof typeof CONTAINER_PROBLEMS
   | keyof typeof DATA_PROBLEMS
   | keyof typeof FILE_PROBLEMS
+  | keyof typeof HISTORY_PROBLEMS
+  | keyof typeof IDENTITY_PROBLEMS
+  | keyof typeof LOSS_PROBLEMS
+  | keyof typeof UPKEEP_PROBLEMS
   | keyof typeof MACHINE_PROBLEMS
   | keyof typeof NODE_PROBLEMS
   | keyof typeof VOLUME_PROBLEMS;
@@ -34,6 +42,10 @@ export const PROBLEMS: Readonly<Record<ProblemKind, ProblemDefinition>> = {
   ...CONTAINER_PROBLEMS,
   ...DATA_PROBLEMS,
   ...FILE_PROBLEMS,
+  ...HISTORY_PROBLEMS,
+  ...IDENTITY_PROBLEMS,
+  ...LOSS_PROBLEMS,
+  ...UPKEEP_PROBLEMS,
   ...MACHINE_PROBLEMS,
   ...NODE_PROBLEMS,
   ...VOLUME_PROBLEMS,

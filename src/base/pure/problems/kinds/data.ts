@@ -43,6 +43,7 @@ export const DATA_PROBLEMS = {
     remedy: 'Some earlier moments may not be restorable. Run "quorlite archive verify"',
     ends: { by: 'cause', when: 'a day has passed, or the node restarts' },
     page: 'runbook/QuorliteArchiveGap.md',
+    follows: { anywhere: ['archive-period-lost'], isTold: true },
   },
   'work-overdue': {
     level: 'warning',
