@@ -7,6 +7,20 @@ const story = 'script/losses';
 
 /** The bugs, by name. */
 export const PROBLEM_BUGS: Readonly<Record<string, Bug>> = {
+  'problems: a restart forgets that history was cut': {
+    story: 'script/history-limit',
+    edits: [['database/history/cuts.ts', 'this.#store(group);', '']],
+  },
+  'problems: history that was fetched again stays short': {
+    story: 'script/history-error',
+    edits: [
+      [
+        'cluster/history/short-history.ts',
+        'oldest.index > from ? oldest.clockMs : null',
+        'cut.untilMs',
+      ],
+    ],
+  },
   'problems: a loss waits only in memory': {
     story,
     edits: [[OUTBOX, 'if (known === undefined) this.#save();', '']],

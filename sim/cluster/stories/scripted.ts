@@ -3,6 +3,7 @@
 import { storyOf } from '../blobs/stories.ts';
 import { drawQuiet, voters } from '../draw-plan.ts';
 import type { BucketTraits, Plan } from '../plan.ts';
+import { fillHistoryDisk, giveUpHistory, outgrowHistory } from '../problems/history.ts';
 import { loseAndDismiss } from '../problems/script.ts';
 import {
   failEachStart,
@@ -108,6 +109,21 @@ export const SCRIPTED_STORIES: readonly Story[] = [
   scripted('script/hung-inspection', {}, hangInInspection),
   scripted('script/starved', {}, starve),
   scripted('script/losses', { roles: ['voter', 'voter', 'witness', 'replica'] }, loseAndDismiss),
+  scripted(
+    'script/history-limit',
+    { roles: ['voter', 'voter', 'voter'], historyBytesMax: 600_000, compactBytes: 65_536 },
+    outgrowHistory,
+  ),
+  scripted(
+    'script/history-error',
+    { roles: ['voter', 'voter', 'voter'], historyBytesMax: 2 ** 30 },
+    giveUpHistory,
+  ),
+  scripted(
+    'script/history-disk',
+    { roles: ['voter'], historyBytesMax: 2 ** 30, compactBytes: 65_536 },
+    fillHistoryDisk,
+  ),
   scripted('script/quiet-stop', {}, stopQuietly),
   scripted('script/cut-off-probe', {}, probeWithoutMajority),
   scripted('script/late-lock', { roles: ['voter'] }, lockAfterRestart),

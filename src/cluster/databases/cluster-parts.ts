@@ -3,6 +3,7 @@ import type { Scheduler } from '../background/scheduler.ts';
 import type { Losses } from '../control/losses.ts';
 import type { Reconciler } from '../control/reconciler.ts';
 import type { LoadParts } from '../history/publish.ts';
+import type { ShortHistory } from '../history/short-history.ts';
 import type { RunningNode } from '../local/node-options.ts';
 import type { Scrubber } from '../scrub/scrubber.ts';
 
@@ -12,6 +13,7 @@ export interface ClusterParts extends LoadParts {
   readonly losses: Losses;
   readonly reconciler: Reconciler;
   readonly scheduler: Scheduler;
+  readonly shortHistory: ShortHistory;
 }
 
 /** A node as its background services see it. It has a scheduler once it has `entered`. */

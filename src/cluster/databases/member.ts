@@ -13,6 +13,7 @@ import { Operations } from '../control/operations.ts';
 import type { Parts } from '../control/parts.ts';
 import { Reconciler } from '../control/reconciler.ts';
 import type { HasTenant } from '../history/other-database.ts';
+import { ShortHistory } from '../history/short-history.ts';
 import { TimeTravel } from '../history/time-travel.ts';
 import { Undos } from '../history/undos.ts';
 import type { DatabaseInfo } from '../local/registry.ts';
@@ -101,6 +102,7 @@ export function assembleMember(
     losses: new Losses(parts),
     reconciler,
     scheduler,
+    shortHistory: new ShortHistory(parts),
     upkeep,
     catchUps: new CatchUps(parts),
     exchange,

@@ -31,6 +31,7 @@ export class PastReport implements WorkSource {
   onUnkept({ group, giver, reason }: UnkeptNotice): void {
     const text = `no node could take over a part of its past from ${giver} (${reason})`;
     this.#unkept.set(group, { group, dueSince: this.#parts.clock.now(), reason: text });
+    this.#parts.node.history.noteCut(group, 'move');
   }
 
   /** Returns the oldest work of each database. */

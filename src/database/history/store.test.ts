@@ -64,7 +64,23 @@ test('HistoryStore gives up everything before the disk is full', () => {
   append(1, 1);
   space.free = 100_000_000;
   clock.advance(5000);
-  assert.deepEqual(disk.list('/data/history'), []);
+  assert.match(disk.list('/data/history').join(), /^1-0-\d+-\d+-space\.cut$/);
+});
+
+test('HistoryStore reads the golden name of a cut, and stores a cut once the disk works', () => {
+  const { disk, clock, options } = setUp(null);
+  disk.makeDirectory('/data/history');
+  disk.open('/data/history/7-20-9000000000000-512-limit.cut', 'create').close();
+  const store = new HistoryStore(options);
+  assert.deepEqual(
+    [...store.cuts.all],
+    [[7, { cause: 'limit', from: 20, untilMs: 9e12, bytes: 512 }]],
+  );
+  disk.fault = () => 'disk-full';
+  store.giveUp(7, 'the disk is full');
+  disk.fault = () => null;
+  clock.advance(5000);
+  assert.deepEqual(disk.list('/data/history'), ['7-0-9000000000000-512-error.cut']);
 });
 
 test('HistoryStore deletes nothing for a temporary file', () => {

@@ -147,6 +147,7 @@ export class MountRelay {
         );
       default:
         this.#flushes.beforeMessage(request);
+        store.activity.busiestFile.onMessage(request);
         return store.activity.timeMessage(store.handle(request));
     }
   }

@@ -11,7 +11,7 @@ import { type MetadataPages, withMetadataSql } from './metadata-sql.ts';
 export const NAMED_FILES_MAX = 100;
 
 /** Selects one path of the inode ?1, as hexadecimal digits. */
-const PATH = `WITH RECURSIVE way(parent, path) AS (
+export const PATH_OF_INODE: string = `WITH RECURSIVE way(parent, path) AS (
     SELECT parent, hex(name) FROM entry WHERE ino = ?1
     UNION ALL
     SELECT entry.parent, hex(name) || '2F' || path FROM way JOIN entry ON ino = way.parent)
@@ -47,7 +47,7 @@ export async function settleLostFiles(
   if (lost.size === 0) return [];
   // A file that was deleted while it was open has no path.
   const paths = withMetadataSql(metadata, (run) =>
-    [...lost].slice(0, NAMED_FILES_MAX).flatMap((ino) => run(PATH, BigInt(ino)) ?? []),
+    [...lost].slice(0, NAMED_FILES_MAX).flatMap((ino) => run(PATH_OF_INODE, BigInt(ino)) ?? []),
   );
   const warnings = paths.map((hex) => {
     const path = JSON.stringify(Buffer.from(hex, 'hex').toString());

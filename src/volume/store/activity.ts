@@ -6,6 +6,7 @@ import type { Notice } from '../core/protocol.ts';
 import { companionOf } from '../core/sqlite-format.ts';
 import type { WaitReason } from '../core/waits.ts';
 import { bytesOfName } from '../tables/metadata-schema.ts';
+import { BusiestFile } from './busiest-file.ts';
 import type { VolumeQueue } from './queue.ts';
 import type { Backlog } from './shipper.ts';
 import { type SlowCause, Slowness } from './slowness.ts';
@@ -77,6 +78,7 @@ const SLOW_TEXTS: Readonly<Record<SlowCause, Readonly<Record<'waits' | 'remedy',
 export class VolumeActivity {
   /** The latest figures of the mount, or null before it has started. */
   figures: MountFigures | null = null;
+  readonly busiestFile: BusiestFile = new BusiestFile();
   readonly #sources: ActivitySources;
   readonly #startedAt: number;
   readonly #waiting: Partial<Record<WaitKind, Waiting>> = {};
