@@ -1,6 +1,6 @@
 /** The report on which losses of nodes a cluster would survive. */
 
-import type { NodeId } from './ids.ts';
+import type { Incarnation, NodeId } from './ids.ts';
 
 /**
  * How well a database is protected, from worst to best.
@@ -24,6 +24,27 @@ export const REDUNDANCY_STATES = [
   'healthy',
 ] as const;
 
+/** After this time, a silent member is no longer expected to return with its disk. */
+export const LONG_SILENCE_MS = 3_600_000;
+
+/** Why a silent member counts as no copy. Each text follows the member's id. */
+export const ABSENCE_TEXTS = {
+  empty: 'has come back without its data',
+  long: 'has been silent for over an hour',
+} as const;
+
+/** A member that counts as no copy. */
+export interface AbsentMember {
+  readonly incarnation: Incarnation;
+  readonly absence: keyof typeof ABSENCE_TEXTS;
+}
+
+/** Checks a stored value, which a later release may have written. */
+export function isAbsentMember(value: unknown): value is AbsentMember {
+  const { incarnation, absence } = (value ?? {}) as Record<string, unknown>;
+  return typeof incarnation === 'string' && (absence === 'empty' || absence === 'long');
+}
+
 /** A loss of nodes, at once and for good, that would not be survived. */
 export interface NodeLoss {
   readonly nodes: readonly NodeId[];
@@ -45,6 +66,8 @@ export interface RedundancyCause {
    * - `behind`: it lacks acknowledged entries.
    */
   readonly kind: 'silent' | 'unknown' | 'sick' | 'no-room' | 'damaged' | 'behind';
+  /** Set if a `silent` node counts as no copy. */
+  readonly absence?: AbsentMember['absence'];
 }
 
 /** Where the whole copies of a database or a volume are, and which losses it would not survive. */
@@ -60,7 +83,8 @@ export interface Survival {
   readonly copies: readonly (readonly NodeId[])[];
   /**
    * The smallest losses with each effect. The list covers single nodes, and up to `tolerates` nodes
-   * at once. A node that is silent and not in the loss is expected to return with its disk.
+   * at once. A node that is silent and not in the loss is expected to return with its disk, unless
+   * its cause has an `absence`.
    */
   readonly losses: readonly NodeLoss[];
   /** Empty if the state is `healthy`. */

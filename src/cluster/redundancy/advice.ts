@@ -4,12 +4,13 @@
  */
 
 import type { NodeId } from '../../base/pure/ids.ts';
-import type {
-  NodeLoss,
-  RedundancyCause,
-  RedundancyReport,
-  RedundancyState,
-  SurvivalGroup,
+import {
+  ABSENCE_TEXTS,
+  type NodeLoss,
+  type RedundancyCause,
+  type RedundancyReport,
+  type RedundancyState,
+  type SurvivalGroup,
 } from '../../base/pure/redundancy.ts';
 
 /** A message has at most so many names of each kind. */
@@ -92,7 +93,7 @@ export function namesText(names: readonly string[], count: number = names.length
 
 /** Says what is wrong with each node. */
 export function causesText(causes: readonly RedundancyCause[]): string {
-  return [...new Set(causes.map(({ kind, node }) => CAUSES[kind](node)))].join('; ');
+  return [...new Set(causes.map(causeText))].join('; ');
 }
 
 /** Says what to do about `groups`, which all have this state. */
@@ -106,7 +107,7 @@ export function remedyOf(state: RedundancyState, groups: readonly SurvivalGroup[
     return silent.size === 0 ? capitalized(last) : `${start}. If no repair follows, ${last}`;
   }
   if (state !== 'unavailable') {
-    const steps = new Set(causes.map(({ kind, node }) => REMEDIES[kind](node)));
+    const steps = new Set(causes.map(remedyText));
     return [...steps, 'Stop no other node meanwhile'].join('. ');
   }
   const first = silent.size === 0 ? 'If that lasts' : `${start}. If that is impossible`;
@@ -118,6 +119,15 @@ export function remedyOf(state: RedundancyState, groups: readonly SurvivalGroup[
 /** Returns `text` with a capital first letter. */
 export function capitalized(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
+}
+
+function causeText({ kind, node, absence }: RedundancyCause): string {
+  return absence === undefined ? CAUSES[kind](node) : `${node} ${ABSENCE_TEXTS[absence]}`;
+}
+
+function remedyText({ kind, node, absence }: RedundancyCause): string {
+  if (absence !== 'empty') return REMEDIES[kind](node);
+  return `Mount the disk of ${node}, or run "quorlite cluster remove ${node}" and start it again`;
 }
 
 function effectText(

@@ -1,7 +1,7 @@
 /** The inputs of `survivalOf`. */
 
 import type { GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
-import type { RedundancyNode, Survival } from '../../base/pure/redundancy.ts';
+import type { AbsentMember, RedundancyNode, Survival } from '../../base/pure/redundancy.ts';
 import type { StoredCopy } from '../../replication/host/groups/stored-copy.ts';
 import type { Config } from '../../replication/raft/config.ts';
 import type { Term } from '../../replication/raft/entry.ts';
@@ -32,6 +32,8 @@ export interface CopyFacts extends StoredCopy {
 /** One member's facts about a group. */
 export interface MemberFacts {
   readonly state: RedundancyNode['state'];
+  /** Set if it is silent, and is not expected to return with its disk. */
+  readonly absence?: AbsentMember['absence'] | undefined;
   /** Null if it has nothing of the group. Of a member that did not answer, the last known facts. */
   readonly copy: CopyFacts | null;
   /** Its answer from before any member was asked for `copy`, or else the same as `copy`. */

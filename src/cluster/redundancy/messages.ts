@@ -3,6 +3,7 @@
 import { ByteReader, ByteWriter, decodeText, encodeText } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
+import type { AbsentMember } from '../../base/pure/redundancy.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { type CopyFacts, type ListedGroup, sharedVoters, type VoterSets } from './facts.ts';
 
@@ -26,6 +27,8 @@ export interface NodeFacts {
   readonly catalogIndex: Index;
   readonly isStarting: boolean;
   readonly isSick: boolean;
+  /** The members that it counts as no copies, if any. Release 0.7 neither sends nor reads it. */
+  readonly absent?: readonly AbsentMember[];
 }
 
 /** Changes of a node's facts. More follow unless `cursor` has reached the revision `newest`. */

@@ -57,6 +57,7 @@ export class OwnFacts {
       copies.push([group, row.copy]);
       revision = row.revision;
     }
+    const absent = node.host.identity.absent.look();
     return {
       cursor: { series: this.#series, revision },
       newest: this.#revision,
@@ -64,6 +65,7 @@ export class OwnFacts {
         catalogIndex: agent.index,
         isStarting: !agent.hasMatched,
         isSick: node.opened.disks.problem !== null,
+        ...(absent.length > 0 && { absent }),
       },
       copies,
     };

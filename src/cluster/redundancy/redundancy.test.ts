@@ -53,7 +53,7 @@ class SleepingCluster {
     };
     const storage = { groups: [COUNT], restored: () => sleepingAt(9).log };
     const opened = { calls: { handle, call }, storage, disks: { problem: null } };
-    const host = { groups, config: CONFIG, requests: {} };
+    const host = { groups, config: CONFIG, requests: {}, identity: { absent: { look: () => [] } } };
     const node = { id, incarnation: id, members: MEMBERS, electionTimeoutMs: 1000, opened, host };
     const catalog = isCurrent ? this.#catalog : { newestId: COUNT - 1 };
     const agent = { catalog, index: 1, hasMatched: true, isCurrent };

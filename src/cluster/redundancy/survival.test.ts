@@ -45,6 +45,21 @@ const CASES: [string, Record<string, MemberFacts>, string, ChainFacts?][] = [
     'degraded | a c | a:outage b:outage | b:behind c:silent',
   ],
   [
+    'a standby that has come back empty',
+    { a: at(9), b: { ...at(5), state: 'silent', absence: 'empty' }, w: KEEPS },
+    'at-risk | a | a:data-loss w:recovery | b:silent',
+  ],
+  [
+    'a third node that has long been silent',
+    { a: at(9), b: at(9), c: { ...at(9), state: 'silent', absence: 'long' } },
+    'degraded | a b | a:recovery b:recovery | c:silent',
+  ],
+  [
+    'an empty node that must have acknowledged',
+    { a: at(9), b: at(3), c: { ...SILENT, absence: 'empty' } },
+    'at-risk | a | a:data-loss b:recovery | b:behind c:silent',
+  ],
+  [
     'two silent nodes',
     { a: at(9), b: SILENT, c: SILENT },
     'unavailable | ab ac bc | a:outage b:outage c:outage | b:silent c:silent',

@@ -6,6 +6,7 @@
  *   and what they have from the later ones, so writes in between raise no alarm.
  * - A member that does not answer has what it last reported, and what the protocol proves: an
  *   acknowledged entry is on a majority, and the witness keeps what a voter lacks or says so.
+ * - A member that has come back empty, or has long been silent, has no copy and no vote.
  * - Only voters count. No acknowledgement waits for any other node.
  */
 
@@ -60,10 +61,11 @@ export function survivalOf(
 ): Survival {
   const view = viewOf(group, members);
   const { holders } = view;
-  const intact = holders.filter(({ copy }) => (copy?.damage ?? 0) === 0);
+  const expected = holders.filter(isExpected);
+  const intact = expected.filter(({ copy }) => (copy?.damage ?? 0) === 0);
   // If each copy is damaged, the losses still say what the rest of the data would survive.
-  const isDamaged = !keepsData(view, intact) && keepsData(view, holders);
-  const trusted = isDamaged ? holders : intact;
+  const isDamaged = !keepsData(view, intact) && keepsData(view, expected);
+  const trusted = isDamaged ? expected : intact;
   const tolerates = toleranceOf(view);
   const losses = lossesOf(view, trusted, Math.max(1, tolerates));
   const state = stateOf(view, losses, isDamaged);
@@ -155,7 +157,7 @@ function lossesOf(view: GroupView, trusted: readonly Holder[], sizeMax: number):
 }
 
 function interruptionOf(view: GroupView, left: readonly Holder[]): NodeLoss['effect'] | null {
-  if (!canCommit(view, left)) return 'recovery';
+  if (!canCommit(view, left.filter(isExpected))) return 'recovery';
   const working = left.filter(({ state }) => state !== 'silent' && state !== 'sick');
   return canServe(view, working) ? null : 'outage';
 }
@@ -257,7 +259,8 @@ function mustHaveAcknowledged(view: GroupView, nodes: readonly Holder[], end: Po
 }
 
 function causesOf(view: GroupView, holder: Holder): RedundancyCause[] {
-  return kindsOfCauses(view, holder).map((kind) => ({ node: holder.id, kind }));
+  const { id: node, absence } = holder;
+  return kindsOfCauses(view, holder).map((kind) => ({ node, kind, ...(absence && { absence }) }));
 }
 
 function kindsOfCauses(view: GroupView, holder: Holder): RedundancyCause['kind'][] {
@@ -270,6 +273,11 @@ function kindsOfCauses(view: GroupView, holder: Holder): RedundancyCause['kind']
   const hasAll = view.ends.every((end) => end === UNSEEN_ENTRY || hasEntry(copy, end));
   if (!isWitness && (!hasAll || isBroken(holder))) kinds.push('behind');
   return kinds;
+}
+
+/** Whether a node runs, or is expected to return with its disk. */
+function isExpected({ absence }: Holder): boolean {
+  return absence === undefined;
 }
 
 /** Whether a node has lost its log or its state. */

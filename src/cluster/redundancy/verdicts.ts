@@ -5,7 +5,7 @@ import type { GroupId } from '../../base/pure/ids.ts';
 import type { Survival } from '../../base/pure/redundancy.ts';
 import { shared } from '../catalog/records.ts';
 import { SortedMap } from '../catalog/sorted-map.ts';
-import type { ListedGroup } from './facts.ts';
+import { hasAnswered, type ListedGroup, type MemberFacts } from './facts.ts';
 import type { MemberAnswer } from './gathering.ts';
 import type { ListedGroups } from './listed-groups.ts';
 import { survivalOf } from './survival.ts';
@@ -53,16 +53,30 @@ export async function verdictsOn(
 }
 
 function judge(group: ListedGroup, { earlier, later }: ClusterFacts): Survival {
-  const members = later.map(({ incarnation, state, copies }, at) => {
+  const members = later.map((member, at) => {
+    const { incarnation, state, copies } = member;
     const first = copiesAt(earlier, at).get(group.id) ?? null;
-    return [incarnation, { state, copy: copies.get(group.id) ?? null, earlier: first }] as const;
+    const copy = copies.get(group.id) ?? null;
+    const absence = absenceOf(member, later);
+    return [incarnation, { state, absence, copy, earlier: first }] as const;
   });
   return parseSurvival(JSON.stringify(survivalOf(group, new Map(members))));
 }
 
 /** Returns a text that is equal for facts of the same members in the same states. */
 export function statesOf({ later }: ClusterFacts): string {
-  return later.map(({ incarnation, state }) => `${incarnation} ${state}`).join();
+  return later.map((one) => `${one.incarnation} ${absenceOf(one, later) ?? one.state}`).join();
+}
+
+/** One member's word is enough, because an empty node exits after its first refusal. */
+function absenceOf(member: MemberAnswer, all: readonly MemberAnswer[]): MemberFacts['absence'] {
+  if (hasAnswered(member)) return undefined;
+  const said = all
+    .filter(hasAnswered)
+    .flatMap(({ node }) => node?.absent ?? [])
+    .filter(({ incarnation }) => incarnation === member.incarnation);
+  if (said.length === 0) return undefined;
+  return said.some(({ absence }) => absence === 'empty') ? 'empty' : 'long';
 }
 
 function changedGroups(before: ClusterFacts, now: ClusterFacts): Set<GroupId> {

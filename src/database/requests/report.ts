@@ -2,7 +2,6 @@ import type { Histogram } from '../../base/pure/histogram.ts';
 import type { GroupId, NodeId } from '../../base/pure/ids.ts';
 import type { OpenedNode } from '../../replication/host/open-node.ts';
 import type { Role } from '../../replication/raft/effects.ts';
-import type { IdentityProblem } from '../../replication/replica/identity-problems.ts';
 import type { Measures } from '../../replication/replica/measures.ts';
 import type { Replica } from '../../replication/replica/replica.ts';
 import type { DatabaseMachine } from '../machine/machine.ts';
@@ -28,7 +27,7 @@ export interface NodeReport {
   readonly diskSick: boolean;
   /** How long the pending sync has taken. */
   readonly syncWaitedMs: number;
-  readonly identityProblems: readonly IdentityProblem[];
+  readonly identityProblems: readonly { readonly kind: string; readonly subject: string }[];
   /** The number of worker threads in use. */
   readonly threads: number;
   /** The number of cluster members. */
@@ -137,7 +136,7 @@ export function reportOf({ node, machines, threads, nameOf }: ReportParts): Node
     starved: node.starvation.isStarved,
     diskSick: node.disks.problem !== null,
     syncWaitedMs: node.disks.waitedMs,
-    identityProblems: host.measures.identityProblems.at(node.clock.now()),
+    identityProblems: host.identity.problems,
     threads,
     members: host.config.members.length,
     connected: transport.connected().length,

@@ -38,6 +38,7 @@ test('DataDirectory reads the golden fields of a succession, and keeps them', ()
     predecessors: [{ cluster: 'c0', atMs: 1, survivor: 'd1', address: 'a:1' }],
     successor: { cluster: 'c2', atMs: 2, lastWriteMs: 3 },
     recoveredCopies: ['c3'],
+    absentMembers: [{ incarnation: 'd2', absence: 'empty' }],
   };
   const disk = new MemoryDisk();
   DataDirectory.open(optionsOn(disk));

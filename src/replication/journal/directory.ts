@@ -7,6 +7,7 @@ import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Address, ClusterId, GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
 import { hexadecimal, type Random } from '../../base/pure/prng.ts';
 import { isError } from '../../base/pure/realms.ts';
+import { type AbsentMember, isAbsentMember } from '../../base/pure/redundancy.ts';
 import { isPredecessor, isSuccessor, type Predecessor, type Successor } from './lineage.ts';
 
 /**
@@ -31,6 +32,7 @@ export interface StartNotes {
   readonly successor: Successor | null;
   /** The clusters that were recovered from a copy of a member, and so replace nothing. */
   readonly recoveredCopies: readonly ClusterId[];
+  readonly absentMembers: readonly AbsentMember[];
 }
 
 /** The contents of `quorlite.json`. */
@@ -143,9 +145,14 @@ export class DataDirectory {
   }
 
   get notes(): StartNotes {
-    const { join = null, clone = null, formerCluster = null } = this.#identification;
+    const {
+      join = null,
+      clone = null,
+      formerCluster = null,
+      absentMembers = [],
+    } = this.#identification;
     const { predecessors = [], successor = null, recoveredCopies = [] } = this.#identification;
-    return { join, clone, formerCluster, predecessors, successor, recoveredCopies };
+    return { join, clone, formerCluster, predecessors, successor, recoveredCopies, absentMembers };
   }
 
   /** The version of quorlite that created the directory. */
@@ -463,11 +470,12 @@ function parseIdentification(bytes: Uint8Array, file: string): Identification {
 }
 
 function lineageIn(fields: Readonly<Record<string, unknown>>): Partial<StartNotes> {
-  const { predecessors, successor, recoveredCopies } = fields;
+  const { predecessors, successor, recoveredCopies, absentMembers } = fields;
   return {
     ...(Array.isArray(predecessors) && { predecessors: predecessors.filter(isPredecessor) }),
     ...(isSuccessor(successor) && { successor }),
     ...(Array.isArray(recoveredCopies) && { recoveredCopies: textsIn(recoveredCopies) }),
+    ...(Array.isArray(absentMembers) && { absentMembers: absentMembers.filter(isAbsentMember) }),
   };
 }
 

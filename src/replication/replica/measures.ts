@@ -1,5 +1,4 @@
 import { Histogram } from '../../base/pure/histogram.ts';
-import { IdentityProblems } from './identity-problems.ts';
 
 /**
  * The node's counters since startup. They are kept per node and not per database, so no counts are
@@ -18,8 +17,6 @@ export class Measures {
    * read first waited for the chain's tail to confirm what is committed.
    */
   readonly chainReads: Record<'clean' | 'dirty', number> = { clean: 0, dirty: 0 };
-  /** What this node has lately seen of second clusters and restored disks. */
-  readonly identityProblems: IdentityProblems = new IdentityProblems();
   /** How many times this node asked the last node of a replication chain for the commit index. */
   versionQueries = 0;
   /** The number of checkpoints written. */

@@ -1,5 +1,6 @@
 import { assert } from '../../../base/pure/assert.ts';
 import type { GroupId } from '../../../base/pure/ids.ts';
+import { problemsOf } from '../../../base/pure/problems/list.ts';
 import { Chain } from '../../chain/chain.ts';
 import type { Snapshot } from '../../journal/snapshot-file.ts';
 import { encodeChainMessage } from '../../peer/chain-codec.ts';
@@ -112,7 +113,11 @@ export function makeReplica(parts: ReplicaParts): MadeReplica {
       onProtocolError: (from, reason) => {
         const holder = holderOfLostWrites(reason, { self: options.id, peer: from });
         if (holder !== null)
-          measures.identityProblems.note({ kind: 'lost_writes', subject: holder }, clock.now());
+          problemsOf(logger).raise({
+            kind: 'lost-writes',
+            subject: holder,
+            message: `Node ${holder} has acknowledged writes that the leader lacks`,
+          });
         logger.error?.('Another node violated the replication protocol', {
           node: from,
           reason,

@@ -13,12 +13,14 @@ import { must } from '../../../base/pure/assert.ts';
 import type { ErrorText } from '../../../base/pure/error-table.ts';
 import { type ErrorCode, messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import type { Address } from '../../../base/pure/ids.ts';
+import { problemsOf } from '../../../base/pure/problems/list.ts';
 import type { StartNotes } from '../../journal/directory.ts';
 import { sameDirectory } from '../../peer/same-node.ts';
 import type { Hello } from '../../peer/transport.ts';
 import type { Member } from '../../raft/config.ts';
 import { admit } from '../membership/admission.ts';
 import { RefusalLog } from '../refusal-log.ts';
+import { AbsentMembers } from './absent-members.ts';
 import { AddressHints } from './address-hints.ts';
 import type { IdentityParts } from './identity-parts.ts';
 import { NewCluster } from './new-cluster.ts';
@@ -44,11 +46,21 @@ const OTHER_CLUSTER =
   'wrong-cluster: the node at this address belongs to another cluster. Keep the data of both ' +
   'until you know which one is current; see quorlite help recovery.md';
 
+const METRIC_KINDS = [
+  'other-cluster',
+  'own-cluster',
+  'old-node',
+  'recovered-elsewhere',
+  'lost-writes',
+  'went-back',
+] as const;
+
 /** Handles the handshakes and refusals of one node. Call `start` when it listens. */
 export class NodeIdentity {
   /** The start of this process, in milliseconds since 1970. */
   readonly startedAtMs: number;
   readonly succession: Succession;
+  readonly absent: AbsentMembers;
   readonly #journalPosition: number | null;
   readonly #parts: IdentityParts;
   readonly #peers: PeerProcesses;
@@ -65,16 +77,15 @@ export class NodeIdentity {
 
   constructor(parts: IdentityParts) {
     const { options, ports, scope } = parts;
-    const { identityProblems } = parts.host.measures;
     this.#parts = parts;
-    this.#peers = new PeerProcesses(options.id, ports, identityProblems);
+    this.#peers = new PeerProcesses(options.id, ports);
     this.#hints = new AddressHints({
       ...ports,
       scope,
       members: () => this.#members,
       onChange: () => this.connect(),
     });
-    this.#otherClusters = new OtherClusters(ports, identityProblems);
+    this.#otherClusters = new OtherClusters(problemsOf(ports.logger));
     this.#newCluster = new NewCluster(scope, () => this.connect());
     const { directory, clock } = ports;
     this.startedAtMs = Math.max(0, Math.round(clock.calendar()));
@@ -84,6 +95,19 @@ export class NodeIdentity {
       members: () => this.#members,
       note: (notes) => this.#note(notes),
     });
+    this.absent = new AbsentMembers({
+      scope,
+      stored: directory?.notes().absentMembers ?? [],
+      others: () => this.#members.filter(({ id }) => id !== options.id),
+      connected: () => ports.transport.connected(),
+      store: (absentMembers) => this.#note({ absentMembers }),
+    });
+  }
+
+  /** The signs of second clusters and restored disks, as the labels of their metric. */
+  get problems(): { readonly kind: string; readonly subject: string }[] {
+    const reports = problemsOf(this.#parts.ports.logger).reportsOf(...METRIC_KINDS);
+    return reports.map(({ kind, subject = '' }) => ({ kind: kind.replace('-', '_'), subject }));
   }
 
   /** What this node adds to its handshakes. */
@@ -186,6 +210,7 @@ export class NodeIdentity {
     const related = this.succession.refusalOf(peer);
     if (related !== null) return related;
     if (this.#check !== null) return this.#check.refusalOf(peer);
+    this.absent.onHello(peer);
     const refusal = this.#admitMember(peer);
     if (refusal?.startsWith('wrong-cluster') === true) return this.#refuseForeign(peer, refusal);
     const member = this.#members.find(({ incarnation }) => incarnation === peer.incarnation);
@@ -195,6 +220,7 @@ export class NodeIdentity {
   onConnected(peer: Hello): void {
     this.#refusals.forget(peer.peerAddress);
     this.#peers.onConnected(peer);
+    this.absent.onConnected(peer);
     this.#hints.watch();
     this.#confirmMove();
     this.succession.inherit();

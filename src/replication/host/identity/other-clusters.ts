@@ -5,27 +5,24 @@
  */
 
 import type { Address } from '../../../base/pure/ids.ts';
-import { LogLimit } from '../../../base/pure/logger.ts';
+import type { ProblemList } from '../../../base/pure/problems/list.ts';
 import type { Hello } from '../../peer/transport.ts';
 import type { Member } from '../../raft/config.ts';
-import type { IdentityProblems } from '../../replica/identity-problems.ts';
-import type { NodePorts } from '../node-ports.ts';
 
-/** The error is repeated this often, while its cause lasts. */
-const REPEAT_MS = 60_000;
+const TWO_CLUSTERS =
+  'The two clusters do not share their writes. If one was recovered or restored from the other, ' +
+  'stop the old one';
+
+const REPLACE = 'stop it, set its data directory aside, and start it with --join';
 
 /** Reports a second cluster, on both of its sides. */
 export class OtherClusters {
-  readonly #ports: Pick<NodePorts, 'clock' | 'logger'>;
-  readonly #problems: IdentityProblems;
+  readonly #problems: ProblemList;
   /** The members that this process has seen at its join addresses. */
   readonly #seeds = new Map<Address, Member>();
   #vacated: readonly Address[] = [];
-  readonly #logLimit: LogLimit;
 
-  constructor(ports: Pick<NodePorts, 'clock' | 'logger'>, problems: IdentityProblems) {
-    this.#ports = ports;
-    this.#logLimit = new LogLimit(ports.clock, REPEAT_MS);
+  constructor(problems: ProblemList) {
     this.#problems = problems;
   }
 
@@ -53,31 +50,27 @@ export class OtherClusters {
 
   /** Call it when this node, the only member of its cluster, is dialled from another. */
   onDialled({ id, peerAddress, cluster }: Hello): void {
-    this.#problems.note({ kind: 'own_cluster', subject: peerAddress }, this.#ports.clock.now());
-    this.#log('This node is a cluster of its own, but another cluster expects a member here', {
-      peer: id,
-      address: peerAddress,
-      cluster,
-      advice:
-        'The two clusters do not share their writes. If this node was recovered or restored, ' +
-        'stop the old nodes. If it only replaces a lost member, stop it, ' +
-        `set its data directory aside, and start it with --join ${peerAddress}`,
+    this.#problems.raise({
+      kind: 'own-cluster',
+      subject: peerAddress,
+      message:
+        'The node is a cluster of its own, ' + `but the cluster at ${peerAddress} expects a member`,
+      remedy:
+        `${TWO_CLUSTERS}. ` + `If this node only replaces a lost member, ${REPLACE} ${peerAddress}`,
+      fields: { peer: id, address: peerAddress, cluster },
     });
   }
 
   /** Call it when this node, whose cluster works, has dialled a node of another. */
   onFound(address: Address): void {
-    this.#problems.note({ kind: 'other_cluster', subject: address }, this.#ports.clock.now());
-    this.#log('Another cluster runs at the address of a member or former member', {
-      address,
-      advice:
-        'The two clusters do not share their writes. If one was recovered or restored from the ' +
-        'other, stop the old one. If that node only replaces a lost member, stop it, move its ' +
-        'data directory away, and start it with --join. Delete no data directory',
+    this.#problems.raise({
+      kind: 'other-cluster',
+      subject: address,
+      message: `Another cluster runs at ${address}, the address of a member or former member`,
+      remedy:
+        `${TWO_CLUSTERS}. If the node there only replaces a lost member, ${REPLACE}. ` +
+        'Delete no data directory',
+      fields: { address },
     });
-  }
-
-  #log(message: string, fields: Readonly<Record<string, string | null>>): void {
-    if (this.#logLimit.allows()) this.#ports.logger.error?.(message, fields);
   }
 }

@@ -11,9 +11,9 @@
 
 import { ByteReader, ByteWriter, NO_BYTES } from '../../../base/pure/bytes.ts';
 import type { Address, NodeId } from '../../../base/pure/ids.ts';
+import { problemsOf } from '../../../base/pure/problems/list.ts';
 import type { Scope } from '../../../base/system/scope.ts';
 import type { Hello } from '../../peer/transport.ts';
-import type { IdentityProblems } from '../../replica/identity-problems.ts';
 import { TOPIC } from '../../replica/topics.ts';
 import { CLUSTER_GROUP, type NodePorts } from '../node-ports.ts';
 import { CLONE, UNDECIDED } from './refusals.ts';
@@ -29,12 +29,6 @@ const PING = { group: CLUSTER_GROUP, topic: TOPIC.ping, body: NO_BYTES, timeoutM
 /** How many clones of one member are remembered. Others are proven again. */
 const CLONES_MAX = 64;
 
-const WENT_BACK = 'The data directory of a node went back in time, as after a restored snapshot';
-
-const WENT_BACK_ADVICE =
-  'The node has forgotten votes and writes that it acknowledged. Keep the other nodes running ' +
-  'until it has caught up. Next time, replace the node instead of restoring its disk';
-
 /** The last process of a peer that was connected. */
 interface KnownProcess {
   readonly hello: Hello;
@@ -48,16 +42,14 @@ interface KnownProcess {
 export class PeerProcesses {
   readonly #self: NodeId;
   readonly #ports: NodePorts;
-  readonly #problems: IdentityProblems;
   readonly #known = new Map<NodeId, KnownProcess>();
   #startedAtMs: number;
   /** The position that all connected peers were told, or 0. */
   #reported = 0;
 
-  constructor(self: NodeId, ports: NodePorts, problems: IdentityProblems) {
+  constructor(self: NodeId, ports: NodePorts) {
     this.#self = self;
     this.#ports = ports;
-    this.#problems = problems;
     this.#startedAtMs = ports.clock.now();
   }
 
@@ -154,9 +146,12 @@ export class PeerProcesses {
   }
 
   #onWentBack(fields: { readonly node: NodeId; readonly noticedBy: NodeId }): void {
-    const { clock, logger } = this.#ports;
-    this.#problems.note({ kind: 'went_back', subject: fields.node }, clock.now());
-    logger.error?.(WENT_BACK, { ...fields, advice: WENT_BACK_ADVICE });
+    problemsOf(this.#ports.logger).raise({
+      kind: 'went-back',
+      subject: fields.node,
+      message: `The data directory of ${fields.node} went back in time within the last hour`,
+      fields,
+    });
   }
 }
 

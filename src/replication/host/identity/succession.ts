@@ -7,20 +7,16 @@
  */
 
 import type { Address, ClusterId, Incarnation } from '../../../base/pure/ids.ts';
-import { LogLimit } from '../../../base/pure/logger.ts';
+import { problemsOf } from '../../../base/pure/problems/list.ts';
 import type { StartNotes } from '../../journal/directory.ts';
 import { type Predecessor, PREDECESSORS_MAX, type Successor } from '../../journal/lineage.ts';
 import type { Hello } from '../../peer/transport.ts';
 import type { Member } from '../../raft/config.ts';
-import type { IdentityProblem } from '../../replica/identity-problems.ts';
 import type { IdentityParts } from './identity-parts.ts';
 import { claimIn, replacedError, replacedRefusal, type SuccessionClaim } from './refusals.ts';
 
 /** Machines that boot together connect within this time. */
 const ORIGINAL_MS = 10_000;
-
-/** A report is logged this often, while its cause lasts. */
-const REPEAT_MS = 60_000;
 
 /** What a member knows about a claim that its cluster was replaced. */
 export interface SuccessionEvidence {
@@ -49,14 +45,12 @@ export interface SuccessionParts extends IdentityParts {
 /** One node's part on either side of a succession. */
 export class Succession {
   readonly #parts: SuccessionParts;
-  readonly #logLimit: LogLimit;
   readonly #startedMs: number;
   /** The calendar time at which each member was last connected. */
   readonly #leftAtMs = new Map<Incarnation, number>();
 
   constructor(parts: SuccessionParts) {
     this.#parts = parts;
-    this.#logLimit = new LogLimit(parts.ports.clock, REPEAT_MS);
     this.#startedMs = parts.ports.clock.now();
   }
 
@@ -137,11 +131,15 @@ export class Succession {
       this.#parts.note({
         recoveredCopies: [...this.#copies, claim.cluster].slice(-PREDECESSORS_MAX),
       });
-    this.#report(
-      { kind: 'recovered_elsewhere', subject: address },
-      'Another cluster says that it was recovered from this one. If it replaces this one, stop ' +
-        'these nodes, and keep their data. If it is a copy, run quorlite recover --separate there',
-    );
+    problemsOf(this.#parts.ports.logger).raise({
+      kind: 'recovered-elsewhere',
+      subject: address,
+      message: `The cluster at ${address} says that it was recovered from this one`,
+      remedy:
+        'If it replaces this one, stop these nodes, keep their data, and recover none of them. ' +
+        'If it is a copy, run quorlite recover --separate there',
+      fields: { address },
+    });
   }
 
   #originalOf({ cluster, survivor, atMs }: SuccessionClaim): SuccessionEvidence['original'] {
@@ -158,16 +156,11 @@ export class Succession {
   }
 
   #reportOldNode(address: Address): void {
-    this.#report(
-      { kind: 'old_node', subject: address },
-      'A node of the cluster that this one has replaced is running. This cluster goes on',
-    );
-  }
-
-  #report(problem: IdentityProblem, message: string): void {
-    const { host, ports } = this.#parts;
-    host.measures.identityProblems.note(problem, ports.clock.now());
-    if (this.#logLimit.allows(problem.kind))
-      ports.logger.warn?.(message, { address: problem.subject });
+    problemsOf(this.#parts.ports.logger).raise({
+      kind: 'old-node',
+      subject: address,
+      message: `A node of the cluster that this one has replaced has just run at ${address}`,
+      fields: { address },
+    });
   }
 }
