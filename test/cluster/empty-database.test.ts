@@ -63,12 +63,15 @@ test('--auto-backup warns while its database is empty and another is not', async
   await site.eventually(async () => assert.equal(await warning(), ''));
 
   await site.json(1, 'POST /db/execute?db=visits', ['CREATE TABLE visit (path)']);
-  const text = /The database main is empty, but there is data in: visits\. .*databases/;
+  const text = /The database main is empty, but there is data in: visits\b.*set \\?"databases/;
   await site.eventually(() => assert.match(site.logs(), text));
   assert.match(await warning(), text);
+  const problems = async () => JSON.stringify(await site.json(1, 'GET /problems'));
+  assert.match(await problems(), /backup-empty/);
   assert.ok(!readdirSync(site.directory).includes('saved'));
 
   await site.json(1, 'POST /db/execute', ['CREATE TABLE t (x)']);
   await site.eventually(() => assert.match(site.logs(), /database\W+main\W+object\W+saved/));
   await site.eventually(async () => assert.equal(await warning(), ''));
+  assert.doesNotMatch(await problems(), /backup-empty/);
 });

@@ -137,6 +137,7 @@ test('the writer repairs each kind of object by itself, and a restore gives all'
       damage(site.path(`archive/${await choose()}`));
       await assert.doesNotReject(healthy(losses + 1), `${how} ${kind}`);
     }
+  assert.match((await site.run(['dismiss', 'archive-period-lost'])).stdout, /may have lost shop/);
   assert.match((await site.run(['status'])).stdout, /^Archive: .* healthy, .*checked .* ago/m);
   await atRest();
   await site.kill();
@@ -198,6 +199,8 @@ test('a restore names what is damaged, and gives all the rest', async () => {
       /restored-file-damaged.*photos\/cat/,
     ),
   );
+  assert.match((await site.run(['dismiss', 'restore-loss'])).stdout, /shop is left out/);
+  assert.doesNotMatch(JSON.stringify(await site.json(1, 'GET /problems')), /shop is left out/);
   await serve(2, 'other', `--join=${address(3)}`, '--role=standby', ...flags);
   for (const at of [1, 2]) await exportsTheRest(`node${at}`, `--url=${site.url(at)}`);
   assert.match(await failureOf(site, 'backup', 'folder.db', `--db=${FOLDER}`), /damaged/);

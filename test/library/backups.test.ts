@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 
+import { WatchedProblems } from '../../src/base/pure/problems/list.suite.ts';
 import { open, type Quorlite } from '../../src/index.ts';
 import { until } from '../cluster/nodes.ts';
 
@@ -102,7 +103,9 @@ test('a missing backup fails open(), unless continue_on_failure is set', async (
     message: `Cannot restore none from ${folder}: there is no such backup`,
   });
   const optional = await configure('none', { continue_on_failure: true });
-  await using db = await open({ directory, autoRestore: optional });
+  const problems = new WatchedProblems();
+  await using db = await open({ directory, autoRestore: optional, logger: problems.logger });
+  assert.match(problems.of('initial-data-missing'), /started empty.*no such backup/);
   await db.execute`CREATE TABLE city (name TEXT)`;
   assert.equal(await countOf(db), 0);
 });

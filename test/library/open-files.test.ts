@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 
 import { findFreePorts } from '../../src/base/net/free-ports.ts';
+import { WatchedProblems } from '../../src/base/pure/problems/list.suite.ts';
 import { open } from '../../src/index.ts';
 import { until } from '../cluster/nodes.ts';
 
@@ -23,12 +24,16 @@ test('a node without a file descriptor for a database refuses it, but runs on', 
     if (!/databases\/(?![01]\/)\d+\//.test(String(args[0]))) return openSync(...args);
     throw Object.assign(new Error('too many open files'), { code: 'EMFILE' });
   });
-  await using db = await open({ directory });
+  const problems = new WatchedProblems();
+  await using db = await open({ directory, logger: problems.logger });
   const read = (): Promise<unknown> => db.database('tenant').query('SELECT x FROM t');
   await assert.rejects(read(), { code: 'overloaded', message: /too many open files.*ulimit/ });
   await db.execute('CREATE TABLE still_runs (x)');
   failing.mock.restore();
   assert.deepEqual(await read(), [{ x: 7 }]);
+  assert.match(problems.of('open-files'), /too many open files/);
+  problems.clock.advance(600_000);
+  assert.equal(problems.of('open-files'), '');
 });
 
 test('VACUUM gives the disk space back while a worker thread is idle', async (t) => {

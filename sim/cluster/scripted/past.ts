@@ -87,8 +87,16 @@ export async function createPlannedName(steps: ScriptSteps): Promise<void> {
   await restart(undefined);
   const run = ({ db }: Running): Promise<void> => db.databases.create(SHARED);
   await steps.expectRefusal(machine, { what: 'create', code: 'not-ready', run });
+  const isListed = (): boolean =>
+    machine.running?.node.problems.current().some(({ kind }) => kind === 'restore-unfinished') ===
+    true;
+  world.violate(
+    'reports',
+    await world.eventually(30_000, () => (isListed() ? null : 'no problem')),
+  );
   await restart({ at: null });
   await expectFirstRow(steps, SHARED);
+  if (isListed()) world.violate('reports', 'a finished restore is still a problem');
 }
 
 /** A node is recovered while its clock is ahead. The archive must still date the later names. */

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 
 import { recordingLogger } from '../pure/logger.suite.ts';
 import { silentLogger } from '../pure/logger.ts';
+import { WatchedProblems } from '../pure/problems/list.suite.ts';
 import { SystemClock } from '../system/system.ts';
 import { CertificateFolder } from './certificates.suite.ts';
 import { loadSecrets } from './cluster-secrets.ts';
@@ -17,12 +18,16 @@ test('loadSecrets() follows its file, and keeps the secrets while that is empty'
   t.mock.method(SystemClock.prototype, 'now', () => (nowMs += 1000));
   const lines: string[] = [];
   const file = folder.write('secret', OLD);
-  const { clusterSecrets } = loadSecrets({ secret: null, file }, recordingLogger(lines));
+  const problems = new WatchedProblems(recordingLogger(lines));
+  const { clusterSecrets } = loadSecrets({ secret: null, file }, problems.logger);
   folder.write('secret', `\uFEFF${NEW} \r\n\r\n# the old one\r\n${OLD}\r\n`);
   assert.deepEqual(clusterSecrets?.current, [NEW, OLD]);
   folder.write('secret', '');
+  assert.match(problems.of('secrets-not-loaded'), /it has no secret/);
   assert.deepEqual(clusterSecrets.current, [NEW, OLD]);
   assert.match(lines.join('\n'), /^info Reloaded.*\nerror .*it has no secret.*$/);
+  folder.write('secret', NEW);
+  assert.equal(problems.of('secrets-not-loaded'), '');
 });
 
 test('loadSecrets() warns of a weak or open secret, and refuses an unusable file', () => {

@@ -6,6 +6,7 @@ import { resolve } from 'node:path';
 import { must } from '../pure/assert.ts';
 import { messageOf, QuorliteError } from '../pure/errors.ts';
 import type { Logger } from '../pure/logger.ts';
+import { problemsOf } from '../pure/problems/list.ts';
 import { FileChanges } from '../system/file-changes.ts';
 import { readSettingsFile } from '../system/settings-file.ts';
 
@@ -59,6 +60,11 @@ class SecretFile implements ClusterSecrets {
     this.#logger = logger;
     this.#changes = new FileChanges([this.#file]);
     this.#secrets = readSecrets(file, logger);
+    // Otherwise only a new connection would notice that the file has changed.
+    problemsOf(logger).watch(() => {
+      void this.current;
+      return [];
+    });
   }
 
   get current(): readonly string[] {
@@ -70,10 +76,12 @@ class SecretFile implements ClusterSecrets {
     const file = this.#file;
     try {
       this.#secrets = readSecrets(file, this.#logger);
+      problemsOf(this.#logger).clear({ kind: 'secrets-not-loaded' });
       this.#logger.info?.('Reloaded the cluster secrets', { file, count: this.#secrets.length });
     } catch (error) {
       const reason = messageOf(error);
-      this.#logger.error?.('Cannot load the new cluster secrets; keeping the old ones', { reason });
+      const message = `The node keeps its old cluster secrets. ${reason}`;
+      problemsOf(this.#logger).raise({ kind: 'secrets-not-loaded', message, fields: { reason } });
     }
   }
 }

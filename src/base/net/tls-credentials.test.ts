@@ -5,6 +5,7 @@ import { type TestContext, test } from 'node:test';
 
 import { recordingLogger } from '../pure/logger.suite.ts';
 import { type Logger, silentLogger } from '../pure/logger.ts';
+import { WatchedProblems } from '../pure/problems/list.suite.ts';
 import { SystemClock } from '../system/system.ts';
 import { Authority, CertificateFolder, daysFromNow } from './certificates.suite.ts';
 import { type CertificateFiles, CredentialStore } from './tls-credentials.ts';
@@ -80,7 +81,8 @@ test('CredentialStore returns the new certificate after its files are replaced',
   const pass = clockOf(t);
   const lines: string[] = [];
   const files = { ...folder.pair('n', first), ca: null };
-  const store = new CredentialStore(files, recordingLogger(lines));
+  const problems = new WatchedProblems(recordingLogger(lines));
+  const store = new CredentialStore(files, problems.logger);
   const before = store.current;
   folder.write('n.crt', second.cert);
   assert.equal(store.current, before);
@@ -91,14 +93,16 @@ test('CredentialStore returns the new certificate after its files are replaced',
   assert.equal(store.current, before);
   assert.equal(lines.length, 1);
   assert.match(lines[0] ?? '', /^error Cannot load the new certificate; keeping the old one/);
+  assert.match(problems.of('certificate-not-loaded'), /keeps its old/);
   folder.write('n.key', second.key);
   pass();
   assert.equal(store.current.cert.toString(), second.cert);
-  assert.match(lines[1] ?? '', /^info Reloaded the TLS certificate for new connections/);
+  assert.equal(problems.of('certificate-not-loaded'), '');
+  assert.match(lines[2] ?? '', /^info Reloaded the TLS certificate for new connections/);
   rmSync(files.key);
   pass();
   assert.equal(store.current.cert.toString(), second.cert);
-  assert.match(lines[2] ?? '', /there is no such file/);
+  assert.match(lines[3] ?? '', /there is no such file/);
 });
 
 test('CredentialStore follows symlinks, as used in Kubernetes volumes', (t) => {

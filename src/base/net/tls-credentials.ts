@@ -5,6 +5,7 @@ import { createSecureContext, type SecureContext } from 'node:tls';
 import { must } from '../pure/assert.ts';
 import { messageOf, QuorliteError } from '../pure/errors.ts';
 import type { Logger } from '../pure/logger.ts';
+import { problemsOf } from '../pure/problems/list.ts';
 import { FileChanges } from '../system/file-changes.ts';
 import { readPemFile } from '../system/settings-file.ts';
 import { SYSTEM_CLOCK } from '../system/system.ts';
@@ -79,6 +80,7 @@ export class CredentialStore {
       this.#credentials = this.#waiting;
       this.#waiting = null;
       const { cert } = this.files;
+      problemsOf(this.#logger).replace(this, []);
       this.#logger.info?.('Reloaded the TLS certificate for new connections', { cert });
       this.#warnOfDates();
     }
@@ -96,7 +98,9 @@ export class CredentialStore {
     }
     if (reason === null) return;
     const { cert } = this.files;
-    this.#logger.error?.('Cannot load the new certificate; keeping the old one', { cert, reason });
+    const message = `The node keeps its old certificate: ${reason}`;
+    const report = { subject: cert, message, fields: { cert, reason } };
+    problemsOf(this.#logger).raise({ kind: 'certificate-not-loaded', ...report }, this);
   }
 
   /** Says which certificate of `next` is outside its dates while the one in use is not. */

@@ -10,6 +10,7 @@ import v8 from 'node:v8';
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 
 import type { Logger } from '../pure/logger.ts';
+import { problemsOf } from '../pure/problems/list.ts';
 import { trimAllocator } from './allocator.ts';
 import { collectBuffers, collectGarbage } from './garbage.ts';
 import { MemoryReturn } from './memory-return.ts';
@@ -192,12 +193,10 @@ export function noteBufferGarbage(bytes: number): void {
 
 function measureMounts(logger: Logger): void {
   const bytesMax = MOUNTS_PART_MAX * memoryBytes();
-  const didFit = mountsBytes <= bytesMax;
   mountsBytes = mountBytes();
-  if (!didFit || mountsBytes <= bytesMax) return;
-  const text =
-    'The mounts take over half of the memory budget. Raise --memory, or mount fewer here';
-  logger.warn?.(text, { mountsBytes, budgetBytes: memoryBytes() });
+  const fields = { mountsBytes, budgetBytes: memoryBytes() };
+  if (mountsBytes > bytesMax) problemsOf(logger).raise({ kind: 'mounts-memory', fields });
+  else problemsOf(logger).clear({ kind: 'mounts-memory' });
 }
 
 function systemPort(): MemoryPort {

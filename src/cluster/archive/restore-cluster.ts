@@ -8,6 +8,7 @@ import { CleanupStack } from '../../base/pure/cleanup-stack.ts';
 import { isOutcomeUnknown, isWorthRetry } from '../../base/pure/error-table.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { below, type Random } from '../../base/pure/prng.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
 import { isError } from '../../base/pure/realms.ts';
 import type { VolumeBlobs } from '../../database/blobs/volume-blobs.ts';
 import { LATEST, type Moment, momentText } from '../../database/history/moment.ts';
@@ -204,11 +205,13 @@ export class ClusterRestore {
       // Another leader or a client was first.
       throw error instanceof QuorliteError && error.code === 'sql' ? moved() : error;
     });
-    for (const warning of warnings) logger.warn?.(warning);
+    const report = (message: string): void =>
+      problemsOf(logger).raise({ kind: 'restore-loss', subject: message, message });
+    for (const warning of warnings) report(warning);
     for (const name of names.filter(
       (one) => isTaken(one) && agent.named.get(one)?.record.begins === 0,
     ))
-      logger.warn?.(`The database ${name} is left out: a client has taken its name`);
+      report(`The database ${name} is left out: a client has taken its name`);
     if (names.length === 0) logger.warn?.('The archive is empty, so the cluster starts empty');
     if (this.#source.moment.clockMs < Infinity)
       logger.warn?.(
@@ -339,7 +342,8 @@ export function settingsForNodes(
     return settings;
   } catch (error) {
     const fields = { database: name, reason: messageOf(error) };
-    logger.warn?.('A restored database uses Raft instead of a chain', fields);
+    const message = `The restored database ${name} uses Raft instead of a chain: ${fields.reason}`;
+    problemsOf(logger).raise({ kind: 'restore-differs', subject: name, message, fields });
     return others;
   }
 }

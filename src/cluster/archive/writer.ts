@@ -1,5 +1,6 @@
 import { must } from '../../base/pure/assert.ts';
 import type { ClusterId, GroupId } from '../../base/pure/ids.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
 import { timeAfter } from '../../base/pure/readings.ts';
 import { momentText } from '../../database/history/moment.ts';
 import type { WorkState } from '../background/reports.ts';
@@ -315,7 +316,6 @@ export class ArchiveWriter {
   }
 
   #reportDamage(databases: readonly Archived[], missingBySpan: Findings['missingBySpan']): void {
-    const text = 'A period of a database may be lost in the archive. See "quorlite archive list"';
     for (const { name: database, spans } of databases.slice(0, REPORTED_MAX))
       for (const { id, point, end } of spans) {
         const missing = missingBySpan.get(id);
@@ -323,7 +323,12 @@ export class ArchiveWriter {
         const reason = this.output.store.lackOf(missing);
         const period = { from: momentText(point), to: momentText(end) };
         this.#shared.onLoss(reason);
-        this.#parts.logger.warn?.(text, { database, ...period, reason });
+        problemsOf(this.#parts.logger).raise({
+          kind: 'archive-period-lost',
+          subject: database,
+          message: `The archive may have lost ${database} from ${period.from} to ${period.to}`,
+          fields: { database, ...period, reason },
+        });
       }
   }
 }

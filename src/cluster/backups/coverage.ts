@@ -1,4 +1,3 @@
-import type { Logger } from '../../base/pure/logger.ts';
 import type { Database } from '../../database/requests/database.ts';
 import { NO_BOUNDS } from '../../database/requests/request.ts';
 import { readTyped } from '../../sqlite/result/typed-reader.ts';
@@ -6,24 +5,20 @@ import { workOf } from '../catalog/ask.ts';
 import type { DatabaseRegistry } from '../local/registry.ts';
 import { EXAMINE_MS, FIRST_OBJECT, warningOfEmpty } from './empty-database.ts';
 
-const REMEDY = 'To back them up, set "databases" in the file of --auto-backup';
-
 /** Warns if automatic backups cover an empty database, and leave out one that has data. */
 export class BackupCoverage {
   readonly #databases: DatabaseRegistry;
   readonly #covered: readonly string[];
-  readonly #logger: Logger;
   /** The last answer of each database, so that an unchanged one is not woken again. */
   readonly #answers = new Map<string, { readonly position: string; readonly hasData: boolean }>();
 
   /** `covered` has the names of the databases that are backed up, or `*`. */
-  constructor(databases: DatabaseRegistry, covered: readonly string[], logger: Logger) {
+  constructor(databases: DatabaseRegistry, covered: readonly string[]) {
     this.#databases = databases;
     this.#covered = covered;
-    this.#logger = logger;
   }
 
-  /** Returns the warning for a covered database, or ''. Logs it unless it equals `previous`. */
+  /** Returns the warning for a covered database, or ''. If it cannot tell, `previous` stays. */
   async check(name: string, previous: string): Promise<string> {
     if (this.#covered.includes('*')) return '';
     const [own] = await Promise.allSettled([this.#hasData(name)]);
@@ -36,10 +31,7 @@ export class BackupCoverage {
       names: () => Promise.resolve([...all].filter((other) => !this.#covered.includes(other))),
       hasData: (other) => this.#hasData(other),
     });
-    if (problem === null) return '';
-    const warning = `${problem} ${REMEDY}`;
-    if (warning !== previous) this.#logger.warn?.(warning, { database: name });
-    return warning;
+    return problem ?? '';
   }
 
   async #hasData(name: string): Promise<boolean> {

@@ -4,6 +4,9 @@ import { formatDuration } from '../../base/pure/duration.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { RetryPauses } from '../../base/pure/polling.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
+import type { ProblemReport } from '../../base/pure/problems/problem.ts';
+import { PROBLEMS } from '../../base/pure/problems/table.ts';
 import { whenAborted } from '../../base/system/waiting.ts';
 import type { Database } from '../../database/requests/database.ts';
 import type { BackupCounts } from '../../database/requests/report.ts';
@@ -97,7 +100,7 @@ export class BackupSchedule {
   constructor(options: ScheduleOptions) {
     this.#options = options;
     this.#wanted = options.plan.databases ?? [MAIN];
-    this.#coverage = new BackupCoverage(options.databases, this.#wanted, options.logger);
+    this.#coverage = new BackupCoverage(options.databases, this.#wanted);
     this.#target = options.store;
     this.#guard = new OriginGuard(this.#target, options.plan, options.databases);
   }
@@ -122,7 +125,7 @@ export class BackupSchedule {
         last_upload_time: newest?.time ?? null,
         last_upload_index: newest?.index ?? 0,
         last_error: this.#errorOf(name, job),
-        warning,
+        warning: warning && `${warning} ${PROBLEMS['backup-empty'].remedy}`,
         next_upload_time: next.toISOString(),
       };
       return [name, status];
@@ -144,7 +147,9 @@ export class BackupSchedule {
     this.#running = { scheduler, duty, queue, signal };
     const overdueMs = Math.max(OVERDUE_MS, plan.intervalMs);
     scheduler.reports.sources.set('backup', { overdueMs, states: () => this.#states() });
+    const stopWatching = problemsOf(this.#options.logger).watch(() => this.#problems());
     await whenAborted(signal);
+    stopWatching();
     duty.stop();
     queue.stop();
     await Promise.all(this.#attempts.values());
@@ -165,6 +170,15 @@ export class BackupSchedule {
   /** A backup that is not even attempted, for lack of a majority, fails too. */
   #errorOf(name: string, { error, dueAt }: Job): string {
     return (this.#now >= dueAt ? this.#started.scheduler.obstacleOf(name) : null) ?? error;
+  }
+
+  *#problems(): Generator<ProblemReport> {
+    for (const [subject, { error, warning }] of this.#jobs) {
+      if (error !== '')
+        yield { kind: 'backup-failing', subject, message: `Cannot back up ${subject}: ${error}` };
+      if (warning !== '')
+        yield { kind: 'backup-empty', subject, message: warning.replace(/\.$/, '') };
+    }
   }
 
   *#states(): Generator<WorkState> {

@@ -3,6 +3,7 @@ import { messageOf, type QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
 import { RetryPauses } from '../../base/pure/polling.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
 import { isOperational, isTransient, markHandled } from '../../base/system/failures.ts';
 import type { Alarm, Scope } from '../../base/system/scope.ts';
 import { Serial } from '../../base/system/serial.ts';
@@ -203,7 +204,9 @@ export class Agent {
     const { scope, logger } = this.#parts;
     if (scope.isStopped) return;
     scope.expect(error, isOperational);
-    logger.warn?.('Cannot reload the databases and users', { reason: messageOf(error) });
+    const reason = messageOf(error);
+    const message = `The node cannot reload the databases and users: ${reason}`;
+    problemsOf(logger).raise({ kind: 'catalog-unread', message, fields: { reason } });
     this.#tryAgain();
   }
 
@@ -233,6 +236,7 @@ export class Agent {
     this.index = index;
     this.hasMatched = true;
     this.#events.onMatched(this.#match(catalog, isCurrent));
+    problemsOf(this.#parts.logger).clear({ kind: 'catalog-unread' });
     for (const look of this.#waiting) look();
   }
 

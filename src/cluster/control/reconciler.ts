@@ -1,6 +1,7 @@
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { GroupId, Incarnation, NodeId } from '../../base/pure/ids.ts';
-import { LogLimit } from '../../base/pure/logger.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
+import type { ProblemReport } from '../../base/pure/problems/problem.ts';
 import { isExternal, isOperational } from '../../base/system/failures.ts';
 import type { Alarm } from '../../base/system/scope.ts';
 import { PEER_FORMAT_MIN, RELEASE_FORMAT } from '../../database/state/entry.ts';
@@ -46,7 +47,6 @@ export class Reconciler {
   /** The leaving nodes that a full disk has kept out of the catalog. */
   readonly #unwritten = new Set<Incarnation>();
   readonly #nextLook: Alarm;
-  readonly #logLimit: LogLimit;
   /** The retired group at which the last search for expired ones ended. */
   #examined = 0;
   #isPaused = false;
@@ -54,7 +54,7 @@ export class Reconciler {
   constructor(parts: Parts) {
     this.#parts = parts;
     this.#nextLook = parts.scope.alarm(() => this.look());
-    this.#logLimit = new LogLimit(parts.clock, Infinity);
+    parts.scope.onStop(problemsOf(parts.logger).watch(() => this.#problems()));
     this.watch = new NodeWatch(parts);
     this.#absence = new Absence(
       parts.clock,
@@ -81,14 +81,17 @@ export class Reconciler {
       format: Math.min(RELEASE_FORMAT, ...node.members.map(formatOf)),
       mayRestore: this.restore !== null,
     };
-    if (agent.catalog.planned.size > 0 && this.restore === null && this.#logLimit.allows()) {
-      const text = 'The cluster lacks databases until a start with --restore-from has succeeded';
-      this.#parts.logger.warn?.(text, { databases: agent.catalog.planned.size });
-    }
     const actions = node.isLeader ? nextActions(agent.catalog, situation) : [];
     for (const action of [...actions, ...this.#givenUp()]) this.#start(action);
     if (!node.isLeader || !isWaiting(agent.catalog)) return;
     this.#nextLook.set(AGAIN_MS);
+  }
+
+  #problems(): ProblemReport[] {
+    const { catalog, isCurrent } = this.#parts.agent;
+    const databases = catalog.planned.size;
+    if (!isCurrent || this.#isPaused || databases === 0 || this.restore !== null) return [];
+    return [{ kind: 'restore-unfinished', fields: { databases } }];
   }
 
   /**

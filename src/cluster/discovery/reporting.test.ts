@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 
-import { silentLogger } from '../../base/pure/logger.ts';
+import { WatchedProblems } from '../../base/pure/problems/list.suite.ts';
 import { mockTimers } from '../../base/system/mock-timers.suite.ts';
 import type { DiscoveredNode, Discovery } from './discovery.ts';
 import { keepReporting } from './reporting.ts';
@@ -27,7 +27,8 @@ test('keepReporting() reports a leader at once and then at an interval', async (
   context.after(() => {
     ending.abort();
   });
-  const options = { discovery, leader: () => leader, logger: silentLogger };
+  const problems = new WatchedProblems();
+  const options = { discovery, leader: () => leader, logger: problems.logger };
   const ended = keepReporting(options, ending.signal);
   /** Advances the clock by `seconds` and returns the reports made in that time. */
   const during = async (seconds: number): Promise<string> => {
@@ -47,8 +48,10 @@ test('keepReporting() reports a leader at once and then at an interval', async (
   leader = nodeOf('b');
   fails = true;
   assert.equal(await during(3), 'b b b');
+  assert.match(problems.of('discovery-failing'), /gone/);
   fails = false;
   assert.equal(await during(10), 'b');
+  assert.equal(problems.of('discovery-failing'), '');
   ending.abort();
   await ended;
 });

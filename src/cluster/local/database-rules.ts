@@ -1,6 +1,8 @@
 import type { Clock } from '../../base/pure/clock.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import { LogLimit } from '../../base/pure/logger.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
+import { PROBLEMS } from '../../base/pure/problems/table.ts';
 import { COPY_WARNING, type SqlNotice, type SqlRules } from '../../sqlite/execute/rules.ts';
 import type { DatabaseSettings } from '../../sqlite/request/database-settings.ts';
 import type { NodeOptions } from './node-options.ts';
@@ -87,8 +89,15 @@ export class DatabaseRules {
     if (notice.kind === 'misquoted copy' || notice.kind === 'lost trigger') {
       const { kind, ...fields } = notice;
       const code = kind === 'lost trigger' ? 'QUORLITE_LOST_TRIGGER' : 'QUORLITE_MISQUOTED_COPY';
-      if (this.#repeats.allows(`${database} ${code} ${notice.statement}`))
-        this.#emit(code, { database, ...fields });
+      if (!this.#repeats.allows(`${database} ${code} ${notice.statement}`)) return;
+      const problem = kind === 'lost trigger' ? 'lost-trigger' : 'misquoted-copy';
+      problemsOf(this.#options.logger).raise({
+        kind: problem,
+        subject: database,
+        message: `Rows of the database ${database} may be wrong. ${PROBLEMS[problem].title}`,
+        fields: { database, ...fields },
+      });
+      this.#emit(code, { database, ...fields });
       return;
     }
     const noticed = [...known.noticed, notice.kind];
@@ -106,12 +115,12 @@ export class DatabaseRules {
     const count = this.#warned.get(code) ?? 0;
     if (count === WARNED_DATABASES_MAX) return;
     this.#warned.set(code, count + 1);
+    this.#options.logger.warn?.(WARNINGS[code], fields);
     this.#emit(code, fields);
   }
 
   #emit(code: Code, fields: Readonly<Record<string, string>>): void {
     const details = Object.entries(fields).map(([name, value]) => `${name}: ${value}`);
-    this.#options.logger.warn?.(WARNINGS[code], fields);
     this.#options.onSqlWarning?.(code, `${WARNINGS[code]} (${details.join(', ')})`);
   }
 }

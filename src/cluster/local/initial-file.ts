@@ -1,5 +1,6 @@
 import { WaitingCaller } from '../../base/pure/caller.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
 import { Upload, type UploadParts } from '../../database/load/upload.ts';
 import { newMark } from '../../database/state/import.ts';
 import type { Index } from '../../replication/raft/entry.ts';
@@ -15,7 +16,8 @@ export async function importInitial(
   const options = { maxBytes: 0, convertsFts: false, caller: new WaitingCaller() };
   using upload = new Upload(parts, options);
   await upload.receive(read());
-  for (const warning of await upload.stage()) parts.logger.warn?.(warning);
+  for (const message of await upload.stage())
+    problemsOf(parts.logger).raise({ kind: 'restore-differs', subject: message, message });
   const index = farAbove(0, parts.random);
   await upload.publish(path, newMark(parts.clock, { index, settings: 0 }));
   return index;

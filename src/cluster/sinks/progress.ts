@@ -1,4 +1,5 @@
 import type { Logger } from '../../base/pure/logger.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
 
 /** The totals of one sink on this node, since the node started. */
 export interface SinkTotals {
@@ -55,6 +56,12 @@ export class Progress {
   lose(reason: string): void {
     this.#totals.lost++;
     this.#totals.lastLoss = reason;
-    this.#logger.error?.('A sink has lost changes', { ...this.#names, reason });
+    const { database, sink } = this.#names;
+    problemsOf(this.#logger).raise({
+      kind: 'sink-loss',
+      subject: `${database}/${sink}`,
+      message: `The sink ${sink} of the database ${database} has lost changes. ${reason}`,
+      fields: { database, sink, reason },
+    });
   }
 }

@@ -11,6 +11,7 @@ import { isExpired } from '../../base/pure/clock.ts';
 import { messageOf } from '../../base/pure/errors.ts';
 import type { GroupId } from '../../base/pure/ids.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import type { DatabaseLimits } from '../../sqlite/request/database-settings.ts';
 import {
@@ -126,8 +127,12 @@ export class FormerChanges {
     try {
       this.#take(group, directory);
     } catch (error) {
-      const text = 'This node has given up the earlier changes of a database';
-      this.#place.logger.warn?.(text, { group, reason: messageOf(error) });
+      const reason = messageOf(error);
+      problemsOf(this.#place.logger).raise({
+        kind: 'changes-given-up',
+        message: `The node has given up the earlier changes of a database: ${reason}`,
+        fields: { group, reason },
+      });
     }
   }
 

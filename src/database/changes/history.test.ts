@@ -7,6 +7,7 @@ import type { MemoryDisk } from '../../base/disk/memory-disk.ts';
 import { runTask } from '../../base/disk/task.ts';
 import { silentLogger } from '../../base/pure/logger.ts';
 import { below, Sfc32 } from '../../base/pure/prng.ts';
+import { WatchedProblems } from '../../base/pure/problems/list.suite.ts';
 import { TestClock, testDisk } from '../../replication/journal/harness.suite.ts';
 import { DEFAULT_SETTINGS } from '../../sqlite/request/database-settings.ts';
 import { FormerChanges } from './former-changes.ts';
@@ -227,4 +228,19 @@ test('changes that cannot be opened do not count as missing', (t) => {
   assert.throws(() => former.read(1, 0), /too many/);
   failing.mock.restore();
   assert.equal(former.filesOf(1).length, 1);
+});
+
+test('changes that a full disk cannot keep are a problem for an hour', () => {
+  const problems = new WatchedProblems();
+  const disk = testDisk(clock);
+  const place = { disk, clock, logger: problems.logger, path: '/data/moved' };
+  const former = new FormerChanges({ ...place, directoryOf: () => '/data' });
+  const history = open(disk, 0);
+  history.add([recordOf(1, 1000)], 1);
+  assert.equal(save(history), null);
+  disk.fault = () => 'disk-full';
+  former.keep(1, '/data');
+  assert.match(problems.of('changes-given-up'), /given up/);
+  problems.clock.advance(3_600_000);
+  assert.equal(problems.of('changes-given-up'), '');
 });

@@ -1,6 +1,7 @@
 import type { Clock } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
 import type { Settle } from '../../base/pure/settle.ts';
 import { nextTurn } from '../../base/system/waiting.ts';
 import type { Index } from '../../replication/raft/entry.ts';
@@ -54,6 +55,7 @@ export class Copies {
   #pinned = { cancelled: false };
   /** The state that the main thread is backing up. */
   #backedUp: KeptState | null = null;
+  #isClosed = false;
 
   constructor(options: CopiesOptions) {
     this.#options = options;
@@ -70,11 +72,16 @@ export class Copies {
     }
     main.checkpoint(this.#options.versions, this.#options.facts(), ({ error }) => {
       if (error instanceof QuorliteError && error.code === 'disk') this.#options.fail(error);
-      else if (error !== null && !this.#options.isDamage(error)) {
-        logger.warn?.('Cannot write a checkpoint now', { reason: error.message });
-      }
+      else if (error === null) problemsOf(logger).replace(this, []);
+      else if (!this.#options.isDamage(error)) this.#onCheckpointFailed(error.message);
       tell(saved());
     });
+  }
+
+  #onCheckpointFailed(reason: string): void {
+    if (this.#isClosed) return;
+    const report = { message: `Cannot write a checkpoint: ${reason}`, fields: { reason } };
+    problemsOf(this.#options.logger).raise({ kind: 'checkpoint-failing', ...report }, this);
   }
 
   /** See `MainFile.rewrite`. */
@@ -238,6 +245,8 @@ export class Copies {
 
   /** Answers the callers that still wait. Call it after the database file is closed. */
   close(): void {
+    this.#isClosed = true;
+    problemsOf(this.#options.logger).replace(this, []);
     this.#callbacks.close();
   }
 }

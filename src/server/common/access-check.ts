@@ -16,6 +16,7 @@ import { isRootOrOwnUser } from '../../base/net/local-owner.ts';
 import { AssertionError } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
 import { throwUncaught } from '../../base/system/real-time.ts';
 import { MAIN } from '../../cluster/catalog/names.ts';
 import type { DatabaseRegistry } from '../../cluster/local/registry.ts';
@@ -180,6 +181,9 @@ function remedyOf({ isAnonymous }: Access, missing: Permission, mayBeRead: boole
 /** Logs an unexpected error. A failed assertion also terminates the process. */
 export function reportInternal(logger: Logger, cause: unknown): void {
   logger.error?.('A request failed with an internal error', { error: cause });
+  // The error may quote the request, so only the log has it.
+  const message = 'A request has failed with an internal error';
+  problemsOf(logger).raise({ kind: 'internal-error', subject: 'requests', message });
   if (!(cause instanceof AssertionError)) return;
   // After a failed assertion, the state of this process may be corrupt, so terminate it.
   throwUncaught(cause);

@@ -121,7 +121,7 @@ export class DataRoutes {
     if (!noLeader && (database.leader() ?? (await findLeader(database, timeoutMs))) === null)
       throw new QuorliteError('no-leader', '');
     const queue = queues.of(name, database, access);
-    const { sequenceNumber, written } = await queue.add(statements, timeoutMs, response);
+    const { sequenceNumber, written } = await queue.add(statements, parameters, response);
     const limit = { clock: SYSTEM_CLOCK, timeoutMs };
     const outcome = wait ? await withTimeout(limit, () => written).catch(() => undefined) : null;
     if (outcome === undefined) {

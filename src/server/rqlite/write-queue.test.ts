@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { WaitingCaller } from '../../base/pure/caller.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { recordingLogger } from '../../base/pure/logger.suite.ts';
+import { WatchedProblems } from '../../base/pure/problems/list.suite.ts';
 import { mockTimers } from '../../base/system/mock-timers.suite.ts';
 import { parseUser } from '../../cluster/users/user.ts';
 import { Users } from '../../cluster/users/users.ts';
@@ -17,15 +18,21 @@ import { post, setUp } from '../http/server.suite.ts';
 import { plainStatement } from './statements.ts';
 import { errorsIn, WriteQueue } from './write-queue.ts';
 
+const UNWAITED = { timeoutMs: 60_000, wait: false };
+
 const OK = '{"last_insert_id":1}';
 
 function bodyOf(answer: string): string {
   return answer.slice(answer.indexOf('\r\n\r\n') + 4);
 }
 
-function queueOf(database: FakeDatabase, changes: Partial<WriteQueueOptions>): WriteQueue {
+function queueOf(
+  database: FakeDatabase,
+  changes: Partial<WriteQueueOptions>,
+  logger = recordingLogger([]),
+): WriteQueue {
   const options = { ...DEFAULT_WRITE_QUEUE, timeoutMs: 60_000, ...changes };
-  return new WriteQueue({ database, options, rights: undefined, logger: recordingLogger([]) });
+  return new WriteQueue({ name: 'shop', database, options, rights: undefined, logger });
 }
 
 test('queued writes are acknowledged immediately and written once, in a batch', async (t) => {
@@ -130,7 +137,7 @@ test('a failed request does not discard the other requests of its transaction', 
   };
   const queue = queueOf(database, { transaction: true, batchSize: 3 });
   const added = await Promise.all(
-    ['a', 'b', 'c'].map((sql) => queue.add(plainStatement(sql), 60_000, new WaitingCaller())),
+    ['a', 'b', 'c'].map((sql) => queue.add(plainStatement(sql), UNWAITED, new WaitingCaller())),
   );
   assert.deepEqual(await Promise.all(added.map(({ written }) => written)), [null, 'no', null]);
   assert.deepEqual(committed, ['a', 'c']);
@@ -146,7 +153,7 @@ test('a full queue admits only as many waiting requests as fit', async () => {
     return Promise.resolve(replyOf(OK));
   };
   await Promise.all(
-    ['a', 'b', 'c'].map((sql) => queue.add(plainStatement(sql), 60_000, new WaitingCaller())),
+    ['a', 'b', 'c'].map((sql) => queue.add(plainStatement(sql), UNWAITED, new WaitingCaller())),
   );
   await queue.close(60_000);
   assert.deepEqual(lengths, [1, 1, 1]);
@@ -155,16 +162,16 @@ test('a full queue admits only as many waiting requests as fit', async () => {
 test('a full queue limits the size of waiting requests, and drops abandoned ones', async () => {
   const database = new FakeDatabase();
   const queue = queueOf(database, { capacity: 1 });
-  await queue.add(plainStatement('a'), 60_000, new WaitingCaller());
+  await queue.add(plainStatement('a'), UNWAITED, new WaitingCaller());
   // The queue estimates this request at 15 MB. Waiting requests are limited to 64 MiB in total, so
   // four can wait and a fifth is rejected.
   const large = [{ sql: 'b', positional: ['x'.repeat(5_000_000)], named: [] }];
   const clients = Array.from({ length: 4 }, () => new WaitingCaller());
   const requests = [...clients, new WaitingCaller()].map((client) =>
-    assert.rejects(queue.add(large, 60_000, client), { code: 'overloaded' }),
+    assert.rejects(queue.add(large, UNWAITED, client), { code: 'overloaded' }),
   );
   for (const client of clients) client.leave();
-  const later = queue.add(large, 60_000, new WaitingCaller());
+  const later = queue.add(large, UNWAITED, new WaitingCaller());
   await Promise.all([...requests, later, queue.close(60_000)]);
   assert.equal(database.calls.length, 2);
 });
@@ -173,7 +180,7 @@ test('a queued transaction whose reply was lost is not reported as written', asy
   const database = new FakeDatabase();
   database.onData = () => Promise.reject(new QuorliteError('already-done', 'reply not kept'));
   const queue = queueOf(database, { transaction: true, batchSize: 1 });
-  const { written } = await queue.add(plainStatement('a'), 60_000, new WaitingCaller());
+  const { written } = await queue.add(plainStatement('a'), UNWAITED, new WaitingCaller());
   assert.equal(await written, 'reply not kept');
 });
 
@@ -187,7 +194,7 @@ test('a queued request cannot end the transaction of other requests', async () =
   const queue = queueOf(database, { transaction: true, batchSize: 4 });
   const added = await Promise.all(
     ['a', "b 'begin'", 'ROLLBACK', 'c'].map((sql) =>
-      queue.add(plainStatement(sql), 60_000, new WaitingCaller()),
+      queue.add(plainStatement(sql), UNWAITED, new WaitingCaller()),
     ),
   );
   await Promise.all(added.map(({ written }) => written));
@@ -198,7 +205,7 @@ test('a queued statement whose result was lost is not reported as successful', a
   const database = new FakeDatabase();
   database.onData = () => Promise.reject(new QuorliteError('already-done', 'reply not kept'));
   const queue = queueOf(database, { batchSize: 1 });
-  const { written } = await queue.add(plainStatement('a'), 60_000, new WaitingCaller());
+  const { written } = await queue.add(plainStatement('a'), UNWAITED, new WaitingCaller());
   assert.equal(await written, 'reply not kept');
 });
 
@@ -217,7 +224,7 @@ test('a queued PRAGMA or temporary table does not affect other requests', async 
   ].flatMap((sql) => [[sql], inserts]);
   const queue = queueOf(database, {});
   for (const sql of expected.flat())
-    await queue.add(plainStatement(sql), 60_000, new WaitingCaller());
+    await queue.add(plainStatement(sql), UNWAITED, new WaitingCaller());
   await queue.close(60_000);
   assert.deepEqual(batches, expected);
 });
@@ -230,4 +237,33 @@ test('errorsIn() finds errors among successful and skipped statements', () => {
     'no such table: t',
     null,
   ]);
+});
+
+test('a failed write is a loss only if its client has not waited for it', async () => {
+  const problems = new WatchedProblems();
+  const database = new FakeDatabase();
+  database.onData = () => Promise.resolve(replyOf('{"error":"no such table: secret"}'));
+  const queue = queueOf(database, { timeoutMs: 1 }, problems.logger);
+  const lossAfter = async (wait: boolean): Promise<string> => {
+    const { written } = await queue.add(
+      plainStatement('a'),
+      { ...UNWAITED, wait },
+      new WaitingCaller(),
+    );
+    await written;
+    return problems.of('queued-write-failed');
+  };
+  assert.equal(await lossAfter(true), '');
+  assert.match(await lossAfter(false), /^(?!.*secret).*shop was acknowledged/);
+});
+
+test('the acknowledged writes that a shutdown discards are a loss', async () => {
+  const problems = new WatchedProblems();
+  const database = new FakeDatabase();
+  database.onData = () => Promise.reject(new QuorliteError('no-leader', ''));
+  const queue = queueOf(database, {}, problems.logger);
+  for (const wait of [false, true, false])
+    await queue.add(plainStatement('a'), { ...UNWAITED, wait }, new WaitingCaller());
+  await queue.close(0);
+  assert.match(problems.of('queued-write-discarded'), /2 acknowledged .* shop/);
 });

@@ -4,6 +4,7 @@ import type { Caller } from '../../base/pure/caller.ts';
 import { isWorthRetry } from '../../base/pure/error-table.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import type { Logger } from '../../base/pure/logger.ts';
+import { problemsOf } from '../../base/pure/problems/list.ts';
 import { memoryShare } from '../../base/system/memory.ts';
 import type { SystemTimer } from '../../base/system/real-time.ts';
 import { SYSTEM_CLOCK } from '../../base/system/system.ts';
@@ -52,6 +53,8 @@ interface Queued {
   readonly sequenceNumber: bigint;
   readonly statements: readonly Statement[];
   readonly bytes: number;
+  /** Whether the client gets its answer before the write, and so never learns of a failure. */
+  readonly isAcknowledged: boolean;
   /** Called after the write, with the request's first error or null. */
   readonly written: (error: string | null) => void;
 }
@@ -83,6 +86,7 @@ interface Outcome {
  */
 export class WriteQueue {
   readonly database: Database;
+  readonly #name: string;
   readonly #options: WriteQueueOptions;
   readonly #rights: TableRights | undefined;
   readonly #logger: Logger;
@@ -97,11 +101,13 @@ export class WriteQueue {
   readonly #status = { sequenceNumber: 0n, errors: 0 };
 
   constructor(options: {
+    readonly name: string;
     readonly database: Database;
     readonly options: WriteQueueOptions;
     readonly rights: TableRights | undefined;
     readonly logger: Logger;
   }) {
+    this.#name = options.name;
     this.database = options.database;
     this.#options = options.options;
     this.#rights = options.rights;
@@ -122,16 +128,17 @@ export class WriteQueue {
    */
   async add(
     statements: readonly Statement[],
-    timeoutMs: number,
+    { timeoutMs, wait }: { readonly timeoutMs: number; readonly wait: boolean },
     client: Caller,
   ): Promise<Accepted> {
     const mayStayOpen = !this.#options.transaction && statements.some(mayBegin);
     const all = mayStayOpen ? [...statements, ROLLBACK] : statements;
     const bytes = checkWork(this.#workOf(all));
-    if (!this.#isFull(bytes)) return this.#push(all, bytes);
+    const request = { statements: all, bytes, isAcknowledged: !wait && all.length > 0 };
+    if (!this.#isFull(bytes)) return this.#push(request);
     if (this.#isClosing || this.#waiterBytes + bytes > memoryShare('queued')) throw queueFull();
     const { promise, resolve, reject } = Promise.withResolvers<Accepted>();
-    const waiter: Waiter = { bytes, admit: () => resolve(this.#push(all, bytes)) };
+    const waiter: Waiter = { bytes, admit: () => resolve(this.#push(request)) };
     this.#waiters.add(waiter);
     this.#waiterBytes += bytes;
     const giveUp = (): void => {
@@ -150,16 +157,23 @@ export class WriteQueue {
     await this.#writing;
     grace.cancel();
     this.#timer?.cancel();
-    if (this.#queue.length === 0) return;
-    const requests = this.#queue.length;
-    this.#logger.error?.('Discarded the writes that were still queued at shutdown', { requests });
+    const requests = this.#queue.filter(({ isAcknowledged }) => isAcknowledged).length;
+    if (requests === 0) return;
+    problemsOf(this.#logger).raise({
+      kind: 'queued-write-discarded',
+      subject: this.#name,
+      message:
+        `A node has stopped with ${requests} acknowledged write(s) to the database ${this.#name} ` +
+        'in its queue',
+      fields: { requests },
+    });
   }
 
-  #push(statements: readonly Statement[], bytes: number): Accepted {
+  #push(request: Omit<Queued, 'sequenceNumber' | 'written'>): Accepted {
     const { promise, resolve } = Promise.withResolvers<string | null>();
     const sequenceNumber = ++this.#newest;
-    this.#queue.push({ sequenceNumber, statements, bytes, written: resolve });
-    this.#bytes += bytes;
+    this.#queue.push({ ...request, sequenceNumber, written: resolve });
+    this.#bytes += request.bytes;
     if (this.#queue.length >= this.#options.batchSize) this.#write();
     else this.#timer ??= SYSTEM_CLOCK.after(this.#options.timeoutMs, () => this.#write());
     return { sequenceNumber, written: promise };
@@ -250,25 +264,36 @@ export class WriteQueue {
   }
 
   #done(batch: readonly Queued[], errors: readonly (string | null)[]): void {
-    const failures = errors.filter((error) => error !== null);
-    // Log the first error message, because clients usually do not wait for the result. Keep the
-    // message out of `/status`, where it could reveal table names.
-    if (failures.length > 0)
-      this.#logger.warn?.('Queued statements failed', {
-        count: failures.length,
-        reason: failures[0],
-      });
+    let isLoss = false;
     let at = 0;
-    for (const { sequenceNumber, statements, bytes, written } of batch) {
+    for (const { sequenceNumber, statements, bytes, isAcknowledged, written } of batch) {
       const own = errors.slice(at, at + statements.length).filter((error) => error !== null);
       at += statements.length;
       this.#queue.shift();
       this.#bytes -= bytes;
       this.#status.sequenceNumber = sequenceNumber;
       this.#status.errors += own.length;
+      isLoss ||= isAcknowledged && own.length > 0;
       written(own[0] ?? null);
     }
+    const failures = errors.filter((error) => error !== null);
+    if (failures.length > 0) this.#report(failures, isLoss);
     this.#admitWaiters();
+  }
+
+  /** Only the log gets the error's message, because it could reveal table names. */
+  #report(failures: readonly string[], isLoss: boolean): void {
+    const fields = { count: failures.length, reason: failures[0] };
+    if (!isLoss) {
+      this.#logger.warn?.('Queued statements failed', fields);
+      return;
+    }
+    problemsOf(this.#logger).raise({
+      kind: 'queued-write-failed',
+      subject: this.#name,
+      message: `A queued write to the database ${this.#name} was acknowledged, and has then failed`,
+      fields,
+    });
   }
 
   #workOf(statements: readonly Statement[]): Work {

@@ -42,7 +42,7 @@ export class WriteQueues {
     // and created again.
     if (known?.database === database) return known;
     const options = this.#options;
-    const queue = new WriteQueue({ database, options, rights, logger: this.#logger });
+    const queue = new WriteQueue({ name, database, options, rights, logger: this.#logger });
     this.#queues.set(key, queue);
     return queue;
   }

@@ -8,6 +8,7 @@
 
 import { must } from '../../../base/pure/assert.ts';
 import { hasCode } from '../../../base/pure/errors.ts';
+import { problemsOf } from '../../../base/pure/problems/list.ts';
 import type { Scope } from '../../../base/system/scope.ts';
 import { BlobSet } from '../../../database/blobs/blob-set.ts';
 import type { BlobId, BlobRef } from '../../../database/blobs/format.ts';
@@ -196,9 +197,15 @@ export class ArchiveBlobUpkeep {
       }
     });
     if (gone === 0) return;
-    const text = 'The archive has lost files of a period, and no node has them any more';
     const period = { from: momentText(span.point), to: momentText(span.end) };
-    this.scope.logger.warn?.(text, { database, ...period, blobs: gone });
+    problemsOf(this.scope.logger).raise({
+      kind: 'archive-period-lost',
+      subject: database,
+      message:
+        `The archive has lost files of ${database} from ${period.from} to ${period.to}, ` +
+        'and no node has them any more',
+      fields: { database, ...period, blobs: gone },
+    });
   }
 
   #forgetExpired(): void {

@@ -3,6 +3,7 @@ import type { Clock } from '../../../base/pure/clock.ts';
 import { QuorliteError } from '../../../base/pure/errors.ts';
 import type { GroupId } from '../../../base/pure/ids.ts';
 import type { Logger } from '../../../base/pure/logger.ts';
+import { problemsOf } from '../../../base/pure/problems/list.ts';
 import { Scope } from '../../../base/system/scope.ts';
 import type { Machine } from '../../replica/machine.ts';
 import { CLUSTER_GROUP } from '../node-ports.ts';
@@ -72,7 +73,7 @@ export class Machines {
     const text =
       'Cannot open a database: the node has too many open files. ' +
       'Raise the limit (ulimit -n, LimitNOFILE)';
-    if (failures === 1) logger.warn?.(text, { group });
+    problemsOf(logger).raise({ kind: 'open-files', fields: { group } });
     if (failures % FAILURES_MAX === 0)
       this.#port.refuse(group, new QuorliteError('overloaded', text));
     this.#scope.after(RETRY_MS, () => this.open(group, done, failures));

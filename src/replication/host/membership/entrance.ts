@@ -1,6 +1,7 @@
 import { messageOf, QuorliteError } from '../../../base/pure/errors.ts';
 import type { ClusterId } from '../../../base/pure/ids.ts';
 import { hexadecimal, type Random } from '../../../base/pure/prng.ts';
+import { problemsOf } from '../../../base/pure/problems/list.ts';
 import type { Scope } from '../../../base/system/scope.ts';
 import type { Member } from '../../raft/config.ts';
 import type { Write } from '../../raft/effects.ts';
@@ -126,9 +127,9 @@ export class Entrance {
       first = await foundingWriteOnCopy(FIRST_GROUP, members, snapshots, write);
     } catch (error) {
       if (isOptional && !this.#parts.scope.isStopped) {
-        logger.error?.('Cannot load the initial data. The new cluster starts empty', {
-          reason: messageOf(error),
-        });
+        const reason = messageOf(error);
+        const message = `The cluster has started empty, without its initial data: ${reason}`;
+        problemsOf(logger).raise({ kind: 'initial-data-missing', message, fields: { reason } });
         this.#bootstrap(foundingWrite(members));
       } else this.#parts.fail(QuorliteError.from(error, 'disk'));
       return;
