@@ -47,8 +47,8 @@ export const RESCUE_BUGS: Readonly<Record<string, Bug>> = {
   ]),
   'rescue: history gives way for pinned blobs': bugOf('readers', [
     STORE,
-    'excess.isForDisk',
-    'false',
+    'excess.isForDisk ? worthDeleting',
+    'false ? worthDeleting',
   ]),
   'rescue: a download pins all blobs': bugOf('readers', [
     'volume/browse/browser.ts',
