@@ -1,5 +1,5 @@
 import type { ProblemReport } from '../../base/pure/problems/problem.ts';
-import type { SidecarStatus } from './status.ts';
+import { NO_KEY, type SidecarStatus } from './status.ts';
 
 /** Local changes that wait for longer than this are reported. */
 const LAG_MS_MAX = 60_000;
@@ -36,5 +36,13 @@ export function* sidecarProblemsOf(
   for (const [subject, remedy] of Object.entries(unprotected)) {
     const message = `Two nodes can give the same key to new rows of ${subject}`;
     yield { kind: 'sidecar-keys-collide', subject, message, remedy };
+  }
+}
+
+/** Yields the tables that lack a key. `/readyz` does not show these. */
+export function* localTablesOf({ local }: SidecarStatus): Generator<ProblemReport> {
+  for (const [subject, why] of Object.entries(local)) {
+    const message = `The rows of ${subject} are not replicated: the table has no primary key`;
+    if (why === NO_KEY) yield { kind: 'sidecar-table-local', subject, message };
   }
 }

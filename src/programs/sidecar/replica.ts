@@ -7,7 +7,7 @@ import type { AppFile } from './file/app-file.ts';
 import { hideTriggers } from './file/hide-triggers.ts';
 import { install, isInstalled } from './file/install.ts';
 import { STATE, WAITING } from './file/layout.ts';
-import type { Remembered } from './file/repair.ts';
+import type { Remembered, namesLoss } from './file/repair.ts';
 import { switchShards } from './file/switch-shards.ts';
 import type { ChangeLog } from './rows/change-log.ts';
 import { Collector, type Role } from './rows/collector.ts';
@@ -51,7 +51,7 @@ export interface ReplicaOptions extends TablePatterns {
   readonly node: string;
   readonly random: Random;
   /** Reports a problem that the operator should know about, but that needs no retry. */
-  readonly warn: (message: string) => void;
+  readonly warn: (message: string, kind?: 'sidecar-loss') => void;
 }
 
 /** What the cluster has decided for this node. */
@@ -414,7 +414,7 @@ export class FileReplica {
   #onRepair(warning: string): void {
     this.file.set('clock', String(this.collector.clock));
     this.isRepaired = true;
-    this.#options.warn(warning);
+    this.#options.warn(warning, namesLoss(warning) ? 'sidecar-loss' : undefined);
   }
 
   /** Compares the schemas. The only writer queues its changes, which need no agreement. */

@@ -38,6 +38,7 @@ export async function scanNext(
   if (scanned.keyless > 0)
     options.warn(
       `Table ${tracked.object.name} has rows whose primary key is NULL. They are not replicated`,
+      'sidecar-loss',
     );
   if (scanned.next === null) scans.delete(tracked.slot);
   else scans.set(tracked.slot, scanned.next);

@@ -19,9 +19,9 @@ import { serveShards } from './cluster/remote-shards.ts';
 import { Store } from './cluster/store.ts';
 import { showChanges } from './cluster/stream-view.ts';
 import { lockFile, openFile } from './file/install.ts';
-import { sidecarProblemsOf } from './health.ts';
+import { localTablesOf, sidecarProblemsOf } from './health.ts';
 import type { Revision } from './schema/revision.ts';
-import { type SidecarStatus, STARTING } from './status.ts';
+import { NO_KEY, type SidecarStatus, STARTING } from './status.ts';
 import type { WorkerData, WorkerMessage, WorkerOrder } from './worker.ts';
 
 /**
@@ -200,6 +200,10 @@ export class Sidecar {
       this.#logger.warn?.(message);
       return;
     }
+    if ('kind' in message) {
+      problems.raise(message);
+      return;
+    }
     if ('id' in message) {
       if (message.id !== this.#asked.id) return;
       if (message.failure === null) this.#asked.resolve();
@@ -207,7 +211,8 @@ export class Sidecar {
       return;
     }
     if (message.role !== 'active') this.#onLeft();
-    if (this.#isMember) problems.replace(this, sidecarProblemsOf(message, this.#settings.path));
+    const reports = sidecarProblemsOf(message, this.#settings.path);
+    if (this.#isMember) problems.replace(this, [...reports, ...localTablesOf(message)]);
     const notices = noticesOf(message);
     for (const notice of notices)
       if (this.#isMember && !this.#notices.has(notice)) this.#logger.warn?.(notice);
@@ -222,7 +227,7 @@ export class Sidecar {
 function noticesOf(status: SidecarStatus): ReadonlySet<string> {
   const notices = new Set<string>();
   for (const [name, why] of Object.entries(status.local))
-    notices.add(`The rows of ${name} are not replicated: ${why}`);
+    if (why !== NO_KEY) notices.add(`The rows of ${name} are not replicated: ${why}`);
   if (status.delay_ms < -SKEW_MS_MAX)
     notices.add('Rows arrive with timestamps in the future: check the clocks of all machines');
   return notices;

@@ -8,6 +8,9 @@ import { keyColumns } from './schema/columns.ts';
 import { listsMigrations } from './schema/objects.ts';
 import type { Tracked } from './schema/tracked.ts';
 
+/** The reason in `local` that is a problem. The others are by design, or follow from a stop. */
+export const NO_KEY = 'the table has no primary key. Re-create it with a primary key';
+
 /** The section `sidecar` of `/status`; docs/sidecar/sidecar-operations.md explains the fields. */
 export interface SidecarStatus {
   readonly state: 'starting' | 'repairing' | 'copying' | 'scanning' | 'replicating';
@@ -140,5 +143,5 @@ function whyLocal(
   if (object.kind === 'virtual')
     return 'virtual tables are not replicated. Use triggers to fill the table on each node';
   if (object.kind !== 'table' || keyColumns(columns).length > 0) return null;
-  return 'the table has no primary key. Re-create it with a primary key';
+  return NO_KEY;
 }

@@ -4,6 +4,7 @@
 import type { MessagePort } from 'node:worker_threads';
 
 import { messageOf } from '../../base/pure/errors.ts';
+import type { ProblemReport } from '../../base/pure/problems/problem.ts';
 import { SystemRandom } from '../../base/system/system.ts';
 import { workerParent } from '../../base/system/threads.ts';
 import type { Request } from './active/succession.ts';
@@ -22,10 +23,11 @@ export interface WorkerData extends Omit<ReplicatorOptions, 'warn' | 'random'> {
 /** A message to the worker thread. */
 export type WorkerOrder = 'drain' | { readonly id: number; readonly request: Request };
 
-/** A message from the worker thread: its status, a warning, or the answer to a request. */
+/** A message from the worker thread: its status, a warning, a loss, or an answer. */
 export type WorkerMessage =
   | SidecarStatus
   | string
+  | ProblemReport
   | { readonly id: number; readonly failure: string | null };
 
 const parent = workerParent<WorkerData>();
@@ -33,7 +35,9 @@ const { path, port, ...options } = parent.data;
 const post = (message: WorkerMessage): void => parent.port.postMessage(message);
 const shards = remoteShards(port);
 const stopping = new AbortController();
-const all = { ...options, warn: post, random: new SystemRandom() };
+const warn: ReplicatorOptions['warn'] = (message, kind) =>
+  post(kind === undefined ? message : { kind, subject: message, message });
+const all = { ...options, warn, random: new SystemRandom() };
 const driver = new Driver(new Replicator(openFile(path), shards, all), post);
 parent.port.on('message', (order: WorkerOrder) => {
   if (order === 'drain') return stopping.abort();

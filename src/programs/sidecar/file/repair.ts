@@ -33,6 +33,9 @@ const LOSSES = new Map([
   [CONFLICTS, 'the saved conflicts'],
 ]);
 
+const LOST_VERSIONS =
+  "the rows' versions, so unsent updates become conflicts and deleted rows may return";
+
 /** Whether a sidecar has used the file, as opposed to Marmot, whose names are alike. */
 export function hasRemainder(file: AppFile): boolean {
   const sql = `SELECT 1 FROM sqlite_schema WHERE name IN (?, ?, ?, ?, ?, ?)
@@ -65,15 +68,17 @@ export function repair(file: AppFile, remembered: Remembered): string {
     saveTracked(file, one);
   }
   const losses = new Set(lost.flatMap((table) => LOSSES.get(table) ?? []));
-  if (lacksVersions && !isSole)
-    losses.add(
-      "the rows' versions, so unsent updates become conflicts and deleted rows may return",
-    );
+  if (lacksVersions && !isSole) losses.add(LOST_VERSIONS);
   return (
     `Another program has dropped ${lost.join(', ')}. The sidecar has created them again, and ` +
     `compares all rows. Lost: ${[...losses].join('; ') || 'nothing'}. ` +
     `Make migration tools ignore the tables that begin with ${PREFIX}`
   );
+}
+
+/** Whether the warning of a repair names something that is gone for good. */
+export function namesLoss(warning: string): boolean {
+  return [...LOSSES.values(), LOST_VERSIONS].some((loss) => warning.includes(loss));
 }
 
 function createMissing(file: AppFile): readonly string[] {

@@ -103,6 +103,14 @@ export const APPLICATION_PROBLEMS = {
     ends: { by: 'cause', when: 'the conflicts are deleted' },
     page: 'runbook/QuorliteSidecarConflicts.md',
   },
+  'sidecar-table-local': {
+    level: 'warning',
+    check: 'sidecar',
+    title: 'The rows of a table without a primary key are not replicated',
+    remedy: 'Its rows exist only in this file. Give the table a primary key',
+    ends: { by: 'cause', when: 'the table has a key, or is dropped' },
+    page: 'sidecar-schema.md',
+  },
   'sidecar-orphans': {
     level: 'warning',
     check: 'sidecar',

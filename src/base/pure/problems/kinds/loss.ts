@@ -56,6 +56,14 @@ export const LOSS_PROBLEMS = {
     ends: { by: 'dismissal' },
     page: 'runbook/QuorliteArchiveGap.md',
   },
+  'sidecar-loss': {
+    level: 'warning',
+    check: 'sidecar',
+    title: 'The sidecar has left rows out, or has lost tables of its own',
+    remedy: "Compare the rows with another node's, and correct the cause in the application",
+    ends: { by: 'dismissal' },
+    page: 'sidecar-operations.md',
+  },
   'misquoted-copy': {
     level: 'warning',
     check: 'sql',
