@@ -1,6 +1,5 @@
 // Tier: long
 
-/** Tests the archive in a directory: what it restores, and what it says about damage. */
 import assert from 'node:assert/strict';
 import { cp, mkdir, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -8,6 +7,8 @@ import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { after, test } from 'node:test';
 
+/** Tests the archive in a directory: what it restores, and what it says about damage. */
+import { WatchedProblems } from '../../src/base/pure/problems/list.suite.ts';
 import { list, restore, verify } from '../../src/cli/archive/archive.ts';
 import { chooseByName } from '../../src/cluster/archive/choose.ts';
 import { openStore } from '../../src/cluster/archive/open-store.ts';
@@ -259,11 +260,11 @@ test('an erasure keeps no other database from being restored to a time', async (
     await write(db, 'secret', 'DELETE FROM t', [path]);
   }
   const file = await restored(path, { db: 'secret', at: later });
-  const warnings: string[] = [];
-  const logger = { warn: (text: string) => void warnings.push(text) };
+  const problems = new WatchedProblems();
+  const { logger } = problems;
   await using db = await start({ restoreFrom: url(path), restoreAt: before, logger });
   assert.deepEqual([file, await db.query('SELECT a FROM t')], [[3], [{ a: 1 }]]);
-  assert.match(warnings.join('\n'), /secret is left out: the archive has it from/);
+  assert.match(problems.of('restore-loss'), /secret is left out: the archive has it from/);
 });
 
 test('old objects expire, and the newest state stays', async () => {
