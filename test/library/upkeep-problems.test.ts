@@ -1,6 +1,5 @@
 // Tier: long
 
-import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

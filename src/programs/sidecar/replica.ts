@@ -7,7 +7,7 @@ import type { AppFile } from './file/app-file.ts';
 import { hideTriggers } from './file/hide-triggers.ts';
 import { install, isInstalled } from './file/install.ts';
 import { STATE, WAITING } from './file/layout.ts';
-import type { Remembered, namesLoss } from './file/repair.ts';
+import { namesLoss, type Remembered } from './file/repair.ts';
 import { switchShards } from './file/switch-shards.ts';
 import type { ChangeLog } from './rows/change-log.ts';
 import { Collector, type Role } from './rows/collector.ts';

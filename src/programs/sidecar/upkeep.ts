@@ -21,7 +21,10 @@ export interface Upkept extends Omit<PruningParts, 'count'> {
   readonly applied: readonly number[];
   readonly revisions: readonly Revision[];
   readonly counts: { readonly sent: number; readonly received: number };
-  readonly options: { readonly node: string; readonly warn: (message: string) => void };
+  readonly options: {
+    readonly node: string;
+    readonly warn: (message: string, kind?: 'sidecar-loss') => void;
+  };
   receive(shards: readonly number[]): Promise<boolean>;
 }
 

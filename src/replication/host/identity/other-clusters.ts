@@ -49,15 +49,13 @@ export class OtherClusters {
   }
 
   /** Call it when this node, the only member of its cluster, is dialled from another. */
-  onDialled({ id, peerAddress, cluster }: Hello): void {
+  onDialled({ id, peerAddress: address, cluster }: Hello): void {
     this.#problems.raise({
       kind: 'own-cluster',
-      subject: peerAddress,
-      message:
-        'The node is a cluster of its own, ' + `but the cluster at ${peerAddress} expects a member`,
-      remedy:
-        `${TWO_CLUSTERS}. ` + `If this node only replaces a lost member, ${REPLACE} ${peerAddress}`,
-      fields: { peer: id, address: peerAddress, cluster },
+      subject: address,
+      message: `The node is a cluster of its own, but the cluster at ${address} expects a member`,
+      remedy: `${TWO_CLUSTERS}. If this node only replaces a lost member, ${REPLACE} ${address}`,
+      fields: { peer: id, address, cluster },
     });
   }
 
