@@ -35,6 +35,7 @@ type Share =
   | 'changedPages'
   | 'log'
   | 'logOfRequest'
+  | 'logInMemory'
   | 'scratch';
 
 const SHARES: Readonly<Record<Share, readonly [divisor: number, max: number]>> = {
@@ -69,6 +70,8 @@ const SHARES: Readonly<Record<Share, readonly [divisor: number, max: number]>> =
   /** The log of one database between checkpoints, and what one request may add to it. */
   log: [32, 16 * MIB],
   logOfRequest: [8, 256 * MIB],
+  /** What stays in memory of a log that no checkpoint can shorten. More goes to disk. */
+  logInMemory: [12, 48 * MIB],
   /** The WALs and journals that all mounts keep in memory. More go to disk. */
   scratch: [8, Infinity],
 };

@@ -8,6 +8,7 @@ import type { Calls } from '../peer/calls.ts';
 import type { Transport } from '../peer/transport.ts';
 import type { Member } from '../raft/config.ts';
 import type { SnapshotMark, Write } from '../raft/effects.ts';
+import type { LogSpool } from '../raft/entry-data.ts';
 import type { Entry, HardState, Index } from '../raft/entry.ts';
 import type { PersistOptions } from '../replica/compaction.ts';
 import type { Machine } from '../replica/machine.ts';
@@ -38,6 +39,7 @@ export interface RestoredGroup {
 
 /** The journal operations that a node needs. */
 export interface NodeJournal {
+  readonly spool?: LogSpool;
   append(group: GroupId, write: Write, done: () => void): void;
   flush(): void;
   /** Records durably that the group's log may lack acknowledged entries. */

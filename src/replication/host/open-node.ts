@@ -11,6 +11,7 @@ import type { Address, ClusterId, GroupId, NodeId } from '../../base/pure/ids.ts
 import type { Logger } from '../../base/pure/logger.ts';
 import type { Random } from '../../base/pure/prng.ts';
 import { Undo } from '../../base/pure/undo.ts';
+import { memoryShare } from '../../base/system/memory.ts';
 import { SystemClock, SystemRandom } from '../../base/system/system.ts';
 import type { DataDirectory } from '../journal/directory.ts';
 import { SnapshotStore, type SnapshotStoreOptions } from '../journal/snapshots.ts';
@@ -214,7 +215,7 @@ export function assembleHost(options: HostOptions, parts: HostParts): OpenedNode
     ...time,
     disk,
     logger: options.logger,
-    journal: options.journal ?? {},
+    journal: { logMemoryBytes: memoryShare('logInMemory'), ...options.journal },
     path: options.directory,
     id: options.id,
     defaultId: ownAddress(options) || LONELY_ID,

@@ -97,7 +97,9 @@ function concludeGroup(
   // overwrite entries that we just recovered. So treat no recovered entry as committed.
   const commit = reason === null ? Math.min(Math.max(summary.commit, start), last) : start;
   // A view would keep its whole segment in memory, for as long as the group sleeps.
-  const copies = entries.map((entry) => ({ ...entry, data: entry.data.slice() }));
+  const copies = entries.map((entry) =>
+    entry.spooled === undefined ? { ...entry, data: entry.data.slice() } : entry,
+  );
   return {
     group: { hardState: vote.hardState, mark, entries: copies, commit, recovering: reason },
     repairs,

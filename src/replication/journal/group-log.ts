@@ -1,4 +1,8 @@
-import type { Entry, Index } from '../raft/entry.ts';
+import type { LogSpool } from '../raft/entry-data.ts';
+import { type Entry, type Index, lazyEntry } from '../raft/entry.ts';
+
+/** A smaller entry would take about as much memory in a spool. */
+const SPOOLED_BYTES_MIN = 1024;
 
 /** The log of one replication group, as it is rebuilt from the journal. It may have gaps. */
 export class GroupLog {
@@ -8,9 +12,12 @@ export class GroupLog {
    */
   readonly #entries = new Map<Index, Entry>();
   #last: Index;
+  readonly #spool: LogSpool | null;
+  #memoryBytes = 0;
 
   /** `last` is the log's last index at the point in the journal where replay begins. */
-  constructor(last: Index) {
+  constructor(last: Index, spool: LogSpool | null) {
+    this.#spool = spool;
     this.#last = last;
   }
 
@@ -21,7 +28,7 @@ export class GroupLog {
   /** Replaces the entries from `first` onward. An empty list only truncates the log. */
   put(first: Index, entries: readonly Entry[]): void {
     this.cut(first);
-    for (const entry of entries) this.#entries.set(entry.index, entry);
+    for (const entry of entries) this.#add(entry);
     this.#last = first + entries.length - 1;
   }
 
@@ -32,7 +39,7 @@ export class GroupLog {
   fill(entries: readonly Entry[]): void {
     for (const entry of entries) {
       if (entry.index > this.#last || this.#entries.has(entry.index)) continue;
-      this.#entries.set(entry.index, entry);
+      this.#add(entry);
     }
   }
 
@@ -44,7 +51,7 @@ export class GroupLog {
 
   /** Removes the entries from `first` onward. */
   cut(first: Index): void {
-    for (let index = this.#last; index >= first; index--) this.#entries.delete(index);
+    for (let index = this.#last; index >= first; index--) this.#remove(index);
     this.#last = Math.min(this.#last, first - 1);
   }
 
@@ -56,7 +63,7 @@ export class GroupLog {
 
   /** Removes all entries. The log continues after `index`. */
   reset(index: Index): void {
-    this.#entries.clear();
+    for (const known of this.#entries.keys()) this.#remove(known);
     this.#last = index;
   }
 
@@ -64,7 +71,7 @@ export class GroupLog {
   forget(index: Index): void {
     if (index >= this.#last) this.reset(index);
     else if (this.#entries.size > 0) {
-      for (const known of this.#entries.keys()) if (known <= index) this.#entries.delete(known);
+      for (const known of this.#entries.keys()) if (known <= index) this.#remove(known);
     }
   }
 
@@ -77,5 +84,28 @@ export class GroupLog {
       entries.push(entry);
     }
     return { entries, missing: null };
+  }
+
+  #add(entry: Entry): void {
+    const { index, data } = entry;
+    const spool = this.#spool;
+    const isFull = spool !== null && this.#memoryBytes > spool.memoryBytes;
+    const spooled = isFull && data.length >= SPOOLED_BYTES_MIN ? spool.add(data) : null;
+    if (spooled === null) this.#memoryBytes += data.length;
+    const lazy =
+      spooled &&
+      Object.assign(
+        lazyEntry(entry, () => spooled.read()),
+        { spooled },
+      );
+    this.#entries.set(index, lazy ?? entry);
+  }
+
+  #remove(index: Index): void {
+    const entry = this.#entries.get(index);
+    if (entry === undefined) return;
+    this.#entries.delete(index);
+    if (entry.spooled === undefined) this.#memoryBytes -= entry.data.length;
+    else entry.spooled.release();
   }
 }

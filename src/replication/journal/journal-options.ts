@@ -20,6 +20,8 @@ export interface JournalOptions {
   readonly segmentBytes: number;
   /** Number of empty segments to preallocate. */
   readonly spares: number;
+  /** See `LogSpool.memoryBytes`. Default: no limit. */
+  readonly logMemoryBytes?: number;
   readonly sync: SyncMode;
   readonly syncInlineMaxMs: number;
   readonly syncInlineWorstMs: number;
@@ -35,7 +37,7 @@ export interface JournalOptions {
 /** Default values of the journal's tuning options. */
 export const JOURNAL_DEFAULTS: Pick<
   JournalOptions,
-  'segmentBytes' | 'spares' | 'sync' | 'syncInlineMaxMs' | 'syncInlineWorstMs'
+  'logMemoryBytes' | 'segmentBytes' | 'spares' | 'sync' | 'syncInlineMaxMs' | 'syncInlineWorstMs'
 > = {
   segmentBytes: 16 * 1024 * 1024,
   spares: 2,

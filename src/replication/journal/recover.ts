@@ -1,3 +1,4 @@
+import type { Disk } from '../../base/disk/disk.ts';
 /**
  * Journal recovery replays the frames (the journal's records) and classifies any damage.
  *
@@ -13,7 +14,7 @@
  * failed. They are copied to a new segment and synced before they are used, unless resume.ts has
  * made them durable in place.
  */
-import type { Disk } from '../../base/disk/disk.ts';
+import type { LogSpool } from '../raft/entry-data.ts';
 import { type Frame, FRAME_HEADER_BYTES, readPayload } from './frame.ts';
 import { Ledger } from './ledger.ts';
 import { type Checkpoint, decodeCheckpoint, type DecodeConfig } from './record.ts';
@@ -72,6 +73,8 @@ export interface RecoverOptions {
   /** Sequence number of the last durable frame, according to the meta file. */
   readonly durableHint: number;
   readonly decodeConfig: DecodeConfig;
+  /** Default: all entries stay in memory. */
+  readonly spool?: LogSpool;
 }
 
 /** Replays the segments, oldest first. Damaged frames are reported as findings, not thrown. */
@@ -171,7 +174,7 @@ class Recovery {
   constructor(options: RecoverOptions, survey: Survey) {
     this.#options = options;
     this.#survey = survey;
-    this.#replay = new Replay(new Ledger(), options.decodeConfig);
+    this.#replay = new Replay(new Ledger(), options.decodeConfig, options.spool);
   }
 
   run(): Recovered {

@@ -1,4 +1,5 @@
 import type { GroupId } from '../../base/pure/ids.ts';
+import type { LogSpool } from '../raft/entry-data.ts';
 import type { Index } from '../raft/entry.ts';
 import { type Frame, FRAME_COPIED, frameBytes } from './frame.ts';
 import { GroupLog } from './group-log.ts';
@@ -30,8 +31,10 @@ export class Replay {
   /** Groups whose newest term or vote was lost. */
   readonly voteLost: Set<GroupId> = new Set();
   readonly #decodeConfig: DecodeConfig;
+  readonly #spool: LogSpool | null;
 
-  constructor(ledger: Ledger, decodeConfig: DecodeConfig) {
+  constructor(ledger: Ledger, decodeConfig: DecodeConfig, spool: LogSpool | null = null) {
+    this.#spool = spool;
     this.ledger = ledger;
     this.#decodeConfig = decodeConfig;
   }
@@ -160,7 +163,7 @@ export class Replay {
       this.forgotten.delete(group);
       this.voteLost.delete(group);
       this.ledger.adopt(summary);
-      const log = this.logs.get(group) ?? new GroupLog(last);
+      const log = this.logs.get(group) ?? new GroupLog(last, this.#spool);
       this.logs.set(group, log);
       log.endAt(last);
       log.forget(mark?.index ?? 0);
@@ -173,6 +176,7 @@ export class Replay {
   }
 
   #forget(group: GroupId): void {
+    this.logs.get(group)?.reset(0);
     this.logs.delete(group);
     this.damaged.delete(group);
     this.voteLost.delete(group);
@@ -183,7 +187,7 @@ export class Replay {
     this.forgotten.delete(group);
     const known = this.logs.get(group);
     if (known !== undefined) return known;
-    const log = new GroupLog(0);
+    const log = new GroupLog(0, this.#spool);
     this.logs.set(group, log);
     return log;
   }

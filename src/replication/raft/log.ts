@@ -1,10 +1,20 @@
 import { assert, must } from '../../base/pure/assert.ts';
 import { lastWhere } from '../../base/pure/search.ts';
-import { EntryData } from './entry-data.ts';
-import type { Entry, EntryKind, Index, Position, Term } from './entry.ts';
+import { EntryData, type LogSpool } from './entry-data.ts';
+import {
+  type Entry,
+  type EntryKind,
+  type Index,
+  lazyEntry,
+  type Position,
+  type Term,
+} from './entry.ts';
 
 /** Approximate size of an entry excluding its data, in memory and on the wire. */
 const ENTRY_OVERHEAD_BYTES = 24;
+
+/** A longer range of a spooled log is read entry by entry, and so never is in memory at once. */
+const EAGER_BYTES_MAX = 16_777_216;
 
 const KINDS: readonly EntryKind[] = ['normal', 'config', 'noop'];
 
@@ -21,7 +31,7 @@ export function entryBytes(entry: Entry): number {
  */
 export class Log {
   #start: Position;
-  #data = new EntryData();
+  readonly #data: EntryData;
   /** The byte position at which each entry's data ends, in log order. */
   readonly #ends: number[] = [];
   /** The term of each entry, in log order. */
@@ -36,7 +46,8 @@ export class Log {
    */
   #memo: { after: Index; through: Index; entries: readonly Entry[] } | null = null;
 
-  constructor(start: Position, entries: readonly Entry[]) {
+  constructor(start: Position, entries: readonly Entry[], spool: LogSpool | null = null) {
+    this.#data = new EntryData(spool);
     this.#start = start;
     this.append(entries, 0);
   }
@@ -73,7 +84,8 @@ export class Log {
 
   /**
    * Returns the entries in (after, through], which must all be in the log. The returned array is
-   * shared with other callers and must not be modified.
+   * shared with other callers and must not be modified. Use the data of a range above
+   * `EAGER_BYTES_MAX` before its entries leave the log.
    */
   entries(after: Index, through: Index): readonly Entry[] {
     assert(
@@ -84,14 +96,13 @@ export class Log {
     const memo = this.#memo;
     if (memo !== null && memo.after === after && memo.through === through) return memo.entries;
     const entries: Entry[] = [];
-    let start = this.#dataEnd(after);
+    const isLazy = this.#data.hasSpooled && this.bytes(after, through) > EAGER_BYTES_MAX;
     for (let index = after + 1; index <= through; index++) {
       const at = index - this.first;
-      const end = this.#dataEnd(index);
       const term = must(this.#terms[at], () => `No entry at ${index}`);
       const kind = must(KINDS[this.#kinds[at] ?? -1], () => `Entry ${index} has no valid kind`);
-      entries.push({ index, term, kind, data: this.#data.view(start, end) });
-      start = end;
+      if (isLazy) entries.push(this.#lazyEntry({ index, term, kind }));
+      else entries.push({ index, term, kind, data: this.#dataOf(index) });
     }
     this.#memo = { after, through, entries };
     return entries;
@@ -123,8 +134,9 @@ export class Log {
         entry.index === index + 1 && entry.term >= term,
         () => `Entry ${entry.index} of term ${entry.term} cannot follow ${index} of term ${term}`,
       );
-      end += entry.data.length;
-      this.#data.append(entry.data);
+      end += (entry.spooled ?? entry.data).length;
+      if (entry.spooled === undefined) this.#data.append(entry.data);
+      else this.#data.appendSpooled(entry.spooled);
       this.#ends.push(end);
       this.#terms.push(entry.term);
       this.#kinds.push(KINDS.indexOf(entry.kind));
@@ -156,7 +168,7 @@ export class Log {
   /** Empties the log and restarts it after `start`, the position of an installed snapshot. */
   reset(start: Position): void {
     this.#start = start;
-    this.#data = new EntryData();
+    this.#data.truncate(0);
     this.#keep(0, 0);
     this.#dataStart = 0;
   }
@@ -175,6 +187,23 @@ export class Log {
     return lastWhere(low, high, (index) => {
       return must(this.term(index), () => `No term at ${index}`) <= position.term;
     });
+  }
+
+  /** See `EntryData.releaseSpooled`. */
+  releaseSpooled(): void {
+    this.#data.releaseSpooled();
+  }
+
+  #lazyEntry(head: Omit<Entry, 'data'>): Entry {
+    return lazyEntry(head, () => {
+      const isKept = head.index >= this.first && this.matches(head);
+      assert(isKept, () => `Entry ${head.index} has left the log`);
+      return this.#dataOf(head.index);
+    });
+  }
+
+  #dataOf(index: Index): Uint8Array {
+    return this.#data.view(this.#dataEnd(index - 1), this.#dataEnd(index));
   }
 
   /** Keeps only the entry metadata at array offsets [from, to). */

@@ -123,6 +123,11 @@ export class Raft {
     compact(this.#state, index);
   }
 
+  /** Frees the temporary files of the log, when the group is closed. */
+  releaseSpooled(): void {
+    this.#state.log.releaseSpooled();
+  }
+
   /** Reports that a snapshot was received, verified and synced. Returns whether to install it. */
   snapshotReceived(mark: SnapshotMark): boolean {
     return receiveSnapshot(this.#state, mark);

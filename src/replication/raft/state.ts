@@ -5,6 +5,7 @@ import type { Random } from '../../base/pure/prng.ts';
 import { ConfigHistory } from './config-history.ts';
 import type { Config } from './config.ts';
 import type { Leadership, SnapshotMark } from './effects.ts';
+import type { LogSpool } from './entry-data.ts';
 import type { Entry, HardState, Index, Term } from './entry.ts';
 import { FollowerReads } from './follower-reads.ts';
 import { Log } from './log.ts';
@@ -29,6 +30,8 @@ export interface Restored {
   readonly recovering: boolean;
   /** Set if the log on disk is unusable. The first write then replaces it. */
   readonly replacesLog?: true;
+  /** Default: the whole log stays in memory. */
+  readonly spool?: LogSpool | undefined;
 }
 
 /** State specific to the current role. It is discarded when the role changes. */
@@ -233,7 +236,7 @@ export class State {
     const { mark, entries, hardState } = restored;
     this.settings = settings;
     this.random = context.random;
-    this.log = new Log({ index: mark.index, term: mark.term }, entries);
+    this.log = new Log({ index: mark.index, term: mark.term }, entries, restored.spool);
     this.configs = new ConfigHistory(mark, entries);
     this.writes = new Writes(this.log.last);
     if (restored.replacesLog === true) this.writes.installed(mark);

@@ -147,7 +147,9 @@ function makeCore({ group, options, ports, chains }: ReplicaParts, restored: Res
     leases,
     ...SENDING,
   });
-  const start = [restored, ports.random, ports.clock.now()] as const;
+  // A witness shortens its log without regard to transactions.
+  const spool = isWitness(options, group) ? undefined : ports.journal.spool;
+  const start = [{ ...restored, spool }, ports.random, ports.clock.now()] as const;
   if (!chains.has(group)) return new Raft(settings, ...start);
   const timing = { retryMs: heartbeatIntervalMs, patienceMs: 2 * electionTimeoutMs };
   return new Chain({ ...settings, incarnation, ...timing }, ...start);
