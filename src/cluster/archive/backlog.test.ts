@@ -48,6 +48,12 @@ const CASES: [string, object, object, object[]][] = [
   ['wakes a group with unknown entries', CHECKED, asleep(10), [ask]],
   ['renews an old base', CHECKED, { wornMs: 51 }, [copy(END), complete(8)]],
   [
+    'renews no base within a transaction',
+    CHECKED,
+    { wornMs: 51, local: { ...AWAKE, last: { ...END, ends: false } } },
+    [complete(8)],
+  ],
+  [
     'pauses after a renewal without a base',
     { ...CHECKED, ...paused(0, 101) },
     { wornMs: 51 },

@@ -58,7 +58,7 @@ export type LocalLog =
   | {
       readonly kind: 'awake';
       /** The last entry of its history. `applied` also counts those that change nothing. */
-      readonly last: Pick<End, 'index' | 'digest'>;
+      readonly last: Pick<End, 'index' | 'digest'> & { readonly ends?: boolean };
       readonly applied: Index;
       /** False if the other nodes may be writing without this one. */
       readonly isInTouch: boolean;
@@ -92,7 +92,7 @@ export const NEW_BACKLOG: Backlog = { entries: { kind: 'unchecked', askAt: 0 }, 
 
 /** Returns the work that is due. Without `complete`, the archive may lack something. */
 export function nextWork({ entries, base }: Backlog, situation: Situation): Work[] {
-  const { archived, now, wornMs } = situation;
+  const { archived, local, now, wornMs } = situation;
   const span = archived.spans.at(-1);
   if (base.kind === 'uploaded' || base.kind === 'lost') return [{ kind: 'add', what: 'base' }];
   const mayCopy = base.kind === 'none' && now >= base.copyAt;
@@ -100,7 +100,9 @@ export function nextWork({ entries, base }: Backlog, situation: Situation): Work
   if (entries.kind === 'gap' || span.isDamaged === true)
     return mayCopy ? [{ kind: 'copy', at: 'latest' }] : [];
   const work = entriesWork(entries, span.end, situation);
-  const renews = mayCopy && now >= base.renewAt && isWorn(archived, wornMs);
+  // No base can have a state within a transaction, and a node rebuilds all pages to find that out.
+  const isInside = local.kind === 'awake' && local.last.ends === false;
+  const renews = mayCopy && !isInside && now >= base.renewAt && isWorn(archived, wornMs);
   return renews ? [{ kind: 'copy', at: span.end }, ...work] : work;
 }
 

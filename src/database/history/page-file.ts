@@ -1,9 +1,11 @@
 import { checksum } from '../../base/disk/crc.ts';
 import type { Disk, DiskFile } from '../../base/disk/disk.ts';
 import { checkFreeSpace } from '../../base/disk/free-space.ts';
+import { Spool } from '../../base/disk/spool.ts';
 import { finished } from '../../base/disk/task.ts';
 import { assert } from '../../base/pure/assert.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
+import type { SpooledBytes } from '../../base/pure/spooled.ts';
 import { type BaseFile, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { BodyReader, isBody } from '../../sqlite/pages/body.ts';
 import { turnIntoCopy } from '../../sqlite/pages/copy.ts';
@@ -30,6 +32,7 @@ export class PageFile implements BaseFile, Disposable {
   readonly #disk: Disk;
   readonly #file: DiskFile;
   readonly #ahead: ReadAhead;
+  readonly #spool: Spool;
   /** Grows by two with each write; see `PageSums`. */
   readonly #writes = { writeSequence: 0 };
   #unsyncedBytes = 0;
@@ -51,6 +54,7 @@ export class PageFile implements BaseFile, Disposable {
     [this.#disk, this.path] = [disk, path];
     this.#file = disk.open(path, 'create');
     this.#ahead = new ReadAhead(this.#file, this.#writes);
+    this.#spool = new Spool(disk, path);
   }
 
   get hasGivenWay(): boolean {
@@ -129,6 +133,21 @@ export class PageFile implements BaseFile, Disposable {
     }
   }
 
+  /** Keeps a body for a later `change`, beside this file. @throws {QuorliteError} `disk-full` */
+  setAside(body: Uint8Array): SpooledBytes {
+    this.#checkKept();
+    checkFreeSpace(this.#disk, this.path, body.length);
+    return this.#spool.add(body);
+  }
+
+  /** Returns a body of `setAside`, and frees its space. */
+  takeBack(body: SpooledBytes): Uint8Array {
+    this.#checkKept();
+    const bytes = body.read();
+    body.release();
+    return bytes;
+  }
+
   /** Replaces a page, or adds it. */
   write(page: number, bytes: Uint8Array): void {
     this.#bytesOf(this.#edit(page, true)).set(bytes);
@@ -161,6 +180,7 @@ export class PageFile implements BaseFile, Disposable {
     if (this.#hasGivenWay) return;
     this.#expendable?.all.delete(this);
     this.#file.close();
+    this.#spool[Symbol.dispose]();
     if (this.#disk.exists(this.path)) this.#disk.remove(this.path);
   }
 

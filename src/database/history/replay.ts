@@ -1,4 +1,5 @@
 import { QuorliteError } from '../../base/pure/errors.ts';
+import type { SpooledBytes } from '../../base/pure/spooled.ts';
 import type { Index } from '../../replication/raft/entry.ts';
 import { decodeEntry, digestOf } from '../state/entry.ts';
 import { KeptReplies } from '../state/kept-replies.ts';
@@ -6,6 +7,9 @@ import { withCloser } from '../state/settings.ts';
 import { entriesOf, type Point } from './block.ts';
 import { doubtfulTime, isWithin, type Moment, placeOf, provesWithin } from './moment.ts';
 import type { PageFile } from './page-file.ts';
+
+/** With more changes in one transaction, the others wait for its end in a file. */
+const BODIES_BYTES_MAX = 16_777_216;
 
 /** An earlier state, and the replies to the requests that had an effect on it. */
 export interface Rebuilt extends Point {
@@ -30,7 +34,8 @@ export class Replay {
   readonly #moment: Moment;
   readonly #replies: KeptReplies;
   /** The changes of the transaction that has not ended yet. */
-  #bodies: Uint8Array[] = [];
+  readonly #bodies: (Uint8Array | SpooledBytes)[] = [];
+  #bodiesBytes = 0;
   /** The earliest state that the moment may stand for, if a jump of the clock leaves several. */
   #earliest: Index | null;
   /** The stamp of the last entry that was read. The first state of a log may have none. */
@@ -79,8 +84,8 @@ export class Replay {
       this.#replies.add(index, entry.replies);
       const digest = digestOf(data);
       this.read = { index, digest };
-      if (entry.begins) this.#bodies = [];
-      if (body.length > 0) this.#bodies.push(body);
+      if (entry.begins) this.#begin();
+      if (body.length > 0) this.#keep(body);
       if (entry.ends)
         yield* this.#commit({ index, digest, clockMs, settings: withCloser(entry.settings, 0) });
       this.isDone = index === this.#moment.index;
@@ -94,10 +99,21 @@ export class Replay {
     throw doubtfulTime(String(this.#earliest), String(index));
   }
 
+  /** Discards the changes of a transaction that never ended. */
+  #begin(): void {
+    for (const body of this.#bodies.splice(0)) if ('release' in body) body.release();
+    this.#bodiesBytes = 0;
+  }
+
+  #keep(body: Uint8Array): void {
+    this.#bodies.push(this.#bodiesBytes < BODIES_BYTES_MAX ? body : this.pages.setAside(body));
+    this.#bodiesBytes += body.length;
+  }
+
   *#commit(point: Point): Generator<void> {
     let bytes = 0;
     for (const body of this.#bodies.splice(0)) {
-      this.pages.change(body, Infinity);
+      this.pages.change('release' in body ? this.pages.takeBack(body) : body, Infinity);
       bytes += body.length;
       yield;
     }

@@ -75,6 +75,7 @@ export class Copies {
       else if (error === null) problemsOf(logger).replace(this, []);
       else if (!this.#options.isDamage(error)) this.#onCheckpointFailed(error.message);
       tell(saved());
+      this.#trim();
     });
   }
 
@@ -82,6 +83,16 @@ export class Copies {
     if (this.#isClosed) return;
     const report = { message: `Cannot write a checkpoint: ${reason}`, fields: { reason } };
     problemsOf(this.#options.logger).raise({ kind: 'checkpoint-failing', ...report }, this);
+  }
+
+  /** Gives back the temporary file of the pages that a checkpoint has saved, step by step. */
+  #trim(): void {
+    const { versions, clock, fail } = this.#options;
+    try {
+      if (versions.trim()) clock.defer(() => this.#trim());
+    } catch (error) {
+      fail(error);
+    }
   }
 
   /** See `MainFile.rewrite`. */

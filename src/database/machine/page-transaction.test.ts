@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { must } from '../../base/pure/assert.ts';
 import { NO_BYTES } from '../../base/pure/bytes.ts';
 import { below, type Random, Sfc32 } from '../../base/pure/prng.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
@@ -11,6 +12,7 @@ import {
   type PageRequest,
   workOfPages,
 } from '../../sqlite/request/page-change.ts';
+import { ROLLBACK } from '../state/long-work.ts';
 import { madeGroup, TestGroup } from './group.suite.ts';
 
 const INSERT = 'INSERT INTO t (b) VALUES (1)';
@@ -163,3 +165,36 @@ function damaged(content: Buffer, isFirst: boolean, random: Random): Buffer {
 function pick<T>(random: Random, items: readonly T[]): T {
   return items[below(random, items.length)] as T;
 }
+
+test("the rollback of a volume's commit discards its parts, also uncommitted ones", () => {
+  const group = madeGroup();
+  const terms = { mayStayOpen: true, key: null };
+  const { limits } = group.leader;
+  group.leader.machine.setHeader({
+    revision: 1,
+    epoch: 0,
+    isSealed: false,
+    limits,
+    writer: 1,
+    isOfVolume: true,
+  });
+  group.append([group.leader.machine.finish()]);
+  group.commit();
+  const before = pageOf(group, 1);
+  const parts = [1, 2].map((page): PageRequest => {
+    const pages = Buffer.concat([Buffer.of(page, 0, 0, 0), pageOf(group, page).fill(7, 900, 999)]);
+    return { kind: 'part', pages, rows: NO_BYTES, isLast: false };
+  });
+  for (const request of [{ kind: 'lock', writer: 1 } as const, ...parts]) {
+    group.start({ ...workOfPages(request), writer: 1 }, terms);
+    group.append(group.finish().entries);
+  }
+  assert.equal(group.log.length, group.committed + 1);
+  group.start(ROLLBACK, terms);
+  const outcomes = group.runRest();
+  group.commit();
+  group.append(must(outcomes[0], () => 'The rollback has not ended').entries);
+  group.compare();
+  assert.deepEqual(pageOf(group, 1), before);
+  assert.equal(group.node(1).persist(), group.log.length);
+});

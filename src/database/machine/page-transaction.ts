@@ -60,6 +60,9 @@ let scratch: { readonly bytes: Buffer; readonly body: BodyWriter } | undefined;
 /**
  * The leader's side of a transaction whose client runs SQLite itself; see page-change.ts. It holds
  * the write lock, and turns the client's pages into log entries. Any other request rolls it back.
+ *
+ * A volume's commit has no limit, so its parts enter the log as they arrive. As with any
+ * transaction of several entries, they take effect with the last one.
  */
 class PageTransaction {
   readonly #parts: PageTransactionParts;
@@ -72,6 +75,8 @@ class PageTransaction {
   #page = 0;
   /** The size of the database after the commit. */
   #pageCount: number;
+  readonly #oldPageCount: number;
+  readonly #isOfVolume: boolean;
 
   constructor(parts: PageTransactionParts) {
     this.#parts = parts;
@@ -80,6 +85,8 @@ class PageTransaction {
     this.#changeBytesMax = isOfVolume ? Infinity : parts.fullDisk.changeBytesMax;
     this.#bodies = new PackedBodies(() => parts.freeBytes?.() ?? Infinity);
     this.#pageCount = parts.versions.pageCount;
+    this.#oldPageCount = this.#pageCount;
+    this.#isOfVolume = isOfVolume;
   }
 
   /** Runs the next request, and calls `done` at once. */
@@ -99,7 +106,7 @@ class PageTransaction {
     done(written);
   }
 
-  /** Nothing has changed before the commit, so there is nothing to undo. */
+  /** The next transaction in the log discards the entries of this one. */
   abandon(): void {}
 
   #take(request: PageRequest | null): Written {
@@ -112,7 +119,10 @@ class PageTransaction {
     check(this.#isLocked, 'the write lock was not taken');
     this.#addRows(request);
     this.#addPages(request.pages);
-    return request.isLast ? this.#commit() : writtenOf(0, 'open');
+    if (request.isLast) return this.#commit();
+    if (!this.#isOfVolume) return writtenOf(0, 'open');
+    const rows = this.#parts.limits().changes ? [] : null;
+    return { ...writtenOf(0, 'open'), bodies: this.#bodies.takeEarlier(), rows, isPartial: true };
   }
 
   /** The header cannot change while the lock is held, so this check covers the commit. */
@@ -144,8 +154,8 @@ class PageTransaction {
     if (this.#changedBytes > this.#changeBytesMax) throw tooLargeForFullDisk(this.#changeBytesMax);
     for (let at = 0; at < given.length; at += NUMBER_BYTES + PAGE_BYTES) {
       const page = given.readUInt32LE(at);
-      const isNew = page > versions.pageCount;
-      const isNext = !isNew || page === Math.max(this.#page, versions.pageCount) + 1;
+      const isNew = page > this.#oldPageCount;
+      const isNext = !isNew || page === Math.max(this.#page, this.#oldPageCount) + 1;
       check(page > this.#page && isNext, `page ${page} follows page ${this.#page}`);
       const start = at + NUMBER_BYTES;
       given.copy(bytes, SLOT.new * PAGE_BYTES, start, start + PAGE_BYTES);
@@ -179,8 +189,8 @@ class PageTransaction {
   }
 
   #commit(): Written {
-    const { versions, limits, now } = this.#parts;
-    const isWhole = this.#pageCount <= Math.max(this.#page, versions.pageCount);
+    const { limits, now } = this.#parts;
+    const isWhole = this.#pageCount <= Math.max(this.#page, this.#oldPageCount);
     check(isWhole, `the pages after page ${this.#page} are missing`);
     const bodies = this.#bodies.all;
     const rows = limits().changes ? this.#rows : null;

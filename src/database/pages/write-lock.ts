@@ -66,9 +66,12 @@ export class WriteLock {
     bound.database.pages.holders++;
   }
 
-  /** Sends a part that is not the last. A failure ends the transaction without an effect. */
-  async add(part: PagePart, timeoutMs: number): Promise<void> {
-    await this.#send(part, { timeoutMs });
+  /**
+   * Sends a part that is not the last, and returns an index that the leader has applied. A failure
+   * ends the transaction without an effect.
+   */
+  async add(part: PagePart, timeoutMs: number): Promise<Index> {
+    return (await this.#send(part, { timeoutMs })).index;
   }
 
   /** Sends the last part. @throws {QuorliteError} only `unknown-outcome` may have had an effect */

@@ -93,6 +93,8 @@ export interface Written {
   readonly rest: Unfinished | null;
   /** Whether a transaction is still open. If so, its changes stay on its thread for now. */
   readonly transaction: TransactionState;
+  /** If set, `bodies` enter the log although the transaction is open. More will follow them. */
+  readonly isPartial?: true;
   /** See `Finished.isSettled`. */
   readonly isSettled?: boolean;
   /** If set, the whole request had no effect, and its client gets this error and no results. */

@@ -48,6 +48,14 @@ export class PackedBodies {
     }
     this.all.push(packed);
   }
+
+  /** Removes all bodies but the last, and returns them. The limits count only later ones. */
+  takeEarlier(): PackedBody[] {
+    this.#bytes = 0;
+    // Each later body finds its room in what the journal has left.
+    this.#diskBytes = Math.min(this.#diskBytes, RESERVED_BYTES);
+    return this.all.splice(0, this.all.length - 1);
+  }
 }
 
 /** Returns the error for a transaction that changes more than a full disk allows. */

@@ -138,10 +138,10 @@ export class Slots {
     }
   }
 
-  /** Truncates up to `TRIM_BYTES` of unused space from the temporary file. */
-  trim(): void {
+  /** Truncates up to `TRIM_BYTES` of unused space from the temporary file. False if it has none. */
+  trim(): boolean {
     const length = (this.#spillEnd - this.contents.memorySlots) * PAGE_BYTES;
-    this.contents.spill.trim(length, TRIM_BYTES);
+    return this.contents.spill.trim(length, TRIM_BYTES);
   }
 
   /**

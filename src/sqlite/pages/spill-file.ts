@@ -61,13 +61,14 @@ export class SpillFile {
     this.#length = Math.max(this.#length, position + length);
   }
 
-  /** Shrinks the file toward `length` bytes, by at most `bytesMax`. */
-  trim(length: number, bytesMax: number): void {
+  /** Shrinks the file toward `length` bytes, by at most `bytesMax`. Returns whether it has. */
+  trim(length: number, bytesMax: number): boolean {
     const descriptor = this.#descriptor;
-    if (descriptor === null || this.#length <= length) return;
+    if (descriptor === null || this.#length <= length) return false;
     this.#length = Math.max(length, this.#length - bytesMax);
     this.#aheadEnd = 0;
     this.#attempt('truncate', () => fs.ftruncateSync(descriptor, this.#length));
+    return true;
   }
 
   /** Closes this thread's file descriptor. */

@@ -423,6 +423,10 @@ export class PageVersions {
     };
   }
 
+  trim(): boolean {
+    return this.#slots.trim();
+  }
+
   /** Removes the temporary file. */
   close(): void {
     this.#slots.contents.spill.remove();
