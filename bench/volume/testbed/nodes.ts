@@ -3,6 +3,7 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 
 import { must } from '../../../src/base/pure/assert.ts';
+import { readMountTable } from '../../../src/process/mount-table.ts';
 import { HttpApi } from '../../../test/services/volumes/application.ts';
 import { sum } from '../processes.ts';
 import { outputOf, startServer, untilLogged, untilServing } from './programs.ts';
@@ -49,6 +50,7 @@ export class TestbedNodes {
     const script = join(root, 'dist/cli/main.js');
     if (!fs.existsSync(script)) throw new Error(`${script} is missing. Run: npm run build`);
     const machines = await testbed.connect(stack);
+    stack.defer(() => uncover(machines[0].directory));
     const nodes = new TestbedNodes(stack, machines, { script, port: testbed.nextPort() });
     await nodes.#serve(machines, flags);
     return nodes;
@@ -113,4 +115,10 @@ export class TestbedNodes {
     for (const server of servers)
       await untilServing(server, () => new HttpApi().send('GET', `${this.url}/readyz`));
   }
+}
+
+/** A node that has stopped leaves a read-only file system on the folder of each volume. */
+async function uncover(directory: string): Promise<void> {
+  for (const { point } of readMountTable('self'))
+    if (point.startsWith(`${directory}/`)) await outputOf('umount', '--lazy', point);
 }
