@@ -30,6 +30,7 @@ import { WITNESS_BUGS } from './survival/witness-bugs.ts';
 import { SURVIVOR_BUGS } from './survivor/bugs.ts';
 import { TEAM_BUGS } from './teams/bugs.ts';
 import { VOLUME_BUGS } from './volume/bugs.ts';
+import { LARGE_COMMIT_BUGS } from './volume/large-bugs.ts';
 import { VOLUME_PAST_BUGS } from './volume/past-bugs.ts';
 import { WHOLE_COPY_BUGS } from './volume/whole-bugs.ts';
 
@@ -55,6 +56,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   ...BLOB_BUGS,
   ...SCRUB_BUGS,
   ...WHOLE_COPY_BUGS,
+  ...LARGE_COMMIT_BUGS,
   ...CLONE_BUGS,
   ...SUCCESSION_BUGS,
   ...APPLICATION_BUGS,

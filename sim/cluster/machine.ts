@@ -280,7 +280,11 @@ export class Machine {
       awakeMax: this.#world.plan.seed % 3 === 1 ? 4 : Infinity,
       beatGroupsMin: hasBeats(this.#world.plan.seed) ? 1 : Infinity,
       transactionLimits: { idleMs: 1000, totalMs: 10_000 },
-      journal: { segmentBytes: 65_536, sync },
+      journal: {
+        segmentBytes: 65_536,
+        sync,
+        ...(this.#world.plan.hasLargeCommits && { logMemoryBytes: 8192 }),
+      },
       // A node that was away must often take a snapshot of the database that replicas follow.
       ...(this.#world.plan.replicas && { trailingBytes: 512 }),
       ...(trailingBytes !== undefined && { trailingBytes }),

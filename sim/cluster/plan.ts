@@ -167,6 +167,8 @@ export interface Plan {
   readonly hasScriptedCalls?: true;
   /** Several threads commit to the volume's databases at the same time. */
   readonly hasWriters?: true;
+  /** Commits of a few pages count as large, other calls overtake them, and logs are spooled. */
+  readonly hasLargeCommits?: true;
   /** Gives the volume clients of the proxy, which holds answers with or without `--gate`. */
   readonly proxy?: 'hold' | 'gate';
   /** If set, an operator restores the volume, and the clocks are off by up to `skewMs`. */

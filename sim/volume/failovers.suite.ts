@@ -6,7 +6,7 @@ import { type Draw, Randomness, STREAM } from '../common/random.ts';
 import { EMPTY_FOLDER } from './folder.ts';
 import { Crash, MemoryStore } from './memory-store.suite.ts';
 import { VolumeModel } from './model.ts';
-import { drawHabits, Programs } from './programs.ts';
+import { COMMIT_LIMITS, drawHabits, Programs } from './programs.ts';
 import type { SqliteHabits } from './sqlite-program.ts';
 
 /** A volume on a store in memory. */
@@ -44,7 +44,7 @@ export function testFailovers(seed: number): void {
   test(`a volume keeps its promise through 25 failovers, with seed ${seed}`, async () => {
     const { store, draw, failOver } = volumeOf(seed);
     for (let tenure = 0; tenure < 25; tenure++) {
-      const programs = await failOver(draw.percent(20) ? { commitPages: 12 } : {});
+      const programs = await failOver(draw.pick(COMMIT_LIMITS));
       store.lifetime = draw.below(draw.pick([10, 60, 200]));
       await assert.rejects(async () => {
         for (;;) await programs.step();

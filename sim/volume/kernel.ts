@@ -15,6 +15,7 @@ import {
   PIECE_BYTES,
   ROOT,
   type Steps,
+  type StoreRequest,
   type VolumeStart,
 } from '../../src/volume/core/protocol.ts';
 import { type EntryName, Volume } from '../../src/volume/core/volume.ts';
@@ -44,6 +45,9 @@ export const AMPLE: Pick<Answers, 'room' | 'space'> = {
 export class SimulatedKernel {
   /** If set, a call that gets `ENOSPC` is repeated when this resolves. */
   onNoSpace: (() => Promise<void>) | null = null;
+  /** If set, it is called in each pause that lets other calls run, and may make such calls. */
+  onPause: ((volume: Volume) => Promise<void>) | null = null;
+  readonly #limits: VolumeStart['limits'];
   readonly #volume: Volume;
   readonly #store: StorePort;
   readonly #handles = new Map<number, { ino: InodeNumber; handle: FileHandle }>();
@@ -53,6 +57,7 @@ export class SimulatedKernel {
   /** With only a clock for `ports`, scratch files are in memory and nothing is excluded. */
   constructor(store: StorePort, start: VolumeStart, ports: VolumePorts | VolumePorts['nowNs']) {
     this.#store = store;
+    this.#limits = start.limits;
     this.#volume = new Volume(
       start,
       typeof ports === 'function'
@@ -127,13 +132,31 @@ export class SimulatedKernel {
     let step = steps.next();
     while (step.done !== true) {
       if (step.value.kind !== 'question') last = lastAfter(last, step.value);
-      step = steps.next(await this.#store.handle(structuredClone(step.value)));
+      step = steps.next(await this.#pass(step.value));
     }
     const outcome = step.value;
     if (outcome.kind === 'refused' && outcome.errno === 'ENOSPC') throw new FileError('ENOSPC');
     assert(outcome.kind === 'done', () => `A valid call was refused: ${JSON.stringify(outcome)}`);
     const until = holdOf(outcome.wait, last);
     return { value: outcome.value, held: until && this.#store.holdReply(until) };
+  }
+
+  #pass(request: StoreRequest): Promise<unknown> {
+    const question = request.kind === 'question' ? request.question : null;
+    if (question?.kind === 'limits') return Promise.resolve(this.#limits);
+    const handle = () => this.#store.handle(structuredClone(request));
+    const mayOverlap = question?.kind === 'pause' && question.ino !== null;
+    return mayOverlap && this.onPause !== null
+      ? this.#interleave(this.onPause).then(handle)
+      : handle();
+  }
+
+  async #interleave(others: (volume: Volume) => Promise<void>): Promise<void> {
+    const known = this.#known.splice(0);
+    this.onPause = null;
+    await others(this.#volume);
+    this.onPause = others;
+    this.#known.push(...known);
   }
 
   *#steps(call: FileCall): Steps<unknown> {

@@ -11,6 +11,7 @@ import {
   PAGE_BYTES,
   type Question,
   ROOT,
+  type StagedPages,
   type StoredInode,
   type StoreRequest,
   type VolumeStart,
@@ -53,6 +54,7 @@ export class MemoryStore {
   readonly #contents = new Map<number | string, Content>();
   #queue: Message[] = [];
   #commit: Extract<Message, { kind: 'commit' }>[] = [];
+  readonly #staged = new Map<string, StagedPages[]>();
   #filled = new Content();
   #starts = 0;
 
@@ -61,6 +63,7 @@ export class MemoryStore {
     this.#queue.length = survivors(this.#queue.length);
     this.#drain();
     this.#commit = [];
+    this.#staged.clear();
     for (const { ino, links, database } of this.#inodes.values()) {
       if (links === 0) this.#inodes.delete(ino);
       if (links === 0) this.#xattrs.delete(ino);
@@ -89,6 +92,7 @@ export class MemoryStore {
     if (request.kind === 'question') return Promise.resolve(this.#answer(request.question));
     if (this.lifetime-- <= 0) throw new Crash();
     this.seen.push(request.kind);
+    if (request.kind === 'commit') this.#queueStaged(request);
     this.#queue.push(request);
     return Promise.resolve();
   }
@@ -106,7 +110,25 @@ export class MemoryStore {
     return Promise.resolve();
   }
 
+  #queueStaged(commit: Extract<Message, { kind: 'commit' }>): void {
+    const parts = this.#staged.get(commit.token);
+    this.#staged.delete(commit.token);
+    if (commit.numbers.length > 0) return;
+    assert.ok(parts !== undefined, 'a commit has no pages');
+    for (const { numbers, data } of parts)
+      this.#queue.push({ ...commit, numbers, data, isLast: false });
+  }
+
+  #stage(part: StagedPages): null {
+    if (part.isFirst) this.#staged.set(part.token, []);
+    this.#staged.get(part.token)?.push(part);
+    return null;
+  }
+
   #answer(question: Question): unknown {
+    assert.ok(question.kind !== 'turn' && question.kind !== 'limits');
+    if (question.kind === 'stage') return this.#stage(question);
+    if (question.kind === 'pause') return null;
     if (question.kind === 'room' || question.kind === 'space') return AMPLE[question.kind];
     if (question.kind === 'extent' || question.kind === 'seek') return null;
     if (question.kind === 'list') {

@@ -8,7 +8,7 @@ import type { Change } from '../../src/cluster/catalog/ask.ts';
 import type { HoldKind } from '../../src/volume/core/holds.ts';
 import {
   PAGE_BYTES,
-  type Question,
+  type Reading,
   type StoreRequest,
   type VolumeStart,
 } from '../../src/volume/core/protocol.ts';
@@ -66,7 +66,7 @@ export class OutageStore {
     const tokenPrefix = `${this.#tenures++}.`;
     return {
       ...(await this.#table.summary()),
-      limits: volumeLimits(),
+      limits: { ...volumeLimits(), queuedPages: Infinity },
       tokenPrefix,
       hostNames: null,
     };
@@ -75,7 +75,8 @@ export class OutageStore {
   async handle(request: StoreRequest): Promise<unknown> {
     const queue = this.#queue;
     this.#scope.signal.throwIfAborted();
-    if (request.kind === 'question') return await queue.answer(request.question);
+    if (request.kind === 'question' && request.question.kind === 'pause') return null;
+    if (request.kind === 'question') return await queue.answer(request.question as Reading);
     if (request.kind === 'notice') this.notices.push(request.subject);
     else queue.take(request);
     queue.durableCount.onTaken(queue.newest);
@@ -105,7 +106,7 @@ export class OutageStore {
       this.transactionsLeft--;
       if (!this.hasMajority || this.transactionsLeft === 0) throw new Crash();
     };
-    const read = (question: Question) => this.#read(question);
+    const read = (question: Reading) => this.#read(question);
     return new VolumeQueue({ send, read, scope: this.#scope });
   }
 
@@ -128,7 +129,7 @@ export class OutageStore {
     this.#databases.set(shipment.token, content);
   }
 
-  async #read(question: Question): Promise<unknown> {
+  async #read(question: Reading): Promise<unknown> {
     if (question.kind === 'room' || question.kind === 'space') return AMPLE[question.kind];
     if (question.kind === 'extent') return null;
     if (question.kind === 'seek') return await this.#table.seek(question);

@@ -1,5 +1,5 @@
 import { assert } from '../../src/base/pure/assert.ts';
-import type { VolumeStart } from '../../src/volume/core/protocol.ts';
+import type { VolumeLimits, VolumeStart } from '../../src/volume/core/protocol.ts';
 import { HEADER_BYTES, statedBytes } from '../../src/volume/core/sqlite-format.ts';
 import type { Draw } from '../common/random.ts';
 import { FileProgram } from './file-program.ts';
@@ -33,6 +33,15 @@ const JOURNAL_MODES = [
   ['WAL'],
   ['DELETE', 'TRUNCATE', 'PERSIST'],
   ['WAL', 'WAL', 'DELETE', 'TRUNCATE', 'PERSIST', 'MEMORY', 'OFF'],
+];
+
+/** Limits with which some tenures stage their commits, or load them as beside a node of 0.7. */
+export const COMMIT_LIMITS: readonly Partial<VolumeLimits>[] = [
+  { commitPages: 12 },
+  { queuedPages: 4, heldPages: 12 },
+  {},
+  {},
+  {},
 ];
 
 /** Returns the habits of one application. */
@@ -90,6 +99,29 @@ export class Programs {
     return result;
   }
 
+  /** Like `perform`, and runs `other` in the pauses of the calls. It must change other files. */
+  async performBeside(
+    program: (recording: Recording) => void,
+    other: () => Promise<void>,
+  ): Promise<void> {
+    const { model, tenure } = this.#parts;
+    const recording = this.#recording;
+    const before = this.folder;
+    program(recording);
+    recording.folder = before;
+    for (const recorded of recording.calls.splice(0)) {
+      const moved = { ...recorded, folder: after(this.folder, recorded.call) };
+      this.#kernel.onPause = async () => {
+        await other();
+        moved.folder = after(this.folder, moved.call);
+        model.onCall(tenure, moved.folder);
+      };
+      await this.#call(moved);
+      recording.folder = moved.folder;
+    }
+    this.#kernel.onPause = null;
+  }
+
   /**
    * Makes commits to different files in several threads. Any of those that wait may survive without
    * the others. When the last one returns, a majority has all.
@@ -114,11 +146,14 @@ export class Programs {
     this.#sqlite.close();
   }
 
-  async #call({ call, folder, isPromise }: RecordedCall): Promise<void> {
+  async #call(recorded: RecordedCall): Promise<void> {
+    const { call, isPromise } = recorded;
     const { model, tenure, proxied } = this.#parts;
     this.#parts.beforeCall?.(call, isPromise);
-    model.onCall(tenure, folder);
+    model.onCall(tenure, recorded.folder);
     const result = await this.#kernel.call(call);
+    // Other calls may have run in its pauses.
+    const { folder } = recorded;
     if (isPromise && proxied?.isGated !== true) {
       await this.#parts.whenReturned?.();
       check(model.onPromise(tenure, folder));

@@ -25,6 +25,8 @@ const GATED: Partial<Plan> = { proxy: 'gate', workMs: 10_000 };
 
 const WRITERS: Partial<Plan> = { hasWriters: true, workMs: 10_000 };
 
+const LARGE: Partial<Plan> = { hasLargeCommits: true, workMs: 4000 };
+
 /** Only the faults that the application aims at its own calls. */
 const BRIEF: Partial<Plan> = { roles: voters(3), workMs: 8000, hasArchive: false };
 const ALONE: Partial<Plan> = { ...BRIEF, roles: voters(1), isScripted: true };
@@ -37,6 +39,11 @@ export const VOLUME_STORIES: readonly Story[] = [
   { ...variant(BASE, 'volume/restores', { workMs: 10_000 }, underFaults, restoring), weight: 25 },
   { ...variant(BASE, 'volume/starved', starving), weight: 10 },
   { ...variant(BASE, 'volume/writers', WRITERS, drawUse, underFaults), weight: 25 },
+  { ...variant(BASE, 'volume/large', LARGE, drawUse, underFaults), weight: 25 },
+  { ...variant(BASE, 'volume/large-restores', LARGE, underFaults, restoring), weight: 10 },
+  variant(BASE, 'volume/large-brief', BRIEF, LARGE),
+  variant(BASE, 'volume/large-gate', GATED, ALONE, LARGE),
+  variant(BASE, 'volume/large-past', ALONE, LARGE, { restores: { skewMs: 0 }, hasArchive: true }),
   variant(BASE, 'volume/writers-alone', WRITERS, ALONE),
   variant(BASE, 'volume/writers-gate', WRITERS, GATED, ALONE),
   variant(BASE, 'volume/wal', ALONE, journals('WAL')),

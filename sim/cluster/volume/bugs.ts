@@ -31,7 +31,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: a WAL commit changes the main file': {
     story: 'volume/wal',
-    edits: [[FINDER, 'yield* this.main.preserve(changed);', '']],
+    edits: [[FINDER, 'yield* this.#preserve(changed);', '']],
   },
   'volume: close does not wait': {
     story: 'script/cut-off-close',
@@ -47,7 +47,7 @@ export const VOLUME_BUGS: Readonly<Record<string, Bug>> = {
   },
   'volume: a commit does not wait': {
     story: 'volume/wal',
-    edits: [[FINDER, "return 'commit';", "return 'nothing';"]],
+    edits: [[FINDER, "this.#onSent('commit')", "this.#onSent('nothing')"]],
   },
   'volume: a write without a journal is a checkpoint': {
     story: 'volume/no-journal',

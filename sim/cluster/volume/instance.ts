@@ -11,6 +11,7 @@ import type { Machine } from '../machine.ts';
 import type { World } from '../world.ts';
 import { GatedMount } from './gate.ts';
 import { runJob } from './job.ts';
+import { LARGE_LIMITS, runLargeCommit } from './large.ts';
 import { delayCommits, runWriters } from './writers.ts';
 
 /** What an instance runs on. */
@@ -77,7 +78,11 @@ export class VolumeInstance implements ApplicationInstance {
 
   async #work(): Promise<void> {
     const { world, node, machine, store, draw, tenure } = this.parts;
-    const given = await store.start();
+    const usual = await store.start();
+    const given = {
+      ...usual,
+      limits: { ...usual.limits, ...(world.plan.hasLargeCommits && LARGE_LIMITS) },
+    };
     const start = draw.percent(15)
       ? { ...given, limits: { ...given.limits, commitPages: 12 } }
       : given;
@@ -122,6 +127,7 @@ export class VolumeInstance implements ApplicationInstance {
 
   #step(programs: Programs): Promise<string> {
     const { world, habits, draw } = this.parts;
+    if (world.plan.hasLargeCommits && draw.percent(40)) return runLargeCommit(programs, this.parts);
     const hasJobs = world.plan.restores !== undefined && habits.handlesFiles;
     if (hasJobs && draw.percent(8)) return programs.perform(runJob);
     if (!world.plan.hasWriters || draw.percent(60)) return programs.step();

@@ -145,6 +145,7 @@ export class Conversions {
   *toBytes(finder: CommitFinder): Steps {
     const { outbox, usage } = this.#context;
     const { inode } = finder;
+    this.#context.pauses.checkTurn(finder);
     yield* this.#context.allowance.take('conversions', inode.size + finder.companionBytes);
     this.#formerTokens.set(inode, finder.main.link.token);
     yield* this.#contents.copyToBlocks(inode);

@@ -22,6 +22,7 @@ export class Names {
   }
 
   *create(slot: Slot, given: NewInode): Steps<Inode> {
+    yield* this.#context.pauses.awaitTurn(slot);
     yield* this.#checkFree(slot);
     const type = given.mode & MODE.type;
     const isLocal =
@@ -35,6 +36,7 @@ export class Names {
   }
 
   *link(inode: Inode, to: Slot): Steps {
+    yield* this.#context.pauses.awaitTurn(inode, to);
     if (inode.links === 0) throw new FileError('ENOENT');
     yield* this.#checkFree(to);
     yield* this.#context.allowance.take('files', PAGE_BYTES);
@@ -48,6 +50,7 @@ export class Names {
 
   /** Removes a file's name, or an empty directory. */
   *remove(slot: Slot): Steps {
+    yield* this.#context.pauses.awaitTurn(slot);
     const { excluded } = this.#context;
     const inode = yield* this.#existing(slot);
     yield* this.#checkEmpty(inode);
@@ -62,6 +65,7 @@ export class Names {
   }
 
   *rename(from: Slot, to: Slot, mode: RenameMode): Steps {
+    yield* this.#context.pauses.awaitTurn(from, to);
     const inode = yield* this.#existing(from);
     yield* this.#context.allowance.takeChange(inode);
     if (mode === 'exchange') return yield* this.#exchange(from, to);

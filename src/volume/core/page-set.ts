@@ -3,6 +3,9 @@ import { PAGE_BYTES, PIECE_BYTES } from './protocol.ts';
 /** The pages in one word. A word then is a small integer, which needs no allocation. */
 const WORD_PAGES = 30;
 
+/** The most pages in one message. */
+export const PIECE_PAGES: number = PIECE_BYTES / PAGE_BYTES;
+
 /** A set of page numbers, which takes about a byte for each of many neighbors. */
 export class PageSet implements Iterable<number> {
   size = 0;
@@ -63,11 +66,12 @@ export function pagesIn({
 export function* piecesOf(
   pages: Iterable<number>,
   isWanted: (page: number) => boolean,
+  pagesMax: number = PIECE_PAGES,
 ): Iterable<{ readonly numbers: readonly number[]; readonly isLast: boolean }> {
   let numbers: number[] = [];
   for (const page of pages) {
     if (!isWanted(page)) continue;
-    if (numbers.length === PIECE_BYTES / PAGE_BYTES) {
+    if (numbers.length === pagesMax) {
       yield { numbers, isLast: false };
       numbers = [];
     }

@@ -37,6 +37,11 @@ export class FuseRequest {
     return this.#bytes.readUInt32LE(4);
   }
 
+  /** Whether the request lies in `buffer`. */
+  isIn(buffer: Buffer): boolean {
+    return this.#bytes.buffer === buffer.buffer;
+  }
+
   /** Puts the request's number into its reply. */
   address(reply: Buffer): void {
     reply.writeInt32LE(this.#bytes.readInt32LE(8), 8);

@@ -32,6 +32,7 @@ export const OPCODE = {
   fsyncdir: 30,
   create: 35,
   interrupt: 36,
+  notifyReply: 41,
   batchForget: 42,
   fallocate: 43,
   rename2: 45,

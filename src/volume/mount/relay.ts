@@ -13,6 +13,7 @@ import {
   decodeFrame,
   encodeMountAnswer,
   FrameSplitter,
+  type HeldPause,
   type HeldReply,
   type MountRequest,
   type TracedCall,
@@ -37,6 +38,9 @@ export interface MountRelayParts {
  * call's file can hold that lock until the call returns.
  */
 const START_MS = 1000;
+
+/** The questions that read nothing of a file. */
+const UNTIMED: ReadonlySet<Question['kind']> = new Set(['room', 'space', 'stage', 'limits']);
 
 /** Passes a mount's requests to its store. It reads no further while the store's queue is full. */
 export class MountRelay {
@@ -125,6 +129,8 @@ export class MountRelay {
     switch (request.kind) {
       case 'hold':
         return this.#hold(request);
+      case 'paused':
+        return this.#holdPause(request);
       case 'path':
         return store.activity.onPath(request.path);
       case 'trace':
@@ -172,6 +178,16 @@ export class MountRelay {
       );
   }
 
+  #holdPause({ question, reply }: HeldPause): void {
+    const { store, replies } = this.#parts;
+    store.activity
+      .timeCall('commit', () => store.handle({ kind: 'question', question }))
+      .then(
+        () => replies.write(reply),
+        (error: unknown) => store.close(error),
+      );
+  }
+
   #mayReturn({ until, flush }: HeldReply): Promise<unknown> {
     const flushes = this.#flushes;
     const stored = until === null ? Promise.resolve() : this.#parts.store.holdReply(until);
@@ -185,7 +201,7 @@ export class MountRelay {
   async #ask(question: Question): Promise<void> {
     const { store } = this.#parts;
     const handle = (): Promise<unknown> => store.handle({ kind: 'question', question });
-    if (question.kind === 'room' || question.kind === 'space') return this.#answer(await handle());
+    if (UNTIMED.has(question.kind)) return this.#answer(await handle());
     this.#answer(await store.activity.timeCall(question.kind === 'list' ? 'list' : 'read', handle));
   }
 

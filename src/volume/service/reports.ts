@@ -106,7 +106,8 @@ export class VolumeReports {
   /** Like `own`, without the figures that visit each database of each volume. */
   get brief(): BriefVolumeReport[] {
     const { agent, node } = this.#parts;
-    const { fileBytes: _file, commitPages: _commit, ...limits } = volumeLimits();
+    const { bytes, inodes, xattrBytes, databases } = volumeLimits();
+    const limits = { bytes, inodes, xattrBytes, databases };
     return listVolumes(agent.catalog).map((entry) => {
       const { volume } = entry;
       const store = this.#sources.stores.get(volume);

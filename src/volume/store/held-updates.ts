@@ -23,6 +23,7 @@ import { xattrBytesOf } from '../core/xattrs.ts';
 import { CTIME_BYTES } from '../tables/metadata-batch.ts';
 import { BLOCK_BYTES } from '../tables/metadata-schema.ts';
 import type { NumberedPage } from '../tables/page-parts.ts';
+import type { StagedCommit } from '../tables/staged-commit.ts';
 
 /** A commit with the pages of all its parts. */
 export interface WholeCommit {
@@ -32,8 +33,17 @@ export interface WholeCommit {
   readonly pages: readonly NumberedPage[];
 }
 
+/** A commit whose pages a majority has already. */
+export interface DecidedCommit extends Pick<WholeCommit, 'token' | 'stamp'> {
+  readonly kind: 'staged';
+  readonly staged: StagedCommit;
+}
+
 /** What takes one transaction, unless it is joined with others. */
-export type VolumeChange = WholeCommit | Exclude<Message, { kind: 'commit' | 'notice' | 'update' }>;
+export type VolumeChange =
+  | WholeCommit
+  | DecidedCommit
+  | Exclude<Message, { kind: 'commit' | 'notice' | 'update' }>;
 
 /** A hold ends when its updates have not written for `pauseMs`, or after `totalMs`. */
 interface HoldLimits {

@@ -27,7 +27,7 @@ import type { Index } from '../../replication/raft/entry.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import type { PinnedPages } from '../../sqlite/pages/versioned-pages.ts';
 import type { Work } from '../../sqlite/request/command.ts';
-import { decodePageOutcome, workOfPages } from '../../sqlite/request/page-change.ts';
+import { decodePageOutcome, type PagePart, workOfPages } from '../../sqlite/request/page-change.ts';
 import type { RequestKey } from '../../sqlite/request/request-key.ts';
 import { isFailureOfNode, readTyped } from '../../sqlite/result/typed-reader.ts';
 
@@ -36,6 +36,9 @@ export type VolumeParts = ClusterParts & { readonly databases: DatabaseRegistry 
 
 /** Those parts in one tenure. The signal is aborted when the volume is closed. */
 export type TenureParts = VolumeParts & { readonly tenure: Tenure; readonly signal: AbortSignal };
+
+/** A part of a volume's commit. */
+export type CommitPart = Omit<PagePart, 'rows'>;
 
 /** An operator has restored, loaded or dropped a database under the running application. */
 export class DatabaseReplaced extends Error {
@@ -71,6 +74,8 @@ export class VolumeGroup {
   readonly #parts: TenureParts;
   /** A log index that includes all writes so far. */
   #floor: Index = 0;
+  /** The position before the entries of an open transaction. It holds while the floor stays. */
+  #beforeOpen: { readonly floor: Index; readonly position: Index } | null = null;
   #lastKey: RequestKey | null = null;
   readonly #writes = new Serial();
 
@@ -103,7 +108,16 @@ export class VolumeGroup {
         label,
         pieces: null,
       });
-    else await this.#use((bound) => this.#commitParts(bound, parts));
+    else {
+      const marked = parts.map((one, at) => ({ pages: one, isLast: at === parts.length - 1 }));
+      await this.#use((bound) => this.#commitParts(bound, marked));
+    }
+  }
+
+  /** Makes one attempt to commit parts that are still arriving. If those throw, it rolls back. */
+  async tryCommit(parts: AsyncIterable<CommitPart>): Promise<void> {
+    this.#beforeOpen = { floor: this.#floor, position: await this.position() };
+    await this.#useOnce((bound) => this.#commitParts(bound, parts));
   }
 
   /** Tries `VACUUM` once, and returns its failure or null. It may take effect after a failure. */
@@ -146,7 +160,9 @@ export class VolumeGroup {
   /** Returns the index of an entry in the group's history that follows or is its last write. */
   async position(): Promise<Index> {
     const lastIndex = (): Index | undefined =>
-      this.#parts.node.machines.get(this.id)?.recorder?.last.index;
+      this.#beforeOpen?.floor === this.#floor
+        ? this.#beforeOpen.position
+        : this.#parts.node.machines.get(this.id)?.recorder?.last.index;
     if (this.#floor > 0 && lastIndex() === this.#floor) return this.#floor;
     return await this.#read(() => {
       const index = lastIndex();
@@ -201,9 +217,12 @@ export class VolumeGroup {
   }
 
   /** A second attempt writes the same pages again, and its lock ends the first. */
-  async #commitParts(bound: Bound, parts: readonly Uint8Array[]): Promise<void> {
+  async #commitParts(
+    bound: Bound,
+    parts: AsyncIterable<CommitPart> | Iterable<CommitPart>,
+  ): Promise<void> {
     const { tenure, clock } = this.#parts;
-    const timeoutMs = REQUEST_MS + parts.length * PART_MS;
+    let timeoutMs = REQUEST_MS;
     const lock = await WriteLock.take(bound, {
       writer: tenure.number,
       isVolume: true,
@@ -211,10 +230,18 @@ export class VolumeGroup {
       timeoutMs,
     });
     try {
-      for (const [at, pages] of parts.entries()) {
-        const part = { pages, rows: NO_BYTES, isLast: at === parts.length - 1 };
+      let previous = lock.index;
+      for await (const given of parts) {
+        const part = { ...given, rows: NO_BYTES };
+        // A leader of 0.7 replicates all parts only with the last.
+        timeoutMs += PART_MS;
         if (part.isLast) this.#floor = (await lock.commit(part, timeoutMs)).index;
-        else await lock.add(part, timeoutMs);
+        else {
+          const index = await lock.add(part, REQUEST_MS);
+          // Otherwise the next read, and so the mount, would wait until this node has caught up.
+          await bound.database.pages.reach(previous, REQUEST_MS);
+          previous = index;
+        }
       }
     } finally {
       lock.release();
@@ -258,16 +285,18 @@ export class VolumeGroup {
   }
 
   #use<T>(run: (bound: Bound) => Promise<T>): Promise<T> {
+    return persist(this.#parts, () => this.#useOnce(run));
+  }
+
+  async #useOnce<T>(run: (bound: Bound) => Promise<T>): Promise<T> {
     const { agent, node, tenure } = this.#parts;
-    return persist(this.#parts, async () => {
-      const name = agent.catalog.databases.get(this.id)?.name ?? null;
-      if (name === null) throw new DatabaseReplaced();
-      const { held, epoch } = await tenure.locate(name, STEP_MS);
-      if (held !== node.held.get(this.id)) throw moved();
-      return await held.use((database) => {
-        this.#floor ||= database.status().appliedIndex;
-        return run({ database, epoch });
-      });
+    const name = agent.catalog.databases.get(this.id)?.name ?? null;
+    if (name === null) throw new DatabaseReplaced();
+    const { held, epoch } = await tenure.locate(name, STEP_MS);
+    if (held !== node.held.get(this.id)) throw moved();
+    return await held.use((database) => {
+      this.#floor ||= database.status().appliedIndex;
+      return run({ database, epoch });
     });
   }
 }

@@ -14,8 +14,13 @@ export const METADATA_BYTES_MAX: number = (DATABASE_BYTES_MAX * 7) / 8;
 /** Each round of the collector visits all blobs. */
 const FILES_BYTES_MAX = 2 ** 40;
 
-/** Returns the limits of a volume on this node. */
-export function volumeLimits(): VolumeLimits {
+/** The `RELEASE_FORMAT` from which no node keeps all entries of a transaction in memory. */
+const SPOOLING_FORMAT = 8;
+
+/** Returns the limits of a volume on this node, if all members have reached `format`. */
+export function volumeLimits(format: number = SPOOLING_FORMAT): VolumeLimits {
+  // The node holds these pages beside their log entries.
+  const heldPages = Math.floor(memoryShare('logOfRequest') / 2 / PAGE_BYTES);
   return {
     bytes: FILES_BYTES_MAX,
     fileBytes: DATABASE_BYTES_MAX,
@@ -25,7 +30,9 @@ export function volumeLimits(): VolumeLimits {
     xattrBytes: 268_435_456,
     // Each start of the application writes a header to all of them.
     databases: 1000,
-    // The node holds the pages of a commit beside its log entries.
-    commitPages: Math.floor(memoryShare('logOfRequest') / 2 / PAGE_BYTES),
+    // Later transactions of the volume wait for these.
+    queuedPages: 512,
+    heldPages,
+    commitPages: format < SPOOLING_FORMAT ? heldPages : Infinity,
   };
 }

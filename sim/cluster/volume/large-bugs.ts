@@ -1,0 +1,59 @@
+/** Deliberate bugs in the large commits of a volume. */
+
+import type { Bug } from '../bug.ts';
+
+/** The bugs, by name. */
+export const LARGE_COMMIT_BUGS: Readonly<Record<string, Bug>> = {
+  'large commit: each part takes effect by itself': {
+    story: 'volume/large-brief',
+    edits: [
+      ['database/machine/machine.ts', 'if (written.isPartial === true) fields.ends = false;', ';'],
+    ],
+  },
+  'large commit: each part discards the earlier ones on a follower': {
+    story: 'volume/large-brief',
+    edits: [
+      ['database/machine/machine.ts', 'if (this.#sequence.isOpen) fields.begins = false;', ';'],
+    ],
+  },
+  'large commit: a new leader gets only the remaining parts': {
+    story: 'volume/large-brief',
+    edits: [['volume/tables/staged-commit.ts', 'this.#sent = 0;', ';']],
+  },
+  'large commit: pages that have changed since their staging are committed': {
+    story: 'volume/large-brief',
+    edits: [
+      [
+        'volume/core/commit-finder.ts',
+        'const isStaged = this.#stagedVersion === this.main.version;',
+        'const isStaged = this.#stagedVersion !== null;',
+      ],
+    ],
+  },
+  'large commit: the scratch file is freed before the checkpoint': {
+    story: 'volume/large-brief',
+    edits: [
+      [
+        'volume/core/commit-finder.ts',
+        'if (this.isIdle) this.#freeScratch();\n    return finding;',
+        'this.#freeScratch();\n    return finding;',
+      ],
+    ],
+  },
+  'large commit: pages are staged before the earlier commits': {
+    story: 'volume/large-gate',
+    edits: [
+      [
+        'volume/store/store.ts',
+        'Promise.resolve(this.durableCount.reach(this.durableCount.taken))',
+        'Promise.resolve()',
+      ],
+    ],
+  },
+  'large commit: it gets no position': {
+    story: 'volume/large-past',
+    edits: [
+      ['volume/tables/positions.ts', 'await staged.commit();', 'return await staged.commit();'],
+    ],
+  },
+};
