@@ -4,8 +4,11 @@ import type { SpooledBytes } from '../pure/spooled.ts';
 import { checksum } from './crc.ts';
 import type { Disk, DiskFile } from './disk.ts';
 
-/** Space is freed file by file, so a few bytes that stay never keep more than this. */
-const FILE_BYTES = 33_554_432;
+/**
+ * A file is full with this size and this share of the spool. Space is freed file by file, but a
+ * disk frees only a few files in the background.
+ */
+const FULL = { bytes: 33_554_432, share: 1 / 3 };
 
 interface SpoolFile {
   readonly path: string;
@@ -60,7 +63,9 @@ export class Spool implements Disposable {
 
   #fileWithRoom(): SpoolFile {
     const newest = this.#files.at(-1);
-    if (newest !== undefined && newest.size < FILE_BYTES) return newest;
+    const bytes = this.#files.reduce((sum, { size }) => sum + size, 0);
+    const fullBytes = Math.max(FULL.bytes, FULL.share * bytes);
+    if (newest !== undefined && newest.size < fullBytes) return newest;
     const path = `${this.#prefix}-${this.#made++}.tmp`;
     const file: SpoolFile = { path, size: 0, pieces: new Set() };
     this.#disk.open(path, 'create').close();
