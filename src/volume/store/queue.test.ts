@@ -7,6 +7,7 @@ import { ManualClock } from '../../base/pure/manual-clock.ts';
 import { Scope } from '../../base/system/scope.ts';
 import { holdOf, PACE_BYTES } from '../core/holds.ts';
 import { type Message, type MetadataChange, PAGE_BYTES } from '../core/protocol.ts';
+import { NO_WAIT } from '../core/waits.ts';
 import { VolumeQueue } from './queue.ts';
 
 /** A queue with a write and a commit of page 2. A read returns the kinds of what was stored. */
@@ -51,22 +52,26 @@ function manualQueue() {
   const call = async (
     name: string,
     message: Exclude<Message, { kind: 'notice' }>,
-    waits: boolean,
+    wait: Parameters<typeof holdOf>[0],
   ) => {
-    const until = holdOf({ mustWait: waits, isPaced: false }, message);
+    const until = holdOf(wait, message);
     queue.take(message);
     void Promise.resolve(until && queue.holdReply(until)).then(() => returned.push(name));
     await nextTurn();
   };
-  const commit = (token: string, { waits = true, pages = 1 } = {}) => {
+  const commit = (token: string, { waits = true, isPaced = false, pages = 1 } = {}) => {
     const numbers = Array.from({ length: pages }, (_, at) => 2 + at);
     const stamp = { header: new Uint8Array(100), timeNs: 0n };
     const data = new Uint8Array(pages * PAGE_BYTES);
-    return call(token, { kind: 'commit', token, stamp, numbers, data, isLast: true }, waits);
+    return call(
+      token,
+      { kind: 'commit', token, stamp, numbers, data, isLast: true },
+      { mustWait: waits, isPaced },
+    );
   };
   const write = (bytes: number) => {
     const changes = [{ kind: 'write', ino: 2, position: 0, data: new Uint8Array(bytes) }] as const;
-    return call('write', { kind: 'changes', changes }, false);
+    return call('write', { kind: 'changes', changes }, NO_WAIT);
   };
   const store = (name: string) => {
     sending.get(name)?.();
@@ -171,4 +176,29 @@ test('lines of a log between commits take two rounds, after 50 ms or at a sync',
     await store('a');
     assert.equal(queue.backlog.transactions, 0);
   }
+});
+
+test('a change overtakes a held commit only if the call of that commit waits', async () => {
+  for (const waits of [true, false]) {
+    const { queue, commit, write, store, sent } = manualQueue();
+    queue.take({ kind: 'update', ino: 3, state: 'rewrite', token: null });
+    await commit('a', { waits });
+    void queue.holdReply('majority');
+    await write(1);
+    queue.take({ kind: 'update', ino: 3, state: 'ended', token: null });
+    await store('probe');
+    assert.deepEqual(sent(), [waits ? 'folder' : 'a']);
+  }
+});
+
+test('writers of two databases take turns, so that their commits share rounds', async () => {
+  const { commit, store, sent, returned } = manualQueue();
+  for (const token of 'ababa') await commit(token, { waits: false, isPaced: true });
+  for (const token of 'aa') await commit(token, { waits: false });
+  assert.equal(returned.join(''), 'abaaaa');
+  for (const token of 'abab') {
+    assert.deepEqual(sent(), [token]);
+    await store(token);
+  }
+  assert.equal(returned.at(-1), 'b');
 });
