@@ -30,6 +30,7 @@ import { WITNESS_BUGS } from './survival/witness-bugs.ts';
 import { SURVIVOR_BUGS } from './survivor/bugs.ts';
 import { TEAM_BUGS } from './teams/bugs.ts';
 import { VOLUME_BUGS } from './volume/bugs.ts';
+import { FSYNC_BUGS } from './volume/fsync-bugs.ts';
 import { LARGE_COMMIT_BUGS } from './volume/large-bugs.ts';
 import { VOLUME_PAST_BUGS } from './volume/past-bugs.ts';
 import { WHOLE_COPY_BUGS } from './volume/whole-bugs.ts';
@@ -51,6 +52,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   ...WITNESS_BUGS,
   ...RENEWAL_BUGS,
   ...VOLUME_BUGS,
+  ...FSYNC_BUGS,
   ...VOLUME_PAST_BUGS,
   ...ROOM_BUGS,
   ...BLOB_BUGS,

@@ -171,6 +171,10 @@ export interface Plan {
   readonly hasLargeCommits?: true;
   /** Gives the volume clients of the proxy, which holds answers with or without `--gate`. */
   readonly proxy?: 'hold' | 'gate';
+  /** The volume's setting, unless that is `strict`. */
+  readonly durability?: 'fsync';
+  /** Adds a program to the volume that commits to two databases, and keeps a log. */
+  readonly hasServer?: boolean;
   /** If set, an operator restores the volume, and the clocks are off by up to `skewMs`. */
   readonly restores?: { readonly skewMs: number };
 }

@@ -26,7 +26,10 @@ function created({ seen }: MemoryStore): number {
   return seen.filter((kind) => kind === 'create' || kind === 'reload').length;
 }
 
-for (let seed = FROM; seed <= TO; seed++) testFailovers(seed);
+for (let seed = FROM; seed <= TO; seed++) {
+  testFailovers(seed);
+  testFailovers(seed, 'fsync');
+}
 
 for (const mode of ['WAL', 'DELETE', 'TRUNCATE', 'PERSIST'])
   test(`a file with the journal mode ${mode} becomes a database once, and stays one`, async () => {

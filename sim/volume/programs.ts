@@ -1,10 +1,12 @@
 import { assert } from '../../src/base/pure/assert.ts';
 import type { VolumeLimits, VolumeStart } from '../../src/volume/core/protocol.ts';
 import { HEADER_BYTES, statedBytes } from '../../src/volume/core/sqlite-format.ts';
+import type { WaitRule, WaitSource } from '../../src/volume/core/wait-rule.ts';
 import type { Draw } from '../common/random.ts';
 import { FileProgram } from './file-program.ts';
 import { after, type FileCall, type Folder, inodeAt } from './folder.ts';
-import { SimulatedKernel, type StorePort } from './kernel.ts';
+import { FsyncPromise } from './fsync-promise.ts';
+import { memoryScratch, SimulatedKernel, type StorePort } from './kernel.ts';
 import type { VolumeModel } from './model.ts';
 import { type RecordedCall, Recording } from './recording.ts';
 import { type SqliteHabits, SqliteProgram } from './sqlite-program.ts';
@@ -24,8 +26,10 @@ export interface ProgramParts {
   readonly beforeCall?: (call: FileCall, isPromise: boolean) => void;
   /** Resolves when a crash can no longer undo a call's return; see `Events.survival`. */
   readonly whenReturned?: () => Promise<void> | null;
-  /** Behind the proxy, this hears of each call that returns. A gated call promises nothing. */
-  readonly proxied?: { readonly isGated: boolean; onReturned(): void };
+  /** Behind the proxy, this hears of each call that returns. */
+  readonly proxied?: { onReturned(): void };
+  /** Without it, the volume is strict. */
+  readonly waits?: WaitSource;
 }
 
 const JOURNAL_MODES = [
@@ -56,6 +60,11 @@ export class Programs {
   readonly #recording: Recording;
   readonly #files: FileProgram;
   readonly #sqlite: SqliteProgram;
+  readonly #fsync: FsyncPromise | null;
+  /** The rule whose promise the programs rely on. */
+  #rule: WaitRule;
+  /** The folder after the last call that has begun. */
+  #reached: Folder;
 
   /**
    * Compares the volume with the model. Another core reads it, so that the programs' starts cold.
@@ -68,9 +77,13 @@ export class Programs {
   }
 
   constructor(parts: ProgramParts, found: Folder) {
-    const { store, start, nowNs, draw, habits } = parts;
+    const { store, start, nowNs, draw, habits, waits } = parts;
     this.#parts = parts;
-    this.#kernel = new SimulatedKernel(store, start, nowNs);
+    const ports = { scratch: memoryScratch(), excluded: null, nowNs, ...(waits && { waits }) };
+    this.#rule = waits?.rule ?? 'strict';
+    this.#fsync = this.#rule === 'fsync' ? new FsyncPromise() : null;
+    this.#reached = found;
+    this.#kernel = new SimulatedKernel(store, start, ports);
     this.#kernel.onNoSpace = parts.onNoSpace ?? null;
     this.#recording = new Recording(found, draw);
     this.#files = new FileProgram(this.#recording, draw);
@@ -95,7 +108,8 @@ export class Programs {
   /** Records the calls of `program`, and makes them on the volume. */
   async perform<T>(program: (recording: Recording) => T): Promise<T> {
     const result = program(this.#recording);
-    for (const recorded of this.#recording.calls.splice(0)) await this.#call(recorded);
+    const rule = this.#rule;
+    for (const recorded of this.#recording.calls.splice(0)) await this.#call(recorded, rule);
     return result;
   }
 
@@ -104,7 +118,7 @@ export class Programs {
     program: (recording: Recording) => void,
     other: () => Promise<void>,
   ): Promise<void> {
-    const { model, tenure } = this.#parts;
+    const rule = this.#rule;
     const recording = this.#recording;
     const before = this.folder;
     program(recording);
@@ -112,11 +126,12 @@ export class Programs {
     for (const recorded of recording.calls.splice(0)) {
       const moved = { ...recorded, folder: after(this.folder, recorded.call) };
       this.#kernel.onPause = async () => {
+        this.#reached = this.folder;
         await other();
         moved.folder = after(this.folder, moved.call);
-        model.onCall(tenure, moved.folder);
+        this.#onCall(moved);
       };
-      await this.#call(moved);
+      await this.#call(moved, rule);
       recording.folder = moved.folder;
     }
     this.#kernel.onPause = null;
@@ -128,7 +143,7 @@ export class Programs {
    */
   async commitTogether(commits: readonly FileCall[]): Promise<void> {
     const { model, tenure, proxied } = this.#parts;
-    const isGated = proxied?.isGated === true;
+    const isGated = this.#rule === 'gate';
     const possible = [this.folder];
     for (const commit of commits) {
       const before = isGated ? [this.folder] : possible;
@@ -136,9 +151,21 @@ export class Programs {
       this.#recording.folder = after(this.folder, commit);
     }
     for (const folder of possible) model.onCall(tenure, folder);
+    this.#reached = this.folder;
     await this.#kernel.callTogether(commits);
-    if (!isGated) check(model.onPromise(tenure, this.folder));
+    if (!isGated) this.#onPromise(this.folder);
     if (proxied !== undefined && !isInsideCommit(this.folder)) proxied.onReturned();
+  }
+
+  /** The volume was set to `strict`. Programs that start from now on rely on that. */
+  onStrict(): void {
+    this.#rule = 'strict';
+  }
+
+  /** A planned stop has completed, which loses nothing. */
+  async onDrained(): Promise<void> {
+    await this.#parts.whenReturned?.();
+    this.#onPromise(this.folder);
   }
 
   /** Frees SQLite's memory. The volume sees nothing of that. */
@@ -146,17 +173,35 @@ export class Programs {
     this.#sqlite.close();
   }
 
-  async #call(recorded: RecordedCall): Promise<void> {
-    const { call, isPromise } = recorded;
-    const { model, tenure, proxied } = this.#parts;
+  #onPromise(folder: Folder): void {
+    const { model, tenure } = this.#parts;
+    this.#fsync?.onPromise();
+    check(model.onPromise(tenure, folder));
+  }
+
+  #onCall({ call, folder }: RecordedCall): void {
+    const { model, tenure } = this.#parts;
+    const before = { folder: this.#reached, position: model.positionOf(tenure) };
+    this.#reached = folder;
+    model.onCall(tenure, folder);
+    for (const placed of this.#fsync?.onCall(call, before) ?? [])
+      model.onOvertaking(tenure, placed);
+  }
+
+  async #call(recorded: RecordedCall, rule: WaitRule): Promise<void> {
+    const { proxied } = this.#parts;
+    const { call } = recorded;
+    const isSync = this.#fsync?.isSync(call, recorded.folder) === true;
+    const promises = { strict: recorded.isPromise, fsync: recorded.isSynced, gate: false };
+    const isPromise = isSync || promises[rule];
     this.#parts.beforeCall?.(call, isPromise);
-    model.onCall(tenure, recorded.folder);
+    this.#onCall(recorded);
     const result = await this.#kernel.call(call);
     // Other calls may have run in its pauses.
     const { folder } = recorded;
-    if (isPromise && proxied?.isGated !== true) {
+    if (isPromise) {
       await this.#parts.whenReturned?.();
-      check(model.onPromise(tenure, folder));
+      this.#onPromise(folder);
     }
     if (proxied !== undefined && !isInsideCommit(folder)) proxied.onReturned();
     if (call.kind !== 'read') return;

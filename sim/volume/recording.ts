@@ -18,6 +18,8 @@ export interface RecordedCall {
   readonly folder: Folder;
   /** Whether the manual promises that a majority has that folder when the call returns. */
   isPromise: boolean;
+  /** Whether it promises that with `fsync` too, although the call may be no sync. */
+  isSynced: boolean;
 }
 
 /** The calls of programs on one folder. */
@@ -35,12 +37,14 @@ export class Recording {
 
   add(call: FileCall): void {
     this.folder = after(this.folder, call);
-    this.calls.push({ call, folder: this.folder, isPromise: false });
+    this.calls.push({ call, folder: this.folder, isPromise: false, isSynced: false });
   }
 
-  /** Notes that the program relies on all that it has done. */
-  promise(): void {
-    must(this.calls.at(-1), () => 'No call was made').isPromise = true;
+  /** Notes that the program relies on all that it has done, if its volume is at least so durable. */
+  promise(durability: 'strict' | 'fsync' = 'strict'): void {
+    const last = must(this.calls.at(-1), () => 'No call was made');
+    last.isPromise = true;
+    last.isSynced ||= durability === 'fsync';
   }
 
   open(path: string, truncates = false): number {

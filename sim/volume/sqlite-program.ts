@@ -215,18 +215,21 @@ export class SqliteProgram {
 
   #commit(sql: string): string {
     this.#exec(sql);
-    if (this.#showsCommits()) this.#recording.promise();
+    const durability = this.#durabilityOfCommits();
+    if (durability !== null) this.#recording.promise(durability);
     this.#knowsWal = true;
     return 'commit';
   }
 
-  /** With neither a journal nor a sync, a commit is only writes to an open file. */
-  #showsCommits(): boolean {
+  /** Returns the weakest setting with which a commit survives. */
+  #durabilityOfCommits(): 'strict' | 'fsync' | null {
     const { connection } = must(this.#process, () => 'No process runs');
     const settings = this.#recording.withSqlite(() =>
       ['journal_mode', 'synchronous'].map((name) => textFrom(connection, `PRAGMA ${name}`)),
     );
-    return !/^(?:off|memory),0$/.test(settings.join());
+    // With neither a journal nor a sync, a commit is only writes to an open file.
+    if (/^(?:off|memory),0$/.test(settings.join())) return null;
+    return /^wal,[01]$/.test(settings.join()) ? 'strict' : 'fsync';
   }
 
   #exec(sql: string): void {

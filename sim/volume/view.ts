@@ -16,6 +16,7 @@ export const ROWS = `SELECT count(*) || ' rows, ' || total(k % 9973 * (rowid % 9
 export const DAMAGED = 'damaged';
 
 const views = new WeakMap<Folder, readonly string[]>();
+const knownRows = new WeakMap<Content, WeakMap<Content, string>>();
 const checksums = new WeakMap<Content, number>();
 
 /** Returns a line for each name. Journals and WALs show only in their databases. */
@@ -48,13 +49,24 @@ export function rowsIn(folder: Folder, path: string): string {
   });
 }
 
+/** Most calls leave a SQLite file as it was. Only a journal can depend on further files. */
+function knownRowsIn(folder: Folder, path: string): string {
+  if (folder.names.has(`${path}-journal`)) return rowsIn(folder, path);
+  const main = inodeAt(folder, path).content;
+  const wal = folder.names.has(`${path}-wal`) ? inodeAt(folder, `${path}-wal`).content : main;
+  const byWal = knownRows.get(main) ?? new WeakMap<Content, string>();
+  const rows = byWal.get(wal) ?? rowsIn(folder, path);
+  knownRows.set(main, byWal.set(wal, rows));
+  return rows;
+}
+
 function lineOf(folder: Folder, path: string, paths: readonly string[]): string {
   const { mode, uid, target, content, xattrs } = inodeAt(folder, path);
   const first = paths.find((other) => folder.names.get(other) === folder.names.get(path));
   if (first !== path) return `${path}: a link of ${first}`;
   const extended = Object.entries(xattrs).map(([name, value]) => ` ${name}=${value}`);
   const attributes = `${path}: ${mode.toString(8)} of ${uid}${extended.sort().join('')}`;
-  if (path.endsWith('.db')) return `${attributes}, ${rowsIn(folder, path)}`;
+  if (path.endsWith('.db')) return `${attributes}, ${knownRowsIn(folder, path)}`;
   const sum = checksums.get(content) ?? checksum(content.read());
   checksums.set(content, sum);
   return `${attributes}, ${target ?? `${content.size} bytes, ${sum}`}`;

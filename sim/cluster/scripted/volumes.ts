@@ -2,8 +2,8 @@
 
 import { QuorliteError } from '../../../src/base/pure/errors.ts';
 import { ReplicatedDatabase } from '../../../src/database/requests/replicated-database.ts';
-import type { FileCall } from '../../volume/folder.ts';
-import { append, resize } from '../blobs/programs.ts';
+import { type FileCall, inodeAt } from '../../volume/folder.ts';
+import { append, type Program, resize } from '../blobs/programs.ts';
 import type { BlobScene } from '../blobs/scene.ts';
 import { intercept } from '../intercept.ts';
 import type { Machine } from '../machine.ts';
@@ -24,6 +24,35 @@ export async function cutOffBefore(steps: ScriptSteps, kind: FileCall['kind']): 
     });
     await steps.inject('isolate', cluster.machines[number - 1] as Machine, 5000);
   }
+}
+
+/** With `fsync`, the calls of a holder that is cut off return at first, and wait after a second. */
+export async function cutOffWithFsync(scene: BlobScene): Promise<void> {
+  const { world } = scene;
+  const chown: Program = (recording, draw) =>
+    recording.add({ kind: 'own', path: 'log', permissions: 0o600, uid: draw.below(1e6) });
+  const write: Program = (recording) => {
+    const { size } = inodeAt(recording.folder, 'log').content;
+    recording.write(recording.open('log'), size, Uint8Array.of(1));
+  };
+  await scene.run(append('log', 100));
+  for (const program of [chown, write]) {
+    await scene.pause(10_000);
+    await scene.run(program);
+    await scene.pause(500);
+    const isolation = scene.inject('isolate', await scene.active(), 5000);
+    const cutAt = world.now;
+    let returnedMs = 0;
+    while (world.now < cutAt + 3000) {
+      returnedMs = world.now - cutAt;
+      await scene.pause(50);
+      await scene.run(program);
+    }
+    if (returnedMs < 500 || returnedMs > 1500)
+      world.violate('volume', `calls have returned for ${returnedMs} ms without a majority`);
+    await isolation;
+  }
+  await scene.reread();
 }
 
 /** A small file is cut within a block, and grows again. It must have zeros there. */

@@ -74,6 +74,7 @@ import {
 import {
   confirmAfterWrite,
   cutOffBefore,
+  cutOffWithFsync,
   delayOwner,
   loseMetadataReplies,
   regrowBlock,
@@ -139,6 +140,7 @@ export const SCRIPTED_STORIES: readonly Story[] = [
   scripted('script/recovery-ahead', { ...ARCHIVE, clients: [] }, recoverAhead),
   scripted('script/twin-replica', { roles: ['voter'] }, syncWithTwin),
   storyOf('script/late-ctime', confirmAfterWrite, { roles: voters(3) }),
+  storyOf('script/cut-off-fsync', cutOffWithFsync, { roles: voters(3), durability: 'fsync' }),
   storyOf('script/regrown-block', regrowBlock, { roles: ['voter'] }),
   storyOf('script/lost-replies', loseMetadataReplies, { roles: ['voter'] }),
   scripted('script/busy-scripts', { clients: ['scripts'], thinkMs: 20, workMs: 2000 }),

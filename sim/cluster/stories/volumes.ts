@@ -23,6 +23,9 @@ const ARCHIVED_PAST: Partial<Plan> = {
 /** Calls that do not wait do more in less time. */
 const GATED: Partial<Plan> = { proxy: 'gate', workMs: 10_000 };
 
+const FSYNC: Partial<Plan> = { durability: 'fsync', hasServer: true, workMs: 6000 };
+const SHORT: Partial<Plan> = { workMs: 3000 };
+
 const WRITERS: Partial<Plan> = { hasWriters: true, workMs: 10_000 };
 
 const LARGE: Partial<Plan> = { hasLargeCommits: true, workMs: 4000 };
@@ -43,7 +46,15 @@ export const VOLUME_STORIES: readonly Story[] = [
   { ...variant(BASE, 'volume/large-restores', LARGE, underFaults, restoring), weight: 10 },
   variant(BASE, 'volume/large-brief', BRIEF, LARGE),
   variant(BASE, 'volume/large-gate', GATED, ALONE, LARGE),
+  variant(BASE, 'volume/large-fsync', FSYNC, BRIEF, LARGE),
   variant(BASE, 'volume/large-past', ALONE, LARGE, { restores: { skewMs: 0 }, hasArchive: true }),
+  { ...variant(BASE, 'volume/fsync', FSYNC, drawFsyncUse, underFaults), weight: 50 },
+  { ...variant(BASE, 'volume/fsync-restores', FSYNC, underFaults, restoring), weight: 25 },
+  variant(BASE, 'volume/fsync-wal', FSYNC, ALONE, SHORT, journals('WAL')),
+  variant(BASE, 'volume/fsync-journals', ALONE, SHORT, journals('DELETE', 'TRUNCATE', 'PERSIST'), {
+    durability: 'fsync',
+  }),
+  variant(BASE, 'volume/server-gate', GATED, ALONE, SHORT, { hasServer: true }),
   variant(BASE, 'volume/writers-alone', WRITERS, ALONE),
   variant(BASE, 'volume/writers-gate', WRITERS, GATED, ALONE),
   variant(BASE, 'volume/wal', ALONE, journals('WAL')),
@@ -117,6 +128,10 @@ function restoring(draw: Draw): Partial<Plan> {
 
 function drawUse(draw: Draw): Partial<Plan> {
   return draw.pick<Partial<Plan>>([{}, GATED, { proxy: 'hold' }, { restores: { skewMs: 0 } }]);
+}
+
+function drawFsyncUse(draw: Draw): Partial<Plan> {
+  return draw.pick<Partial<Plan>>([{}, { proxy: 'hold' }, { proxy: 'hold' }, WRITERS]);
 }
 
 function starving(draw: Draw): Partial<Plan> {

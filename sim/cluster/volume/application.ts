@@ -19,6 +19,7 @@ import { VolumeInstance } from './instance.ts';
 import { runJob } from './job.ts';
 import { ProxyClients } from './proxy-clients.ts';
 import { VolumeOperator } from './restores.ts';
+import { SERVER_FILES } from './server.ts';
 import { WRITERS_FILES } from './writers.ts';
 
 const CLIENT = 'outsider';
@@ -35,6 +36,7 @@ const FILES: Readonly<Record<string, string>> = {
   'data-sql-a': 'sql/a.db',
   job: 'job.db',
   last: 'last.db',
+  ...SERVER_FILES,
   ...WRITERS_FILES,
 };
 

@@ -28,7 +28,6 @@ const SOCKET_MESSAGES_MAX = 12;
 
 /** The mount and the server of one copy. */
 export class GatedMount implements StorePort {
-  readonly isGated: boolean;
   readonly #parts: MountParts;
   readonly #connections = new Set<ServerEnd>();
   /** The requests that the store has not handled yet. */
@@ -40,7 +39,6 @@ export class GatedMount implements StorePort {
 
   constructor(parts: MountParts) {
     this.#parts = parts;
-    this.isGated = parts.world.plan.proxy === 'gate';
     // The kernel closes the sockets of a killed process in the ordinary way.
     parts.store.ended.addEventListener('abort', () => {
       for (const connection of this.#connections) this.#hangUp(connection);
@@ -66,7 +64,6 @@ export class GatedMount implements StorePort {
 
   async holdReply(until: HoldKind): Promise<void> {
     const waits = until !== 'pace';
-    if (waits && this.isGated) return;
     this.#returned.onCall(this.#sent, waits);
     await this.#socket.at(-1);
     await this.#parts.store.holdReply(until);

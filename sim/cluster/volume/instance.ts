@@ -3,6 +3,7 @@ import { AssertionError } from '../../../src/base/pure/assert.ts';
 import { messageOf, QuorliteError } from '../../../src/base/pure/errors.ts';
 import { sleep } from '../../../src/base/system/waiting.ts';
 import type { AssembledNode } from '../../../src/node/assemble.ts';
+import type { WaitSource } from '../../../src/volume/core/wait-rule.ts';
 import type { VolumeStore } from '../../../src/volume/store/store.ts';
 import { DatabaseReplaced } from '../../../src/volume/tables/group.ts';
 import type { FileCall } from '../../volume/folder.ts';
@@ -12,6 +13,7 @@ import type { World } from '../world.ts';
 import { GatedMount } from './gate.ts';
 import { runJob } from './job.ts';
 import { LARGE_LIMITS, runLargeCommit } from './large.ts';
+import { runServer } from './server.ts';
 import { delayCommits, runWriters } from './writers.ts';
 
 /** What an instance runs on. */
@@ -33,7 +35,7 @@ const ENDINGS = /the volume is closed|its node has stopped|no longer active|anot
 export class VolumeInstance implements ApplicationInstance {
   readonly exited: Promise<number | null>;
   readonly parts: VolumeInstanceParts;
-  /** Null without the proxy. */
+  /** Null for a strict volume without the proxy. */
   readonly mount: GatedMount | null;
   /** Its programs, once they have stopped working by themselves. */
   idle: Programs | null = null;
@@ -42,8 +44,9 @@ export class VolumeInstance implements ApplicationInstance {
 
   constructor(parts: VolumeInstanceParts) {
     const { store } = parts;
+    const { proxy, durability } = parts.world.plan;
     this.parts = parts;
-    this.mount = parts.world.plan.proxy ? new GatedMount(parts) : null;
+    this.mount = proxy || durability ? new GatedMount(parts) : null;
     this.exited = new Promise((resolve) => {
       if (store.ended.aborted) resolve(null);
       store.ended.addEventListener('abort', () => resolve(null));
@@ -66,6 +69,7 @@ export class VolumeInstance implements ApplicationInstance {
   async drain(): Promise<void> {
     if (this.mount !== null) await this.mount.gate();
     await this.parts.store.settled();
+    if (this.parts.world.plan.durability) await this.#programs?.onDrained();
   }
 
   stop(graceMs: number): void {
@@ -83,12 +87,16 @@ export class VolumeInstance implements ApplicationInstance {
       ...usual,
       limits: { ...usual.limits, ...(world.plan.hasLargeCommits && LARGE_LIMITS) },
     };
+    const rule = world.plan.proxy === 'gate' ? 'gate' : (world.plan.durability ?? 'strict');
+    const waits: WaitSource = { rule, mode: () => store.waits.mode };
+    store.waits.start(rule);
     const start = draw.percent(15)
       ? { ...given, limits: { ...given.limits, commitPages: 12 } }
       : given;
     const nowNs = (): bigint => BigInt(Math.floor(node.clock.calendar())) * 1_000_000n;
     const beforeCall = (call: FileCall, isPromise: boolean): void => {
       if (isPromise) world.onPromise(call.kind, machine.number);
+      if (rule === 'fsync') this.#aimAtFsync(isPromise);
       this.#aimAt(call);
     };
     const onNoSpace = (): Promise<void> => this.#onNoSpace();
@@ -96,7 +104,7 @@ export class VolumeInstance implements ApplicationInstance {
     const whenReturned = (): Promise<void> | null =>
       machine.lifetime?.time === world.now ? null : sleep(node.clock, 0);
     const hooks = { nowNs, onNoSpace, beforeCall, whenReturned };
-    const programs = await Programs.start({ ...this.parts, ...proxied, ...hooks, start });
+    const programs = await Programs.start({ ...this.parts, ...proxied, ...hooks, waits, start });
     this.#programs = programs;
     this.mount?.onReturned();
     world.count('volume compared');
@@ -111,6 +119,7 @@ export class VolumeInstance implements ApplicationInstance {
       world.count(`volume ${did}`);
       if (draw.percent(30)) await sleep(node.clock, draw.exponential(world.plan.thinkMs));
     }
+    this.#callsLeft = Infinity;
     await this.drain();
     this.idle = programs;
   }
@@ -130,10 +139,31 @@ export class VolumeInstance implements ApplicationInstance {
     if (world.plan.hasLargeCommits && draw.percent(40)) return runLargeCommit(programs, this.parts);
     const hasJobs = world.plan.restores !== undefined && habits.handlesFiles;
     if (hasJobs && draw.percent(8)) return programs.perform(runJob);
+    if (world.plan.hasServer && programs.folder.names.has('sql') && draw.percent(10))
+      return this.#serve(programs);
     if (!world.plan.hasWriters || draw.percent(60)) return programs.step();
     return runWriters(programs, draw, () => {
       if (draw.percent(30)) this.stop(draw.below(40));
     });
+  }
+
+  async #serve(programs: Programs): Promise<string> {
+    const { draw } = this.parts;
+    await programs.perform((recording) => {
+      runServer(recording, draw);
+      if (draw.percent(70)) this.#callsLeft = draw.between(1, recording.calls.length);
+    });
+    return 'server';
+  }
+
+  /** Lets the mount die just after a promise, or sets the volume to `strict` between two calls. */
+  #aimAtFsync(isPromise: boolean): void {
+    const { world, store, draw } = this.parts;
+    if (!world.isWorking || this.idle !== null) return;
+    if (isPromise && draw.percent(3)) this.#callsLeft = 2;
+    if (draw.below(1000) > 0) return;
+    store.waits.becomeStrict();
+    this.#programs?.onStrict();
   }
 
   /** Lets the mount die during a commit over two files, or between the ends of their journals. */
