@@ -12,10 +12,10 @@ In Kubernetes, it is a parameter of a class, and after \`${DRIVER}/\` an annotat
 export function volumeSettingsPage(): string {
   const field = '[JSON field](volume-routes.md)';
   const head = ['name', field, 'a change applies', '`run` and `dev`', 'Kubernetes'];
-  const rows = SETTING_ROWS.map(({ flag, name, applies, aboutInRun, inKubernetes }) => [
+  const rows = SETTING_ROWS.map(({ flag, name, applies, atOnce, aboutInRun, inKubernetes }) => [
     `\`${flag}\``,
     `\`${name}\``,
-    applies,
+    atOnce === undefined ? applies : `${applies}; \`${atOnce}\` at once`,
     aboutInRun === undefined ? '' : 'yes',
     inKubernetes ? 'yes' : '',
   ]);

@@ -108,6 +108,16 @@ for _ in range(40): append('a/file', 2 ** 20); append('progress')`);
   assert.equal(socket.bytesRead, 1);
 });
 
+test('with fsync, a kill keeps each commit that was answered through the proxy', async () => {
+  await using machines = await proxiedMachines('--durability=fsync');
+  const { active, socket } = await machines.open(0);
+  const insert = `db.execute('INSERT INTO t VALUES (1)'); append('a/log')`;
+  await text(socket.end(`db.execute('PRAGMA synchronous = OFF')\nfor _ in range(50): ${insert}`));
+  await machines.kill(active);
+  const count = `result = len(db.execute('SELECT * FROM t').fetchall()), os.stat('a/log').st_size`;
+  assert.equal(await machines.ask((active + 1) % 3, count), '(50, 50)');
+});
+
 /** Code that writes to a file without a sync, and leaves it open. */
 const WRITE = `os.write(log, b'x')`;
 

@@ -15,6 +15,7 @@ test('doctor node refuses the command lines that run refuses', async () => {
     ['--volume data --app-env data/.env', /contains the file of variables \(--app-env\)/],
     ['--volume data --volume-plugin data/plugin', /contains the socket .*\(--volume-plugin\)/],
     ['--volume data --active all', /a volume has one active instance/],
+    ['--volume data --gate --durability strict', /--durability would not hold/],
     ['--hostname shop', /--hostname needs --volume/],
   ] as const) {
     for (const command of ['doctor node', 'run']) {

@@ -20,6 +20,8 @@ export function checkOptionConflicts(options: RunOptions): void {
     if (options.hostname !== null) throw refusal('--hostname needs --volume');
     return;
   }
+  if (options.gate && options.durability !== null)
+    throw refusal('with --gate, no call waits, so --durability would not hold. Remove one');
   if (options.active === 'all')
     throw refusal('a volume has one active instance. Leave out --active all');
   if (options.file.length > 0)

@@ -25,7 +25,10 @@ const NEEDS_ALL = 'It needs the permission "all".\n';
 
 const STORED = { ...storedSettingOptions, ...accessOptions };
 
-const AT_ONCE = SETTING_ROWS.filter(({ applies }) => applies === 'at once');
+const AT_ONCE = SETTING_ROWS.flatMap(({ flag, applies, atOnce }) => {
+  if (applies === 'at once') return [`--${flag}`];
+  return atOnce === undefined ? [] : [`--${flag} ${atOnce}`];
+});
 
 const CREATE: CommandSpec<VolumeCreateOptions> = {
   name: 'create',
@@ -59,7 +62,7 @@ const SET: CommandSpec<VolumeSetOptions> = {
   name: 'set',
   summary: 'Change the settings or the mode of a volume.',
   notes:
-    `These apply at once: ${AT_ONCE.map(({ flag }) => `--${flag}`).join(', ')}.\n` +
+    `These apply at once: ${AT_ONCE.join(', ')}.\n` +
     `The other settings apply from the next mount. ${NEEDS_ALL}`,
   argument: NAME,
   options: {

@@ -62,8 +62,9 @@ export async function runSet(options: VolumeSetOptions, name: string): Promise<n
   await send(port, 'set', JSON.stringify({ volume, mode, ...settings }));
   say(`Changed the volume ${volume}.`);
   if (forgetClaim) say('The claim returns if Kubernetes still binds it to the volume.');
-  for (const { name, flag, applies } of SETTING_ROWS)
-    if (name in settings && applies !== 'at once') say(`--${flag} applies ${applies}.`);
+  for (const { name, flag, applies, atOnce } of SETTING_ROWS)
+    if (name in settings && applies !== 'at once' && settings[name] !== atOnce)
+      say(`--${flag} applies ${applies}.`);
   if (settings.owner) say('--owner changes only the top directory. For its files, use chown -R.');
   return 0;
 }

@@ -51,6 +51,7 @@ function blocksOf(status: VolumeStatus): string[][] {
   const rows = [...limitRows(status), ...usageRows(status), ['History:', history]];
   if (status.claim) rows.unshift(['Claim:', claimLabel(status.claim)]);
   if (typeof status.appVersion === 'string') rows.push(['Version:', status.appVersion]);
+  rows.push(...durabilityRows(status));
   if (room !== null) rows.push(['Room:', `${bytesText(room.bytes)}, on ${room.node}`]);
   if (mount === null)
     return [
@@ -81,6 +82,12 @@ function commandBlocks({ commands = [] }: VolumeStatus): string[][] {
   const rows = commands.map((one) => [one.node, one.state, one.version ?? '-', one.problem ?? '-']);
   if (rows.length === 0) return [];
   return [columnLines([['NODE', 'COMMAND', 'VERSION', 'PROBLEM'], ...rows])];
+}
+
+function durabilityRows({ durability, mount }: VolumeStatus): string[][] {
+  if (mount?.durability === 'gate') return [['Durability:', 'only answers wait (--gate)']];
+  if (durability !== 'fsync') return [];
+  return [['Durability:', mount?.durability === 'strict' ? 'fsync from the next mount' : 'fsync']];
 }
 
 function limitRows({ sizeBytes, maxBytes }: VolumeStatus): string[][] {

@@ -45,6 +45,8 @@ export interface SettingRow<V> {
   readonly format?: number;
   /** When a change takes effect. */
   readonly applies: 'at once' | 'from the next mount';
+  /** A value that applies at once, although the others do not. */
+  readonly atOnce?: string;
   /** Whether a claim's annotation and a StorageClass's parameter can give it. */
   readonly inKubernetes: boolean;
   /** Its fixed column in `volume list`. Other settings get one when a volume has them. */
@@ -117,8 +119,8 @@ const ROWS: Rows = {
     about: 'strict by default; fsync is faster, but a failover can lose unsynced changes',
     aboutInRun: 'strict by default; fsync is faster, but a failover can lose unsynced changes',
     format: 8,
-    // A mounted volume also becomes strict at once.
     applies: 'from the next mount',
+    atOnce: 'strict',
     inKubernetes: true,
   },
   appVersion: {

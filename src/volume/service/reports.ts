@@ -171,7 +171,15 @@ export class VolumeReports {
     const known = { ...entry, commands, limits, room, historyFrom };
     if (activity !== null) {
       const { usage, ...mount } = activity;
-      return { ...known, usage, sizeBytes: usage.bytes + databaseBytes, mount: { node, ...mount } };
+      // `run` stores no setting, and a holder that is cut off may not know the latest one.
+      const durability = mount.durability === 'fsync' ? 'fsync' : entry.durability;
+      return {
+        ...known,
+        durability,
+        usage,
+        sizeBytes: usage.bytes + databaseBytes,
+        mount: { node, ...mount },
+      };
     }
     const usage = await this.#usageOf(entry);
     return { ...known, usage, sizeBytes: usage && usage.bytes + databaseBytes, mount: null };

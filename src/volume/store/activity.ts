@@ -4,6 +4,7 @@ import type { Scope } from '../../base/system/scope.ts';
 import type { CallKind, MountFigures } from '../core/figures.ts';
 import type { Notice } from '../core/protocol.ts';
 import { companionOf } from '../core/sqlite-format.ts';
+import type { WaitRule } from '../core/wait-rule.ts';
 import type { WaitReason } from '../core/waits.ts';
 import { bytesOfName } from '../tables/metadata-schema.ts';
 import { BusiestFile } from './busiest-file.ts';
@@ -23,6 +24,8 @@ export type FlushWaiter = 'call' | 'answer';
 export interface ActivityReport extends MountFigures {
   readonly term: number;
   readonly mountedMs: number;
+  /** The rule by which its calls wait now. Absent in 0.7. */
+  readonly durability?: WaitRule;
   readonly backlog: Backlog;
   readonly waiting: Readonly<Partial<Record<WaitKind, Waiting>>>;
   /** Null for a client that may not read the volume. */
@@ -111,6 +114,7 @@ export class VolumeActivity {
       ...this.figures,
       term: tenure,
       mountedMs: scope.clock.now() - this.#startedAt,
+      durability: this.#sources.waits.rule,
       backlog: queue.backlog,
       waiting: { ...this.#waiting },
       paths: this.#paths.longest,

@@ -1,0 +1,117 @@
+// Tier: long
+
+import assert from 'node:assert/strict';
+import { statSync } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
+
+import { checkout } from '../../scripts/release/checkout.ts';
+import { until } from '../cluster/nodes.ts';
+import { Machines } from '../cluster/run/machines.ts';
+import { releaseOf } from '../releases/releases.ts';
+import { createVolumes, untilReady, volumeCommand } from './attached-machines.ts';
+import { IDLE, nextStart, processTests, sh, VOLUME } from './volume-test.ts';
+
+const test = processTests(import.meta.filename, 'python3 -V');
+
+const FSYNC = [...VOLUME, '--durability=fsync'];
+
+/** Runs an action of durability.py in the folder of a volume, on the first machine. */
+function python(machines: Machines, volume: string, action: string): Promise<string> {
+  const program = `${import.meta.dirname}/durability.py`;
+  return sh(machines.path(0, volume), `python3 ${program} ${machines.url(0)} ${volume} ${action}`);
+}
+
+async function order(machines: Machines, line: string, at = 0): Promise<string> {
+  await using program = volumeCommand(machines, 0, [...line.split(' '), '--url', machines.url(at)]);
+  const { code, stdout, stderr } = await program.ended();
+  assert.equal(code, 0, stderr);
+  return stdout + stderr;
+}
+
+test('each sync that the kernel passes on waits for all earlier commits', async () => {
+  await using machines = await Machines.make(1);
+  machines.start(0, FSYNC, IDLE);
+  await nextStart(machines);
+  assert.equal(
+    await python(machines, 'data', 'syncs'),
+    'syncfs does not wait\nsync_file_range does not wait',
+  );
+  assert.match(await order(machines, 'list'), /^data .* fsync/m);
+  assert.match(await order(machines, 'status'), /^Durability: +fsync$/m);
+});
+
+test('the volumes of a mount can differ, and one becomes strict while it is mounted', async () => {
+  await using machines = await Machines.make(1);
+  machines.start(0, [], null);
+  await createVolumes(machines, ['slow']);
+  await order(machines, 'create fast --durability fsync');
+  const words = ['mount', '--volume=fast', '--volume=slow', '--', ...IDLE];
+  await using mount = volumeCommand(machines, 0, words);
+  await mount.prints(/started/);
+  const waitsOf = async (volume: string) => Number(await python(machines, volume, 'changes'));
+  assert.equal(await waitsOf('slow'), 200);
+  assert.ok((await waitsOf('fast')) < 10);
+
+  assert.doesNotMatch(await order(machines, 'set fast --durability strict'), /next mount/);
+  assert.equal(await waitsOf('fast'), 200);
+  assert.match(await order(machines, 'set slow --durability fsync'), /next mount/);
+  assert.equal(await waitsOf('slow'), 200);
+});
+
+test('the setting is refused until the last node of 0.7 is upgraded', async () => {
+  await using machines = await Machines.make(2);
+  machines.scripts[1] = `${await checkout(releaseOf('0.7').commit)}/dist/cli/main.js`;
+  for (const at of [0, 1]) machines.start(at, [], null);
+  await createVolumes(machines, ['shop']);
+  const set = 'set shop --durability fsync';
+  await assert.rejects(order(machines, set), /still runs an older release/);
+  await assert.rejects(order(machines, set, 1), /there is no field "durability"/);
+
+  await machines.kill(1);
+  machines.scripts.length = 0;
+  machines.start(1, [], null);
+  for (const at of [0, 1]) await untilReady(machines, at);
+  await order(machines, set);
+  assert.match(await order(machines, 'list', 1), /^shop .* fsync/m);
+});
+
+/** Leaves a backlog of many rounds when it is told to stop. */
+const LAST_CHANGES = `
+import os, signal, sqlite3
+db = sqlite3.connect('data/app.db', isolation_level=None)
+db.executescript('PRAGMA journal_mode = WAL; PRAGMA synchronous = OFF')
+db.execute('CREATE TABLE IF NOT EXISTS t (v)')
+log = os.open('data/log', os.O_CREAT | os.O_APPEND | os.O_WRONLY)
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+print('started', flush=True)
+signal.sigwait([signal.SIGTERM])
+for _ in range(30): db.execute('INSERT INTO t VALUES (1)'); os.utime('data'); os.write(log, b'x')
+os._exit(0)`;
+
+test('a move and a stop lose nothing, and a holder without a majority soon waits', async () => {
+  await using machines = await Machines.make(3);
+  const flags = [...FSYNC, '--cut-off=10m', '--stop-timeout=1m'];
+  for (const at of [0, 1, 2]) machines.start(at, flags, ['python3', '-c', LAST_CHANGES]);
+  const first = await nextStart(machines);
+  const moved = await fetch(`${machines.url(first)}/application/move`, { method: 'POST' });
+  assert.equal(moved.status, 200, await moved.text());
+  const second = await nextStart(machines);
+  machines.programs[second]?.signal('SIGTERM');
+  const last = await nextStart(machines);
+  const home = machines.path(last);
+  const count = 'sqlite3 data/app.db "SELECT count(*) FROM t"; wc -c < data/log';
+  assert.equal(await sh(home, count), '60\n60');
+
+  // These few bytes would never fill the backlog.
+  const loop = 'while echo >&3; do echo >> progress; sleep 0.05; done 3>> data/log';
+  await sh(home, `touch progress; (${loop}) > /dev/null 2>&1 &`);
+  const progress = (): number => statSync(`${home}/progress`).size;
+  await until('writes', () => progress() > 2 || null);
+  for (const at of [0, 1, 2]) if (at !== last) await machines.kill(at);
+  await until('a write that waits', async () => {
+    const before = progress();
+    await delay(1000);
+    return progress() === before || null;
+  });
+  await sh(home, 'df data');
+});
