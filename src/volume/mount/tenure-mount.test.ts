@@ -53,12 +53,17 @@ class Machine implements MountSystem {
   readonly #held = new Map<string, Promise<void>>();
 
   open(changes: Partial<MountOptions> = {}): Promise<TenureMount> {
-    const stores = PLAN.volumes.map(({ name }): Pick<VolumeStore, 'close' | 'settled'> => ({
-      close: () => void this.closedStores.add(name),
+    const stores = PLAN.volumes.map(({ name }) => ({
+      waits: { becomeStrict: (): void => void this.#step(`make ${name} strict`) },
+      close: (): void => void this.closedStores.add(name),
       settled: () => this.#step(`settle ${name}`),
     })) as VolumeStore[];
     const plan = { ...PLAN, ...changes };
-    const localFiles = { prepare: () => Promise.resolve(), watch: () => {}, onDrained: () => {} };
+    const localFiles = {
+      prepare: () => Promise.resolve(),
+      watch: () => {},
+      onDrained: () => void this.#step('trust caches'),
+    };
     return TenureMount.open(
       { plan, stores, localFiles, signal: this.withdrawal.signal, ports: this },
       this,
@@ -240,6 +245,16 @@ test('drain() gives up after 5 s, or 30 s under the gate, and leaves the mount',
     assert.equal(await drained, false);
     assert.equal(mount.ended.aborted, false);
   }
+});
+
+test('drainLast() first makes the volumes strict, and only it trusts the caches', async () => {
+  const machine = new Machine();
+  const mount = await machine.open();
+  const saving = ['durable', 'settle a', 'settle b'];
+  await mount.drain();
+  await machine.expect(...saving);
+  await mount.drainLast();
+  await machine.expect('make a strict', 'make b strict', ...saving, 'trust caches');
 });
 
 test('drain() ends with the mount, and warns of changes that may be lost', async () => {
