@@ -36,9 +36,11 @@ test('a file that cannot be replicated is rejected with a helpful message', () =
 });
 
 test('running sidecars handle misuse and failures', async (t) => {
-  const schema = `${TABLE} CREATE TABLE keyless (v);
-    CREATE TABLE nulls (id PRIMARY KEY); INSERT INTO nulls VALUES (NULL)`;
-  await using machines = await Machines.start(schema, [...STABLE_LEADER, '--drops', 'stop']);
+  await using machines = await Machines.start(`${TABLE} CREATE TABLE keyless (v)`, [
+    ...STABLE_LEADER,
+    '--drops',
+    'stop',
+  ]);
   const { cluster, apps } = machines;
   const [a, b, c] = apps;
   const file = fileOf(cluster.node(0).spec);
@@ -46,9 +48,6 @@ test('running sidecars handle misuse and failures', async (t) => {
 
   await t.test('a sidecar reports a table without a primary key', async () => {
     await logs(/The rows of keyless are not replicated: the table has no primary key/);
-  });
-  await t.test('rows with NULL in their key are a loss', async () => {
-    await logs(/sidecar-loss.*Table nulls has rows whose primary key is NULL/);
   });
   await t.test('a second sidecar on the file is rejected, even via a symlink', async () => {
     symlinkSync(file, `${file}.link`);
@@ -95,6 +94,11 @@ test('running sidecars handle misuse and failures', async (t) => {
     assert.ok(Number(/^quorlite_sidecar_lag_seconds (.*)/m.exec(metrics)?.[1]) > 0);
     await cluster.restart(1);
     await shows(b, 'SELECT id FROM t', '1,2,3');
+  });
+  await t.test('rows with NULL in their key are a loss', async () => {
+    a.exec(`BEGIN IMMEDIATE; CREATE TABLE holes (id PRIMARY KEY);
+      INSERT INTO holes VALUES (NULL); COMMIT`);
+    await logs(/sidecar-loss.*Table holes has rows whose primary key is NULL/);
   });
   await t.test('the report of a table without a key ends with that table', async () => {
     a.exec('DROP TABLE keyless');
