@@ -115,6 +115,7 @@ export class HeldUpdates {
   };
   #nowMs = 0;
   #overwrites = false;
+  #divisions = 0;
 
   constructor(commitBytesMax: number) {
     this.#commitBytesMax = commitBytesMax;
@@ -137,6 +138,11 @@ export class HeldUpdates {
 
   get bytes(): number {
     return this.#size.folderBytes + this.#size.commitBytes;
+  }
+
+  /** How many transactions the changes need after the first, in their present order. */
+  get divisions(): number {
+    return this.#divisions;
   }
 
   /** The held changes, in order. */
@@ -176,10 +182,7 @@ export class HeldUpdates {
     const update = this.#open.values().find((one) => isRewrite(one.kind) && isPartOf(change, one));
     update?.parts.at(-1)?.push(change);
     if (update !== undefined && change.kind === 'commit') this.#unsynced.add(change);
-    // A commit would divide a save, so the rest of the save goes before one that has not returned.
-    const mayOvertake = change.kind === 'changes' && keepsDatabases(change);
-    const before = this.#changes.findLastIndex((one) => !mayOvertake || !this.#unreturned.has(one));
-    this.#changes.splice(before + 1, 0, change);
+    this.#insert(change, this.#placeOf(change));
   }
 
   /** A call or an answer waits for the held changes. */
@@ -211,6 +214,22 @@ export class HeldUpdates {
     // A part of a new file destroys nothing, and is not worth delaying another call.
     const isStalled = this.#open.size > 0 && this.#state.kind === 'unawaited';
     return { joined: runs.map(join), isDivided: isStalled || (mayBeHalf && this.#overwrites) };
+  }
+
+  /** Returns the index of a new change: before the last commits, if it may survive without them. */
+  #placeOf(change: VolumeChange): number {
+    const all = this.#changes;
+    if (change.kind !== 'changes' || !keepsDatabases(change)) return all.length;
+    if (change.mayOvertake) return all.findLastIndex(({ kind }) => kind !== 'commit') + 1;
+    // A commit would divide a save, so the rest of the save goes before one that has not returned.
+    return all.findLastIndex((one) => !this.#unreturned.has(one)) + 1;
+  }
+
+  #insert(change: VolumeChange, at: number): void {
+    const all = this.#changes;
+    this.#divisions -= divisionsBefore(all, at);
+    all.splice(at, 0, change);
+    this.#divisions += divisionsBefore(all, at) + divisionsBefore(all, at + 1);
   }
 
   /** Moves changes of a rewrite to their last one, unless others between them concern its file. */
@@ -279,6 +298,13 @@ function inoOf(change: MetadataChange): InodeNumber | null {
 function canJoin(left: VolumeChange, right: VolumeChange): boolean {
   if (left.kind === 'commit' && right.kind === 'commit') return left.token === right.token;
   return left.kind === 'changes' && right.kind === 'changes';
+}
+
+/** Returns 1 if the change at `at` follows one that it cannot join. */
+function divisionsBefore(changes: readonly VolumeChange[], at: number): number {
+  const left = changes[at - 1];
+  const right = changes[at];
+  return Number(left !== undefined && right !== undefined && !canJoin(left, right));
 }
 
 /** Returns one change with the effect of several that can be joined. */
