@@ -92,7 +92,10 @@ export function descriptorInfosOf(pid: number): string[] {
   return descriptors.map((descriptor) => `/proc/${pid}/fdinfo/${descriptor}`);
 }
 
-/** Returns one of those files, or '' if its descriptor is closed. It waits for no file system. */
+/**
+ * Returns one of those files, or '' if its descriptor is closed. That of an epoll descriptor waits
+ * while a FUSE mount is asked whether it can poll, which happens once for each mount.
+ */
 export function readDescriptorInfo(path: string): string {
   return read(path);
 }
