@@ -114,6 +114,7 @@ export class Redundancy {
       const isCutOff = problems.some(({ kind }) => kind === 'no-majority');
       problemsOf(logger).replace(this, isCutOff ? [] : problems);
     }
+    problemsOf(logger).replace(this, []);
   }
 }
 

@@ -28,7 +28,7 @@ const LOG_MS = 600_000;
 /** The message in the log when a problem ends. */
 export const PROBLEM_ENDED = 'A problem has ended';
 
-/** Returns the problems that follow from some state now. It must be quick, and do no I/O. */
+/** Returns the problems that follow from some state now. It must be quick, and never wait. */
 export type ProblemSource = () => Iterable<ProblemReport>;
 
 /** Keeps the losses until the operator dismisses them. */
