@@ -8,6 +8,7 @@ import { metadataDatabaseOf } from '../../cluster/catalog/names.ts';
 import type { DatabaseRecord } from '../../cluster/catalog/records.ts';
 import { Peers } from '../../cluster/control/peers.ts';
 import { timeText } from '../../database/history/moment.ts';
+import { failureOf } from '../../database/state/failure.ts';
 import { TOPIC } from '../../replication/replica/topics.ts';
 import type { ResourceAmounts } from '../core/figures.ts';
 import type { VolumeUndos } from '../past/volume-undos.ts';
@@ -112,11 +113,11 @@ export class VolumeReports {
       const { volume } = entry;
       const store = this.#sources.stores.get(volume);
       const activity = store?.ended.aborted === false ? store.activity.report : null;
-      const room = store?.isStarted === true ? store.account.report : null;
+      const room = store?.isStarted === true ? this.#measure(() => store.account.report) : null;
       const { lost, repairs } = node.blobs.ofVolume(volume);
       const damage = { lost: lost.size, repairs };
       const isLimited = activity !== null && entry.maxBytes !== null;
-      const databaseBytes = isLimited ? databaseBytesIn(this.#parts, volume) : 0;
+      const databaseBytes = isLimited ? this.#databaseBytesOf(volume) : 0;
       const commands = this.commands.of(volume);
       return {
         ...entry,
@@ -147,6 +148,21 @@ export class VolumeReports {
     const unanswered = others.filter((_, at) => answers[at] === null);
     const dropped = await listUndroppable(this.#parts, this.#sources.undos);
     return { volumes, dropped, unanswered };
+  }
+
+  /** Returns null if the disk is sick or fails, which other problems report. */
+  #measure<T>(read: () => T): T | null {
+    if (this.#parts.node.opened.disks.problem !== null) return null;
+    try {
+      return read();
+    } catch (error) {
+      this.#parts.scope.expect(failureOf(error), isOperational);
+      return null;
+    }
+  }
+
+  #databaseBytesOf(volume: string): number {
+    return this.#measure(() => databaseBytesIn(this.#parts, volume)) ?? 0;
   }
 
   async #ask(id: NodeId): Promise<NodeVolumeReport[]> {
