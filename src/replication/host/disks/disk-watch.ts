@@ -132,7 +132,8 @@ export class DiskWatch {
     this.#verdict = nextVerdict(this.#verdict, comparison);
     const { isSick, score } = this.#verdict;
     const fields = { syncMs: Math.round(comparison.ownMs) };
-    if (isSick && !wasSick) problemsOf(logger).raise({ kind: 'disk-sick', fields });
+    const message = 'The disk hangs or is far slower than the others: handing over';
+    if (isSick && !wasSick) problemsOf(logger).raise({ kind: 'disk-sick', message, fields });
     else if (wasSick && !isSick) problemsOf(logger).clear({ kind: 'disk-sick' });
     else if (comparison.hangs && !this.#didHang) logger.warn?.('A sync of the disk hangs', fields);
     this.#didHang = comparison.hangs;

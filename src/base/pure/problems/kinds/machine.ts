@@ -19,7 +19,7 @@ export const MACHINE_PROBLEMS = {
   'disk-sick': {
     level: 'error',
     check: 'sync',
-    title: 'The disk hangs or is far slower than the others: handing over',
+    title: 'The disk hangs or is far slower than the others',
     remedy: 'Check the disk, or replace the node',
     ends: { by: 'cause', when: 'the disk keeps up with the others' },
     page: 'runbook/QuorliteDiskSick.md',
