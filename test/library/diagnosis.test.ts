@@ -5,6 +5,9 @@ import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 
 import { Authority, CertificateFolder } from '../../src/base/net/certificates.suite.ts';
+import { recordingLogger } from '../../src/base/pure/logger.suite.ts';
+import { problemsOf, withProblems } from '../../src/base/pure/problems/list.ts';
+import { SYSTEM_CLOCK } from '../../src/base/system/system.ts';
 import { statusLines } from '../../src/cli/cluster/status.ts';
 import { summaryOf } from '../../src/cli/cluster/summary.ts';
 import { survey } from '../../src/cli/cluster/survey.ts';
@@ -59,6 +62,31 @@ test('status and doctor name a wrong secret, and so does a node that shows it', 
     await until('the reason', async () => reason.exec(await status(url)));
   assert.match(await doctor(good), /^error address n3 .*Give all nodes the same secret/m);
   assert.match(wrong.stderr, /in the process list.*easy to guess/s);
+});
+
+test('a node logs a member that stays away, but not a rolling restart', async () => {
+  await using cluster = await LibraryCluster.start(3);
+  const lines: string[] = [];
+  let nowMs = 0;
+  const clock = { now: () => nowMs, calendar: () => SYSTEM_CLOCK.calendar() };
+  const logger = withProblems(recordingLogger(lines), clock);
+  const logged = (): string[] => {
+    problemsOf(logger).refresh();
+    return lines.filter((line) => line.includes('"problem":"disconnected"'));
+  };
+  await cluster.node(0).close();
+  cluster.nodes[0] = await cluster.open(0, { logger });
+  const [url = ''] = cluster.urls;
+  await until('all members', async () => !/cannot reach/.test(await doctor(url)) || null);
+  await cluster.node(2).close();
+  await until('the absence', async () => /n3 +DOWN/.exec(await status(url)));
+  nowMs += 10_000;
+  assert.deepEqual(logged(), []);
+  nowMs += 30_000;
+  assert.match(logged().join('\n'), /^warn .*not connected to n3.*$/);
+  assert.doesNotMatch(await status(url), /not connected to n3/);
+  cluster.nodes[2] = await cluster.open(2);
+  await until('the end', () => logged().at(1) ?? null);
 });
 
 test('doctor cluster warns of a certificate and a CA that end soon', async () => {

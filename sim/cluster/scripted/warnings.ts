@@ -1,10 +1,13 @@
-/** Scripts about what a node logs when it is starved, and when it stops. */
+/** Scripts about what a node logs when it is starved, when its clock is wrong, and when it stops. */
 
+import { problemsOf } from '../../../src/base/pure/problems/list.ts';
 import { PROBLEMS } from '../../../src/base/pure/problems/table.ts';
 import { CatalogTable } from '../../../src/cluster/catalog/table.ts';
 import { intercept } from '../intercept.ts';
 import type { Machine } from '../machine.ts';
 import type { ScriptSteps } from './steps.ts';
+
+const SHIFT_MS = 7_200_000;
 
 const LONG_QUERY = `WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 5000)
   SELECT count(*) FROM n`;
@@ -28,6 +31,28 @@ export async function starve(steps: ScriptSteps): Promise<void> {
   expect(other, { isStarved: false, warnings: 0 });
   await steps.pause(35_000);
   expect(first, { isStarved: false, warnings: 1 });
+}
+
+/** Only the node with a wrong clock lists that, until it is right. All list a common jump. */
+export async function shiftClocks(steps: ScriptSteps): Promise<void> {
+  const { first, cluster, world } = steps;
+  const expect = async (kind: string, wanted: readonly Machine[]): Promise<void> => {
+    await steps.pause(20_000);
+    for (const machine of cluster.members) {
+      const problems = problemsOf(steps.partsOf(machine).logger).current();
+      const isListed = problems.some((one) => one.kind === kind);
+      if (isListed !== wanted.includes(machine))
+        world.violate('running', `${machine.id} lists ${kind}: ${isListed}`);
+    }
+  };
+  await expect('clock-wrong', []);
+  const repair = world.clocks.shift([first], SHIFT_MS, true);
+  await expect('clock-wrong', [first]);
+  repair();
+  await expect('clock-wrong', []);
+  const repairAll = world.clocks.shift(cluster.members, -SHIFT_MS, false);
+  await expect('clock-jumped', cluster.members);
+  repairAll();
 }
 
 /** A node stops while a worker reads its catalog. That is no cause for a warning. */

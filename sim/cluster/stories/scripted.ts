@@ -79,7 +79,7 @@ import {
   loseMetadataReplies,
   regrowBlock,
 } from '../scripted/volumes.ts';
-import { starve, stopQuietly } from '../scripted/warnings.ts';
+import { shiftClocks, starve, stopQuietly } from '../scripted/warnings.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
 import { type FaultScript, tellWork } from '../work.ts';
 
@@ -108,6 +108,7 @@ export const SCRIPTED_STORIES: readonly Story[] = [
   scripted('script/slow-inspection', {}, inspectSlowly),
   scripted('script/slow-single-node', { roles: ['voter'] }, inspectSlowly),
   scripted('script/hung-inspection', {}, hangInInspection),
+  scripted('script/wrong-clocks', {}, shiftClocks),
   scripted('script/starved', {}, starve),
   scripted('script/losses', { roles: ['voter', 'voter', 'witness', 'replica'] }, loseAndDismiss),
   scripted(
