@@ -36,7 +36,7 @@ async function shown(url: string, kind: string) {
   };
 }
 
-test('each kind of problem is in the log, status, doctor and the metric, until it ends', async (t) => {
+test('each kind is in the log, status, doctor and the metric, until it ends', async (t) => {
   using directory = fs.mkdtempDisposableSync(`${tmpdir()}/quorlite-problems-`);
   const lines: string[] = [];
   let nowMs = 0;

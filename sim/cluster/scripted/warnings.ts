@@ -1,4 +1,4 @@
-/** Scripts about what a node logs when it is starved, when its clock is wrong, and when it stops. */
+/** Scripts about what a node reports when it is starved, has a wrong clock, or stops. */
 
 import { problemsOf } from '../../../src/base/pure/problems/list.ts';
 import { PROBLEMS } from '../../../src/base/pure/problems/table.ts';
