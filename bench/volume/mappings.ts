@@ -19,7 +19,7 @@ import { type Site, volumeSite } from './sites.ts';
 
 /** Runs each line that it gets, and answers with a byte. HTTP is for the site's first probe. */
 const SERVER = `
-import mmap, os, select, socket, sqlite3, sys
+import ctypes, mmap, os, select, socket, sqlite3, sys
 def create(name):
     file = os.open(f"data/{name}", os.O_RDWR | os.O_CREAT); os.ftruncate(file, 4096); return file
 log = os.open("data/log", os.O_WRONLY | os.O_CREAT)
@@ -53,11 +53,17 @@ const DATABASE = `db = sqlite3.connect("data/db", isolation_level=None)
 db.executescript("PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; CREATE TABLE t (v)")`;
 const COMMIT = 'db.execute("INSERT INTO t VALUES (1)")';
 
-/** The files are new in each round, because a volume remembers which ones were idle before. */
-const MAP = `files = list(map(create, range(300))); pages = [mmap.mmap(f, 0) for f in files]
-for at in range(300): pages[at][0] = 1`;
-const UNMAP =
-  'for at in range(300): pages[at].close(); os.close(files[at]); os.unlink(f"data/{at}")';
+/**
+ * The files are new in each round, because a volume remembers which ones were idle before. Python's
+ * own mappings would keep descriptors, and each `close` of those would wait for a flush.
+ */
+const MAP = `libc = ctypes.CDLL(None); libc.mmap.restype = ctypes.POINTER(ctypes.c_byte)
+files = [create(os.urandom(8).hex()) for _ in range(300)]
+access = mmap.PROT_READ | mmap.PROT_WRITE
+pages = [libc.mmap(None, 4096, access, mmap.MAP_SHARED, f, ctypes.c_long(0)) for f in files]
+for f in files: os.close(f)
+for page in pages: page[0] = 1`;
+const UNMAP = 'for page in pages: libc.munmap(page, 4096)';
 
 /** How long the mapped files are left alone before they count as idle. */
 const IDLE_MS = 1500;
@@ -134,7 +140,7 @@ async function start(name: string, root: string, flags: string[]): Promise<Proxi
   const ports = await findFreePorts(3);
   const site = await volumeSite(stack, (port) => `exec python3 -c '${SERVER}' ${port}`, {
     flagsOf: (node, port) => [`--proxy=127.0.0.1:${ports[node]}=127.0.0.1:${port}`, ...flags],
-    script: join(root, 'bin/quorlite.js'),
+    script: join(root, 'dist/cli/main.js'),
   });
   const ask = askAt(Number(ports[site.active]));
   return { ...site, name, ask, askDirectly: askAt(Number(new URL(site.url).port)) };
