@@ -7,7 +7,6 @@ import type { Address } from '../base/pure/ids.ts';
 import type { Random } from '../base/pure/prng.ts';
 import { type ProblemList, problemsOf, withProblems } from '../base/pure/problems/list.ts';
 import { checkPackageFiles } from '../base/system/package-files.ts';
-import { Scope } from '../base/system/scope.ts';
 import { SYSTEM_CLOCK, SystemRandom } from '../base/system/system.ts';
 import type { VolumeRestoreSteps } from '../cluster/archive/restore-cluster.ts';
 import type { ArchiveService, ArchiveSettings } from '../cluster/archive/service.ts';
@@ -30,6 +29,7 @@ import { VolumeAccess } from '../cluster/users/volume-access.ts';
 import { RemovedError } from '../replication/host/membership/admission.ts';
 import { PLAIN_PARTICIPATION } from '../replication/host/membership/participation.ts';
 import { authenticatesPeers } from './check.ts';
+import { refreshProblems } from './health/refresh.ts';
 import { watchHealth } from './health/watch.ts';
 import { afterRecovery, guardOf } from './join-guard.ts';
 import { peerScreenOf, watchOpenVolumes } from './local-users.ts';
@@ -41,9 +41,6 @@ import type { Servers, Shown, startServers } from './servers.ts';
 const GRACE_MS = 10_000;
 /** Time allowed for transferring leadership at shutdown. */
 const HAND_OVER_MS = 2000;
-
-/** A problem reaches the log within this time, also if nobody asks for the status. */
-const REFRESH_MS = 10_000;
 
 const NO_SERVERS: Servers = {
   httpUrl: null,
@@ -107,18 +104,13 @@ export async function assembleNode(
   const { httpUrl, clientAddress, grpcAddress } = server;
   try {
     const initialFile = backups?.initialFile ?? null;
-    const joinAs = credentialsOf(settings.joinAs, users);
-    const mayJoin = authenticatesPeers(settings) ? PLAIN_PARTICIPATION.mayJoin : guardOf(users);
     const given = {
       ...settings,
       ports,
       grpcAddress,
-      joinAs,
-      mayJoin: afterRecovery(databases, mayJoin),
+      ...admissionOf(settings, users, databases),
       archiveAccess: archive?.access,
       repairArchive: archive?.repairArchive,
-      peerScreen: peerScreenOf(settings, users),
-      authenticatesPeers: authenticatesPeers(settings),
       usesDiscovery: discovery !== null,
       isArchived: (settings.archive ?? null) !== null,
       onEntered: async (entered: ClusterParts): Promise<void> => {
@@ -139,9 +131,7 @@ export async function assembleNode(
     await server.stop(0);
     throw error;
   }
-  const scope = new Scope({ clock, logger });
-  refreshProblems(scope);
-  void node.stopped.then(() => scope.stop());
+  refreshProblems({ clock, logger }, node.stopped);
   const services = { ...parts, server, clientAddress };
   return {
     ...node,
@@ -163,12 +153,19 @@ interface Services extends Shown {
   readonly clientAddress: Address;
 }
 
-function refreshProblems(scope: Scope): void {
-  const timer = scope.after(REFRESH_MS, () => {
-    problemsOf(scope.logger).refresh();
-    refreshProblems(scope);
-  });
-  timer.unref?.();
+/** Returns how this node joins a cluster, and which nodes it admits. */
+function admissionOf(
+  settings: NodeSettings,
+  users: Users,
+  databases: NodeDatabases,
+): Pick<NodeOptions, 'joinAs' | 'mayJoin' | 'peerScreen' | 'authenticatesPeers'> {
+  const mayJoin = authenticatesPeers(settings) ? PLAIN_PARTICIPATION.mayJoin : guardOf(users);
+  return {
+    joinAs: credentialsOf(settings.joinAs, users),
+    mayJoin: afterRecovery(databases, mayJoin),
+    peerScreen: peerScreenOf(settings, users),
+    authenticatesPeers: authenticatesPeers(settings),
+  };
 }
 
 function usersOf(settings: NodeSettings, now: () => number): Users {

@@ -75,7 +75,7 @@ export class Losses implements LossStore {
     return true;
   }
 
-  /** Sets the alarm for the waiting losses: at once if the catalog shows nothing for one of them. */
+  /** Plans to send the waiting losses: at once if the catalog shows nothing for one of them. */
   #plan(): void {
     const { losses } = this.#outbox;
     if (this.#isSending || losses.length === 0) return;
