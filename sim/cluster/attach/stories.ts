@@ -22,6 +22,7 @@ import { SUBJECTS } from '../recovery/subjects.ts';
 import { type PlanChanges, type Story, variant } from '../story.ts';
 import { setUp } from '../work.ts';
 import { copyBesideHungDisk, copyBesideSlowDisk, restoreWithoutNode } from './absent-node.ts';
+import { stageWithoutVote } from './large-commits.ts';
 import { holdWithoutVote } from './non-voters.ts';
 import { compete } from './random.ts';
 import { AttachScene } from './scene.ts';
@@ -85,6 +86,12 @@ export const ATTACH_STORIES: readonly Story[] = [
     roles: [...voters(2), draw.pick(['voter', 'witness'] as const), 'replica', 'standby'],
     skipsViews: true,
   })),
+  storyOf('attach/large-commits', stageWithoutVote, {
+    roles: [...voters(2), 'witness', 'replica'],
+    hasLargeCommits: true,
+    compactBytes: 16_384,
+    trailingBytes: 0,
+  }),
   storyOf('attach/hung-standby', copyBesideHungDisk, { ...WITNESSED, sync: 'background' }),
   storyOf('attach/slow-standby', copyBesideSlowDisk, { ...WITNESSED, sync: 'background' }),
   storyOf('attach/versions', guardVersions),
