@@ -96,10 +96,7 @@ function concludeGroup(
   // If `reason` is set, the journal may have lost writes. A lost write may have been meant to
   // overwrite entries that we just recovered. So treat no recovered entry as committed.
   const commit = reason === null ? Math.min(Math.max(summary.commit, start), last) : start;
-  // A view would keep its whole segment in memory, for as long as the group sleeps.
-  const copies = entries.map((entry) =>
-    entry.spooled === undefined ? { ...entry, data: entry.data.slice() } : entry,
-  );
+  const copies = keptEntries(entries);
   return {
     group: { hardState: vote.hardState, mark, entries: copies, commit, recovering: reason },
     repairs,
@@ -150,4 +147,20 @@ function isNewer(inMeta: HardState, inJournal: HardState): boolean {
 
 function sameState(left: HardState, right: HardState): boolean {
   return left.term === right.term && left.vote === right.vote;
+}
+
+/**
+ * Returns the entries as a node keeps them. It asks for the last write and the members of its start
+ * at any time, also after the log has released its spooled entries. So those two stay in memory.
+ */
+function keptEntries(entries: readonly Entry[]): Entry[] {
+  const lastWrite = entries.findLast(({ kind }) => kind === 'normal');
+  return entries.map((entry) => {
+    const { index, term, kind, spooled } = entry;
+    if (spooled !== undefined && kind === 'normal' && entry !== lastWrite) return entry;
+    // A view would keep its whole segment in memory, for as long as the group sleeps.
+    const data = entry.data.slice();
+    spooled?.release();
+    return { index, term, kind, data };
+  });
 }

@@ -65,6 +65,22 @@ test('a start does not read a long log into memory', () => {
   assert.deepEqual(spoolFiles(disk), []);
 });
 
+test('the last write and the members of a start can be read after the log has dropped them', () => {
+  const { clock, disk, journal } = open();
+  const entries = largeEntries(8).map((one): Entry =>
+    one.index === 8 ? { ...one, kind: 'config' } : one,
+  );
+  journal.append(1, writeOf({ entries, hardState: { term: 1, vote: null } }), () => {});
+  journal.close();
+  const again = openTestJournal(disk, clock, OPTIONS);
+  const restored = must(again.groups.get(1), () => 'No log').entries;
+  const log = new Log(START, restored, again.journal.spool);
+  log.releaseSpooled();
+  assert.deepEqual(restored[6]?.data, entries[6]?.data);
+  assert.deepEqual(restored[7]?.data, entries[7]?.data);
+  assert.deepEqual(spoolFiles(disk), []);
+});
+
 test('a long log stays in memory if the disk is full', () => {
   const { disk, journal } = open();
   disk.capacityBytes = ENTRY_BYTES;

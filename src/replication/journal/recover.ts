@@ -1,4 +1,3 @@
-import type { Disk } from '../../base/disk/disk.ts';
 /**
  * Journal recovery replays the frames (the journal's records) and classifies any damage.
  *
@@ -14,6 +13,8 @@ import type { Disk } from '../../base/disk/disk.ts';
  * failed. They are copied to a new segment and synced before they are used, unless resume.ts has
  * made them durable in place.
  */
+
+import type { Disk } from '../../base/disk/disk.ts';
 import type { LogSpool } from '../raft/entry-data.ts';
 import { type Frame, FRAME_HEADER_BYTES, readPayload } from './frame.ts';
 import { Ledger } from './ledger.ts';
