@@ -37,7 +37,7 @@ export function dismissedLoss(id: number): Change[] {
 }
 
 /** Returns what stands for `loss` if its kind has no room left. */
-export function furtherLoss({ file: _file, ...loss }: Problem): Problem {
+export function furtherLoss({ file: _file, path: _path, ...loss }: Problem): Problem {
   const message = `The logs of the nodes name further losses of the kind ${loss.kind}`;
   return { ...loss, subject: '…', message };
 }
