@@ -80,8 +80,8 @@ export async function takeDatabases(parts: RecoveryParts, archive: ComparedArchi
       if (kept !== null && (kept.group.id - id || kept.index - point.index) > 0) continue;
       await reportLostCopy(parts, name, `went back to ${momentText(point)}`);
     }
-    await replace(parts, { name, pages, point, settings: choice.archived.settings });
     if (choice.warning !== null) await reportLoss(parts, choice.warning);
+    await replace(parts, { name, pages, point, settings: choice.archived.settings });
     logger.info?.('Took a database from the archive', { database: name, state: momentText(point) });
   }
 }
