@@ -15,6 +15,7 @@ import { MAIN } from '../cluster/program.ts';
 import { readPages } from '../docs/pages.ts';
 import { isolatedTest } from '../fault/isolated.ts';
 import { Network, NETWORK_NEEDS } from '../fault/network.ts';
+import { awaitNoProblems } from './no-problems.ts';
 import { installed } from './volumes/application.ts';
 
 /** The network's own temporary file system. */
@@ -29,6 +30,11 @@ const ENV = {
   SECRET_KEY_BASE: 'only-for-this-test',
   QUORLITE_ELECTION_TIMEOUT: '3s',
 };
+
+const NODE_PID = "$(curl -s 'localhost:4001/status?key=os.pid')";
+
+/** Returns the words that run shell code on a machine. */
+type Machine = (code: string) => string[];
 
 for (const name of ['node', 'pocketbase', 'django', 'gitea', 'rails'])
   isolatedTest({
@@ -67,7 +73,7 @@ async function follow(name: string): Promise<void> {
       return (code: string): string[] => [...shell, `${variables}cd ~/app\n${code}`];
     }),
   );
-  const serves = async (machine: (typeof machines)[number]): Promise<void> => {
+  const serves = async (machine: Machine): Promise<void> => {
     const answer = async (): Promise<string | null> => {
       await delay(500);
       return run(machine(step('check'))).catch(() => null);
@@ -92,13 +98,33 @@ async function follow(name: string): Promise<void> {
     assert.match(await run(old(step('move'))), /in version 2/);
     await run(old(step('install')));
     const [active, ...others] = await activeFirst();
-    await run(active("kill -9 $(curl -s 'localhost:4001/status?key=os.pid')"));
+    await run(active(`kill -9 ${NODE_PID}`));
     for (const machine of others) await serves(machine);
     for (const machine of others) await run(machine(step('job')));
+    if (name === 'pocketbase') await restartAll(active, others, step('start'));
   } finally {
     // The end of this process ends all others in its namespace.
     setImmediate(() => process.exit());
   }
+}
+
+/** Starts the killed node, and restarts each node in turn. No problem may remain. */
+async function restartAll(
+  killed: Machine,
+  others: readonly Machine[],
+  start: string,
+): Promise<void> {
+  const startAgain = async (machine: Machine): Promise<void> => {
+    spawn('env', machine(start.replace('echo 1 > VERSION', '')), { env: ENV, stdio: 'inherit' });
+    const ready = machine('sleep 0.5; curl -sf localhost:4001/readyz');
+    await until('a ready node', () => run(ready).catch(() => null), 180_000);
+  };
+  await startAgain(killed);
+  for (const machine of [...others, killed]) {
+    await run(machine(`pid=${NODE_PID}; kill $pid; while kill -0 $pid; do sleep 0.2; done`));
+    await startAgain(machine);
+  }
+  await awaitNoProblems((command) => run(killed(command)));
 }
 
 async function run(words: readonly string[]): Promise<string> {

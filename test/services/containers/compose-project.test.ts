@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 
 import { must } from '../../../src/base/pure/assert.ts';
+import { awaitNoProblems } from '../no-problems.ts';
 import { type EngineCluster, engineTest } from './cluster.ts';
 import { importImage, needInstalled } from './images.ts';
 import { ProjectClients } from './project/clients.ts';
@@ -48,6 +49,7 @@ engineTest(
       [],
     );
     await cluster.shows(cluster.hosts[0], 'quorlite doctor cluster', /shop-db/);
+    await awaitNoProblems((command) => cluster.hosts[0].sh(command));
   },
 );
 
