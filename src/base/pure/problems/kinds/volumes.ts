@@ -33,6 +33,7 @@ export const VOLUME_PROBLEMS = {
     remedy: 'Start its application on any node',
     ends: { by: 'cause', when: 'a node holds the volume' },
     page: 'runbook/QuorliteVolumeHolderLost.md',
+    patienceMs: 15_000,
     isOfCluster: true,
   },
   'volume-tied-to-host': {
