@@ -134,6 +134,8 @@ export async function inspectFiles(
 /** Whether a node has printed anything but information or a warning. */
 function isError({ stream, text }: NodeLine): boolean {
   if (text.includes('This is a bug')) return true;
+  // The trials cut nodes off, and such a node must report that.
+  if (text.includes('"problem":"no-leader"')) return false;
   return (
     stream === 'stderr' &&
     !/^quorlite \S+ serves |^Load(?:ing|ed) |"level":"(?:info|warn)"/.test(text)
