@@ -50,7 +50,14 @@ export function engineTest(
       await cluster.start();
       await scenario(cluster);
       const logs = cluster.machines.map((machine) => machine.logOf('quorlite'));
-      assert.equal(logs.join('').match(/.*(?:"level":"error"|This is a bug|^\s+at ).*/gm), null);
+      const errors = logs.join('').match(/.*(?:"level":"error"|This is a bug|^\s+at ).*/gm) ?? [];
+      // The scenarios cut nodes off and leave volumes without a holder, which nodes must report.
+      const isExpected = (line: string): boolean =>
+        /"problem":"(no-leader|holder-lost)"/.test(line);
+      assert.deepEqual(
+        errors.filter((line) => !isExpected(line)),
+        [],
+      );
     },
   });
 }

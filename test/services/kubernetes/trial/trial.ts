@@ -18,6 +18,7 @@ const SAMPLE = { beforeMs: 1000, actions: 20 };
 const EXPECTED_ERRORS = [
   /the API server at \S+ is unavailable/,
   /has no majority/,
+  /"problem":"(no-leader|holder-lost)"/,
   /on this machine: Cannot catch up/,
   /on this machine: this node has not caught up/,
 ];
