@@ -40,7 +40,7 @@ export class Recording {
     this.calls.push({ call, folder: this.folder, isPromise: false, isSynced: false });
   }
 
-  /** Notes that the program relies on all that it has done, if its volume is at least so durable. */
+  /** Notes that the program relies on all it has done, if its volume is at least so durable. */
   promise(durability: 'strict' | 'fsync' = 'strict'): void {
     const last = must(this.calls.at(-1), () => 'No call was made');
     last.isPromise = true;

@@ -23,7 +23,8 @@ export function holdsData({ pid, mounts }: MountView, point: string): boolean {
       // A bind of a single file is usually a configuration.
       if (found.isFile() && found.size > 0) return path !== paths[0];
       if (!found.isDirectory()) continue;
-      using folder = fs.opendirSync(located(path), { encoding: 'latin1' });
+      const folder = fs.opendirSync(located(path), { encoding: 'latin1' });
+      using _closing = { [Symbol.dispose]: (): void => folder.closeSync() };
       for (let entry = folder.readSync(); entry !== null; entry = folder.readSync()) {
         const inner = `${path}/${entry.name}`;
         if (!points.has(inner)) paths.push(inner);

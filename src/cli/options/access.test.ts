@@ -44,7 +44,7 @@ test('the shared variables serve the client commands, and change no other', () =
   const readers = readersIn(makeProgram(() => {}));
   assert.equal(
     [...new Set(readers.map(([name]) => name))].sort().join(' '),
-    'app backup bench cluster database doctor import load recover shell status ' +
+    'app backup bench cluster database dismiss doctor import load recover shell status ' +
       'tail token user verify volume',
   );
   // `recover` finds the members' addresses in the data directory.

@@ -1,6 +1,7 @@
 /** The catalog's table `losses`: the losses of data that no operator has dismissed yet. */
 
 import { describeProblem, type Problem, problemKeyOf } from '../../base/pure/problems/problem.ts';
+import { timeText } from '../../database/history/moment.ts';
 import type { Change } from './ask.ts';
 import type { Catalog, Row } from './records.ts';
 
@@ -53,7 +54,7 @@ export function lossesIn({ losses, recoveryLosses }: Catalog, nowMs: number): Pr
   const recent = recoveryLosses.filter(({ untilMs }) => nowMs < untilMs);
   const earlier = recent.map(({ text, untilMs }): Problem => ({
     ...describeProblem({ kind: 'recovery-loss', subject: text, message: text }),
-    since: new Date(untilMs - RECOVERY_SHOWN_MS).toISOString(),
+    since: timeText(untilMs - RECOVERY_SHOWN_MS),
   }));
   return [...earlier, ...losses];
 }

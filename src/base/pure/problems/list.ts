@@ -202,6 +202,7 @@ export class ProblemList {
   }
 
   #timeText(): string {
+    // oxlint-disable-next-line no-restricted-globals -- a conversion reads no clock
     return new Date(this.#clock.calendar()).toISOString();
   }
 }
