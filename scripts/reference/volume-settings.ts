@@ -6,6 +6,7 @@ const INTRODUCTION = `# Settings of a volume
 
 Each name is a flag of [\`volume create\`](options.md#volume-create), \`set\` and \`fork\`.
 In Kubernetes, it is a parameter of a class, and after \`${DRIVER}/\` an annotation of a claim.
+"At once" means as soon as the volume's holder hears of it, which can be after \`set\` returns.
 `;
 
 /** Returns the page that says where each setting of a volume can be given. */
