@@ -9,7 +9,7 @@ import { until } from '../cluster/nodes.ts';
 import { Machines } from '../cluster/run/machines.ts';
 import { releaseOf } from '../releases/releases.ts';
 import { createVolumes, untilReady, volumeCommand } from './attached-machines.ts';
-import { IDLE, nextStart, processTests, sh, VOLUME } from './volume-test.ts';
+import { IDLE, logs, nextStart, processTests, sh, VOLUME } from './volume-test.ts';
 
 const test = processTests(import.meta.filename, 'python3 -V');
 
@@ -114,4 +114,52 @@ test('a move and a stop lose nothing, and a holder without a majority soon waits
     return progress() === before || null;
   });
   await sh(home, 'df data');
+});
+
+/** Unmounts one of two volumes right after its last changes. MNT_DETACH is the flag 2. */
+const UNMOUNT = `
+import ctypes, mmap, os, signal, sys
+flags = int(sys.argv[1])
+if flags:
+    mapped = os.open('a/mapped', os.O_CREAT | os.O_RDWR)
+    os.ftruncate(mapped, 6)
+    memory = mmap.mmap(mapped, 6)
+    memory[:] = b'stored'
+for name in range(200):
+    for volume in 'ab':
+        with open(f'{volume}/{flags}-{name}', 'w') as file: file.write('x')
+assert ctypes.CDLL(None).umount2(b'a', flags) == 0
+signal.pause()`;
+
+test('an umount kills the users, and loses nothing on any volume of the mount', async () => {
+  await using machines = await Machines.make(1);
+  const node = machines.start(0, [], null);
+  await createVolumes(machines, ['a', 'b'], { durability: 'fsync' });
+  const mount = ['mount', '--volume=a', '--volume=b', '--wait', '--'];
+  for (const [flags, expected] of [
+    ['0', '400\n'],
+    ['2', '806\n'],
+  ] as const) {
+    await using writer = volumeCommand(machines, 0, [...mount, 'python3', '-c', UNMOUNT, flags]);
+    const { code, stderr } = await writer.ended();
+    assert.match(stderr, /a was unmounted/);
+    assert.equal(code, 75);
+    const count = 'cat a/* b/* | tr -cd a-z | wc -c';
+    await using reader = volumeCommand(machines, 0, [...mount, 'sh', '-c', count]);
+    const read = await reader.ended();
+    assert.equal(read.stdout, expected, read.stderr);
+  }
+  assert.doesNotMatch(node.stderr, /may be lost/);
+});
+
+test('run loses nothing if it stops right after an umount', async () => {
+  await using machines = await Machines.make(1);
+  const flags = ['--volume=a', '--volume=b', '--durability=fsync'];
+  const node = machines.start(0, flags, ['python3', '-c', UNMOUNT, '0']);
+  await logs(node, /a was unmounted/);
+  node.signal('SIGTERM');
+  assert.doesNotMatch((await node.ended()).stderr, /may be lost/);
+  machines.start(0, flags, IDLE);
+  await nextStart(machines);
+  assert.equal(await sh(machines.path(0), 'cat a/* b/* | wc -c'), '400');
 });

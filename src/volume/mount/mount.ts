@@ -42,6 +42,9 @@ export type MountOptions = Omit<MountTask, 'scratchBytes'> & MountSetup;
 export class Mount {
   /** Aborted, with the reason, as soon as a volume cannot go on. */
   readonly failed: AbortSignal;
+  /** Aborted, with the reason, when the kernel has let go of a volume. A drain still works. */
+  readonly disconnected: AbortSignal;
+  readonly #disconnection = new AbortController();
   readonly #scope: Scope;
   readonly #plan: MountTask & MountSetup;
   readonly #child: ChildProcess;
@@ -68,6 +71,7 @@ export class Mount {
     const [program = '', ...rest] = [...before, ...own];
     this.#scope = new Scope(ports);
     this.failed = this.#scope.signal;
+    this.disconnected = this.#disconnection.signal;
     this.#plan = plan;
     this.#child = spawn(program, rest, {
       cwd: '/',
@@ -186,6 +190,7 @@ export class Mount {
         requests: this.#socket(requests),
         replies: this.#socket(replies),
         site: { namespaces, folders: () => [volume.path, ...foldersOf(this.#plan.mark)] },
+        onDisconnected: () => this.#disconnection.abort(new Error(`${volume.path} was unmounted`)),
         ports: this.#scope,
       });
       if (countsMessages(this.#plan)) this.#counters.set(relay, new AwaitedCountFile(volume));

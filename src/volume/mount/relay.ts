@@ -6,9 +6,8 @@ import { shareReads } from '../../base/net/shared-reads.ts';
 import { checkMemory } from '../../base/system/memory-watch.ts';
 import { Scope, type ScopePorts } from '../../base/system/scope.ts';
 import { within } from '../../base/system/waiting.ts';
-import type { MountFigures } from '../core/figures.ts';
 import type { Question } from '../core/protocol.ts';
-import { type MountStart, SEND_JOINED } from '../fuse/channel.ts';
+import { type MountReport, type MountStart, SEND_JOINED } from '../fuse/channel.ts';
 import {
   decodeFrame,
   encodeMountAnswer,
@@ -30,6 +29,8 @@ export interface MountRelayParts {
   readonly requests: Socket;
   readonly replies: Socket;
   readonly site: Omit<FlusherSite, 'name'>;
+  /** Called when the kernel sends no more calls. Earlier messages may still be on their way. */
+  readonly onDisconnected: () => void;
   readonly ports: ScopePorts;
 }
 
@@ -78,8 +79,11 @@ export class MountRelay {
     store.activity.figures = { usage: start.usage, calls: {} };
     this.#answer({ ...start, flushName: this.#flushName } satisfies MountStart);
     replies.on('data', (chunk: Buffer) => {
-      for (const frame of splitter.add(chunk))
-        store.activity.figures = decodeFrame(frame) as MountFigures;
+      for (const frame of splitter.add(chunk)) {
+        const report = decodeFrame(frame) as MountReport;
+        if (report === 'disconnected') this.#parts.onDisconnected();
+        else store.activity.figures = report;
+      }
     });
     shareReads(requests, () => this.#splitter.copiedBytes);
     requests.on('data', (chunk: Buffer) => this.#onData(chunk));

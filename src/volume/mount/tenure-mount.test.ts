@@ -43,6 +43,7 @@ class Machine implements MountSystem {
   readonly warnings: string[] = [];
   readonly logger = loggerOfWarnings((text) => void this.warnings.push(text));
   readonly failure = new AbortController();
+  readonly disconnection = new AbortController();
   readonly withdrawal = new AbortController();
   /** The mark of the mount at each folder. */
   readonly marks = new Map(PLAN.volumes.map(({ path }) => [path, PLAN.mark]));
@@ -86,6 +87,7 @@ class Machine implements MountSystem {
   spawn(): ReturnType<MountSystem['spawn']> {
     return {
       failed: this.failure.signal,
+      disconnected: this.disconnection.signal,
       site: plainSite(PLAN.mark, null),
       access: { kind: 'machine', paths: [] },
       serve: () => Promise.try(this.onServe),
@@ -126,13 +128,14 @@ const ENDINGS: [string, RegExp, (machine: Machine, mount: TenureMount) => unknow
   ['an umount of a bind', /\/c was unmounted/, ({ marks }) => marks.delete('/c')],
   ['a replaced mount', /\/a was unmounted/, ({ marks }) => marks.set('/a', 'theirs')],
   [
-    "an umount that ends the mount's process",
+    'an umount that the kernel reports',
     /\/a was unmounted/,
-    ({ marks, failure }) => {
+    ({ marks, disconnection }) => {
       marks.clear();
-      failure.abort(new Error('the process has ended'));
+      disconnection.abort(new Error('gone'));
     },
   ],
+  ['an aborted connection', /gone/, ({ disconnection }) => disconnection.abort(new Error('gone'))],
 ];
 
 for (const [name, reason, end] of ENDINGS)
@@ -157,6 +160,36 @@ for (const [name, reason, end] of ENDINGS)
     exit.resolve();
     await machine.expect('unmount /c', 'unmount volumes');
     await mount.closed;
+  });
+
+const DRAIN_ENDINGS: [string, number, (machine: Machine, settle: () => void) => unknown][] = [
+  ['a majority has all', 0, (_, settle) => settle()],
+  ['30 s have passed', 1, ({ clock }) => clock.advance(1)],
+  ['the mount fails', 1, ({ failure }) => failure.abort(new Error('deposed'))],
+];
+
+for (const [name, warnings, end] of DRAIN_ENDINGS)
+  test(`TenureMount kills after an umount, and then drains until ${name}`, async () => {
+    const machine = new Machine();
+    const mount = await machine.open({ isGated: true });
+    const kill = machine.hold('kill');
+    const settling = machine.hold('settle b');
+    mount.setUsers(machine.users);
+    mount.checkFolders([]);
+    const closed = mount.close();
+    const saving = ['durable', 'settle a', 'settle b'];
+    await machine.expect('kill', 'make a strict', 'make b strict', ...saving);
+    machine.clock.advance(29_999);
+    await machine.expect();
+    assert.equal(machine.closedStores.size, 0);
+
+    end(machine, settling.resolve);
+    await machine.expect('stop answering');
+    assert.equal(machine.closedStores.size, 2);
+    assert.equal(machine.warnings.length, warnings);
+    kill.resolve();
+    await machine.expect('fail calls', 'unmount volumes');
+    await closed;
   });
 
 test('TenureMount kills users that were starting when it ended', async () => {
@@ -255,6 +288,19 @@ test('drainLast() first makes the volumes strict, and only it trusts the caches'
   await machine.expect(...saving);
   await mount.drainLast();
   await machine.expect('make a strict', 'make b strict', ...saving, 'trust caches');
+});
+
+test('drainLast() warns if its time or its mount ends before a store has settled', async () => {
+  for (const isLate of [true, false]) {
+    const machine = new Machine();
+    const mount = await machine.open();
+    machine.hold('settle b');
+    const drained = mount.drainLast();
+    if (isLate) machine.clock.advance(5000);
+    else mount.end();
+    await drained;
+    assert.match(machine.warnings.join('\n'), /last changes may be lost/);
+  }
 });
 
 test('drain() ends with the mount, and warns of changes that may be lost', async () => {

@@ -3,7 +3,7 @@
  * this class. However a tenure ends, the same steps follow, so that no process that uses a volume
  * sees a waiting call fail:
  *
- * 1. The processes get their kill.
+ * 1. The processes get their kill. After an `umount`, a drain follows, unless all is strict.
  * 2. The mount stops answering. Its calls go on waiting.
  * 3. Once the kill has reached all processes, the calls fail.
  * 4. The folders are unmounted.
@@ -60,6 +60,8 @@ export const DRAIN_MS = 5000;
 /** `DRAIN_MS` with `fsync` or the gate, where the last changes include commits. */
 export const LONG_DRAIN_MS = 30_000;
 
+const TOO_LATE = 'they have not reached a majority in time';
+
 const LINUX: MountSystem = {
   spawn: (plan, ports) => new Mount(plan, ports),
   readTable: () => readMountTable('self'),
@@ -80,6 +82,8 @@ export class TenureMount {
   readonly #folders: Set<string>;
   readonly #folderChanges = new Serial();
   #hasReportedLoss = false;
+  /** Whether the stores stay open after `ended`, for the drain that follows an `umount`. */
+  #drainsAtEnd = false;
   #users: Promise<MountUsers> | null = null;
 
   /** Mounts each volume at its path. After a rejection, the caller must close the stores. */
@@ -110,10 +114,11 @@ export class TenureMount {
     this.closed = whenAborted(this.ended).then(() => this.#takeDown());
     markHandled(this.closed);
     options.localFiles.watch(options, this.ended);
-    addAbortListener(mount.failed, () => {
-      // The mount's process ends by itself when its last folder is unmounted.
+    addAbortListener(mount.failed, () => this.end(mount.failed.reason));
+    addAbortListener(mount.disconnected, () => {
+      // The table names the folder, which may not be the volume's first.
       this.checkFolders();
-      this.end(mount.failed.reason);
+      this.#onUnmounted(mount.disconnected.reason);
     });
   }
 
@@ -167,7 +172,7 @@ export class TenureMount {
     if (isPrivate || this.ended.aborted) return;
     const mounted = new Set(foldersOf(mark, table ?? this.#system.readTable()));
     const [gone] = this.#folders.difference(mounted);
-    if (gone !== undefined) this.end(new Error(`${gone} was unmounted`));
+    if (gone !== undefined) this.#onUnmounted(new Error(`${gone} was unmounted`));
   }
 
   /** What an answer in the proxy waits for, and each drain. See `Mount.durable`. */
@@ -189,8 +194,11 @@ export class TenureMount {
   /** Like `drain`, before the end. A process that still runs then waits as on a strict volume. */
   async drainLast(): Promise<boolean> {
     for (const store of this.#options.stores) store.waits.becomeStrict();
+    const wasLive = !this.#scope.isStopped;
     const isInTime = await this.drain();
-    if (isInTime && !this.ended.aborted) this.#options.localFiles.onDrained(this.#options);
+    if (!isInTime) this.#reportLoss(TOO_LATE);
+    else if (!this.ended.aborted) this.#options.localFiles.onDrained(this.#options);
+    else if (wasLive && !this.#drainsAtEnd) this.#reportLoss(this.ended.reason);
     return isInTime;
   }
 
@@ -203,7 +211,7 @@ export class TenureMount {
   /** Begins the steps of the end, without a drain. Only the first reason counts. */
   end(reason: unknown = new Error('the volume is closed')): void {
     this.#scope.stop(reason);
-    for (const store of this.#options.stores) store.close(this.ended.reason);
+    if (!this.#drainsAtEnd) this.#closeStores();
   }
 
   /** Calls `end`, and returns `closed`. */
@@ -212,14 +220,36 @@ export class TenureMount {
     return this.closed;
   }
 
+  /** The kill does not wait for the drain, because the users see the bare folder already. */
+  #onUnmounted(reason: unknown): void {
+    if (this.ended.aborted) return;
+    this.#drainsAtEnd = returnsEarly(this.#options.plan);
+    this.end(reason);
+  }
+
+  async #drainAtEnd(): Promise<void> {
+    for (const store of this.#options.stores) store.waits.becomeStrict();
+    const { failed } = this.#mount;
+    const saved = Promise.allSettled([abortable(() => this.#save(), failed)]);
+    const outcome = await within(this.#scope.clock, LONG_DRAIN_MS, saved);
+    if (outcome === undefined || failed.aborted) this.#reportLoss(failed.reason ?? TOO_LATE);
+    this.#closeStores();
+  }
+
+  #closeStores(): void {
+    for (const store of this.#options.stores) store.close(this.ended.reason);
+  }
+
+  #reportLoss(reason: unknown): void {
+    if (this.#hasReportedLoss) return;
+    this.#hasReportedLoss = true;
+    const text = 'The last changes may be lost. No call or answer that awaited them has returned';
+    const volumes = this.#options.plan.volumes.map(({ name }) => name).join();
+    this.#scope.logger.warn?.(text, { volumes, reason: messageOf(reason) });
+  }
+
   async #save(): Promise<void> {
-    await this.durable()?.catch((error: unknown) => {
-      if (this.#hasReportedLoss) return;
-      this.#hasReportedLoss = true;
-      const text = 'The last changes may be lost. No call or answer that awaited them has returned';
-      const volumes = this.#options.plan.volumes.map(({ name }) => name).join();
-      this.#scope.logger.warn?.(text, { volumes, reason: messageOf(error) });
-    });
+    await this.durable()?.catch((error: unknown) => this.#reportLoss(error));
     await Promise.allSettled([this.#mount.receiveCtimes()]);
     await Promise.allSettled(this.#options.stores.map((store) => store.settled()));
   }
@@ -228,6 +258,7 @@ export class TenureMount {
     const [start] = await Promise.allSettled([this.#users]);
     const users = start.status === 'fulfilled' ? start.value : null;
     const killed = users?.kill();
+    if (this.#drainsAtEnd) await this.#drainAtEnd();
     // A process in a call that waits survives SIGKILL for as long as its mount does.
     this.#mount.abort();
     // Until then, the sweeper also reads the scratch files and the machine's mounts.
