@@ -32,6 +32,13 @@ export interface ProcessStatus {
   readonly hasOwnPids: boolean;
 }
 
+/** What a file in /proc/PID/fdinfo says. The inode number of a closed descriptor is NaN. */
+export interface DescriptorInfo {
+  readonly path: string;
+  readonly ino: number;
+  readonly hasWriteLease: boolean;
+}
+
 /** Only the first descriptors of a process are read. A busy server has mostly sockets. */
 const DESCRIPTORS_MAX = 4096;
 
@@ -43,6 +50,12 @@ const FUSE_WAIT = /^(?:request_wait_answer|_*fuse_(?!dev))/;
 
 /** An absolute path with one of SQLite's usual extensions, also in a flag or a URL. */
 const DATABASE_PATH = /(?<=[\0=:])\/[^\0=:?]{1,4096}\.(?:db3?|sqlite3?)(?=[\0?])/g;
+
+/** Before Linux 5.14, only the line of a lock or a lease has a descriptor's inode number. */
+const INODE = /^(?:ino:\s+|lock:.* \w+:\w+:)(\d+)/m;
+
+/** A write lease on a file system without a block device, with its inode number. */
+const WRITE_LEASE = / LEASE +(?:ACTIVE +WRITE|BREAKING +\w+) .* 00:\w+:(\d+) /g;
 
 /** Returns the process `root`, the members of its session, and all their descendants. */
 export function processesOf(root: number): ReadonlySet<number> {
@@ -92,12 +105,15 @@ export function descriptorInfosOf(pid: number): string[] {
   return descriptors.map((descriptor) => `/proc/${pid}/fdinfo/${descriptor}`);
 }
 
-/**
- * Returns one of those files, or '' if its descriptor is closed. That of an epoll descriptor waits
- * while a FUSE mount is asked whether it can poll, which happens once for each mount.
- */
-export function readDescriptorInfo(path: string): string {
-  return read(path);
+/** Reads one of those files. That can wait for a file system which the process uses. */
+export function readDescriptorInfo(path: string): DescriptorInfo {
+  const text = read(path);
+  return { path, ino: Number(INODE.exec(text)?.[1]), hasWriteLease: leasedIn(text).length > 0 };
+}
+
+/** Returns the inode numbers with a write lease. It takes 10 ms, but waits for no file system. */
+export function leasedInodes(): number[] {
+  return leasedIn(read('/proc/locks'));
 }
 
 /** Returns all processes that this user can see. */
@@ -145,6 +161,10 @@ function openFilesOf(pid: number): readonly OpenFile[] {
 /** Returns the paths of databases in the arguments and the environment of a process. */
 function pathsNamedBy(pid: number): readonly string[] {
   return (read(`/proc/${pid}/cmdline`) + read(`/proc/${pid}/environ`)).match(DATABASE_PATH) ?? [];
+}
+
+function leasedIn(locks: string): number[] {
+  return Array.from(locks.matchAll(WRITE_LEASE), (match) => Number(match[1]));
 }
 
 function list(folder: string): readonly string[] {

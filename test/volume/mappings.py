@@ -60,6 +60,18 @@ def on_lease_break(file):
     fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_UNLCK)
 
 
+def read_in_epoll(file):
+    """Makes the kernel read a file while it holds the lock of an epoll descriptor."""
+    access = mmap.PROT_READ | mmap.PROT_WRITE
+    events = libc.mmap(None, 1, access, mmap.MAP_SHARED, file, ctypes.c_long(0))
+    with select.epoll() as epoll:
+        epoll.register(client, select.EPOLLOUT)
+        # Only the death of this process would end a deadlock.
+        signal.alarm(20)
+        assert libc.epoll_wait(epoll.fileno(), ctypes.c_void_p(events), 1, -1) == 1
+        signal.alarm(0)
+
+
 def is_opened_by_flush(names):
     """Whether inotify reports any event for these files during a flush."""
     watcher = libc.inotify_init()
