@@ -25,6 +25,7 @@ jobs:
           - { name: packages, parts: packages/npm packages/executables packages/oci platforms }
           - { name: services, parts: services }
           - { name: long-run, parts: long-run }
+          - { name: ageing, parts: ageing }
           - { name: report, parts: report }
     # The tests need Debian's packages, and root for namespaces and mounts.
     container:
@@ -56,6 +57,7 @@ jobs:
           path: |
             build/release
             build/long-run
+            build/ageing
       - uses: actions/upload-artifact@v7
         if: matrix.name == 'packages'
         with:

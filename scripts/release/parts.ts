@@ -83,6 +83,7 @@ export function releaseParts(tests: readonly TestFile[]): ReleasePart[] {
     ...serviceParts(services, names),
     ...soakParts(),
     ...longRunParts(),
+    part('ageing', 'npm run long-run -- --ageing', { inputs: isCode }),
     { name: 'version', command: 'bash .ci/version', needs: [], inputs: ALL_FILES },
     ...reportParts(),
   ];

@@ -23,11 +23,17 @@ const LOCAL_READ = 'this.#local(request, deadline, 0, open)';
 /** Builds the programs `node` and `porcupine` in `directory`. */
 export async function buildPrograms(directory: string): Promise<void> {
   buildPorcupine(path.join(directory, PROGRAM_PATHS.porcupine));
+  await buildPackage(directory);
+}
+
+/** Builds the program `node` in `directory`, and returns the directory of its package. */
+export async function buildPackage(directory: string): Promise<string> {
   const built = path.join(directory, 'package');
   await bundle(path.join(built, 'dist'));
   for (const name of ['package.json', 'bin', 'proto'])
     cpSync(path.join(ROOT, name), path.join(built, name), { recursive: true });
   symlinkSync(path.join(ROOT, 'node_modules'), path.join(built, 'node_modules'));
+  return built;
 }
 
 /** Makes the program `brokenNode`: a copy that answers linearizable reads from its own data. */

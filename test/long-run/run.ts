@@ -2,10 +2,11 @@
 //
 // This process builds the programs, and starts `inside.ts` in new mount, network and PID
 // namespaces. However that ends, the kernel removes all its processes, links and mounts.
+// With `--ageing`, the testbed of the benchmarks makes the namespaces.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 
@@ -13,7 +14,16 @@ import { messageOf } from '../../src/base/pure/errors.ts';
 import { findWay } from '../fault/isolated.ts';
 import { NETWORK_NEEDS } from '../fault/network.ts';
 import { FAKETIME_NAME, findFaketime } from '../fault/wall-clocks.ts';
-import { type LongRunOptions, parseOptions, USAGE } from './options.ts';
+import { ageCluster } from './ageing/ageing-run.ts';
+import { readRecording } from './ageing/recording.ts';
+import { judgeAgeing } from './ageing/verdict.ts';
+import {
+  type AgeingOptions,
+  type LongRunOptions,
+  parseAgeingOptions,
+  parseOptions,
+  USAGE,
+} from './options.ts';
 import { buildPrograms } from './programs.ts';
 import { RESULTS } from './results.ts';
 
@@ -23,12 +33,22 @@ const OVERTIME_MS_MAX = 20 * 60_000;
 const INTERRUPTED_MS_MAX = 60_000;
 
 try {
-  const options = parseOptions(process.argv.slice(2));
+  const args = process.argv.slice(2);
+  const options = args.includes('--ageing') ? parseAgeingOptions(args) : parseOptions(args);
   if (options === 'help') console.log(USAGE);
+  else if ('onlyJudges' in options) process.exitCode = await runAgeing(options);
   else process.exitCode = await run(options);
 } catch (error) {
   console.error(`Cannot do the long run: ${messageOf(error)}`);
   process.exitCode = 2;
+}
+
+async function runAgeing(options: AgeingOptions): Promise<number> {
+  if (!options.onlyJudges) await ageCluster(options);
+  const { failures, summary } = judgeAgeing(readRecording(options.out));
+  writeFileSync(path.join(options.out, RESULTS.summary), `${summary}\n`);
+  console.log(summary);
+  return failures.length === 0 ? 0 : 1;
 }
 
 async function run(options: LongRunOptions): Promise<number> {

@@ -65,7 +65,7 @@ function trends({ nodes, samples, seconds }: RunRecord): readonly (readonly (str
 }
 
 /** Aligns the columns: to the right if they have only numbers below the first row. */
-function table(rows: readonly (readonly (string | number)[])[]): string {
+export function table(rows: readonly (readonly (string | number)[])[]): string {
   const pad = (cell: string | number, column: number): string => {
     const cells = rows.map((row) => String(row[column]));
     const width = Math.max(...cells.map(({ length }) => length));
