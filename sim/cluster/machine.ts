@@ -276,6 +276,7 @@ export class Machine {
       join,
       bootstrapExpect,
       sleepAfterMs,
+      ...(this.#world.plan.awaitsCommits !== true && { awaitsCommitMs: 0 }),
       // Otherwise the limit would depend on the memory of the machine that runs the simulator.
       awakeMax: this.#world.plan.seed % 3 === 1 ? 4 : Infinity,
       beatGroupsMin: hasBeats(this.#world.plan.seed) ? 1 : Infinity,

@@ -100,6 +100,8 @@ export interface Plan {
   readonly roles: readonly Role[];
   readonly sync: SyncMode;
   readonly sleepAfterMs: number;
+  /** Whether databases stay awake between commits. By default, faults meet many sleeps. */
+  readonly awaitsCommits?: boolean;
   /** How long the clients work. The faults end at the same time. */
   readonly workMs: number;
   /** The mean time between two requests of a client. */

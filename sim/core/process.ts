@@ -214,6 +214,8 @@ export class NodeProcess {
       entryFormat: ENTRY_FORMAT,
       persist: null,
       sleepAfterMs: setup.sleepAfterMs ?? NEVER_MS,
+      // Groups sleep as often as they can, so that faults meet that.
+      awaitsCommitMs: 0,
       beatGroupsMin: sendsBeats(setup, node) ? 1 : Infinity,
       initialData: null,
       logger: this.#recoveryLogger(),

@@ -108,6 +108,8 @@ export interface NodeOptions extends Participation {
   readonly transactionLimits: TransactionLimits;
   /** Idle time after which a database is unloaded from memory. */
   readonly sleepAfterMs: number;
+  /** See `SleepTimes.awaitsCommitMs`. */
+  readonly awaitsCommitMs?: number;
   /** Beyond this many databases in memory, they sleep sooner. Default: by memory and open files. */
   readonly awakeMax?: number;
   /** See `NodeHostOptions.beatGroupsMin`. */

@@ -58,6 +58,12 @@ export class Recorder {
     main.beforeChange = (change) => this.#save(change);
   }
 
+  /** How long the history is kept: Infinity if none is recorded, and 0 if that is not known. */
+  get windowMs(): number {
+    if (!this.#store.records(this.group)) return Infinity;
+    return this.#store.keepingOf(this.group)?.windowMs ?? 0;
+  }
+
   /** Takes an applied entry, and the state after it. */
   take(entry: KeptEntry, state: State): void {
     // A seal may be the last entry before the database is removed.

@@ -14,6 +14,7 @@ import type { PersistOptions } from '../replica/compaction.ts';
 import type { Machine } from '../replica/machine.ts';
 import type { EntryBlobs } from './entry-blobs.ts';
 import type { InitialData } from './groups/found-on-copy.ts';
+import type { SleepTimes } from './groups/usage.ts';
 import type { Handoff } from './handoff/handoff.ts';
 import type { JoinPlan } from './membership/join-plan.ts';
 import type { Participation } from './membership/participation.ts';
@@ -99,7 +100,7 @@ export interface NodePorts {
 }
 
 /** The identity and settings of a node. */
-export interface NodeHostOptions extends Participation {
+export interface NodeHostOptions extends Participation, SleepTimes {
   readonly id: NodeId;
   readonly incarnation: Incarnation;
   readonly cluster: ClusterId | null;
@@ -126,8 +127,6 @@ export interface NodeHostOptions extends Participation {
   readonly leases: boolean;
   /** Chunk size for snapshot transfers, in bytes. */
   readonly snapshotPieceBytes: number;
-  /** Idle time after which a group is unloaded from memory. */
-  readonly sleepAfterMs: number;
   /** Beyond this many groups in memory, the least used sleep sooner. Default: no limit. */
   readonly awakeMax?: number | undefined;
   /** While this many groups are in memory, no request wakes another. Default: no limit. */

@@ -79,7 +79,8 @@ export interface OpenNodeOptions extends Participation, Pick<NodeHostOptions, 's
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
   readonly sleepAfterMs: number;
-  /** See `NodeHostOptions` for these three. */
+  /** See `NodeHostOptions` for these four. */
+  readonly awaitsCommitMs?: number | undefined;
   readonly awakeMax?: number | undefined;
   readonly openMax?: number | undefined;
   readonly beatGroupsMin?: number | undefined;

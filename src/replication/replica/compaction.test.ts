@@ -206,3 +206,20 @@ test('no checkpoint or compaction runs while compaction is paused', () => {
   fixture.tick();
   assert.equal(machine.asked.length, 1);
 });
+
+test('tick() puts a checkpoint off for most of the delay that the machine allows', () => {
+  const fixture = new Fixture();
+  const { clock, compaction, machine } = fixture;
+  Object.assign(machine, { checkpointDelayMs: 15 * 60_000 });
+  compaction.compact(0, () => {});
+  machine.asked.pop()?.(fixture.applied);
+  const minutes: number[] = [];
+  for (let minute = 1; minute <= 30; minute++) {
+    fixture.grow(1);
+    clock.advance(60_000);
+    compaction.tick(clock.now());
+    if (machine.asked.length > 0) minutes.push(minute);
+    machine.asked.pop()?.(fixture.applied);
+  }
+  assert.deepEqual(minutes, [12, 24]);
+});

@@ -17,6 +17,12 @@ export interface PersistOptions {
 /** The default: one checkpoint per minute if any entry was applied. */
 export const PERSIST_DEFAULT: PersistOptions = { intervalMs: 60_000, entries: 1 };
 
+/** The groups' delayed checkpoints come up to this part of the delay early, to spread them out. */
+const SPREAD = 1 / 4;
+
+/** The multiples of this number lie evenly between whole numbers. */
+const GOLDEN_RATIO = 0.618;
+
 /** The dependencies and thresholds of `Compaction`. */
 export interface CompactionOptions {
   readonly core: Core;
@@ -48,6 +54,8 @@ export class Compaction {
   #persisting = false;
   #persisted: Index;
   #persistAt: number;
+  /** The entries that no checkpoint covers were applied after this time. */
+  #unsavedSince: number;
   /**
    * While true, no compaction starts. It is set while the state machine is damaged or being
    * replaced, and after the replica is closed.
@@ -59,6 +67,8 @@ export class Compaction {
     this.#nextBytes = options.compactBytes;
     this.#persisted = options.machine.applied;
     this.#persistAt = options.clock.now() + options.persist.intervalMs;
+    // Entries that a crash has left unsaved may have used up their delay.
+    this.#unsavedSince = options.core.commit > this.#persisted ? -Infinity : options.clock.now();
   }
 
   /** The total size of the log entries in memory. */
@@ -101,9 +111,18 @@ export class Compaction {
   tick(now: number): void {
     if (now < this.#persistAt || this.#persisting || this.paused) return;
     this.#persistAt = now + this.#options.persist.intervalMs;
-    if (this.#options.applied() - this.#persisted >= this.#options.persist.entries) {
+    const unsaved = this.#options.applied() - this.#persisted;
+    if (unsaved === 0) this.#unsavedSince = now;
+    if (unsaved >= this.#options.persist.entries && this.#persistAt > this.#delayedUntil) {
       this.compact(this.#options.trailingBytes, () => {});
     }
+  }
+
+  /** The latest time for the periodic checkpoint. */
+  get #delayedUntil(): number {
+    const { core, machine } = this.#options;
+    const share = 1 - SPREAD * ((core.status().group * GOLDEN_RATIO) % 1);
+    return this.#unsavedSince + share * (machine.checkpointDelayMs ?? 0);
   }
 
   /**
@@ -139,7 +158,10 @@ export class Compaction {
   /** Notes a checkpoint, and removes the entries up to `point`. Returns whether there were any. */
   #shorten({ durable, point }: { readonly durable: Index; readonly point: Index }): boolean {
     const { clock, core, compactBytes, schedule, measures } = this.#options;
-    if (durable > this.#persisted) measures.checkpoints++;
+    if (durable > this.#persisted) {
+      measures.checkpoints++;
+      this.#unsavedSince = clock.now();
+    }
     this.#persisted = durable;
     this.#persistAt = clock.now() + this.#options.persist.intervalMs;
     const compacted = point >= core.first;

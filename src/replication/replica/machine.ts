@@ -20,6 +20,12 @@ export interface Machine {
   /** A hash of all applied entries. Nodes that have applied the same index have the same digest. */
   readonly digest: string;
 
+  /** How long the periodic checkpoint of the present changes may be put off. Default: 0. */
+  readonly checkpointDelayMs?: number;
+
+  /** Whether the commands come from a program that stays, so that more are to be expected. */
+  readonly hasResidentWriter?: boolean;
+
   /** Whether any command has changed the state since the last call of `finish`. */
   readonly hasChanges: boolean;
 

@@ -316,3 +316,41 @@ for (const asksLeader of [true, false]) {
     assert.ok(offers.length <= (asksLeader ? 0 : 10), `${offers.length} offers`);
   });
 }
+
+/** Commits after each pause, given in units of the idle time. Returns whether it had to wake. */
+function commitAfter(cluster: TestCluster, pauses: readonly number[]): boolean[] {
+  return pauses.map((pause) => {
+    cluster.clock.advance(pause * SLEEP_AFTER_MS);
+    const hasSlept = areAsleep(cluster);
+    cluster.node('b').host.groups.wake(SECOND);
+    cluster.leaderOf(SECOND).count(SECOND, 'x');
+    return hasSlept;
+  });
+}
+
+test('a group whose commits recur stays awake between them, and sleeps when they end', () => {
+  const cluster = withSecond();
+  assert.deepEqual(commitAfter(cluster, [6, 6]), [true, true]);
+  assert.deepEqual(commitAfter(cluster, [6, 0, 6, 11]), [false, false, false, false]);
+  assert(cluster.node('b').replica(SECOND).transferLeadership('a').ok);
+  assert.deepEqual(commitAfter(cluster, [6, 95]), [false, true]);
+});
+
+test('a group sleeps soon after a rare burst of commits', () => {
+  assert.deepEqual(commitAfter(withSecond(), [20, 0, 0, 4]), [true, false, false, true]);
+});
+
+test('a group with a resident writer stays awake from its first commit', () => {
+  const cluster = withSecond();
+  Object.assign(cluster.node('b').machine(SECOND), { hasResidentWriter: true });
+  assert.deepEqual(commitAfter(cluster, [0, 80, 95]), [false, false, true]);
+});
+
+test('a group does not wait for commits while another member has too many groups awake', () => {
+  const cluster = withSecond();
+  const { disk } = cluster.node('c');
+  cluster.node('c').stop();
+  cluster.start('c', { join: [], bootstrapExpect: 0, awakeMax: 0 }, disk).open(SECOND, [], false);
+  Object.assign(cluster.node('b').machine(SECOND), { hasResidentWriter: true });
+  assert.deepEqual(commitAfter(cluster, [0, 30]), [false, true]);
+});

@@ -32,15 +32,13 @@ import { Repairs } from './repairs.ts';
 import { endOf, logOf } from './sleep.ts';
 import { type StoredCopy, storedCopyOf } from './stored-copy.ts';
 import { isTombstone, tombstoneOf } from './tombstone.ts';
-import { Usage } from './usage.ts';
+import { type SleepTimes, Usage } from './usage.ts';
 import { WakeQueue, type WakeQueuePort } from './wake-queue.ts';
 import { WitnessMachine } from './witness-machine.ts';
 
 /** The node services that `Groups` uses. */
-export interface GroupsPort extends Pick<
-  WakeQueuePort,
-  'clock' | 'scope' | 'openMax' | 'isPresent'
-> {
+export interface GroupsPort
+  extends SleepTimes, Pick<WakeQueuePort, 'clock' | 'scope' | 'openMax' | 'isPresent'> {
   readonly calls: Calls;
   /** The unique id of this node's data directory. */
   readonly incarnation: Incarnation;
@@ -51,8 +49,6 @@ export interface GroupsPort extends Pick<
   readonly channel: GroupId;
   /** Set if this node is a witness, which stores logs but no databases. */
   readonly handoff: NodePorts['handoff'];
-  /** Idle time after which a group sleeps (is unloaded from memory). */
-  readonly sleepAfterMs: number;
   /** Beyond this many groups in memory, the least used sleep sooner. */
   readonly awakeMax: number;
   /** Returns a group's log as read from disk at startup, or null if the group had no log. */
@@ -135,6 +131,7 @@ export class Groups {
       sleep: (hosted) => this.#sleep(hosted),
       callVoters: (hosted) => this.#callVoters(hosted),
       excusedOf: (hosted) => this.repairs.excusedOf(hosted),
+      hasCrowdedMember: (hosted) => this.repairs.hasCrowdedMember(hosted),
       isInRepair: (hosted) => this.repairs.isInRepair(hosted),
     });
   }
@@ -440,7 +437,7 @@ export class Groups {
     if (!isHeld || hosted.isWanted || wasQueued) this.#use(hosted);
     hosted.isWanted = false;
     this.#deliver(hosted);
-    this.#idle.lookSoon();
+    this.#idle.watch(hosted, machine);
     this.onWoken(id);
   }
 

@@ -8,7 +8,9 @@ import type { Config } from '../../raft/config.ts';
 import type { Position } from '../../raft/entry.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { type HostedGroup, type HostedGroups, isBehind, isLeaderless } from './hosted-group.ts';
+import type { LateMachine } from './late-machine.ts';
 import { endOf, SleepAgreement, type Sleeping, sleepPosition } from './sleep.ts';
+import type { SleepTimes } from './usage.ts';
 
 /** Interval between checks for idle groups. */
 const CHECK_INTERVAL_MS = 1000;
@@ -30,18 +32,17 @@ const CROWDED_IDLE_MS = 1000;
 const CALLED_PER_LOOK = 64;
 
 /** What `IdleGroups` needs from the owner of the groups. */
-export interface IdleGroupsPort {
+export interface IdleGroupsPort extends SleepTimes {
   readonly clock: Clock;
   readonly scope: Scope;
   readonly calls: Calls;
   /** A group that is always open, on which the nodes agree to unload other groups. */
   readonly channel: GroupId;
-  /** Idle time after which a group sleeps. */
-  readonly sleepAfterMs: number;
   /** Beyond this many groups in memory, the least used sleep sooner. */
   readonly awakeMax: number;
   /** Returns the nodes without which the group may sleep. */
   excusedOf(hosted: HostedGroup): readonly NodeId[];
+  hasCrowdedMember(hosted: HostedGroup): boolean;
   /** Whether the group is kept in memory for a repair. */
   isInRepair(hosted: HostedGroup): boolean;
   /** Opens the group's state machine, unless it is open. */
@@ -71,14 +72,20 @@ export class IdleGroups {
     });
   }
 
+  /** Call it for each group that has woken. */
+  watch({ usage }: HostedGroup, machine: LateMachine): void {
+    machine.onCommit = (opened) => usage.onCommit(opened, this.#port);
+    this.#lookSoon();
+  }
+
   /** Starts the periodic checks, which go on while any group is in memory that may sleep. */
-  lookSoon(): void {
+  #lookSoon(): void {
     this.#nextLook.set(CHECK_INTERVAL_MS);
   }
 
   #look(): void {
     const awake = [...this.#groups.awake].filter((one) => one.stage === 'awake' && !one.staysAwake);
-    if (awake.length > 0) this.lookSoon();
+    if (awake.length > 0) this.#lookSoon();
     this.#callForLeaders(awake);
     const due = this.#dueOf(awake);
     const stepMs = CHECK_INTERVAL_MS / Math.max(due.length, KEPT_UP_PER_LOOK);
@@ -93,8 +100,11 @@ export class IdleGroups {
 
   #dueOf(awake: readonly HostedGroup[]): readonly HostedGroup[] {
     const offered = awake.filter((one) => this.#mayOffer(one));
-    const idle = offered.filter(({ usage }) => usage.idleMs >= this.#port.sleepAfterMs);
-    const leastUsed = offered.toSorted((a, b) => b.usage.idleMs - a.usage.idleMs);
+    const idle = offered.filter((one) => this.#isIdle(one));
+    const leastUsed = offered.toSorted(
+      ({ usage: a }, { usage: b }) =>
+        Number(a.awaitsCommit) - Number(b.awaitsCommit) || b.idleMs - a.idleMs,
+    );
     const usual = [...awake.filter(isBehind), ...idle].slice(0, KEPT_UP_PER_LOOK);
     return [...new Set([...leastUsed.slice(0, this.#excess), ...usual])];
   }
@@ -115,6 +125,13 @@ export class IdleGroups {
     if (this.#mayOffer(hosted)) this.#offer(hosted);
   }
 
+  /** Whether the group would sleep even if this node had room for it. */
+  #isIdle(hosted: HostedGroup): boolean {
+    const { idleMs, awaitsCommit } = hosted.usage;
+    if (idleMs < this.#port.sleepAfterMs) return false;
+    return !awaitsCommit || this.#port.hasCrowdedMember(hosted);
+  }
+
   #isUnused({ usage, staysAwake }: HostedGroup): boolean {
     const idleMs = Math.min(this.#port.sleepAfterMs, this.#excess > 0 ? CROWDED_IDLE_MS : Infinity);
     return !staysAwake && usage.idleMs >= idleMs;
@@ -126,6 +143,7 @@ export class IdleGroups {
    */
   #mayOffer(hosted: HostedGroup): boolean {
     if (hosted.isOffered || !this.#isUnused(hosted)) return false;
+    if (this.#excess === 0 && !this.#isIdle(hosted)) return false;
     if (isLeaderless(hosted))
       return (
         this.#excess > 0 && !this.#port.isInRepair(hosted) && this.#sleepPosition(hosted) !== null

@@ -12,6 +12,8 @@ export type OpenMachine = (done: (machine: Machine) => void) => void;
 export class LateMachine implements Machine {
   /** The index of the last entry that the state machine has saved to disk, or null if unknown. */
   durable: Index | null;
+  /** A replaceable callback for each batch of commands that is applied. */
+  onCommit: (machine: Machine) => void = () => {};
   readonly #open: OpenMachine;
   #machine: Machine | null = null;
   #waiting: ((machine: Machine) => void)[] | null = null;
@@ -75,6 +77,10 @@ export class LateMachine implements Machine {
     return this.#machine?.hasChanges ?? false;
   }
 
+  get checkpointDelayMs(): number {
+    return this.#machine?.checkpointDelayMs ?? 0;
+  }
+
   set onFatal(report: (error: Error) => void) {
     this.#onFatal = report;
     if (this.#machine !== null) this.#machine.onFatal = report;
@@ -96,6 +102,7 @@ export class LateMachine implements Machine {
   }
 
   apply(entries: readonly Entry[], through: Index): boolean {
+    if (entries.length > 0) this.onCommit(this.#opened);
     return this.#opened.apply(entries, through);
   }
 

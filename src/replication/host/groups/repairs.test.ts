@@ -222,6 +222,9 @@ test('the answer to a survey has fixed bytes', () => {
   const bytes = Uint8Array.of(2, 1, 5, 0xac, 2, 7, 4);
   assert.deepEqual(Uint8Array.from(encodeEnds(answer)), bytes);
   assert.deepEqual(decodeEnds(Uint8Array.of(...bytes, 9)), answer);
+  const crowded = { ...answer, isCrowded: true } as const;
+  assert.deepEqual([...encodeEnds(crowded)], [...bytes, 1]);
+  assert.deepEqual(decodeEnds(Uint8Array.of(...bytes, 1)), crowded);
   assert.equal(decodeEnds(bytes.subarray(0, 5)), null);
 });
 

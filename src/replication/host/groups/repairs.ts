@@ -2,6 +2,7 @@ import type { GroupId, Incarnation, NodeId } from '../../../base/pure/ids.ts';
 import type { Alarm, Scope } from '../../../base/system/scope.ts';
 import type { Member } from '../../raft/config.ts';
 import {
+  configOf,
   type HostedGroup,
   type HostedGroups,
   isLagging,
@@ -34,8 +35,6 @@ export interface RepairsPort extends SurveyPort {
   readonly scope: Scope;
   /** The unique id of this node's data directory. */
   readonly incarnation: Incarnation;
-  /** Beyond this many groups in memory, the least used sleep sooner. */
-  readonly awakeMax: number;
   /** Loads the group into memory, unless it is there. */
   wake(hosted: HostedGroup): void;
 }
@@ -108,6 +107,11 @@ export class Repairs {
   excusedOf(hosted: HostedGroup): readonly NodeId[] {
     const silent = [...this.#silent.keys()];
     return silent.length === 0 || this.#isDue(hosted, silent) ? [] : silent;
+  }
+
+  /** Whether another member of the group has too many groups in memory. */
+  hasCrowdedMember(hosted: HostedGroup): boolean {
+    return configOf(hosted)?.members.some(({ id }) => this.#survey.crowded.has(id)) === true;
   }
 
   /** Whether the group would be woken again at once. */

@@ -25,6 +25,9 @@ const ANSWER_MS = 5000;
 /** A node that has not asked for this many closed groups is told of all. */
 const CLOSED_MAX = 20_000;
 
+/** The byte that stands for `Ends.isCrowded`. */
+const CROWDED = 1;
+
 /** A node's answer to `TOPIC.logEnds`. */
 export interface Ends {
   /** The number of groups in use that the node leads. */
@@ -32,6 +35,8 @@ export interface Ends {
   readonly ends: readonly (readonly [GroupId, Position])[];
   /** What the next question on this connection may carry. */
   readonly mark: number;
+  /** Set if the node has too many groups in memory. */
+  readonly isCrowded?: true;
 }
 
 /** What `Survey` needs from the owner of the groups. */
@@ -40,6 +45,8 @@ export interface SurveyPort {
   readonly calls: Calls;
   /** A group that is always open, to which the calls are addressed. */
   readonly channel: GroupId;
+  /** Beyond this many groups in memory, the least used sleep sooner. */
+  readonly awakeMax: number;
   /** Notes the end of a log that this node does not have. Returns false for an unknown group. */
   onElsewhere(group: GroupId, end: Position): boolean;
 }
@@ -54,6 +61,8 @@ export interface Surveyed {
 
 /** Compares the ends of this node's Raft logs with those of the other nodes. */
 export class Survey {
+  /** The nodes that had too many groups in memory when they were last asked. */
+  readonly crowded: Set<NodeId> = new Set();
   readonly #groups: HostedGroups;
   readonly #port: SurveyPort;
   readonly #onLagging: (hosted: HostedGroup) => void;
@@ -95,6 +104,8 @@ export class Survey {
       const body = new ByteWriter(8).varint(known.mark).view();
       calls.call(peer, { group, topic: TOPIC.logEnds, body, timeoutMs: ANSWER_MS }, (result) => {
         const theirs = result.ok ? decodeEnds(result.body) : null;
+        if (theirs?.isCrowded === true) this.crowded.add(peer);
+        else this.crowded.delete(peer);
         if (theirs !== null) {
           led.set(peer, theirs.led);
           if (this.#compare(theirs)) known.mark = theirs.mark;
@@ -117,7 +128,8 @@ export class Survey {
       const end = hosted === undefined ? null : logEndOf(hosted);
       if (end !== null && end.index > 0) ends.push([group, end]);
     }
-    return { led: [...awake].filter(isLedInUse).length, ends, mark };
+    const led = [...awake].filter(isLedInUse).length;
+    return { led, ends, mark, ...(awake.size > this.#port.awakeMax && { isCrowded: true }) };
   }
 
   /** Returns false if a group is not known here yet, so that it must be mentioned again. */
@@ -140,10 +152,12 @@ export class Survey {
 }
 
 /** Encodes the answer to `TOPIC.logEnds`. docs/internals/wire.md has the format. */
-export function encodeEnds({ led, ends, mark }: Ends): Uint8Array {
+export function encodeEnds({ led, ends, mark, isCrowded }: Ends): Uint8Array {
   const writer = new ByteWriter(8 + 8 * ends.length).varint(led).varint(ends.length);
   for (const [group, { index, term }] of ends) writer.varint(group).varint(index).varint(term);
-  return writer.varint(mark).view();
+  writer.varint(mark);
+  if (isCrowded) writer.u8(CROWDED);
+  return writer.view();
 }
 
 /** Decodes the answer to `TOPIC.logEnds`, or returns null. Further bytes are ignored. */
@@ -154,5 +168,6 @@ export function decodeEnds(bytes: Uint8Array): Ends | null {
   for (let left = reader.varint(); left > 0 && !reader.failed; left--)
     ends.push([reader.varint(), { index: reader.varint(), term: reader.varint() }]);
   const mark = reader.varint();
-  return reader.failed ? null : { led, ends, mark };
+  const isCrowded = reader.left > 0 && reader.u8() === CROWDED;
+  return reader.failed ? null : { led, ends, mark, ...(isCrowded && { isCrowded }) };
 }

@@ -242,6 +242,8 @@ test('a restarted witness keeps its log, and can wake a sleeping group', () => {
     const since = cluster.clock.now();
     assert.equal(cluster.leaderOf(SECOND).count(SECOND, 'x'), String(round));
     assert.ok(cluster.clock.now() - since < 500, 'a client need not wait for an election');
+    // The commits recur, so the group waits for another.
+    cluster.clock.advance(60_000);
     cluster.until(() => cluster.all().every(({ replicas }) => !replicas.has(SECOND)));
   }
 });
