@@ -51,7 +51,7 @@ function makeNode(changes: Partial<ScrubKind> = {}) {
     return scrubber.report;
   };
   const elapse = (ms: number) => new Promise<void>((done) => void clock.after(ms, done));
-  return { steps, run, elapse };
+  return { disk, steps, run, elapse };
 }
 
 test('Scrubber keeps its rate, and resumes its pass and its rest after a restart', async () => {
@@ -64,6 +64,21 @@ test('Scrubber keeps its rate, and resumes its pass and its rest after a restart
   assert.equal(steps.length, 0);
   await run(50);
   assert.equal(steps[0], 'a0');
+});
+
+test('Scrubber saves its place once in ten minutes when the node has run for a while', async () => {
+  const scan: ScrubKind['scan'] = async (_item, steps) => {
+    for (;;) await steps.spend(STEP_BYTES);
+  };
+  const { disk, run } = makeNode({ scan });
+  let seconds = 0;
+  let saves = 0;
+  disk.fault = ({ operation }) => {
+    if (operation === 'rename' && seconds > 900) saves++;
+    return null;
+  };
+  await run(2100, () => (seconds += 0.25));
+  assert.equal(saves, 2);
 });
 
 test('Scrubber counts no pass that has left an item out', async () => {

@@ -28,8 +28,13 @@ const REST_MS_MAX = 86_400_000;
 /** A node that has just started has more urgent work for this long. */
 const START_MS = 15_000;
 
-/** A restart repeats at most this much of a pass. */
+/**
+ * A restart repeats a pass from the place that was last saved. Saves wear the disk, so their pause
+ * doubles up to the maximum once the node has run steadily. A short run still makes progress.
+ */
 const SAVE_MS = 10_000;
+const SAVE_MS_MAX = 600_000;
+const STEADY_MS = 60_000;
 
 /** With more suspected items, their changes are stored together, once in `SAVE_MS`. */
 const SAVED_SINGLY_MAX = 100;
@@ -55,6 +60,7 @@ export class Scrubber {
   readonly repairs: RepairQueue;
   readonly #parts: ScrubberParts;
   readonly #path: string;
+  readonly #startedAt: number;
   readonly #saves = new Serial();
   readonly #stopping = { cancelled: false };
   readonly #totals = { passes: 0, readBytes: 0 };
@@ -69,6 +75,7 @@ export class Scrubber {
   constructor(parts: ScrubberParts) {
     const { scope, disk, dataPath, kinds, settings } = parts;
     this.#parts = parts;
+    this.#startedAt = scope.clock.now();
     this.#path = `${dataPath}/scrub.json`;
     const lateSave = scope.alarm(() => scope.spawn(this.#save()));
     this.repairs = new RepairQueue(scope, async () => {
@@ -160,9 +167,13 @@ export class Scrubber {
     while (!this.#parts.isReady() && !scope.isStopped) await scope.sleep(1000);
     const pass = this.#makePass(scope, bytesPerSecond, this.#cursor);
     using saving = scope.child();
+    let savedAt = scope.clock.now();
     saving.every(SAVE_MS, () => {
       this.#cursor = pass.cursor;
-      if (this.#saves.isIdle) scope.spawn(this.#save());
+      const pauseMs = Math.min(SAVE_MS_MAX, savedAt - this.#startedAt - STEADY_MS);
+      if (!this.#saves.isIdle || scope.clock.now() - savedAt < pauseMs) return;
+      savedAt = scope.clock.now();
+      scope.spawn(this.#save());
     });
     await pass.run();
     const { cost, problem } = pass.cursor;
