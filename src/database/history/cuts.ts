@@ -27,6 +27,8 @@ const NAME = /^(\d+)-(\d+)-(\d+)-(\d+)-(limit|space|undo|error|move)\.cut$/;
 
 /** The cuts of a node's histories. Changes reach the disk with `save`. */
 export class HistoryCuts {
+  /** A replaceable callback for each change of the folder, which this class does not sync. */
+  onStored: () => void = () => {};
   readonly #disk: Disk;
   readonly #path: string;
   readonly #cuts = new Map<GroupId, HistoryCut>();
@@ -78,6 +80,7 @@ export class HistoryCuts {
     try {
       for (const group of this.#unsaved) {
         this.#store(group);
+        this.onStored();
         this.#unsaved.delete(group);
       }
     } catch (error) {

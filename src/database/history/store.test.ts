@@ -40,6 +40,18 @@ function setUp(bytesMax: number | null) {
   return { disk, clock, space, store, options, append, indexes };
 }
 
+test('HistoryStore.sync() syncs the folder only for a new file', async () => {
+  const { disk, store, options, append } = setUp(null);
+  append(1, 1);
+  await finished(store.sync(1));
+  append(1, 2);
+  const { calls } = disk;
+  await finished(store.sync(1));
+  assert.equal(disk.calls - calls, 1);
+  disk.crash(() => true);
+  assert.equal([...new HistoryStore(options).blocks(1)].length, 2);
+});
+
 test('HistoryStore keeps its limit at the cost of the largest history, oldest first', () => {
   const { store, append, indexes } = setUp(24_000);
   append(1, 1);
@@ -237,6 +249,18 @@ test('HistoryStore deletes a rebuilt state before a full disk takes any history'
   clock.advance(5000);
   assert.deepEqual(indexes(1), [1]);
   assert.throws(() => pages.view(1), { code: 'disk-full' });
+});
+
+test('HistoryStore.sync() syncs the folder only for a new file', async () => {
+  const { disk, store, options, append } = setUp(null);
+  append(1, 1);
+  await finished(store.sync(1));
+  append(1, 2);
+  const { calls } = disk;
+  await finished(store.sync(1));
+  assert.equal(disk.calls - calls, 1);
+  disk.crash(() => true);
+  assert.equal([...new HistoryStore(options).blocks(1)].length, 2);
 });
 
 test('HistoryStore keeps its limit at the cost of an unfinished volume first', () => {
