@@ -7,6 +7,7 @@ import { BACKGROUND_BUGS } from './background/bugs.ts';
 import { BLOB_BUGS } from './blobs/bugs.ts';
 import { ROOM_BUGS } from './blobs/room-bugs.ts';
 import type { Bug } from './bug.ts';
+import { CHECKPOINT_BUGS } from './checkpoints/bugs.ts';
 import { CLAIMS_BUGS } from './claims/bugs.ts';
 import { CLONE_BUGS } from './clones/bugs.ts';
 import { DATABASE_BUGS } from './database-bugs.ts';
@@ -57,6 +58,7 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   ...ROOM_BUGS,
   ...BLOB_BUGS,
   ...SCRUB_BUGS,
+  ...CHECKPOINT_BUGS,
   ...WHOLE_COPY_BUGS,
   ...LARGE_COMMIT_BUGS,
   ...CLONE_BUGS,

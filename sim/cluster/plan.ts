@@ -121,6 +121,8 @@ export interface Plan {
   readonly trailingBytes?: number;
   /** From this size on, a SQLite file moves into a volume as one copy. Default: none does. */
   readonly copiedFileBytes?: number;
+  /** See `SqlPort`. Default: `main.state` is always written whole. */
+  readonly appendedStateBytes?: number;
   /** The pace of the background check. Default: that of production. */
   readonly scrub?: { readonly scrubBytesPerSecond: number; readonly scrubPauseMs: number };
   /** The size at which a log is compacted. */

@@ -73,6 +73,7 @@ function sqlOf(
     pageCache: new PageCache({ bytes: 65_536, fileBytesMin: 0 }),
     spillPath: (path) => `${directory}/${lifetime.serial}${path.replaceAll('/', '-')}`,
     copiedScriptBytes: COPIED_SCRIPT_BYTES,
+    appendedStateBytes: world.plan.appendedStateBytes ?? Infinity,
     copiedFileBytes: world.plan.copiedFileBytes ?? Infinity,
     threadsMax: THREADS_MAX,
     startThread: (_functions, events) => simulatedThread({ ...ports, later, random }, events),

@@ -35,7 +35,8 @@ export function planOf(story: Story, seed: number): Plan {
   // A story of little weight has one subject, and its checks rely on its limits and its faults.
   const hardships = story.weight >= BROAD_WEIGHT ? drawHardships(draw, plan) : {};
   const copiedFileBytes = randomness.stream(STREAM.plan, 2).pick([16_384, 16_777_216]);
-  return { losses, copiedFileBytes, ...plan, ...hardships };
+  const appendedStateBytes = randomness.stream(STREAM.plan, 9).pick([0, 65_536]);
+  return { losses, copiedFileBytes, appendedStateBytes, ...plan, ...hardships };
 }
 
 /** Returns a story of weight 1 that differs from `base` in parts of its plan. */

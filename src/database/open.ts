@@ -26,6 +26,9 @@ const SPILL_BYTES_MAX = 4_294_967_296;
 /** A smaller database fits into SQLite's own cache, and takes no memory once it sleeps. */
 const CACHED_FILE_BYTES_MIN = 2_097_152;
 
+/** The `RELEASE_FORMAT` that added version 2 of `main.state`. */
+const INCREMENTS_FORMAT = 8;
+
 /** The cache of this process. It is made when the first database opens, and the budget is set. */
 let pageCache: PageCache | null | undefined;
 
@@ -48,6 +51,8 @@ export interface SqlPort {
   readonly copiedScriptBytes: number;
   /** A smaller SQLite file always moves into a volume through the log. */
   readonly copiedFileBytes: number;
+  /** A smaller `main.state` is always written whole, which costs less than appending. */
+  readonly appendedStateBytes: number;
 }
 
 /** Runs long statements on worker threads. */
@@ -67,6 +72,7 @@ export const THREADED_SQL: SqlPort = {
   startThread,
   copiedScriptBytes: 16_777_216,
   copiedFileBytes: 16_777_216,
+  appendedStateBytes: 65_536,
 };
 
 /** Returns the worker threads of a node. */
@@ -111,6 +117,8 @@ export interface OpenDatabaseOptions {
   readonly onDamagedPage?: DatabaseMachineOptions['onDamagedPage'];
   /** Tries to repair files that cannot be opened. Default: another node sends a copy. */
   readonly repairUnusable?: (() => Promise<void>) | undefined;
+  /** Returns the `RELEASE_FORMAT` below which no member can go back. Default: 0. */
+  readonly leastFormat?: () => number;
   readonly sqlite: SharedSqlite;
   readonly pool: WorkerPool;
   readonly sql: SqlPort;
@@ -122,9 +130,12 @@ export interface OpenDatabaseOptions {
  * @throws {QuorliteError} `wrong-version`, `disk`
  */
 export async function openDatabase(options: OpenDatabaseOptions): Promise<DatabaseMachine> {
-  const { directory, isSettled, disk, clock, logger } = options;
+  const { directory, isSettled, disk, clock, logger, sql, leastFormat = () => 0 } = options;
+  const takesIncrements = (stateBytes: number): boolean =>
+    stateBytes >= sql.appendedStateBytes && leastFormat() >= INCREMENTS_FORMAT;
+  const place = { disk, clock, path: directory, isSettled, takesIncrements };
   const main = await new Promise<MainFile>((resolve, reject) => {
-    MainFile.open({ disk, clock, path: directory, isSettled }, ({ error, result }) => {
+    MainFile.open(place, ({ error, result }) => {
       if (error === null) resolve(result);
       else reject(error);
     });

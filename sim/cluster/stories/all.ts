@@ -3,6 +3,7 @@ import { ARCHIVE_STORIES } from '../archive/stories.ts';
 import { ATTACH_STORIES } from '../attach/stories.ts';
 import { BACKGROUND_STORIES } from '../background/story.ts';
 import { BLOB_STORIES } from '../blobs/stories.ts';
+import { CHECKPOINT_STORIES } from '../checkpoints/stories.ts';
 import { CLAIMS_STORIES } from '../claims/stories.ts';
 import { CLONE_STORIES } from '../clones/story.ts';
 import { CROWDED_STORIES } from '../crowded/story.ts';
@@ -55,6 +56,7 @@ export const STORIES: readonly Story[] = [
   ...RENEWAL_STORIES,
   ...SPACE_STORIES,
   ...SCRUB_STORIES,
+  ...CHECKPOINT_STORIES,
   ...SURVIVAL_STORIES,
   ...REDUNDANCY_STORIES,
   ...SIDECAR_STORIES,

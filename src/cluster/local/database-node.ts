@@ -155,10 +155,11 @@ export class DatabaseNode {
     });
     const clock = new ClusterClock(options.ports?.clock ?? new SystemClock(), logger);
     const pool = poolOf(sql, { clock, readWorkers, functions: sqlite.functions });
-    const common = { logger, writeTimeoutMs, sql, sqlite, pool, clock };
     const machines = new Map<GroupId, DatabaseMachine>();
     const late: { node: DatabaseNode | null } = { node: null };
     const opened = (): DatabaseNode => must(late.node, () => 'The node is not open yet');
+    const leastFormat = (): number => opened().host.leastFormat;
+    const common = { logger, writeTimeoutMs, sql, sqlite, pool, clock, leastFormat };
     const node = await openHost({
       ...options,
       initialData: initialFile && {

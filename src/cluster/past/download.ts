@@ -7,7 +7,7 @@ import { moved } from '../../database/state/failure.ts';
 import { PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { SYNC_EVERY_BYTES } from '../../sqlite/pages/piece-writer.ts';
 import { ReadAhead } from '../../sqlite/pages/read-ahead.ts';
-import { readState } from '../../sqlite/pages/state-record.ts';
+import { readStateFile } from '../../sqlite/pages/state-increments.ts';
 import { StoredPages } from '../../sqlite/pages/stored-pages.ts';
 import { recordIn } from './history-nodes.ts';
 import type { PastParts } from './inventory.ts';
@@ -72,9 +72,7 @@ export async function verifyPages(
 ): Promise<void> {
   const { disk } = node.uploads;
   const state = disk.open(paths.state, 'existing');
-  const { sums } = await finished(readState(state, clock, { hasPages: false })).finally(() =>
-    state.close(),
-  );
+  const { sums } = await finished(readStateFile(state, clock)).finally(() => state.close());
   const file = disk.open(paths.db, 'existing');
   try {
     const pages = new StoredPages(new ReadAhead(file, sums), sums);

@@ -8,7 +8,9 @@ import { nullIf } from '../../base/system/failures.ts';
 import { type BaseFile, PAGE_BYTES } from '../../sqlite/pages/base-file.ts';
 import { toDisk } from '../../sqlite/pages/first-page.ts';
 import { StateDirectory } from '../../sqlite/pages/state-directory.ts';
-import { readState, RECORD_BYTES, type StoredState } from '../../sqlite/pages/state-record.ts';
+import { STATE_HEAD_BYTES } from '../../sqlite/pages/state-head.ts';
+import { readStateFile } from '../../sqlite/pages/state-increments.ts';
+import { RECORD_BYTES, type StoredState } from '../../sqlite/pages/state-record.ts';
 import { StoredPages } from '../../sqlite/pages/stored-pages.ts';
 import type { Parts } from '../control/parts.ts';
 import { changing, custodyOf, type DatabaseCustody } from './groups.ts';
@@ -42,7 +44,7 @@ export class PageFiles {
   readonly #parts: Parts;
   readonly #disk: Disk;
   readonly #custodyNow: () => DatabaseCustody;
-  /** The end of `main.state`, which each checkpoint changes. */
+  /** Both ends of `main.state`. Each checkpoint changes one of them. */
   readonly #record: Uint8Array;
 
   /** With `isHeldBack`, the caller keeps a machine from opening the files. */
@@ -64,7 +66,9 @@ export class PageFiles {
   async readState(): Promise<StateFinding> {
     const { custody, directory } = this;
     if (custody.kind === 'none') return { kind: 'unwritten' };
-    if (directory.exists('main.state.next')) return { kind: 'interrupted' };
+    // A running checkpoint may only append to the file, and so leave any damage in it.
+    const isReadable = custody.kind === 'open' && directory.exists('main.state');
+    if (directory.exists('main.state.next') && !isReadable) return { kind: 'interrupted' };
     if (!directory.exists('main.state'))
       return { kind: this.#hasHadCheckpoint() ? 'damaged' : 'unwritten' };
     const state = (await this.#decodeState()) ?? (await this.#decodeState());
@@ -159,7 +163,7 @@ export class PageFiles {
   /** A read error looks like damage here, so the caller tries twice. */
   async #decodeState(): Promise<StoredState | null> {
     const file = this.directory.open('main.state');
-    return finished(readState(file, this.directory.clock, { hasPages: false }))
+    return finished(readStateFile(file, this.directory.clock))
       .catch(nullIf('corrupt', 'wrong-version'))
       .finally(() => file.close());
   }
@@ -180,7 +184,10 @@ export class PageFiles {
   #readRecord(): Uint8Array {
     const path = this.directory.pathOf('main.state');
     const position = Math.max(0, sizeLeft(this.#disk, path) - RECORD_BYTES);
-    return readPart(this.#disk, path, { into: new Uint8Array(RECORD_BYTES), position });
+    return Buffer.concat([
+      readPart(this.#disk, path, { into: new Uint8Array(STATE_HEAD_BYTES), position: 0 }),
+      readPart(this.#disk, path, { into: new Uint8Array(RECORD_BYTES), position }),
+    ]);
   }
 
   #read(into: Uint8Array, position: number): number {

@@ -3,7 +3,7 @@
 import type { Disk } from '../../base/disk/disk.ts';
 import { ByteReader } from '../../base/pure/bytes.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
-import { peekState } from '../../sqlite/pages/state-record.ts';
+import { peekStateFile } from '../../sqlite/pages/state-increments.ts';
 import type { Moment } from './moment.ts';
 
 /** Stands for a checkpoint that is missing or damaged. */
@@ -13,8 +13,8 @@ export const NO_CHECKPOINT: Moment = { index: 0, clockMs: 0 };
 export function checkpointIn(disk: Disk, path: string): Moment {
   const file = disk.open(path, 'existing');
   try {
-    const { index, metadata } = peekState(file);
-    return { index, clockMs: new ByteReader(metadata).u53() };
+    const { index, metadataStart } = peekStateFile(file);
+    return { index, clockMs: new ByteReader(metadataStart).u53() };
   } catch (error) {
     // Nothing can be rebuilt from a damaged file.
     if (error instanceof QuorliteError && error.code === 'corrupt') return NO_CHECKPOINT;

@@ -19,7 +19,7 @@ const CLIENTS_MAX = 32_768;
 
 /**
  * Maximum total size of the stored replies and their keys. The limit is low because all of them are
- * written to disk again at every checkpoint.
+ * encoded again at every checkpoint.
  */
 const BYTES_MAX = 8_388_608;
 

@@ -53,9 +53,7 @@ export function* writeChanges(
   const common = Math.min(sums.pageCount, pages.pageCount);
   const next = yield* copySums(sums, common, log.clock);
   const wal = new WalWriter(log, stamp);
-  // Always write page 1, because it holds the stamp that identifies the checkpoint. It comes first,
-  // because a `DirectReader` trusts the other pages for as long as it finds the old stamp.
-  const numbers = [1, ...changed.filter((page) => page > 1 && page <= common)];
+  const numbers = overwrittenPages(changed, common);
   for (const page of numbers) {
     pages.read(page, wal.page, 0);
     next.set(page, pageChecksum(wal.page));
@@ -70,6 +68,13 @@ export function* writeChanges(
   }
   next.pageCount = pages.pageCount;
   return next;
+}
+
+/** Returns the pages that `writeChanges` overwrites, if both states have `common` pages. */
+export function overwrittenPages(changed: readonly number[], common: number): number[] {
+  // Always write page 1, because it holds the stamp that identifies the checkpoint. It comes first,
+  // because a `DirectReader` trusts the other pages for as long as it finds the old stamp.
+  return [1, ...changed.filter((page) => page > 1 && page <= common)];
 }
 
 function* copySums(from: PageSums, pageCount: number, clock: Clock): Task<PageSums> {

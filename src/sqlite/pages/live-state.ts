@@ -2,14 +2,17 @@ import type { DiskFile } from '../../base/disk/disk.ts';
 import type { Task } from '../../base/disk/task.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { type BaseFile, DamagedPage, PAGE_BYTES } from './base-file.ts';
-import { moveLog, writeChanges, writePages } from './checkpoint.ts';
+import { moveLog, overwrittenPages, writeChanges, writePages } from './checkpoint.ts';
 import { readPages, type SnapshotFile } from './copy.ts';
+import { type AppendableState, prepareState, publishState } from './next-state.ts';
 import { PageSums } from './page-sums.ts';
 import { PieceWriter } from './piece-writer.ts';
 import { ReadAhead } from './read-ahead.ts';
 import type { Recovered } from './recovery.ts';
 import type { StateDirectory } from './state-directory.ts';
-import { type StateMark, type StoredState, writeState } from './state-record.ts';
+import { hasIncrements, type StateHead } from './state-head.ts';
+import type { StateFileContent } from './state-increments.ts';
+import type { StateMark } from './state-record.ts';
 import { StoredPages } from './stored-pages.ts';
 
 /**
@@ -37,10 +40,12 @@ interface Begun {
   readonly mark: StateMark;
   /** Ends when the pages are durable in `file`, with the checksums of the new state. */
   readonly fill: Task<PageSums>;
+  /** Null if all of `main.state` must be written. */
+  readonly present: AppendableState | null;
 }
 
 /** A checkpoint that was committed, but that `finish` has not completed yet. */
-interface Unfinished extends StoredState {
+interface Unfinished extends StateFileContent {
   readonly log: DiskFile | null;
 }
 
@@ -58,6 +63,8 @@ export class LiveState implements BaseFile {
   #main: DiskFile | null = null;
   #pages: StoredPages | null = null;
   #unfinished: Unfinished | null = null;
+  /** The head of `main.state`, if the next checkpoint may append to that file. */
+  #head: StateHead | null = null;
 
   constructor(directory: StateDirectory, found: Recovered) {
     this.#directory = directory;
@@ -113,7 +120,13 @@ export class LiveState implements BaseFile {
     const target = TARGETS[kind];
     const file = target === null ? null : this.#directory.create(`${target}.tmp`);
     const fill = this.#writePages(file, change, kind);
-    yield* this.#commit({ kind, file, mark: change.mark, fill }, onReplaced);
+    const present = kind === 'whole' ? null : this.#appendableFor(change);
+    yield* this.#commit({ kind, file, mark: change.mark, fill, present }, onReplaced);
+  }
+
+  /** Makes the next checkpoint write all of `main.state`, which may be damaged. */
+  distrustStateFile(): void {
+    this.#head = null;
   }
 
   /** Like `commit`, for all pages of a snapshot file. If possible, that file becomes `main.db`. */
@@ -122,8 +135,9 @@ export class LiveState implements BaseFile {
     // After a crash, only the stamp tells the new `main.db` from the old one.
     const isDistinct = this.#main === null || sums.firstPage.stamp !== this.sums.firstPage.stamp;
     const file = isDistinct ? this.#directory.link(copy.path, 'main.db.tmp') : null;
-    if (file === null) yield* this.commit({ mark, pages, changed: null }, onReplaced);
-    else yield* this.#commit({ kind: 'whole', file, mark, fill: this.#verify(copy) }, onReplaced);
+    if (file === null) return yield* this.commit({ mark, pages, changed: null }, onReplaced);
+    const fill = this.#verify(copy);
+    yield* this.#commit({ kind: 'whole', file, mark, fill, present: null }, onReplaced);
   }
 
   /** Reads all pages of a snapshot, which checks them. */
@@ -132,15 +146,16 @@ export class LiveState implements BaseFile {
     return sums;
   }
 
-  *#commit({ kind, file, mark, fill }: Begun, onReplaced: () => void): Task<void> {
+  *#commit({ kind, file, mark, fill, present }: Begun, onReplaced: () => void): Task<void> {
     const directory = this.#directory;
     const target = TARGETS[kind];
     let isCommitted = false;
     try {
-      const state = { mark, sums: yield* fill };
+      const sums = yield* fill;
       // Remove old journals, which SQLite would apply to the new file.
       if (kind === 'whole') directory.remove(['main.db-wal', 'main.db-shm', 'main.db-journal']);
-      yield* this.#writeState(state);
+      const head = yield* prepareState(directory, { mark, sums }, present);
+      const state = { mark, sums, head };
       const rename = (): void => {
         if (target !== null) directory.rename(`${target}.tmp`, target);
         isCommitted = true;
@@ -177,12 +192,14 @@ export class LiveState implements BaseFile {
     directory.remove(['main.db-shm']);
     yield directory.synced();
     if (next.log !== null) yield* this.#moveLog(next.log, next.sums, main);
-    if (directory.exists('main.state.next')) directory.rename('main.state.next', 'main.state');
+    yield* publishState(directory, next.head);
     directory.remove(['main.db-wal', 'main.db-shm']);
-    yield directory.synced();
+    // A head is durable already. If a crash brings the removed files back, they change nothing.
+    if (!hasIncrements(next.head)) yield directory.synced();
     next.log?.close();
     this.sums.adopt(next.sums, Math.min(this.pageCount, next.sums.pageCount));
     this.mark = next.mark;
+    this.#head = next.head;
     this.#unfinished = null;
     return next.mark;
   }
@@ -196,6 +213,7 @@ export class LiveState implements BaseFile {
       // checkpoint writes all changed pages again.
       if (error instanceof QuorliteError && error.code === 'corrupt') {
         this.#unfinished = null;
+        this.distrustStateFile();
         log.close();
       }
       throw error;
@@ -208,7 +226,8 @@ export class LiveState implements BaseFile {
   }
 
   /** Switches to a new `main.db`. The caller must close the old file. */
-  #use(main: DiskFile, { mark, sums }: StoredState): void {
+  #use(main: DiskFile, { mark, sums, head }: StateFileContent): void {
+    this.#head = head;
     this.#main = main;
     this.#pages = new StoredPages(main, this.sums);
     this.mark = mark;
@@ -249,17 +268,10 @@ export class LiveState implements BaseFile {
     return sums;
   }
 
-  /** Writes `main.state.next`, then syncs the directory so that all new files survive a crash. */
-  *#writeState(state: StoredState): Task<void> {
-    const directory = this.#directory;
-    const file = directory.create('main.state.next');
-    try {
-      const writer = new PieceWriter(file, directory.clock);
-      yield* writeState(writer, state);
-      yield* writer.finish();
-    } finally {
-      file.close();
-    }
-    yield directory.synced();
+  #appendableFor({ pages: { pageCount }, changed }: Change): AppendableState | null {
+    if (this.#head === null || this.mark === null || changed === null) return null;
+    const pages = overwrittenPages(changed, Math.min(this.pageCount, pageCount));
+    for (let page = this.pageCount + 1; page <= pageCount; page++) pages.push(page);
+    return { head: this.#head, mark: this.mark, pages };
   }
 }

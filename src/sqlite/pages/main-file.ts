@@ -208,6 +208,7 @@ export class MainFile implements BaseFile {
       yield* this.#finish(versions);
       const { mark } = this;
       if (mark === null) return;
+      this.#state.distrustStateFile();
       yield* this.#state.commit({ mark, pages: this, changed: name === 'main.db' ? null : [] });
       yield* this.#finish(versions);
     };

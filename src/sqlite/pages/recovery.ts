@@ -1,18 +1,26 @@
 import type { DiskFile } from '../../base/disk/disk.ts';
 import { pause, synced, type Task } from '../../base/disk/task.ts';
+import type { Clock } from '../../base/pure/clock.ts';
 import { messageOf, QuorliteError } from '../../base/pure/errors.ts';
 import { isError } from '../../base/pure/realms.ts';
 import { DamagedPage, PAGE_BYTES } from './base-file.ts';
 import { type LiveFile, moveLog } from './checkpoint.ts';
+import { publishState } from './next-state.ts';
 import { PageSums } from './page-sums.ts';
 import { isWalOf } from './sqlite-wal.ts';
 import type { StateDirectory } from './state-directory.ts';
-import { readState, type StoredState } from './state-record.ts';
+import { hasIncrements, type StateHead } from './state-head.ts';
+import {
+  readStateFile,
+  readStateHead,
+  readStateUpTo,
+  type StateFileContent,
+} from './state-increments.ts';
 import { StoredPages } from './stored-pages.ts';
 
 /** The result of `recover`. */
 export type Recovered =
-  | { readonly kind: 'found'; readonly state: StoredState; readonly main: DiskFile }
+  | { readonly kind: 'found'; readonly state: StateFileContent; readonly main: DiskFile }
   | { readonly kind: 'missing' }
   | { readonly kind: 'unusable'; readonly reason: string };
 
@@ -50,9 +58,9 @@ export function* recover(directory: StateDirectory): Task<Recovered> {
  * Loads the state file that describes `main.db`. That is `main.state.next` if an interrupted
  * checkpoint had already committed, and `main.state` otherwise.
  */
-function* findState(directory: StateDirectory, main: DiskFile): Task<StoredState> {
-  const next = yield* load(directory, 'main.state.next');
-  const last = yield* load(directory, 'main.state');
+function* findState(directory: StateDirectory, main: DiskFile): Task<StateFileContent> {
+  const next = yield* loadNext(directory);
+  const last = yield* load(directory, 'main.state', readStateFile);
   if (!isError(next)) {
     const sums = isError(last) ? new PageSums() : last.sums;
     if (
@@ -62,7 +70,7 @@ function* findState(directory: StateDirectory, main: DiskFile): Task<StoredState
       yield* checkChanges(directory, main, { sums, next: next.sums });
       yield synced(main);
       yield directory.synced();
-      directory.rename('main.state.next', 'main.state');
+      yield* publishState(directory, next.head);
       return next;
     }
   }
@@ -70,14 +78,27 @@ function* findState(directory: StateDirectory, main: DiskFile): Task<StoredState
   return last;
 }
 
-function* load(
+/** `main.state.next` is a whole file, or only the next head of `main.state`. */
+function* loadNext(directory: StateDirectory): Task<StateFileContent | QuorliteError> {
+  const next = yield* load(directory, 'main.state.next', function* (file, clock): Task<
+    StateHead | StateFileContent
+  > {
+    const head = readStateHead(file);
+    return hasIncrements(head) ? head : yield* readStateFile(file, clock);
+  });
+  if (isError(next) || 'sums' in next) return next;
+  return yield* load(directory, 'main.state', (file, clock) => readStateUpTo(file, next, clock));
+}
+
+function* load<T>(
   directory: StateDirectory,
   name: 'main.state' | 'main.state.next',
-): Task<StoredState | QuorliteError> {
+  read: (file: DiskFile, clock: Clock) => Task<T>,
+): Task<T | QuorliteError> {
   if (!directory.exists(name)) return new QuorliteError('corrupt', `${name} is missing`);
   const file = directory.open(name);
   try {
-    const state = yield* readState(file, directory.clock, { hasPages: false });
+    const state = yield* read(file, directory.clock);
     // The process that wrote the file may have crashed before syncing it.
     if (!directory.isSettled) yield synced(file);
     return state;

@@ -23,6 +23,8 @@ export interface StatePlace {
    * in between, so there is no need to sync the files or to remove leftover ones.
    */
   readonly isSettled?: boolean;
+  /** Whether a new `main.state` of this size gets version 2. Default: it never does. */
+  readonly takesIncrements?: ((stateBytes: number) => boolean) | undefined;
 }
 
 /** The directory that contains a database's files. */
@@ -31,10 +33,13 @@ export class StateDirectory implements StatePlace {
   readonly clock: Clock;
   readonly path: string;
   readonly isSettled: boolean;
+  readonly takesIncrements: (stateBytes: number) => boolean;
   readonly #stem: string;
 
   /** `stem` replaces `main` in the names of the files. */
-  constructor({ disk, clock, path, isSettled = false }: StatePlace, stem = 'main') {
+  constructor(place: StatePlace, stem = 'main') {
+    const { disk, clock, path, isSettled = false, takesIncrements = () => false } = place;
+    this.takesIncrements = takesIncrements;
     this.#stem = stem;
     this.isSettled = isSettled;
     this.disk = disk;

@@ -70,9 +70,9 @@ test('writeState() writes the bytes of version 1, and readState() understands th
 
 test('readState() rejects a state that a newer release wrote', () => {
   const bytes = write(someState());
-  assert.throws(() => read(bytes.with(bytes.length - 10, 2)), {
+  assert.throws(() => read(bytes.with(bytes.length - 10, 3)), {
     code: 'wrong-version',
-    message: /version 2/,
+    message: /version 3/,
   });
 });
 

@@ -6,15 +6,18 @@ import { pause, type Task } from '../../base/disk/task.ts';
  * fixed-length record that describes them. docs/internals/state.md specifies the format.
  */
 import { assert } from '../../base/pure/assert.ts';
-import { ByteReader, ByteWriter, equalBytes } from '../../base/pure/bytes.ts';
+import { ByteReader, ByteWriter, equalBytes, NO_BYTES } from '../../base/pure/bytes.ts';
 import type { Clock } from '../../base/pure/clock.ts';
 import { QuorliteError } from '../../base/pure/errors.ts';
 import { PAGE_BYTES } from './base-file.ts';
 import { PageSums } from './page-sums.ts';
 import type { PieceWriter } from './piece-writer.ts';
 
-/** Format version of the trailer that ends the file `main.state` and every snapshot file. */
-const STATE_VERSION = 1;
+/** The format version of every snapshot file, and of a `main.state` that is only a trailer. */
+export const WHOLE_VERSION = 1;
+
+/** The format version of a `main.state` that takes increments; see `state-increments.ts`. */
+export const APPENDED_VERSION = 2;
 
 /** The length of the record at the end, which has the checksum of the whole trailer. */
 export const RECORD_BYTES = 64;
@@ -30,7 +33,7 @@ const PIECES_PER_TURN = 64;
 export interface CheckpointInfo {
   /** The 16-byte digest of the last applied log entry. */
   readonly digest: Uint8Array;
-  /** Arbitrary bytes. Keep them small: every checkpoint writes them. */
+  /** Arbitrary bytes. Keep them small: every checkpoint compares or writes them. */
   readonly metadata: Uint8Array;
 }
 
@@ -46,16 +49,26 @@ export interface StoredState {
   readonly sums: PageSums;
 }
 
-/** Writes the file's trailer: page checksums, metadata, and a record that describes both. */
-export function* writeState(writer: PieceWriter, state: StoredState): Task<void> {
-  for (const piece of statePieces(state)) {
+/** Writes page checksums, metadata, and a record that describes both. Returns that record. */
+export function* writeState(
+  writer: PieceWriter,
+  state: StoredState,
+  version: number = WHOLE_VERSION,
+): Task<Uint8Array> {
+  let last = NO_BYTES;
+  for (const piece of statePieces(state, version)) {
     if (writer.isFull) yield* writer.flush();
     writer.append(piece);
+    last = piece;
   }
+  return last;
 }
 
 /** Yields the bytes of the trailer, at most a page at a time. */
-export function* statePieces({ mark, sums }: StoredState): Generator<Uint8Array> {
+export function* statePieces(
+  { mark, sums }: StoredState,
+  version: number = WHOLE_VERSION,
+): Generator<Uint8Array> {
   const end = sums.pageCount + 1;
   let sum = 0;
   const summed = (bytes: Uint8Array): Uint8Array => {
@@ -66,28 +79,27 @@ export function* statePieces({ mark, sums }: StoredState): Generator<Uint8Array>
     yield summed(sums.bytes(page, Math.min(page + SUMS_PER_PIECE, end)));
   for (let at = 0; at < mark.metadata.length; at += PAGE_BYTES)
     yield summed(mark.metadata.subarray(at, at + PAGE_BYTES));
-  const record = encodeRecord({ mark, sums });
-  yield new ByteWriter().u32(checksum(record, sum)).raw(record).view();
+  yield encodeStateRecord({ mark, sums }, { sum, version });
 }
 
 /**
  * Reads the trailer at the end of `file`. `hasPages` is true for a snapshot file, in which the
- * database pages precede the trailer, and false for `main.state`.
+ * database pages precede the trailer, and false for `main.state`; see `readStateFile`.
  *
  * @throws {QuorliteError} `corrupt`, `wrong-version`
  */
 export function* readState(
-  file: DiskFile,
+  file: Pick<DiskFile, 'read' | 'size'>,
   clock: Clock,
-  { hasPages }: { readonly hasPages: boolean },
+  { hasPages, version = WHOLE_VERSION }: { readonly hasPages: boolean; readonly version?: number },
 ): Task<StoredState> {
   const size = file.size();
-  const end = readExactly(file, new Uint8Array(RECORD_BYTES), size - RECORD_BYTES);
-  const { sum, pageCount, metadataBytes, ...record } = decodeRecord(end);
+  const end = readStateBytes(file, new Uint8Array(RECORD_BYTES), size - RECORD_BYTES);
+  const { sum, pageCount, metadataBytes, ...record } = decodeStateRecord(end, version);
   const metadataAt = size - RECORD_BYTES - metadataBytes;
   const sumsAt = metadataAt - 4 * pageCount;
   if (sumsAt !== (hasPages ? pageCount * PAGE_BYTES : 0))
-    throw damaged('the file has the wrong length');
+    throw damagedState('the file has the wrong length');
 
   const sums = new PageSums();
   sums.pageCount = pageCount;
@@ -97,39 +109,35 @@ export function* readState(
   for (let page = 1; page <= pageCount; page += SUMS_PER_PIECE) {
     const until = Math.min(page + SUMS_PER_PIECE, pageCount + 1);
     const bytes = piece.subarray(0, 4 * (until - page));
-    found = checksum(readExactly(file, bytes, sumsAt + 4 * (page - 1)), found);
+    found = checksum(readStateBytes(file, bytes, sumsAt + 4 * (page - 1)), found);
     sums.bytes(page, until).set(bytes);
     if (page % (PIECES_PER_TURN * SUMS_PER_PIECE) === 1) yield pause(clock);
   }
-  const metadata = readExactly(file, new Uint8Array(metadataBytes), metadataAt);
+  const metadata = readStateBytes(file, new Uint8Array(metadataBytes), metadataAt);
   if (checksum(end.subarray(4), checksum(metadata, found)) !== sum) {
-    throw damaged('the file does not match its checksum');
+    throw damagedState('the file does not match its checksum');
   }
   return { mark: { index: record.index, digest: record.digest, metadata }, sums };
 }
 
-/** Reads the index and the metadata of a trailer, without checking them. @throws as `readState` */
-export function peekState(file: DiskFile): Pick<StateMark, 'index' | 'metadata'> {
-  const recordAt = file.size() - RECORD_BYTES;
-  const record = readExactly(file, new Uint8Array(RECORD_BYTES), recordAt);
-  const { index, metadataBytes } = decodeRecord(record);
-  const metadata = new Uint8Array(Math.min(metadataBytes, recordAt));
-  return { index, metadata: readExactly(file, metadata, recordAt - metadataBytes) };
-}
-
-/** Encodes the fixed-length record at the end of the file. The caller prepends the checksum. */
-function encodeRecord({ mark, sums }: StoredState): Uint8Array {
+/** Encodes the record that ends a state. `sum` is the checksum of what precedes it. */
+export function encodeStateRecord(
+  { mark, sums }: StoredState,
+  { sum, version }: { readonly sum: number; readonly version: number },
+): Uint8Array {
   const { index, digest, metadata } = mark;
   assert(
     digest.length === DIGEST_BYTES,
     () => `The digest has the wrong length: ${digest.length} bytes`,
   );
   const { stamp, formats, counter, validFor } = sums.firstPage;
-  const writer = new ByteWriter(RECORD_BYTES);
+  const writer = new ByteWriter(RECORD_BYTES).u32(0);
   writer.u32(metadata.length).u53(index).raw(digest);
   writer.u32(sums.pageCount).u32(stamp).u32(counter).u32(validFor).u16(formats).u16(PAGE_BYTES);
   // The two zero bytes mean "not encrypted" and "not compressed".
-  return writer.u8(0).u8(0).u16(STATE_VERSION).raw(MAGIC).view();
+  writer.u8(0).u8(0).u16(version).raw(MAGIC);
+  writer.patchU32(0, checksum(writer.view(4), sum));
+  return writer.view();
 }
 
 type Fields = Pick<StateMark, 'index' | 'digest'> &
@@ -138,7 +146,8 @@ type Fields = Pick<StateMark, 'index' | 'digest'> &
     readonly metadataBytes: number;
   };
 
-function decodeRecord(bytes: Uint8Array): Fields {
+/** Decodes a record, without testing its checksum. @throws as `readState` */
+export function decodeStateRecord(bytes: Uint8Array, expectedVersion: number): Fields {
   const reader = new ByteReader(bytes);
   const sum = reader.u32();
   const metadataBytes = reader.u32();
@@ -151,29 +160,37 @@ function decodeRecord(bytes: Uint8Array): Fields {
   const coding = reader.u16();
   const version = reader.u16();
   if (!equalBytes(reader.raw(MAGIC.length), MAGIC))
-    throw damaged('the file has the wrong magic number');
-  if (version !== STATE_VERSION || coding !== 0 || pageBytes !== PAGE_BYTES) {
+    throw damagedState('the file has the wrong magic number');
+  if (version > APPENDED_VERSION || coding !== 0 || pageBytes !== PAGE_BYTES) {
     throw new QuorliteError(
       'wrong-version',
       `Cannot read the database state file: this version of quorlite does not support its ` +
         `format (version ${version}, encoding ${coding}, page size ${pageBytes})`,
     );
   }
-  if (reader.failed) throw damaged('a number in the file is out of range');
+  if (version !== expectedVersion)
+    throw damagedState('the start and the end of the file do not match');
+  if (reader.failed) throw damagedState('a number in the file is out of range');
   return { sum, metadataBytes, index, digest, pageCount, firstPage };
 }
 
-function readExactly(file: DiskFile, into: Uint8Array, position: number): Uint8Array {
+/** Fills `into` from a state file, and returns it. @throws {QuorliteError} `corrupt` */
+export function readStateBytes(
+  file: Pick<DiskFile, 'read'>,
+  into: Uint8Array,
+  position: number,
+): Uint8Array {
   let count = 0;
   try {
     if (position >= 0) count = file.read(into, position);
   } catch (cause) {
-    throw damaged('the disk returned a read error', cause);
+    throw damagedState('the disk returned a read error', cause);
   }
-  if (count < into.length) throw damaged('the file is too short');
+  if (count < into.length) throw damagedState('the file is too short');
   return into;
 }
 
-function damaged(why: string, cause?: unknown): QuorliteError {
+/** Returns the error for a damaged state file. */
+export function damagedState(why: string, cause?: unknown): QuorliteError {
   return new QuorliteError('corrupt', `Cannot read the database state file: ${why}`, { cause });
 }
