@@ -44,7 +44,7 @@ export class TestbedNodes {
   /** Resolves when the holder is ready. Nodes and mounts last until `stack` is disposed. */
   static async start(
     stack: AsyncDisposableStack,
-    testbed: Testbed,
+    testbed: Pick<Testbed, 'connect' | 'nextPort'>,
     { root, flags = [] }: TestbedNodeOptions,
   ): Promise<TestbedNodes> {
     const script = join(root, 'dist/cli/main.js');
